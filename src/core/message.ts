@@ -41,6 +41,17 @@ export interface OutgoingMessage {
   readonly transient?: boolean | undefined;
   /** Within the queue's dedup window, a second message with the same id answers with the first one's result. */
   readonly dedupId?: string | undefined;
+  /**
+   * The message that this one equals in all but its channel. Where a message and its copies follow each other in one batch, durable
+   * queues share one stored content, and with it one minted id. Messages with a `dedupId` share nothing.
+   */
+  readonly copyOf?: OutgoingMessage | undefined;
+}
+
+/** Whether `message` can refer to what was stored for `stored`. */
+export function sharesContent(message: OutgoingMessage, stored: OutgoingMessage | undefined): boolean {
+  const { copyOf } = message;
+  return copyOf !== undefined && message.dedupId === undefined && copyOf === (stored?.copyOf ?? stored);
 }
 
 /** The protocol-free reading of a message's origin bytes. */

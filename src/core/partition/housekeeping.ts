@@ -114,9 +114,7 @@ export class Housekeeping {
     if (this.#changes.pending > 0 || this.#state.logs.rewinds.active > 0) return false;
     pipeline.flushSide();
     const position = journal.position;
-    const arriving: number[] = [];
-    for (const operation of pipeline.waiting())
-      if (operation.slots !== undefined) arriving.push(...operation.slots);
+    const arriving = pipeline.waiting().flatMap((operation) => operation.slots ?? []);
     const parts = writeCheckpoint(this.#state, arriving);
     this.#repeatAcks();
     // What the state rests on must be on disk before the state is.

@@ -73,6 +73,29 @@ describe('an extent with bodies that many subscriptions share', () => {
     expect(extentsOf(journal)).not.toContain(0);
   });
 
+  it.each(['running', 'replayed'])('likewise when they were sent as copies: %s', async (how) => {
+    let journal = createMemoryJournal({ extentBytes: EXTENT_BYTES });
+    let broker = await open(journal);
+    await broker.change([{ do: 'create-log', channel: LOG }]);
+    const ids: string[] = [];
+    for (let i = 0; i < 100; i++) {
+      const copyOf = { channel: LOG, body: Buffer.alloc(BODY_BYTES, i) };
+      const copies = QUEUES.map((channel) => ({ ...copyOf, channel, copyOf }));
+      const last = (await broker.send(copies, { createMissing: true })).at(-1);
+      ids.push(last?.ok === true ? last.id : '');
+    }
+    if (how === 'replayed') broker = await open((journal = createMemoryJournal({ image: journal.image() })));
+    for (const channel of QUEUES) {
+      const seen = (await broker.peek(channel, 100)).map(({ message }) => [message.id, message.body[0]]);
+      expect(seen).toEqual(ids.map((id, i) => [id, i]));
+    }
+    await takeMost(broker);
+    await broker.checkpoint();
+    await broker.checkpoint();
+    expect(broker.figures().cleanedBytes).toBeLessThan(3 * BODY_BYTES);
+    expect(extentsOf(journal)).not.toContain(0);
+  });
+
   it('likewise after a restart from a checkpoint', async () => {
     const before = createMemoryJournal({ extentBytes: EXTENT_BYTES });
     const first = await published(before);

@@ -1,6 +1,6 @@
 import type { CoreContext } from '../core-context.js';
 import { BrokerError } from '../errors.js';
-import type { OutgoingMessage } from '../message.js';
+import { sharesContent, type OutgoingMessage } from '../message.js';
 import { BEHIND, isBehind } from '../partition/backlog.js';
 import { SLOT_BYTES } from './message-table.js';
 
@@ -55,7 +55,7 @@ export class Admission {
     if (shortage !== undefined) throw new BrokerError('unavailable', shortage);
   }
 
-  /** Checks a batch; returns about how many bytes it takes. Throws `limit`, `unavailable`, `draining`. */
+  /** Checks a batch; returns about how many bytes it takes, shared content counted once. Throws `limit`, `unavailable`, `draining`. */
   check(messages: readonly OutgoingMessage[]): number {
     const { limits } = this.#core;
     if (this.draining) throw new BrokerError('draining', 'the broker is shutting down');
@@ -65,17 +65,21 @@ export class Admission {
     const shortage = this.shortage();
     if (shortage !== undefined) throw new BrokerError('unavailable', shortage);
     let bytes = 0;
+    let sharedBytes = 0;
+    let previous: OutgoingMessage | undefined;
     for (const message of messages) {
       const size = messageBytes(message);
       if (size > limits.messageBytesMax) {
         throw new BrokerError('limit', `a message is at most ${String(limits.messageBytesMax)} bytes`);
       }
       bytes += size;
+      if (sharesContent(message, previous)) sharedBytes += size;
+      previous = message;
     }
     if (bytes > limits.batchBytesMax) {
       throw new BrokerError('limit', `a batch is at most ${String(limits.batchBytesMax)} bytes`);
     }
-    return bytes;
+    return bytes - sharedBytes;
   }
 }
 

@@ -1,13 +1,11 @@
-import { ByteWriter } from '../../base/bytes.js';
 import type { CoreContext } from '../core-context.js';
 import { BrokerError } from '../errors.js';
-import type { OutgoingMessage } from '../message.js';
-import { encodeMessage } from '../message-codec.js';
-import { RecordType, writeArrival } from '../partition/records.js';
+import { sharesContent, type OutgoingMessage } from '../message.js';
 import { AcksAlong } from './acks-along.js';
 import { NOTHING_ALONG, type Along, type AppendAlong, type EventsAlong } from './along.js';
 import type { Admission } from './admission.js';
 import { blankArrival, fillArrival, setExtras } from './arrival.js';
+import { ArrivalWriter } from './arrival-writer.js';
 import { exceeds } from './bounds.js';
 import type { Channels } from './channels.js';
 import type { DeadLetters } from './dead-letters.js';
@@ -28,7 +26,7 @@ export class Arrivals {
   readonly #deadLetters: DeadLetters;
   readonly #admission: Admission;
   readonly #handOut: HandOut;
-  readonly #scratch = new ByteWriter(4096);
+  readonly #writer: ArrivalWriter;
   /** What the batch at hand has taken so far of the room of queues that refuse when they are full. */
   readonly #taken = new Map<Queue, { messages: number; bytes: number }>();
   // Filled anew for each message: it is read at once and never kept.
@@ -44,6 +42,7 @@ export class Arrivals {
     parts: { channels: Channels; deadLetters: DeadLetters; admission: Admission; handOut: HandOut },
   ) {
     this.#core = core;
+    this.#writer = new ArrivalWriter(core);
     this.#channels = parts.channels;
     this.#deadLetters = parts.deadLetters;
     this.#admission = parts.admission;
@@ -75,10 +74,10 @@ export class Arrivals {
     if (early.length > 0) {
       this.#appendEarly(operation, early, forced);
     } else if (written) {
-      const { pipeline, queues } = this.#core;
+      const { pipeline } = this.#core;
       const position = pipeline.append(pipeline.main, forced, operation);
       events?.place(position);
-      for (const outcome of outcomes) if (outcome instanceof Acceptance) queues.place(outcome.slot, position);
+      for (const outcome of outcomes) if (outcome instanceof Acceptance) this.#place(outcome, position);
     }
     const done = operation.wait();
     if (!written) {
@@ -88,6 +87,12 @@ export class Arrivals {
       else this.#core.pipeline.afterPending(operation);
     }
     return done;
+  }
+
+  #place({ slot, original }: Acceptance, base: number): void {
+    const { queues } = this.#core;
+    queues.place(slot, base);
+    if (original !== undefined) queues.live.share(queues.table.position(slot));
   }
 
   /** What goes to those who wait for it before it is durable. */
@@ -114,8 +119,9 @@ export class Arrivals {
       size: operation.size,
       slots,
       placed: (position) => {
-        for (const { slot, early: delivery } of all) {
-          if (base < 0) queues.place(slot, position);
+        for (const acceptance of all) {
+          const { slot, early: delivery } = acceptance;
+          if (base < 0) this.#place(acceptance, position);
           else if (delivery === undefined || queues.early.isOf(slot, delivery))
             queues.shift(slot, position - base);
         }
@@ -235,6 +241,9 @@ export class Arrivals {
   /** Writes the entry and takes slots; their positions are offsets until the entry has its own. */
   #write(messages: readonly OutgoingMessage[], outcomes: SendOutcome[], bytes: number, now: number): void {
     const { main } = this.#core.pipeline;
+    const arrival = this.#arrival;
+    let original: Acceptance | undefined;
+    let stored: OutgoingMessage | undefined;
     for (let i = 0; i < outcomes.length; i++) {
       const outcome = outcomes[i];
       if (!(outcome instanceof Acceptance)) continue;
@@ -248,45 +257,24 @@ export class Arrivals {
           continue;
         }
       }
-      fillArrival(this.#arrival, queue, message, now);
+      fillArrival(arrival, queue, message, now);
       if (queue.family.settings.durable) {
         if (this.#records++ === 0) main.begin(bytes + messages.length * ARRIVAL_BYTES);
         if (message.transient !== true) this.#forced = true;
-        outcome.slot = this.#writeDurable(queue, message);
+        if (original !== undefined && sharesContent(message, stored)) {
+          outcome.original = original;
+          outcome.slot = this.#writer.refer(queue, arrival, original.slot);
+        } else {
+          outcome.slot = this.#writer.store(queue, arrival, message);
+          original = outcome;
+          stored = message;
+        }
       } else {
-        outcome.slot = this.#keep(queue, message);
+        outcome.slot = this.#writer.keep(queue, arrival, message);
       }
+      setExtras(this.#core, outcome.slot, arrival);
       this.#accept(outcome, message);
     }
-  }
-
-  #writeDurable(queue: Queue, message: OutgoingMessage): number {
-    const { main } = this.#core.pipeline;
-    const arrival = this.#arrival;
-    main.u8(RecordType.send);
-    writeArrival(main, arrival);
-    const lengthAt = main.offset;
-    main.u32(0);
-    const at = main.offset;
-    encodeMessage(main, message, queue.family.base.id, arrival.sequence);
-    const length = main.offset - at;
-    main.patchU32(lengthAt, length);
-    const stored = { length, bodyBytes: message.body.length };
-    const slot = this.#core.queues.allocateUnplaced(queue, arrival, at, stored);
-    setExtras(this.#core, slot, arrival);
-    return slot;
-  }
-
-  #keep(queue: Queue, message: OutgoingMessage): number {
-    const scratch = this.#scratch;
-    scratch.length = 0;
-    encodeMessage(scratch, message, queue.family.base.id, this.#arrival.sequence);
-    const bytes = Buffer.from(scratch.buffer.subarray(0, scratch.length));
-    const stored = { length: bytes.length, bodyBytes: message.body.length };
-    const slot = this.#core.queues.allocate(queue, this.#arrival, -1, stored);
-    setExtras(this.#core, slot, this.#arrival);
-    this.#core.queues.table.keepInMemory(slot, bytes);
-    return slot;
   }
 
   #accept(outcome: Acceptance, message: OutgoingMessage): void {

@@ -149,7 +149,8 @@ export class QueueService {
 
   // These do not await what they return: a promise less for each call.
   send(messages: readonly OutgoingMessage[], options: SendOptions): Promise<readonly SendOutcome[]> {
-    if (messages.length === 0) return Promise.resolve([]);
+    if (messages.length === 0 && (options.append?.length ?? 0) + (options.acks?.length ?? 0) === 0)
+      return Promise.resolve([]);
     try {
       const sent = this.#arrivals.send(messages, options);
       this.handOut.serveDirty();

@@ -152,9 +152,11 @@ export class QueueStore {
     const position = c.position[i] as number;
     if (position < 0) return;
     const length = c.length[i] as number;
+    const isShared = this.live.isSharedAt(position);
     this.live.remove(position, length);
     c.position[i] = position + by;
     this.live.add(position + by, length);
+    if (isShared) this.live.share(position + by);
   }
 
   /** Gives up a slot whose message never came to be. */

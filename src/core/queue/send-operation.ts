@@ -24,6 +24,8 @@ export class Acceptance implements SendResult {
   delayedTo = 0;
   /** Somebody had it before it is durable. */
   early: EarlyDelivery | undefined;
+  /** The one whose stored content it shares. */
+  original: Acceptance | undefined;
   readonly dedupId: string | undefined;
   readonly #ownId: string | undefined;
 
@@ -39,7 +41,7 @@ export class Acceptance implements SendResult {
 
   // Minting costs more than all else here, and few senders look.
   get id(): string {
-    return this.#ownId ?? mintedId(this.queue.family.base.id, this.sequence);
+    return this.#ownId ?? this.original?.id ?? mintedId(this.queue.family.base.id, this.sequence);
   }
 }
 

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import type { ChannelName } from '../../../src/core/channel-name.js';
 import { MemoryJournal } from '../../../src/journal/memory/index.js';
-import { RawAmqp } from '../../support/raw-amqp.js';
+import { RawAmqp, table } from '../../support/raw-amqp.js';
 import type { AmqpServer } from './amqp-server.js';
 import { startAmqpServer } from './amqp-server.js';
 
@@ -45,6 +45,20 @@ describe('a transaction', () => {
     const after = await startAmqpServer({ journal: new MemoryJournal({ image: server.journal.image() }) });
     expect(counts(after)).toEqual([0, 1, 1]);
     await after.stop();
+    await raw.close();
+    await server.stop();
+  });
+
+  it('has its streams in the same entry as its queues and acknowledgements', async () => {
+    const server = await startAmqpServer();
+    const raw = await committing(server);
+    await raw.declare('s', { durable: true, arguments: table({ 'x-queue-type': 'stream' }) });
+    raw.publish('s', 'three', { properties: persistent });
+    const before = server.journal.stats().entries;
+    expect(await raw.call(1, 'tx.commit', {})).toBe('tx.commit-ok');
+    expect(server.journal.stats().entries - before).toBe(1);
+    expect(counts(server)).toEqual([0, 1, 1]);
+    expect(server.broker.logStats('amqp.default.s' as ChannelName)?.lastSequence).toBe(1);
     await raw.close();
     await server.stop();
   });

@@ -1,6 +1,10 @@
 import type { OutgoingMessage } from '../../../core/message.js';
-import type { LeaseToken, SendOutcome } from '../../../core/queue/types.js';
+import type { LeaseToken } from '../../../core/queue/types.js';
 import type { AmqpChannel } from '../channel/amqp-channel.js';
+import type { Queue } from '../topology/types.js';
+
+/** In place of a count: the publish reached nothing, so nothing can go wrong with it. */
+export const UNROUTED = -1;
 
 /** A batch that is one transaction: all of it or nothing, with acknowledgements. */
 export interface Commit {
@@ -11,22 +15,35 @@ export interface Commit {
 /** Publishes handed to the broker in one call. Three lists of equal length, one place a publish. */
 export class Batch {
   readonly messages: OutgoingMessage[] = [];
-  /** Messages for streams: they are appended to their logs. */
-  events: OutgoingMessage[] = [];
+  /** Messages for streams: they are appended to their logs, in the same entry. */
+  readonly events: OutgoingMessage[] = [];
   readonly channels: AmqpChannel[] = [];
   /** Confirm numbers; 0 without confirms. */
   readonly numbers: number[] = [];
-  /** How many of the messages are this publish's: one for each queue it reached. */
+  /** How many of the messages are this publish's: one for each queue it reached, streams apart. */
   readonly counts: number[] = [];
   bytes = 0;
-  /** Body bytes counted once for each queue. */
+  /** Bytes of bodies and properties, counted once for each queue. */
   sentBytes = 0;
   ended = false;
   commit: Commit | undefined;
   /** Set when this batch is a part of one publish to very many queues. */
   spread: Spread | undefined;
-  /** What was stored already of a batch that is tried again. */
-  outcomes: readonly SendOutcome[] | undefined;
+
+  /** Adds the messages of one publish, each for the queue at its place. */
+  add(
+    channel: AmqpChannel,
+    number: number,
+    queues: readonly Queue[],
+    messages: readonly OutgoingMessage[],
+  ): void {
+    const before = this.messages.length;
+    for (let i = 0; i < messages.length; i++)
+      (queues[i]?.type === 'stream' ? this.events : this.messages).push(messages[i] as OutgoingMessage);
+    this.channels.push(channel);
+    this.numbers.push(number);
+    this.counts.push(messages.length === 0 ? UNROUTED : this.messages.length - before);
+  }
 }
 
 /** One publish that takes several batches: its outcome is known when all of them have theirs. */

@@ -1,7 +1,7 @@
 import type { Clock, Timer } from '../../../base/clock.js';
 import type { Broker } from '../../../core/broker-api.js';
 import { BrokerError } from '../../../core/errors.js';
-import type { Origin, OutgoingMessage } from '../../../core/message.js';
+import type { OutgoingMessage } from '../../../core/message.js';
 import type { LeaseToken, SendOutcome } from '../../../core/queue/types.js';
 import type { AccessPolicy, Identity } from '../access/access-policy.js';
 import type { AmqpChannel } from '../channel/amqp-channel.js';
@@ -18,7 +18,7 @@ import type { FrameWriter } from '../wire/frame-writer.js';
 import { decodeProperties, encodeProperties } from '../wire/properties.js';
 import { ReplyError } from '../wire/reply.js';
 import type { Spread } from './batch.js';
-import { Batch } from './batch.js';
+import { Batch, UNROUTED } from './batch.js';
 import { withoutGone, type Taken } from './gone-queues.js';
 import { keysOf, PublishRouter } from './publish-router.js';
 
@@ -43,9 +43,17 @@ export interface PublisherHost {
 /** RabbitMQ hands a message to a waiting consumer before the disk has it, and confirms it when the disk does. */
 const EARLY = { early: true };
 
-/** Whether one publish is more than one batch should be. */
-function isWide(queues: number, bodyBytes: number): boolean {
-  return queues > AMQP_LIMITS.widePublish || queues * bodyBytes > AMQP_LIMITS.batchBytes;
+/** One publish, read. */
+interface Published {
+  readonly publish: PublishMethod;
+  readonly read: PublishProperties;
+  readonly body: Buffer;
+}
+
+/** For how many queues one batch takes a publish. */
+function queuesPerBatch({ read, body }: Published): number {
+  const fitting = Math.floor(AMQP_LIMITS.widePublishBytes / (body.length + read.bytes.length));
+  return Math.max(1, Math.min(AMQP_LIMITS.widePublish, fitting));
 }
 
 /**
@@ -88,41 +96,27 @@ export class Publisher {
     const queues = this.#router.route(publish, read);
     const replied =
       queues.length === 0 || read.extraKeys.length > 0 ? this.#reply(publish, read, body) : false;
+    const content = { publish, read, body };
     this.published++;
     if (channel.transaction !== undefined) {
       if (replied && queues.length === 0) return;
-      this.#holdBack(channel.transaction, queues, { publish, read, body });
+      this.#holdBack(channel.transaction, queues, content);
       return;
     }
     const number = channel.confirms?.take() ?? 0;
     if (queues.length === 0 && publish.args.mandatory && !replied) this.#return(channel, publish, read, body);
-    if (queues.length > 1 && isWide(queues.length, body.length)) {
-      this.#publishWide(channel, number, queues, { publish, read, body });
+    if (queues.length > 1 && queues.length > queuesPerBatch(content)) {
+      this.#publishWide(channel, number, queues, content);
       return;
     }
     const batch = this.#batch;
-    let count = 0;
-    if (queues.length > 0) {
-      const origin = this.#router.origin(publish, read);
-      for (const queue of queues) {
-        const message = this.#message(queue, origin, read, body);
-        if (queue.type === 'stream') {
-          batch.events.push(message);
-        } else {
-          batch.messages.push(message);
-          count++;
-        }
-      }
-    }
+    batch.add(channel, number, queues, this.#messages(queues, content));
     channel.publishesInFlight++;
-    batch.channels.push(channel);
-    batch.numbers.push(number);
-    batch.counts.push(count);
     batch.bytes += body.length;
-    batch.sentBytes += body.length * queues.length;
+    batch.sentBytes += (body.length + read.bytes.length) * queues.length;
     this.#pendingBytes += body.length;
-    if (batch.messages.length >= AMQP_LIMITS.batchMessages || batch.sentBytes >= AMQP_LIMITS.batchBytes)
-      this.flush();
+    const count = batch.messages.length + batch.events.length;
+    if (count >= AMQP_LIMITS.batchMessages || batch.sentBytes >= AMQP_LIMITS.batchBytes) this.flush();
   }
 
   /** 406 when a publish says it is somebody else's. */
@@ -133,30 +127,17 @@ export class Publisher {
   }
 
   /** One publish to so many queues that it takes several sends: each within the broker's bounds of a batch. */
-  #publishWide(
-    channel: AmqpChannel,
-    number: number,
-    queues: readonly Queue[],
-    content: { readonly publish: PublishMethod; readonly read: PublishProperties; readonly body: Buffer },
-  ): void {
+  #publishWide(channel: AmqpChannel, number: number, queues: readonly Queue[], content: Published): void {
     this.flush();
-    const { read, body } = content;
-    const origin = this.#router.origin(content.publish, read);
-    const most = Math.max(1, Math.floor(AMQP_LIMITS.batchBytes / Math.max(1, body.length)));
-    const step = Math.min(AMQP_LIMITS.widePublish, most);
+    const { body } = content;
+    const step = queuesPerBatch(content);
     const spread: Spread = { parts: Math.ceil(queues.length / step), stored: true };
     this.#pendingBytes += body.length;
     channel.publishesInFlight++;
     for (let from = 0; from < queues.length; from += step) {
       const batch = this.#batch;
-      for (const queue of queues.slice(from, from + step)) {
-        const message = this.#message(queue, origin, read, body);
-        if (queue.type === 'stream') batch.events.push(message);
-        else batch.messages.push(message);
-      }
-      batch.channels.push(channel);
-      batch.numbers.push(number);
-      batch.counts.push(batch.messages.length);
+      const some = queues.slice(from, from + step);
+      batch.add(channel, number, some, this.#messages(some, content));
       batch.spread = spread;
       // The body is pending until the last part has its outcome.
       if (from + step >= queues.length) batch.bytes = body.length;
@@ -186,33 +167,36 @@ export class Publisher {
     return taken;
   }
 
-  #message(queue: Queue, origin: Origin, read: PublishProperties, body: Buffer): OutgoingMessage {
-    return {
-      channel: queue.channel,
-      body,
-      clientId: this.#host.identity.user,
-      policy: read.policy,
-      origin,
-      priority: read.priority,
-      transient: read.transient,
-    };
+  /** One for each queue: all but the first are copies, so that the content is stored once. */
+  #messages(queues: readonly Queue[], { publish, read, body }: Published): OutgoingMessage[] {
+    const messages = new Array<OutgoingMessage>(queues.length);
+    if (queues.length === 0) return messages;
+    const origin = this.#router.origin(publish, read);
+    for (let i = 0; i < queues.length; i++) {
+      messages[i] = {
+        channel: (queues[i] as Queue).channel,
+        body,
+        clientId: this.#host.identity.user,
+        policy: read.policy,
+        origin,
+        priority: read.priority,
+        transient: read.transient,
+        copyOf: i === 0 ? undefined : messages[0],
+      };
+    }
+    return messages;
   }
 
   /** In a transaction: routed now, sent and returned at its commit. */
-  #holdBack(
-    transaction: Transaction,
-    queues: readonly Queue[],
-    content: { readonly publish: PublishMethod; readonly read: PublishProperties; readonly body: Buffer },
-  ): void {
+  #holdBack(transaction: Transaction, queues: readonly Queue[], content: Published): void {
     const { publish, read, body } = content;
-    const origin = this.#router.origin(publish, read);
     const returned = queues.length === 0 && publish.args.mandatory;
     if (returned) this.returned++;
     transaction.publish({
       exchange: publish.args.exchange,
       keys: keysOf(publish, read),
       queues,
-      messages: queues.map((queue) => this.#message(queue, origin, read, body)),
+      messages: this.#messages(queues, content),
       returned: returned ? { route: publish.route, properties: read.bytes, body } : undefined,
       bytes: body.length * Math.max(queues.length, 1),
     });
@@ -233,7 +217,7 @@ export class Publisher {
     return new Promise((done) => {
       const batch = new Batch();
       batch.messages.push(...messages);
-      batch.events = [...events];
+      batch.events.push(...events);
       batch.commit = { acks, done };
       if (this.blocked) this.#held.push(batch);
       else this.#send(batch);
@@ -264,47 +248,22 @@ export class Publisher {
       this.#done(batch, []);
       return;
     }
-    const sent = batch.events.length === 0 ? this.#sendMessages(batch) : this.#sendBoth(batch);
-    sent.then(
+    this.#store(batch).then(
       (outcomes) => this.#onOutcomes(batch, outcomes),
       (caught: unknown) => this.#onRefused(batch, caught),
     );
   }
 
-  #sendMessages(batch: Batch): Promise<readonly SendOutcome[]> {
-    const { commit } = batch;
-    const options = commit === undefined ? EARLY : { allOrNothing: true, acks: commit.acks };
-    return this.#host.broker.send(batch.messages, options);
-  }
-
-  /**
-   * Queues and streams are written in two entries. In a transaction the streams follow once the queues have taken theirs. What was
-   * stored is not stored again when the batch is tried again.
-   */
-  async #sendBoth(batch: Batch): Promise<readonly SendOutcome[]> {
+  /** Queues, streams and the acknowledgements of a transaction: one entry. */
+  #store({ messages, events, commit }: Batch): Promise<readonly SendOutcome[]> {
     const { broker } = this.#host;
-    const append = async (): Promise<void> => {
-      // A stream that was deleted meanwhile takes nothing, like a queue.
-      const events = batch.events.filter((event) => broker.logStats(event.channel) !== undefined);
-      if (events.length > 0) await broker.append(events);
-      batch.events = [];
-    };
-    const send = async (): Promise<readonly SendOutcome[]> => {
-      batch.outcomes ??= batch.messages.length === 0 ? [] : await this.#sendMessages(batch);
-      return batch.outcomes;
-    };
-    if (batch.commit !== undefined) {
-      if (batch.messages.length === 0 && batch.outcomes === undefined && batch.commit.acks.length > 0) {
-        await broker.settle({ tokens: batch.commit.acks, settlement: { kind: 'ack' }, durable: true });
-      }
-      const outcomes = await send();
-      if (outcomes.every((outcome) => outcome.ok)) await append();
-      return outcomes;
-    }
-    const [sent, appended] = await Promise.allSettled([send(), append()]);
-    if (sent.status === 'rejected') throw sent.reason;
-    if (appended.status === 'rejected') throw appended.reason;
-    return sent.value;
+    if (commit === undefined && events.length === 0) return broker.send(messages, EARLY);
+    // A stream that was deleted meanwhile takes nothing, like a queue.
+    const append = events.filter((event) => broker.logStats(event.channel) !== undefined);
+    return broker.send(
+      messages,
+      commit === undefined ? { append } : { append, allOrNothing: true, acks: commit.acks },
+    );
   }
 
   #onOutcomes(batch: Batch, outcomes: readonly SendOutcome[]): void {
@@ -367,7 +326,7 @@ export class Publisher {
       }
       run++;
       const count = counts[i] ?? 0;
-      let stored = outcomes !== undefined || count === 0;
+      let stored = outcomes !== undefined || count === UNROUTED;
       for (const end = at + count; at < end; at++) if (outcomes?.[at]?.ok === false) stored = false;
       const number = numbers[i] ?? 0;
       if (number > 0) channel.confirms?.resolve(number, stored);

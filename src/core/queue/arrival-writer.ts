@@ -1,0 +1,66 @@
+import { ByteWriter } from '../../base/bytes.js';
+import type { CoreContext } from '../core-context.js';
+import type { OutgoingMessage } from '../message.js';
+import { encodeMessage } from '../message-codec.js';
+import { RecordType, writeArrival, type Arrival } from '../partition/records.js';
+import type { Queue } from './family.js';
+
+const SCRATCH_BYTES = 4096;
+
+/**
+ * Puts the content of an arriving message where it stays, and takes its slot. Positions in the main entry are offsets until the entry
+ * has its own.
+ */
+export class ArrivalWriter {
+  readonly #core: CoreContext;
+  readonly #scratch = new ByteWriter(SCRATCH_BYTES);
+
+  constructor(core: CoreContext) {
+    this.#core = core;
+  }
+
+  /** Into the open main entry. */
+  store(queue: Queue, arrival: Arrival, message: OutgoingMessage): number {
+    const { main } = this.#core.pipeline;
+    main.u8(RecordType.send);
+    writeArrival(main, arrival);
+    const lengthAt = main.offset;
+    main.u32(0);
+    const at = main.offset;
+    encodeMessage(main, message, queue.family.base.id, arrival.sequence);
+    const length = main.offset - at;
+    main.patchU32(lengthAt, length);
+    return this.#core.queues.allocateUnplaced(queue, arrival, at, { length, bodyBytes: message.body.length });
+  }
+
+  /** As a reference to the content of slot `original`, which lies in the same entry. */
+  refer(queue: Queue, arrival: Arrival, original: number): number {
+    const { queues, pipeline } = this.#core;
+    const { main } = pipeline;
+    const at = queues.table.position(original);
+    const length = queues.table.length(original);
+    main.u8(RecordType.copy);
+    writeArrival(main, arrival);
+    main.u32(at);
+    main.u32(length);
+    return queues.allocateUnplaced(queue, arrival, at, {
+      length,
+      bodyBytes: queues.table.bodyBytes(original),
+    });
+  }
+
+  /** In memory, off the journal. */
+  keep(queue: Queue, arrival: Arrival, message: OutgoingMessage): number {
+    const { queues } = this.#core;
+    const scratch = this.#scratch;
+    scratch.length = 0;
+    encodeMessage(scratch, message, queue.family.base.id, arrival.sequence);
+    const bytes = Buffer.from(scratch.buffer.subarray(0, scratch.length));
+    const slot = queues.allocate(queue, arrival, -1, {
+      length: bytes.length,
+      bodyBytes: message.body.length,
+    });
+    queues.table.keepInMemory(slot, bytes);
+    return slot;
+  }
+}
