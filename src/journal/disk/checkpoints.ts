@@ -3,7 +3,7 @@ import { crc32 } from 'node:zlib';
 import type { Log } from '../../base/log.js';
 import type { Checkpoint, Position } from '../../core/ports/journal.js';
 import type { FileLayer } from './file-layer.js';
-import { readWhole, STEP_BYTES, writeWhole } from './files.js';
+import { readWhole, STEP_BYTES, withFile, writeWhole } from './files.js';
 import { checkpointName, parseCheckpointName } from './layout.js';
 
 /**
@@ -53,12 +53,17 @@ export class Checkpoints {
     let found: Checkpoint | undefined;
     for (const position of positions.reverse()) {
       const path = join(this.#directory, checkpointName(position));
+      if (found !== undefined) {
+        // Kept to fall back to, and read only then.
+        this.#known.unshift({ position, bytes: await dataBytesOf(this.#files, path) });
+        continue;
+      }
       const data = await readCheckpoint(this.#files, path, position);
       if (data === undefined) {
         this.#log.error('a checkpoint is damaged, trying an older one', { path });
         continue;
       }
-      found ??= { position, data };
+      found = { position, data };
       this.#known.unshift({ position, bytes: data.byteLength });
     }
     return found;
@@ -82,6 +87,12 @@ export class Checkpoints {
       await this.#files.remove(join(this.#directory, checkpointName(position)));
     }
   }
+}
+
+/** Bytes of data by the length of the file; 0 when that cannot be told. */
+async function dataBytesOf(files: FileLayer, path: string): Promise<number> {
+  const size = await withFile(files, path, (file) => file.size()).catch(() => 0);
+  return Math.max(0, size - HEADER_BYTES - TRAILER_BYTES);
 }
 
 /** Positions of the checkpoint files, rising. */

@@ -20,15 +20,29 @@ export async function writable<T>(directory: string, act: () => Promise<T>): Pro
   }
 }
 
-export async function readWhole(files: FileLayer, path: string): Promise<Buffer> {
+/** Opens a file for reading for as long as `use` takes. */
+export async function withFile<T>(
+  files: FileLayer,
+  path: string,
+  use: (file: StoreFile) => Promise<T>,
+): Promise<T> {
   const file = await files.open(path, 'read');
   try {
-    const data = Buffer.allocUnsafeSlow(await file.size());
-    const count = await file.read(data, 0);
-    return data.subarray(0, count);
+    return await use(file);
   } finally {
     await file.close();
   }
+}
+
+/** Up to `length` bytes from `offset` on, in memory of their own. */
+export async function readChunk(file: StoreFile, offset: number, length: number): Promise<Buffer> {
+  const chunk = Buffer.allocUnsafeSlow(length);
+  const count = await file.read(chunk, offset);
+  return count === length ? chunk : chunk.subarray(0, count);
+}
+
+export function readWhole(files: FileLayer, path: string): Promise<Buffer> {
+  return withFile(files, path, async (file) => readChunk(file, 0, await file.size()));
 }
 
 /** Writes a file so that its name stands for all of it or nothing: under another name first, synced, then renamed. */

@@ -1,5 +1,5 @@
 import { join } from 'node:path';
-import type { Position } from '../../core/ports/journal.js';
+import { ENTRY_HEADER_BYTES, type Position } from '../../core/ports/journal.js';
 import {
   ABSENT,
   BEGIN,
@@ -13,10 +13,9 @@ import {
   syncedBelowOf,
 } from './entry.js';
 import type { FileLayer, StoreFile } from './file-layer.js';
+import { readChunk, withFile } from './files.js';
 import { parseSegmentName, segmentName } from './layout.js';
-
-/** Bytes read in one step of a scan. */
-const CHUNK_BYTES = 4 << 20;
+import { CHUNK_BYTES, ReadAhead } from './read-ahead.js';
 
 /** A segment file as it is found. */
 export interface FoundSegment {
@@ -68,41 +67,48 @@ export async function findSegments(
   return found.sort((a, b) => a.extent - b.extent || a.epoch - b.epoch);
 }
 
-/** Visits whole entries one after the other. Returns where it stopped and why. */
-export async function walkSegment(
-  files: FileLayer,
-  options: WalkOptions,
-): Promise<{ readonly end: Position; readonly stop: Stop }> {
-  const { segment, to, visit } = options;
-  return withFile(files, segment.path, async (file) => {
-    let position = options.from;
-    let wanted = CHUNK_BYTES;
-    for (;;) {
-      if (to !== undefined && position >= to) return { end: position, stop: 'end' };
-      const offset = position - segment.start;
-      const chunk = await readChunk(file, offset, Math.min(wanted, Math.max(0, segment.size - offset)));
-      const atEnd = offset + chunk.length >= segment.size;
-      wanted = CHUNK_BYTES;
-      let at = 0;
-      while (to === undefined || position < to) {
-        const length = inspectEntry(chunk, at, position, segment.epoch);
-        if (length > 0) {
-          visit(chunk, at, position, length);
-          at += length;
-          position += length;
-          continue;
-        }
-        if (length === SHORT && !atEnd) {
-          // The rest of this entry is in the next chunk, or in a larger one when it was the first.
-          if (at === 0) wanted = claimedLength(chunk, 0);
-          break;
-        }
-        const nothing =
-          length === ABSENT || (length === SHORT && !holdsHeader(chunk, at, position, segment.epoch));
-        return { end: position, stop: nothing ? 'absent' : 'damaged' };
-      }
-    }
+/** Where a walk stopped, and why. */
+interface Walked {
+  readonly end: Position;
+  readonly stop: Stop;
+}
+
+/** Visits whole entries one after the other. */
+export function walkSegment(files: FileLayer, options: WalkOptions): Promise<Walked> {
+  return withFile(files, options.segment.path, (file) => {
+    const chunks = new ReadAhead(file, options.segment.size);
+    return walk(chunks, options).finally(() => chunks.idle());
   });
+}
+
+async function walk(chunks: ReadAhead, { segment, from, to, visit }: WalkOptions): Promise<Walked> {
+  let position = from;
+  let wanted = ENTRY_HEADER_BYTES;
+  for (;;) {
+    if (to !== undefined && position >= to) return { end: position, stop: 'end' };
+    const offset = position - segment.start;
+    const chunk = await chunks.from(offset, wanted);
+    const atEnd = offset + chunk.length >= segment.size;
+    wanted = ENTRY_HEADER_BYTES;
+    let at = 0;
+    while (to === undefined || position < to) {
+      const length = inspectEntry(chunk, at, position, segment.epoch);
+      if (length > 0) {
+        visit(chunk, at, position, length);
+        at += length;
+        position += length;
+        continue;
+      }
+      if (length === SHORT && !atEnd) {
+        // The rest of this entry is in the next chunk, or in a larger one when it was the first.
+        if (at === 0) wanted = claimedLength(chunk, 0);
+        break;
+      }
+      const nothing =
+        length === ABSENT || (length === SHORT && !holdsHeader(chunk, at, position, segment.epoch));
+      return { end: position, stop: nothing ? 'absent' : 'damaged' };
+    }
+  }
 }
 
 /** What lies behind a place where the entries stop. */
@@ -168,19 +174,4 @@ async function lengthAt(
 /** True when a header that belongs here stands at `at`, whatever follows it. */
 function holdsHeader(bytes: Buffer, at: number, position: Position, epoch: number): boolean {
   return bytes.length - at >= 24 && inspectEntry(bytes.subarray(at), 0, position, epoch) !== ABSENT;
-}
-
-async function readChunk(file: StoreFile, offset: number, length: number): Promise<Buffer> {
-  const chunk = Buffer.allocUnsafeSlow(length);
-  const count = await file.read(chunk, offset);
-  return count === length ? chunk : chunk.subarray(0, count);
-}
-
-async function withFile<T>(files: FileLayer, path: string, use: (file: StoreFile) => Promise<T>): Promise<T> {
-  const file = await files.open(path, 'read');
-  try {
-    return await use(file);
-  } finally {
-    await file.close();
-  }
 }
