@@ -10,6 +10,11 @@ export function coreLimits({ store }: Config): Partial<CoreLimits> {
   const heapBytes = getHeapStatistics().heap_size_limit;
   return {
     memoryBytesMax: store.memoryMaxBytes || Infinity,
+    logRetention: {
+      retentionMs: store.maxRetention * 60_000,
+      retentionCount: store.maxMessages,
+      retentionBytes: store.maxQueueSize,
+    },
     backlogBytesMax: Math.min(DEFAULT_CORE_LIMITS.backlogBytesMax, Math.floor(heapBytes * BACKLOG_PART)),
   };
 }

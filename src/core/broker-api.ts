@@ -16,6 +16,7 @@ import type {
   SendOutcome,
   SettleRequest,
   SettleResult,
+  Shortage,
 } from './queue/types.js';
 import type {
   AppendResult,
@@ -46,6 +47,8 @@ export interface Broker {
   // Queues ---------------------------------------------------------------------------------------------------
   /** Stores a batch as one atomic entry; resolves when it is durable. Outcomes stand at their message's place. */
   send(messages: readonly OutgoingMessage[], options?: SendOptions): Promise<readonly SendOutcome[]>;
+  /** What sends are refused for want of now; empty while they are taken. */
+  shortages(): readonly Shortage[];
   receive(request: ReceiveRequest): Promise<readonly Delivery[]>;
   /** Throws `not-found`, `forbidden` (exclusive). */
   consume(request: ConsumeRequest): Consumer;

@@ -51,6 +51,7 @@ import type {
   SendOutcome,
   SettleRequest,
   SettleResult,
+  Shortage,
 } from './queue/types.js';
 import { Changes } from './registry/changes.js';
 import { OwnedRegistry } from './registry/owned-registry.js';
@@ -249,6 +250,10 @@ class LocalBroker implements OpenBroker {
   send(messages: readonly OutgoingMessage[], options: SendOptions = {}): Promise<readonly SendOutcome[]> {
     if (!this.#core.tenure.held) return Promise.reject(notOwner());
     return this.#queues.send(messages, options);
+  }
+
+  shortages(): readonly Shortage[] {
+    return this.#queues.admission.shortages();
   }
 
   remembers(channel: ChannelName, dedupId: string): boolean {

@@ -1,6 +1,7 @@
 import type { Clock } from '../base/clock.js';
 import type { Log } from '../base/log.js';
 import type { Scheduler, Timeouts } from '../base/scheduler.js';
+import { DEFAULT_LOG_SETTINGS, type LogSettings } from './log/types.js';
 import type { Translator } from './message.js';
 import type { Pipeline } from './partition/pipeline.js';
 import type { Journal } from './ports/journal.js';
@@ -52,6 +53,8 @@ export interface CoreLimits {
   readonly deliveriesPerTurnMax: number;
   /** Ids one dedup window remembers; the oldest go first. */
   readonly dedupIdsMax: number;
+  /** Retention of logs that were made without settings. */
+  readonly logRetention: LogSettings;
   /** Events and messages that a rewind looks at, or puts back, in one turn of the event loop. */
   readonly rewindSliceMax: number;
   /** Journal bytes after which a checkpoint is written (or one and a half times the size of the last one, if larger). */
@@ -74,6 +77,7 @@ export const DEFAULT_CORE_LIMITS: CoreLimits = {
   backlogBytesMax: 256 * 1024 * 1024,
   deliveriesPerTurnMax: 1_000,
   dedupIdsMax: 1_000_000,
+  logRetention: DEFAULT_LOG_SETTINGS,
   rewindSliceMax: 10_000,
   checkpointEveryBytes: 128 * 1024 * 1024,
   cleanBelowShare: 0.4,

@@ -8,7 +8,19 @@ import {
   switchSetting,
   wholeSetting,
 } from '../kit/shapes/settings.js';
-import { structure, textLike } from '../kit/shapes/shapes.js';
+import { filledText, structure, textLike } from '../kit/shapes/shapes.js';
+
+const CAPABILITIES: readonly string[] = [
+  'publisher_confirms',
+  'exchange_exchange_bindings',
+  'basic.nack',
+  'consumer_cancel_notify',
+  'connection.blocked',
+  'consumer_priorities',
+  'authentication_failure_close',
+  'per_consumer_qos',
+  'direct_reply_to',
+];
 
 /** Settings of the AMQP 0-9-1 connector: `CONNECTORS_AMQP_…`. */
 export const amqpConfigSchema = v.object({
@@ -64,6 +76,16 @@ export const amqpConfigSchema = v.object({
   managementPort: portSetting(15_672, 'Port of the management API.'),
   webSocketEnable: switchSetting('Serve AMQP over WebSocket, for browsers.'),
   webSocketPort: portSetting(15_678, 'Port for AMQP over WebSocket (subprotocol `amqp`).'),
+  serverProduct: setting(
+    filledText,
+    'RabbitMQ',
+    'Product in the greeting; kombu and others choose features by it.',
+  ),
+  serverCapabilities: setting(
+    textLike(/^[\w.-]{1,128}(,[\w.-]{1,128})*$/, 'names with commas between them'),
+    CAPABILITIES.join(','),
+    'Capabilities in the greeting. One that is left out is still served to a client that uses it.',
+  ),
   serverVersion: setting(
     textLike(/^\d+\.\d+\.\d+$/, 'three numbers with dots, such as 3.13.7'),
     '3.13.7',

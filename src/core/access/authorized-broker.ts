@@ -25,6 +25,7 @@ import type {
   SendOutcome,
   SettleRequest,
   SettleResult,
+  Shortage,
 } from '../queue/types.js';
 import type { Change, RegistryView } from '../registry/types.js';
 import { AllowedWaits } from './allowed-waits.js';
@@ -86,6 +87,10 @@ export class AuthorizedBroker implements Broker {
       const error = refusals.get(place);
       return error === undefined ? (outcomes[next++] as SendOutcome) : { ok: false, error };
     });
+  }
+
+  shortages(): readonly Shortage[] {
+    return this.#broker.shortages();
   }
 
   /** What is refused, by place; undefined when nothing is. */

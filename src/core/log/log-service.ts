@@ -23,7 +23,7 @@ import type {
   StartPosition,
   SubscribeRequest,
 } from './types.js';
-import { DEFAULT_LOG_SETTINGS } from './types.js';
+import { INHERITED_LOG_SETTINGS } from './types.js';
 
 const OPENING_ARENA_BYTES = 16 * 1024;
 
@@ -69,6 +69,8 @@ export class LogService {
   }
 
   adopt(log: EventLog): EventLog {
+    if (log.settings.inherited === true)
+      log.settings = { ...this.#core.limits.logRetention, inherited: true };
     this.byId.set(log.id, log);
     this.byName.set(log.name, log);
     return log;
@@ -127,7 +129,7 @@ export class LogService {
     const log = this.find(name);
     if (log !== undefined) return log;
     if (!createMissing) throw new BrokerError('not-found', `no log '${name}'`);
-    return this.open(this.#queues.channels.resolve(name), DEFAULT_LOG_SETTINGS);
+    return this.open(this.#queues.channels.resolve(name), INHERITED_LOG_SETTINGS);
   }
 
   /** Something was appended. Age alone is looked at when the oldest event is due, and not with every append. */

@@ -6,9 +6,12 @@ export interface LogSettings {
   readonly retentionMs: number;
   readonly retentionCount: number;
   readonly retentionBytes: number;
+  /** Nobody gave it settings: its bounds are the broker's `logRetention`, as that is at each start. */
+  readonly inherited?: true;
 }
 
 export const DEFAULT_LOG_SETTINGS: LogSettings = { retentionMs: 0, retentionCount: 0, retentionBytes: 0 };
+export const INHERITED_LOG_SETTINGS: LogSettings = { ...DEFAULT_LOG_SETTINGS, inherited: true };
 
 export interface LogEvent {
   readonly channel: ChannelName;

@@ -203,7 +203,8 @@ export class Housekeeping {
       return offset;
     });
     await new Promise<void>((resolve, reject) => {
-      const base = pipeline.append(w, false, {
+      // Forced, since it is waited for: an unforced entry goes out by a timer, and no timer keeps a closing process alive.
+      const base = pipeline.append(w, true, {
         position: -1,
         commit: () => {
           offsets.forEach((offset, i) => {

@@ -3,6 +3,7 @@ import { BrokerError } from '../errors.js';
 import { sharesContent, type OutgoingMessage } from '../message.js';
 import { BEHIND, isBehind } from '../partition/backlog.js';
 import { SLOT_BYTES } from './message-table.js';
+import type { Shortage } from './types.js';
 
 // What objects take on the heap, measured with names of usual length and rounded up.
 const QUEUE_BYTES = 2048;
@@ -41,6 +42,14 @@ export class Admission {
   /** Why nothing more is taken now, or undefined. */
   shortage(): string | undefined {
     return this.#core.journal.shortage ?? this.#ownShortage();
+  }
+
+  /** The same by kind. */
+  shortages(): Shortage[] {
+    const short: Shortage[] = [];
+    if (this.#core.journal.shortage !== undefined || isBehind(this.#core)) short.push('disk');
+    if (this.memoryBytes > this.#core.limits.memoryBytesMax) short.push('memory');
+    return short;
   }
 
   #ownShortage(): string | undefined {

@@ -14,6 +14,11 @@ export interface DeadLetterSettings {
   readonly maxReceiveCount?: number | undefined;
   /** Which reasons are dead-lettered; others are dropped. */
   readonly reasons: readonly DeadLetterReason[];
+  /**
+   * Messages of an ordered sub-channel that have had their deliveries leave in its order, however they come back: when the last of their
+   * batch has come back, else at the next hand-out.
+   */
+  readonly inOrder?: boolean;
 }
 
 /** How long a message that was given back, or whose lease ran out, waits until it is handed out again. */
@@ -147,6 +152,9 @@ export interface SendOptions {
   readonly early?: boolean;
 }
 
+/** `disk`: the journal is full, fails or does not keep up. `memory`: the watermark is passed. */
+export type Shortage = 'disk' | 'memory';
+
 /** `auto`: removed as handed out. Otherwise a lease of `leaseMs` (0 = until settled, or until a restart returns it). */
 export type HandOut = { readonly kind: 'auto' } | { readonly kind: 'lease'; readonly leaseMs: number };
 
@@ -161,6 +169,8 @@ export interface ReceiveRequest {
   readonly handOut: HandOut;
   /** Most messages of one sub-channel in one answer. Absent: no bound of its own. */
   readonly perSubChannelMax?: number;
+  /** It gets no more than brings the family to so many leases, and waits for room as for messages. Absent: no bound. */
+  readonly inFlightMax?: number;
   readonly createMissing?: boolean;
   /** Ends the wait; messages already picked go back to their place, uncounted. The promise then gives []. */
   readonly signal?: AbortSignal | undefined;

@@ -5,7 +5,7 @@ import { BrokerError } from '../errors.js';
 import type { EventLog } from '../log/event-log.js';
 import type { LogService } from '../log/log-service.js';
 import type { LogSettings } from '../log/types.js';
-import { DEFAULT_LOG_SETTINGS } from '../log/types.js';
+import { DEFAULT_LOG_SETTINGS, INHERITED_LOG_SETTINGS } from '../log/types.js';
 import { EntryWriter } from '../partition/entry-writer.js';
 import { ChannelKind, RecordType, writeOpenChannel } from '../partition/records.js';
 import type { Family } from '../queue/family.js';
@@ -155,7 +155,10 @@ export class ChangeSteps {
       case 'delete-queue':
         return this.#deleteQueue(change.channel);
       case 'create-log':
-        return this.#createLog(change.channel, { ...DEFAULT_LOG_SETTINGS, ...change.settings });
+        return this.#createLog(change.channel, {
+          ...DEFAULT_LOG_SETTINGS,
+          ...(change.settings ?? INHERITED_LOG_SETTINGS),
+        });
       case 'update-log':
         return this.#updateLog(this.#log(change.channel), change.settings);
       case 'delete-log':
@@ -286,7 +289,10 @@ export class ChangeSteps {
   }
 
   #updateLog(log: EventLog, partial: Partial<EventLog['settings']>): Step {
-    const settings = { ...log.settings, ...partial };
+    const settings = {
+      ...(log.settings.inherited === true ? DEFAULT_LOG_SETTINGS : log.settings),
+      ...partial,
+    };
     return {
       version: 0,
       write: (w) => {

@@ -68,6 +68,12 @@ function faultsOf(given: Given): readonly string[] {
 }
 
 describe('settings of a schema', () => {
+  it('take a unit where they count bytes, and only there', () => {
+    expect(load({ environment: { GRPC_BODY_LIMIT: '2M' } }).config.grpc.bodyLimit).toBe(2 << 20);
+    expect(load({ yaml: 'grpc: { bodyLimit: 64 KiB }' }).config.grpc.bodyLimit).toBe(64 << 10);
+    expect(faultsOf({ environment: { GRPC_PORT: '2K', GRPC_BODY_LIMIT: '2X' } })).toHaveLength(2);
+  });
+
   it('have an environment name, a flag and a key derived from their place', () => {
     const setting = settings.find(({ key }) => key === 'connectors.aws.accountId');
     expect(setting).toMatchObject({

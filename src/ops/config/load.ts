@@ -98,11 +98,21 @@ function wordsOf(setting: Setting): string {
 const TRUE = new Set(['true', '1', 'yes', 'on']);
 const FALSE = new Set(['false', '0', 'no', 'off']);
 
+/** Keys of the settings that count bytes. */
+const COUNTS_BYTES = /Bytes|bodyLimit$|max(Frame|Message|Queue)Size$/;
+
+/** `2M`, `2MB` and `2MiB` are the same: powers of 1024. */
+function sizeOf({ key }: Setting, text: string): number | undefined {
+  const [, count, unit] = /^(\d+) ?([KMGT])(?:I?B)?$/.exec(text.trim().toUpperCase()) ?? [];
+  if (unit === undefined || !COUNTS_BYTES.test(key)) return undefined;
+  return Number(count) * 1024 ** ('KMGT'.indexOf(unit) + 1);
+}
+
 /** The value a text stands for, or undefined when it stands for none. */
 function fromText(setting: Setting, text: string): unknown {
   switch (setting.kind) {
     case 'number':
-      return /^[+-]?\d+(\.\d+)?$/.test(text.trim()) ? Number(text) : undefined;
+      return /^[+-]?\d+(\.\d+)?$/.test(text.trim()) ? Number(text) : sizeOf(setting, text);
     case 'boolean': {
       const word = text.trim().toLowerCase();
       if (TRUE.has(word)) return true;

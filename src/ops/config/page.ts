@@ -7,7 +7,7 @@ const HEAD = `# Configuration
 Every setting has three names: a flag of \`polymq serve\`, an environment variable, and a key of the YAML file that
 \`--config FILE\` or \`POLYMQ_CONFIG\` names. The flag wins over the environment, the environment over the file, the file
 over the default. A bad value stops the start and names the setting (exit code 2); so does an unknown key of the file.
-\`polymq config\` prints what is in effect, with secrets hidden.
+\`polymq config\` prints what is in effect, with secrets hidden. Bytes may be written with a unit, in powers of 1024: \`2M\`, \`64KiB\`.
 
 Port 0 takes a free port; the \`ready\` line says which. A connector is off unless it is enabled; \`npm start\` and
 \`polymq serve --all\` enable all of them, except those you switch off by name.

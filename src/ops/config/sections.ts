@@ -38,6 +38,13 @@ export const storeSettings = v.object({
     1024 * 1024 * 1024,
     'Likewise when what stays in memory is more: transient messages, tables, channels, ids of dedup windows, the registry. 0 = no bound.',
   ),
+  maxRetention: wholeSetting(
+    [0],
+    0,
+    'Minutes that a native Events Store channel keeps an event; 0 = for ever. Queues are not touched.',
+  ),
+  maxMessages: wholeSetting([0], 0, 'Events that one such channel keeps, the newest; 0 = no bound.'),
+  maxQueueSize: wholeSetting([0], 0, 'Bytes that one such channel keeps; 0 = no bound.'),
 });
 
 export const apiSettings = v.object({

@@ -9,6 +9,7 @@ import type { AmqpConfig } from '../../../src/connectors/amqp/index.js';
 import { amqpConfigSchema, createAmqpConnector } from '../../../src/connectors/amqp/index.js';
 import type { Connector } from '../../../src/connectors/kit/connector.js';
 import type { Identity } from '../../../src/connectors/kit/identity.js';
+import type { TlsSource } from '../../../src/connectors/kit/tls-gate.js';
 import type { OpenBroker } from '../../../src/core/broker.js';
 import { openBroker } from '../../../src/core/broker.js';
 import type { CoreLimits } from '../../../src/core/core-context.js';
@@ -26,6 +27,7 @@ export interface AmqpServerOptions {
   readonly tenure?: Tenure;
   /** Who stands behind tokens; without it none is asked for. */
   readonly identity?: Identity;
+  readonly tls?: TlsSource;
 }
 
 /** A broker on a journal in memory, with the AMQP connector on a free port of 127.0.0.1. */
@@ -62,6 +64,7 @@ export async function startAmqpServer(options: AmqpServerOptions = {}): Promise<
     broker,
     ...openAccess(broker),
     ...(options.identity && { identity: options.identity }),
+    tls: options.tls,
     clock,
     ids: new SystemIds(),
     log,

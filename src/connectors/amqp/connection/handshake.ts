@@ -40,18 +40,6 @@ export interface Session {
   readonly channelMax: number;
 }
 
-const CAPABILITIES: readonly string[] = [
-  'publisher_confirms',
-  'exchange_exchange_bindings',
-  'basic.nack',
-  'consumer_cancel_notify',
-  'connection.blocked',
-  'consumer_priorities',
-  'authentication_failure_close',
-  'per_consumer_qos',
-  'direct_reply_to',
-];
-
 /** The dialogue from connection.start to connection.open. Each step is refused out of its turn (504). */
 export class Handshake {
   readonly #context: HandshakeContext;
@@ -170,14 +158,15 @@ export class Handshake {
    */
   #serverProperties(): FieldTable {
     const { config, version } = this.#context;
+    const capabilities = config.serverCapabilities.split(',');
     const on: FieldValue = { tag: 't', value: true };
     return new Map<string, FieldValue>([
-      ['capabilities', { tag: 'F', value: new Map(CAPABILITIES.map((name) => [name, on])) }],
+      ['capabilities', { tag: 'F', value: new Map(capabilities.map((name) => [name, on])) }],
       ['cluster_name', stringField('polymq')],
       ['copyright', stringField('Apache-2.0')],
       ['information', stringField(`AMQP 0-9-1 in the RabbitMQ ${config.serverVersion} dialect`)],
       ['platform', stringField(`Polymq ${version}`)],
-      ['product', stringField('RabbitMQ')],
+      ['product', stringField(config.serverProduct)],
       ['version', stringField(config.serverVersion)],
     ]);
   }

@@ -1,7 +1,7 @@
 import { tableToJson } from '../mapping/json-headers.js';
 import type { Vhost } from '../topology/vhost.js';
 import type { Api } from './api.js';
-import { HttpError, httpErrorOf } from './http-error.js';
+import { badRequest, HttpError, httpErrorOf } from './http-error.js';
 import type { InProcessClient } from './in-process-client.js';
 import type { Input } from './json-input.js';
 import type { ApiAnswer, ApiCall, Route } from './routes.js';
@@ -152,6 +152,7 @@ interface Import {
 async function importAll(api: Api, call: ApiCall, only: Vhost | undefined): Promise<ApiAnswer> {
   const of: Import = { api, call, only, vhosts: new Map() };
   const { ids } = api.context;
+  await step(of, 'queues', async (item) => checkName(of, item));
   if (only === undefined)
     await step(of, 'vhosts', async (item) => {
       const name = item.text('name');
@@ -183,6 +184,18 @@ async function importAll(api: Api, call: ApiCall, only: Vhost | undefined): Prom
   }
   warnOfRest(of);
   return {};
+}
+
+/** Names that RabbitMQ takes may be refused here: that is found before anything is made. */
+function checkName({ api, only }: Import, item: Input): void {
+  const { topology, config } = api.context;
+  const [vhost, name] = [only ?? { name: item.text('vhost') }, item.text('name')];
+  try {
+    topology.channelOf(vhost, name);
+  } catch (caught) {
+    const hint = config.strictNames ? '; CONNECTORS_AMQP_STRICT_NAMES=false allows more names' : '';
+    throw badRequest(`${httpErrorOf(caught).message}; nothing was imported${hint}`);
+  }
 }
 
 /** What has no meaning here must not keep a broker from moving in: it is told and left behind. */

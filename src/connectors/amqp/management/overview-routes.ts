@@ -2,6 +2,7 @@ import { EXCHANGE_TYPES } from '../topology/types.js';
 import type { Vhost } from '../topology/vhost.js';
 import { requirePermission } from '../channel/operations/access.js';
 import type { Api } from './api.js';
+import { failed, healthRoutes, protocolOf } from './health-routes.js';
 import { notFound } from './http-error.js';
 import { Input } from './json-input.js';
 import { listed } from './lists.js';
@@ -18,7 +19,6 @@ const TEST_QUEUE = 'aliveness-test';
 
 /** The broker as a whole: overview, node, health. */
 export function overviewRoutes(api: Api): readonly Route[] {
-  const ok = { body: { status: 'ok' } };
   return [
     route('GET', 'overview', (call) => ({ body: overview(api, call) })),
     route('GET', 'cluster-name', () => ({ body: { name: clusterName(api) } })),
@@ -46,54 +46,9 @@ export function overviewRoutes(api: Api): readonly Route[] {
     route('GET', 'auth', () => ({ body: { oauth_enabled: false } })),
     route('GET', 'auth/attempts/:', () => ({ body: [] })),
     route('GET', 'aliveness-test/:', (call) => aliveness(api, call)),
-    route('GET', 'health/checks/alarms', () => alarms(api)),
-    route('GET', 'health/checks/local-alarms', () => alarms(api)),
-    route('GET', 'health/checks/certificate-expiration/:/:', () => ok),
-    route('GET', 'health/checks/port-listener/:', (call) => {
-      const port = Number(call.parameters[0]);
-      const open = api.listeners().some((listener) => listener.port === port);
-      return open
-        ? { body: { status: 'ok', port } }
-        : failed({
-            reason: 'No active listener',
-            missing: port,
-            ports: api.listeners().map((one) => one.port),
-          });
-    }),
-    route('GET', 'health/checks/protocol-listener/:', (call) => {
-      const [protocol = ''] = call.parameters;
-      const names = api.listeners().map(({ name }) => protocolOf(name));
-      // Also as `amqp091`, which is what newer tools call it.
-      const wanted = /^amqp(091|0-9-1)?$/.test(protocol) ? 'amqp' : protocol.replace('amqp/ssl', 'amqps');
-      return names.includes(wanted)
-        ? { body: { status: 'ok', protocol } }
-        : failed({ reason: 'No active listener', missing: protocol, protocols: names });
-    }),
-    route('GET', 'health/checks/virtual-hosts', () => ok),
-    route('GET', 'health/checks/node-is-mirror-sync-critical', () => ok),
-    route('GET', 'health/checks/node-is-quorum-critical', () => ok),
-    route('GET', 'health/checks/ready-to-serve-clients', () => ok),
-    route('GET', 'healthchecks/node', () => ok),
+    ...healthRoutes(api),
     route('GET', 'rebalance/queues', () => ({ body: {} })),
   ];
-}
-
-function failed(body: Json): ApiAnswer {
-  return { status: 503, body: { status: 'failed', ...body } };
-}
-
-function protocolOf(name: string): string {
-  return name === 'amqp-management' ? 'http' : name;
-}
-
-/** What keeps publishers waiting now. */
-function alarms(api: Api): ApiAnswer {
-  const blocked = api.views.connections().some(({ session }) => session.publisher.blocked);
-  if (!blocked) return { body: { status: 'ok' } };
-  return failed({
-    reason: 'There are alarms in effect in the cluster',
-    alarms: [{ node: NODE, resource: 'disk' }],
-  });
 }
 
 /** Declares a queue, publishes to it, takes the message again. */
@@ -176,6 +131,7 @@ function place(api: Api): Json {
 
 function node(api: Api): Json {
   const { clock, version, config } = api.context;
+  const short = api.context.broker.shortages();
   const memory = process.memoryUsage.rss();
   return {
     name: NODE,
@@ -189,11 +145,11 @@ function node(api: Api): Json {
     os_pid: String(process.pid),
     mem_used: memory,
     mem_limit: 0,
-    mem_alarm: false,
+    mem_alarm: short.includes('memory'),
     mem_calculation_strategy: 'rss',
     disk_free: 0,
     disk_free_limit: 0,
-    disk_free_alarm: false,
+    disk_free_alarm: short.includes('disk'),
     fd_total: 0,
     fd_used: 0,
     sockets_total: config.maxConnections,

@@ -27,6 +27,9 @@ describe('queue names', () => {
       );
       expect(() => strict.vhostSegment(name)).toThrow(expect.objectContaining({ code: 402, hard: true }));
     }
+    expect(() => strict.vhostSegment(strict.vhostSegment('a.b'))).toThrow(
+      expect.objectContaining({ code: 402 }),
+    );
     expect(() => strict.vhostSegment('default')).toThrow(expect.objectContaining({ code: 402 }));
     expect(() => strict.channelOf('default', 'x'.repeat(243))).toThrow(
       expect.objectContaining({ code: 406 }),

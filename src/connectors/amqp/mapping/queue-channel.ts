@@ -38,7 +38,8 @@ export class QueueChannelMapping {
       throw new ReplyError(402, `vhost '${vhost}' is reserved: connect to '/'`);
     }
     if (this.#rules.strict) {
-      const fault = nameFault(vhost);
+      // Else `a%2Eb` would have the queues of `a.b`.
+      const fault = vhost.includes('%2E') ? "contains '%2E'" : nameFault(vhost);
       if (fault !== undefined) throw new ReplyError(402, `vhost name '${vhost}' ${fault}`);
       return vhost.replaceAll('.', '%2E');
     }

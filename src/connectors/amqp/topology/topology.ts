@@ -148,7 +148,7 @@ export class Topology {
   }
 
   /** The channel of a queue; 406 when the name cannot be mapped. */
-  channelOf(vhost: Vhost, queue: string): QueueDefinition['channel'] {
+  channelOf(vhost: Pick<Vhost, 'name'>, queue: string): QueueDefinition['channel'] {
     return this.#mapping.channelOf(this.#mapping.vhostSegment(vhost.name), queue);
   }
 
