@@ -1,6 +1,13 @@
 import { defineConfig } from 'vitest/config';
 
-const shared = { pool: 'forks', environment: 'node', restoreMocks: true, unstubEnvs: true } as const;
+const shared = {
+  pool: 'forks',
+  environment: 'node',
+  restoreMocks: true,
+  unstubEnvs: true,
+  // Google's clients would look for the metadata server of their cloud: tests talk to this machine only.
+  env: { METADATA_SERVER_DETECTION: 'none' },
+} as const;
 
 // eslint-disable-next-line no-restricted-syntax -- like the tests, it asks what this run is to do
 const asked = process.env;

@@ -86,18 +86,21 @@ describe.each(cells)('%s to %s', (from, to) => {
   it('text, attributes, redelivery and counts', async () => {
     const producer = producers.get(from)!;
     const message = messageFor(producer, false);
+    const before = stats().delivered;
+    // Where the wire tells no count, the queue's own stands in.
+    const deliveries = (): number => stats().delivered - before;
     await producer.send(message);
     await using(to, async (consumer) => {
       const first = await consumer.receive();
       check(first, message, from, to);
       expect(first.wasBase64).toBe(false);
-      expect(first.receiveCount ?? 1).toBe(1);
+      expect(first.receiveCount ?? deliveries()).toBe(1);
       expect(first.isRedelivered ?? false).toBe(false);
       await first.giveBack();
       const second = await consumer.receive();
       check(second, message, from, to);
       expect(second.id).toBe(first.id);
-      expect(second.receiveCount ?? 2).toBe(2);
+      expect(second.receiveCount ?? deliveries()).toBe(2);
       expect(second.isRedelivered ?? true).toBe(true);
       await second.accept();
       await until(() => stats().inFlight === 0);

@@ -9,6 +9,7 @@ import { NativeExercise } from './exercises/native.js';
 import { PubSubExercise } from './exercises/pubsub.js';
 import { PurgeExercise } from './exercises/purge.js';
 import { ResourceExercise } from './exercises/resources.js';
+import { SnsExercise } from './exercises/sns.js';
 import { SqsExercise } from './exercises/sqs.js';
 import { SqsFifoExercise } from './exercises/sqs-fifo.js';
 import { StallWatch } from './stall-watch.js';
@@ -195,6 +196,7 @@ function exercises(timeline: Timeline): readonly Exercise[] {
   return [
     new SqsExercise(timeline),
     new SqsFifoExercise(timeline),
+    new SnsExercise(),
     new PubSubExercise(timeline),
     new AmqpExercise(timeline),
     new NativeExercise(timeline),

@@ -89,6 +89,11 @@ export class Queue {
     return this.family.base !== this && this.family.settings.subChannels !== 'fair';
   }
 
+  /** See `DeadLetterSettings.inOrder`. */
+  get buriesInOrder(): boolean {
+    return this.isOrdered && this.family.settings.deadLetter?.inOrder === true;
+  }
+
   /** Whether it may hand out now: an ordered sub-channel only when nothing of it is out. */
   get eligible(): boolean {
     if (this.ready === 0) return false;
@@ -120,6 +125,8 @@ export class Family {
   #loud: Set<Queue> | undefined;
 
   readonly waiters = new Set<Waiter>();
+  /** Messages picked for receives whose bodies are being read: leases soon. */
+  reading = 0;
   readonly consumers: ConsumerState[] = [];
   /** Those of them that take nothing before it is durable. */
   lateConsumers = 0;

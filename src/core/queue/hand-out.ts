@@ -137,7 +137,7 @@ export class HandOut {
     if (request.signal?.aborted === true) return Promise.resolve([]);
     refuseWhenFarBehind(this.#core);
     // Waiters were served when the messages came: what is ready now, none of them may have.
-    const slots = this.#picker.pick(family, limitsOf(request, only));
+    const slots = this.#picker.pick(family, limitsOf(family, request, only));
     if (slots.length === 0 && request.waitMs <= 0) return Promise.resolve([]);
     if (slots.length === 0 && this.#waits.full) {
       return Promise.reject(new BrokerError('limit', 'too many waiting receives'));
@@ -184,7 +184,7 @@ export class HandOut {
     while (family.ready > 0) {
       let progress = false;
       for (const waiter of family.waiters) {
-        const slots = this.#picker.pick(family, limitsOf(waiter.request, waiter.only));
+        const slots = this.#picker.pick(family, limitsOf(family, waiter.request, waiter.only));
         if (slots.length === 0) {
           // One that takes a single sub-channel may find nothing while the next one would.
           if (waiter.only !== undefined) continue;
@@ -221,8 +221,10 @@ export class HandOut {
       this.#waits.answer(waiter, this.#leases.grant(family, slots, { bodies, handOut }));
       return;
     }
+    family.reading += slots.length;
     this.#bodies.readAll(slots).then(
       (read) => {
+        family.reading -= slots.length;
         if (waiter.cancelled || !this.#core.tenure.held) {
           this.#picker.putBack(slots);
           this.#waits.answer(waiter, []);
@@ -232,6 +234,7 @@ export class HandOut {
         this.serveDirty();
       },
       (caught: unknown) => {
+        family.reading -= slots.length;
         this.#waits.refuse(waiter, BrokerError.from(caught));
         this.#unreadable.setAside(family, slots, caught);
       },
@@ -239,10 +242,11 @@ export class HandOut {
   }
 }
 
-function limitsOf(request: ReceiveRequest, only: ChannelName | undefined): PickLimits {
+function limitsOf(family: Family, request: ReceiveRequest, only: ChannelName | undefined): PickLimits {
+  const { max, inFlightMax } = request;
   return {
     only,
-    max: request.max,
+    max: inFlightMax === undefined ? max : Math.min(max, inFlightMax - family.inFlight.size - family.reading),
     maxBytes: request.maxBytes ?? Infinity,
     perSubChannelMax: request.perSubChannelMax ?? Infinity,
   };

@@ -74,6 +74,10 @@ export class Picker {
           continue;
         }
       }
+      if (queue.buriesInOrder && this.#deadLetters.overLimit(queue, slot)) {
+        void this.#deadLetters.bury(queue, slot, 'max-receives');
+        continue;
+      }
       store.pick(queue, slot);
       return slot;
     }

@@ -284,6 +284,8 @@ export class QueueStore {
     } else if (state === State.inFlight) {
       family.inFlight.delete(table.sequence(slot));
       queue.inFlight--;
+      // They may wait for room below their `inFlightMax`.
+      if (family.ready > 0 && family.waiters.size > 0) this.touch(family);
     } else {
       return;
     }

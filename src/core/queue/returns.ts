@@ -3,7 +3,7 @@ import type { GiveBack } from '../partition/records.js';
 import { dropsHead } from './bounds.js';
 import type { DeadLetters } from './dead-letters.js';
 import type { Effects } from './effects.js';
-import type { Family } from './family.js';
+import type { Family, Queue } from './family.js';
 import type { LapsedLeases } from './lapsed-leases.js';
 import type { BackoffSettings, Settlement } from './types.js';
 
@@ -37,18 +37,29 @@ export class Returns {
     const store = this.#core.queues;
     const now = this.#core.clock.now();
     const back: number[] = [];
+    let ordered: Set<Queue> | undefined;
     // By sequence, so that those that leave together arrive elsewhere in the order of their queue.
     const inOrder =
       slots.length > 1 ? [...slots].sort((a, b) => store.table.sequence(a) - store.table.sequence(b)) : slots;
     for (const slot of inOrder) {
       const queue = this.#core.queues.queueOf(slot);
       if (this.#deadLetters.endLife(queue, slot, { now, later })) continue;
-      if (how.uncounted !== true && this.#deadLetters.overLimit(queue, slot)) {
+      if (queue.buriesInOrder) {
+        (ordered ??= new Set()).add(queue);
+        back.push(slot);
+      } else if (how.uncounted !== true && this.#deadLetters.overLimit(queue, slot)) {
         note(later, this.#deadLetters.bury(queue, slot, 'max-receives'));
       } else back.push(slot);
     }
     this.#returnTo(family, back, { how, now });
     if (dropsHead(family.settings) && family.paused === 0) this.#trim(back);
+    for (const queue of ordered ?? [])
+      if (queue.eligible && family.paused === 0) this.#buryFront(queue, later);
+  }
+
+  #buryFront(queue: Queue, later: Promise<void>[]): void {
+    for (let slot = queue.front; slot >= 0 && this.#deadLetters.overLimit(queue, slot); slot = queue.front)
+      note(later, this.#deadLetters.bury(queue, slot, 'max-receives'));
   }
 
   /** A queue over its bound drops from its front before anybody is served, as RabbitMQ does: that may be what just came back. */

@@ -7,6 +7,10 @@ import { CREDENTIALS } from './aws-server.js';
 
 const run = promisify(execFile);
 export const boto = pythonWith('boto3');
+/** One from before SQS had its JSON protocol, as Debian 12 has it. */
+export const queryBoto = pythonWith(
+  "boto3, botocore.session as s; assert s.Session().get_service_model('sqs').protocol == 'query'",
+);
 export const moto = boto === undefined ? undefined : pythonWith('moto');
 export const cli = program('aws');
 
@@ -23,9 +27,9 @@ const environment = {
 export type Transcript = Record<string, unknown>;
 
 /** Runs a scenario beside this file with boto3 against the server at `url`. */
-export async function scenario(script: string, url: string): Promise<Transcript> {
+export async function scenario(script: string, url: string, python = boto): Promise<Transcript> {
   const path = join(import.meta.dirname, script);
-  const { stdout } = await run(boto ?? '', [path, url], { env: environment });
+  const { stdout } = await run(python ?? '', [path, url], { env: environment });
   return JSON.parse(stdout) as Transcript;
 }
 

@@ -33,3 +33,13 @@ it.skipIf(python === undefined)(
     expect(await new Queues(server).receive('kombu')).toEqual([]);
   },
 );
+
+const withCelery = pythonWith('boto3, pycurl, celery');
+
+it.skipIf(withCelery === undefined)('a Celery worker runs chains of tasks with retries', async () => {
+  const script = join(import.meta.dirname, 'celery_scenario.py');
+  const { stdout } = await promisify(execFile)(withCelery ?? '', [script, server.url], {
+    timeout: TIMEOUT_MS,
+  });
+  expect(JSON.parse(stdout)).toEqual([0, 2, 4]);
+});

@@ -10,7 +10,7 @@ import {
   StartMessageMoveTaskCommand,
 } from '@aws-sdk/client-sqs';
 import type { ListMessageMoveTasksResultEntry, StartMessageMoveTaskCommandInput } from '@aws-sdk/client-sqs';
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { afterEach, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
 import { ManualClock } from '../../../src/base/clock.js';
 import { temporaryFolder } from '../../support/folder.js';
 import { startServer, urlOf } from '../../support/server.js';
@@ -217,34 +217,46 @@ describe('message move tasks', () => {
 });
 
 describe('after a restart', () => {
-  it('a running task goes on', async () => {
+  /** Starts a task on three letters, adds two more to their queue, and restarts. */
+  async function restarted(MaxNumberOfMessagesPerSecond: number) {
     const folder = temporaryFolder();
-    try {
-      const open = async () => {
-        const running = await startServer({ connectors: ['aws'], folder: folder.path });
-        const client = new SQSClient({
-          endpoint: urlOf(running, 'aws'),
-          region: 'us-east-1',
-          credentials: CREDENTIALS,
-        });
-        return { running, client };
+    const open = async () => {
+      const running = await startServer({ connectors: ['aws'], folder: folder.path });
+      const client = new SQSClient({
+        endpoint: urlOf(running, 'aws'),
+        region: 'us-east-1',
+        credentials: CREDENTIALS,
+      });
+      const stop = async (): Promise<void> => {
+        client.destroy();
+        await running.stop();
       };
-      const before = await open();
-      await deadLetters(before.client, ['1', '2', '3']);
-      const slow = { SourceArn: `${ARN}dead`, MaxNumberOfMessagesPerSecond: 1 };
-      const { TaskHandle } = await before.client.send(new StartMessageMoveTaskCommand(slow));
-      before.client.destroy();
-      await before.running.stop();
-      const after = await open();
-      expect(await tasksOf(after.client)).toMatchObject([{ Status: 'RUNNING', TaskHandle }]);
-      const { ApproximateNumberOfMessagesMoved = -1 } = await after.client.send(
-        new CancelMessageMoveTaskCommand({ TaskHandle }),
-      );
-      expect(await countOf(after.client, 'dead')).toBe(3 - ApproximateNumberOfMessagesMoved);
-      after.client.destroy();
-      await after.running.stop();
-    } finally {
-      folder.remove();
-    }
+      return { client, stop };
+    };
+    const before = await open();
+    await deadLetters(before.client, ['1', '2', '3']);
+    const slow = { SourceArn: `${ARN}dead`, DestinationArn: `${ARN}work`, MaxNumberOfMessagesPerSecond };
+    const { TaskHandle } = await before.client.send(new StartMessageMoveTaskCommand(slow));
+    for (const MessageBody of '45')
+      await before.client.send(new SendMessageCommand({ QueueUrl: 'dead', MessageBody }));
+    await before.stop();
+    const { client, stop } = await open();
+    onTestFinished(() => stop().finally(() => folder.remove()));
+    return { client, TaskHandle };
+  }
+
+  it('a running task goes on', async () => {
+    const { client, TaskHandle } = await restarted(1);
+    expect(await tasksOf(client)).toMatchObject([{ Status: 'RUNNING', TaskHandle }]);
+    const { ApproximateNumberOfMessagesMoved = -1 } = await client.send(
+      new CancelMessageMoveTaskCommand({ TaskHandle }),
+    );
+    expect(await countOf(client, 'dead')).toBe(5 - ApproximateNumberOfMessagesMoved);
+  });
+
+  it('it moves no more than there were when it began', async () => {
+    const { client } = await restarted(2);
+    await expect.poll(() => tasksOf(client), { timeout: 60_000 }).toMatchObject([{ Status: 'COMPLETED' }]);
+    expect(await tasksOf(client)).toMatchObject([{ ApproximateNumberOfMessagesMoved: 3 }]);
   });
 });

@@ -1,6 +1,15 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { CREDENTIALS, startAwsServer, type AwsServer } from './aws-server.js';
-import { awsCli, boto, cli, moto, scenario, scenarioWithMoto, type Transcript } from './foreign-clients.js';
+import {
+  awsCli,
+  boto,
+  cli,
+  moto,
+  queryBoto,
+  scenario,
+  scenarioWithMoto,
+  type Transcript,
+} from './foreign-clients.js';
 
 const SCRIPT = 'scenario.py';
 let server: AwsServer;
@@ -50,6 +59,11 @@ describe.skipIf(boto === undefined)('boto3', () => {
       'publish batch': [['a', 'b'], []],
       'delete queue again': ['AWS.SimpleQueueService.NonExistentQueue', 400],
     });
+  });
+
+  it.skipIf(queryBoto === undefined)('gets the same in a version that speaks Query only', async () => {
+    const other = await startAwsServer({ config: { credentials: [CREDENTIALS] } });
+    expect(await scenario(SCRIPT, other.url, queryBoto).finally(() => other.stop())).toEqual(ours);
   });
 
   it.skipIf(moto === undefined)('sees no other difference from moto than the known ones', async () => {

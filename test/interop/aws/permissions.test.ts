@@ -100,3 +100,12 @@ describe('permissions of a queue', () => {
     expect(await refusal(add({ Label: 'more' }))).toMatchObject({ code: 'OverLimit', status: 403 });
   });
 });
+
+it('a policy given as an attribute has twenty statements at most', async () => {
+  const create = (count: number) => {
+    const Policy = JSON.stringify({ Statement: Array.from({ length: count }, () => ({ Effect: 'Allow' })) });
+    return server.sqs.send(new CreateQueueCommand({ QueueName: `with-${count}`, Attributes: { Policy } }));
+  };
+  await create(20);
+  expect(await refusal(create(21))).toMatchObject({ code: 'OverLimit' });
+});

@@ -92,10 +92,10 @@ async function update(
   const now = declarer.services.clock.now();
   const given = new Map(Object.entries(asked.attributes));
   const wanted = readSubscriptionAttributes(given, { topicFifo, protocol, endpoint, archived, now });
-  // The scope first: what a policy may say depends on it.
-  const order = Object.entries(wanted).sort(
-    ([a], [b]) => Number(b === 'FilterPolicyScope') - Number(a === 'FilterPolicyScope'),
-  );
+  // Only the body's scope allows nested policies: it is set before the policy, the other one after it.
+  const scopeAt = wanted['FilterPolicyScope'] === 'MessageBody' ? -1 : 1;
+  const place = (name: string): number => (name === 'FilterPolicyScope' ? scopeAt : 0);
+  const order = Object.entries(wanted).sort(([a], [b]) => place(a) - place(b));
   for (const [AttributeName, AttributeValue] of order) {
     if (record.attributes[AttributeName] === AttributeValue) continue;
     const SubscriptionArn = topicArn(config, key);

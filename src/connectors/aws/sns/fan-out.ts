@@ -7,6 +7,7 @@ import { ATTRIBUTES_MAX } from '../sqs/message-attributes.js';
 import { sequenceNumber } from '../sqs/sequence-number.js';
 import { webhookCopy } from '../webhooks/webhook-copy.js';
 import { md5Hex, md5HexOfAll } from '../wire/md5.js';
+import { attributeSize } from '../wire/message-attributes.js';
 import { archivedEvent } from './archive.js';
 import { LEDGER_SETTINGS } from './ledger.js';
 import { textFor } from './publication.js';
@@ -208,8 +209,9 @@ function draftFor(
   const queue = services.queues.find(queueName);
   if (queue === undefined || (raw && content.attributes.length > ATTRIBUTES_MAX)) return undefined;
   const body = queueBody(services, subscription, content);
-  const fits = body.length <= queue.messageBytesMax;
-  return fits ? { queue, subscription, content, body } : undefined;
+  let bytes = body.length;
+  if (raw) for (const attribute of content.attributes) bytes += attributeSize(attribute);
+  return bytes <= queue.messageBytesMax ? { queue, subscription, content, body } : undefined;
 }
 
 /** What queues get is signed only where that is turned on: it costs more than all the rest. */

@@ -1,10 +1,9 @@
-import { invalidValue, SQS_FAULTS } from '../errors.js';
+import { invalidValue } from '../errors.js';
 import { queueArn } from '../names.js';
 import type { AwsConfig } from '../config.js';
-import { AwsFault } from '../wire/fault.js';
+import { checkStatements } from './queue-attributes.js';
 import type { Queue } from './queue-registry.js';
 
-const STATEMENTS_MAX = 20;
 /** Of the policy language; what AddPermission writes. */
 const VERSION = '2008-10-17';
 
@@ -25,12 +24,7 @@ export function withStatement(
   const policy = policyOf(queue);
   const statements = statementsOf(policy);
   if (statements.some((one) => one['Sid'] === label)) throw invalidValue(label, 'Label', 'Already exists.');
-  if (statements.length >= STATEMENTS_MAX) {
-    throw new AwsFault(
-      SQS_FAULTS.overLimit,
-      `${statements.length + 1} Statements were found, maximum allowed is ${STATEMENTS_MAX}.`,
-    );
-  }
+  checkStatements(statements.length + 1);
   const added = {
     Sid: label,
     Effect: 'Allow',

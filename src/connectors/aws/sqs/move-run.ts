@@ -81,9 +81,9 @@ export class MoveRun {
   }
 
   async #run(): Promise<void> {
-    const { broker, log } = this.#options;
-    // What was moved since the figure was last written is not in it: what is there now counts.
-    let left = broker.queueStats(queueChannel(this.#source))?.ready ?? 0;
+    const { log } = this.#options;
+    // After a crash the figure lacks what was moved since it was last written: as many later messages may go along.
+    let left = this.#task.toMove - this.#moved;
     while (!this.#interrupted) {
       try {
         const end = await this.#go(left);

@@ -7,6 +7,7 @@ import { readRedriveAllowPolicy, readRedrivePolicy } from './redrive-policy.js';
 /** How long a deduplication id is remembered. */
 const DEDUP_WINDOW_MS = 5 * 60 * 1000;
 const POLICY_BYTES_MAX = 8_192;
+const STATEMENTS_MAX = 20;
 
 /** Attributes as a queue keeps them: only those that were set, in normal form. */
 export type QueueAttributes = Readonly<Record<string, string>>;
@@ -46,12 +47,24 @@ function policy(value: string): string | undefined {
       'Invalid value for the parameter Policy. Reason: Submitted policy is over max allowed size.',
     );
   }
+  let parsed: unknown;
   try {
-    const parsed: unknown = JSON.parse(value);
-    return typeof parsed === 'object' && parsed !== null ? value : undefined;
+    parsed = JSON.parse(value);
   } catch {
     return undefined;
   }
+  if (typeof parsed !== 'object' || parsed === null) return undefined;
+  if ('Statement' in parsed && Array.isArray(parsed.Statement)) checkStatements(parsed.Statement.length);
+  return value;
+}
+
+/** Throws OverLimit when a policy cannot have so many statements. */
+export function checkStatements(count: number): void {
+  if (count <= STATEMENTS_MAX) return;
+  throw new AwsFault(
+    SQS_FAULTS.overLimit,
+    `${count} Statements were found, maximum allowed is ${STATEMENTS_MAX}.`,
+  );
 }
 
 function shortText(value: string): string | undefined {
@@ -235,6 +248,7 @@ function deadLetterOf(attributes: QueueAttributes): QueueSettings['deadLetter'] 
     target: { channel: queueChannel(name) },
     maxReceiveCount,
     reasons: ['max-receives'],
+    inOrder: true,
   };
 }
 

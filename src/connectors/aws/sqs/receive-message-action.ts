@@ -118,28 +118,13 @@ async function receiveAgain(call: Call, queue: Queue, attemptId: string, want: W
   return received;
 }
 
-/** Too many messages are in flight: a long poll of a standard queue and every one of a FIFO queue finds nothing. */
-async function atInFlightMax(call: Call, queue: Queue, waitMs: number): Promise<readonly Delivery[]> {
-  if (waitMs > 0) {
-    await call.whileConnected(
-      (signal) =>
-        new Promise<void>((resolve) => {
-          const timer = call.services.clock.after(waitMs, resolve);
-          const end = (): void => {
-            timer.cancel();
-            resolve();
-          };
-          if (signal.aborted) end();
-          else signal.addEventListener('abort', end, { once: true });
-        }),
-    );
-  } else if (!queue.fifo) {
-    throw new AwsFault(
-      SQS_FAULTS.overLimit,
-      `Too many messages in flight: a queue has at most ${call.services.config.inFlightMax}.`,
-    );
-  }
-  return [];
+/** Throws OverLimit at the cap: only short polls of standard queues are told, others find nothing. */
+function refuseAtInFlightMax({ services: { broker, config } }: Call, queue: Queue): void {
+  if ((broker.queueStats(queue.channel)?.inFlight ?? 0) < config.inFlightMax) return;
+  throw new AwsFault(
+    SQS_FAULTS.overLimit,
+    `Too many messages in flight: a queue has at most ${config.inFlightMax}.`,
+  );
 }
 
 async function receive(
@@ -147,12 +132,12 @@ async function receive(
   queue: Queue,
   { max, waitMs, leaseMs }: Want,
 ): Promise<readonly Delivery[]> {
-  const { broker, config, queues } = call.services;
-  if (!queues.mayReceive(queue, config.inFlightMax)) return atInFlightMax(call, queue, waitMs);
+  const { broker, config } = call.services;
   const request = {
     channel: queue.channel,
     max,
     maxBytes: ANSWER_BYTES_MAX,
+    inFlightMax: config.inFlightMax,
     waitMs,
     handOut: { kind: 'lease', leaseMs: leaseMs === 0 ? ZERO_VISIBILITY_LEASE_MS : leaseMs },
   } as const;
@@ -169,6 +154,7 @@ async function receive(
           });
           return [];
         });
+  if (deliveries.length === 0 && waitMs === 0 && !queue.fifo) refuseAtInFlightMax(call, queue);
   if (leaseMs === 0 && deliveries.length > 0) {
     // Handed out and counted, yet visible to the next receive.
     const to = queue.fifo ? 'origin' : 'tail';

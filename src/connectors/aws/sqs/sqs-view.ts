@@ -39,6 +39,9 @@ export interface SqsView {
 export function sqsViewOf(message: StoredMessage): SqsView {
   const own = message.origin?.protocol === 'aws' ? decodeOrigin(message.origin.bytes) : undefined;
   if (own === undefined) return foreignView(message);
+  // SNS takes characters that SQS does not, and delivers them raw as they are.
+  const unchecked = own.topicArn !== undefined && own.plainBody !== true;
+  if (unchecked && !isLegalText(textOf(message.body), message.body.length)) return foreignView(message);
   return new OwnView(own, message);
 }
 
