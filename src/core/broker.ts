@@ -28,7 +28,7 @@ import { Housekeeping } from './partition/housekeeping.js';
 import { LiveExtents } from './partition/live-extents.js';
 import { Pipeline } from './partition/pipeline.js';
 import { Recovery } from './partition/recovery.js';
-import { visitRecords } from './partition/records.js';
+import { RecordType, visitRecords } from './partition/records.js';
 import type { Journal } from './ports/journal.js';
 import { NO_PEERS, type LivePeers } from './ports/live-peers.js';
 import { notOwner, UNCONTESTED, type Tenure } from './ports/tenure.js';
@@ -216,13 +216,13 @@ class LocalBroker implements OpenBroker {
     if (checkpoint !== undefined) readCheckpoint(state, checkpoint.data);
     const replayed = clock.now();
     const recovery = new Recovery(state);
-    let entries = 0;
+    let crashed = false as boolean;
     await journal.replay(from, (position, payload) => {
-      entries++;
+      crashed = payload[0] !== RecordType.closed;
       visitRecords(position, payload, recovery);
     });
     recovery.finish();
-    if (entries > 0) directory.passOverLost();
+    if (crashed) directory.passOverLost();
     if (journal.position > 0) {
       // Where the time of a slow start went.
       log.info('the store was read', {
@@ -424,7 +424,12 @@ class LocalBroker implements OpenBroker {
     this.#core.scheduler.stop();
     this.#core.pipeline.flushSide();
     await this.#core.journal.flush().catch(() => undefined);
-    await this.#housekeeping?.close(this.#lastCheckpoint());
+    const checkpoints = this.#lastCheckpoint();
+    await this.#housekeeping?.close(checkpoints);
+    if (!checkpoints && this.#core.tenure.held) {
+      this.#core.pipeline.flushSide();
+      this.#core.pipeline.side(1).u8(RecordType.closed);
+    }
     this.#core.pipeline.close();
     await this.#core.journal.close();
   }

@@ -32,6 +32,8 @@ export const RecordType = {
   reference: 21,
   stage: 22,
   rewound: 23,
+  /** An entry by itself, the last of a broker that ended in order and left no checkpoint: nothing it did is missing. */
+  closed: 24,
 } as const;
 
 export const ChannelKind = { queue: 1, log: 2 } as const;
@@ -359,6 +361,8 @@ function visitRareRecord(type: number, position: number, r: ByteReader, v: Recor
     }
     case RecordType.rewound:
       v.rewound(r.u32(), r.u64());
+      return;
+    case RecordType.closed:
       return;
     case RecordType.relocate: {
       const from = r.u64();

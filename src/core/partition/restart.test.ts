@@ -142,3 +142,17 @@ describe('the id of a sub-channel that went', () => {
     await reopened.close();
   });
 });
+
+it('numbers go on without a gap behind a broker that closed without a checkpoint', async () => {
+  const [clock, journal] = [new ManualClock(1_800_000_000_000), createMemoryJournal({})];
+  const message = { channel, body: Buffer.from('x') };
+  const first = await openBroker({ journal, clock, log: silentLog, lastCheckpoint: () => false });
+  await first.send([message], { createMissing: true });
+  await first.close();
+  const next = await openBroker({
+    journal: createMemoryJournal({ image: journal.image() }),
+    clock,
+    log: silentLog,
+  });
+  expect(await next.send([message])).toMatchObject([{ sequence: 2 }]);
+});
