@@ -49,6 +49,7 @@ export class DeadlineHeap {
 
   /** Forgets the deadline of `handle`; fine when it has none. */
   remove(handle: number): void {
+    if (handle >= this.#places.length) return;
     const place = this.#places[handle] ?? 0;
     if (place === 0) return;
     const at = place - 1;

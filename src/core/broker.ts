@@ -213,7 +213,7 @@ class LocalBroker implements OpenBroker {
     const from = checkpoint?.position ?? 0;
     const { directory } = this.#core.queues;
     directory.begin(began);
-    if (checkpoint !== undefined) readCheckpoint(state, checkpoint.data);
+    if (checkpoint !== undefined) readCheckpoint(state, checkpoint.data, journal.givesCheckpointAway);
     const replayed = clock.now();
     const recovery = new Recovery(state);
     let crashed = false as boolean;

@@ -21,10 +21,10 @@ function asFormat1({ position, data }: Checkpoint): Checkpoint {
   const slots = (data.length - tableAt) / SLOT_BYTES;
   let at = tableAt;
   for (const { start, bytesPerSlot } of chunk.columns) {
-    new Uint8Array(chunk.memory, start).set(data.subarray(at, at + slots * bytesPerSlot));
+    new Uint8Array(chunk.memory.buffer, start).set(data.subarray(at, at + slots * bytesPerSlot));
     at += slots * bytesPerSlot;
   }
-  const whole = new Uint8Array(chunk.memory, 0, CHUNK_SLOTS * SLOT_BYTES - BODY_COLUMN_BYTES);
+  const whole = new Uint8Array(chunk.memory.buffer, 0, CHUNK_SLOTS * SLOT_BYTES - BODY_COLUMN_BYTES);
   return { position, data: Buffer.concat([head, whole]) };
 }
 

@@ -6,11 +6,12 @@ import { EventLog } from '../log/event-log.js';
 import type { LogService } from '../log/log-service.js';
 import type { LogSettings } from '../log/types.js';
 import type { DedupEntry, Family, Queue } from '../queue/family.js';
-import { Chunk, CHUNK_SLOTS, SLOT_BYTES, State } from '../queue/message-table.js';
+import { CHUNK_SLOTS, State } from '../queue/message-table.js';
 import type { QueueService } from '../queue/queue-service.js';
 import type { SlotList } from '../queue/slot-list.js';
 import type { QueueSettings } from '../queue/types.js';
 import type { RegistryStore } from '../registry/registry-store.js';
+import { restoreTable, usedOf } from './table-image.js';
 
 /*
  * A checkpoint: magic and version, length of the description, the description (channels, settings, lists, extras, deadlines,
@@ -20,10 +21,8 @@ import type { RegistryStore } from '../registry/registry-store.js';
  */
 const MAGIC = 0x31435150;
 const VERSION = 3;
-const CHUNK_BYTES = CHUNK_SLOTS * SLOT_BYTES;
-/** Chunks of format 1 end before the bytes of bodies, and are whole. Format 2 was never released. */
-const CHUNK_BYTES_1 = CHUNK_BYTES - CHUNK_SLOTS * 4;
 const HEAD_BYTES = 16;
+const DESCRIPTION_SHARE_MAX = 1 / 8;
 
 export interface PartitionState {
   readonly core: CoreContext;
@@ -64,42 +63,20 @@ export function writeCheckpoint(state: PartitionState, arriving: readonly number
   return parts;
 }
 
-/** A copy of the first `slots` of a chunk. */
-function usedOf(chunk: Chunk, slots: number): Uint8Array[] {
-  if (slots >= CHUNK_SLOTS) return [new Uint8Array(chunk.memory.slice(0))];
-  return chunk.columns.map(({ start, bytesPerSlot }) =>
-    new Uint8Array(chunk.memory, start, slots * bytesPerSlot).slice(),
-  );
-}
+/** Settings never change, they are replaced: each is encoded for its first checkpoint. */
+const ENCODED = new WeakMap<QueueSettings, Uint8Array>();
 
-/** A chunk with the first `slots` of it read from `data`. */
-function chunkOf(data: Uint8Array, slots: number): Chunk {
-  const chunk = new Chunk();
-  const bytes = new Uint8Array(chunk.memory);
-  if (slots >= CHUNK_SLOTS) {
-    bytes.set(data.subarray(0, CHUNK_BYTES));
-    return chunk;
-  }
-  let at = 0;
-  for (const { start, bytesPerSlot } of chunk.columns) {
-    bytes.set(data.subarray(at, at + slots * bytesPerSlot), start);
-    at += slots * bytesPerSlot;
-  }
-  return chunk;
-}
-
-function chunkOfFormat1(data: Uint8Array): Chunk {
-  const chunk = new Chunk();
-  new Uint8Array(chunk.memory).set(data.subarray(0, CHUNK_BYTES_1));
-  // As format 1 counted them.
-  chunk.bodyBytes.set(chunk.length);
-  return chunk;
+function bytesOf(settings: QueueSettings): Uint8Array {
+  let bytes = ENCODED.get(settings);
+  if (bytes === undefined)
+    ENCODED.set(settings, (bytes = new TextEncoder().encode(JSON.stringify(settings))));
+  return bytes;
 }
 
 function writeFamily(w: ByteWriter, family: Family): void {
   w.u32(family.base.id);
   w.text(family.base.name);
-  w.text(JSON.stringify(family.settings));
+  w.block(bytesOf(family.settings));
   w.u64(family.nextSequence);
   writeList(w, family.delayed);
   w.varint(family.dedup.size);
@@ -210,8 +187,8 @@ function readRetired(r: ByteReader, { queues }: CoreContext): void {
   for (let left = r.varint(); left > 0; left--) queues.directory.retired.set(r.text(), r.u64());
 }
 
-/** Rebuilds an empty state from a checkpoint's bytes. Throws `internal` when they are none. */
-export function readCheckpoint(state: PartitionState, data: Uint8Array): void {
+/** Rebuilds an empty state from a checkpoint's bytes. Throws `internal` when they are none. `owned`: they may be kept and changed. */
+export function readCheckpoint(state: PartitionState, data: Uint8Array, owned = false): void {
   const head = new ByteReader(data, 0, HEAD_BYTES);
   if (head.u32() !== MAGIC) throw new BrokerError('internal', 'not a checkpoint');
   const version = head.u32();
@@ -233,7 +210,9 @@ export function readCheckpoint(state: PartitionState, data: Uint8Array): void {
   const deadlines = readExtras(r, core);
   for (let left = r.varint(); left > 0; left--) readLog(r, core, logs);
   readNames(r, queues, registry);
-  restoreTable(core, { data, at: Math.ceil(end / 8) * 8, isFormat1, slots: r.varint(), arriving });
+  // A table that stays where it was read keeps the description in memory, too.
+  const inPlace = owned && data.byteOffset % 8 === 0 && end < data.length * DESCRIPTION_SHARE_MAX;
+  restoreTable(core, { data, inPlace, at: Math.ceil(end / 8) * 8, isFormat1, slots: r.varint(), arriving });
   for (const [slot, deadline] of deadlines) {
     if (core.queues.table.state(slot) !== State.free) core.queues.deadlines.set(slot, deadline);
   }
@@ -338,57 +317,5 @@ function readNames(r: ByteReader, queues: QueueService, registry: RegistryStore)
   for (let left = r.varint(); left > 0; left--) {
     const alias = r.text();
     queues.channels.aliases.set(alias, r.text() as ChannelName);
-  }
-}
-
-function restoreTable(
-  core: CoreContext,
-  source: { data: Uint8Array; at: number; isFormat1: boolean; slots: number; arriving: readonly number[] },
-): void {
-  const { table, byId, live } = core.queues;
-  const chunks: Chunk[] = [];
-  const { isFormat1, slots } = source;
-  const bytesPerChunk = isFormat1 ? CHUNK_BYTES_1 : CHUNK_BYTES;
-  for (let i = 0; i * CHUNK_SLOTS < slots; i++) {
-    const data = source.data.subarray(source.at + i * bytesPerChunk);
-    chunks.push(isFormat1 ? chunkOfFormat1(data) : chunkOf(data, slots - i * CHUNK_SLOTS));
-  }
-  const arriving = new Set(source.arriving);
-  const picked: number[] = [];
-  // Free: what never came to be, and what lived in memory only.
-  const isFree = (chunk: Chunk, i: number, slot: number): boolean =>
-    chunk.state[i] === State.free ||
-    (chunk.state[i] === State.pending && !arriving.has(slot)) ||
-    (chunk.position[i] ?? 0) < 0 ||
-    !byId.has(chunk.queue[i] ?? 0);
-  table.restore(chunks, source.slots, isFree);
-  for (let slot = 0; slot < source.slots; slot++) {
-    const state = table.state(slot);
-    if (state === State.free) {
-      table.extras.delete(slot);
-      continue;
-    }
-    const queue = byId.get(table.queue(slot)) as Queue;
-    queue.family.bytes += table.length(slot);
-    live.add(table.position(slot), table.length(slot));
-    if (state === State.ready) queue.readyBytes += table.bodyBytes(slot);
-    else if (state === State.inFlight) {
-      queue.inFlight++;
-      queue.family.inFlight.set(table.sequence(slot), slot);
-    } else if (state === State.picked) {
-      queue.picked++;
-      picked.push(slot);
-    } else if (state === State.pending) {
-      queue.arriving++;
-      queue.arrivingBytes += table.bodyBytes(slot);
-    }
-  }
-  for (const slot of source.arriving) {
-    if (table.state(slot) === State.pending) core.queues.arrive(byId.get(table.queue(slot)) as Queue, slot);
-  }
-  for (const slot of picked.reverse()) core.queues.putBack(byId.get(table.queue(slot)) as Queue, slot);
-  for (const queue of byId.values()) {
-    queue.family.enroll(queue);
-    core.queues.armRetention(queue.family);
   }
 }

@@ -11,7 +11,7 @@ export const ENTRY_HEADER_BYTES = 24;
 
 /** Throws when an entry has no room for its header: at the end of the log it would never be committed. */
 export function checkEntry(entry: Uint8Array): void {
-  if (entry.byteLength < ENTRY_HEADER_BYTES)
+  if (entry.length < ENTRY_HEADER_BYTES)
     throw new BrokerError('invalid-argument', 'an entry must leave room for its header');
 }
 
@@ -66,6 +66,9 @@ export interface Journal {
   readonly shortage: string | undefined;
   /** Nothing is written any more until it is opened again. */
   readonly broken: boolean;
+
+  /** The data of `checkpoint` is the caller's alone, to keep and to change. */
+  readonly givesCheckpointAway?: boolean;
 
   /** The newest whole checkpoint, or undefined. */
   checkpoint(): Promise<Checkpoint | undefined>;

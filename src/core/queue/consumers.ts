@@ -58,6 +58,7 @@ export class Consumers {
       batch: [],
     };
     family.consumers.push(consumer);
+    family.attended = true;
     if (request.early !== true) family.lateConsumers++;
     this.#count++;
     if (request.single === true) family.active ??= consumer;

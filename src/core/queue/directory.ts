@@ -1,3 +1,4 @@
+import { isDeepStrictEqual } from 'node:util';
 import { IdTable } from '../../base/id-table.js';
 import type { ChannelName } from '../channel-name.js';
 import { Family, Queue } from './family.js';
@@ -24,6 +25,8 @@ export class Directory {
   readonly retired = new Map<string, number>();
   /** No process before this one got so far with its numbers. */
   #firstOfLife = 1;
+  /** Queues made one after the other mostly have equal settings: one object for all stays in the processor's cache. */
+  #lastSettings: QueueSettings | undefined;
 
   /** A process begins, now. */
   begin(now: number): void {
@@ -40,7 +43,9 @@ export class Directory {
   }
 
   createQueue(id: number, name: ChannelName, settings: QueueSettings): Queue {
-    const family = new Family(id, name, settings);
+    if (this.#lastSettings === undefined || !isDeepStrictEqual(this.#lastSettings, settings))
+      this.#lastSettings = settings;
+    const family = new Family(id, name, this.#lastSettings);
     // Of one that lived in memory only, nothing is known after a restart.
     family.nextSequence = Math.max(this.retired.get(name) ?? 1, settings.durable ? 1 : this.#firstOfLife);
     this.#adopt(family.base);

@@ -1,3 +1,4 @@
+import { NumberMap } from '../../base/number-map.js';
 import type { ChannelName } from '../channel-name.js';
 import type { ConsumerState } from './consumer-rotation.js';
 import type { Waiter } from './waits.js';
@@ -18,9 +19,6 @@ export interface DedupEntry {
 /** A sub-channel is loud with so many messages out, when that is more than one in so many of all. */
 const LOUD_OUT_MIN = 30;
 const LOUD_PART = 10;
-
-/** Where leases of a family's members are found: sequence (unique in the family) to slot. */
-export type InFlight = Map<number, number>;
 
 /** One channel's messages: a queue, or a sub-channel of one. Kept lean, there may be hundreds of thousands. */
 export class Queue {
@@ -114,7 +112,8 @@ export class Family {
   /** Next sequence; one counter for all members, so that a token never fits a later incarnation of a sub-channel. */
   nextSequence = 1;
   readonly members = new Set<Queue>();
-  readonly inFlight: InFlight = new Map();
+  /** Leases of all members: sequence (unique in the family) to slot. */
+  readonly inFlight = new NumberMap();
   readonly delayed = new SlotList();
   readonly dedup = new Map<string, DedupEntry>();
 
@@ -149,6 +148,8 @@ export class Family {
   readonly grown = new Set<Queue>();
   /** On the list of families to serve at the end of this turn. */
   dirty = false;
+  /** It has, or had, waiters, consumers or grown members. Else there is nothing to serve, and three cold objects need no look. */
+  attended = false;
 
   ready = 0;
   bytes = 0;

@@ -22,7 +22,7 @@ export const State = {
 
 /** The columns of CHUNK_SLOTS messages, laid over one block of memory so that a checkpoint copies it at once. */
 export class Chunk {
-  readonly memory: ArrayBuffer;
+  readonly memory: Uint8Array;
   /** Where its columns begin in it, and what one slot takes of each. */
   readonly columns: { readonly start: number; readonly bytesPerSlot: number }[] = [];
   readonly sequence: Float64Array;
@@ -42,14 +42,16 @@ export class Chunk {
   /** Of `length`, what is body: what bounds of bytes count. Last, so that older checkpoints are chunks without it. */
   readonly bodyBytes: Uint32Array;
 
-  constructor(memory: ArrayBuffer = new ArrayBuffer(CHUNK_SLOTS * SLOT_BYTES)) {
-    this.memory = memory;
+  /** `bytes` begin at a multiple of eight. */
+  constructor(bytes: Uint8Array = new Uint8Array(CHUNK_SLOTS * SLOT_BYTES)) {
+    this.memory = bytes;
+    const memory = bytes.buffer;
     let at = 0;
     const place = (bytesPerSlot: number): number => {
       const start = at;
       at += bytesPerSlot * CHUNK_SLOTS;
       this.columns.push({ start, bytesPerSlot });
-      return start;
+      return bytes.byteOffset + start;
     };
     this.sequence = new Float64Array(memory, place(8), CHUNK_SLOTS);
     this.position = new Float64Array(memory, place(8), CHUNK_SLOTS);

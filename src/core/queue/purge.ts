@@ -28,7 +28,7 @@ export function applyPurge(
   }
   if ((scope & PurgeBits.delayed) !== 0) delayed = take(family.delayed);
   if ((scope & PurgeBits.inFlight) !== 0) {
-    for (const slot of [...family.inFlight.values()]) if (removeIf(core, slot, order)) inFlight++;
+    for (const slot of family.inFlight.values()) if (removeIf(core, slot, order)) inFlight++;
   }
   // A purge of everything forgets what it accepted before, so that the same ids may be sent again.
   if (order.only === undefined && scope === (PurgeBits.ready | PurgeBits.delayed | PurgeBits.inFlight))

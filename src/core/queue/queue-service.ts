@@ -142,7 +142,7 @@ export class QueueService {
     const { byId, deadlines } = this.#core.queues;
     for (const queue of byId.values()) {
       if (queue.isSubChannel || queue.family.inFlight.size === 0) continue;
-      const slots = [...queue.family.inFlight.values()].filter((slot) => deadlines.of(slot) === undefined);
+      const slots = queue.family.inFlight.values().filter((slot) => deadlines.of(slot) === undefined);
       if (slots.length > 0) this.#returns.returnEndless(queue.family, slots);
     }
   }
@@ -308,7 +308,7 @@ export class QueueService {
     const isOurs = (slot: number): boolean =>
       order.member === undefined || table.queue(slot) === order.member.id;
     const delayed = [...slotsOf(table, family.delayed)].filter(isOurs);
-    const inFlight = [...family.inFlight.values()].filter(isOurs);
+    const inFlight = family.inFlight.values().filter(isOurs);
     const take = (bit: number, slots: readonly number[]): number => {
       if ((order.bits & bit) === 0 || slots.length === 0) return 0;
       this.#effects.remove(

@@ -204,7 +204,9 @@ export class QueueStore {
   }
 
   #noteGrown(queue: Queue): void {
-    if (dropsHead(queue.family.settings)) queue.family.grown.add(queue);
+    if (!dropsHead(queue.family.settings)) return;
+    queue.family.grown.add(queue);
+    queue.family.attended = true;
   }
 
   #delay(queue: Queue, slot: number, until: number): void {
@@ -262,7 +264,7 @@ export class QueueStore {
   }
 
   touch(family: Family): void {
-    if (family.dirty) return;
+    if (family.dirty || !family.attended) return;
     family.dirty = true;
     this.dirty.push(family);
   }

@@ -33,7 +33,10 @@ export class Waits {
   /** A receive that is not on the list yet; its signal is heard from now on. */
   create(family: Family, parts: Pick<Waiter, 'only' | 'request' | 'resolve' | 'reject'>): Waiter {
     const waiter: Waiter = {
-      ...parts,
+      only: parts.only,
+      request: parts.request,
+      resolve: parts.resolve,
+      reject: parts.reject,
       timeout: -1,
       cancelled: false,
       abort: () => {
@@ -47,6 +50,7 @@ export class Waits {
 
   add(family: Family, waiter: Waiter): void {
     family.waiters.add(waiter);
+    family.attended = true;
     this.#count++;
     waiter.timeout = this.#core.timeouts.set(this.#core.clock.now() + waiter.request.waitMs, () => {
       waiter.timeout = -1;

@@ -48,7 +48,7 @@ export class Batch {
   }
 
   add(entry: Uint8Array): void {
-    const length = entry.byteLength;
+    const length = entry.length;
     const arena = entry.buffer;
     const last = this.#lengths.length - 1;
     if (arena === this.#arena && entry.byteOffset === this.#arenaEnd) {
@@ -98,7 +98,7 @@ export class Batch {
     const offset = (this.#offsets[run] as number) + at;
     const use = this.#uses[run];
     if (use !== undefined) {
-      if (isCopied(length)) return copyOf(use.arena, offset, length);
+      if (isCopied(length)) return copyOf(this.#arenas[run] as ArrayBuffer, offset, length);
       use.shared = true;
     }
     return Buffer.from(this.#arenas[run] as ArrayBuffer, offset, length);

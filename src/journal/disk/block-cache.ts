@@ -19,22 +19,24 @@ export interface Block {
   bytes: Buffer;
   readonly start: Position;
   /** What `bytes` are the beginning of. */
-  readonly memory: Buffer;
+  readonly memory: ArrayBufferLike;
+  /** It was asked for since it was last passed over. */
+  used: boolean;
   /** Somebody has a view of it, and nobody knows for how long. */
   shared: boolean;
 }
 
 /**
- * Pieces of the store in memory, the ones used longest ago given up first. Their memory is used again: blocks outlive the young
+ * Pieces of the store in memory, the oldest that nobody asked for lately given up first (second chance). Their memory is used again: blocks outlive the young
  * generation, and whoever drains a backlog reads hundreds of them a second.
  */
 export class BlockCache {
   readonly #segments: SegmentStore;
   readonly #o: BlockCacheOptions;
-  /** By number, the one used longest ago first. */
+  /** By number, the oldest first. */
   readonly #blocks = new Map<number, Block>();
   readonly #loading = new Map<number, Promise<Block>>();
-  readonly #spares: Buffer[] = [];
+  readonly #spares: ArrayBufferLike[] = [];
 
   constructor(segments: SegmentStore, options: BlockCacheOptions) {
     this.#segments = segments;
@@ -50,12 +52,11 @@ export class BlockCache {
     return this.#blocks.has(number) || this.#loading.has(number);
   }
 
-  /** The block that holds all of [position, position + length), as the one used last. */
+  /** The block that holds all of [position, position + length). */
   find(position: Position, length: number): Block | undefined {
     const block = this.#blocks.get(this.numberOf(position));
     if (block === undefined || !holds(block, position, length)) return undefined;
-    this.#blocks.delete(block.number);
-    this.#blocks.set(block.number, block);
+    block.used = true;
     return block;
   }
 
@@ -90,20 +91,27 @@ export class BlockCache {
     const { blockBytes, overlapBytes, blocksMax } = this.#o;
     const start = Math.max(number * blockBytes, segment.start);
     const end = Math.min((number + 1) * blockBytes + overlapBytes, segment.end);
-    const memory = this.#spares.pop() ?? Buffer.allocUnsafeSlow(blockBytes + overlapBytes);
-    const bytes = memory.subarray(0, Math.max(0, end - start));
+    const memory = this.#spares.pop() ?? Buffer.allocUnsafeSlow(blockBytes + overlapBytes).buffer;
+    const bytes = Buffer.from(memory, 0, Math.max(0, end - start));
     await this.#segments.read(segment, bytes, start - segment.start);
-    const block = { number, bytes, start, memory, shared: false };
+    const block = { number, bytes, start, memory, used: true, shared: false };
     const former = this.#blocks.get(number);
     if (former !== undefined) this.#giveUp(former);
+    if (this.#blocks.size >= blocksMax) this.#giveUpOne();
     this.#blocks.set(number, block);
-    if (this.#blocks.size > blocksMax) {
-      for (const oldest of this.#blocks.values()) {
-        this.#giveUp(oldest);
-        break;
-      }
-    }
     return block;
+  }
+
+  #giveUpOne(): void {
+    for (const oldest of this.#blocks.values()) {
+      if (!oldest.used) {
+        this.#giveUp(oldest);
+        return;
+      }
+      oldest.used = false;
+      this.#blocks.delete(oldest.number);
+      this.#blocks.set(oldest.number, oldest);
+    }
   }
 
   #giveUp(block: Block): void {
@@ -122,7 +130,7 @@ function holds(block: Block, position: Position, length: number): boolean {
 export function view(block: Block, position: Position, length: number): Uint8Array | undefined {
   if (!holds(block, position, length)) return undefined;
   const at = position - block.start;
-  if (isCopied(length)) return copyOf(block.bytes, at, length);
+  if (isCopied(length)) return copyOf(block.memory, at, length);
   block.shared = true;
   return block.bytes.subarray(at, at + length);
 }

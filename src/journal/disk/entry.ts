@@ -67,7 +67,7 @@ export function stampKind(entry: Uint8Array, { position, epoch, syncedBelow, kin
 function seal(entry: Uint8Array, position: Position, behind: number, kind: EntryKind): void {
   const high = Math.floor(position / TWO_32);
   put32(entry, 0, 0);
-  put32(entry, 4, entry.byteLength - ENTRY_HEADER_BYTES);
+  put32(entry, 4, entry.length - ENTRY_HEADER_BYTES);
   put32(entry, 8, behind >= UNKNOWN ? UNKNOWN : behind);
   put32(entry, 12, position >>> 0);
   put32(entry, 16, high | (kind << 21) | (MAGIC << 24));

@@ -46,6 +46,7 @@ export interface DiskJournalParts {
 /** The journal in a directory; docs/storage.md describes its files, docs/adr/ why they are as they are. */
 export class DiskJournal implements Journal {
   readonly extentBytes: number;
+  readonly givesCheckpointAway = true;
   readonly #o: DiskJournalParts;
   readonly #segments: SegmentStore;
   readonly #recent: RecentBytes;

@@ -6,8 +6,8 @@ export function isCopied(length: number): boolean {
   return length <= COPIED_BYTES_MAX;
 }
 
-export function copyOf(memory: Buffer, offset: number, length: number): Uint8Array {
+export function copyOf(memory: ArrayBufferLike, offset: number, length: number): Uint8Array {
   const copy = Buffer.allocUnsafe(length);
-  memory.copy(copy, 0, offset, offset + length);
+  copy.set(new Uint8Array(memory, offset, length));
   return copy;
 }

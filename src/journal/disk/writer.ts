@@ -127,7 +127,7 @@ export class Writer implements BatchSource {
     }
     // An entry behind one that was refused and not yet reported would be reported with it.
     if (this.refuses) return this.#refuse(entry);
-    const length = entry.byteLength;
+    const length = entry.length;
     if (this.#next + length > this.#limit) this.#roll(length);
     const position = this.#next;
     stampEntry(entry, position, this.#o.epoch, this.#committer.synced);
@@ -227,12 +227,12 @@ export class Writer implements BatchSource {
     this.#next = batch.end;
     this.#logEnd = batch.end;
     this.entries += 1;
-    this.bytes += entry.byteLength;
+    this.bytes += entry.length;
     if (this.#next > this.#prepareAt) {
       this.#prepareAt = Number.POSITIVE_INFINITY;
       this.#o.segments.prepare(this.#nextExtent);
     }
-    this.#batches.added(batch, entry.byteLength, forced);
+    this.#batches.added(batch, entry.length, forced);
   }
 
   /** Begins the next segment, for an entry of `length` bytes. */
@@ -291,7 +291,7 @@ export class Writer implements BatchSource {
   /** Gives an entry that will not be written a position of its own all the same. */
   #refuse(entry: Uint8Array): Position {
     const { extentBytes, arenas } = this.#o;
-    const length = entry.byteLength;
+    const length = entry.length;
     // Never released: whoever hears that it is lost may want to read it once more.
     arenas.hold(entry.buffer);
     if (this.#next + length > this.#limit) {

@@ -1,0 +1,30 @@
+import { expect, it } from 'vitest';
+import { SeededIds } from './ids.js';
+import { NumberMap } from './number-map.js';
+
+it.each([20, 20_000])('is a Map while up to %i keys come and go', (keys) => {
+  const random = new SeededIds(keys);
+  const [ours, model] = [new NumberMap(), new Map<number, number>()];
+  for (const addsInHundred of [90, 50, 1, 70, 0]) {
+    for (let step = 0; step < 100_000; step++) {
+      // Keys that differ above 2^32 only have the same home.
+      const key = random.below(keys / 2) * 7 + random.below(2) * 2 ** 40;
+      if (ours.get(key) !== model.get(key)) expect.fail(`key ${key} at step ${step}`);
+      const adds = random.below(100) < addsInHundred;
+      for (const map of [ours, model]) {
+        if (adds) map.set(key, step);
+        else map.delete(key);
+      }
+    }
+    expect(ours.size).toBe(model.size);
+    expect(ours.values()).toEqual([...model].sort(([a], [b]) => a - b).map(([, value]) => value));
+  }
+});
+
+it('has nothing under what is no key, and nothing after it was cleared', () => {
+  const map = new NumberMap();
+  map.set(0, 5);
+  expect([0, -1, 0.5, Number.NaN].map((key) => map.has(key))).toEqual([true, false, false, false]);
+  map.clear();
+  expect([map.size, map.get(0), map.values()]).toEqual([0, undefined, []]);
+});
