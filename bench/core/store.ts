@@ -1,6 +1,7 @@
 import { spawnSync } from 'node:child_process';
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
+import { growWithUse } from '../../src/app/v8-settings.js';
 import { SystemClock } from '../../src/base/clock.js';
 import { silentLog } from '../../src/base/log.js';
 import { openBroker, type OpenBroker } from '../../src/core/broker.js';
@@ -11,6 +12,7 @@ import { BODY_BYTES, writeSequence } from '../client/body.js';
 
 /** The broker on a disk store, as the product opens it but without connectors. */
 export async function openStore(folder: string): Promise<OpenBroker> {
+  growWithUse();
   const clock = new SystemClock();
   const journal = await openDiskJournal({ directory: folder, clock, log: silentLog });
   return openBroker({ journal, clock, log: silentLog });

@@ -1,4 +1,4 @@
-import { setFlagsFromString } from 'node:v8';
+import { getHeapSpaceStatistics, setFlagsFromString } from 'node:v8';
 
 /*
  * What V8 is told before anything large is loaded; imported first.
@@ -19,7 +19,30 @@ const FIRST_THAT_COUNTS_CALLS = 12;
 if (Number.parseInt(process.versions.v8, 10) < FIRST_THAT_COUNTS_CALLS)
   setFlagsFromString(`--interrupt-budget=${OPTIMIZE_AFTER_BYTES}`);
 
-/** From now on the young generation grows as it is used: V8's default. */
+/**
+ * What the old generation may grow by at least before all of the heap is collected. V8 counts buffers against that, young ones too, and
+ * gives a heap as small as a broker's a few MiB: under load it then collected everything several times a second.
+ */
+const HEADROOM_BYTES = 96 << 20;
+
+/** Hears of each collection of the whole heap: no other finds what is registered here. */
+const collections = new FinalizationRegistry<undefined>(keepHeadroom);
+
+/** V8 takes it as a share of what survived only. A heap that is larger than the headroom is left to V8. */
+function keepHeadroom(): void {
+  const old = getHeapSpaceStatistics().filter((space) => !space.space_name.startsWith('new_'));
+  const bytes = old.reduce((sum, space) => sum + space.space_used_size, 0);
+  const percent = bytes < HEADROOM_BYTES ? Math.ceil((100 * HEADROOM_BYTES) / bytes) : 0;
+  setFlagsFromString(`--heap-growing-percent=${percent}`);
+  collections.register({}, undefined);
+}
+
+let grows = false;
+
+/** The program is loaded: from now on the heap grows as it is used. */
 export function growWithUse(): void {
+  if (grows) return;
+  grows = true;
   setFlagsFromString('--semi-space-growth-factor=2');
+  keepHeadroom();
 }
