@@ -6,6 +6,8 @@ export interface HttpAnswer {
   readonly body: Buffer;
 }
 
+const NO_BYTES = Buffer.alloc(0);
+
 interface Waiter {
   readonly resolve: (answer: HttpAnswer) => void;
   readonly reject: (error: Error) => void;
@@ -14,7 +16,7 @@ interface Waiter {
 /** One keep-alive HTTP/1.1 connection with one request open at a time; understands lengths and chunks. */
 export class Http1Connection {
   readonly #socket: Socket;
-  #bytes: Buffer = Buffer.alloc(0);
+  #bytes: Buffer = NO_BYTES;
   #waiter: Waiter | undefined;
   #failure: Error | undefined;
 
@@ -56,7 +58,7 @@ export class Http1Connection {
     this.#bytes = this.#bytes.length === 0 ? chunk : Buffer.concat([this.#bytes, chunk]);
     const answer = parseAnswer(this.#bytes);
     if (answer === undefined) return;
-    this.#bytes = Buffer.alloc(0);
+    this.#bytes = NO_BYTES;
     const waiter = this.#waiter;
     this.#waiter = undefined;
     waiter?.resolve(answer);
@@ -81,7 +83,7 @@ function parseAnswer(bytes: Buffer): HttpAnswer | undefined {
     const body = parseChunks(bytes, start);
     return body === undefined ? undefined : { status, body };
   }
-  return { status, body: Buffer.alloc(0) };
+  return { status, body: NO_BYTES };
 }
 
 function parseChunks(bytes: Buffer, start: number): Buffer | undefined {

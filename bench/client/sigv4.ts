@@ -1,4 +1,5 @@
-import { createHmac, hash } from 'node:crypto';
+import { hash } from 'node:crypto';
+import { signingKey, type SigningKey } from '../../src/connectors/aws/wire/signing-key.js';
 
 /** The one pair of keys that servers which check signatures are told. */
 export const ACCESS_KEY = 'AKIABENCH';
@@ -34,7 +35,8 @@ export class RequestSigner {
   readonly #names: string;
   /** The canonical request up to the body's hash. */
   readonly #canonicalStart: string;
-  readonly #key: Buffer;
+  readonly #key: SigningKey;
+  readonly #lines: string;
 
   constructor(target: Target, at = new Date()) {
     this.#target = target;
@@ -45,23 +47,19 @@ export class RequestSigner {
     this.#names = fields.map(([name]) => name).join(';');
     const lines = fields.map(([name, value]) => `${name}:${value}\n`).join('');
     this.#canonicalStart = `POST\n/\n\n${lines}\n${this.#names}\n`;
-    const steps = [date, REGION, target.service, 'aws4_request'];
-    this.#key = steps.reduce<Buffer>(
-      (key, step) => createHmac('sha256', key).update(step).digest(),
-      Buffer.from(`AWS4${SECRET_KEY}`),
-    );
+    this.#key = signingKey(SECRET_KEY, { date, region: REGION, service: target.service });
+    this.#lines = fields.map(([name, value]) => `${name}: ${value}\r\n`).join('');
   }
 
   sign(body: string | Uint8Array): string {
     const canonical = hash('sha256', this.#canonicalStart + hash('sha256', body));
     const text = `${ALGORITHM}\n${this.#time}\n${this.#scope}\n${canonical}`;
-    return createHmac('sha256', this.#key).update(text).digest('hex');
+    return this.#key.sign(text);
   }
 
   head(bodyBytes: number, signature: string): SignedHead {
-    const fields = this.#fields().map(([name, value]) => `${name}: ${value}\r\n`);
     const start =
-      `POST / HTTP/1.1\r\n${fields.join('')}content-length: ${String(bodyBytes)}\r\n` +
+      `POST / HTTP/1.1\r\n${this.#lines}content-length: ${String(bodyBytes)}\r\n` +
       `authorization: ${ALGORITHM} Credential=${ACCESS_KEY}/${this.#scope}, SignedHeaders=${this.#names}, Signature=`;
     return { head: `${start}${signature}\r\n\r\n`, signatureAt: start.length };
   }

@@ -1,3 +1,4 @@
+import { isAscii } from 'node:buffer';
 import { hash } from 'node:crypto';
 import { bodyText, writeSequence } from './body.js';
 import { Http1Connection } from './http1.js';
@@ -42,6 +43,7 @@ export class SqsConnection {
   readonly #http: Http1Connection;
   readonly #host: string;
   readonly #signers = new Map<string, RequestSigner>();
+  readonly #last = new Map<string, { readonly body: string; readonly request: string }>();
 
   private constructor(http: Http1Connection, port: number) {
     this.#http = http;
@@ -67,7 +69,11 @@ export class SqsConnection {
 
   /** Head and body of a request. */
   request(action: string, body: string): string {
-    return whole(this.signer(action), body);
+    // A receive says the same each time.
+    let last = this.#last.get(action);
+    if (last?.body !== body)
+      this.#last.set(action, (last = { body, request: whole(this.signer(action), body) }));
+    return last.request;
   }
 
   /** One call with a request made before. */
@@ -78,7 +84,7 @@ export class SqsConnection {
 
   async sendText(request: Uint8Array | string): Promise<string> {
     const answer = await this.#http.send(request);
-    const text = answer.body.toString('utf8');
+    const text = answer.body.toString(isAscii(answer.body) ? 'latin1' : 'utf8');
     if (answer.status !== 200) throw new SqsError(answer.status, text);
     return text;
   }

@@ -145,6 +145,15 @@ export const WIRE_MEASURES: readonly WireMeasure[] = [
     messagesMax: 60_000,
   },
   {
+    id: 'sns-raw10',
+    load: 'sns-raw10',
+    wire: 'aws',
+    ours: polymqSigned,
+    phases: ['SNS publish in tens to 3 queues, raw delivery, signatures checked'],
+    against: [{ contender: fauxqs, phase: 0, atLeast: 2 }],
+    messagesMax: 60_000,
+  },
+  {
     id: 'pubsub-publish1',
     load: 'pubsub-publish1',
     wire: 'gcp',

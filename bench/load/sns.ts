@@ -1,18 +1,24 @@
 import { BODY_BYTES, readSequence, SEQUENCE_DIGITS } from '../client/body.js';
 import { Ledger } from '../client/ledger.js';
 import { snsPublishTemplate, type SqsConnection } from '../client/sqs.js';
-import { expect, phase, type Load } from './job.js';
+import { expect, phase, type Load, type RunContext } from './job.js';
 import { BATCH_MAX, first, openAll, signAhead, takeNumbers } from './sqs.js';
-import { Drain, type SqsQueue } from './sqs-drain.js';
+import { Drain, sqsQueue, type SqsQueue } from './sqs-drain.js';
 
 const CONNECTIONS = 16;
 const QUEUES = 3;
 /** In the notification that a queue gets. */
 const MESSAGE_FIELD = '"Message"';
 const MESSAGE_ID = '<MessageId>';
+const RAW = { 'Attributes.entry.1.key': 'RawMessageDelivery', 'Attributes.entry.1.value': 'true' };
 
 /** PublishBatch of ten to a topic with three queues, on 16 connections; then all three are drained in tens. */
-export const snsPublish10: Load = async ({ job, label }) => {
+export const snsPublish10: Load = (context) => publishThenDrain(context, false);
+
+/** The same with raw delivery. */
+export const snsRaw10: Load = (context) => publishThenDrain(context, true);
+
+async function publishThenDrain({ job, label }: RunContext, raw: boolean) {
   const ledger = new Ledger(false, QUEUES);
   const connections = await openAll(job.port, CONNECTIONS);
   const topicArn = await first(connections).callSns(
@@ -21,7 +27,7 @@ export const snsPublish10: Load = async ({ job, label }) => {
   );
   const queues: SqsQueue[] = [];
   for (let copy = 0; copy < QUEUES; copy++)
-    queues.push(await subscribed(first(connections), topicArn, copy, label));
+    queues.push(await subscribed(first(connections), topicArn, copy, { label, raw }));
   const signer = first(connections).signer();
   const senders = connections.map((connection) => ({
     connection,
@@ -63,25 +69,33 @@ export const snsPublish10: Load = async ({ job, label }) => {
   await first(connections).callSns({ Action: 'DeleteTopic', TopicArn: topicArn }, 'RequestId');
   for (const connection of connections) connection.close();
   return { phases: [publish, drain], counts: ledger.counts(), drained };
-};
+}
 
-/** A queue that gets what is published, in the envelope of a notification. */
+/** A queue that gets what is published, raw or in the envelope of a notification. */
 async function subscribed(
   connection: SqsConnection,
   topicArn: string,
   copy: number,
-  label: string,
+  { label, raw }: { readonly label: string; readonly raw: boolean },
 ): Promise<SqsQueue> {
-  const url = await connection.createQueue(`bench-${label}-${String(copy)}`);
+  const queue = await sqsQueue(connection, `bench-${label}-${String(copy)}`);
+  const { url } = queue;
   const { Attributes: attributes } = await connection.call<{ Attributes: { QueueArn: string } }>(
     'GetQueueAttributes',
     { QueueUrl: url, AttributeNames: ['QueueArn'] },
   );
   const subscription = await connection.callSns(
-    { Action: 'Subscribe', TopicArn: topicArn, Protocol: 'sqs', Endpoint: attributes.QueueArn },
+    {
+      Action: 'Subscribe',
+      TopicArn: topicArn,
+      Protocol: 'sqs',
+      Endpoint: attributes.QueueArn,
+      ...(raw && RAW),
+    },
     'SubscriptionArn',
   );
   expect(subscription !== '', 'no subscription');
+  if (raw) return { ...queue, copy };
   return {
     url,
     copy,

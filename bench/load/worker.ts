@@ -6,7 +6,7 @@ import { nativeEvents, nativeRequests } from './native-live.js';
 import { nativeBoth, nativeLatency, nativeUpstream, nativeUpstream100 } from './native.js';
 import { pubsubDeep, pubsubShallow } from './pubsub-backlog.js';
 import { http2Echo, pubsubLatency, pubsubPublish1, pubsubPublish100 } from './pubsub.js';
-import { snsPublish10 } from './sns.js';
+import { snsPublish10, snsRaw10 } from './sns.js';
 import { sqsDeep, sqsShallow } from './sqs-backlog.js';
 import { httpEcho, sqsLatency, sqsSend1, sqsSend10 } from './sqs.js';
 
@@ -34,6 +34,7 @@ const LOADS: Readonly<Record<string, Load>> = {
   'pubsub-publish100': pubsubPublish100,
   'pubsub-shallow': pubsubShallow,
   'sns-publish10': snsPublish10,
+  'sns-raw10': snsRaw10,
   'sqs-deep': sqsDeep,
   'sqs-latency': sqsLatency,
   'sqs-send1': sqsSend1,

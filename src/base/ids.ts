@@ -11,30 +11,46 @@ export interface IdSource {
 const UUID_BYTES = 16;
 /** UUIDs whose random bytes are drawn at once. */
 const UUIDS_DRAWN = 256;
+/** Those that become one string: few, for an id that is kept keeps all of it. */
+const UUIDS_WRITTEN = 8;
+const UUID_CHARS = 36;
+/** Where the digits of each byte stand. */
+const PLACES = Uint8Array.of(0, 2, 4, 6, 9, 11, 14, 16, 19, 21, 24, 26, 28, 30, 32, 34);
 const HEX_DIGITS = Buffer.from('0123456789abcdef', 'latin1');
 
 export class SystemIds implements IdSource {
   readonly #drawn = Buffer.alloc(UUIDS_DRAWN * UUID_BYTES);
   #at = this.#drawn.length;
-  readonly #text = Buffer.from('00000000-0000-0000-0000-000000000000', 'latin1');
+  readonly #written = Buffer.alloc(UUIDS_WRITTEN * UUID_CHARS, '-');
+  #text = '';
+  #textAt = 0;
 
-  /** Half the cost of node:crypto's, and in one piece: that one is a chain of twenty strings, which whoever writes it joins. */
+  /** A fraction of the cost of node:crypto's, and in one piece: that one is a chain of twenty strings, which whoever writes it joins. */
   uuid(): string {
+    if (this.#textAt === this.#text.length) this.#write();
+    return this.#text.slice(this.#textAt, (this.#textAt += UUID_CHARS));
+  }
+
+  #write(): void {
     const drawn = this.#drawn;
     if (this.#at === drawn.length) {
       randomFillSync(drawn);
       this.#at = 0;
     }
-    const text = this.#text;
-    for (let i = 0, to = 0; i < UUID_BYTES; i++) {
-      let byte = drawn[this.#at++] as number;
-      if (i === 6) byte = (byte & 0x0f) | 0x40;
-      else if (i === 8) byte = (byte & 0x3f) | 0x80;
-      if (i === 4 || i === 6 || i === 8 || i === 10) to++;
-      text[to++] = HEX_DIGITS[byte >> 4] as number;
-      text[to++] = HEX_DIGITS[byte & 0x0f] as number;
+    const text = this.#written;
+    for (let start = 0; start < text.length; start += UUID_CHARS, this.#at += UUID_BYTES) {
+      const at = this.#at;
+      drawn[at + 6] = ((drawn[at + 6] as number) & 0x0f) | 0x40;
+      drawn[at + 8] = ((drawn[at + 8] as number) & 0x3f) | 0x80;
+      for (let i = 0; i < UUID_BYTES; i++) {
+        const byte = drawn[at + i] as number;
+        const to = start + (PLACES[i] as number);
+        text[to] = HEX_DIGITS[byte >> 4] as number;
+        text[to + 1] = HEX_DIGITS[byte & 0x0f] as number;
+      }
     }
-    return text.toString('latin1');
+    this.#text = text.toString('latin1');
+    this.#textAt = 0;
   }
 
   bytes(count: number): Uint8Array {

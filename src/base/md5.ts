@@ -103,7 +103,9 @@ function fill({ memory, words }: Machine, lane: number, message: Uint8Array): nu
   const end = from + blocks * BLOCK_BYTES;
   memory.set(message, from);
   memory[from + length] = 0x80;
-  memory.fill(0, from + length + 1, end);
+  let zero = from + length + 1;
+  while (zero % 4 !== 0) memory[zero++] = 0;
+  for (; zero < end; zero += 4) words[zero >> 2] = 0;
   words[end / 4 - 2] = length * 8;
   for (let word = 0; word < START.length; word++)
     words[STATE_AT / 4 + word * LANES + lane] = START[word] as number;

@@ -10,8 +10,8 @@ it('a declared subscription goes from a nested filter on the body to a flat one 
   const flat = { FilterPolicyScope: 'MessageAttributes', FilterPolicy: '{"a":["c"]}' };
   for (const attributes of [nested, flat, nested]) {
     const aws = {
-      queues: [{ name: 'q' }],
-      topics: [{ name: 't', subscriptions: [{ queue: 'q', attributes }] }],
+      queues: [{ name: 'q', attributes: {}, tags: {} }],
+      topics: [{ name: 't', attributes: {}, tags: {}, subscriptions: [{ queue: 'q', attributes }] }],
     };
     const server = await startServer({
       connectors: ['aws'],

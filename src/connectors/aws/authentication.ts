@@ -90,7 +90,7 @@ export class Authentication {
   }
 
   #keyOf(signature: Signature, secret: string): SigningKey {
-    const name = `${signature.accessKey}/${signature.scope}`;
+    const name = signature.credential;
     const known = this.#keys.get(name);
     if (known !== undefined) return known;
     const key = signingKey(secret, signature);

@@ -44,7 +44,7 @@ export function readBatch(
       `Maximum number of entries per request are ${BATCH_ENTRIES_MAX}. You have sent ${list.length}.`,
     );
   }
-  const seen = new Set<string>();
+  const seen: string[] = [];
   return list.map((raw) => {
     const entry = structureOf(raw, name);
     const id = optionalText(entry, 'Id');
@@ -55,8 +55,8 @@ export function readBatch(
         'A batch entry id can only contain alphanumeric characters, hyphens and underscores. It can be at most 80 letters long.',
       );
     }
-    if (seen.has(id)) throw new AwsFault(faults.batchEntryIdsNotDistinct, `Id ${id} repeated.`);
-    seen.add(id);
+    if (seen.includes(id)) throw new AwsFault(faults.batchEntryIdsNotDistinct, `Id ${id} repeated.`);
+    seen.push(id);
     return { id, input: entry };
   });
 }
@@ -73,10 +73,8 @@ export interface BatchResult<S> {
 
 /** `Successful` and `Failed` as SQS gives them: absent when empty. */
 export function batchResult<S>(successful: readonly S[], failed: readonly FailedEntry[]): BatchResult<S> {
-  return {
-    ...(successful.length > 0 && { Successful: successful }),
-    ...(failed.length > 0 && { Failed: failed }),
-  };
+  if (failed.length === 0) return successful.length === 0 ? {} : { Successful: successful };
+  return successful.length === 0 ? { Failed: failed } : { Successful: successful, Failed: failed };
 }
 
 /** A batch's answer as JSON; `fieldsOf`: what an entry has beside its id, with a comma before each field. */

@@ -1,4 +1,5 @@
 import type { HttpExchange } from '../kit/http-listener.js';
+import { Lockstep } from '../kit/lockstep.js';
 import { AccessDenied } from '../../core/access/resource.js';
 import type { Client } from '../../core/access/gatekeeper.js';
 import { accessFault, requireAccess } from './access.js';
@@ -39,7 +40,7 @@ const XML_TYPE = 'text/xml';
 const ACCESS_KEY = /^[\x21-\x7e]{1,128}$/;
 const ANONYMOUS = 'anonymous';
 const PEM_TYPE = 'application/x-pem-file';
-/** Hexadecimal digits of a UUID's last part. */
+/** Digits of a UUID's last part. */
 const REQUEST_COUNT_DIGITS = 12;
 
 /** The one endpoint of both services: finds out protocol and operation, runs it, answers in the same protocol. */
@@ -50,6 +51,7 @@ export class AwsEndpoint implements CallHost {
   /** A random UUID whose last part counts requests: as unique as one drawn each time, at a fraction of the cost. */
   readonly #requestIdPrefix: string;
   #requests = 0;
+  readonly #lockstep = new Lockstep();
   /** The services with each client's broker in place of the connector's. */
   readonly #clients = new WeakMap<Client, AwsServices>();
   #draining = false;
@@ -89,10 +91,12 @@ export class AwsEndpoint implements CallHost {
   }
 
   async #json(exchange: HttpExchange, target: string): Promise<void> {
+    await this.#lockstep.gathered();
     const requestId = this.#nextRequestId();
     const { service, operation: name } = jsonRequest(target);
     try {
       this.#authenticate(exchange, 'sqs');
+      await this.#lockstep.step();
       const operation = service === undefined ? undefined : SQS_OPERATIONS.get(name);
       if (operation === undefined) {
         throw new AwsFault(
@@ -104,6 +108,7 @@ export class AwsEndpoint implements CallHost {
       if (request === undefined) {
         throw new AwsFault(COMMON_FAULTS.serialization, 'The request body is not a JSON structure.');
       }
+      await this.#lockstep.step();
       const result = await operation.run(this.#call(exchange, { service: 'sqs', operation }, request));
       const text =
         operation.output === undefined ? '' : (operation.toJson?.(result) ?? JSON.stringify(result));
@@ -114,6 +119,7 @@ export class AwsEndpoint implements CallHost {
   }
 
   async #query(exchange: HttpExchange): Promise<void> {
+    await this.#lockstep.gathered();
     const requestId = this.#nextRequestId();
     const request = queryRequest(headOf(exchange), exchange.body);
     if (request === undefined) {
@@ -133,8 +139,10 @@ export class AwsEndpoint implements CallHost {
     try {
       const open = mayComeUnsigned(request, exchange);
       if (!open) this.#authenticate(exchange, service);
+      await this.#lockstep.step();
       const operation = findOperation(request, exchange);
       const input = readQuery(request.parameters, operation.input);
+      await this.#lockstep.step();
       const result = await operation.run(
         this.#call(exchange, { service, operation }, { input, strings: undefined }, request.parameters),
       );
@@ -158,7 +166,10 @@ export class AwsEndpoint implements CallHost {
   }
 
   #nextRequestId(): string {
-    return this.#requestIdPrefix + (++this.#requests).toString(16).padStart(REQUEST_COUNT_DIGITS, '0');
+    return (
+      this.#requestIdPrefix +
+      String(++this.#requests % 10 ** REQUEST_COUNT_DIGITS).padStart(REQUEST_COUNT_DIGITS, '0')
+    );
   }
 
   /** What the operation works on. Throws AccessDenied when the client may not ask for it. */

@@ -9,6 +9,7 @@ import { webhookCopy } from '../webhooks/webhook-copy.js';
 import { md5Hex, md5HexOfAll } from '../wire/md5.js';
 import { attributeSize } from '../wire/message-attributes.js';
 import { archivedEvent } from './archive.js';
+import { contentBytes } from './content-bytes.js';
 import { LEDGER_SETTINGS } from './ledger.js';
 import { textFor } from './publication.js';
 import type { Content, Publication } from './publication.js';
@@ -144,15 +145,17 @@ function addCopies(services: AwsServices, topic: Topic, publication: Publication
   }
 }
 
-/** Writes what was planned: the checksums of all bodies are taken together. */
+/** Writes what was planned: the checksums of all bodies are taken together, once for raw copies of one message. */
 function written(services: CopyServices, planned: readonly Planned[]): readonly Copy[] {
   const bodies: Buffer[] = [];
-  for (const { draft } of planned) if (isDraft(draft)) bodies.push(draft.body);
+  for (const { draft } of planned)
+    if (isDraft(draft) && draft.body !== bodies.at(-1)) bodies.push(draft.body);
   const sums = md5HexOfAll(bodies);
-  let next = 0;
+  let at = 0;
   return planned.map(({ draft, subscription, content }) => {
-    const message = isDraft(draft) ? queueCopy(services, draft, sums[next++] as string) : draft;
-    return { message, subscription, content };
+    if (!isDraft(draft)) return { message: draft, subscription, content };
+    if (draft.body !== bodies[at]) at++;
+    return { message: queueCopy(services, draft, sums[at] as string), subscription, content };
   });
 }
 
@@ -211,7 +214,8 @@ function draftFor(
   const body = queueBody(services, subscription, content);
   let bytes = body.length;
   if (raw) for (const attribute of content.attributes) bytes += attributeSize(attribute);
-  return bytes <= queue.messageBytesMax ? { queue, subscription, content, body } : undefined;
+  const plainBody = raw && contentBytes(content).plain;
+  return bytes <= queue.messageBytesMax ? { queue, subscription, content, body, plainBody } : undefined;
 }
 
 /** What queues get is signed only where that is turned on: it costs more than all the rest. */

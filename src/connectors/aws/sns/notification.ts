@@ -1,3 +1,6 @@
+import { jsonString } from '../wire/json.js';
+import { escapeJson } from '../wire/json-text.js';
+import { contentBytes } from './content-bytes.js';
 import type { MessageAttribute } from '../wire/message-attributes.js';
 import type { Content } from './publication.js';
 
@@ -12,12 +15,17 @@ export interface Signed {
 
 /** The parts of a message's document that are the same for all its subscriptions. */
 interface SharedParts {
+  readonly content: Content;
+  /** Up to the quote in front of the message, the message, and from its other quote up to a subscription's own fields. */
   readonly head: Buffer;
+  readonly message: Buffer;
+  readonly middle: Buffer;
   readonly tail: Buffer;
 }
 
-/** Made once for a message, however many subscriptions get it. */
-const sharedParts = new WeakMap<Content, SharedParts>();
+/** Of the last message: its documents are made one after the other. */
+let shared: SharedParts | undefined;
+const PLAIN_TAIL = Buffer.from('\n}');
 
 /** The `Notification` document in AWS's order and layout, in UTF-8; what is not set is absent. */
 export function notificationBytes(
@@ -32,17 +40,14 @@ export function notificationBytes(
 ): Buffer {
   const { signed, unsubscribe } = place;
   const own = signed === undefined ? unsubscribe : Buffer.concat([signatureBytes(signed), unsubscribe]);
-  const parts = sharedParts.get(content);
-  if (parts !== undefined) return Buffer.concat([parts.head, own, parts.tail]);
-  const [head, tail] = [headOf(content, place.topicArn), tailOf(content)];
-  const ownAt = Buffer.byteLength(head);
-  const tailAt = ownAt + own.length;
-  const out = Buffer.allocUnsafe(tailAt + Buffer.byteLength(tail));
-  out.write(head, 'utf8');
-  out.set(own, ownAt);
-  out.write(tail, tailAt, 'utf8');
-  // The documents of the others have them from here.
-  sharedParts.set(content, { head: out.subarray(0, ownAt), tail: out.subarray(tailAt) });
+  if (shared?.content !== content) shared = sharedPartsOf(content, place.topicArn);
+  const { head, message, middle, tail } = shared;
+  const out = Buffer.allocUnsafe(head.length + message.length + middle.length + own.length + tail.length);
+  let at = 0;
+  for (const part of [head, message, middle, own, tail]) {
+    out.set(part, at);
+    at += part.length;
+  }
   return out;
 }
 
@@ -55,19 +60,27 @@ export function unsubscribeField(url: string): Buffer {
   return Buffer.from(field('UnsubscribeURL', url));
 }
 
-function headOf(content: Content, topicArn: string): string {
-  const { messageId, subject, text, timestamp, sequenceNumber, replayed } = content;
-  const lines = [field('Type', 'Notification'), field('MessageId', messageId)];
-  if (sequenceNumber !== undefined) lines.push(field('SequenceNumber', sequenceNumber));
-  lines.push(field('TopicArn', topicArn));
-  if (subject !== undefined) lines.push(field('Subject', subject));
-  lines.push(field('Message', text), field('Timestamp', isoTime(timestamp)));
-  if (replayed === true) lines.push(field('Replayed', 'true'));
-  return `{\n${lines.join(',\n')},\n`;
+function sharedPartsOf(content: Content, topicArn: string): SharedParts {
+  const { messageId, subject, timestamp, sequenceNumber, replayed, attributes } = content;
+  const { bytes, plain } = contentBytes(content);
+  const ids =
+    line('MessageId', messageId) + line('SequenceNumber', sequenceNumber) + line('TopicArn', topicArn);
+  const replay = line('Replayed', replayed === true ? 'true' : undefined);
+  return {
+    content,
+    head: Buffer.from(`{\n  "Type" : "Notification",\n${ids}${line('Subject', subject)}  "Message" : "`),
+    message: plain ? bytes : escapeJson(bytes),
+    middle: Buffer.from(`",\n${line('Timestamp', isoTime(timestamp))}${replay}`),
+    tail: attributes.length === 0 ? PLAIN_TAIL : Buffer.from(tailOf(content)),
+  };
+}
+
+/** A field that others follow; nothing without a value. */
+function line(name: string, value: string | undefined): string {
+  return value === undefined ? '' : `${field(name, value)},\n`;
 }
 
 function tailOf({ attributes }: Content): string {
-  if (attributes.length === 0) return '\n}';
   const entries = attributes.map(
     (attribute) => `    ${JSON.stringify(attribute.name)} : ${attributeText(attribute)}`,
   );
@@ -141,7 +154,7 @@ function isoTime(unixMs: number): string {
 }
 
 function field(name: string, value: string): string {
-  return `  "${name}" : ${JSON.stringify(value)}`;
+  return `  "${name}" : ${jsonString(value)}`;
 }
 
 function attributeText({ dataType, value }: MessageAttribute): string {

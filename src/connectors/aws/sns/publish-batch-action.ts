@@ -56,7 +56,14 @@ export const publishBatch = operation({
       );
     }
     const published = publications.length === 0 ? [] : await deliver(call, topic, publications);
-    return { Successful: published.map((one, i) => ({ Id: ids[i], ...one })), Failed: failed };
+    return {
+      Successful: published.map(({ MessageId, SequenceNumber }, i) => ({
+        Id: ids[i],
+        MessageId,
+        SequenceNumber,
+      })),
+      Failed: failed,
+    };
   },
 });
 

@@ -7,6 +7,7 @@ import type { Queue } from '../sqs/queue-registry.js';
 import { md5Hex } from '../wire/md5.js';
 import { encodeAttributes } from '../wire/message-attributes.js';
 import { encodeOrigin } from '../wire/origin.js';
+import { contentBytes } from './content-bytes.js';
 import { notificationBytes, notificationToSign, unsubscribeField } from './notification.js';
 import type { Signed } from './notification.js';
 import type { Content } from './publication.js';
@@ -25,7 +26,7 @@ export function deliveredBytes(
   content: Content,
   signed: Signed | undefined,
 ): Buffer {
-  if (subscription.raw) return rawBytes(content);
+  if (subscription.raw) return contentBytes(content).bytes;
   const { config } = services;
   const { record } = subscription;
   return notificationBytes(content, {
@@ -46,18 +47,6 @@ function unsubscribeLink(services: DeliveryServices, subscription: Subscription)
   const field = unsubscribeField(`${origin}/?Action=Unsubscribe&SubscriptionArn=${arn}`);
   UNSUBSCRIBE.set(subscription, { origin, field });
   return field;
-}
-
-/** Bare messages: one for all subscriptions that get the same. */
-const RAW_BYTES = new WeakMap<Content, Buffer>();
-
-function rawBytes(content: Content): Buffer {
-  let bytes = RAW_BYTES.get(content);
-  if (bytes === undefined) {
-    bytes = Buffer.from(content.text, 'utf8');
-    RAW_BYTES.set(content, bytes);
-  }
-  return bytes;
 }
 
 /** What links in the deliveries of a subscription begin with: the advertised URL, else the host its subscriber used. */
@@ -98,6 +87,8 @@ export interface QueueDraft {
   readonly subscription: Subscription;
   readonly content: Content;
   readonly body: Buffer;
+  /** JSON takes the body as it is. Absent: not known. */
+  readonly plainBody?: boolean;
 }
 
 /** The message for a queue: its body, and what SQS tells beside it. */
@@ -113,6 +104,7 @@ export function queueCopy(services: DeliveryServices, draft: QueueDraft, bodyMd5
   const origin = encodeOrigin({
     messageId: id,
     bodyMd5,
+    plainBody: draft.plainBody === true,
     sentAt: services.clock.now(),
     senderId: content.senderId,
     groupId,

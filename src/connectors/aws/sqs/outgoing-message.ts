@@ -168,7 +168,7 @@ export function bodiesOf(messagesIn: (input: Input) => readonly unknown[] | unde
   };
 }
 
-const BODY_FIELD = Buffer.from('"MessageBody"', 'latin1');
+const BODY_FIELD = '"MessageBody"';
 
 function hasTextBody(message: unknown): boolean {
   return (

@@ -96,7 +96,12 @@ describe('queue attributes', () => {
     const attributes = { RedrivePolicy: '{"deadLetterTargetArn":"arn:aws:sqs:r:a:d","maxReceiveCount":3}' };
     expect(settingsOf(attributes, false)).toEqual({
       retentionMs: 345_600_000,
-      deadLetter: { target: { channel: 'sqs.d' }, maxReceiveCount: 3, reasons: ['max-receives'] },
+      deadLetter: {
+        target: { channel: 'sqs.d' },
+        maxReceiveCount: 3,
+        reasons: ['max-receives'],
+        inOrder: true,
+      },
       expiredLeaseTo: 'tail',
       dedupWindowMs: 0,
       subChannelMarks: ['.g.'],

@@ -4,7 +4,6 @@ import { groupOfChannel, queueArnOfChannel, queueNameOfArn } from '../names.js';
 import type { AwsConfig } from '../config.js';
 import { attributesMd5 } from '../wire/message-attributes.js';
 import type { MessageAttribute } from '../wire/message-attributes.js';
-import { jsonString } from '../wire/json.js';
 import { encodeReceiptHandle } from '../wire/receipt-handle.js';
 import { isSelected } from './attribute-selection.js';
 import type { AttributeSelection, SystemSelection } from './attribute-selection.js';
@@ -47,9 +46,13 @@ export class ReceivedMessage {
     return this.#seen.body;
   }
 
-  /** The body when it needs no escaping in JSON; no part of the answer. */
-  get plainBody(): Uint8Array | undefined {
-    return this.#seen.plainBody;
+  /** These two are no part of the answer: see `SqsView`. */
+  get jsonBody(): Uint8Array {
+    return this.#seen.jsonBody();
+  }
+
+  get hasPlainId(): boolean {
+    return this.#seen.hasPlainId;
   }
 }
 
@@ -73,18 +76,12 @@ export interface ReceiveView {
 /** A received message as JSON. Receipt handles and checksums are letters and digits of ours. */
 export function writeReceivedMessage(out: Pieces, message: ReceivedMessage): void {
   const { Attributes: system, MessageAttributes: attributes } = message;
-  const id = jsonString(message.MessageId);
-  out.text(
-    `{"MessageId":${id},"ReceiptHandle":"${message.ReceiptHandle}","MD5OfBody":"${message.MD5OfBody}"`,
-  );
-  if (message.plainBody === undefined) {
-    out.ascii(',"Body":');
-    out.text(JSON.stringify(message.Body));
-  } else {
-    out.ascii(',"Body":"');
-    out.bytes(message.plainBody);
-    out.ascii('"');
-  }
+  out.ascii('{"MessageId":');
+  if (message.hasPlainId) out.ascii(`"${message.MessageId}"`);
+  else out.text(JSON.stringify(message.MessageId));
+  out.ascii(`,"ReceiptHandle":"${message.ReceiptHandle}","MD5OfBody":"${message.MD5OfBody}","Body":"`);
+  out.bytes(message.jsonBody);
+  out.ascii('"');
   if (system !== undefined) out.text(`,"Attributes":${JSON.stringify(system)}`);
   if (attributes !== undefined) {
     const md5 = message.MD5OfMessageAttributes ?? '';

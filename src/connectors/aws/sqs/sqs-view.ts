@@ -1,5 +1,6 @@
 import { isUtf8 } from 'node:buffer';
 import type { StoredMessage, Tags } from '../../../core/message.js';
+import { escapeJson } from '../wire/json-text.js';
 import { md5Hex } from '../wire/md5.js';
 import { decodeAttributes } from '../wire/message-attributes.js';
 import type { MessageAttribute } from '../wire/message-attributes.js';
@@ -20,8 +21,10 @@ export const ENCODING_ATTRIBUTE: MessageAttribute = {
 export interface SqsView {
   readonly messageId: string;
   readonly body: string;
-  /** The body when it needs no escaping in JSON. */
-  readonly plainBody: Uint8Array | undefined;
+  /** The id is known to need no escaping. */
+  readonly hasPlainId: boolean;
+  /** The body as it stands between the quotes of a JSON string, in UTF-8. */
+  jsonBody(): Uint8Array;
   readonly bodyMd5: string;
   /** Unix ms; undefined: the time it entered the queue. */
   readonly sentAt: number | undefined;
@@ -55,7 +58,8 @@ class OwnView implements SqsView {
   readonly dedupId: string | undefined;
   readonly traceHeader: string | undefined;
   readonly attributesMd5: string | undefined;
-  readonly plainBody: Uint8Array | undefined;
+  readonly hasPlainId = true;
+  readonly #isPlain: boolean;
   readonly #message: StoredMessage;
   readonly #attributes: Buffer | undefined;
 
@@ -68,13 +72,17 @@ class OwnView implements SqsView {
     this.dedupId = own.dedupId;
     this.traceHeader = own.traceHeader;
     this.attributesMd5 = own.attributesMd5;
-    this.plainBody = own.plainBody === true ? message.body : undefined;
+    this.#isPlain = own.plainBody === true;
     this.#message = message;
     this.#attributes = own.attributes;
   }
 
   get body(): string {
-    return this.plainBody === undefined ? textOf(this.#message.body) : asciiOf(this.plainBody);
+    return this.#isPlain ? asciiOf(this.#message.body) : textOf(this.#message.body);
+  }
+
+  jsonBody(): Uint8Array {
+    return this.#isPlain ? this.#message.body : escapeJson(this.#message.body);
   }
 
   get attributes(): (() => readonly MessageAttribute[]) | undefined {
@@ -100,7 +108,8 @@ function foreignView(message: StoredMessage): SqsView {
   return {
     messageId: tags.get(SYSTEM_TAGS.messageId) ?? message.id,
     body,
-    plainBody: undefined,
+    hasPlainId: false,
+    jsonBody: () => (legal ? escapeJson(message.body) : Buffer.from(body, 'latin1')),
     bodyMd5: md5Hex(body),
     sentAt: undefined,
     senderId: tags.get(SYSTEM_TAGS.senderId),

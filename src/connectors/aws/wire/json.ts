@@ -8,7 +8,7 @@ const BACKSLASH = 0x5c;
 /** The strings of a field that may be long: they are left in the request's bytes when they can be. */
 export interface StringField {
   /** The name with its quotes. */
-  readonly name: Buffer;
+  readonly name: string;
   /** How many of the input's structures should have it; -1 when one of them has none, or it is no string there. */
   count(input: Record<string, unknown>): number;
 }

@@ -34,6 +34,9 @@ describe('origin bytes', () => {
     ['a plain message', bare],
     ['one with everything', full],
     ['one whose body is plain', { ...bare, plainBody: true }],
+    ['texts beyond ASCII', { ...bare, subject: 'Grüße €' }],
+    ['long texts', { ...bare, groupId: 'g'.repeat(128), traceHeader: 't'.repeat(300) }],
+    ['a long text whose length is ASCII', { ...bare, traceHeader: 't'.repeat(300) }],
     ['a group only', { ...bare, groupId: 'g' }],
   ])('read back %s', (_name, origin) => {
     expect(decodeOrigin(encodeOrigin(origin))).toEqual(origin);

@@ -59,12 +59,22 @@ export function encodeOrigin(origin: SqsOrigin): Buffer {
   const { senderId } = origin;
   const head =
     String.fromCharCode(VERSION, marks) +
-    String(origin.sentAt).padStart(TIME_CHARS, '0') +
+    digitsOf(origin.sentAt) +
     origin.messageId +
     origin.bodyMd5 +
-    String.fromCharCode(senderId.length >>> 8, senderId.length & 0xff) +
-    senderId;
+    counted(senderId);
   if (flags === 0) return Buffer.from(head, 'latin1');
+  if (attributes === undefined) {
+    // So it does while the texts are short ASCII, as ids and ARNs are.
+    const whole =
+      head +
+      counted(groupId) +
+      counted(dedupId) +
+      counted(traceHeader) +
+      counted(topicArn) +
+      counted(subject);
+    if (Buffer.byteLength(whole) === whole.length) return Buffer.from(whole, 'latin1');
+  }
   const size =
     head.length +
     textSize(groupId) +
@@ -87,6 +97,20 @@ export function encodeOrigin(origin: SqsOrigin): Buffer {
   return out;
 }
 
+/** ASCII behind its length. */
+function counted(text: string | undefined): string {
+  return text === undefined ? '' : String.fromCharCode(text.length >>> 8, text.length & 0xff) + text;
+}
+
+let lastTime = Number.NaN;
+let lastDigits = '';
+
+/** Most messages have the millisecond of the one before. */
+function digitsOf(unixMs: number): string {
+  if (unixMs !== lastTime) lastDigits = String((lastTime = unixMs)).padStart(TIME_CHARS, '0');
+  return lastDigits;
+}
+
 function textSize(text: string | undefined): number {
   return text === undefined ? 0 : 2 + Buffer.byteLength(text);
 }
@@ -105,7 +129,12 @@ export function decodeOrigin(bytes: Uint8Array): SqsOrigin | undefined {
     : Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength);
   if (buffer.length < FIXED_BYTES || buffer[0] !== VERSION) return undefined;
   const flags = buffer[1] ?? 0;
-  let at = FIXED_BYTES;
+  let at = FIXED_BYTES + 2 + buffer.readUInt16BE(FIXED_BYTES);
+  if (at > buffer.length) throw new RangeError('origin cut short');
+  // One conversion, whose parts are cut out of it without a copy.
+  const head = buffer.toString('latin1', 0, at);
+  let sentAt = 0;
+  for (let digit = TIME_AT; digit < ID_AT; digit++) sentAt = sentAt * 10 + ((buffer[digit] as number) & 0x0f);
   const text = (): string => {
     const size = buffer.readUInt16BE(at);
     const start = at + 2;
@@ -113,20 +142,18 @@ export function decodeOrigin(bytes: Uint8Array): SqsOrigin | undefined {
     if (at > buffer.length) throw new RangeError('origin cut short');
     return buffer.toString('utf8', start, at);
   };
-  const senderId = text();
+  const senderId = head.slice(FIXED_BYTES + 2);
   const groupId = (flags & HAS_GROUP) === 0 ? undefined : text();
   const dedupId = (flags & HAS_DEDUP) === 0 ? undefined : text();
   const traceHeader = (flags & HAS_TRACE) === 0 ? undefined : text();
   const topicArn = (flags & HAS_TOPIC) === 0 ? undefined : text();
   const subject = (flags & HAS_SUBJECT) === 0 ? undefined : text();
   const hasAttributes = (flags & HAS_ATTRIBUTES) !== 0;
-  // One conversion, whose parts are cut out of it without a copy.
-  const fixed = buffer.toString('latin1', TIME_AT, FIXED_BYTES);
   return {
-    messageId: fixed.slice(ID_AT - TIME_AT, MD5_AT - TIME_AT),
-    bodyMd5: fixed.slice(MD5_AT - TIME_AT),
+    messageId: head.slice(ID_AT, MD5_AT),
+    bodyMd5: head.slice(MD5_AT, FIXED_BYTES),
     plainBody: (flags & PLAIN_BODY) !== 0,
-    sentAt: Number(fixed.slice(0, TIME_CHARS)),
+    sentAt,
     senderId,
     groupId,
     dedupId,

@@ -4,7 +4,7 @@ import { bodiesOf } from '../sqs/outgoing-message.js';
 import { parseJsonInput } from './json.js';
 import { cutStrings } from './plain-json.js';
 
-const FIELD = Buffer.from('"MessageBody"');
+const FIELD = '"MessageBody"';
 
 function cut(json: string): { text: string; strings: string[] } | undefined {
   const found = cutStrings(Buffer.from(json), FIELD);
@@ -31,7 +31,7 @@ describe('strings cut out of plain JSON', () => {
   });
 
   it('hold no control character, wherever it stands', () => {
-    for (let length = 1; length <= 9; length++) {
+    for (const length of [1, 2, 3, 4, 5, 9, 15, 16, 17, 35]) {
       for (let at = 0; at < length; at++) {
         for (let code = 0; code < 0x80; code++) {
           if (code === 0x22) continue;

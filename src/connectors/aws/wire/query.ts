@@ -16,30 +16,30 @@ interface Node {
  * parameters or an escape is malformed UTF-8.
  */
 export function parseForm(form: Buffer, into = new Map<string, string>()): Map<string, string> | undefined {
+  if (form.length === 0) return into;
+  const text = form.toString('latin1');
+  const view = new DataView(form.buffer, form.byteOffset, form.length);
   let pairs = 0;
   // Never looked for twice: a form without any would be searched to its end for each of its pairs.
-  let equals = form.indexOf(EQUALS);
-  if (form.length === 0) return into;
+  let equals = text.indexOf('=');
   for (let start = 0, end = 0; start <= form.length; start = end + 1) {
-    end = form.indexOf(AMPERSAND, start);
+    end = text.indexOf('&', start);
     if (end < 0) end = form.length;
     if (++pairs > QUERY_PARAMETERS_MAX) return undefined;
     if (end === start) continue;
-    if (equals >= 0 && equals < start) equals = form.indexOf(EQUALS, start);
+    if (equals >= 0 && equals < start) equals = text.indexOf('=', start);
     const hasValue = equals >= 0 && equals < end;
-    const name = decoded(form, start, hasValue ? equals : end);
-    const value = hasValue ? decoded(form, equals + 1, end) : '';
+    const name = decoded(form, view, start, hasValue ? equals : end);
+    const value = hasValue ? decoded(form, view, equals + 1, end) : '';
     if (name === undefined || value === undefined) return undefined;
     into.set(name, value);
   }
   return into;
 }
 
-const AMPERSAND = 0x26;
 const PERCENT = 0x25;
 const PLUS = 0x2b;
 const SPACE = 0x20;
-const EQUALS = 0x3d;
 
 /** Values of hexadecimal digits by their bytes; of other bytes, a number no byte has. */
 const HEX_VALUES = Int16Array.from({ length: 256 }, (_, byte) => {
@@ -49,15 +49,32 @@ const HEX_VALUES = Int16Array.from({ length: 256 }, (_, byte) => {
 
 /** Where text is put together that is not much longer than the messages of most. */
 const SCRATCH = Buffer.allocUnsafeSlow(64 * 1024);
+const SCRATCH_VIEW = new DataView(SCRATCH.buffer);
+
+/** Of four bytes of ASCII, the high bit of each that is zero. */
+function zeros(four: number): number {
+  return ~(four + 0x7f7f7f7f) & 0x80808080;
+}
 
 /**
- * Text of `form[from..to)` without its escapes; undefined when they are malformed. Byte by byte: nearly all of it is ASCII, and what
- * the runtime has for this costs a string for every blank of a message.
+ * Text of `form[from..to)` without its escapes; undefined when they are malformed. Nearly all of it is ASCII, and what the runtime has
+ * for this costs a string for every blank of a message.
  */
-function decoded(form: Buffer, from: number, to: number): string | undefined {
-  const out = to - from > SCRATCH.length ? Buffer.allocUnsafe(to - from) : SCRATCH;
+function decoded(form: Buffer, view: DataView, from: number, to: number): string | undefined {
+  const out = to - from > SCRATCH.length ? Buffer.allocUnsafeSlow(to - from) : SCRATCH;
+  const outView = out === SCRATCH ? SCRATCH_VIEW : new DataView(out.buffer);
   let size = 0;
   for (let at = from; at < to; at++) {
+    // Four at a time up to the next escape, each plus becoming a blank.
+    while (at + 4 < to) {
+      const four = view.getInt32(at, true);
+      outView.setInt32(size, four ^ Math.imul(zeros(four ^ 0x2b2b2b2b) >>> 7, PLUS ^ SPACE), true);
+      const stops = (four & 0x80808080) | zeros(four ^ 0x25252525);
+      const plain = stops === 0 ? 4 : (31 - Math.clz32(stops & (~stops + 1))) >> 3;
+      at += plain;
+      size += plain;
+      if (stops !== 0) break;
+    }
     let byte = form[at] as number;
     if (byte === PLUS) byte = SPACE;
     else if (byte === PERCENT) {
@@ -93,7 +110,7 @@ export function readQuery(
   const root: Node = { value: undefined, children: undefined };
   for (const [name, value] of parameters) {
     let node = root;
-    for (const part of name.split('.', DEPTH_MAX)) {
+    for (const part of partsOf(name)) {
       node.children ??= new Map();
       let child = node.children.get(part);
       if (child === undefined) {
@@ -105,6 +122,20 @@ export function readQuery(
     node.value = value;
   }
   return readStructure(root, shape);
+}
+
+/** Names come again with every request; their parts keep their hashes. */
+const PARTS = new Map<string, readonly string[]>();
+const PARTS_MAX = 2_000;
+const PARTS_CHARS_MAX = 200;
+
+function partsOf(name: string): readonly string[] {
+  let parts = PARTS.get(name);
+  if (parts !== undefined) return parts;
+  parts = name.split('.', DEPTH_MAX);
+  if (PARTS.size >= PARTS_MAX) PARTS.clear();
+  if (name.length <= PARTS_CHARS_MAX) PARTS.set(name, parts);
+  return parts;
 }
 
 function readStructure(node: Node, shape: StructureShape): Record<string, unknown> {

@@ -22,47 +22,72 @@ const HANDLE_CHARS_MAX = 2_048;
  * Layout: version u8; attempt u32, sequence f64, lease end f64, lease seconds u16, big-endian; channel (UTF-8); CRC-32 of all before.
  * Text is base64url without padding, as URLs and forms carry it unescaped.
  */
-export function encodeReceiptHandle(handle: ReceiptHandle): string {
-  const { channel } = handle;
-  if (channel !== lastChannel) forChannel(channel);
-  const out = scratch;
-  out[0] = VERSION;
-  out.writeUInt32BE(handle.attempt, 1);
-  out.writeDoubleBE(handle.sequence, 5);
-  out.writeDoubleBE(handle.leaseEndsAt, 13);
-  out.writeUInt16BE(handle.leaseSeconds, 21);
-  out.writeUInt32BE(crc32(checked), checked.length);
-  return out.toString('base64url');
+const SCRATCH = Buffer.alloc(HANDLE_CHARS_MAX);
+const VIEW = new DataView(SCRATCH.buffer);
+
+// The handles of one call, and of most, are for one channel: its name is converted once.
+let lastChannel = '';
+let lastName: Uint8Array = Buffer.alloc(0);
+/** What the checksum of its handles is over. */
+let checked = SCRATCH.subarray(0, HEAD_BYTES);
+
+function remember(channel: string): void {
+  lastChannel = channel;
+  lastName = Buffer.from(channel);
+  checked = SCRATCH.subarray(0, HEAD_BYTES + lastName.length);
 }
 
-// The handles of one receive, and of most, are for one channel: its name is written once, and no buffer is made for each.
-let lastChannel = '';
-let scratch: Buffer = Buffer.alloc(HEAD_BYTES + CHECKSUM_BYTES);
-/** What the checksum is over. */
-let checked: Buffer = scratch.subarray(0, HEAD_BYTES);
-
-function forChannel(channel: string): void {
-  const end = HEAD_BYTES + Buffer.byteLength(channel);
-  scratch = Buffer.alloc(end + CHECKSUM_BYTES);
-  scratch.write(channel, HEAD_BYTES, 'utf8');
-  checked = scratch.subarray(0, end);
-  lastChannel = channel;
+/** The text of a handle; its channel has at most 1 024 bytes, as all have. */
+export function encodeReceiptHandle(handle: ReceiptHandle): string {
+  const { channel } = handle;
+  if (channel !== lastChannel) remember(channel);
+  VIEW.setUint8(0, VERSION);
+  VIEW.setUint32(1, handle.attempt);
+  VIEW.setFloat64(5, handle.sequence);
+  VIEW.setFloat64(13, handle.leaseEndsAt);
+  VIEW.setUint16(21, handle.leaseSeconds);
+  SCRATCH.set(lastName, HEAD_BYTES);
+  VIEW.setUint32(checked.length, crc32(checked));
+  return SCRATCH.toString('base64url', 0, checked.length + CHECKSUM_BYTES);
 }
 
 /** Undefined when the text is no handle of ours. */
 export function decodeReceiptHandle(text: string): ReceiptHandle | undefined {
   if (text.length > HANDLE_CHARS_MAX) return undefined;
-  const bytes = Buffer.from(text, 'base64url');
-  const end = bytes.length - CHECKSUM_BYTES;
-  if (end <= HEAD_BYTES || bytes[0] !== VERSION) return undefined;
-  if (bytes.readUInt32BE(end) !== crc32(bytes.subarray(0, end))) return undefined;
-  // Base64 readers skip what they do not know: the text must be exactly what was handed out.
-  if (bytes.toString('base64url') !== text) return undefined;
+  const end = readBase64Url(text) - CHECKSUM_BYTES;
+  if (end <= HEAD_BYTES || SCRATCH[0] !== VERSION) return undefined;
+  if (!namesLastChannel(end)) remember(SCRATCH.toString('utf8', HEAD_BYTES, end));
+  if (checked.length !== end || VIEW.getUint32(end) !== crc32(checked)) return undefined;
   return {
-    channel: bytes.toString('utf8', HEAD_BYTES, end),
-    sequence: bytes.readDoubleBE(5),
-    attempt: bytes.readUInt32BE(1),
-    leaseEndsAt: bytes.readDoubleBE(13),
-    leaseSeconds: bytes.readUInt16BE(21),
+    channel: lastChannel,
+    sequence: VIEW.getFloat64(5),
+    attempt: VIEW.getUint32(1),
+    leaseEndsAt: VIEW.getFloat64(13),
+    leaseSeconds: VIEW.getUint16(21),
   };
+}
+
+function namesLastChannel(end: number): boolean {
+  const name = lastName;
+  if (end !== HEAD_BYTES + name.length) return false;
+  for (let i = 0; i < name.length; i++) if (name[i] !== SCRATCH[HEAD_BYTES + i]) return false;
+  return true;
+}
+
+const ALPHABET = 'ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_';
+const SIX_BITS = Int8Array.from({ length: 128 }, (_, code) => ALPHABET.indexOf(String.fromCharCode(code)));
+
+/** Decodes into the scratch and gives the length; 0 unless the text is exactly what an encoder writes. Node's reader skips what it does not know. */
+function readBase64Url(text: string): number {
+  let size = 0;
+  let held = 0;
+  let bits = 0;
+  for (let i = 0; i < text.length; i++) {
+    const six = SIX_BITS[text.charCodeAt(i)] ?? -1;
+    if (six < 0) return 0;
+    held = (held << 6) | six;
+    bits += 6;
+    if (bits >= 8) SCRATCH[size++] = held >> (bits -= 8);
+  }
+  return bits < 6 && (held & ((1 << bits) - 1)) === 0 ? size : 0;
 }

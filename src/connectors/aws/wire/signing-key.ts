@@ -11,7 +11,7 @@ const OUTER = 0x5c;
  * hash objects cost more than the hashing, and burden the collector.
  */
 export class SigningKey {
-  /** Padded key, then room for the text. */
+  /** Padded key, then the last text: those of one scope have one length. */
   #inner: Buffer;
   /** Padded key, then room for the inner digest. */
   readonly #outer = Buffer.alloc(BLOCK_BYTES + DIGEST_BYTES, OUTER);
@@ -19,7 +19,7 @@ export class SigningKey {
   /** `key`: at most one block, as all keys derived by SHA-256 are. */
   constructor(key: Uint8Array) {
     if (key.length > BLOCK_BYTES) throw new RangeError(`a key is at most ${BLOCK_BYTES} bytes`);
-    this.#inner = Buffer.alloc(BLOCK_BYTES * 4, INNER);
+    this.#inner = Buffer.alloc(BLOCK_BYTES, INNER);
     for (let i = 0; i < key.length; i++) {
       const byte = key[i] ?? 0;
       this.#inner[i] = byte ^ INNER;
@@ -30,13 +30,13 @@ export class SigningKey {
   /** Signature of a text in ASCII: 64 hexadecimal digits. */
   sign(text: string): string {
     const size = BLOCK_BYTES + text.length;
-    if (size > this.#inner.length) {
-      const larger = Buffer.alloc(size);
-      this.#inner.copy(larger, 0, 0, BLOCK_BYTES);
-      this.#inner = larger;
+    if (size !== this.#inner.length) {
+      const fitting = Buffer.alloc(size);
+      this.#inner.copy(fitting, 0, 0, BLOCK_BYTES);
+      this.#inner = fitting;
     }
     this.#inner.write(text, BLOCK_BYTES, 'latin1');
-    this.#outer.write(hash('sha256', this.#inner.subarray(0, size), 'hex'), BLOCK_BYTES, 'hex');
+    this.#outer.write(hash('sha256', this.#inner, 'binary'), BLOCK_BYTES, 'latin1');
     return hash('sha256', this.#outer, 'hex');
   }
 }

@@ -233,6 +233,8 @@ describe('signature version 4', () => {
     expect(read('20260102T000001Z', second)).toEqual({
       kind: 'signed',
       signature: {
+        credential: 'a/20260102/r/sqs/aws4_request',
+        signedNames: 'host',
         accessKey: 'a',
         scope,
         date: '20260102',

@@ -19,6 +19,8 @@ export interface SignedRequest {
 /** What a request says of its signature. */
 export interface Signature {
   readonly accessKey: string;
+  /** `{access key}/{scope}`: what a signing key is of. */
+  readonly credential: string;
   /** `{date}/{region}/{service}/aws4_request`. */
   readonly scope: string;
   /** YYYYMMDD. */
@@ -29,6 +31,8 @@ export interface Signature {
   readonly time: string;
   /** Lower case, in the order signed. */
   readonly signedHeaders: readonly string[];
+  /** The same as it was written, with semicolons. */
+  readonly signedNames: string;
   /** Hexadecimal digits in lower case. */
   readonly signature: string;
   /** Seconds a presigned URL lives; undefined in the header form. */
@@ -61,14 +65,20 @@ function incomplete(problem: string): SignatureReading {
 const READ_BEFORE = new Map<string, Omit<Signature, 'time' | 'signature'>>();
 const READ_BEFORE_MAX = 1_000;
 const READ_BEFORE_CHARS_MAX = 500;
-const LAST_PART = 'Signature=';
+const SIGNATURE_CHARS = 64;
+/** The newest of them: comparing is cheaper than hashing. */
+let lastStart = '';
+let lastKnown: Omit<Signature, 'time' | 'signature'> | undefined;
 
 function readHeaderForm(request: SignedRequest, authorization: string): SignatureReading {
   const time = request.joined('x-amz-date');
-  const last = authorization.lastIndexOf(LAST_PART);
-  const start = authorization.slice(0, Math.max(0, last));
-  const signature = authorization.slice(last + LAST_PART.length);
-  const known = READ_BEFORE.get(start);
+  const start = authorization.slice(0, -SIGNATURE_CHARS);
+  const signature = authorization.slice(-SIGNATURE_CHARS);
+  if (lastKnown === undefined || start !== lastStart) {
+    lastKnown = READ_BEFORE.get(start);
+    lastStart = start;
+  }
+  const known = lastKnown;
   if (known !== undefined && time?.startsWith(known.date) === true && isHexadecimal(signature)) {
     if (timeOf(time) !== undefined) return { kind: 'signed', signature: { ...known, time, signature } };
   }
@@ -76,6 +86,7 @@ function readHeaderForm(request: SignedRequest, authorization: string): Signatur
   if (
     reading.kind === 'signed' &&
     reading.signature.signature === signature &&
+    start.endsWith('Signature=') &&
     start.length <= READ_BEFORE_CHARS_MAX
   ) {
     if (READ_BEFORE.size >= READ_BEFORE_MAX) READ_BEFORE.clear();
@@ -157,7 +168,19 @@ function assemble(parts: {
   const scope = credential.slice(accessKey.length + 1);
   return {
     kind: 'signed',
-    signature: { accessKey, scope, date, region, service, time, signedHeaders, signature, expiresSeconds },
+    signature: {
+      accessKey,
+      credential,
+      scope,
+      date,
+      region,
+      service,
+      time,
+      signedHeaders,
+      signedNames: parts.signedHeaders,
+      signature,
+      expiresSeconds,
+    },
   };
 }
 
@@ -180,11 +203,14 @@ export function isSignedWith(key: SigningKey, request: SignedRequest, signature:
   const canonical = hash('sha256', canonicalRequest(request, signature), 'hex');
   const expected = key.sign(`${ALGORITHM}\n${signature.time}\n${signature.scope}\n${canonical}`);
   const given = signature.signature;
-  return (
-    given.length === expected.length &&
-    timingSafeEqual(Buffer.from(given, 'latin1'), Buffer.from(expected, 'latin1'))
-  );
+  if (given.length !== SIGNATURE_CHARS) return false;
+  COMPARED.write(given + expected, 'latin1');
+  return timingSafeEqual(GIVEN, EXPECTED);
 }
+
+const COMPARED = Buffer.alloc(2 * SIGNATURE_CHARS);
+const GIVEN = COMPARED.subarray(0, SIGNATURE_CHARS);
+const EXPECTED = COMPARED.subarray(SIGNATURE_CHARS);
 
 /** The text that both sides hash. */
 export function canonicalRequest(request: SignedRequest, signature: Signature): string {
@@ -194,7 +220,7 @@ export function canonicalRequest(request: SignedRequest, signature: Signature): 
   for (const name of signature.signedHeaders) {
     headers += `${name}:${canonicalValue(request.joined(name) ?? '')}\n`;
   }
-  const names = signature.signedHeaders.join(';');
+  const names = signature.signedNames;
   const path = canonicalPath(mark < 0 ? url : url.slice(0, mark));
   return `${method}\n${path}\n${mark < 0 ? '' : canonicalQuery(url)}\n${headers}\n${names}\n${hash('sha256', body, 'hex')}`;
 }

@@ -152,9 +152,8 @@ export class Http1Connection implements ExchangeConnection {
     }
     this.#first = next;
     if (next === undefined) this.#last = undefined;
-    if (this.#advancing) return;
-    if (next === undefined) this.#advance();
-    else this.#scheduleFlush();
+    // Behind the other answers of this commit: a system call between two of them leaves the processor's caches cold for each.
+    if (!this.#advancing) this.#scheduleFlush();
   }
 
   #idleTimeoutMs(): number {
@@ -234,12 +233,14 @@ export class Http1Connection implements ExchangeConnection {
   #scheduleFlush(): void {
     if (this.#flushScheduled) return;
     this.#flushScheduled = true;
-    process.nextTick(() => {
-      this.#flushScheduled = false;
-      // The connection may have had room again.
-      this.#advance();
-    });
+    process.nextTick(this.#flushDue);
   }
+
+  readonly #flushDue = (): void => {
+    this.#flushScheduled = false;
+    // The connection may have had room again.
+    this.#advance();
+  };
 
   /** Writes what waits, and sees to what the connection does next. */
   #flush(): void {
@@ -275,6 +276,7 @@ export class Http1Connection implements ExchangeConnection {
 
   #end(): void {
     if (this.#ended) return;
+    this.#outbox.flush();
     this.#ended = true;
     this.#since = this.#host.clock.now();
     if (this.#lingers && !this.#peerEnded) {

@@ -57,6 +57,8 @@ function bodyLength(head: RequestHead): number {
 
 function keepsAlive(first: string | undefined, head: RequestHead): boolean {
   if (first === undefined) return head.minorVersion === 1;
+  // What most SDKs say.
+  if (first === 'keep-alive' && head.count('connection') === 1) return true;
   const options = head.valuesOf('connection').join(',').toLowerCase().split(',');
   const has = (option: string): boolean => options.some((one) => one.trim() === option);
   return !has('close') && (head.minorVersion === 1 || has('keep-alive'));

@@ -116,8 +116,7 @@ export class HeadScanner {
   }
 
   #scanMethod(bytes: Buffer, start: number, end: number): number {
-    let at = start;
-    while (at < end && ((CLASS_OF_BYTE[bytes[at] ?? 0] ?? 0) & TOKEN) !== 0) at++;
+    const at = skip(bytes, start, end, TOKEN);
     const size = at - this.#base - this.#methodStart;
     if (size > METHOD_BYTES_MAX) throw malformed('the method is too long');
     if (at === end) return at;
@@ -128,8 +127,7 @@ export class HeadScanner {
   }
 
   #scanTarget(bytes: Buffer, start: number, end: number): number {
-    let at = start;
-    while (at < end && ((CLASS_OF_BYTE[bytes[at] ?? 0] ?? 0) & TARGET) !== 0) at++;
+    const at = skip(bytes, start, end, TARGET);
     if (at === end) return at;
     if (at - this.#base === this.#methodEnd + 1 || bytes[at] !== SPACE) throw malformed('no request target');
     this.#targetEnd = at - this.#base;
@@ -138,8 +136,7 @@ export class HeadScanner {
   }
 
   #scanName(bytes: Buffer, start: number, end: number): number {
-    let at = start;
-    while (at < end && ((CLASS_OF_BYTE[bytes[at] ?? 0] ?? 0) & TOKEN) !== 0) at++;
+    const at = skip(bytes, start, end, TOKEN);
     if (at === end) return at;
     if (at - this.#base === this.#start || bytes[at] !== COLON) throw malformed('a field without a name');
     this.#fields.push(this.#start, at - this.#base);
@@ -148,8 +145,7 @@ export class HeadScanner {
   }
 
   #scanValue(bytes: Buffer, start: number, end: number): number {
-    let at = start;
-    while (at < end && ((CLASS_OF_BYTE[bytes[at] ?? 0] ?? 0) & FIELD) !== 0) at++;
+    const at = skip(bytes, start, end, FIELD);
     if (at === end) return at;
     if (bytes[at] !== CR) throw malformed('a control character in a field');
     let last = at;
@@ -222,6 +218,14 @@ export class HeadScanner {
       this.#state = LINE_START;
     }
   }
+}
+
+/** The first place from `start` on whose byte is not of the class; `end` when all are. */
+function skip(bytes: Buffer, start: number, end: number, ofClass: number): number {
+  const classes = CLASS_OF_BYTE;
+  let at = start;
+  while (at < end && ((classes[bytes[at] as number] as number) & ofClass) !== 0) at++;
+  return at;
 }
 
 function isBlank(byte: number | undefined): boolean {

@@ -11,6 +11,9 @@ export class RequestHead {
   readonly #text: string;
   readonly #fields: readonly number[];
   readonly #authority: string | undefined;
+  /** A bit for each length (modulo 32) that a name has, and for each that several have: most names asked for are absent or alone. */
+  readonly #lengths: number;
+  readonly #sharedLengths: number;
 
   constructor(parts: {
     readonly method: string;
@@ -24,7 +27,16 @@ export class RequestHead {
     this.minorVersion = parts.minorVersion;
     this.#text = parts.text;
     this.#fields = parts.fields;
-    const { target } = parts;
+    const { target, fields } = parts;
+    let lengths = 0;
+    let shared = 0;
+    for (let i = 0; i < fields.length; i += OFFSETS_PER_FIELD) {
+      const bit = 1 << ((fields[i + 1] as number) - (fields[i] as number));
+      shared |= lengths & bit;
+      lengths |= bit;
+    }
+    this.#lengths = lengths;
+    this.#sharedLengths = shared;
     if (target.charCodeAt(0) === SLASH) {
       this.url = target;
       this.#authority = undefined;
@@ -39,26 +51,22 @@ export class RequestHead {
   header(name: string): string | undefined {
     // The authority of an absolute target goes before Host (RFC 9112 section 3.2.2).
     if (this.#authority !== undefined && name === 'host') return this.#authority;
-    const fields = this.#fields;
-    for (let i = 0; i < fields.length; i += OFFSETS_PER_FIELD) {
-      if (this.#isNamed(i, name)) return this.#text.slice(fields[i + 2], fields[i + 3]);
-    }
-    return undefined;
+    const at = this.#first(name);
+    return at < 0 ? undefined : this.#value(at);
   }
 
   /** Values of all fields of this name, in order, with commas between them; undefined without any. */
   joined(name: string): string | undefined {
-    const first = this.header(name);
-    return first === undefined || this.count(name) <= 1 ? first : this.valuesOf(name).join(',');
+    if (this.#authority !== undefined && name === 'host') return this.#authority;
+    const at = this.#first(name);
+    if (at < 0) return undefined;
+    return this.#next(name, at) < 0 ? this.#value(at) : this.valuesOf(name).join(',');
   }
 
   /** Values of all fields of this name, in order and as received. */
   valuesOf(name: string): string[] {
     const found: string[] = [];
-    const fields = this.#fields;
-    for (let i = 0; i < fields.length; i += OFFSETS_PER_FIELD) {
-      if (this.#isNamed(i, name)) found.push(this.#text.slice(fields[i + 2], fields[i + 3]));
-    }
+    for (let at = this.#first(name); at >= 0; at = this.#next(name, at)) found.push(this.#value(at));
     return found;
   }
 
@@ -79,8 +87,29 @@ export class RequestHead {
   /** How many fields have this name. */
   count(name: string): number {
     let count = 0;
-    for (let i = 0; i < this.#fields.length; i += OFFSETS_PER_FIELD) if (this.#isNamed(i, name)) count++;
+    for (let at = this.#first(name); at >= 0; at = this.#next(name, at)) count++;
     return count;
+  }
+
+  /** Where the offsets of the first field of this name stand; -1 without any. */
+  #first(name: string): number {
+    return (this.#lengths & (1 << name.length)) === 0 ? -1 : this.#find(name, 0);
+  }
+
+  #next(name: string, after: number): number {
+    return (this.#sharedLengths & (1 << name.length)) === 0
+      ? -1
+      : this.#find(name, after + OFFSETS_PER_FIELD);
+  }
+
+  #find(name: string, from: number): number {
+    for (let at = from; at < this.#fields.length; at += OFFSETS_PER_FIELD)
+      if (this.#isNamed(at, name)) return at;
+    return -1;
+  }
+
+  #value(at: number): string {
+    return this.#text.slice(this.#fields[at + 2], this.#fields[at + 3]);
   }
 
   #isNamed(at: number, name: string): boolean {

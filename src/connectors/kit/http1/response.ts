@@ -26,6 +26,8 @@ export class ResponseHeads {
   #second = Number.NaN;
   #keepAliveEnd = '';
   #closeEnd = '';
+  /** Names and values of the head before, which passed: most are the very same strings again. */
+  readonly #passed: string[] = [];
 
   constructor(clock: Clock) {
     this.#clock = clock;
@@ -35,15 +37,19 @@ export class ResponseHeads {
   write({ status, headers, contentLength, keepAlive }: ResponseHead): string {
     let out = STATUS_LINES.get(status) ?? `HTTP/1.1 ${status} \r\n`;
     for (let i = 0; i + 1 < headers.length; i += 2) {
-      const name = headers[i] ?? '';
-      const value = headers[i + 1] ?? '';
-      if (!isPlain(name) || !isPlain(value)) throw new RangeError('a header holds a character it cannot');
-      out += name + ': ' + value + '\r\n';
+      out += this.#checked(headers, i) + ': ' + this.#checked(headers, i + 1) + '\r\n';
     }
     if (contentLength !== undefined) out += 'Content-Length: ' + String(contentLength) + '\r\n';
     const second = Math.floor(this.#clock.now() / 1000);
     if (second !== this.#second) this.#remember(second);
     return out + (keepAlive ? this.#keepAliveEnd : this.#closeEnd);
+  }
+
+  #checked(headers: readonly string[], at: number): string {
+    const text = headers[at] ?? '';
+    if (text !== this.#passed[at] && NOT_PLAIN.test(text))
+      throw new RangeError('a header holds a character it cannot');
+    return (this.#passed[at] = text);
   }
 
   #remember(second: number): void {
@@ -54,11 +60,5 @@ export class ResponseHeads {
   }
 }
 
-/** Printable ASCII alone: nothing that ends a line, and nothing that is more than a byte. */
-function isPlain(text: string): boolean {
-  for (let i = 0; i < text.length; i++) {
-    const code = text.charCodeAt(i);
-    if (code < 0x20 || code > 0x7e) return false;
-  }
-  return true;
-}
+/** Anything but printable ASCII: what ends a line, or is more than a byte. */
+const NOT_PLAIN = /[^ -~]/;
