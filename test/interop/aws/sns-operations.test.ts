@@ -356,17 +356,19 @@ describe('mobile push, SMS and e-mail', () => {
       sns.send(new ListEndpointsByPlatformApplicationCommand({ PlatformApplicationArn })),
       sns.send(new CreatePlatformEndpointCommand({ PlatformApplicationArn, Token: 't' })),
     ];
-    for (const call of ofApplication) expect(await refusal(call)).toMatchObject(noApplication);
+    for (const fault of await Promise.all(ofApplication.map(refusal)))
+      expect(fault).toMatchObject(noApplication);
     const ofEndpoint = [
       sns.send(new GetEndpointAttributesCommand({ EndpointArn })),
       sns.send(new SetEndpointAttributesCommand({ EndpointArn, Attributes })),
     ];
-    for (const call of ofEndpoint) expect(await refusal(call)).toMatchObject(noEndpoint);
+    for (const fault of await Promise.all(ofEndpoint.map(refusal))) expect(fault).toMatchObject(noEndpoint);
     const sandboxed = [
       sns.send(new DeleteSMSSandboxPhoneNumberCommand({ PhoneNumber })),
       sns.send(new VerifySMSSandboxPhoneNumberCommand({ PhoneNumber, OneTimePassword: '12345' })),
     ];
-    for (const call of sandboxed) expect((await refusal(call)).code).toBe('ResourceNotFoundException');
+    for (const fault of await Promise.all(sandboxed.map(refusal)))
+      expect(fault.code).toBe('ResourceNotFoundException');
     const refused = [
       sns.send(new SetSMSAttributesCommand({ attributes: { MonthlySpendLimit: '5' } })),
       sns.send(new CreateSMSSandboxPhoneNumberCommand({ PhoneNumber })),
@@ -374,7 +376,8 @@ describe('mobile push, SMS and e-mail', () => {
       sns.send(new PublishCommand({ TargetArn: endpoint, Message: 'x' })),
       sns.send(new CheckIfPhoneNumberIsOptedOutCommand({ phoneNumber: 'x' })),
     ];
-    for (const call of refused) expect((await refusal(call)).code).toBe('InvalidParameterException');
+    for (const fault of await Promise.all(refused.map(refusal)))
+      expect(fault.code).toBe('InvalidParameterException');
   });
 
   it.each([

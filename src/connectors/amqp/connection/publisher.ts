@@ -51,8 +51,11 @@ interface Published {
 }
 
 /** For how many queues one batch takes a publish. */
-function queuesPerBatch({ read, body }: Published): number {
-  const fitting = Math.floor(AMQP_LIMITS.widePublishBytes / (body.length + read.bytes.length));
+function queuesPerBatch(queues: readonly Queue[], { read, body }: Published): number {
+  // Streams and queues in memory each take a copy of their own.
+  const shared = queues.every(({ durable, type }) => durable && type !== 'stream');
+  const bytesMax = shared ? AMQP_LIMITS.widePublishBytes : AMQP_LIMITS.batchBytes;
+  const fitting = Math.floor(bytesMax / (body.length + read.bytes.length));
   return Math.max(1, Math.min(AMQP_LIMITS.widePublish, fitting));
 }
 
@@ -105,7 +108,7 @@ export class Publisher {
     }
     const number = channel.confirms?.take() ?? 0;
     if (queues.length === 0 && publish.args.mandatory && !replied) this.#return(channel, publish, read, body);
-    if (queues.length > 1 && queues.length > queuesPerBatch(content)) {
+    if (queues.length > 1 && queues.length > queuesPerBatch(queues, content)) {
       this.#publishWide(channel, number, queues, content);
       return;
     }
@@ -130,7 +133,7 @@ export class Publisher {
   #publishWide(channel: AmqpChannel, number: number, queues: readonly Queue[], content: Published): void {
     this.flush();
     const { body } = content;
-    const step = queuesPerBatch(content);
+    const step = queuesPerBatch(queues, content);
     const spread: Spread = { parts: Math.ceil(queues.length / step), stored: true };
     this.#pendingBytes += body.length;
     channel.publishesInFlight++;
