@@ -4,7 +4,7 @@ import { NumberMap } from './number-map.js';
 
 it.each([20, 20_000])('is a Map while up to %i keys come and go', (keys) => {
   const random = new SeededIds(keys);
-  const [ours, model] = [new NumberMap(), new Map<number, number>()];
+  const [ours, model] = [new NumberMap<number>(), new Map<number, number>()];
   for (const addsInHundred of [90, 50, 1, 70, 0]) {
     for (let step = 0; step < 100_000; step++) {
       // Keys that differ above 2^32 only have the same home.
@@ -22,9 +22,20 @@ it.each([20, 20_000])('is a Map while up to %i keys come and go', (keys) => {
 });
 
 it('has nothing under what is no key, and nothing after it was cleared', () => {
-  const map = new NumberMap();
+  const map = new NumberMap<number>();
   map.set(0, 5);
   expect([0, -1, 0.5, Number.NaN].map((key) => map.has(key))).toEqual([true, false, false, false]);
   map.clear();
   expect([map.size, map.get(0), map.values()]).toEqual([0, undefined, []]);
+});
+
+it('leaves out what is deleted while it is walked', () => {
+  const map = new NumberMap<string>();
+  for (const key of [30, 4, 200]) map.set(key, `v${key}`);
+  const seen: string[] = [];
+  for (const [, value] of map) {
+    seen.push(value);
+    map.delete(30);
+  }
+  expect(seen).toEqual(['v4', 'v200']);
 });

@@ -1,18 +1,19 @@
-const BITS_MIN = 5;
+const BITS_MIN = 3;
 /** Up to so many bits a table keeps its size when it runs empty. */
 const KEPT_BITS_MAX = 11;
 const FREE = -1;
 /** 2^32 divided by the golden ratio: keys that count up land far apart. */
 const SPREAD = 0x9e3779b1;
-const NONE: number[] = [];
+const NONE: never[] = [];
 
 /**
- * Numbers by safe integers ≥ 0: open addressing with linear probing. For keys that come and go all the time: a Map builds
- * its table anew whenever half of it was deleted, and boxes keys above 2^31.
+ * Values by safe integers ≥ 0: open addressing with linear probing. For keys that come and go all the time: a Map builds its table
+ * anew whenever half of it was deleted, and the table it leaves behind keeps its values alive (ADR-0020).
  */
-export class NumberMap {
-  /** Key, value, key, value… Made with the first key. */
-  #cells = NONE;
+export class NumberMap<V> implements Iterable<[number, V]> {
+  // In parallel; made with the first key.
+  #keys: number[] = NONE;
+  #values: (V | undefined)[] = NONE;
   #bits = 0;
   #size = 0;
 
@@ -20,70 +21,84 @@ export class NumberMap {
     return this.#size;
   }
 
-  get(key: number): number | undefined {
-    if (this.#size === 0) return undefined;
-    const at = this.#find(key);
-    return this.#cells[at] === FREE ? undefined : this.#cells[at + 1];
+  get(key: number): V | undefined {
+    return this.#size === 0 ? undefined : this.#values[this.#find(key)];
   }
 
   has(key: number): boolean {
     return this.get(key) !== undefined;
   }
 
-  set(key: number, value: number): void {
-    if (this.#size * 4 >= this.#cells.length) this.#resize(Math.max(BITS_MIN, this.#bits + 1));
+  set(key: number, value: V): void {
+    if (this.#size * 2 >= this.#keys.length) this.#resize(Math.max(BITS_MIN, this.#bits + 1));
     const at = this.#find(key);
-    if (this.#cells[at] === FREE) this.#size++;
-    this.#cells[at] = key;
-    this.#cells[at + 1] = value;
+    if (this.#keys[at] === FREE) this.#size++;
+    this.#keys[at] = key;
+    this.#values[at] = value;
   }
 
   delete(key: number): void {
     if (this.#size === 0) return;
-    const cells = this.#cells;
-    const mask = cells.length - 1;
+    const keys = this.#keys;
+    const values = this.#values;
+    const mask = keys.length - 1;
     let hole = this.#find(key);
-    if (cells[hole] === FREE) return;
+    if (keys[hole] === FREE) return;
     // Keys that had to pass this cell move up, so that no search ends early.
-    for (let at = (hole + 2) & mask; cells[at] !== FREE; at = (at + 2) & mask) {
-      if (((at - this.#home(cells[at] as number)) & mask) < ((at - hole) & mask)) continue;
-      cells[hole] = cells[at] as number;
-      cells[hole + 1] = cells[at + 1] as number;
+    for (let at = (hole + 1) & mask; keys[at] !== FREE; at = (at + 1) & mask) {
+      if (((at - this.#home(keys[at] as number)) & mask) < ((at - hole) & mask)) continue;
+      keys[hole] = keys[at] as number;
+      values[hole] = values[at];
       hole = at;
     }
-    cells[hole] = FREE;
-    if (--this.#size * 32 < cells.length && this.#bits > KEPT_BITS_MAX) this.#resize(this.#bits - 2);
+    keys[hole] = FREE;
+    values[hole] = undefined;
+    if (--this.#size * 16 < keys.length && this.#bits > KEPT_BITS_MAX) this.#resize(this.#bits - 2);
   }
 
   clear(): void {
-    this.#cells = NONE;
+    this.#keys = this.#values = NONE;
     this.#bits = this.#size = 0;
   }
 
+  /** All there are now, rising. */
+  keys(): number[] {
+    return Array.from(Float64Array.from(this.#keys.filter((key) => key !== FREE)).sort());
+  }
+
   /** All there are now, by rising keys. */
-  values(): number[] {
-    const keys = Float64Array.from(this.#cells.filter((key, at) => at % 2 === 0 && key !== FREE));
-    return Array.from(keys.sort(), (key) => this.get(key) as number);
+  values(): V[] {
+    return this.keys().map((key) => this.get(key) as V);
+  }
+
+  /** By rising keys. What is deleted on the way is left out, and so is what is added. */
+  *[Symbol.iterator](): Iterator<[number, V]> {
+    for (const key of this.keys()) {
+      const value = this.get(key);
+      if (value !== undefined) yield [key, value];
+    }
   }
 
   #home(key: number): number {
-    return (Math.imul(key, SPREAD) >>> (32 - this.#bits)) << 1;
+    return Math.imul(key, SPREAD) >>> (32 - this.#bits);
   }
 
   /** The key's cell, or the free one where it belongs. */
   #find(key: number): number {
-    const cells = this.#cells;
+    const keys = this.#keys;
     let at = this.#home(key);
-    while (cells[at] !== key && cells[at] !== FREE) at = (at + 2) & (cells.length - 1);
+    while (keys[at] !== key && keys[at] !== FREE) at = (at + 1) & (keys.length - 1);
     return at;
   }
 
   #resize(bits: number): void {
-    const before = this.#cells;
-    this.#cells = new Array<number>(2 << bits).fill(FREE);
+    const keys = this.#keys;
+    const values = this.#values;
+    this.#keys = new Array<number>(1 << bits).fill(FREE);
+    this.#values = new Array<V | undefined>(1 << bits).fill(undefined);
     this.#bits = bits;
     this.#size = 0;
-    for (let at = 0; at < before.length; at += 2)
-      if (before[at] !== FREE) this.set(before[at] as number, before[at + 1] as number);
+    for (let at = 0; at < keys.length; at++)
+      if (keys[at] !== FREE) this.set(keys[at] as number, values[at] as V);
   }
 }

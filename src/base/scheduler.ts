@@ -3,8 +3,10 @@ import { DeadlineHeap } from './deadline-heap.js';
 
 /** Something with deadlines of its own. */
 export interface DeadlineSource {
-  /** Unix ms of the earliest deadline; Infinity = none. */
-  readonly next: number;
+  /** Unix ms. */
+  readonly deadlines: DeadlineHeap;
+  /** While it says so they do not count; poke the scheduler when that ends. */
+  isSuspended?(): boolean;
   /** Handles everything due at `now`. */
   run(now: number): void;
 }
@@ -30,8 +32,11 @@ export class Scheduler {
 
   /** Call after deadlines were set: arms the timer when one of them is earlier. */
   poke(): void {
-    let next = Infinity;
-    for (const source of this.#sources) if (source.next < next) next = source.next;
+    let next = this.#armedFor;
+    for (const source of this.#sources) {
+      const earliest = source.deadlines.next;
+      if (earliest < next && source.isSuspended?.() !== true) next = earliest;
+    }
     if (next >= this.#armedFor || this.#stopped) return;
     this.#timer?.cancel();
     this.#armedFor = next;
@@ -42,7 +47,8 @@ export class Scheduler {
     this.#armedFor = Infinity;
     this.#timer = undefined;
     const now = this.#clock.now();
-    for (const source of this.#sources) if (source.next <= now) source.run(now);
+    for (const source of this.#sources)
+      if (source.deadlines.next <= now && source.isSuspended?.() !== true) source.run(now);
     this.poke();
   };
 
@@ -54,31 +60,27 @@ export class Scheduler {
 
 /** Callbacks at deadlines, cancellable: for things that are few or short-lived. */
 export class Timeouts implements DeadlineSource {
-  readonly #heap = new DeadlineHeap();
+  readonly deadlines = new DeadlineHeap();
   readonly #callbacks: ((() => void) | undefined)[] = [];
   readonly #free: number[] = [];
-
-  get next(): number {
-    return this.#heap.next;
-  }
 
   /** Calls `run` at `deadline` (Unix ms). The number returned cancels it. */
   set(deadline: number, run: () => void): number {
     const handle = this.#free.pop() ?? this.#callbacks.length;
     this.#callbacks[handle] = run;
-    this.#heap.set(handle, deadline);
+    this.deadlines.set(handle, deadline);
     return handle;
   }
 
   /** Cancel exactly once, and not after it ran. */
   cancel(handle: number): void {
-    this.#heap.remove(handle);
+    this.deadlines.remove(handle);
     this.#callbacks[handle] = undefined;
     this.#free.push(handle);
   }
 
   run(now: number): void {
-    for (let handle = this.#heap.pop(now); handle >= 0; handle = this.#heap.pop(now)) {
+    for (let handle = this.deadlines.pop(now); handle >= 0; handle = this.deadlines.pop(now)) {
       const callback = this.#callbacks[handle];
       this.#callbacks[handle] = undefined;
       this.#free.push(handle);

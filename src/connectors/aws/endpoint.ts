@@ -1,3 +1,4 @@
+import { LinkedList } from '../../base/linked-list.js';
 import type { HttpExchange } from '../kit/http-listener.js';
 import { Lockstep } from '../kit/lockstep.js';
 import { AccessDenied } from '../../core/access/resource.js';
@@ -47,7 +48,7 @@ const REQUEST_COUNT_DIGITS = 12;
 export class AwsEndpoint implements CallHost {
   readonly #services: AwsServices;
   readonly place: () => OwnPlace;
-  readonly #polls = new Set<AbortController>();
+  readonly #polls = new LinkedList<AbortController>();
   /** A random UUID whose last part counts requests: as unique as one drawn each time, at a fraction of the cost. */
   readonly #requestIdPrefix: string;
   #requests = 0;
@@ -70,7 +71,7 @@ export class AwsEndpoint implements CallHost {
   /** Ends every waiting receive with what there is: nothing. */
   endPolls(): void {
     this.#draining = true;
-    for (const poll of this.#polls) poll.abort();
+    for (const poll of this.#polls.values()) poll.abort();
   }
 
   handle(exchange: HttpExchange): Promise<void> {
@@ -212,13 +213,13 @@ export class AwsEndpoint implements CallHost {
   async whileConnected<T>(exchange: HttpExchange, work: (signal: AbortSignal) => Promise<T>): Promise<T> {
     const poll = new AbortController();
     if (this.#draining) poll.abort();
-    this.#polls.add(poll);
+    const link = this.#polls.push(poll);
     exchange.onPeerGone(() => poll.abort());
     try {
       return await work(poll.signal);
     } finally {
       exchange.onPeerGone(undefined);
-      this.#polls.delete(poll);
+      this.#polls.remove(link);
     }
   }
 

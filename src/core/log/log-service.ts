@@ -52,16 +52,7 @@ export class LogService {
       },
       (events) => this.#appends.along(events),
     );
-    const ages = this.#ages;
-    const sweep = (now: number): void => {
-      this.#sweep(now);
-    };
-    core.scheduler.add({
-      get next() {
-        return ages.next;
-      },
-      run: sweep,
-    });
+    core.scheduler.add({ deadlines: this.#ages, run: (now) => this.#sweep(now) });
   }
 
   find(name: ChannelName): EventLog | undefined {

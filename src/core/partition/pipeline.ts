@@ -130,7 +130,7 @@ export class Pipeline implements JournalListener {
   /** Likewise, unforced, for an entry about what already holds: when its commit fails, it is written again. */
   appendLasting(writer: EntryWriter, settled: () => void): void {
     this.#writeLost();
-    const entry = writer.take();
+    const entry = this.#takeBehindMain(writer);
     const lose = (): void => {
       this.writeAgain(entry);
       settled();
@@ -149,6 +149,11 @@ export class Pipeline implements JournalListener {
   ): void {
     this.#writeLost();
     this.#lasting({ ...arrival, entry: writer.take(), forced: arrival.forced ?? true });
+  }
+
+  /** Ends the open entry of `writer`; a small one is laid behind the arrivals, so that they stay one piece of memory. */
+  #takeBehindMain(writer: EntryWriter): Uint8Array {
+    return !this.main.open && writer.size <= ADOPT_BYTES_MAX ? this.main.adopt(writer) : writer.take();
   }
 
   #lasting(lasting: Lasting): Position {
@@ -266,8 +271,7 @@ export class Pipeline implements JournalListener {
   flushSide(): void {
     if (this.#closed === undefined) this.#writeLost();
     if (!this.#side.open) return;
-    const fits = !this.main.open && this.#side.size <= ADOPT_BYTES_MAX;
-    const entry = fits ? this.main.adopt(this.#side) : this.#side.take();
+    const entry = this.#takeBehindMain(this.#side);
     const waiting = this.#sideWaiting;
     const forced = this.#sideForced;
     this.#sideForced = false;

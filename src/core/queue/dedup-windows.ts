@@ -57,12 +57,7 @@ export class DedupWindows {
         ends.set(id, Math.max(oldest.at + family.settings.dedupWindowMs, now + FORGET_EVERY_MS));
       }
     };
-    return {
-      get next() {
-        return ends.next;
-      },
-      run,
-    };
+    return { deadlines: ends, run };
   }
 
   #set(family: Family, dedupId: string, entry: DedupEntry): void {

@@ -1,3 +1,5 @@
+import { NumberMap } from '../../base/number-map.js';
+
 /** Whose message it is; may be waiting to be told that it is safe. */
 export interface EarlySender {
   /** A holder is done with one of its messages. */
@@ -40,8 +42,8 @@ export class EarlyDelivery {
  * may acknowledge them at once; whatever would let others have them waits.
  */
 export class EarlyDeliveries {
-  readonly #bySlot = new Map<number, EarlyDelivery>();
-  readonly #leaving = new Map<number, EarlyDelivery>();
+  readonly #bySlot = new NumberMap<EarlyDelivery>();
+  readonly #leaving = new NumberMap<EarlyDelivery>();
 
   get size(): number {
     return this.#bySlot.size + this.#leaving.size;

@@ -1,3 +1,4 @@
+import { LinkedList } from '../../base/linked-list.js';
 import { NumberMap } from '../../base/number-map.js';
 import type { ChannelName } from '../channel-name.js';
 import type { ConsumerState } from './consumer-rotation.js';
@@ -113,7 +114,7 @@ export class Family {
   nextSequence = 1;
   readonly members = new Set<Queue>();
   /** Leases of all members: sequence (unique in the family) to slot. */
-  readonly inFlight = new NumberMap();
+  readonly inFlight = new NumberMap<number>();
   readonly delayed = new SlotList();
   readonly dedup = new Map<string, DedupEntry>();
 
@@ -123,7 +124,7 @@ export class Family {
   /** Members whose turn came while they were loud: they have it when nobody else does. */
   #loud: Set<Queue> | undefined;
 
-  readonly waiters = new Set<Waiter>();
+  readonly waiters = new LinkedList<Waiter>();
   /** Messages picked for receives whose bodies are being read: leases soon. */
   reading = 0;
   readonly consumers: ConsumerState[] = [];

@@ -183,7 +183,8 @@ export class HandOut {
   #serve(family: Family): void {
     while (family.ready > 0) {
       let progress = false;
-      for (const waiter of family.waiters) {
+      for (let link = family.waiters.first; link !== undefined; link = link.next) {
+        const waiter = link.value;
         const slots = this.#picker.pick(family, limitsOf(family, waiter.request, waiter.only));
         if (slots.length === 0) {
           // One that takes a single sub-channel may find nothing while the next one would.

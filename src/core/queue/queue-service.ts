@@ -113,12 +113,7 @@ export class QueueService {
         if (family !== undefined && family.settings.retentionMs > 0) this.#sweeper.retire(family, now);
       }
     };
-    return {
-      get next() {
-        return retention.next;
-      },
-      run: retire,
-    };
+    return { deadlines: retention, run: retire };
   }
 
   #deadlineSource(): DeadlineSource {
@@ -128,13 +123,8 @@ export class QueueService {
       this.#sweeper.sweep(now);
       this.handOut.serveDirty();
     };
-    return {
-      // What would be journaled waits until the journal is there again.
-      get next() {
-        return isFarBehind(core) ? Infinity : deadlines.next;
-      },
-      run: sweep,
-    };
+    // What would be journaled waits until the journal is there again.
+    return { deadlines, run: sweep, isSuspended: () => isFarBehind(core) };
   }
 
   /** After a restart: leases without an end had a holder that is gone. They go back to their places; the delivery counts. */

@@ -1,3 +1,4 @@
+import type { Link } from '../../base/linked-list.js';
 import type { ChannelName } from '../channel-name.js';
 import type { CoreContext } from '../core-context.js';
 import type { BrokerError } from '../errors.js';
@@ -12,6 +13,8 @@ export interface Waiter {
   readonly reject: (error: BrokerError) => void;
   /** Handle in the timeouts; -1 = none. */
   timeout: number;
+  /** Its place among those who wait, while it has one. */
+  link: Link<Waiter> | undefined;
   cancelled: boolean;
   readonly abort: () => void;
 }
@@ -38,10 +41,11 @@ export class Waits {
       resolve: parts.resolve,
       reject: parts.reject,
       timeout: -1,
+      link: undefined,
       cancelled: false,
       abort: () => {
         waiter.cancelled = true;
-        if (family.waiters.has(waiter)) this.end(family, waiter);
+        if (waiter.link !== undefined) this.end(family, waiter);
       },
     };
     parts.request.signal?.addEventListener('abort', waiter.abort, { once: true });
@@ -49,7 +53,7 @@ export class Waits {
   }
 
   add(family: Family, waiter: Waiter): void {
-    family.waiters.add(waiter);
+    waiter.link = family.waiters.push(waiter);
     family.attended = true;
     this.#count++;
     waiter.timeout = this.#core.timeouts.set(this.#core.clock.now() + waiter.request.waitMs, () => {
@@ -60,7 +64,10 @@ export class Waits {
 
   /** Off the list: it is being served, or ends. Its signal is heard until it is answered. */
   remove(family: Family, waiter: Waiter): void {
-    if (family.waiters.delete(waiter)) this.#count--;
+    if (waiter.link === undefined) return;
+    family.waiters.remove(waiter.link);
+    waiter.link = undefined;
+    this.#count--;
     if (waiter.timeout >= 0) this.#core.timeouts.cancel(waiter.timeout);
     waiter.timeout = -1;
   }
@@ -84,7 +91,7 @@ export class Waits {
 
   /** Ends all waits of a family: with nothing, or with an error. */
   endAll(family: Family, error?: BrokerError): void {
-    for (const waiter of [...family.waiters]) {
+    for (const waiter of family.waiters.values()) {
       if (error === undefined) {
         this.end(family, waiter);
         continue;

@@ -18,14 +18,14 @@ function hash(bytes: Uint8Array): string {
 /** Entries gathered, written and let go as the journal does it, with what was read of them. */
 class Scene {
   readonly arenas = new Arenas();
-  readonly recent = new RecentBytes(RECENT_BYTES);
+  readonly recent = new RecentBytes(RECENT_BYTES, this.arenas);
   readonly memory = new Set<ArrayBufferLike>();
   readonly writers = [0, 1].map(
     () => new EntryWriter(ARENA_BYTES, (bytes, former) => this.arenas.take(bytes, former)),
   );
   readonly views: { readonly bytes: Uint8Array; readonly hash: string }[] = [];
   readonly entries: { readonly position: number; readonly length: number; readonly hash: string }[] = [];
-  #batch = new Batch(SEGMENT, 0, this.arenas);
+  #batch = new Batch(SEGMENT, 0, this.recent);
   #fill = 0;
 
   /** One entry of `size` bytes by one of the writers; a view of it when `read`. */
@@ -37,7 +37,6 @@ class Scene {
     const entry = w.take();
     this.memory.add(entry.buffer);
     const position = this.#batch.end;
-    if (this.#batch.entries === 0) this.recent.add(this.#batch);
     this.#batch.add(entry);
     this.entries.push({ position, length: entry.byteLength, hash: hash(entry) });
     if (read) {
@@ -57,9 +56,8 @@ class Scene {
   }
 
   commit(): void {
-    this.#batch.state = 'written';
-    this.#batch = new Batch(SEGMENT, this.#batch.end, this.arenas);
-    this.recent.trim();
+    this.#batch = new Batch(SEGMENT, this.#batch.end, this.recent);
+    this.recent.trim(this.#batch.start);
   }
 }
 

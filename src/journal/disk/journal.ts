@@ -68,7 +68,7 @@ export class DiskJournal implements Journal {
     const { directory, files, extentBytes, epoch, log, clock, minFreeBytes } = parts;
     this.extentBytes = extentBytes;
     this.#segments = new SegmentStore({ directory, files, extentBytes, epoch, sparesMax: SPARES_MAX, log });
-    this.#recent = new RecentBytes(parts.freshBytesMax);
+    this.#recent = new RecentBytes(parts.freshBytesMax, this.#arenas);
     this.#reader = new Reader(this.#segments, this.#recent, extentBytes);
     this.#segments.onFreed = (segment) => this.#reader.forget(segment);
     this.#checkpoints = new Checkpoints(files, directory, log);

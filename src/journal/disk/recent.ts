@@ -1,71 +1,118 @@
 import type { Position } from '../../core/ports/journal.js';
-import type { Batch } from './batch.js';
+import type { Arenas, ArenaUse } from './arenas.js';
+import { copyOf, isCopied } from './views.js';
 
-/** The newest batches, kept in memory as they were handed in: what was just written is what is read next. */
+/** Entries that follow each other in the log and in memory: one buffer to the system, and one object to the collector. */
+interface Run {
+  readonly start: Position;
+  readonly memory: ArrayBufferLike;
+  readonly offset: number;
+  length: number;
+  readonly use: ArenaUse | undefined;
+}
+
+/** Stands in the place of a run that was let go. */
+const GONE: Run = { start: -1, memory: new ArrayBuffer(0), offset: 0, length: 0, use: undefined };
+const GONE_KEPT_MIN = 64;
+
+/** The newest entries, kept in memory as they were handed in: what was just written is what is read next. */
 export class RecentBytes {
   readonly #bytesMax: number;
-  #batches: Batch[] = [];
-  /** Batches before this index were let go; the array is cut when they become many. */
+  readonly #arenas: Arenas;
+  #runs: Run[] = [];
+  /** Runs before this index were let go; the array is cut when they become many. */
   #first = 0;
-  /** The batch found last: readers walk forward. */
-  #hint = 0;
+  /** The run found last: readers walk forward. */
+  #hint = GONE;
+  #newest = GONE;
 
-  constructor(bytesMax: number) {
+  constructor(bytesMax: number, arenas: Arenas) {
     this.#bytesMax = bytesMax;
+    this.#arenas = arenas;
   }
 
-  add(batch: Batch): void {
-    this.#batches.push(batch);
-  }
-
-  /** Lets go of the oldest batches beyond the limit. Those not yet written always stay. */
-  trim(): void {
-    const batches = this.#batches;
-    const end = batches.at(-1)?.end ?? 0;
-    for (let oldest = batches[this.#first]; oldest?.state === 'written'; oldest = batches[this.#first]) {
-      if (end - oldest.start <= this.#bytesMax) break;
-      this.#first += 1;
-      oldest.release();
+  /** Takes the entry at `position`, which is above all others. True when it begins a run. */
+  add(position: Position, entry: Uint8Array): boolean {
+    const { buffer: memory, byteOffset: offset, length } = entry;
+    const last = this.#newest;
+    if (memory === last.memory && offset === last.offset + last.length && position === endOf(last)) {
+      last.length += length;
+      return false;
     }
-    if (this.#first > 64 && this.#first * 2 > this.#batches.length) {
-      this.#batches = this.#batches.slice(this.#first);
+    this.#newest = { start: position, memory, offset, length, use: this.#arenas.hold(memory) };
+    this.#runs.push(this.#newest);
+    return true;
+  }
+
+  /** Lets go of the oldest runs beyond the limit. Those that are not all `written` below this position stay. */
+  trim(written: Position): void {
+    const runs = this.#runs;
+    const keptFrom = endOf(this.#newest) - this.#bytesMax;
+    while (this.#first < runs.length) {
+      const oldest = runs[this.#first] as Run;
+      if (oldest.start >= keptFrom || endOf(oldest) > written) break;
+      runs[this.#first++] = this.#hint = GONE;
+      if (oldest === this.#newest) this.#newest = GONE;
+      if (oldest.use !== undefined) this.#arenas.release(oldest.use);
+    }
+    if (this.#first > GONE_KEPT_MIN && this.#first * 2 > runs.length) {
+      this.#runs = runs.slice(this.#first);
       this.#first = 0;
-      this.#hint = 0;
     }
   }
 
-  /** Forgets everything at or above `from`: it never became part of the log. */
+  /** Forgets everything at or above `from`: it never became part of the log. Its memory is not used again, for its senders may write it anew. */
   drop(from: Position): void {
-    while (this.#batches.length > this.#first && (this.#batches.at(-1)?.start ?? -1) >= from)
-      this.#batches.pop();
-  }
-
-  view(position: Position, length: number): Uint8Array | undefined {
-    const batches = this.#batches;
-    let index = this.#hint;
-    let batch = batches[index];
-    if (batch === undefined || index < this.#first || position < batch.start || position >= batch.end) {
-      index += 1;
-      batch = batches[index];
-      if (batch === undefined || index <= this.#first || position < batch.start || position >= batch.end) {
-        index = this.#search(position);
-        batch = batches[index];
-        if (batch === undefined || index < this.#first || position >= batch.end) return undefined;
-      }
-      this.#hint = index;
+    while ((this.#runs.at(-1) ?? GONE).start >= from) this.#runs.pop();
+    const last = this.#runs.at(-1) ?? GONE;
+    if (endOf(last) > from) {
+      last.length = from - last.start;
+      this.#arenas.hold(last.memory);
     }
-    return batch.view(position, length);
+    this.#newest = this.#hint = last;
   }
 
-  /** Index of the last batch that starts at or below `position`. */
+  /** [start, end), which is not written yet, in the pieces it lies in. */
+  buffers(start: Position, end: Position): Uint8Array[] {
+    const buffers: Uint8Array[] = [];
+    for (let at = start, index = this.#search(start); at < end; index++) {
+      const run = this.#runs[index] as Run;
+      const length = Math.min(end, endOf(run)) - at;
+      buffers.push(Buffer.from(run.memory, run.offset + at - run.start, length));
+      at += length;
+    }
+    return buffers;
+  }
+
+  /** The bytes at [position, position + length) when they lie in one run: the caller's for as long as it likes. */
+  view(position: Position, length: number): Uint8Array | undefined {
+    let run = this.#hint;
+    if (position < run.start || position >= endOf(run)) {
+      if (position < (this.#runs[this.#first]?.start ?? Infinity)) return undefined;
+      run = this.#hint = this.#runs[this.#search(position)] as Run;
+    }
+    if (position + length > endOf(run)) return undefined;
+    const offset = run.offset + position - run.start;
+    if (run.use !== undefined) {
+      if (isCopied(length)) return copyOf(run.memory, offset, length);
+      run.use.shared = true;
+    }
+    return Buffer.from(run.memory, offset, length);
+  }
+
+  /** Index of the last run that starts at or below `position`. */
   #search(position: Position): number {
     let low = this.#first;
-    let high = this.#batches.length;
+    let high = this.#runs.length;
     while (low < high) {
       const middle = (low + high) >>> 1;
-      if ((this.#batches[middle]?.start ?? Number.POSITIVE_INFINITY) <= position) low = middle + 1;
+      if ((this.#runs[middle] as Run).start <= position) low = middle + 1;
       else high = middle;
     }
     return low - 1;
   }
+}
+
+function endOf(run: Run): Position {
+  return run.start + run.length;
 }

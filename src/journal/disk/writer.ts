@@ -179,7 +179,7 @@ export class Writer implements BatchSource {
   }
 
   committed(below: Position): void {
-    this.#o.recent.trim();
+    this.#o.recent.trim(below);
     this.#batches.committed(() => this.#listener?.committed(below));
   }
 
@@ -220,7 +220,7 @@ export class Writer implements BatchSource {
   #add(entry: Uint8Array, forced: boolean): void {
     let batch = this.#batches.open;
     if (batch === undefined) {
-      batch = new Batch(this.#segment as Segment, this.#next, this.#o.arenas);
+      batch = new Batch(this.#segment as Segment, this.#next, this.#o.recent);
       this.#begin(batch);
     }
     batch.add(entry);
@@ -237,7 +237,7 @@ export class Writer implements BatchSource {
 
   /** Begins the next segment, for an entry of `length` bytes. */
   #roll(length: number): void {
-    const { extentBytes, segments, epoch, arenas } = this.#o;
+    const { extentBytes, segments, epoch, recent } = this.#o;
     this.#endSegment();
     const extents = Math.max(1, Math.ceil((BEGIN_BYTES + length) / extentBytes));
     const segment = segments.create(this.#nextExtent, extents, (error) => {
@@ -247,7 +247,7 @@ export class Writer implements BatchSource {
     });
     this.#nextExtent += extents;
     this.#segment = segment;
-    const batch = new Batch(segment, segment.start, arenas);
+    const batch = new Batch(segment, segment.start, recent);
     batch.add(
       beginEntry({ position: segment.start, epoch, syncedBelow: this.#committer.synced }, this.#logEnd),
     );
@@ -261,7 +261,6 @@ export class Writer implements BatchSource {
   #begin(batch: Batch): void {
     this.#batches.open = batch;
     this.#newest = batch;
-    this.#o.recent.add(batch);
   }
 
   /** Nothing more goes to the segment: it is finished with its newest batch. */

@@ -1,7 +1,11 @@
+import { NumberMap } from '../../../base/number-map.js';
 import type { LeaseToken } from '../../../core/queue/types.js';
 import type { Queue } from '../topology/types.js';
 import { ReplyError } from '../wire/reply.js';
 import type { Consumer } from './consumer.js';
+
+/** Up to so many, counting through them costs less than sorting the tags there are. */
+const GAPS_PER_TAG_MAX = 8;
 
 /** A delivery that waits for its acknowledgement: the lease token, and whose prefetch it counts against. */
 export interface Unacked extends LeaseToken {
@@ -19,13 +23,16 @@ export function isStreamDelivery(unacked: Unacked): boolean {
 
 /** Unacknowledged deliveries of one channel, by delivery tag and in its order. */
 export class UnackedDeliveries {
-  #byTag = new Map<number, Unacked>();
+  readonly #byTag = new NumberMap<Unacked>();
+  /** No tag below it is outstanding. */
+  #lowest = 1;
 
   get size(): number {
     return this.#byTag.size;
   }
 
   add(tag: number, unacked: Unacked): void {
+    if (tag < this.#lowest || this.#byTag.size === 0) this.#lowest = tag;
     this.#byTag.set(tag, unacked);
   }
 
@@ -52,18 +59,21 @@ export class UnackedDeliveries {
   }
 
   /** The tags up to `tag`, or all there are for 0; 406 when `tag` itself is not outstanding. */
-  *upTo(tag: number): Generator<number> {
-    if (tag !== 0 && !this.#byTag.has(tag)) throw unknownTag(tag);
-    for (const outstanding of this.#byTag.keys()) {
-      if (tag !== 0 && outstanding > tag) return;
-      yield outstanding;
-    }
+  upTo(tag: number): readonly number[] {
+    const byTag = this.#byTag;
+    if (tag === 0) return byTag.keys();
+    if (!byTag.has(tag)) throw unknownTag(tag);
+    let tags: number[] = [];
+    // Behind a long run of single acknowledgements there are more gaps than tags.
+    if (tag - this.#lowest > byTag.size * GAPS_PER_TAG_MAX) tags = byTag.keys().filter((one) => one <= tag);
+    else for (let one = this.#lowest; one <= tag; one++) if (byTag.has(one)) tags.push(one);
+    this.#lowest = tags[0] ?? tag;
+    return tags;
   }
 
   /** Puts back what was taken, to its place in the order. */
   restore(taken: readonly (readonly [number, Unacked])[]): void {
-    if (taken.length === 0) return;
-    this.#byTag = new Map([...this.#byTag, ...taken].sort(([a], [b]) => a - b));
+    for (const [tag, unacked] of taken) this.add(tag, unacked);
   }
 }
 

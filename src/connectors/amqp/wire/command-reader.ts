@@ -1,3 +1,4 @@
+import { NumberMap } from '../../../base/number-map.js';
 import { CLASS_BASIC, CONTENT_HEADER_FIXED_BYTES } from './frames.js';
 import type { FrameSink } from './frame-parser.js';
 import { decodeMethod } from './method-codec.js';
@@ -45,7 +46,7 @@ const PUBLISH_ID = 0x003c0028;
 export class CommandReader implements FrameSink {
   readonly #sink: CommandSink;
   readonly #bodyMax: number;
-  readonly #pending = new Map<number, PendingContent>();
+  readonly #pending = new NumberMap<PendingContent>();
   #failed = false;
   /** Bytes of bodies whose rest is still to come. */
   #heldBytes = 0;

@@ -1,3 +1,4 @@
+import { NumberMap } from '../../../base/number-map.js';
 import type { ChannelName } from '../../../core/channel-name.js';
 import type { LeaseToken } from '../../../core/queue/types.js';
 
@@ -19,6 +20,10 @@ interface Held {
   isSeen: boolean;
 }
 
+interface HeldBy<Key> extends Iterable<[Key, Held]> {
+  delete(key: Key): unknown;
+}
+
 /** A delivery that a stream took. */
 export interface TakenDelivery extends LeaseToken {
   readonly bytes: number;
@@ -33,7 +38,7 @@ export interface TakenDelivery extends LeaseToken {
  */
 export class HeldDeliveries {
   /** Of the subscription's own channel, by sequence. */
-  readonly #plain = new Map<number, Held>();
+  readonly #plain = new NumberMap<Held>();
   /** Of its ordered sub-channels, each of which has one delivery in flight. */
   readonly #ordered = new Map<ChannelName, Held>();
   /** Those whose clients extend leases. */
@@ -74,7 +79,7 @@ export class HeldDeliveries {
 
   /** All leases are over. */
   releaseAll(): void {
-    for (const map of [this.#plain, this.#ordered] as readonly Map<unknown, Held>[]) {
+    for (const map of [this.#plain, this.#ordered]) {
       const all = [...map.values()];
       map.clear();
       for (const { holder, bytes } of all) holder.released(bytes);
@@ -98,13 +103,13 @@ export class HeldDeliveries {
     if (now < this.#nextExpiry) return;
     this.#nextExpiry = Infinity;
     let next = Infinity;
-    for (const map of [this.#plain, this.#ordered]) {
-      for (const [key, held] of map as Map<unknown, Held>) {
+    for (const map of [this.#plain, this.#ordered] as readonly HeldBy<unknown>[]) {
+      for (const [key, held] of map) {
         if (held.leaseEndsAt > now) {
           next = Math.min(next, held.leaseEndsAt);
           continue;
         }
-        (map as Map<unknown, Held>).delete(key);
+        map.delete(key);
         held.holder.released(held.bytes);
       }
     }
@@ -124,7 +129,7 @@ export class HeldDeliveries {
   forget(channel: ChannelName, holder: CreditHolder, since: number): readonly LeaseToken[] {
     const unseen: LeaseToken[] = [];
     let confirms = this.#confirming.delete(holder);
-    const forgetIn = <Key>(map: Map<Key, Held>, channelOf: (key: Key) => ChannelName): void => {
+    const forgetIn = <Key>(map: HeldBy<Key>, channelOf: (key: Key) => ChannelName): void => {
       for (const [key, held] of map) {
         if (held.holder !== holder) continue;
         map.delete(key);

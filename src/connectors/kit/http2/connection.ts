@@ -1,4 +1,5 @@
 import type { Socket } from 'node:net';
+import { NumberMap } from '../../../base/number-map.js';
 import type { Clock, Timer } from '../../../base/clock.js';
 import type { Log } from '../../../base/log.js';
 import { FloodGuard } from './flood-guard.js';
@@ -62,7 +63,7 @@ export class Http2Connection implements FrameSink, StreamPort {
   readonly #parser: FrameParser;
   readonly #headerBlocks: HeaderBlocks;
   readonly #decoder: HpackDecoder;
-  readonly #streams = new Map<number, Http2Stream>();
+  readonly #streams = new NumberMap<Http2Stream>();
   readonly #resetByUs = new RecentIds();
   readonly #controls: FloodGuard;
   readonly #resets: FloodGuard;
@@ -159,7 +160,7 @@ export class Http2Connection implements FrameSink, StreamPort {
   gone(): void {
     this.#isClosing = true;
     this.#drainTimer?.cancel();
-    for (const stream of [...this.#streams.values()]) stream.abort(ErrorCode.cancel);
+    for (const stream of this.#streams.values()) stream.abort(ErrorCode.cancel);
   }
 
   data(streamId: number, piece: Buffer, flowBytes: number, isEnd: boolean): void {
