@@ -27,4 +27,4 @@ export function benchModule(path: string): string {
 }
 
 /** What the product's own start command gives Node.js (package.json, docs/operations.md). */
-export const PRODUCT_FLAGS: readonly string[] = ['--max-semi-space-size=32'];
+export const PRODUCT_FLAGS: readonly string[] = ['--max-semi-space-size=16'];

@@ -1,4 +1,4 @@
-#!/usr/bin/env -S node --max-semi-space-size=32
+#!/usr/bin/env -S node --max-semi-space-size=16
 import './v8-settings.js';
 import { SystemClock } from '../base/clock.js';
 import { runProgram } from './cli/program.js';

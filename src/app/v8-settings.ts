@@ -8,6 +8,12 @@ import { getHeapSpaceStatistics, setFlagsFromString } from 'node:v8';
  */
 setFlagsFromString('--semi-space-growth-factor=1');
 
+/*
+ * Where most of what one line of code made survived a collection, V8 makes it in the old generation from then on. In a broker that is any
+ * line that ran while the disk stalled, and its dead objects then keep every message they point to (ADR-0020).
+ */
+setFlagsFromString('--no-allocation-site-pretenuring');
+
 /**
  * How many bytes of bytecode a function runs before Node.js 20 thinks of compiling it for speed; by itself that waits seven times as long. A
  * broker that got some hundred messages a second spent its first minutes in the interpreter, at half as much time again for each. Newer

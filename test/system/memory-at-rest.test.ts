@@ -42,7 +42,7 @@ async function start(options: Partial<ProcessOptions> = {}): Promise<BrokerProce
 }
 
 const importing = (script: string): string[] => [
-  '--max-semi-space-size=32',
+  '--max-semi-space-size=16',
   '--import',
   `data:text/javascript,${encodeURIComponent(script)}`,
 ];

@@ -97,7 +97,7 @@ describe('the manifests of docs/operations.md', () => {
     expect(of('RUN')).toContain(`chown ${user} ${path}`);
     expect(of('VOLUME')).toBe(`VOLUME ${path}`);
     const command = JSON.parse(of('ENTRYPOINT').slice('ENTRYPOINT '.length)) as string[];
-    expect(command.slice(0, -1)).toEqual(['node', '--max-semi-space-size=32']);
+    expect(command.slice(0, -1)).toEqual(['node', '--max-semi-space-size=16']);
     expect(manifests[0]?.spec.template?.spec.securityContext).toEqual({ runAsNonRoot: true });
   });
 });

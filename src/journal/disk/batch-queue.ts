@@ -16,6 +16,8 @@ const UNFORCED_DELAY_MS = 2;
 const GATHER_MS = 0.5;
 /** So many entries are worth a commit of their own: it goes out while the callers of the one before are being served. */
 const WORTH_ENTRIES = 64;
+/** So many bytes wait for nobody at the end of a turn, not for the batch being written either: a few callers with much each fill no count. */
+const WORTH_BYTES = 48 * 1024;
 /**
  * Entries that are worth a commit of their own while as many more are encoded. Fewer are not: where one processor serves and writes, each
  * commit costs it more than the disk would wait.
@@ -133,6 +135,10 @@ export class BatchQueue {
 
   readonly #turnEnded = (): void => {
     this.#o.onTurnEnded();
+    if ((this.open?.bytes ?? 0) >= WORTH_BYTES && this.open?.forced === true && this.#committer.hasRoom) {
+      this.closeOpen();
+      this.#committer.pump();
+    }
     const pending = this.open?.entries ?? 0;
     if (pending > 0 && pending < this.#expected && performance.now() - this.#committedAt < GATHER_MS) {
       setImmediate(this.#turnEnded);

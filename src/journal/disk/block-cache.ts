@@ -2,8 +2,8 @@ import type { Position } from '../../core/ports/journal.js';
 import type { Segment, SegmentStore } from './segments.js';
 import { copyOf, isCopied } from './views.js';
 
-/** Memory of blocks that were given up, kept for the next ones. */
-const SPARES_MAX = 4;
+/** Memory of blocks that were given up, kept for the next ones, as a share of the blocks: so many may be on their way at once. */
+const SPARE_SHARE = 1 / 8;
 const NO_BYTES = Buffer.alloc(0);
 
 export interface BlockCacheOptions {
@@ -22,6 +22,8 @@ export interface Block {
   readonly memory: ArrayBufferLike;
   /** It was asked for since it was last passed over. */
   used: boolean;
+  /** A reader found something in it. */
+  entered: boolean;
   /** Somebody has a view of it, and nobody knows for how long. */
   shared: boolean;
 }
@@ -94,7 +96,7 @@ export class BlockCache {
     const memory = this.#spares.pop() ?? Buffer.allocUnsafeSlow(blockBytes + overlapBytes).buffer;
     const bytes = Buffer.from(memory, 0, Math.max(0, end - start));
     await this.#segments.read(segment, bytes, start - segment.start);
-    const block = { number, bytes, start, memory, used: true, shared: false };
+    const block = { number, bytes, start, memory, used: true, entered: false, shared: false };
     const former = this.#blocks.get(number);
     if (former !== undefined) this.#giveUp(former);
     if (this.#blocks.size >= blocksMax) this.#giveUpOne();
@@ -117,7 +119,8 @@ export class BlockCache {
   #giveUp(block: Block): void {
     this.#blocks.delete(block.number);
     block.bytes = NO_BYTES;
-    if (!block.shared && this.#spares.length < SPARES_MAX) this.#spares.push(block.memory);
+    if (!block.shared && this.#spares.length < this.#o.blocksMax * SPARE_SHARE)
+      this.#spares.push(block.memory);
   }
 }
 

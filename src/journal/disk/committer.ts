@@ -96,6 +96,11 @@ export class Committer {
     return this.#inFlight.length > 0;
   }
 
+  /** One more batch could be written beside those that are. */
+  get hasRoom(): boolean {
+    return this.#inFlight.length < IN_FLIGHT_MAX && !this.#syncing;
+  }
+
   /** Somebody waits until all of the log is durable. */
   get hurried(): boolean {
     return this.#waiters.length > 0;

@@ -15,6 +15,7 @@ const AHEAD = 3;
 const CHUNK_BYTES = 64 << 10;
 const CHUNK_OVERLAP_BYTES = 4 << 10;
 const CHUNKS_MAX = 512;
+const CHUNKS_AHEAD = 2;
 /** So many neighbours missing in a row mean that somebody walks; fewer may be readers side by side. */
 const RUN_MIN = 12;
 
@@ -94,7 +95,17 @@ export class Reader {
       return view(block, position, length);
     }
     const chunk = this.#chunks.find(position, length);
-    return chunk === undefined ? undefined : view(chunk, position, length);
+    if (chunk === undefined) return undefined;
+    if (!chunk.entered) this.#enter(chunk);
+    return view(chunk, position, length);
+  }
+
+  /** Queues that were filled by turns are read at many places, each of which moves forward: a trail of blocks shows one. */
+  #enter(chunk: Block): void {
+    const chunks = this.#chunks;
+    chunk.entered = true;
+    if (!chunks.has(chunk.number - 1) || !chunks.has(chunk.number - 2)) return;
+    for (let next = 1; next <= CHUNKS_AHEAD; next++) chunks.prefetch(chunk.number + next);
   }
 
   #use(block: Block): void {
