@@ -84,6 +84,8 @@ async function turns(count: number): Promise<void> {
 class Store {
   readonly disk: SimulatedDisk;
   readonly #sync: 'always' | 'interval';
+  readonly #scale: number;
+  readonly #extentBytes: number;
   #journal: Journal | undefined;
   #clock = new ManualClock();
   /** All that was appended and not reported lost, in order. */
@@ -103,7 +105,10 @@ class Store {
   #arenaUsed = 0;
   #views: { readonly found: Uint8Array; readonly payload: Buffer }[] = [];
 
-  constructor(seed: number, sync: 'always' | 'interval') {
+  /** `scale`: entries and extents are so many times as large as the steps say. */
+  constructor(seed: number, sync: 'always' | 'interval', scale: number) {
+    this.#scale = scale;
+    this.#extentBytes = EXTENT_BYTES * scale;
     this.disk = new SimulatedDisk(seed);
     this.#sync = sync;
   }
@@ -119,8 +124,8 @@ class Store {
       files: this.disk.boot(),
       sync: this.#sync,
       syncIntervalMs: 50,
-      extentBytes: EXTENT_BYTES,
-      freshBytesMax: 2 * EXTENT_BYTES,
+      extentBytes: this.#extentBytes,
+      freshBytesMax: 2 * this.#extentBytes,
       minFreeBytes: 0,
       clock: this.#clock,
       log: silentLog,
@@ -185,7 +190,7 @@ class Store {
     const journal = this.#journal!;
     switch (step.do) {
       case 'append':
-        for (let i = 0; i < step.count; i++) this.#append(journal, step.bytes, step.forced);
+        for (let i = 0; i < step.count; i++) this.#append(journal, step.bytes * this.#scale, step.forced);
         break;
       case 'turns':
         await turns(step.count);
@@ -215,7 +220,7 @@ class Store {
       }
       case 'discard': {
         const checkpoint = this.#checkpoints[0]!;
-        const extents = journal.extents().filter((extent) => (extent + 1) * EXTENT_BYTES <= checkpoint);
+        const extents = journal.extents().filter((extent) => (extent + 1) * this.#extentBytes <= checkpoint);
         const chosen = extents.filter((_, i) => ((step.pick >> (i % 16)) & 1) === 1);
         for (const extent of chosen) this.#discarded.add(extent);
         journal.discard(chosen);
@@ -281,7 +286,7 @@ class Store {
 
   /** Memory for an entry, in arenas that the journal uses again. */
   #memory(journal: Journal, bytes: number): Uint8Array {
-    if (this.#arenaUsed + bytes > Math.min(this.#arena.length, ARENA_PART_BYTES)) {
+    if (this.#arenaUsed + bytes > Math.min(this.#arena.length, ARENA_PART_BYTES * this.#scale)) {
       this.#arena = journal.arena!(ARENA_BYTES, this.#arena);
       this.#arenaUsed = 0;
     }
@@ -296,7 +301,7 @@ class Store {
     if (
       one === undefined ||
       one.payload.length === 0 ||
-      this.#discarded.has(Math.floor(one.position / EXTENT_BYTES))
+      this.#discarded.has(Math.floor(one.position / this.#extentBytes))
     )
       return;
     const { position, payload } = one;
@@ -322,15 +327,20 @@ class Store {
     const step = Math.max(1, this.#written.length >> 4);
     for (let i = 0; i < this.#written.length; i += step) {
       const { position, payload } = this.#written[i]!;
-      if (this.#discarded.has(Math.floor(position / EXTENT_BYTES))) continue;
+      if (this.#discarded.has(Math.floor(position / this.#extentBytes))) continue;
       const found = journal.peek(position, payload.length) ?? (await journal.read(position, payload.length));
       expect(Buffer.from(found).equals(payload)).toBe(true);
     }
   }
 }
 
-async function check(seed: number, sync: 'always' | 'interval', steps: readonly Step[]): Promise<void> {
-  const store = new Store(seed, sync);
+async function check(
+  seed: number,
+  sync: 'always' | 'interval',
+  steps: readonly Step[],
+  scale = 1,
+): Promise<void> {
+  const store = new Store(seed, sync, scale);
   await store.open();
   for (const one of steps) await store.run(one);
   await store.run({ do: 'space again' });
@@ -357,6 +367,15 @@ describe('the journal on a disk that loses its power', () => {
       },
     );
   }
+
+  it('also with batches so large that they are written side by side', { timeout: TIMEOUT_MS }, async () => {
+    await fc.assert(
+      fc.asyncProperty(fc.nat(), fc.array(brokenStep, { minLength: 15, maxLength: 60 }), (seed, steps) =>
+        check(seed, 'always', steps, 64),
+      ),
+      { numRuns: Math.ceil(runs / 3) },
+    );
+  });
 
   it('also when the disk is full at times and syncs fail', { timeout: TIMEOUT_MS }, async () => {
     await fc.assert(

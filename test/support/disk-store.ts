@@ -43,6 +43,8 @@ export class OpenStore {
   committedBelow = 0;
   /** How often space was said to be short. */
   shortages = 0;
+  /** Runs inside the report of a loss, where the core may append, too. */
+  onLost = (): void => undefined;
 
   constructor(journal: Journal, clock: ManualClock) {
     this.journal = journal;
@@ -100,7 +102,10 @@ export class TestStore {
     }
     journal.start({
       committed: (below) => (store.committedBelow = below),
-      lost: (from) => store.lost.push(from),
+      lost: (from) => {
+        store.lost.push(from);
+        store.onLost();
+      },
       lacksSpace: () => {
         store.shortages += 1;
       },

@@ -59,6 +59,23 @@ describe('a full disk', () => {
     });
   }
 
+  it('goes on although entries came while the last refusal was reported, and calls none of them durable', async () => {
+    const open = await store.open();
+    files.failWrites('ENOSPC');
+    expect(await open.put('lost')).toBeUndefined();
+    files.heal();
+    open.journal.append(entryOf('refused'), true);
+    open.onLost = () => void open.journal.append(entryOf('in the report'), true);
+    open.clock.advance(100);
+    open.onLost = () => undefined;
+    const behind = open.put('behind the report');
+    await expect.soft(open.journal.flush()).rejects.toMatchObject({ kind: 'unavailable' });
+    expect(await behind).toBeUndefined();
+    expect(await open.put('after')).toBeDefined();
+    await open.journal.close();
+    expect(await texts()).toEqual(['after']);
+  });
+
   it('keeps unforced entries that were written before', async () => {
     const open = await store.open();
     await open.put('loose', false);

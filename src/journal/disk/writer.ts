@@ -128,7 +128,7 @@ export class Writer implements BatchSource {
     // An entry behind one that was refused and not yet reported would be reported with it.
     if (this.refuses) return this.#refuse(entry);
     const length = entry.length;
-    if (this.#next + length > this.#limit) this.#roll(length);
+    if (this.#segment === undefined || this.#next + length > this.#limit) this.#roll(length);
     const position = this.#next;
     stampEntry(entry, position, this.#o.epoch, this.#committer.synced);
     this.#add(entry, forced);
@@ -137,7 +137,7 @@ export class Writer implements BatchSource {
 
   /** Resolves when everything appended before is durable. */
   async flush(): Promise<void> {
-    if (this.#stall !== undefined) throw this.#stall;
+    if (this.refuses) throw this.#refusal;
     if (this.#state === 'idle') return;
     if (this.#state === 'closed') throw new BrokerError('unavailable', 'the journal is closed');
     this.#batches.hurry();
@@ -269,7 +269,8 @@ export class Writer implements BatchSource {
     const newest = this.#newest;
     if (newest === undefined) return;
     newest.last = true;
-    if (newest.state === 'written') this.#o.segments.finish(newest.segment);
+    // Written is not enough: the batch in front of it may still need the file.
+    if (newest.end <= this.#committer.committed) this.#o.segments.finish(newest.segment);
   }
 
   #appendEnd(): void {
@@ -317,8 +318,6 @@ export class Writer implements BatchSource {
     if (this.#state === 'failed') return;
     this.#reportRefused();
     this.#stall = undefined;
-    // The next entry begins a fresh extent.
-    this.#limit = 0;
   }
 }
 
