@@ -16,12 +16,16 @@ const UUIDS_WRITTEN = 8;
 const UUID_CHARS = 36;
 /** Where the digits of each byte stand. */
 const PLACES = Uint8Array.of(0, 2, 4, 6, 9, 11, 14, 16, 19, 21, 24, 26, 28, 30, 32, 34);
-const HEX_DIGITS = Buffer.from('0123456789abcdef', 'latin1');
+/** By byte: its two digits, big-endian. */
+const DIGITS = Uint16Array.from({ length: 256 }, (_, byte) =>
+  Buffer.from(byte.toString(16).padStart(2, '0')).readUInt16BE(),
+);
 
 export class SystemIds implements IdSource {
   readonly #drawn = Buffer.alloc(UUIDS_DRAWN * UUID_BYTES);
   #at = this.#drawn.length;
   readonly #written = Buffer.alloc(UUIDS_WRITTEN * UUID_CHARS, '-');
+  readonly #view = new DataView(this.#written.buffer);
   #text = '';
   #textAt = 0;
 
@@ -38,16 +42,13 @@ export class SystemIds implements IdSource {
       this.#at = 0;
     }
     const text = this.#written;
+    const view = this.#view;
     for (let start = 0; start < text.length; start += UUID_CHARS, this.#at += UUID_BYTES) {
       const at = this.#at;
       drawn[at + 6] = ((drawn[at + 6] as number) & 0x0f) | 0x40;
       drawn[at + 8] = ((drawn[at + 8] as number) & 0x3f) | 0x80;
-      for (let i = 0; i < UUID_BYTES; i++) {
-        const byte = drawn[at + i] as number;
-        const to = start + (PLACES[i] as number);
-        text[to] = HEX_DIGITS[byte >> 4] as number;
-        text[to + 1] = HEX_DIGITS[byte & 0x0f] as number;
-      }
+      for (let i = 0; i < UUID_BYTES; i++)
+        view.setUint16(start + (PLACES[i] as number), DIGITS[drawn[at + i] as number] as number);
     }
     this.#text = text.toString('latin1');
     this.#textAt = 0;

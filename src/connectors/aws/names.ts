@@ -55,8 +55,13 @@ export function queueArn(config: AwsConfig, name: string): string {
 }
 
 export function topicArn(config: AwsConfig, name: string): string {
-  return `arn:aws:sns:${config.region}:${config.accountId}:${name}`;
+  if (lastTopic?.name !== name || lastTopic.config !== config)
+    lastTopic = { config, name, arn: `arn:aws:sns:${config.region}:${config.accountId}:${name}` };
+  return lastTopic.arn;
 }
+
+/** Each copy of a message names its topic: the very same string is quick to compare. */
+let lastTopic: { readonly config: AwsConfig; readonly name: string; readonly arn: string } | undefined;
 
 /** ARN of the queue whose channel this is (a group's sub-channel counts as it); undefined for other protocols' channels. */
 export function queueArnOfChannel(config: AwsConfig, channel: string): string | undefined {

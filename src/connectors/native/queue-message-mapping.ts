@@ -1,4 +1,4 @@
-import { md5OfAll } from '../../base/md5.js';
+import { md5OfAll } from '../../base/hash/md5.js';
 import type { ChannelName } from '../../core/channel-name.js';
 import { MessageView, MINTED_ID_CHARS } from '../../core/message-codec.js';
 import type { MessagePolicy, OutgoingMessage, StoredMessage, Tags } from '../../core/message.js';

@@ -58,7 +58,10 @@ export class EntryWriter extends ByteWriter {
 
   /** Sets a u32 written earlier at `offset`. */
   patchU32(offset: number, value: number): void {
-    this.buffer.writeUInt32LE(value, this.#start + ENTRY_HEADER_BYTES + offset);
+    const { length } = this;
+    this.length = this.#start + ENTRY_HEADER_BYTES + offset;
+    this.u32(value);
+    this.length = length;
   }
 
   /** Ends the entry: header room and payload. The bytes are the caller's for good. */

@@ -17,6 +17,7 @@ const MIB = 1 << 20;
 
 describe('what reading brings into memory', () => {
   let directory = '';
+  const reads: Promise<number>[] = [];
   let readBytes = 0;
   let journal: Journal;
   const positions: number[] = [];
@@ -28,7 +29,9 @@ describe('what reading brings into memory', () => {
       const read = file.read.bind(file);
       file.read = (target, offset) => {
         readBytes += target.byteLength;
-        return read(target, offset);
+        const count = read(target, offset);
+        reads.push(count);
+        return count;
       };
       return file;
     },
@@ -68,6 +71,21 @@ describe('what reading brings into memory', () => {
       await Promise.all(some.map((position) => journal.read(position, ENTRY_BYTES)));
     }
     expect(readBytes).toBeLessThan(3 * rounds * 64 * ENTRY_BYTES);
+  });
+
+  it('is there before it is asked for when several places move forward by turns', async () => {
+    const places = 4;
+    let misses = 0;
+    for (let step = 0; step < ENTRIES / places; step++) {
+      for (let place = 0; place < places; place++) {
+        const position = positions[(place * ENTRIES) / places + step]!;
+        if (journal.peek(position, ENTRY_BYTES) !== undefined) continue;
+        misses++;
+        await journal.read(position, ENTRY_BYTES);
+      }
+      await Promise.all(reads.splice(0));
+    }
+    expect(misses).toBeLessThan(5 * places);
   });
 
   it('is large blocks ahead of time when one reader walks forward', async () => {

@@ -16,7 +16,7 @@ const CHUNK_BYTES = 64 << 10;
 const CHUNK_OVERLAP_BYTES = 4 << 10;
 const CHUNKS_MAX = 512;
 const CHUNKS_AHEAD = 2;
-/** So many neighbours missing in a row mean that somebody walks; fewer may be readers side by side. */
+/** So many neighbours in a row mean that somebody walks; fewer may be readers side by side. */
 const RUN_MIN = 12;
 
 /** Reads the store: what is in memory at once, what lies in order by large blocks ahead of time, everything else by small ones. */
@@ -28,7 +28,7 @@ export class Reader {
   readonly #chunks: BlockCache;
   /** The block used last: readers walk forward. */
   #last: Block | undefined;
-  /** The small block that was missing last, and how many in a row were each other's neighbours until then. */
+  /** The small block that a reader came to last, and how many in a row were each other's neighbours until then. */
   #lastChunk = -1;
   #run = 0;
 
@@ -65,10 +65,7 @@ export class Reader {
     }
     const chunk = this.#chunks.numberOf(position);
     const stream = this.#streams.numberOf(position);
-    if (chunk !== this.#lastChunk) {
-      this.#run = chunk === this.#lastChunk + 1 ? this.#run + 1 : 0;
-      this.#lastChunk = chunk;
-    }
+    this.#stepTo(chunk);
     const walks =
       this.#run >= RUN_MIN || this.#streams.has(stream) || (this.#last?.number ?? -2) + 1 === stream;
     const block = await (walks ? this.#streams.load(stream, segment) : this.#chunks.load(chunk, segment));
@@ -104,8 +101,17 @@ export class Reader {
   #enter(chunk: Block): void {
     const chunks = this.#chunks;
     chunk.entered = true;
+    this.#stepTo(chunk.number);
+    // The only one that moves: its next miss brings a large block.
+    if (this.#run >= RUN_MIN) return;
     if (!chunks.has(chunk.number - 1) || !chunks.has(chunk.number - 2)) return;
     for (let next = 1; next <= CHUNKS_AHEAD; next++) chunks.prefetch(chunk.number + next);
+  }
+
+  #stepTo(chunk: number): void {
+    if (chunk === this.#lastChunk) return;
+    this.#run = chunk === this.#lastChunk + 1 ? this.#run + 1 : 0;
+    this.#lastChunk = chunk;
   }
 
   #use(block: Block): void {

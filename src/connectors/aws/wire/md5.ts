@@ -1,5 +1,5 @@
 import { hash } from 'node:crypto';
-import { MD5_CHARS, md5OfAll } from '../../../base/md5.js';
+import { MD5_CHARS, md5OfAll } from '../../../base/hash/md5.js';
 
 /** MD5 of bytes or of UTF-8 text, 32 hexadecimal digits. */
 export function md5Hex(data: string | Uint8Array): string {

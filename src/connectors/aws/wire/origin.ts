@@ -46,69 +46,55 @@ const FIXED_BYTES = MD5_AT + MD5_CHARS;
  * name, each u16 big-endian length + UTF-8; last the attributes' MD5 and their canonical form to the end.
  */
 export function encodeOrigin(origin: SqsOrigin): Buffer {
-  const { groupId, dedupId, traceHeader, topicArn, subject, attributes } = origin;
-  const flags =
+  if (template === undefined || !isLike(origin, template.origin))
+    template = { origin, bytes: templateOf(origin) };
+  const { attributes } = origin;
+  const { bytes } = template;
+  const out = Buffer.allocUnsafe(
+    bytes.length + (attributes === undefined ? 0 : MD5_CHARS + attributes.length),
+  );
+  out.set(bytes);
+  out.write(origin.messageId + origin.bodyMd5, ID_AT, 'latin1');
+  if (attributes === undefined) return out;
+  out[1] = (out[1] as number) | HAS_ATTRIBUTES;
+  out.write(origin.attributesMd5 ?? '', bytes.length, MD5_CHARS, 'latin1');
+  out.set(attributes, bytes.length + MD5_CHARS);
+  return out;
+}
+
+/** Of the message before: those of a batch mostly differ in nothing but id, checksum and attributes. */
+let template: { readonly origin: SqsOrigin; readonly bytes: Buffer } | undefined;
+
+function isLike(a: SqsOrigin, b: SqsOrigin): boolean {
+  return (
+    a.sentAt === b.sentAt &&
+    a.plainBody === b.plainBody &&
+    a.senderId === b.senderId &&
+    a.groupId === b.groupId &&
+    a.dedupId === b.dedupId &&
+    a.traceHeader === b.traceHeader &&
+    a.topicArn === b.topicArn &&
+    a.subject === b.subject
+  );
+}
+
+/** All in front of the attributes, with room for id and checksum. */
+function templateOf(origin: SqsOrigin): Buffer {
+  const { senderId, groupId, dedupId, traceHeader, topicArn, subject } = origin;
+  const texts = [senderId, groupId, dedupId, traceHeader, topicArn, subject];
+  const out = Buffer.allocUnsafe(texts.reduce((size, text) => size + textSize(text), FIXED_BYTES));
+  out[0] = VERSION;
+  out[1] =
     (groupId === undefined ? 0 : HAS_GROUP) |
     (dedupId === undefined ? 0 : HAS_DEDUP) |
     (traceHeader === undefined ? 0 : HAS_TRACE) |
     (topicArn === undefined ? 0 : HAS_TOPIC) |
     (subject === undefined ? 0 : HAS_SUBJECT) |
-    (attributes === undefined ? 0 : HAS_ATTRIBUTES);
-  const marks = flags | (origin.plainBody === true ? PLAIN_BODY : 0);
-  // Everything up to the sender is ASCII, so one string conversion writes it: the whole of a plain message.
-  const { senderId } = origin;
-  const head =
-    String.fromCharCode(VERSION, marks) +
-    digitsOf(origin.sentAt) +
-    origin.messageId +
-    origin.bodyMd5 +
-    counted(senderId);
-  if (flags === 0) return Buffer.from(head, 'latin1');
-  if (attributes === undefined) {
-    // So it does while the texts are short ASCII, as ids and ARNs are.
-    const whole =
-      head +
-      counted(groupId) +
-      counted(dedupId) +
-      counted(traceHeader) +
-      counted(topicArn) +
-      counted(subject);
-    if (Buffer.byteLength(whole) === whole.length) return Buffer.from(whole, 'latin1');
-  }
-  const size =
-    head.length +
-    textSize(groupId) +
-    textSize(dedupId) +
-    textSize(traceHeader) +
-    textSize(topicArn) +
-    textSize(subject) +
-    (attributes === undefined ? 0 : MD5_CHARS + attributes.length);
-  const out = Buffer.allocUnsafe(size);
-  let at = out.write(head, 'latin1');
-  at = writeText(out, at, groupId);
-  at = writeText(out, at, dedupId);
-  at = writeText(out, at, traceHeader);
-  at = writeText(out, at, topicArn);
-  at = writeText(out, at, subject);
-  if (attributes !== undefined) {
-    out.write(origin.attributesMd5 ?? '', at, MD5_CHARS, 'latin1');
-    out.set(attributes, at + MD5_CHARS);
-  }
+    (origin.plainBody === true ? PLAIN_BODY : 0);
+  out.write(String(origin.sentAt).padStart(TIME_CHARS, '0'), TIME_AT, TIME_CHARS, 'latin1');
+  let at = FIXED_BYTES;
+  for (const text of texts) at = writeText(out, at, text);
   return out;
-}
-
-/** ASCII behind its length. */
-function counted(text: string | undefined): string {
-  return text === undefined ? '' : String.fromCharCode(text.length >>> 8, text.length & 0xff) + text;
-}
-
-let lastTime = Number.NaN;
-let lastDigits = '';
-
-/** Most messages have the millisecond of the one before. */
-function digitsOf(unixMs: number): string {
-  if (unixMs !== lastTime) lastDigits = String((lastTime = unixMs)).padStart(TIME_CHARS, '0');
-  return lastDigits;
 }
 
 function textSize(text: string | undefined): number {

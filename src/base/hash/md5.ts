@@ -1,5 +1,6 @@
 import { hash } from 'node:crypto';
-import { LANES_AT, md5Module, STATE_AT, TABLE_AT } from './md5-module.js';
+import { LANES_AT, md5Program, STATE_AT, TABLE_AT } from './md5-module.js';
+import { instantiate, type Instance } from './wasm.js';
 
 const LANES = 4;
 const LANE_BYTES = 16 * 1024;
@@ -14,25 +15,17 @@ const START = [0x67452301, 0xefcdab89, 0x98badcfe, 0x10325476] as const;
 export const MD5_CHARS = 32;
 const HEX = Buffer.from('0123456789abcdef', 'latin1');
 
-/** What is used of it here: the language's own library does not name it. */
-declare const WebAssembly: {
-  readonly Module: new (bytes: Uint8Array) => object;
-  readonly Instance: new (module: object) => { readonly exports: Readonly<Record<string, unknown>> };
-};
-
-interface Machine {
-  readonly memory: Buffer;
+interface Machine extends Instance {
   readonly words: Uint32Array;
-  /** Hashes so many blocks of each lane from its address on. */
-  readonly run: (...lanesAndBlocks: [number, number, number, number, number]) => void;
 }
 
-let machine: Machine | undefined;
+/** Made at its first use; null: there can be none. */
+let started: Machine | null | undefined;
 
-function start(): Machine {
-  const { exports } = new WebAssembly.Instance(new WebAssembly.Module(md5Module(PAGES)));
-  const { buffer } = exports['memory'] as { buffer: ArrayBuffer };
-  const words = new Uint32Array(buffer);
+function start(): Machine | null {
+  const instance = instantiate(md5Program(PAGES));
+  if (instance === undefined) return null;
+  const words = new Uint32Array(instance.memory.buffer);
   for (let entry = 0; entry < 64; entry++) {
     words.fill(
       Math.floor(Math.abs(Math.sin(entry + 1)) * 2 ** 32),
@@ -40,7 +33,7 @@ function start(): Machine {
       TABLE_AT / 4 + entry * 4 + 4,
     );
   }
-  return { memory: Buffer.from(buffer), words, run: exports['run'] as Machine['run'] };
+  return { ...instance, words };
 }
 
 /** MD5 of a message, in lower-case hexadecimal. */
@@ -51,19 +44,24 @@ export function md5(message: Uint8Array): string {
 /** The same of many, the characters of one behind those of the other; several times as fast when they are short. */
 export function md5OfAll(messages: readonly Uint8Array[]): Buffer {
   const out = Buffer.allocUnsafe(messages.length * MD5_CHARS);
+  if (started === undefined) started = start();
   const short: number[] = [];
   for (let place = 0; place < messages.length; place++) {
     const message = messages[place] as Uint8Array;
-    if (messages.length > 1 && message.length <= SHORT_BYTES_MAX) short.push(place);
+    if (started !== null && messages.length > 1 && message.length <= SHORT_BYTES_MAX) short.push(place);
     else out.write(md5(message), place * MD5_CHARS, 'latin1');
   }
-  if (short.length > 0) hashShort(messages, short, out);
+  if (started !== null && short.length > 0) hashShort(started, messages, short, out);
   return out;
 }
 
 /** Fills the lanes, and again each that is done, until nothing is left. */
-function hashShort(messages: readonly Uint8Array[], places: readonly number[], out: Buffer): void {
-  machine ??= start();
+function hashShort(
+  machine: Machine,
+  messages: readonly Uint8Array[],
+  places: readonly number[],
+  out: Buffer,
+): void {
   const { memory, run } = machine;
   // Of each lane: which message it has (-1 = none), where its next block stands, and how many are left.
   const held = [-1, -1, -1, -1];

@@ -1,3 +1,18 @@
+import {
+  ADD,
+  ADD_NUMBERS,
+  AND,
+  AND_NOT,
+  NOT,
+  OR,
+  SHIFT_LEFT,
+  SHIFT_RIGHT,
+  SUBTRACT_NUMBERS,
+  XOR,
+} from './wasm.js';
+import { constant, flat, get, load, loadUnaligned, repeat, set, shuffle, store, tee } from './wasm.js';
+import type { Code, Program } from './wasm.js';
+
 /**
  * The code of `md5.ts`: MD5 (RFC 1321) of four messages at once, a lane of 128-bit vectors each, as a WebAssembly module.
  * One step of MD5 waits for the one before, so that a processor is mostly idle within one message; four cost about as much as
@@ -24,38 +39,6 @@ const BEFORE = [11, 12, 13, 14];
 const ROWS = [15, 16, 17, 18];
 const WORDS = 19;
 const VECTORS = 6 + 4 + 4 + 16;
-
-type Code = readonly (number | readonly number[])[];
-
-function unsigned(value: number): number[] {
-  return value < 0x80 ? [value] : [(value & 0x7f) | 0x80, ...unsigned(value >>> 7)];
-}
-
-/** Of a number from 0 to 63: no sign bit to mind. */
-const constant = (value: number): number[] => [0x41, value];
-const get = (local: number): number[] => [0x20, local];
-const set = (local: number): number[] => [0x21, local];
-const tee = (local: number): number[] => [0x22, local];
-const load = (offset: number): number[] => [0xfd, 0x00, 4, ...unsigned(offset)];
-const store = (offset: number): number[] => [0xfd, 0x0b, 4, ...unsigned(offset)];
-/** Where bytes may stand anywhere. */
-const loadUnaligned = (offset: number): number[] => [0xfd, 0x00, 0, ...unsigned(offset)];
-const shuffle = (words: readonly number[]): number[] => [
-  0xfd,
-  0x0d,
-  ...words.flatMap((word) => [word * 4, word * 4 + 1, word * 4 + 2, word * 4 + 3]),
-];
-const NOT = [0xfd, 0x4d];
-const AND = [0xfd, 0x4e];
-/** The first without the bits of the second. */
-const AND_NOT = [0xfd, 0x4f];
-const OR = [0xfd, 0x50];
-const XOR = [0xfd, 0x51];
-const SHIFT_LEFT = [0xfd, 0xab, 0x01];
-const SHIFT_RIGHT = [0xfd, 0xad, 0x01];
-const ADD = [0xfd, 0xae, 0x01];
-
-const flat = (code: Code): number[] => code.flat();
 
 /** Words 4·group to 4·group + 3 of a block: from a row of each lane to a vector of each word. */
 function loadWords(group: number): number[] {
@@ -135,39 +118,23 @@ function body(): number[] {
     roles = [d, a, b, c];
   }
   return flat([
-    [1, VECTORS, 0x7b],
     ...states.flatMap(({ local, at }) => [constant(0), load(at), set(local)]),
-    [0x03, 0x40],
-    ...states.flatMap(({ local, before }) => [get(local), set(before)]),
-    ...[0, 1, 2, 3].map(loadWords),
-    steps,
-    ...states.flatMap(({ local, before }) => [get(local), get(before), ADD, set(local)]),
-    ...[0, 1, 2, 3].flatMap((lane) => [get(lane), [0x41, 0xc0, 0x00, 0x6a], set(lane)]),
-    get(LEFT),
-    [0x41, 0x01, 0x6b],
-    tee(LEFT),
-    [0x0d, 0x00],
-    [0x0b],
+    repeat([
+      ...states.flatMap(({ local, before }) => [get(local), set(before)]),
+      ...[0, 1, 2, 3].map(loadWords),
+      steps,
+      ...states.flatMap(({ local, before }) => [get(local), get(before), ADD, set(local)]),
+      ...[0, 1, 2, 3].flatMap((lane) => [get(lane), constant(64), ADD_NUMBERS, set(lane)]),
+      get(LEFT),
+      constant(1),
+      SUBTRACT_NUMBERS,
+      tee(LEFT),
+    ]),
     ...states.flatMap(({ local, at }) => [constant(0), get(local), store(at)]),
-    [0x0b],
   ]);
 }
 
-function section(id: number, content: readonly number[]): number[] {
-  return [id, ...unsigned(content.length), ...content];
-}
-
-const name = (text: string): number[] => [text.length, ...Buffer.from(text, 'latin1')];
-
-/** The module's bytes. It exports `memory` and `run(lane0, lane1, lane2, lane3, blocks)`. */
-export function md5Module(pages: number): Uint8Array {
-  const code = body();
-  return Uint8Array.from([
-    ...[0x00, 0x61, 0x73, 0x6d, 1, 0, 0, 0],
-    ...section(1, [1, 0x60, 5, 0x7f, 0x7f, 0x7f, 0x7f, 0x7f, 0]),
-    ...section(3, [1, 0]),
-    ...section(5, [1, 0x01, pages, pages]),
-    ...section(7, [2, ...name('memory'), 2, 0, ...name('run'), 0, 0]),
-    ...section(10, [1, ...unsigned(code.length), ...code]),
-  ]);
+/** Its parameters: where the next block of each of the four lanes stands, and how many blocks to hash. */
+export function md5Program(pages: number): Program {
+  return { parameters: LEFT + 1, vectors: VECTORS, pages, code: body() };
 }
