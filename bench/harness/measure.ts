@@ -2,11 +2,11 @@ import { median } from './stats.js';
 import { benchModule, PRODUCT_FLAGS } from './paths.js';
 import { Child, GENERATOR_CORE } from './process.js';
 import type { BenchOptions } from './options.js';
-import type { LoadJob, Phase, Run } from '../load/job.js';
-import type { Contender } from '../server/server.js';
+import { failed, type JobResult, type LoadJob, type Phase, type Run } from '../load/job.js';
+import type { Contender, Server } from '../server/server.js';
 
-/** Long enough to make both sides' compilers busy. */
-const WARM_UP_SECONDS = 3;
+/** The warm-up is a run like the others, and at least this long. */
+const WARM_UP_SECONDS_MIN = 3;
 /** A drain that takes longer is cut. */
 const DRAIN_SECONDS_MAX = 20;
 /** A send phase ends here too, so that drains compare and peers that keep all in memory live. */
@@ -15,12 +15,9 @@ const MESSAGES_MAX = 200_000;
 const WORKER_SECONDS_MAX = 1800;
 
 /** The runs of one load against one contender. */
-export interface Measured {
+export interface Measured extends JobResult {
   readonly contender: string;
   readonly load: string;
-  readonly runs: readonly Run[];
-  /** Why there are no runs. */
-  readonly failure?: string;
 }
 
 export interface MeasureRequest {
@@ -33,41 +30,53 @@ export interface MeasureRequest {
   readonly messagesMax?: number | undefined;
 }
 
-/** Starts the contender, runs the load in a process of its own, stops the contender. Never throws. */
-export async function measure(request: MeasureRequest): Promise<Measured> {
-  const { contender, load, options } = request;
-  const absent = contender.absent();
-  if (absent !== undefined)
-    return { contender: contender.name, load, runs: [], failure: `skipped: ${absent}` };
-  try {
-    const server = await contender.start();
+/**
+ * Starts the contenders, runs their loads by turns in a process of its own, and stops them: the speed of a machine drifts, and so all meet
+ * the same. One result a request, in their order; who fails has the reason in place of runs.
+ */
+export async function measure(requests: readonly MeasureRequest[]): Promise<Measured[]> {
+  const results = new Map<MeasureRequest, JobResult | undefined>();
+  const jobs = new Map<MeasureRequest, LoadJob>();
+  const servers: Server[] = [];
+  for (const request of requests) {
     try {
-      const port = server.ports[request.wire];
-      if (port === undefined)
-        throw new Error(`no ${request.wire} port among ${JSON.stringify(server.ports)}`);
-      const job: LoadJob = {
-        load,
-        port,
-        serverPid: server.pid,
-        seconds: options.seconds,
-        warmUpSeconds: contender.warmUpSeconds ?? WARM_UP_SECONDS,
-        runs: options.runs,
-        messagesMax: request.messagesMax ?? MESSAGES_MAX,
-        drainSecondsMax: request.drainSecondsMax ?? DRAIN_SECONDS_MAX,
-      };
-      return { contender: contender.name, load, runs: await runWorker(job) };
-    } finally {
-      await server.stop();
+      const absent = request.contender.absent();
+      if (absent !== undefined) throw new Error(`skipped: ${absent}`);
+      const server = await request.contender.start();
+      servers.push(server);
+      jobs.set(request, jobOf(request, server));
+    } catch (error) {
+      results.set(request, failed(error));
     }
-  } catch (error) {
-    const failure = error instanceof Error ? error.message : String(error);
-    return { contender: contender.name, load, runs: [], failure };
   }
+  const args = [benchModule('load/worker.js'), JSON.stringify([...jobs.values()])];
+  const done = await runJson<readonly JobResult[]>(args, GENERATOR_CORE).catch((error: unknown) =>
+    requests.map(() => failed(error)),
+  );
+  for (const [at, request] of [...jobs.keys()].entries()) results.set(request, done[at]);
+  for (const server of servers) await server.stop();
+  return requests.map((request) => ({
+    contender: request.contender.name,
+    load: request.load,
+    runs: [],
+    ...results.get(request),
+  }));
 }
 
-async function runWorker(job: LoadJob): Promise<readonly Run[]> {
-  const args = [benchModule('load/worker.js'), JSON.stringify(job)];
-  return runJson<readonly Run[]>(args, GENERATOR_CORE);
+function jobOf(request: MeasureRequest, server: Server): LoadJob {
+  const { contender, load, options } = request;
+  const port = server.ports[request.wire];
+  if (port === undefined) throw new Error(`no ${request.wire} port among ${JSON.stringify(server.ports)}`);
+  return {
+    load,
+    port,
+    serverPid: server.pid,
+    seconds: options.seconds,
+    warmUpSeconds: contender.warmUpSeconds ?? Math.max(WARM_UP_SECONDS_MIN, options.seconds),
+    runs: options.runs,
+    messagesMax: request.messagesMax ?? MESSAGES_MAX,
+    drainSecondsMax: request.drainSecondsMax ?? DRAIN_SECONDS_MAX,
+  };
 }
 
 /** Runs a module of the bench and reads the JSON it prints last. */

@@ -14,7 +14,7 @@ export const HELP = `npm run bench -- [options]
 
   --only LIST      measures to run, by the beginning of their id: core, core-send, amqp, sqs, sqs-send1, sns, pubsub,
                    native, cluster, memory, latency … (default: all)
-  --peers LIST     rabbitmq, fauxqs, fauxqs-sqlite, emulator, nats, nats-r3,
+  --peers LIST     rabbitmq, fauxqs, fauxqs-sqlite, emulator, nats, nats-r3, nats-r3-raw,
                    cluster-owner, or none (default: all that are installed)
   --seconds N      length of a timed phase (default 5)
   --runs N         timed runs; figures are their medians (default 3)
@@ -25,7 +25,10 @@ export function parseOptions(args: readonly string[]): BenchOptions {
     args: [...args],
     options: {
       only: { type: 'string', default: '' },
-      peers: { type: 'string', default: 'rabbitmq,fauxqs,fauxqs-sqlite,emulator,nats,nats-r3,cluster-owner' },
+      peers: {
+        type: 'string',
+        default: 'rabbitmq,fauxqs,fauxqs-sqlite,emulator,nats,nats-r3,nats-r3-raw,cluster-owner',
+      },
       seconds: { type: 'string', default: '5' },
       runs: { type: 'string', default: '3' },
       help: { type: 'boolean', default: false },

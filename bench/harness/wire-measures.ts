@@ -99,7 +99,18 @@ export const WIRE_MEASURES: readonly WireMeasure[] = [
     load: 'sqs-send1',
     wire: 'aws',
     phases: ['SQS send one by one, signatures not checked'],
-    against: [{ contender: httpEcho, load: 'http-echo', phase: 0, atLeast: 0.6 }],
+    against: [
+      { contender: httpEcho, load: 'http-echo', phase: 0, atLeast: 0.6 },
+      { contender: fauxqs, phase: 0, atLeast: 1.3 },
+      { contender: fauxqsSqlite, phase: 0, atLeast: 10 },
+    ],
+  },
+  {
+    id: 'sqs-unsigned10',
+    load: 'sqs-send10',
+    wire: 'aws',
+    phases: ['SQS send in tens, signatures not checked'],
+    against: [{ contender: fauxqs, phase: 0, atLeast: 1.5 }],
   },
   {
     id: 'sqs-send10',
@@ -230,7 +241,8 @@ export const WIRE_MEASURES: readonly WireMeasure[] = [
     phases: ['cluster, through a node beside the owner: AMQP publish-confirm + consume-ack at once'],
     against: [
       { contender: clusterOwner, phase: 0, atLeast: 0.65 },
-      { contender: natsCluster, load: 'nats-both-r3', phase: 0, atLeast: 3 },
+      { contender: natsCluster, load: 'jetstream-client-both', phase: 0, atLeast: 3 },
+      { contender: { ...natsCluster, name: 'nats-r3-raw' }, load: 'nats-both-r3', phase: 0 },
     ],
   },
 ];

@@ -1,4 +1,4 @@
-import { latency, measure, noteOf, rate, type Measured } from './measure.js';
+import { latency, measure, noteOf, rate, type Measured, type MeasureRequest } from './measure.js';
 import type { BenchOptions } from './options.js';
 import type { Row } from './report.js';
 import type { LATENCY_MEASURES, WireMeasure } from './wire-measures.js';
@@ -16,17 +16,19 @@ export interface Measurement {
   readonly details: readonly Measured[];
 }
 
-/** Everything is an echo server's or a peer's turn first: a broken figure of ours never hides theirs. */
 export async function measureWire(wire: WireMeasure, options: BenchOptions): Promise<Measurement> {
-  const measured = new Map<Contender, Measured>();
   const common = { wire: wire.wire, options, messagesMax: wire.messagesMax };
-  for (const { contender, load } of wire.against) {
-    if (measured.has(contender) || !wanted(contender, options)) continue;
-    const request = { ...common, contender, load: load ?? wire.load };
-    measured.set(contender, await measure({ ...request, drainSecondsMax: PEER_DRAIN_SECONDS_MAX }));
+  const others = new Map<Contender, MeasureRequest>();
+  for (const { contender, load = wire.load } of wire.against) {
+    if (wanted(contender, options))
+      others.set(contender, { ...common, contender, load, drainSecondsMax: PEER_DRAIN_SECONDS_MAX });
   }
-  const contender = wire.ours ?? polymq;
-  const ours = await measure({ ...common, contender, load: wire.load });
+  const details = await measure([
+    ...others.values(),
+    { ...common, contender: wire.ours ?? polymq, load: wire.load },
+  ]);
+  const measured = new Map([...others.keys()].map((contender, at) => [contender, details[at]]));
+  const ours = details.at(-1) as Measured;
   const { bound } = wire;
   const rows = wire.phases.flatMap((title, phase): Row[] => {
     const base = { id: wire.id, measure: title, unit: 'msg/s', ours: rate(ours, phase) };
@@ -48,7 +50,7 @@ export async function measureWire(wire: WireMeasure, options: BenchOptions): Pro
       };
     });
   });
-  return { rows, details: [...measured.values(), ours] };
+  return { rows, details };
 }
 
 type LatencyMeasure = (typeof LATENCY_MEASURES)[number];
@@ -59,11 +61,12 @@ export async function measureLatency(
   options: BenchOptions,
 ): Promise<Measurement> {
   const { load, wire, peer } = one;
-  const theirs =
-    peer !== undefined && wanted(peer, options)
-      ? await measure({ contender: peer, load, wire, options })
-      : undefined;
-  const ours = await measure({ contender: 'ours' in one ? one.ours : polymq, load, wire, options });
+  const contenders = [
+    'ours' in one ? one.ours : polymq,
+    ...(peer !== undefined && wanted(peer, options) ? [peer] : []),
+  ];
+  const details = await measure(contenders.map((contender) => ({ contender, load, wire, options })));
+  const [ours, theirs] = details as [Measured, Measured?];
   const peerNote =
     theirs === undefined
       ? ''
@@ -92,9 +95,20 @@ export async function measureLatency(
     };
     if (theirs === undefined || !('noWorse' in one)) return [bounded];
     const other = latency(theirs, 0, which);
-    return [bounded, { ...base, against: theirs.contender, other, target: { kind: 'at-most', value: 1 } }];
+    return [
+      bounded,
+      { ...base, against: theirs.contender, other, target: { kind: 'at-most', value: 1 } },
+      {
+        ...base,
+        measure: `${base.measure}, in the first seconds of a process`,
+        ours: ours.warmUp?.phases[0]?.latencyMs?.[which],
+        against: theirs.contender,
+        other: theirs.warmUp?.phases[0]?.latencyMs?.[which],
+        target: undefined,
+      },
+    ];
   });
-  return { rows, details: theirs === undefined ? [ours] : [theirs, ours] };
+  return { rows, details };
 }
 
 /** Whether a contender takes part; echo servers always do. */

@@ -1,7 +1,7 @@
 import type { LedgerCounts } from '../client/ledger.js';
 import { machineSeconds, processSeconds } from '../harness/cpu.js';
 
-/** What a load worker is told, as one JSON argument. */
+/** What a load worker is told of one server; its argument is a list of these in JSON. */
 export interface LoadJob {
   /** A name of `load/worker.ts`. */
   readonly load: string;
@@ -39,6 +39,19 @@ export interface Run {
   readonly counts: LedgerCounts;
   /** Whether everything confirmed could be received in the time given. */
   readonly drained: boolean;
+}
+
+/** What came of a job. */
+export interface JobResult {
+  readonly runs: readonly Run[];
+  /** The first run of a fresh server, which does not count. */
+  readonly warmUp?: Run;
+  /** Why there are no runs. */
+  readonly failure?: string;
+}
+
+export function failed(error: unknown): JobResult {
+  return { runs: [], failure: error instanceof Error ? error.message : String(error) };
 }
 
 /** What one run is given. `label` is new for each run: part of the names of its queues. */

@@ -4,8 +4,8 @@ import { isRefusal, NatsConnection } from '../client/nats.js';
 import { phase, sleep, waitUntil, type Load, type LoadJob, type RunContext } from './job.js';
 
 /** Publishes without an answer, and deliveries without an acknowledgement. */
-const PUBLISHES_OPEN = 1000;
-const PENDING_MAX = 500;
+export const PUBLISHES_OPEN = 1000;
+export const PENDING_MAX = 500;
 const BODY = Buffer.from(bodyText());
 
 /** A work queue: one stream in a file, its subject, and one consumer with acknowledgements of each message. */

@@ -1,6 +1,7 @@
 import { amqpBoth, amqpLatency, amqpPublishThenConsume, amqpTransient } from './amqp.js';
 import { amqpFanOut, amqpTopic } from './amqp-routes.js';
-import type { Load, LoadJob, Run } from './job.js';
+import { jetStreamClientBoth } from './jetstream-client.js';
+import { failed, type JobResult, type Load, type LoadJob, type Run } from './job.js';
 import { natsBoth, natsBothR3, natsPublish } from './nats.js';
 import { nativeEvents, nativeRequests } from './native-live.js';
 import { nativeBoth, nativeLatency, nativeUpstream, nativeUpstream100 } from './native.js';
@@ -19,6 +20,7 @@ const LOADS: Readonly<Record<string, Load>> = {
   'amqp-transient': amqpTransient,
   'http-echo': httpEcho,
   'http2-echo': http2Echo,
+  'jetstream-client-both': jetStreamClientBoth,
   'native-both': nativeBoth,
   'native-events': nativeEvents,
   'native-latency': nativeLatency,
@@ -46,21 +48,36 @@ const LOADS: Readonly<Record<string, Load>> = {
 const OTHER_CORES_MAX = 0.2;
 const TRIES_MAX = 2;
 
-/** Runs one load against a running server, a warm-up first, and prints its runs as one line of JSON. */
+/** Runs each job's load against its running server, by turns, and prints their results as one line of JSON. */
 async function main(): Promise<void> {
-  const job = JSON.parse(process.argv[2] ?? '{}') as LoadJob;
+  const jobs = JSON.parse(process.argv[2] ?? '[]') as LoadJob[];
+  const open = new Map(jobs.map((job, at) => [at, turnsOf(job)]));
+  const results: JobResult[] = [];
+  while (open.size > 0) {
+    for (const [at, turns] of open) {
+      const result = await turns.next().then(({ value }) => value, failed);
+      if (result === undefined) continue;
+      results[at] = result;
+      open.delete(at);
+    }
+  }
+  await new Promise((written) => process.stdout.write(`${JSON.stringify(results)}\n`, written));
+}
+
+/** One run a turn, a warm-up first. */
+async function* turnsOf(job: LoadJob): AsyncGenerator<undefined, JobResult> {
   const load = LOADS[job.load];
   if (load === undefined) throw new Error(`no load is called ${job.load}`);
   const id = `${String(process.pid)}-${Date.now().toString(36)}`;
-  const warmUp = { ...job, seconds: job.warmUpSeconds };
-  await load({ job: warmUp, label: `${id}-warm` });
+  const warmUp = await load({ job: { ...job, seconds: job.warmUpSeconds }, label: `${id}-warm` });
   const runs: Run[] = [];
   const quiet = () => runs.filter((run) => otherCores(run) <= OTHER_CORES_MAX).length;
   while (runs.length < job.runs || (quiet() < job.runs && runs.length < job.runs * TRIES_MAX)) {
+    yield;
     runs.push(await load({ job, label: `${id}-${String(runs.length)}` }));
   }
   runs.sort((a, b) => otherCores(a) - otherCores(b));
-  process.stdout.write(`${JSON.stringify(runs.slice(0, job.runs))}\n`);
+  return { runs: runs.slice(0, job.runs), warmUp };
 }
 
 function otherCores(run: Run): number {
