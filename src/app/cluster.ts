@@ -6,7 +6,12 @@ import { openNatsBus } from '../cluster/nats/bus.js';
 import { connectNats } from '../cluster/nats/connection.js';
 import { openNatsCoordinator } from '../cluster/nats/coordinator.js';
 import { BrokerError } from '../core/errors.js';
-import { journalNames, openNatsStream, type JetStreamJournalOptions } from '../journal/jetstream/index.js';
+import {
+  journalNames,
+  natsStreamExists,
+  openNatsStream,
+  type JetStreamJournalOptions,
+} from '../journal/jetstream/index.js';
 import { textOf } from '../ops/security/secret-text.js';
 import { CLAIM, PARTITION } from './partition.js';
 import type { Config } from './settings.js';
@@ -31,6 +36,8 @@ export async function joinCluster(parts: {
   readonly config: Config;
   readonly id: string;
   readonly about: () => MemberAbout;
+  /** Rejects with `not-found`, and makes nothing, when there is no journal of that name. */
+  readonly mustExist?: boolean;
   readonly clock: Clock;
   readonly log: Log;
 }): Promise<Cluster> {
@@ -38,7 +45,10 @@ export async function joinCluster(parts: {
   const { nats } = parts.config;
   requireFiles(nats);
   const nc = await connectNats({ ...natsAccess(parts.config), name: `polymq ${id}`, log });
+  const names = journalNames(nats.name, PARTITION);
   try {
+    if (parts.mustExist === true && !(await natsStreamExists(nc, names.stream)))
+      throw new BrokerError('not-found', `NATS_NAME: there is no cluster named ${nats.name}`);
     const coordinator = await openNatsCoordinator({
       nc,
       id,
@@ -55,7 +65,6 @@ export async function joinCluster(parts: {
       coordinator,
       connections: new ForwardedConnections({ coordinator, bus, claim: CLAIM, clock, log }),
       openStreams: async () => {
-        const names = journalNames(nats.name, PARTITION);
         const { replicas, maxBytes } = nats;
         const bytesMax = maxBytes > 0 ? maxBytes : undefined;
         const [stream, checkpoints] = await Promise.all([

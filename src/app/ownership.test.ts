@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { SystemClock } from '../base/clock.js';
 import { silentLog } from '../base/log.js';
 import { ForwardedConnections } from '../cluster/connections.js';
@@ -15,9 +15,10 @@ import { CLAIM } from './partition.js';
 
 const clock = new SystemClock();
 
-/** A node that owns everything at once. */
-function node(log = new SimulatedStream()): Ownership {
-  const coordinator = new LocalCoordinator({ id: 'one' });
+const done = (): Promise<void> => Promise.resolve();
+
+/** A node whose claim nobody contests. */
+function node(log = new SimulatedStream(), coordinator = new LocalCoordinator({ id: 'one' })): Ownership {
   const connection = (stream = new SimulatedStream()): SimulatedConnection =>
     new SimulatedConnection({
       stream,
@@ -41,9 +42,8 @@ function node(log = new SimulatedStream()): Ownership {
   return new Ownership({
     id: 'one',
     join: () => Promise.resolve(cluster),
-    standIn: () => {
-      throw new Error('it need not wait');
-    },
+    standIn: () =>
+      Promise.resolve({ start: () => Promise.resolve([]), unbind: done, drain: done, stop: done }),
     minFreeBytes: 0,
     isPatient: false,
     clock,
@@ -110,6 +110,26 @@ describe('an owner that cannot open the journal', () => {
       throw damaged;
     });
     await expect(taken).rejects.toBe(damaged);
+    await ownership.release();
+  });
+});
+
+describe('a node that has not read the journal yet', () => {
+  it('leaves the claim to one that has, until it has caught up itself', async () => {
+    const coordinator = new LocalCoordinator({ id: 'one' });
+    vi.spyOn(coordinator, 'members').mockReturnValue([{ id: 'two', about: { role: 'standby', lag: 0 } }]);
+    const claim = vi.spyOn(coordinator, 'claim');
+    const log = new SimulatedStream();
+    log.offer(journalNames('x', 0).mark, markMessage({ extentBytes: 4096, claim: 0, before: 0 }), {});
+    const ownership = node(log, coordinator);
+    await ownership.join();
+    expect(claim).not.toHaveBeenCalled();
+    await ownership.takeOver(async (journal) => {
+      await journal.checkpoint();
+      await journal.replay(0, () => undefined);
+      await journal.close();
+    });
+    expect(ownership.tenure.held).toBe(true);
     await ownership.release();
   });
 });

@@ -2,9 +2,9 @@ import type { Clock } from '../base/clock.js';
 import type { Log } from '../base/log.js';
 import { hostname } from 'node:os';
 import type { Claim, MemberAbout } from '../cluster/contract.js';
-import type { ForwardedConnections } from '../cluster/connections.js';
 import type { Address } from '../connectors/kit/connector.js';
 import { ForwardedSocket } from '../connectors/kit/forwarded-socket.js';
+import { LEAVING } from '../connectors/kit/tcp-listener.js';
 import { BrokerError } from '../core/errors.js';
 import type { Journal } from '../core/ports/journal.js';
 import type { Tenure } from '../core/ports/tenure.js';
@@ -13,6 +13,7 @@ import type { JetStreamJournalOptions, openJetStreamJournal } from '../journal/j
 import type { Cluster, Streams } from './cluster.js';
 import { CLAIM } from './partition.js';
 import { Doors, type Admit } from './standby/doors.js';
+import type { StandbyOptions } from './standby/options.js';
 
 /** How often a node that waits asks for the claim, when it hears nothing. */
 const ASK_MS = 150;
@@ -20,6 +21,8 @@ const ASK_MS = 150;
 const KEEPS_UP_MAX = 1_000;
 const REJOIN_MS = 500;
 const JOIN_TRIES = 20;
+/** What an owner with a successor gives its clients to go: nobody is served meanwhile, on any node. */
+const HAND_OVER_GRACE_MS = 200;
 
 /** NATS did not answer, or the channels were lost, while this node, already the owner, began to serve: it may try again from the beginning. */
 export class TakeOverFailed extends Error {
@@ -34,23 +37,20 @@ export interface StandIn {
   start(): Promise<readonly Address[]>;
   /** Gives the ports back; connections that wait for an owner stay. */
   unbind(): Promise<void>;
+  drain(graceMs: number): Promise<void>;
   stop(): Promise<void>;
 }
 
 /** What a stand-in needs of the cluster. */
-export interface StandInParts {
-  readonly connections: ForwardedConnections;
-  readonly doors: Doors;
-  readonly status: () => ClusterStatus;
-  /** Whether there is an owner now. */
-  readonly hasOwner: () => Promise<boolean>;
-}
+export type StandInParts = Pick<StandbyOptions, 'connections' | 'doors' | 'status' | 'hasOwner' | 'phase'>;
 
 export interface OwnershipParts {
   /** Name of this node among the members. */
   readonly id: string;
   readonly join: (about: () => MemberAbout) => Promise<Cluster>;
   readonly standIn: (parts: StandInParts) => Promise<StandIn>;
+  /** Starts what answers probes while the cluster does not answer. */
+  readonly whileJoining?: () => Promise<{ stop(): Promise<void> }>;
   readonly minFreeBytes: number;
   /** Sizes and times of the journal other than its own. */
   readonly journal?: Pick<JetStreamJournalOptions, 'extentBytes' | 'giveUpMs' | 'freshBytesMax'>;
@@ -75,6 +75,10 @@ export class Ownership {
   #streams: Streams | undefined;
   /** Messages of the journal that this node had still to read when it last looked. */
   #lag = 0;
+  /** It has kept up at least once since it began to read. */
+  #role: 'loading' | 'standby' = 'loading';
+  /** Why it will never be the owner: its ports are taken, for one. */
+  #cannotWait: { readonly error: unknown } | undefined;
   #standIn: StandIn | undefined;
   readonly #doors = new Doors();
   #unserve = (): void => undefined;
@@ -118,10 +122,19 @@ export class Ownership {
     );
   }
 
+  /** How much of `graceMs` a stop may take now. */
+  graceOf(graceMs: number): number {
+    return this.#claim !== undefined && this.hasFollower ? Math.min(graceMs, HAND_OVER_GRACE_MS) : graceMs;
+  }
+
+  get #phase(): ReturnType<StandbyOptions['phase']> {
+    return this.#cancelled ? 'draining' : this.#role;
+  }
+
   #about(): MemberAbout {
     const isOwner = this.#claim?.held === true;
     const lag = isOwner ? 0 : this.#lag;
-    return { host: hostname(), role: isOwner ? 'owner' : 'standby', epoch: this.#claim?.epoch ?? 0, lag };
+    return { host: hostname(), role: isOwner ? 'owner' : this.#phase, epoch: this.#claim?.epoch ?? 0, lag };
   }
 
   get claim(): Claim | undefined {
@@ -130,10 +143,11 @@ export class Ownership {
 
   /** Becomes a member, and from now on waits to be the owner; meanwhile this node's ports answer that it is not. */
   async join(): Promise<void> {
-    const cluster = await this.#joined();
+    const probes = this.#p.isPatient ? await this.#p.whileJoining?.() : undefined;
+    const cluster = await this.#joined().finally(() => probes?.stop());
     this.#claimed = this.#waitForClaim(cluster);
     // Whoever opens the journal hears of a failure; without one it ends unheard.
-    this.#claimed.catch(() => undefined);
+    this.#claimed.catch((error: unknown) => (this.#cannotWait = { error }));
   }
 
   async #joined(): Promise<Cluster> {
@@ -168,6 +182,8 @@ export class Ownership {
       } catch (error) {
         // Who follows may lose its way, in a checkpoint that is replaced meanwhile for one, and begins anew. An owner may not.
         if (this.#cancelled) throw error;
+        if (this.#cannotWait !== undefined) throw this.#cannotWait.error;
+        this.#role = 'loading';
         const cause = unavailability(error);
         if (isOwner) throw cause === undefined ? error : new TakeOverFailed(cause);
         this.#p.log.warn('the journal could not be followed, beginning anew', { error: String(error) });
@@ -196,7 +212,10 @@ export class Ownership {
       clock,
       monotonicMs,
       log,
-      onFollow: (lag) => (this.#lag = lag),
+      onFollow: (lag) => {
+        this.#lag = lag;
+        if (lag < KEEPS_UP_MAX) this.#role = 'standby';
+      },
       onDeposed: (reason) => this.#end(reason),
     });
   }
@@ -205,6 +224,11 @@ export class Ownership {
   cancel(): void {
     this.#cancelled = true;
     this.#wake();
+  }
+
+  /** Lets the calls end that this node forwards. */
+  async drain(graceMs: number): Promise<void> {
+    if (this.#claim === undefined) await this.#standIn?.drain(graceMs);
   }
 
   /** Gives everything back; a node that waits takes over at once. */
@@ -229,10 +253,14 @@ export class Ownership {
     try {
       for (;;) {
         if (this.#cancelled) throw new BrokerError('draining', 'stopped while waiting to be the owner');
-        const claim = await coordinator.claim(CLAIM).catch((error: unknown) => {
-          log.debug('the claim cannot be asked for', { error: String(error) });
-          return undefined;
-        });
+        // Everybody would wait for what this node has yet to read.
+        const yields = this.#role === 'loading' && this.hasFollower;
+        const claim = yields
+          ? undefined
+          : await coordinator.claim(CLAIM).catch((error: unknown) => {
+              log.debug('the claim cannot be asked for', { error: String(error) });
+              return undefined;
+            });
         if (claim !== undefined) return this.#own(claim);
         if (this.#standIn === undefined) await this.#standBy(cluster);
         await this.#pause();
@@ -249,6 +277,7 @@ export class Ownership {
       connections,
       doors: this.#doors,
       status: () => this.status(),
+      phase: () => this.#phase,
       hasOwner: async () => (await coordinator.owner(CLAIM)) !== undefined,
     });
     const bound = await this.#standIn.start();
@@ -266,12 +295,13 @@ export class Ownership {
   serve(admit: Admit): void {
     this.#doors.open(admit);
     const serving = this.#cluster?.connections.serve(
-      (head, stream) =>
+      (head, stream, leaving) =>
         new Promise((resolve) => {
           const socket = new ForwardedSocket(stream, head);
           // Resets are everyday life; the close that follows is what counts.
           socket.on('error', () => undefined);
           socket.once('close', resolve);
+          leaving.addEventListener('abort', () => socket.emit(LEAVING));
           admit(head.listener, socket.asSocket);
         }),
     );

@@ -134,6 +134,12 @@ class Root implements RunningBroker {
           const { tls } = this.#secured();
           return new StandbyListeners({ ...needs, config, tls, version: VERSION, clock, log: own });
         },
+        whileJoining: async () => {
+          const { joiningApi } = await import('./standby/api.js');
+          const api = joiningApi({ config, tls: this.#secured().tls, version: VERSION, clock, log: own });
+          await api.start();
+          return api;
+        },
         minFreeBytes: Math.min(config.store.minFreeBytes, config.nats.maxBytes / 10),
         isPatient,
         onStandby,
@@ -190,7 +196,7 @@ class Root implements RunningBroker {
 
   stop(graceMs = this.config.shutdown.graceMs): Promise<void> {
     this.#ownership?.cancel();
-    return this.#life.stop(graceMs);
+    return this.#life.stop(this.#ownership?.graceOf(graceMs) ?? graceMs);
   }
 
   reload(): void {
@@ -380,7 +386,12 @@ class Root implements RunningBroker {
 
 /** This node is a member from here on; the broker's stage waits until it owns what it is to serve. */
 function ownershipStage(ownership: Ownership): Stage {
-  return { name: 'ownership', start: () => ownership.join(), stop: () => ownership.release() };
+  return {
+    name: 'ownership',
+    start: () => ownership.join(),
+    drain: (graceMs) => ownership.drain(graceMs),
+    stop: () => ownership.release(),
+  };
 }
 
 /** The configuration's word is the last one: an alias that is kept as another channel's name moves. */

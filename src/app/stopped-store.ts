@@ -42,13 +42,13 @@ export async function withStoppedStore<T>(
 }
 
 async function withCluster<T>(
-  { config, clock, ids, log }: StoppedStoreParts,
+  { config, clock, ids, log, mustExist }: StoppedStoreParts,
   use: (journal: Journal) => Promise<T>,
 ): Promise<T> {
   const { joinCluster } = await import('./cluster.js');
   const { openJetStreamJournal } = await import('../journal/jetstream/index.js');
   const about = (): { role: string } => ({ role: 'tool' });
-  const cluster = await joinCluster({ config, id: ids.uuid(), about, clock, log });
+  const cluster = await joinCluster({ config, id: ids.uuid(), about, mustExist, clock, log });
   try {
     const claim = await claimed(cluster.coordinator, 2 * config.nats.leaseMs, clock);
     if (claim === undefined)

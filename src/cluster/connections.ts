@@ -17,8 +17,12 @@ export interface ConnectionHead {
   readonly certificateName?: string | undefined;
 }
 
-/** Serves a connection until it is closed: then it resolves. */
-export type ConnectionServer = (head: ConnectionHead, stream: BusStream) => Promise<void>;
+/** Serves a connection until it is closed: then it resolves. `leaving` fires when the node that accepted it is about to stop. */
+export type ConnectionServer = (
+  head: ConnectionHead,
+  stream: BusStream,
+  leaving: AbortSignal,
+) => Promise<void>;
 
 export interface ConnectionsOptions {
   readonly coordinator: Coordinator;
@@ -30,6 +34,8 @@ export interface ConnectionsOptions {
 }
 
 const SERVICE = 'connection';
+const LEAVE_TIMEOUT_MS = 1_000;
+const NOTHING = new Uint8Array(0);
 const RETRY_MS = 50;
 /** For how long the owner is not asked for again. */
 const OWNER_FRESH_MS = 500;
@@ -48,15 +54,29 @@ export class ForwardedConnections {
 
   /** From now on connections of other nodes come here. Returns how to stop that. */
   serve(server: ConnectionServer): () => void {
+    const accepters = new Map<AbortController, string>();
     return this.#o.bus.serve(SERVICE, {
+      request: (from) => {
+        for (const [leaving, accepter] of accepters) if (accepter === from.id) leaving.abort();
+        return Promise.resolve(NOTHING);
+      },
       stream: async (from, stream) => {
         const first = await stream.read();
         const head = first === undefined ? undefined : decodeHead(first);
         if (head === undefined) throw new BrokerError('invalid-argument', 'a connection without a head');
         this.#o.log.debug('a forwarded connection', { from: from.id, listener: head.listener });
-        await server(head, stream);
+        const leaving = new AbortController();
+        accepters.set(leaving, from.id);
+        await server(head, stream, leaving.signal).finally(() => accepters.delete(leaving));
       },
     });
+  }
+
+  /** Has the owner end this node's connections in the words of their protocols, which it alone speaks. Rejects when it does not answer. */
+  async leave(): Promise<void> {
+    const owner = await this.#ownerOf();
+    if (owner === undefined) throw new BrokerError('unavailable', 'nobody owns the channels');
+    await this.#o.bus.request(owner, SERVICE, NOTHING, LEAVE_TIMEOUT_MS);
   }
 
   /**

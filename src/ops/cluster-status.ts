@@ -2,7 +2,7 @@
 export interface ClusterMember {
   readonly id: string;
   readonly host: string;
-  /** `owner` or `standby`; `unknown` until it has said so. */
+  /** `owner`, `standby`, `loading` (not caught up yet) or `draining`; `unknown` until it has said so. */
   readonly role: string;
   /** Epoch of the claim it holds or held last; 0 = none yet. */
   readonly epoch: number;

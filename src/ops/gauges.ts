@@ -4,7 +4,7 @@ import type { DefineGauge } from './exposition.js';
 
 export function clusterGauges(gauge: DefineGauge, status: () => ClusterStatus): void {
   gauge('cluster_members', 'Members of the cluster by role.', () =>
-    ['owner', 'standby', 'unknown'].map((role) => ({
+    ['owner', 'standby', 'loading', 'draining', 'unknown'].map((role) => ({
       labels: { role },
       value: status().members.filter((member) => member.role === role).length,
     })),
@@ -24,7 +24,7 @@ export function clusterGauges(gauge: DefineGauge, status: () => ClusterStatus): 
   const help = 'Messages of the journal that a standby has not read yet.';
   gauge('cluster_lag_messages', help, () =>
     status()
-      .members.filter(({ role }) => role === 'standby')
+      .members.filter(({ role }) => role === 'standby' || role === 'loading')
       .map(({ id, host, lag }) => ({ labels: { member: id, host }, value: lag })),
   );
 }

@@ -202,6 +202,7 @@ export class NodeProcess {
       standIn: () =>
         Promise.resolve({
           start: () => Promise.resolve([]),
+          drain: () => Promise.resolve(),
           unbind: () => Promise.resolve(),
           stop: () => Promise.resolve(),
         }),

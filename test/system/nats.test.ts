@@ -201,12 +201,16 @@ describe.skipIf(natsMissing !== undefined)('nodes on three NATS servers', () => 
     const { ReceiptHandle } = taken ?? {};
     await clientOf(third).send(new DeleteMessageCommand({ QueueUrl: QUEUE, ReceiptHandle }));
     expect((await drain(clientOf(second))).size).toBe(0);
+    const status = (asked: BrokerProcess) =>
+      runCli(['cluster', 'status', '--api', `http://127.0.0.1:${portOf(asked, 'api')}`]);
+    for (const asked of [first, second])
+      await expect.poll(() => status(asked), { timeout: 30_000 }).not.toContain('loading');
     for (const path of ['/ready', '/health'])
       expect((await fetch(`http://127.0.0.1:${portOf(second, 'api')}${path}`)).status).toBe(200);
 
     // All nodes tell the same of the cluster, by the command too.
     for (const asked of [first, second]) {
-      const shown = await runCli(['cluster', 'status', '--api', `http://127.0.0.1:${portOf(asked, 'api')}`]);
+      const shown = await status(asked);
       expect(shown).toMatch(/ owner +1 +0\n/);
       expect(shown.match(/ standby +0 +\d+\n/g)).toHaveLength(2);
     }

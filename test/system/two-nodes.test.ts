@@ -120,11 +120,12 @@ describe.skipIf(natsMissing !== undefined)('clients of two nodes', () => {
       await one.publisher.createTopic({ name: topic });
       const ordered = { enableMessageOrdering: true, enableExactlyOnceDelivery: true };
       await two.subscriber.createSubscription({ name: subscription, topic, ...ordered });
-      for (const client of [one, two, one])
+      for (const [index, client] of [one, two, one].entries())
         await client.publisher.publish({
           topic,
-          messages: [{ data: Buffer.from('x'), orderingKey: 'k' }],
+          messages: [{ data: Buffer.from(`${index}`), orderingKey: 'k' }],
         });
+      const seen: string[] = [];
       for (const [taker, other] of [
         [one, two],
         [two, one],
@@ -133,8 +134,16 @@ describe.skipIf(natsMissing !== undefined)('clients of two nodes', () => {
         const [{ receivedMessages }] = await taker.subscriber.pull({ subscription, maxMessages: 1 });
         const ackIds = (receivedMessages ?? []).map(({ ackId }) => ackId ?? '');
         expect(ackIds).toHaveLength(1);
+        seen.push(String(receivedMessages?.[0]?.message?.data));
+        const [meanwhile] = await other.subscriber.pull({
+          subscription,
+          maxMessages: 1,
+          returnImmediately: true,
+        });
+        expect(meanwhile.receivedMessages).toEqual([]);
         await other.subscriber.acknowledge({ subscription, ackIds });
       }
+      expect(seen).toEqual(['0', '1', '2']);
     });
   });
 

@@ -3,7 +3,7 @@ import {
   request as httpRequest,
   type IncomingMessage,
   type OutgoingHttpHeaders,
-  type Server,
+  type RequestListener,
   type ServerResponse,
 } from 'node:http';
 import type { Socket } from 'node:net';
@@ -30,27 +30,14 @@ const HOP_BY_HOP = [
 /** The API of a node that owns nothing: it tells of itself, and passes every other request on to the owner. */
 export class StandbyApi {
   readonly #o: StandbyOptions;
-  readonly #http: Server;
   readonly #listener: TcpListener;
   readonly #metrics: Metrics;
 
   constructor(options: StandbyOptions, forwarded: StandbyMetricsSources['forwarded']) {
     this.#o = options;
-    const { config, tls, clock, log, status, version } = options;
+    const { status, version } = options;
     this.#metrics = createStandbyMetrics({ cluster: status, forwarded, version });
-    this.#http = createServer((request, response) => void this.#answer(request, response));
-    this.#listener = new TcpListener({
-      host: config.host,
-      port: config.api.port,
-      connectionsMax: STANDBY_LIMITS.connectionsMax,
-      clock,
-      log,
-      tls: tls && { source: tls, protocols: ['http/1.1'] },
-      accept: (socket) => {
-        this.#http.emit('connection', socket);
-        return { drain: () => socket.destroySoon(), destroy: () => void socket.destroy() };
-      },
-    });
+    this.#listener = apiListener(options, (request, response) => void this.#answer(request, response));
   }
 
   start(): Promise<number> {
@@ -91,8 +78,11 @@ export class StandbyApi {
   }
 
   async #ready(response: ServerResponse): Promise<void> {
-    const ready = await this.#o.hasOwner().catch(() => false);
-    reply(response, ready ? 200 : 503, { ready, phase: 'standby', reasons: ready ? [] : [NOBODY_SERVES] });
+    const phase = this.#o.phase();
+    const reasons = phase === 'standby' ? [] : [`this node is ${phase}`];
+    if (!(await this.#o.hasOwner().catch(() => false))) reasons.push(NOBODY_SERVES);
+    const ready = reasons.length === 0;
+    reply(response, ready ? 200 : 503, { ready, phase, reasons });
   }
 
   async #passOn(request: IncomingMessage, response: ServerResponse): Promise<void> {
@@ -133,6 +123,35 @@ export class StandbyApi {
     if (way === 'here') throw new Error('this node is about to serve');
     return new ForwardedSocket(way, head);
   }
+}
+
+type ApiOptions = Pick<StandbyOptions, 'config' | 'tls' | 'clock' | 'log' | 'version'>;
+
+/** The API of a node that waits for NATS: it lives, so that nobody restarts it for that, and is not ready. */
+export function joiningApi(options: ApiOptions): TcpListener {
+  return apiListener(options, (request, response) => {
+    const path = request.url?.split('?')[0];
+    if (path === '/health') reply(response, 200, { status: 'healthy', version: options.version });
+    else if (path === '/ready')
+      reply(response, 503, { ready: false, phase: 'starting', reasons: ['NATS does not answer'] });
+    else refuse(response);
+  });
+}
+
+function apiListener({ config, tls, clock, log }: ApiOptions, answer: RequestListener): TcpListener {
+  const http = createServer(answer);
+  return new TcpListener({
+    host: config.host,
+    port: config.api.port,
+    connectionsMax: STANDBY_LIMITS.connectionsMax,
+    clock,
+    log,
+    tls: tls && { source: tls, protocols: ['http/1.1'] },
+    accept: (socket) => {
+      http.emit('connection', socket);
+      return { drain: () => socket.destroySoon(), destroy: () => void socket.destroy() };
+    },
+  });
 }
 
 function endToEnd(headers: OutgoingHttpHeaders): OutgoingHttpHeaders {

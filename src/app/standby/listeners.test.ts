@@ -11,13 +11,14 @@ import { MemoryBus } from '../../../test/support/memory-bus.js';
 import { configFrom } from '../read-config.js';
 import { Doors } from './doors.js';
 import { StandbyListeners } from './listeners.js';
-import { STANDBY_LIMITS } from './options.js';
+import { STANDBY_LIMITS, type StandbyPhase } from './options.js';
 
 /** A node that owns nothing, beside another that may be the owner. */
 class Standby {
   readonly clock = new ManualClock();
   readonly doors = new Doors();
   owner: string | undefined;
+  phase: StandbyPhase = 'standby';
   readonly #listeners: StandbyListeners;
   readonly #owner: ForwardedConnections;
   #ports: ReadonlyMap<string, number> = new Map();
@@ -55,6 +56,7 @@ class Standby {
         members: [{ id: 'self', host: 'h', role: 'standby', epoch: 0, lag: 3 }],
       }),
       hasOwner: () => Promise.resolve(this.owner !== undefined),
+      phase: () => this.phase,
       version: '1.2.3',
       clock: this.clock,
       log: silentLog,
@@ -266,6 +268,14 @@ describe('the API of a node that owns nothing', () => {
     expect((await fetch(standby.url('api', '/ready'))).status).toBe(503);
     standby.owner = 'other';
     expect((await fetch(standby.url('api', '/ready'))).status).toBe(200);
+  });
+
+  it.each(['loading', 'draining'] as const)('is not ready while it is %s', async (phase) => {
+    await start();
+    standby.owner = 'other';
+    standby.phase = phase;
+    const answer = await fetch(standby.url('api', '/ready'));
+    expect([answer.status, await answer.json()]).toMatchObject([503, { phase }]);
   });
 
   it('passes everything else on, whatever it is', async () => {

@@ -62,6 +62,13 @@ export class StandbyListeners {
     await this.#api.stop();
   }
 
+  /** Takes nothing new; calls that run are answered, within `graceMs`. Rejects at once when no owner could answer them. */
+  async drain(graceMs: number): Promise<void> {
+    const gone = this.#listeners.map((listener) => listener.drain(graceMs));
+    if (this.#open > 0) await this.#o.connections.leave();
+    await Promise.all(gone);
+  }
+
   async stop(): Promise<void> {
     await Promise.all([this.#api.stop(), ...this.#listeners.map((listener) => listener.stop())]);
   }
@@ -71,10 +78,8 @@ export class StandbyListeners {
     // Resets are everyday life; the close that follows is what counts.
     socket.on('error', () => undefined);
     void this.#forward(plan, socket);
-    const destroy = (): void => {
-      socket.destroy();
-    };
-    return { drain: destroy, destroy };
+    // The owner tells the peer to go.
+    return { drain: () => undefined, destroy: () => void socket.destroy() };
   }
 
   /** Owns the socket, whatever happens. */

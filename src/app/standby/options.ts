@@ -7,11 +7,14 @@ import type { Config } from '../settings.js';
 import type { Doors } from './doors.js';
 
 export const STANDBY_LIMITS = {
-  /** Open connections of one listener. */
-  connectionsMax: 10_000,
+  /** Open connections of one listener; the owner's connectors have their own bounds. */
+  connectionsMax: 50_000,
   /** How long a client waits for an owner until it is told to come again. */
   holdMs: 3_000,
 } as const;
+
+/** `loading`: it forwards, and has too much to read to take over soon. */
+export type StandbyPhase = 'loading' | 'standby' | 'draining';
 
 export interface StandbyOptions {
   readonly config: Config;
@@ -21,6 +24,7 @@ export interface StandbyOptions {
   readonly status: () => ClusterStatus;
   /** Whether there is an owner now. */
   readonly hasOwner: () => Promise<boolean>;
+  readonly phase: () => StandbyPhase;
   readonly version: string;
   readonly clock: Clock;
   readonly log: Log;

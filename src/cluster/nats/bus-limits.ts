@@ -9,7 +9,8 @@ export const BUS_LIMITS = {
   /** Bytes handed to the client before the server is asked whether it took them. */
   unflushedBytesMax: 4 << 20,
   callsMax: 100_000,
-  streamsMax: 10_000,
+  /** One for each forwarded connection, of all nodes and protocols: above what the connectors take by default. */
+  streamsMax: 100_000,
   openTimeoutMs: 5_000,
   /** How often the other end of a stream on which something moved is asked whether all of it came, … */
   probeMs: 1_000,

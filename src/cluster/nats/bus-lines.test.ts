@@ -5,6 +5,7 @@ import { BrokerError } from '../../core/errors.js';
 import type { BusStream } from '../contract.js';
 import { BUS_LIMITS } from './bus-limits.js';
 import { BusLines } from './bus-lines.js';
+import { STREAM_WINDOW_BYTES } from './bus-stream.js';
 import { FrameSender } from './frame-sender.js';
 import { decodeFrame, FrameKind, type Frame } from './frames.js';
 
@@ -88,10 +89,12 @@ describe('a stream between two nodes', () => {
     await here.write(Buffer.from('one'));
     expect(text(await there.read())).toBe('one');
     way.loses = (frame) => frame.kind === kind;
-    await here.write(Buffer.from('two'));
+    // So much that its room is given back.
+    const two = 'x'.repeat(STREAM_WINDOW_BYTES / 2);
+    await here.write(Buffer.from(two));
     const read = there.read();
     // Of room nobody reads until more is written.
-    if (kind === FrameKind.credit) expect(text(await read)).toBe('two');
+    if (kind === FrameKind.credit) expect(text(await read)).toBe(two);
     const failures = [here.read(), kind === FrameKind.credit ? there.read() : read].map((waiting) =>
       expect(waiting).rejects.toMatchObject({ kind: 'unavailable' }),
     );

@@ -4,6 +4,8 @@ import type { BusStream } from '../contract.js';
 
 /** Bytes a side may send before the other took something. */
 export const STREAM_WINDOW_BYTES = 1 << 20;
+/** Room is given back when so much has come free: a frame of credit for each chunk would double what NATS carries of small calls. */
+const CREDIT_BYTES_MIN = STREAM_WINDOW_BYTES / 4;
 /** Bytes of one chunk. */
 export const STREAM_CHUNK_BYTES_MAX = 16 << 20;
 
@@ -26,6 +28,8 @@ export class NatsBusStream implements BusStream {
   readonly #chunks: Uint8Array[] = [];
   #parts: Uint8Array[] = [];
   #held = 0;
+  /** Read, and not given back as room yet. */
+  #owed = 0;
   #reader: Deferred<Uint8Array | undefined> | undefined;
   #roomWaiters: (() => void)[] = [];
   #endedHere = false;
@@ -52,7 +56,11 @@ export class NatsBusStream implements BusStream {
     const chunk = this.#chunks.shift();
     if (chunk !== undefined) {
       this.#held -= chunk.byteLength;
-      if (this.#failure === undefined && !this.#endedThere) this.#wire.credit(chunk.byteLength);
+      this.#owed += chunk.byteLength;
+      if (this.#owed >= CREDIT_BYTES_MIN && this.#failure === undefined && !this.#endedThere) {
+        this.#wire.credit(this.#owed);
+        this.#owed = 0;
+      }
       return chunk;
     }
     if (this.#failure !== undefined) throw this.#failure;

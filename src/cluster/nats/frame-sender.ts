@@ -42,14 +42,24 @@ export class FrameSender {
     body: Uint8Array = NOTHING,
     part = 0,
   ): Promise<number> {
-    const subject = `${this.subjectOf(to)}.${head.call}`;
-    const reply = `${this.subjectOf(this.self)}.${head.call}`;
+    const { kind, call, caller, service } = head;
+    const subject = `${this.subjectOf(to)}.${call}`;
+    const reply = `${this.subjectOf(this.self)}.${call}`;
     for (let at = 0, next = part; ; at += this.#frameBytes) {
       const payload = body.subarray(at, at + this.#frameBytes);
       const last = at + this.#frameBytes >= body.byteLength;
-      const bytes = encodeFrame({ ...head, part: next++, last, sender: this.self, payload });
+      const bytes = encodeFrame({
+        kind,
+        call,
+        caller,
+        service,
+        part: next++,
+        last,
+        sender: this.self,
+        payload,
+      });
       // Only a call's first frame asks to be told when nobody listens: one answer is enough.
-      const asks = at === 0 && (head.kind === FrameKind.request || head.kind === FrameKind.open);
+      const asks = at === 0 && (kind === FrameKind.request || kind === FrameKind.open);
       try {
         this.#nc.publish(subject, bytes, asks ? { reply } : {});
       } catch (error) {

@@ -48,7 +48,7 @@ const FIXED_BYTES = NAMES_AT + 3;
 export function encodeFrame(frame: Frame): Buffer {
   const names = [frame.caller, frame.sender, frame.service].map((name) => Buffer.from(name));
   const namesBytes = names.reduce((sum, name) => sum + name.length, 0);
-  const bytes = Buffer.allocUnsafeSlow(FIXED_BYTES + namesBytes + frame.payload.byteLength);
+  const bytes = Buffer.allocUnsafe(FIXED_BYTES + namesBytes + frame.payload.byteLength);
   bytes[0] = frame.kind;
   bytes[1] = frame.last ? 1 : 0;
   bytes.writeUInt32LE(frame.call, 2);

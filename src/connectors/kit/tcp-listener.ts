@@ -1,8 +1,12 @@
+import type { EventEmitter } from 'node:events';
 import { createServer } from 'node:net';
 import type { AddressInfo, Server, Socket } from 'node:net';
 import type { Clock } from '../../base/clock.js';
 import type { Log } from '../../base/log.js';
 import { TlsGate, type TlsSource } from './tls-gate.js';
+
+/** Emitted on an admitted socket whose way is about to end: its peer is drained, and nobody else. */
+export const LEAVING = Symbol('leaving');
 
 /** One client of a TCP listener: what the listener needs to drain and stop it. */
 export interface PeerConnection {
@@ -135,6 +139,7 @@ export class TcpListener {
     }
     this.acceptedConnections++;
     this.#peers.set(socket, this.#options.accept(socket));
+    (socket as EventEmitter).once(LEAVING, () => this.#peers.get(socket)?.drain());
     socket.once('close', () => {
       this.#peers.delete(socket);
       if (this.#peers.size === 0) this.#idle?.();

@@ -17,7 +17,7 @@ const GATHER_MS = 0.5;
 /** So many entries are worth a commit of their own: it goes out while the callers of the one before are being served. */
 const WORTH_ENTRIES = 64;
 /** So many bytes wait for nobody at the end of a turn, not for the batch being written either: a few callers with much each fill no count. */
-const WORTH_BYTES = 48 * 1024;
+const WORTH_BYTES = 32 * 1024;
 /**
  * Entries that are worth a commit of their own while as many more are encoded. Fewer are not: where one processor serves and writes, each
  * commit costs it more than the disk would wait.
@@ -60,11 +60,11 @@ export class BatchQueue {
     this.pendingBytes += bytes;
     if (forced) batch.forced = true;
     if (batch.bytes >= BATCH_BYTES_MAX || batch.runs >= BATCH_RUNS_MAX) {
-      this.closeOpen();
-      this.#committer.pump();
+      this.#sendOpen();
     } else if (forced) {
-      if (!this.#committer.busy && batch.entries >= Math.max(HALF_ENTRIES, this.#expected / 2))
-        this.#sendHalf();
+      // Half of those who are expected: the disk writes theirs while the other half is encoded. With one batch of all, each would wait for the other.
+      if (batch.entries >= Math.max(HALF_ENTRIES, this.#expected / 2) && this.#committer.hasRoom)
+        this.#sendOpen();
       else if (!this.#due && !this.#turnEnds) this.endTurn();
     } else if (this.#timer === undefined && !this.#unforcedDue) {
       this.#armUnforced();
@@ -135,10 +135,8 @@ export class BatchQueue {
 
   readonly #turnEnded = (): void => {
     this.#o.onTurnEnded();
-    if ((this.open?.bytes ?? 0) >= WORTH_BYTES && this.open?.forced === true && this.#committer.hasRoom) {
-      this.closeOpen();
-      this.#committer.pump();
-    }
+    if (this.open?.forced === true && this.open.bytes >= WORTH_BYTES && this.#committer.hasRoom)
+      this.#sendOpen();
     const pending = this.open?.entries ?? 0;
     if (pending > 0 && pending < this.#expected && performance.now() - this.#committedAt < GATHER_MS) {
       setImmediate(this.#turnEnded);
@@ -152,12 +150,8 @@ export class BatchQueue {
     this.#committer.pump();
   };
 
-  /**
-   * Half of those who are expected are here and the disk has nothing to do: it writes theirs while the other half is encoded, and the
-   * other way round from then on. One batch of all would have the disk and the processor wait for each other.
-   */
-  #sendHalf(): void {
-    this.#due = true;
+  #sendOpen(): void {
+    this.closeOpen();
     this.#committer.pump();
   }
 

@@ -9,7 +9,7 @@ import { closedWhileFollowing, writeMark } from './marks.js';
 import type { FencedStream } from './stream.js';
 
 export { journalNames } from './names.js';
-export { openNatsStream } from './nats-stream.js';
+export { natsStreamExists, openNatsStream } from './nats-stream.js';
 
 const DEFAULT_GIVE_UP_MS = 10_000;
 const DEFAULT_FRESH_BYTES_MAX = 64 << 20;

@@ -33,11 +33,7 @@ export interface NatsStreamOptions {
 export async function openNatsStream(options: NatsStreamOptions): Promise<FencedStream> {
   const { nc, name, subject, replicas, bytesMax } = options;
   const jsm = await jetstreamManager(nc, { timeout: REQUEST_TIMEOUT_MS * 2 });
-  try {
-    await jsm.streams.info(name);
-  } catch (error) {
-    if (!(error instanceof JetStreamApiError) || error.code !== JetStreamApiCodes.StreamNotFound)
-      throw failed(error);
+  if (!(await hasStream(jsm, name))) {
     try {
       await jsm.streams.add({
         name,
@@ -61,6 +57,21 @@ export async function openNatsStream(options: NatsStreamOptions): Promise<Fenced
     }
   }
   return new NatsStream(nc, jsm, name);
+}
+
+/** Whether there is a stream of that name. Rejects with `unavailable` when JetStream does not say. */
+export async function natsStreamExists(nc: NatsConnection, name: string): Promise<boolean> {
+  return hasStream(await answered(jetstreamManager(nc, { timeout: REQUEST_TIMEOUT_MS * 2 })), name);
+}
+
+async function hasStream(jsm: JetStreamManager, name: string): Promise<boolean> {
+  try {
+    await jsm.streams.info(name);
+    return true;
+  } catch (error) {
+    if (error instanceof JetStreamApiError && error.code === JetStreamApiCodes.StreamNotFound) return false;
+    throw failed(error);
+  }
 }
 
 class NatsStream implements FencedStream {

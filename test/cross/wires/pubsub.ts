@@ -14,7 +14,11 @@ function client(endpoints: Endpoints): PubSub {
 /** A topic and, on it, the subscription that is the queue. */
 async function createSubscription(pubsub: PubSub, queue: string): Promise<void> {
   await created(pubsub.createTopic(queue));
-  await created(pubsub.topic(queue).createSubscription(queue));
+  // Only subscriptions with a dead-letter policy tell how often a message came.
+  const deadLetterTopic = `projects/any-project/topics/${queue}-dead`;
+  await created(pubsub.createTopic(deadLetterTopic));
+  const deadLetterPolicy = { deadLetterTopic, maxDeliveryAttempts: 100 };
+  await created(pubsub.topic(queue).createSubscription(queue, { deadLetterPolicy }));
 }
 
 async function created(creation: Promise<unknown>): Promise<void> {
@@ -54,8 +58,7 @@ export async function pubsubConsumer(endpoints: Endpoints, queue: string): Promi
         attributes: new Map(Object.entries(message.attributes)),
         metadata: undefined,
         id: message.id,
-        // Only subscriptions with a dead-letter policy count.
-        receiveCount: undefined,
+        receiveCount: message.deliveryAttempt,
         isRedelivered: undefined,
         accept: async () => message.ack(),
         giveBack: async () => message.nack(),
