@@ -6,7 +6,7 @@ import { deviceAppend } from '../harness/device.js';
 import { median } from '../harness/stats.js';
 import type { CoreJob, CoreMeasure } from './job.js';
 import { list } from './send.js';
-import { makeQueue, message, openStore } from './store.js';
+import { makeQueue, message, openStore, within } from './store.js';
 import { Usage } from './usage.js';
 
 const PRODUCERS = 512;
@@ -49,10 +49,10 @@ async function cycleRun(job: CoreJob, seconds: number) {
   const ledger = new Ledger();
   const usage = new Usage();
   const start = performance.now();
-  const end = start + seconds * 1000;
+  const goesOn = within(seconds);
   let producing = PRODUCERS;
   const producers = Array.from({ length: PRODUCERS }, async () => {
-    while (performance.now() < end) {
+    while (goesOn()) {
       const sequence = ledger.send();
       const [outcome] = await broker.send([message(queue, sequence)]);
       if (outcome?.ok !== true) throw outcome?.error ?? new Error('a send had no outcome');

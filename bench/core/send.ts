@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { deviceAppend } from '../harness/device.js';
 import { median } from '../harness/stats.js';
 import type { CoreFigure, CoreJob, CoreMeasure } from './job.js';
-import { makeQueue, message, openStore, produce } from './store.js';
+import { makeQueue, message, openStore, produce, within } from './store.js';
 import { Usage } from './usage.js';
 
 const LOOP_DELAY_RESOLUTION_MS = 1;
@@ -61,11 +61,9 @@ async function sendRun(job: CoreJob, outstanding: number, seconds: number) {
   delay.enable();
   const usage = new Usage();
   const start = performance.now();
-  const end = start + seconds * 1000;
+  const goesOn = within(seconds);
   let sequence = 0;
-  const sent = await produce(broker, outstanding, () =>
-    performance.now() < end ? message(queue, sequence++) : undefined,
-  );
+  const sent = await produce(broker, outstanding, () => (goesOn() ? message(queue, sequence++) : undefined));
   const perSecond = sent / ((performance.now() - start) / 1000);
   const used = usage.note(sent);
   delay.disable();

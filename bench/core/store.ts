@@ -10,6 +10,8 @@ import type { OutgoingMessage } from '../../src/core/message.js';
 import { openDiskJournal } from '../../src/journal/disk/index.js';
 import { BODY_BYTES, writeSequence } from '../client/body.js';
 
+const FILLING = Buffer.alloc(BODY_BYTES, 0x78);
+
 /** The broker on a disk store, as the product opens it but without connectors. */
 export async function openStore(folder: string): Promise<OpenBroker> {
   growWithUse();
@@ -31,7 +33,7 @@ export async function makeQueue(
 /** A message whose body carries `sequence`; every one has bytes of its own, as messages from a socket do. */
 export function message(channel: ChannelName, sequence: number): OutgoingMessage {
   const body = Buffer.allocUnsafe(BODY_BYTES);
-  body.fill(0x78);
+  body.set(FILLING);
   writeSequence(body, 0, sequence);
   return { channel, body };
 }
@@ -69,4 +71,11 @@ export function dropPageCache(folder: string): boolean {
     const args = [`of=${path}`, 'oflag=nocache', 'conv=notrunc,fdatasync', 'count=0'];
     return spawnSync('dd', ['if=/dev/null', ...args], { stdio: 'ignore' }).status === 0;
   });
+}
+
+/** Whether so many seconds from now are not over; by a timer, for a look at the clock costs a twentieth of a send. */
+export function within(seconds: number): () => boolean {
+  let goesOn = true;
+  setTimeout(() => (goesOn = false), seconds * 1000);
+  return () => goesOn;
 }
