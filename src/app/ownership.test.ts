@@ -120,6 +120,8 @@ describe('a node that has not read the journal yet', () => {
     vi.spyOn(coordinator, 'members').mockReturnValue([{ id: 'two', about: { role: 'standby', lag: 0 } }]);
     const claim = vi.spyOn(coordinator, 'claim');
     const log = new SimulatedStream();
+    // The first owner's mark comes only after this node has looked for one.
+    vi.spyOn(SimulatedConnection.prototype, 'last').mockResolvedValueOnce(undefined);
     log.offer(journalNames('x', 0).mark, markMessage({ extentBytes: 4096, claim: 0, before: 0 }), {});
     const ownership = node(log, coordinator);
     await ownership.join();

@@ -426,7 +426,9 @@ class LocalBroker implements OpenBroker {
     await this.#core.journal.flush().catch(() => undefined);
     const checkpoints = this.#lastCheckpoint();
     await this.#housekeeping?.close(checkpoints);
-    if (!checkpoints && this.#core.tenure.held) {
+    const { tenure } = this.#core;
+    // Who follows reads no checkpoint, and may do so without this node having heard of it yet.
+    if ((!checkpoints || tenure !== UNCONTESTED) && tenure.held) {
       this.#core.pipeline.flushSide();
       this.#core.pipeline.side(1).u8(RecordType.closed);
     }

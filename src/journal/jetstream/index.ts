@@ -11,6 +11,7 @@ import type { FencedStream } from './stream.js';
 export { journalNames } from './names.js';
 export { natsStreamExists, openNatsStream } from './nats-stream.js';
 
+const FIRST_MARK_LOOK_MS = 100;
 const DEFAULT_GIVE_UP_MS = 10_000;
 const DEFAULT_FRESH_BYTES_MAX = 64 << 20;
 
@@ -45,7 +46,10 @@ export async function openJetStreamJournal(options: JetStreamJournalOptions): Pr
   if (typeof claim === 'number') return take(options, claim);
   // Heard below or by the replay, however early it fails.
   claim.catch(() => undefined);
-  const mark = await stream.last(names.mark);
+  let mark = await stream.last(names.mark);
+  // Nodes of a new cluster start together: the one that won the claim is about to write its mark.
+  while (mark === undefined && (await isStillOpen(claim, options.clock)))
+    mark = await stream.last(names.mark);
   const header = mark === undefined ? undefined : readGroup(mark.payload);
   // Nobody has written anything that could be followed.
   if (header === undefined) return take(options, await claim);
@@ -59,6 +63,12 @@ export async function openJetStreamJournal(options: JetStreamJournalOptions): Pr
     closed.reject(closedWhileFollowing());
   };
   return journalOf(options, header.extentBytes, { takenOver, onClose });
+}
+
+/** Waits a moment, or less when the claim is decided; rejects when that does. */
+function isStillOpen(claim: Promise<number>, clock: JetStreamJournalOptions['clock']): Promise<boolean> {
+  const paused = new Promise<boolean>((resolve) => clock.after(FIRST_MARK_LOOK_MS, () => resolve(true)));
+  return Promise.race([claim.then(() => false), paused]);
 }
 
 async function take(options: JetStreamJournalOptions, claim: number): Promise<Journal> {
