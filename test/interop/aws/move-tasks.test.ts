@@ -32,8 +32,12 @@ async function deadLetters(sqs: SQSClient, bodies: readonly string[], fifo = fal
   const receive = { QueueUrl: `work${end}`, MaxNumberOfMessages: 10, VisibilityTimeout: 0 };
   for (;;) {
     const { Messages = [] } = await sqs.send(new ReceiveMessageCommand(receive));
-    if (Messages.length === 0) return;
+    if (Messages.length === 0) break;
   }
+  // They are in their new queue when the disk has them.
+  await expect
+    .poll(() => countOf(sqs, `dead${end}`), { timeout: 30_000 })
+    .toBeGreaterThanOrEqual(bodies.length);
 }
 
 async function countOf(sqs: SQSClient, queue: string): Promise<number> {
