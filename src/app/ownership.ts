@@ -13,7 +13,7 @@ import type { JetStreamJournalOptions, openJetStreamJournal } from '../journal/j
 import type { Cluster, Streams } from './cluster.js';
 import { CLAIM } from './partition.js';
 import { Doors, type Admit } from './standby/doors.js';
-import type { StandbyOptions } from './standby/options.js';
+import type { StandbyOptions, StandbyPhase } from './standby/options.js';
 
 /** How often a node that waits asks for the claim, when it hears nothing. */
 const ASK_MS = 150;
@@ -75,7 +75,7 @@ export class Ownership {
   #streams: Streams | undefined;
   /** Messages of the journal that this node had still to read when it last looked. */
   #lag = 0;
-  /** It has kept up at least once since it began to read. */
+  /** `standby` once it has kept up since it began to read. */
   #role: 'loading' | 'standby' = 'loading';
   /** Why it will never be the owner: its ports are taken, for one. */
   #cannotWait: { readonly error: unknown } | undefined;
@@ -127,7 +127,7 @@ export class Ownership {
     return this.#claim !== undefined && this.hasFollower ? Math.min(graceMs, HAND_OVER_GRACE_MS) : graceMs;
   }
 
-  get #phase(): ReturnType<StandbyOptions['phase']> {
+  get #phase(): StandbyPhase {
     return this.#cancelled ? 'draining' : this.#role;
   }
 

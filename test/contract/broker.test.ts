@@ -7,6 +7,7 @@ import { ManualClock, SystemClock } from '../../src/base/clock.js';
 import { silentLog } from '../../src/base/log.js';
 import type { OpenBroker } from '../../src/core/broker.js';
 import { openBroker } from '../../src/core/broker.js';
+import type { Journal } from '../../src/core/ports/journal.js';
 import { openDiskJournal } from '../../src/journal/disk/index.js';
 import { journalNames, openJetStreamJournal, openNatsStream } from '../../src/journal/jetstream/index.js';
 import { natsMissing, startNats, type NatsServers } from '../support/nats-server.js';
@@ -35,20 +36,16 @@ async function memory(): Promise<BrokerHarness> {
   };
 }
 
-async function disk(): Promise<BrokerHarness> {
-  const root = await mkdtemp(join(tmpdir(), 'polymq-broker-'));
+/** A store that outlives its brokers. One that has crashed goes on, unseen, until the end. */
+function lasting(store: {
+  readonly open: (life: number) => Promise<Journal>;
+  readonly crash?: () => Promise<void>;
+  readonly remove?: () => Promise<void>;
+}): BrokerHarness {
   let clock = new ManualClock();
-  let copies = 0;
-  let directory = join(root, 'store-0');
   const opened: OpenBroker[] = [];
   const open = async (): Promise<OpenBroker> => {
-    const journal = await openDiskJournal({
-      directory,
-      extentBytes: EXTENT_BYTES,
-      minFreeBytes: 0,
-      clock: new SystemClock(),
-      log: silentLog,
-    });
+    const journal = await store.open(opened.length + 1);
     const broker = await openBroker({ journal, clock, log: silentLog, limits });
     opened.push(broker);
     return broker;
@@ -59,61 +56,43 @@ async function disk(): Promise<BrokerHarness> {
     },
     open,
     crash: async () => {
-      // As a killed process leaves it: the system still has all that was written. The old broker goes on, unseen.
-      copies += 1;
-      const next = join(root, `store-${copies}`);
-      await cp(directory, next, { recursive: true, filter: (source) => !source.includes('lock') });
-      directory = next;
+      await store.crash?.();
       clock = new ManualClock(clock.now());
       return open();
     },
     dispose: async () => {
       for (const broker of opened) await broker.close();
-      await rm(root, { recursive: true });
+      await store.remove?.();
     },
   };
 }
 
+const JOURNAL = { extentBytes: EXTENT_BYTES, minFreeBytes: 0, clock: new SystemClock(), log: silentLog };
+
+async function disk(): Promise<BrokerHarness> {
+  const root = await mkdtemp(join(tmpdir(), 'polymq-broker-'));
+  let copies = 0;
+  let directory = join(root, 'store-0');
+  return lasting({
+    open: () => openDiskJournal({ ...JOURNAL, directory }),
+    crash: async () => {
+      // As a killed process leaves it: the system still has all that was written.
+      const next = join(root, `store-${++copies}`);
+      await cp(directory, next, { recursive: true, filter: (source) => !source.includes('lock') });
+      directory = next;
+    },
+    remove: () => rm(root, { recursive: true }),
+  });
+}
+
 async function jetStream(nc: NatsConnection, partition: number): Promise<BrokerHarness> {
   const names = journalNames('contract', partition);
-  const stream = await openNatsStream({ nc, name: names.stream, subject: names.all, replicas: 1 });
-  const checkpoints = await openNatsStream({
-    nc,
-    name: names.checkpoints,
-    subject: names.allCheckpoints,
-    replicas: 1,
-  });
-  let clock = new ManualClock();
-  const opened: OpenBroker[] = [];
-  const open = async (): Promise<OpenBroker> => {
-    const journal = await openJetStreamJournal({
-      names,
-      stream,
-      checkpoints,
-      claim: opened.length + 1,
-      extentBytes: EXTENT_BYTES,
-      clock: new SystemClock(),
-      monotonicMs: () => performance.now(),
-      log: silentLog,
-    });
-    const broker = await openBroker({ journal, clock, log: silentLog, limits });
-    opened.push(broker);
-    return broker;
-  };
-  return {
-    get clock() {
-      return clock;
-    },
-    open,
-    crash: () => {
-      // A later claim takes the journal over. The old broker goes on, fenced.
-      clock = new ManualClock(clock.now());
-      return open();
-    },
-    dispose: async () => {
-      for (const broker of opened) await broker.close();
-    },
-  };
+  const streamOf = (name: string, subject: string) => openNatsStream({ nc, name, subject, replicas: 1 });
+  const stream = await streamOf(names.stream, names.all);
+  const checkpoints = await streamOf(names.checkpoints, names.allCheckpoints);
+  const options = { ...JOURNAL, names, stream, checkpoints, monotonicMs: () => performance.now() };
+  // A later claim fences the broker before.
+  return lasting({ open: (claim) => openJetStreamJournal({ ...options, claim }) });
 }
 
 brokerContract('memory journal', memory);

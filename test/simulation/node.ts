@@ -34,9 +34,13 @@ const LIMITS = { checkpointEveryBytes: 6000, cleanBelowShare: 0.6, cleanBytesPer
 const text = (bytes: Uint8Array): string => Buffer.from(bytes).toString();
 const bytes = (value: unknown): Uint8Array => Buffer.from(JSON.stringify(value));
 
-/** Whose body it is. */
-export function idOf(body: Uint8Array): string {
-  return text(body).split(' ', 1)[0] as string;
+/** Whose body it is. Bytes that are no message break a promise like any other. */
+export function idOf(message: Delivery['message']): string {
+  try {
+    return text(message.body).split(' ', 1)[0] as string;
+  } catch (error) {
+    throw new Violation(`what was handed out is no message: ${String(error)}`);
+  }
 }
 
 export interface SendCall {
@@ -279,7 +283,7 @@ export class NodeProcess {
       channel,
       sequence,
       attempt,
-      id: idOf(message.body),
+      id: idOf(message),
     }));
     this.#world.history.handedOut(
       found.map(({ id }) => id),

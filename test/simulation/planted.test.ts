@@ -20,8 +20,6 @@ describe('the simulation of a cluster', () => {
       try {
         await new World({ seed, bug }).run();
       } catch (error) {
-        // Bytes that the mistake mixed up may stop a decoder before an invariant sees them: that counts as no find.
-        if (error instanceof RangeError) continue;
         expect(error).toHaveProperty('name', expect.stringMatching(/^(Violation|BrokerError)$/));
         console.log(`${bug}: seed ${seed}: ${String(error)}`);
         return;

@@ -155,7 +155,7 @@ export class World {
     for (;;) {
       const found = await this.#finish(broker.receive({ ...request, channel: queue }));
       if (found.length === 0) return;
-      const ids = found.map(({ message }) => idOf(message.body));
+      const ids = found.map(({ message }) => idOf(message));
       this.history.handedOut(ids, epoch);
       for (const id of ids) {
         // Nobody else takes any more, and no lease ends: the other is no redelivery.

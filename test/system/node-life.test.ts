@@ -52,9 +52,9 @@ describe.skipIf(natsMissing !== undefined)('a node of a cluster', () => {
   }
 
   it('that forwards answers running calls before it stops, and its clients alone are told to go', async () => {
-    const owner = await node('ready');
-    const standby = await node('standby');
-    const stays = await connect(`amqp://127.0.0.1:${owner.port('amqp')}`);
+    await node('ready');
+    const [standby, other] = await Promise.all([node('standby'), node('standby')]);
+    const stays = await connect(`amqp://127.0.0.1:${other.port('amqp')}`);
     const goes = await connect(`amqp://127.0.0.1:${standby.port('amqp')}`);
     const told = new Promise((resolve) => goes.on('error', () => undefined).once('close', resolve));
     const request = await halfRequest(standby);

@@ -21,12 +21,15 @@ const END = REST_BYTES + PIECE_BYTES;
 const POLYNOMIAL = 0xedb88320;
 
 /** By n * 256 + byte: the register after that byte and n zeros ("slicing by eight"). A call of zlib costs more than the rest does here. */
-const TABLES = Int32Array.from({ length: 8 * 256 }, (_, index) => {
-  let register = index & 0xff;
-  for (let bit = 0; bit < 8 + 8 * (index >>> 8); bit++)
-    register = (register >>> 1) ^ (-(register & 1) & POLYNOMIAL);
-  return register;
-});
+const TABLES = new Int32Array(8 * 256);
+
+function fillTables(): void {
+  for (let index = 0; index < TABLES.length; index++) {
+    let register = index < 256 ? index : (TABLES[index - 256] as number);
+    for (let bit = 0; bit < 8; bit++) register = (register >>> 1) ^ (-(register & 1) & POLYNOMIAL);
+    TABLES[index] = register;
+  }
+}
 
 // The parameter: REST_BYTES in front of the step at hand.
 const AT = 0;
@@ -58,6 +61,7 @@ let folder: Folder | null | undefined;
 function start(): Folder | null {
   const instance = instantiate({ parameters: 1, vectors: 0, pages: 1, code: code() });
   if (instance === undefined) return null;
+  fillTables();
   return { ...instance, view: new DataView(instance.memory.buffer) };
 }
 

@@ -2,6 +2,8 @@ import { createHash } from 'node:crypto';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { md5, MD5_CHARS, md5OfAll } from './md5.js';
+import { md5Program } from './md5-module.js';
+import { instantiate } from './wasm.js';
 
 const expected = (message: Uint8Array): string => createHash('md5').update(message).digest('hex');
 const all = (messages: readonly Uint8Array[]): string[] => {
@@ -52,4 +54,8 @@ describe('md5 of many messages', () => {
     const views = [0, 1, 2, 3, 700].map((start) => whole.subarray(start, start + 1_001));
     expect(all(views)).toEqual(views.map(expected));
   });
+});
+
+it('has a program that compiles: the fallback would hide one that does not', () => {
+  expect(instantiate(md5Program(2))).toBeDefined();
 });

@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { RecordingLog } from '../../../test/support/disk-store.js';
 import { ManualClock } from '../../base/clock.js';
 import { silentLog } from '../../base/log.js';
@@ -154,5 +154,17 @@ it('numbers go on without a gap behind a broker that closed without a checkpoint
     clock,
     log: silentLog,
   });
+  expect(await next.send([message])).toMatchObject([{ sequence: 2 }]);
+});
+
+it('numbers go on without a gap for a follower, which does not read the last checkpoint', async () => {
+  const [clock, journal] = [new ManualClock(1_800_000_000_000), createMemoryJournal({})];
+  const message = { channel, body: Buffer.from('x') };
+  const owner = await openBroker({ journal, clock, log: silentLog, tenure: { held: true } });
+  await owner.send([message], { createMissing: true });
+  await owner.close();
+  const followed = createMemoryJournal({ image: journal.image() });
+  vi.spyOn(followed, 'checkpoint').mockResolvedValue(undefined);
+  const next = await openBroker({ journal: followed, clock, log: silentLog });
   expect(await next.send([message])).toMatchObject([{ sequence: 2 }]);
 });

@@ -92,6 +92,18 @@ describe('arenas that are used again', () => {
     scene.check();
   });
 
+  it('stay with an entry that was lost behind a written one of the same run', () => {
+    const arenas = new Arenas();
+    const recent = new RecentBytes(0, arenas);
+    const arena = arenas.take(ARENA_BYTES, Buffer.alloc(0));
+    for (const at of [0, 100]) recent.add(at, arena.subarray(at, at + 100));
+    recent.drop(100);
+    expect([recent.view(0, 100)?.length, recent.view(100, 100)]).toEqual([100, undefined]);
+    const next = arenas.take(ARENA_BYTES, arena);
+    recent.trim(100);
+    expect(arenas.take(ARENA_BYTES, next) === arena).toBe(false);
+  });
+
   it('stay with whoever reads a large message', () => {
     const scene = new Scene();
     for (let i = 0; i < 200; i++) {

@@ -25,6 +25,7 @@ import { MemoryJournal } from '../../../src/journal/memory/memory-journal.js';
 /** The AWS connector alone over a broker in memory, and Amazon's own clients of it. */
 export interface AwsServer {
   readonly broker: OpenBroker;
+  readonly journal: MemoryJournal;
   readonly connector: Connector;
   readonly port: number;
   readonly url: string;
@@ -40,7 +41,8 @@ export async function startAwsServer(
   options: { readonly clock?: Clock; readonly config?: Partial<AwsConfig>; readonly log?: Log } = {},
 ): Promise<AwsServer> {
   const clock = options.clock ?? new SystemClock();
-  const broker = await openBroker({ journal: new MemoryJournal(), clock, log: silentLog });
+  const journal = new MemoryJournal();
+  const broker = await openBroker({ journal, clock, log: silentLog });
   const context = {
     broker,
     ...openAccess(broker),
@@ -62,6 +64,7 @@ export async function startAwsServer(
   const sns = new SNSClient(client);
   return {
     broker,
+    journal,
     connector,
     port,
     url,

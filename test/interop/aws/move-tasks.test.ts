@@ -10,7 +10,7 @@ import {
   StartMessageMoveTaskCommand,
 } from '@aws-sdk/client-sqs';
 import type { ListMessageMoveTasksResultEntry, StartMessageMoveTaskCommandInput } from '@aws-sdk/client-sqs';
-import { afterEach, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
+import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { ManualClock } from '../../../src/base/clock.js';
 import { temporaryFolder } from '../../support/folder.js';
 import { startServer, urlOf } from '../../support/server.js';
@@ -32,12 +32,8 @@ async function deadLetters(sqs: SQSClient, bodies: readonly string[], fifo = fal
   const receive = { QueueUrl: `work${end}`, MaxNumberOfMessages: 10, VisibilityTimeout: 0 };
   for (;;) {
     const { Messages = [] } = await sqs.send(new ReceiveMessageCommand(receive));
-    if (Messages.length === 0) break;
+    if (Messages.length === 0) return;
   }
-  // They are in their new queue when the disk has them.
-  await expect
-    .poll(() => countOf(sqs, `dead${end}`), { timeout: 30_000 })
-    .toBeGreaterThanOrEqual(bodies.length);
 }
 
 async function countOf(sqs: SQSClient, queue: string): Promise<number> {
@@ -77,6 +73,21 @@ async function ended(SourceArn = `${ARN}dead`): Promise<ListMessageMoveTasksResu
 }
 
 describe('message move tasks', () => {
+  it('take along dead letters that the disk did not have yet', async () => {
+    const { journal, broker } = server;
+    await deadLetters(sqs, []);
+    await sqs.send(new SendMessageCommand({ QueueUrl: 'work', MessageBody: 'late' }));
+    journal.faults.holdCommits = true;
+    await sqs.send(new ReceiveMessageCommand({ QueueUrl: 'work', VisibilityTimeout: 0 }));
+    const asked = [vi.spyOn(broker, 'lettersInto'), vi.spyOn(broker, 'queueStats')];
+    const started = start();
+    await expect.poll(() => asked.some(({ mock }) => mock.calls.length > 0), { timeout: 30_000 }).toBe(true);
+    journal.faults.holdCommits = false;
+    journal.commit();
+    await started;
+    expect(await ended()).toMatchObject({ Status: 'COMPLETED', ApproximateNumberOfMessagesMoved: 1 });
+  });
+
   it('bring messages back to where they were dead-lettered from', async () => {
     const bodies = Array.from({ length: 25 }, (_, i) => `m${i}`);
     await deadLetters(sqs, bodies);

@@ -39,6 +39,8 @@ export const startMessageMoveTask = operation({
     if (destination !== undefined && destination.fifo !== source.fifo) {
       throw invalidParameterValue('Source queue and destination queue must be of the same type.');
     }
+    // What has left its queue belongs to the task, also when the disk does not have it yet.
+    await broker.lettersInto(source.channel);
     const id = ids.uuid();
     const begun = await moveTasks.begin(source.name, {
       id,

@@ -43,6 +43,18 @@ describe('origin bytes', () => {
     expect(decodeOrigin(new Uint8Array(encodeOrigin(origin)))).toEqual(origin);
   });
 
+  it.each(['senderId', 'groupId', 'dedupId', 'traceHeader', 'topicArn', 'subject', 'sentAt', 'plainBody'])(
+    'take no %s over from the message before',
+    (field) => {
+      const next = {
+        ...full,
+        [field]: field === 'sentAt' ? full.sentAt + 1 : field === 'plainBody' || 'other',
+      };
+      encodeOrigin(full);
+      expect(decodeOrigin(encodeOrigin(next))).toEqual(next);
+    },
+  );
+
   it('are small for a plain message', () => {
     expect(encodeOrigin(bare).length).toBeLessThanOrEqual(96);
   });
