@@ -18,6 +18,7 @@ import { QueueChannelMapping } from './mapping/queue-channel.js';
 import { deadLetterRouter } from './topology/dead-letter-router.js';
 import type { WebSocketListener } from './web-socket/listener.js';
 import type { PeerSocket } from './connection/peer-socket.js';
+import { DUE_SCHEME, dueRouter } from './topology/stream-delays.js';
 import { Topology } from './topology/topology.js';
 
 /** A port that clients connect to. */
@@ -128,9 +129,11 @@ export class AmqpConnector implements Connector {
       this.#started = true;
       this.#context.broker.registerTranslator(ORIGIN_PROTOCOL, neutralView);
       this.#context.broker.registerRouter(ORIGIN_PROTOCOL, deadLetterRouter(topology));
+      this.#context.broker.registerRouter(DUE_SCHEME, dueRouter);
       this.#local.start();
       this.#shared.limits.start();
       topology.start();
+      await topology.completeStreams();
       await this.#declare();
       await this.#loadOptional();
     }

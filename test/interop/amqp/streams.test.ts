@@ -197,3 +197,83 @@ describe('a stream', () => {
     expect(server.broker.queueStats('amqp.default.q' as ChannelName)?.ready).toBe(1);
   });
 });
+
+describe('x-delay to a stream', () => {
+  const first = offset(text('first'));
+  const after = (ms: number) => ({ properties: { headers: table({ 'x-delay': ms }) } });
+  const restarted = () =>
+    startAmqpServer({ clock, journal: new MemoryJournal({ image: server.journal.image() }) });
+
+  async function delay(body: string, ms: number): Promise<void> {
+    raw.publish('s', body, after(ms));
+    expect(await raw.answer()).toMatch(/^basic\.ack/);
+  }
+
+  beforeEach(() => raw.declare('s', stream()).then(() => undefined));
+
+  it('appends each when it is due, those of one moment in their order', async () => {
+    await fill([]);
+    await delay('late', 9_000);
+    for (const body of ['a', 'b', 'c']) await delay(body, 5_000);
+    await delay('now', 0);
+    clock.advance(4_900);
+    expect(await read(server.port, first)).toEqual(['now']);
+    clock.advance(200);
+    expect(await read(server.port, first)).toEqual(['now', 'a', 'b', 'c']);
+    clock.advance(4_000);
+    expect(await read(server.port, first)).toEqual(['now', 'a', 'b', 'c', 'late']);
+  });
+
+  it('keeps what waits over a restart, also when it became due meanwhile', async () => {
+    await fill([]);
+    await delay('b', 2_000);
+    await delay('a', 1_000);
+    await delay('c', 60_000);
+    const journal = new MemoryJournal({ image: server.journal.image() });
+    clock.advance(3_000);
+    const second = await startAmqpServer({ clock, journal });
+    clock.advance(2_000);
+    await expect.poll(() => read(second.port, first)).toEqual(['a', 'b']);
+    clock.advance(60_000);
+    await expect.poll(() => read(second.port, first)).toEqual(['a', 'b', 'c']);
+    await second.stop();
+  });
+
+  it.each([
+    ['s', 'q'],
+    ['q', 's'],
+  ])('delays for a queue of the same publish too (%s, %s), in a transaction', async (key, other) => {
+    await raw.declare('q', { durable: true });
+    await raw.call(1, 'tx.select', {});
+    const headers = new Map(table({ 'x-delay': 1_000 })).set('CC', { tag: 'A', value: [text(other)] });
+    raw.publish(key, 'both', { properties: { ...persistent, headers } });
+    await raw.call(1, 'tx.commit', {});
+    expect([await raw.declare('q', { passive: true }), await read(server.port, first)]).toEqual([
+      'queue.declare-ok q 0 0',
+      [],
+    ]);
+    clock.advance(1_100);
+    expect([await raw.declare('q', { passive: true }), await read(server.port, first)]).toEqual([
+      'queue.declare-ok q 1 0',
+      ['both'],
+    ]);
+  });
+
+  it('leaves nothing behind a stream that is deleted', async () => {
+    await fill([]);
+    await delay('a', 1_000);
+    await raw.call(1, 'queue.delete', { queue: 's', ifUnused: false, ifEmpty: false, nowait: false });
+    expect(server.broker.queues('')).toEqual([]);
+  });
+
+  it('refuses while the place to wait in is missing, which a start makes anew', async () => {
+    const channel = `${LOG}:delayed` as ChannelName;
+    await server.broker.change([{ do: 'delete-queue', channel }]);
+    await fill([]);
+    raw.publish('s', 'a', after(1_000));
+    expect(await raw.answer()).toMatch(/^basic\.nack/);
+    const second = await restarted();
+    expect(second.broker.queues('')).toEqual([channel]);
+    await second.stop();
+  });
+});

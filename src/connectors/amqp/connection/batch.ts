@@ -1,6 +1,7 @@
 import type { OutgoingMessage } from '../../../core/message.js';
 import type { LeaseToken } from '../../../core/queue/types.js';
 import type { AmqpChannel } from '../channel/amqp-channel.js';
+import { isAppended } from '../topology/stream-delays.js';
 import type { Queue } from '../topology/types.js';
 
 /** In place of a count: the publish reached nothing, so nothing can go wrong with it. */
@@ -38,8 +39,10 @@ export class Batch {
     messages: readonly OutgoingMessage[],
   ): void {
     const before = this.messages.length;
-    for (let i = 0; i < messages.length; i++)
-      (queues[i]?.type === 'stream' ? this.events : this.messages).push(messages[i] as OutgoingMessage);
+    for (let i = 0; i < messages.length; i++) {
+      const message = messages[i] as OutgoingMessage;
+      (isAppended(queues[i] as Queue, message) ? this.events : this.messages).push(message);
+    }
     this.channels.push(channel);
     this.numbers.push(number);
     this.counts.push(messages.length === 0 ? UNROUTED : this.messages.length - before);

@@ -1,5 +1,6 @@
 import type { SendOutcome } from '../../../core/queue/types.js';
 import { queueLock } from '../topology/lock-names.js';
+import { delayQueueOf } from '../topology/stream-delays.js';
 import type { Topology } from '../topology/topology.js';
 import type { Vhost } from '../topology/vhost.js';
 import type { Batch } from './batch.js';
@@ -24,8 +25,9 @@ export function withoutGone(
   // Of a transaction that was refused as a whole nothing was taken.
   if (commit !== undefined && !outcomes.some(({ ok }) => ok)) return outcomes;
   const there = new Set<string>();
-  for (const { name, channel } of vhost.queues.values())
-    if (topology.settles(queueLock(vhost, name)) === undefined) there.add(channel);
+  for (const { name, channel, type } of vhost.queues.values())
+    if (topology.settles(queueLock(vhost, name)) === undefined)
+      there.add(type === 'stream' ? delayQueueOf(channel) : channel);
   const isGone = (i: number): boolean => !there.has(messages[i]?.channel ?? '');
   return outcomes.map((outcome, i) =>
     !outcome.ok && outcome.error.kind === 'not-found' && isGone(i) ? TAKEN : outcome,

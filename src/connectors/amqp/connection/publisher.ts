@@ -10,6 +10,7 @@ import { REPLY_QUEUE } from '../channel/direct-replies.js';
 import type { Transaction } from '../channel/transaction.js';
 import { AMQP_LIMITS } from '../config.js';
 import type { PublishProperties } from '../mapping/publish-properties.js';
+import { forStream } from '../topology/stream-delays.js';
 import type { Topology } from '../topology/topology.js';
 import type { Queue } from '../topology/types.js';
 import type { Vhost } from '../topology/vhost.js';
@@ -176,8 +177,9 @@ export class Publisher {
     if (queues.length === 0) return messages;
     const origin = this.#router.origin(publish, read);
     for (let i = 0; i < queues.length; i++) {
-      messages[i] = {
-        channel: (queues[i] as Queue).channel,
+      const { channel, type } = queues[i] as Queue;
+      const message = {
+        channel,
         body,
         clientId: this.#host.identity.user,
         policy: read.policy,
@@ -186,6 +188,7 @@ export class Publisher {
         transient: read.transient,
         copyOf: i === 0 ? undefined : messages[0],
       };
+      messages[i] = type === 'stream' ? forStream(message) : message;
     }
     return messages;
   }

@@ -6,6 +6,7 @@ import type { QueueSettings } from '../../../core/queue/types.js';
 import type { Change } from '../../../core/registry/types.js';
 import { queueSettings, streamSettings } from '../mapping/queue-arguments.js';
 import type { FieldTable } from '../wire/field-table.js';
+import { delayQueueCreation, delayQueueOf } from './stream-delays.js';
 import type { Queue, QueueDefinition, QueueType } from './types.js';
 
 /** What arguments and policies decide; the rest of a channel's settings is left as it is. */
@@ -31,14 +32,23 @@ export function creationOf(
   vhost: string,
   queue: QueueDefinition,
   of: { readonly type: QueueType; readonly effective: FieldTable },
-): Change {
+): readonly Change[] {
   const { name, channel } = queue;
   if (of.type === 'stream') {
     const settings = logSettingsOf(vhost, name, of.effective);
-    return { do: 'create-log', channel, settings, ifMissing: true };
+    return [{ do: 'create-log', channel, settings, ifMissing: true }, delayQueueCreation(channel)];
   }
   const settings = { ...settingsOf(vhost, name, of.effective), durable: isDurable(queue) };
-  return { do: 'create-queue', channel, settings, ifMissing: true };
+  return [{ do: 'create-queue', channel, settings, ifMissing: true }];
+}
+
+/** Removes what `creationOf` made. */
+export function deletionOf(broker: Broker, { type, channel }: Queue, ifEmpty: boolean): readonly Change[] {
+  // An alias was made by the operator and its channel is somebody else's: only our name for it goes.
+  const isOwn = broker.resolve(channel) === channel;
+  if (type !== 'stream') return isOwn ? [{ do: 'delete-queue', channel, ifEmpty }] : [];
+  const delayed: Change = { do: 'delete-queue', channel: delayQueueOf(channel) };
+  return isOwn ? [delayed, { do: 'delete-log', channel }] : [delayed];
 }
 
 /** Gives the channel of a queue the settings of what the queue lives by now. */

@@ -5,7 +5,7 @@ import type { Change } from '../../../core/registry/types.js';
 import type { QueueChannelMapping } from '../mapping/queue-channel.js';
 import { AMQP_LIMITS } from '../config.js';
 import { ReplyError } from '../wire/reply.js';
-import { creationOf, isDurable, updateOf } from './channel-settings.js';
+import { creationOf, deletionOf, isDurable, updateOf } from './channel-settings.js';
 import { IdleQueues } from './idle-queues.js';
 import { sameTable } from './headers-match.js';
 import { followResources, followVhosts } from './followed-records.js';
@@ -27,6 +27,7 @@ import {
   resourceKey,
   VHOST_KIND,
 } from './records.js';
+import { delayQueueCreation, delayQueueOf } from './stream-delays.js';
 import type { Binding, Exchange, ExchangeDefinition, Queue, QueueDefinition } from './types.js';
 import { Vhost } from './vhost.js';
 
@@ -83,6 +84,14 @@ export class Topology {
         putQueue: (vhost, definition) => this.#putQueue(vhost, definition),
       }),
     );
+  }
+
+  /** Gives a delay queue to each stream that has none: it is of an older store, or somebody deleted it by its channel's name. */
+  async completeStreams(): Promise<void> {
+    for (const { type, channel } of this.vhosts.flatMap((vhost) => [...vhost.queues.values()])) {
+      if (type === 'stream' && this.#broker.queueStats(delayQueueOf(channel)) === undefined)
+        await this.#broker.change([delayQueueCreation(channel)]);
+    }
   }
 
   stop(): void {
@@ -169,7 +178,7 @@ export class Topology {
 
   async #makeQueue(vhost: Vhost, definition: QueueDefinition): Promise<Queue> {
     const made = vhost.resolve(definition);
-    const changes: Change[] = [creationOf(vhost.name, definition, made)];
+    const changes = [...creationOf(vhost.name, definition, made)];
     if (isDurable(definition)) {
       const key = resourceKey(vhost.name, definition.name);
       changes.push({ do: 'put', kind: QUEUE_KIND, key, value: queueRecord(vhost.name, definition) });
@@ -206,16 +215,7 @@ export class Topology {
       async (gone) => {
         if (!queue.alive) return;
         check?.();
-        const changes: Change[] = [];
-        // An alias was made by the operator and its channel is somebody else's: only our name for it goes.
-        if (this.#broker.resolve(queue.channel) === queue.channel) {
-          const { channel } = queue;
-          changes.push(
-            queue.type === 'stream'
-              ? { do: 'delete-log', channel }
-              : { do: 'delete-queue', channel, ifEmpty },
-          );
-        }
+        const changes = [...deletionOf(this.#broker, queue, ifEmpty)];
         if (isDurable(queue)) {
           changes.push({ do: 'remove', kind: QUEUE_KIND, key: resourceKey(vhost.name, queue.name) });
         }

@@ -1,4 +1,5 @@
 import type { OutgoingMessage } from '../../../../core/message.js';
+import { isAppended } from '../../topology/stream-delays.js';
 import { ReplyError } from '../../wire/reply.js';
 import type { AmqpChannel } from '../amqp-channel.js';
 import type { HeldPublish, Transaction } from '../transaction.js';
@@ -43,6 +44,6 @@ function requireStill({ host }: AmqpChannel, { publishes, settlements }: Transac
 /** What goes to queues, or to streams, that are still there. */
 function messagesOf(publishes: readonly HeldPublish[], streams: boolean): readonly OutgoingMessage[] {
   return publishes.flatMap(({ queues, messages }) =>
-    messages.filter((_, i) => queues[i]?.alive === true && (queues[i].type === 'stream') === streams),
+    messages.filter((message, i) => queues[i]?.alive === true && isAppended(queues[i], message) === streams),
   );
 }

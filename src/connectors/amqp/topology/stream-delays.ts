@@ -1,0 +1,43 @@
+import { channelName, type ChannelName } from '../../../core/channel-name.js';
+import type { OutgoingMessage } from '../../../core/message.js';
+import type { DeadLetterRouter } from '../../../core/queue/types.js';
+import type { Change } from '../../../core/registry/types.js';
+import type { Queue } from './types.js';
+
+/*
+ * A log has no place to wait in. So each stream has a queue that nobody consumes: a delayed message lives there as long as its delay is, and
+ * is appended to the stream in the entry that removes it.
+ */
+
+/** The scheme of the routes from those queues to their streams. */
+export const DUE_SCHEME = 'amqp-due';
+
+export const dueRouter: DeadLetterRouter = (stream) => [{ channel: channelName(stream), toLog: true }];
+
+/** No queue of a client has this name: a colon is refused or encoded. */
+export function delayQueueOf(stream: ChannelName): ChannelName {
+  return `${stream}:delayed` as ChannelName;
+}
+
+export function delayQueueCreation(stream: ChannelName): Change {
+  const deadLetter = { target: { route: `${DUE_SCHEME}:${stream}` }, reasons: ['expired' as const] };
+  return { do: 'create-queue', channel: delayQueueOf(stream), settings: { deadLetter }, ifMissing: true };
+}
+
+/** A message for a stream as it is to be sent. */
+export function forStream(message: OutgoingMessage): OutgoingMessage {
+  const delayMs = message.policy?.delayMs ?? 0;
+  if (delayMs === 0) return message;
+  // Streams keep every message over a restart, whatever its delivery mode.
+  return {
+    ...message,
+    channel: delayQueueOf(message.channel),
+    policy: { expirationMs: delayMs },
+    transient: false,
+  };
+}
+
+/** Whether what is sent for this queue goes to a log. */
+export function isAppended(queue: Queue, message: OutgoingMessage): boolean {
+  return queue.type === 'stream' && message.channel === queue.channel;
+}
