@@ -4,6 +4,19 @@ import { dead, log, message, on, queue, text } from './broker-fixture.js';
 
 /** Logs, the registry, and what a crash leaves of everything. */
 export function stateContract(f: Fixture): void {
+  it('keeps delays shortened over a crash, in ordered sub-channels only', async () => {
+    const delayed = (body: string, channel = on('orders.g.a')) =>
+      message(body, { channel, policy: { delayMs: 60_000 } });
+    await f.create(queue, { subChannelMarks: ['.g.'] });
+    await f.broker.send([delayed('before'), delayed('unordered', queue)]);
+    await f.broker.change([{ do: 'update-queue', channel: queue, settings: { orderedDelayMsMax: 5_000 } }]);
+    await f.broker.send([delayed('after')]);
+    f.broker = await f.harness.crash();
+    expect(await f.receive()).toEqual([]);
+    f.harness.clock.advance(5_100);
+    expect((await f.receive()).map(text)).toEqual(['before', 'after']);
+  });
+
   describe('logs', () => {
     async function append(...bodies: string[]): Promise<void> {
       await f.broker.append(

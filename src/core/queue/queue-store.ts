@@ -63,6 +63,21 @@ export class QueueStore {
     if (settings.retentionMs > 0 && family.ready > 0) this.retention.set(family.base.id, 0);
     else this.retention.remove(family.base.id);
     if (settings.retentionMs > 0) this.#armLives(family);
+    if (settings.orderedDelayMsMax === undefined) return;
+    for (let slot = family.delayed.head, next = -1; slot >= 0; slot = next) {
+      next = this.table.next(slot);
+      this.#boundDelay(this.queueOf(slot), slot);
+    }
+  }
+
+  #boundDelay(queue: Queue, slot: number): void {
+    const most = queue.family.settings.orderedDelayMsMax;
+    if (most === undefined || !queue.isOrdered || this.wasOut(slot)) return;
+    const extras = this.table.extrasOf(slot);
+    extras.delayedTo = Math.min(extras.delayedTo, this.table.enqueuedAt(slot) + most);
+    // Not left to the clock: the next message of its sub-channel may be ready in this very turn.
+    if (most === 0) this.endDelay(queue, slot);
+    else this.deadlines.set(slot, extras.delayedTo);
   }
 
   #armLives(family: Family): void {
@@ -184,6 +199,7 @@ export class QueueStore {
     const delayedTo = this.table.extras.size > 0 ? (this.table.extras.get(slot)?.delayedTo ?? 0) : 0;
     if (delayedTo > 0) {
       this.#delay(queue, slot, delayedTo);
+      this.#boundDelay(queue, slot);
       return;
     }
     this.#makeReady(queue, slot);

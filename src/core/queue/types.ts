@@ -42,6 +42,8 @@ export interface QueueSettings {
   readonly messageTtlMs: number;
   /** Unconsumed messages older than this are dropped, never dead-lettered; 0 = kept. */
   readonly retentionMs: number;
+  /** Longest that a message of an ordered sub-channel is delayed from its arrival, also one that waits already. Absent: no bound. */
+  readonly orderedDelayMsMax?: number;
   readonly deadLetter: DeadLetterSettings | undefined;
   /** Where an expired lease puts the message back. Sub-channels and `origin` keep the old place. */
   readonly expiredLeaseTo: 'tail' | 'origin';

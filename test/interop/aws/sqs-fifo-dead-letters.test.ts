@@ -3,6 +3,7 @@ import {
   DeleteMessageCommand,
   ListDeadLetterSourceQueuesCommand,
   SendMessageBatchCommand,
+  SetQueueAttributesCommand,
 } from '@aws-sdk/client-sqs';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { ManualClock } from '../../../src/base/clock.js';
@@ -67,6 +68,23 @@ describe('dead letters', () => {
 describe('FIFO', () => {
   const fifo = { FifoQueue: 'true', ContentBasedDeduplication: 'true', VisibilityTimeout: '10' };
   const group = (MessageGroupId: string, more: object = {}) => ({ MessageGroupId, ...more });
+
+  it.each([0, 20])(
+    'shortens the delay of what waits when it is lowered to %i s: nothing is passed',
+    async (seconds) => {
+      const url = await create({ ...fifo, DelaySeconds: '900' });
+      await send(url, 'first', group('g'));
+      const Attributes = { DelaySeconds: String(seconds) };
+      await server.sqs.send(new SetQueueAttributesCommand({ QueueUrl: url, Attributes }));
+      await send(url, 'second', group('g'));
+      if (seconds > 0) {
+        await pass(clock, seconds * 1000 - 500);
+        expect(await receive(url)).toEqual([]);
+        await pass(clock, 1_000);
+      }
+      expect(bodies(await receive(url))).toEqual(['first', 'second']);
+    },
+  );
 
   it('keeps the order of a group and holds it back while one is in flight', async () => {
     const url = await create(fifo);

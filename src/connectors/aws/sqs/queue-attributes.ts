@@ -218,6 +218,7 @@ export function settingsOf(attributes: QueueAttributes, fifo: boolean): Partial<
     dedupWindowMs: fifo ? DEDUP_WINDOW_MS : 0,
     subChannelMarks: [GROUP_MARK],
     subChannels: fifo ? 'ordered' : 'fair',
+    ...(fifo ? { orderedDelayMsMax: numericAttribute(attributes, 'DelaySeconds', fifo) * 1000 } : {}),
   };
 }
 
