@@ -4,6 +4,7 @@ import { Lockstep } from '../kit/lockstep.js';
 import { AccessDenied } from '../../core/access/resource.js';
 import type { Client } from '../../core/access/gatekeeper.js';
 import { accessFault, requireAccess } from './access.js';
+import { BATCH_ENTRIES_MAX } from './batch.js';
 import { COMMON_FAULTS, faultOf, missingParameter } from './errors.js';
 import type { Service } from './errors.js';
 import type { AwsServices, Call, Operation } from './operation.js';
@@ -15,6 +16,7 @@ import { STS_OPERATIONS } from './sts/operations.js';
 import type { OwnPlace } from './urls.js';
 import { AwsFault } from './wire/fault.js';
 import { parseJsonInput, queryErrorHeader, writeJsonFault } from './wire/json.js';
+import { Md5Round } from './wire/md5.js';
 import { readQuery } from './wire/query.js';
 import { acceptsJson, writeQueryJsonAnswer, writeQueryJsonFault } from './wire/query-json.js';
 import { accessKeyOf, jsonRequest, pathOf, QUEUE_PATH, queryRequest } from './wire/request.js';
@@ -53,6 +55,7 @@ export class AwsEndpoint implements CallHost {
   readonly #requestIdPrefix: string;
   #requests = 0;
   readonly #lockstep = new Lockstep();
+  readonly #md5 = new Md5Round();
   /** The services with each client's broker in place of the connector's. */
   readonly #clients = new WeakMap<Client, AwsServices>();
   #draining = false;
@@ -109,8 +112,13 @@ export class AwsEndpoint implements CallHost {
       if (request === undefined) {
         throw new AwsFault(COMMON_FAULTS.serialization, 'The request body is not a JSON structure.');
       }
+      const { input, strings } = request;
+      // More are refused, and not worth their checksums.
+      const sums =
+        strings !== undefined && strings.length <= BATCH_ENTRIES_MAX ? this.#md5.add(strings) : undefined;
       await this.#lockstep.step();
-      const result = await operation.run(this.#call(exchange, { service: 'sqs', operation }, request));
+      const call = this.#call(exchange, { service: 'sqs', operation }, { input, strings, sums: sums?.() });
+      const result = await operation.run(call);
       const text =
         operation.output === undefined ? '' : (operation.toJson?.(result) ?? JSON.stringify(result));
       exchange.reply(200, ['Content-Type', JSON_TYPE, 'x-amzn-RequestId', requestId], text);
@@ -177,7 +185,7 @@ export class AwsEndpoint implements CallHost {
   #call(
     exchange: HttpExchange,
     { service, operation }: { readonly service: Service; readonly operation: Operation },
-    { input, strings }: Pick<Call, 'input' | 'strings'>,
+    { input, strings, sums }: Pick<Call, 'input' | 'strings' | 'sums'>,
     parameters?: ReadonlyMap<string, string>,
   ): Call {
     const accessKey = accessKeyOf(exchange.header('authorization'), parameters);
@@ -195,6 +203,7 @@ export class AwsEndpoint implements CallHost {
       client,
       input,
       strings,
+      sums,
       senderId,
       signed: accessKey !== '',
       path,

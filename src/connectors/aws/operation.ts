@@ -62,6 +62,8 @@ export interface Call {
    * backslash. In the input they are empty then.
    */
   readonly strings: readonly Buffer[] | undefined;
+  /** The MD5 of each of them. */
+  readonly sums?: readonly string[] | undefined;
   /** Access key the request names; `anonymous` when it names none. */
   readonly senderId: string;
   /** The request is signed; where signatures are checked, the signature holds. */

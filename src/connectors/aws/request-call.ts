@@ -25,6 +25,7 @@ export class RequestCall implements Call {
   readonly client: Client | undefined;
   readonly input: Input;
   readonly strings: readonly Buffer[] | undefined;
+  readonly sums: readonly string[] | undefined;
   readonly senderId: string;
   readonly signed: boolean;
   readonly path: string;
@@ -38,6 +39,7 @@ export class RequestCall implements Call {
     this.client = parts.client;
     this.input = parts.input;
     this.strings = parts.strings;
+    this.sums = parts.sums;
     this.senderId = parts.senderId;
     this.signed = parts.signed;
     this.path = parts.path;

@@ -15,7 +15,7 @@ export const sendMessage = operation<SentMessage>({
   async run(call) {
     const queue = queueOf(call);
     const checked = checkMessage(call, queue, call.input, call.strings?.[0]);
-    const prepared = prepareMessage(call, checked, md5Hex(checked.body));
+    const prepared = prepareMessage(call, checked, call.sums?.[0] ?? md5Hex(checked.body));
     const [outcome] = await call.services.broker.send([prepared.message]);
     return sentMessage(queue, prepared, outcome);
   },

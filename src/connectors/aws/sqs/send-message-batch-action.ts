@@ -60,7 +60,9 @@ export const sendMessageBatch = operation<BatchResult<SentEntry>>({
     if (queue.fifo) checkOrdered(queue, entries);
     const { ids, checked, failed } = checkAll(call, queue, entries);
     if (checked.length === 0) return batchResult<SentEntry>([], failed);
-    const sums = md5HexOfAll(checked.map(({ body }) => body));
+    // Behind an entry that failed, the places are others.
+    const known = failed.length === 0 ? call.sums : undefined;
+    const sums = known ?? md5HexOfAll(checked.map(({ body }) => body));
     const prepared = checked.map((one, i) => prepareMessage(call, one, sums[i] as string));
     const outcomes = await call.services.broker.send(prepared.map(({ message }) => message));
     const successful: SentEntry[] = [];
