@@ -23,7 +23,7 @@ export const coreCycle: CoreMeasure = async (job) => {
   const usages: string[] = [];
   await cycleRun(job, WARM_UP_SECONDS);
   for (let run = 0; run < job.runs; run++) {
-    raw.push((await deviceAppend(job.folder, RAW_BATCH, job.seconds / 2)).messagesPerSecond);
+    raw.push((await deviceAppend(job.folder, RAW_BATCH, job.seconds)).messagesPerSecond);
     const { perSecond, usage } = await cycleRun(job, job.seconds);
     ours.push(perSecond);
     usages.push(usage);

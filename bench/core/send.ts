@@ -24,7 +24,7 @@ export const coreSend: CoreMeasure = async (job) => {
     const usages: string[] = [];
     await sendRun(job, outstanding, WARM_UP_SECONDS);
     for (let run = 0; run < job.runs; run++) {
-      raw.push((await deviceAppend(job.folder, outstanding, job.seconds / 2)).messagesPerSecond);
+      raw.push((await deviceAppend(job.folder, outstanding, job.seconds)).messagesPerSecond);
       const result = await sendRun(job, outstanding, job.seconds);
       ours.push(result.perSecond);
       usages.push(result.usage);

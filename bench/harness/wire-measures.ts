@@ -1,6 +1,6 @@
 import { clusterOther, clusterOwner, natsCluster } from '../server/cluster.js';
 import { emulator } from '../server/emulator.js';
-import { http2Echo, httpEcho } from '../server/echo.js';
+import { bareSqs, http2Echo, httpEcho } from '../server/echo.js';
 import { fauxqs, fauxqsSqlite } from '../server/fauxqs.js';
 import { nats } from '../server/nats.js';
 import { polymqSigned } from '../server/polymq.js';
@@ -91,6 +91,7 @@ export const WIRE_MEASURES: readonly WireMeasure[] = [
       { contender: httpEcho, load: 'http-echo', phase: 0, atLeast: 0.45 },
       { contender: fauxqs, phase: 0, atLeast: 1.3 },
       { contender: fauxqsSqlite, phase: 0, atLeast: 10 },
+      { contender: bareSqs, phase: 0 },
       { contender: fauxqs, phase: 1 },
     ],
   },
@@ -121,6 +122,7 @@ export const WIRE_MEASURES: readonly WireMeasure[] = [
     against: [
       { contender: fauxqs, phase: 0, atLeast: 2 },
       { contender: fauxqsSqlite, phase: 0, atLeast: 40 },
+      { contender: bareSqs, phase: 0 },
       { contender: fauxqs, phase: 1 },
     ],
   },

@@ -20,8 +20,8 @@ export async function measureWire(wire: WireMeasure, options: BenchOptions): Pro
   const common = { wire: wire.wire, options, messagesMax: wire.messagesMax };
   const others = new Map<Contender, MeasureRequest>();
   for (const { contender, load = wire.load } of wire.against) {
-    if (wanted(contender, options))
-      others.set(contender, { ...common, contender, load, drainSecondsMax: PEER_DRAIN_SECONDS_MAX });
+    const drainSecondsMax = contender.isCeiling === true ? 0 : PEER_DRAIN_SECONDS_MAX;
+    if (wanted(contender, options)) others.set(contender, { ...common, contender, load, drainSecondsMax });
   }
   const details = await measure([
     ...others.values(),
@@ -111,7 +111,7 @@ export async function measureLatency(
   return { rows, details };
 }
 
-/** Whether a contender takes part; echo servers always do. */
+/** Whether a contender takes part; ceilings always do. */
 export function wanted(contender: Contender, options: BenchOptions): boolean {
-  return contender.name.endsWith('-echo') || options.peers.includes(contender.name);
+  return contender.isCeiling === true || options.peers.includes(contender.name);
 }

@@ -50,7 +50,8 @@ const bindingOf = (sequence: number): number => (sequence * TOPIC_STEP) % TOPIC_
 /** The exchange of this process; making 10 000 durable bindings takes some servers longer than a run. */
 const TOPIC_EXCHANGE = `bench-topic-${String(process.pid)}`;
 const TOPIC_QUEUES = indices(QUEUES).map((at) => `${TOPIC_EXCHANGE}-${String(at)}`);
-let bound: Promise<void> | undefined;
+/** Ports of the servers that have it. */
+const bound = new Set<number>();
 
 async function bindAll(publisher: AmqpConnection): Promise<void> {
   await publisher.declareExchange(TOPIC_EXCHANGE, 'topic');
@@ -82,7 +83,10 @@ export const amqpTopic: Load = async ({ job }) => {
     confirms: true,
     template: (sequence) => templates[bindingOf(sequence)] as PublishTemplate,
     copyOf: (sequence, queue) => (bindingOf(sequence) % QUEUES === queue ? 0 : undefined),
-    declare: (publisher) => (bound ??= bindAll(publisher)),
+    declare: async (publisher) => {
+      if (!bound.has(job.port)) await bindAll(publisher);
+      bound.add(job.port);
+    },
     remove: purgeAll,
   });
   return publishThenConsume(exercise, job, ledger);

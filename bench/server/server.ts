@@ -9,6 +9,8 @@ export interface Server {
 
 export interface Contender {
   readonly name: string;
+  /** No broker, but what the runtime allows: nothing can be received from it. */
+  readonly isCeiling?: boolean;
   /** Why it cannot be had on this machine, or undefined. */
   absent(): string | undefined;
   /** Untimed run before the others, when more than the usual is needed until it is at speed. */
