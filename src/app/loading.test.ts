@@ -7,6 +7,7 @@ const root = join(import.meta.dirname, '../..');
 /** What `polymq serve` imports when it runs, besides the connectors: the store is on disk. */
 const SERVE = [
   'src/app/main.ts',
+  'src/app/cli/program.ts',
   'src/app/cli/serve.ts',
   'src/app/start.ts',
   'src/app/run.ts',
@@ -87,8 +88,16 @@ describe('a broker loads what is on', () => {
     );
   });
 
+  it('and with every connector no package that only schemas, push tokens or WebSockets need', () => {
+    const all = ['amqp', 'aws', 'gcp', 'native'].map((name) => `src/connectors/${name}/index.ts`);
+    const packages = packagesOf(loadedWith([...SERVE, ...all]));
+    expect(['avsc', 'protobufjs', 'jose', 'ws'].filter((name) => packages.has(name))).toEqual([]);
+  });
+
   it('and before the configuration is read no connector at all', () => {
     // The command line knows how a TLS socket is told from a plain one; that is in the kit.
-    expect(connectorsIn(loadedWith(['src/app/main.ts', 'src/app/cli/serve.ts']))).toEqual(['kit']);
+    expect(
+      connectorsIn(loadedWith(['src/app/main.ts', 'src/app/cli/program.ts', 'src/app/cli/serve.ts'])),
+    ).toEqual(['kit']);
   });
 });

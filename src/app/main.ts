@@ -1,8 +1,9 @@
 #!/usr/bin/env -S node --max-semi-space-size=16
-import './v8-settings.js';
 import { SystemClock } from '../base/clock.js';
-import { runProgram } from './cli/program.js';
+import { setCompilers } from './v8-settings.js';
 
+if (process.argv[2] === 'serve') setCompilers('off');
+const { runProgram } = await import('./cli/program.js');
 const code = await runProgram(process.argv.slice(2), {
   environment: process.env,
   out: (text) => process.stdout.write(text),

@@ -22,9 +22,6 @@ setFlagsFromString('--no-allocation-site-pretenuring');
 const OPTIMIZE_AFTER_BYTES = 10_000;
 const FIRST_THAT_COUNTS_CALLS = 12;
 
-if (Number.parseInt(process.versions.v8, 10) < FIRST_THAT_COUNTS_CALLS)
-  setFlagsFromString(`--interrupt-budget=${OPTIMIZE_AFTER_BYTES}`);
-
 /**
  * What the old generation may grow by at least before all of the heap is collected. V8 counts buffers against that, young ones too, and
  * gives a heap as small as a broker's a few MiB: under load it then collected everything several times a second.
@@ -43,12 +40,22 @@ function keepHeadroom(): void {
   collections.register({}, undefined);
 }
 
+/**
+ * V8's compilers take the module loader and the settings for hot code, and keep 10 MiB for work that is done once. They rest while a broker
+ * is loaded, and no longer: the recovery of its store needs them.
+ */
+export function setCompilers(state: 'on' | 'off'): void {
+  setFlagsFromString(state === 'on' ? '--turbofan --sparkplug' : '--no-turbofan --no-sparkplug');
+}
+
 let grows = false;
 
-/** The program is loaded: from now on the heap grows as it is used. */
+/** The broker serves: from now on the heap grows as it is used, and what runs often is soon compiled. */
 export function growWithUse(): void {
   if (grows) return;
   grows = true;
   setFlagsFromString('--semi-space-growth-factor=2');
+  if (Number.parseInt(process.versions.v8, 10) < FIRST_THAT_COUNTS_CALLS)
+    setFlagsFromString(`--interrupt-budget=${OPTIMIZE_AFTER_BYTES}`);
   keepHeadroom();
 }

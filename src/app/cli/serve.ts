@@ -3,10 +3,11 @@ import { SystemClock } from '../../base/clock.js';
 import { SystemIds } from '../../base/ids.js';
 import type { Log } from '../../base/log.js';
 import { createLog, standardOutput } from '../../ops/logging.js';
+import { loadConnectors } from '../connectors.js';
 import { unknownVariables } from '../read-config.js';
 import type { Instance, RunningBroker } from '../start.js';
 import { VERSION } from '../version.js';
-import { growWithUse } from '../v8-settings.js';
+import { growWithUse, setCompilers } from '../v8-settings.js';
 import { addSettings, configOf } from './options.js';
 import { CommandFailure, EXIT, type Terminal } from './output.js';
 import { stopOnSignal } from './stop-signals.js';
@@ -31,6 +32,9 @@ async function serve(command: Command, terminal: Terminal): Promise<void> {
   // Loaded here, so that the other commands do not wait for the whole broker.
   const { createInstance } = await import('../start.js');
   const { runUntilStopped, StartFailed } = await import('../run.js');
+  await loadConnectors(config);
+  if (config.store.engine === 'disk') await import('../../journal/disk/index.js');
+  setCompilers('on');
   const clock = new SystemClock();
   const make = (isPatient: boolean): Instance =>
     createInstance({ config, clock, ids: new SystemIds(), log, isPatient, onStandby: growWithUse });

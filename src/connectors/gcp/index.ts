@@ -10,7 +10,12 @@ import type {
   MetricFamily,
 } from '../kit/connector.js';
 import { createGrpcListener, type GrpcListener } from '../kit/grpc.js';
-import { reflectedFiles, reflectionHandlers, reflectionService } from '../kit/grpc/reflection.js';
+import {
+  reflectedFiles,
+  reflectionHandlers,
+  reflectionService,
+  type ReflectedFile,
+} from '../kit/grpc/reflection.js';
 import type { ServiceHandlers } from '../kit/grpc-call.js';
 import { clientHandlers } from '../kit/grpc-clients.js';
 import { defineService, type ServiceDefinition } from '../kit/grpc-service.js';
@@ -149,7 +154,8 @@ class GcpConnector implements Connector {
 
   /** Serves reflection of all services there are. Like on the native port it is open to everyone. */
   #reflect(): void {
-    const files = reflectedFiles(this.#served.map(({ service }) => service.file));
+    const files = (): readonly ReflectedFile[] =>
+      reflectedFiles(this.#served.map(({ service }) => service.file));
     const handlers = reflectionHandlers(files, (end) => {
       this.#reflections.add(end);
       return () => this.#reflections.delete(end);

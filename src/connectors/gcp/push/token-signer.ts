@@ -1,13 +1,5 @@
 import { createHash } from 'node:crypto';
-import {
-  calculateJwkThumbprint,
-  exportJWK,
-  generateKeyPair,
-  importJWK,
-  SignJWT,
-  type CryptoKey,
-  type JWK,
-} from 'jose';
+import type { CryptoKey, JWK } from 'jose';
 import type { Clock } from '../../../base/clock.js';
 import type { Broker } from '../../../core/broker-api.js';
 import { BrokerError } from '../../../core/errors.js';
@@ -75,6 +67,7 @@ export class TokenSigner {
   async #sign(email: string, audience: string, now: number): Promise<string> {
     const { key, kid } = await this.#signingKey();
     const sub = subjectOf(email);
+    const { SignJWT } = await import('jose');
     return new SignJWT({ azp: sub, email, email_verified: true })
       .setProtectedHeader({ alg: ALGORITHM, kid, typ: 'JWT' })
       .setIssuer(TOKEN_ISSUER)
@@ -98,6 +91,7 @@ export class TokenSigner {
   async #load(): Promise<SigningKey> {
     const jwk = this.#stored() ?? (await this.#make());
     const { kty, n, e } = jwk;
+    const { calculateJwkThumbprint, importJWK } = await import('jose');
     const kid = await calculateJwkThumbprint(jwk);
     return {
       key: await importJWK(jwk, ALGORITHM),
@@ -118,6 +112,7 @@ export class TokenSigner {
   }
 
   async #make(): Promise<JWK> {
+    const { exportJWK, generateKeyPair } = await import('jose');
     const { privateKey } = await generateKeyPair(ALGORITHM, {
       modulusLength: MODULUS_BITS,
       extractable: true,

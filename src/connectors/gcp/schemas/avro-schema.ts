@@ -1,5 +1,6 @@
 import { isUtf8 } from 'node:buffer';
-import avro, { type Type } from 'avsc';
+import type { Schema, Type } from 'avsc';
+import { avro } from '../../kit/on-demand.js';
 import { checkAvroBinary } from './avro-binary.js';
 import { avroJsonFault } from './avro-json.js';
 import { avroNode, type AvroNode } from './avro-node.js';
@@ -25,7 +26,7 @@ class AvroSchema implements CompiledSchema {
     }
     checkDepth(schema, 0);
     try {
-      this.#type = avro.Type.forSchema(schema as avro.Schema, {
+      this.#type = avro().Type.forSchema(schema as Schema, {
         registry: { long: exactLong() },
         noAnonymousTypes: true,
         omitRecordMethods: true,
@@ -78,7 +79,7 @@ class AvroSchema implements CompiledSchema {
 
 /** Longs as bigints: the library's own refuses those that a double cannot hold. */
 function exactLong(): Type {
-  return avro.types.LongType.__with({
+  return avro().types.LongType.__with({
     fromBuffer: (bytes: Buffer) => bytes.readBigInt64LE(),
     toBuffer: (value: bigint) => {
       const bytes = Buffer.alloc(8);

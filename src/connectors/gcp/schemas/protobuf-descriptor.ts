@@ -8,7 +8,8 @@ import {
   type FieldDescriptorProtoSchema,
   type FileDescriptorProto,
 } from '@bufbuild/protobuf/wkt';
-import protobufjs, { type Enum, type Field, type NamespaceBase, type Type } from 'protobufjs';
+import type { Enum, Field, NamespaceBase, Type } from 'protobufjs';
+import { protobufjs } from '../../kit/on-demand.js';
 
 /** What a definition says beside its types. */
 export interface FileFacts {
@@ -27,8 +28,8 @@ export function fileDescriptor(types: NamespaceBase, facts: FileFacts): FileDesc
     name: 'schema.proto',
     package: packageName,
     dependency: [...imports],
-    messageType: types.nestedArray.filter((each) => each instanceof protobufjs.Type).map(messageDescriptor),
-    enumType: types.nestedArray.filter((each) => each instanceof protobufjs.Enum).map(enumDescriptor),
+    messageType: types.nestedArray.filter((each) => each instanceof protobufjs().Type).map(messageDescriptor),
+    enumType: types.nestedArray.filter((each) => each instanceof protobufjs().Enum).map(enumDescriptor),
     syntax,
   });
 }
@@ -51,10 +52,10 @@ function messageDescriptor(type: Type): MessageInitShape<typeof DescriptorProtoS
     ),
     oneofDecl: ordered.map(({ name }) => ({ name })),
     nestedType: [
-      ...nested.filter((each) => each instanceof protobufjs.Type).map(messageDescriptor),
-      ...type.fieldsArray.filter((field) => field instanceof protobufjs.MapField).map(mapEntry),
+      ...nested.filter((each) => each instanceof protobufjs().Type).map(messageDescriptor),
+      ...type.fieldsArray.filter((field) => field instanceof protobufjs().MapField).map(mapEntry),
     ],
-    enumType: nested.filter((each) => each instanceof protobufjs.Enum).map(enumDescriptor),
+    enumType: nested.filter((each) => each instanceof protobufjs().Enum).map(enumDescriptor),
   };
 }
 
@@ -71,7 +72,7 @@ function fieldDescriptor(
   field: Field,
   oneofIndex: number,
 ): MessageInitShape<typeof FieldDescriptorProtoSchema> {
-  const isMap = field instanceof protobufjs.MapField;
+  const isMap = field instanceof protobufjs().MapField;
   const options: Readonly<Record<string, unknown>> = field.options ?? {};
   const jsonName = options['json_name'];
   const defaultValue = options['default'] as string | number | boolean | undefined;
@@ -124,7 +125,7 @@ function typeOf(field: Field): { readonly type: FieldDescriptorProto_Type; reado
   const { resolvedType } = field;
   if (resolvedType === null) return { type: SCALARS[field.type] ?? FieldDescriptorProto_Type.BYTES };
   const typeName = nameOf(resolvedType);
-  if (resolvedType instanceof protobufjs.Enum) return { type: FieldDescriptorProto_Type.ENUM, typeName };
+  if (resolvedType instanceof protobufjs().Enum) return { type: FieldDescriptorProto_Type.ENUM, typeName };
   const { MESSAGE, GROUP } = FieldDescriptorProto_Type;
   return { type: field.delimited ? GROUP : MESSAGE, typeName };
 }

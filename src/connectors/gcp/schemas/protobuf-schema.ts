@@ -19,7 +19,7 @@ import {
   file_google_protobuf_timestamp,
   file_google_protobuf_wrappers,
 } from '@bufbuild/protobuf/wkt';
-import protobufjs from 'protobufjs';
+import { protobufjs } from '../../kit/on-demand.js';
 import type { CompiledSchema, DataEncoding } from './compiled-schema.js';
 import { fileDescriptor } from './protobuf-descriptor.js';
 import { faultOf, SchemaFault } from './schema-fault.js';
@@ -81,18 +81,18 @@ class ProtobufSchema implements CompiledSchema {
 
 function messageOf(definition: string): DescMessage {
   const syntax = syntaxOf(definition);
-  const parsed = protobufjs.parse(definition, { keepCase: true });
+  const parsed = protobufjs().parse(definition, { keepCase: true });
   const imports = parsed.imports ?? [];
   const { root } = parsed;
   for (const path of [...imports, ...(parsed.weakImports ?? [])]) {
-    const known = WELL_KNOWN.has(path) ? protobufjs.common.get(path) : null;
+    const known = WELL_KNOWN.has(path) ? protobufjs().common.get(path) : null;
     if (known?.nested === undefined) throw new SchemaFault(`'${path}' cannot be imported`);
     root.addJSON(known.nested);
   }
   root.resolveAll();
   const packageName = parsed.package ?? '';
   const own = packageName === '' ? root : root.lookup(packageName);
-  if (!(own instanceof protobufjs.Namespace)) throw new SchemaFault('the definition has no message');
+  if (!(own instanceof protobufjs().Namespace)) throw new SchemaFault('the definition has no message');
   const file = fileDescriptor(own, { packageName, imports, syntax });
   const [message, ...others] = file.messageType;
   if (message === undefined) throw new SchemaFault('the definition has no message');

@@ -40,19 +40,20 @@ export const reflectionService: ServiceDefinition = Object.fromEntries(
 /**
  * Server reflection (github.com/grpc/grpc, doc/server-reflection.md): what services there are and how their messages look, for
  * tools such as grpcurl. `enter` is called for each stream with what ends it at a shutdown; what it returns is called when
- * the stream is over.
+ * the stream is over. `describe` is called at the first question.
  */
 export function reflectionHandlers(
-  files: readonly ReflectedFile[],
+  describe: () => readonly ReflectedFile[],
   enter: (drain: () => void) => () => void,
 ): ServiceHandlers {
+  let files: readonly ReflectedFile[] | undefined;
   const serve = (call: BidiCall<ServerReflectionRequest, ServerReflectionResponse>): void => {
     const writer = new FlowWriter(call);
     const leave = once(enter(() => writer.end()));
     call.on('cancelled', leave);
     call.on('close', leave);
     call.on('data', (request) => {
-      const messageResponse = answer(files, request);
+      const messageResponse = answer((files ??= describe()), request);
       const validHost = request.host;
       writer.write(
         create(ServerReflectionResponseSchema, { validHost, originalRequest: request, messageResponse }),

@@ -83,7 +83,7 @@ export function addNativeApi(
   server.addService(healthService, healthHandlers(sessions));
   server.addService(
     reflectionService,
-    reflectionHandlers(protoFiles(), (drain) => sessions.enter({ drain })),
+    reflectionHandlers(protoFiles, (drain) => sessions.enter({ drain })),
   );
 }
 

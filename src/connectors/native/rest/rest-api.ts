@@ -1,6 +1,7 @@
 import type { IncomingMessage } from 'node:http';
 import type { Socket } from 'node:net';
-import { WebSocketServer, type WebSocket } from 'ws';
+import type { ServerOptions, WebSocket, WebSocketServer } from 'ws';
+import { webSockets } from '../../kit/on-demand.js';
 import type { Clock, Timer } from '../../../base/clock.js';
 import type { Log } from '../../../base/log.js';
 import type { AnyHandler } from '../../kit/grpc-call.js';
@@ -37,12 +38,14 @@ export class RestApi {
   readonly #options: RestApiOptions;
   readonly #listener: HttpListener;
   readonly #cors: Cors;
-  readonly #sockets: WebSocketServer;
+  readonly #socketOptions: ServerOptions;
+  #sockets: WebSocketServer | undefined;
   /** Open WebSockets; false: asked whether they are there, and silent since. */
   readonly #alive = new Map<WebSocket, boolean>();
   readonly #routes = new Map<string, Route>();
   readonly #headers: readonly string[];
-  readonly #document: string;
+  readonly #version: string;
+  #document: string | undefined;
   #pings: Timer | undefined;
 
   constructor(options: RestApiOptions) {
@@ -51,14 +54,14 @@ export class RestApi {
     this.#cors = new Cors(config);
     for (const route of ROUTES) this.#routes.set(route.path, route);
     this.#headers = ['Broker', hostName, 'X-Powered-By', `Polymq ${version}`];
-    this.#document = openApiDocument(version);
+    this.#version = version;
     // Compressing small messages costs more than it saves, and memory for each connection.
-    this.#sockets = new WebSocketServer({
+    this.#socketOptions = {
       noServer: true,
       clientTracking: false,
       maxPayload: config.bodyLimit,
       perMessageDeflate: false,
-    });
+    };
     this.#listener = new HttpListener({
       host,
       port: config.port,
@@ -101,7 +104,8 @@ export class RestApi {
       return;
     }
     if (path === '/') this.#plain(exchange, ['Content-Type', 'text/plain; charset=UTF-8'], 'hi');
-    else if (path === '/openapi.json') this.#plain(exchange, JSON_TYPE, this.#document);
+    else if (path === '/openapi.json')
+      this.#plain(exchange, JSON_TYPE, (this.#document ??= openApiDocument(this.#version)));
     else this.#run(exchange, this.#routes.get(path), query);
   }
 
@@ -171,6 +175,7 @@ export class RestApi {
       if (!isOpen) call.gone();
     });
     const request = { method: exchange.method, url: exchange.url, headers: exchange.headers, socket };
+    this.#sockets ??= new (webSockets().WebSocketServer)(this.#socketOptions);
     this.#sockets.handleUpgrade(request as unknown as IncomingMessage, socket, rest, (webSocket) => {
       isOpen = true;
       this.#alive.set(webSocket, true);

@@ -1,0 +1,12 @@
+import { createRequire } from 'node:module';
+import type Avro from 'avsc';
+import type Protobuf from 'protobufjs';
+import type * as WebSockets from 'ws';
+
+/* Packages that most brokers never use, loaded at their first use and in the same turn: each takes a MiB or more for good. */
+
+const require = createRequire(import.meta.url);
+
+export const avro = (): typeof Avro => require('avsc') as typeof Avro;
+export const protobufjs = (): typeof Protobuf => require('protobufjs') as typeof Protobuf;
+export const webSockets = (): typeof WebSockets => require('ws') as typeof WebSockets;
