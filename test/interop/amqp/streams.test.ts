@@ -262,7 +262,13 @@ describe('x-delay to a stream', () => {
   it('leaves nothing behind a stream that is deleted', async () => {
     await fill([]);
     await delay('a', 1_000);
-    await raw.call(1, 'queue.delete', { queue: 's', ifUnused: false, ifEmpty: false, nowait: false });
+    await raw.call(1, 'queue.delete', {
+      ticket: 0,
+      queue: 's',
+      ifUnused: false,
+      ifEmpty: false,
+      nowait: false,
+    });
     expect(server.broker.queues('')).toEqual([]);
   });
 
