@@ -32,7 +32,11 @@ export interface PartitionState {
 }
 
 /** The whole state as bytes, taken in one go; later changes do not show. Slots in `arriving` count as arrived. */
-export function writeCheckpoint(state: PartitionState, arriving: readonly number[]): Uint8Array[] {
+export function writeCheckpoint(
+  state: PartitionState,
+  arriving: readonly number[],
+  blanks: Uint8Array[] = [],
+): Uint8Array[] {
   const { core, queues, logs, registry } = state;
   const { table } = core.queues;
   const w = new ByteWriter(64 * 1024);
@@ -59,7 +63,7 @@ export function writeCheckpoint(state: PartitionState, arriving: readonly number
   head.u64(w.length);
   const padding = new Uint8Array((8 - (w.length % 8)) % 8);
   const parts: Uint8Array[] = [head.buffer.subarray(0, HEAD_BYTES), w.buffer.subarray(0, w.length), padding];
-  table.chunks.forEach((chunk, i) => parts.push(...usedOf(chunk, table.end - i * CHUNK_SLOTS)));
+  table.chunks.forEach((chunk, i) => parts.push(...usedOf(chunk, table.end - i * CHUNK_SLOTS, blanks)));
   return parts;
 }
 

@@ -1,3 +1,4 @@
+import { nextTurn } from '../../base/turn.js';
 import { BrokerError } from '../errors.js';
 import type { EventLog } from '../log/event-log.js';
 import { State } from '../queue/message-table.js';
@@ -7,6 +8,7 @@ import { writeCheckpoint } from './checkpoint.js';
 import { EntryWriter } from './entry-writer.js';
 import { RecordType } from './records.js';
 import { SparseExtents } from './sparse-extents.js';
+import { blankChunk } from './table-image.js';
 
 /** Journal bytes between checkpoints, in sizes of the last one: fewer replay faster, more write less. */
 const CHECKPOINT_SPACING = 1.5;
@@ -16,6 +18,9 @@ const CLEAN_ENTRY_BYTES = 1024 * 1024;
 
 /** Room for acknowledgements repeated behind a checkpoint; it grows when there are more. */
 const CHECKPOINT_ACKS_BYTES = 4096;
+
+/** Chunks of the message table that one turn gets new memory for. */
+const CHUNKS_PER_TURN = 4;
 
 /** A body to be copied, and who refers to it. */
 interface Survivor {
@@ -34,6 +39,8 @@ export class Housekeeping {
   readonly #changes: Changes;
   readonly #sparse: SparseExtents;
   readonly #writer = new EntryWriter(CLEAN_ENTRY_BYTES + 64 * 1024);
+  /** Made ahead of the one turn in which the table is copied. */
+  readonly #blanks: Uint8Array[] = [];
   #running: Promise<void> | undefined;
   #checkpointAt: number;
   #checkpointBytes = 0;
@@ -109,13 +116,17 @@ export class Housekeeping {
   }
 
   async #checkpoint(): Promise<boolean> {
-    const { pipeline, journal } = this.#state.core;
+    const { pipeline, journal, queues } = this.#state.core;
+    while (this.#blanks.length + CHUNKS_PER_TURN < queues.table.chunks.length) {
+      for (let i = 0; i < CHUNKS_PER_TURN; i++) this.#blanks.push(blankChunk());
+      await nextTurn();
+    }
     // Registry changes take effect when durable; a state between the two has no name.
     if (this.#changes.pending > 0 || this.#state.logs.rewinds.active > 0) return false;
     pipeline.flushSide();
     const position = journal.position;
     const arriving = pipeline.waiting().flatMap((operation) => operation.slots ?? []);
-    const parts = writeCheckpoint(this.#state, arriving);
+    const parts = writeCheckpoint(this.#state, arriving, this.#blanks.splice(0));
     this.#repeatAcks();
     // What the state rests on must be on disk before the state is.
     await journal.flush();

@@ -7,9 +7,18 @@ const CHUNK_BYTES = CHUNK_SLOTS * SLOT_BYTES;
 /** Chunks of format 1 end before the bytes of bodies, and are whole. Format 2 was never released. */
 const CHUNK_BYTES_1 = CHUNK_BYTES - CHUNK_SLOTS * 4;
 
-/** A copy of the first `slots` of a chunk. */
-export function usedOf(chunk: Chunk, slots: number): Uint8Array[] {
-  if (slots >= CHUNK_SLOTS) return [new Uint8Array(chunk.memory)];
+/** Room for the copy of a chunk, written to once: the first write to a page costs several times what the copy does. */
+export function blankChunk(): Uint8Array {
+  return new Uint8Array(CHUNK_BYTES).fill(1);
+}
+
+/** A copy of the first `slots` of a chunk; a whole one takes one of `blanks`, while there are some. */
+export function usedOf(chunk: Chunk, slots: number, blanks: Uint8Array[]): Uint8Array[] {
+  if (slots >= CHUNK_SLOTS) {
+    const copy = blanks.pop() ?? new Uint8Array(CHUNK_BYTES);
+    copy.set(chunk.memory);
+    return [copy];
+  }
   return chunk.columns.map(
     ({ start, bytesPerSlot }) => new Uint8Array(chunk.memory.subarray(start, start + slots * bytesPerSlot)),
   );

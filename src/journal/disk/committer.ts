@@ -6,8 +6,10 @@ import type { Done } from './file-layer.js';
 import { Preallocator } from './preallocator.js';
 import type { Segment, SegmentStore } from './segments.js';
 
-/** Batches being written at once. */
-const IN_FLIGHT_MAX = 2;
+/** Batches being written at once; one of libuv's four threads is left for reads. */
+const IN_FLIGHT_MAX = 3;
+/** Beside so many, only a full batch is worth its commit. */
+const IN_FLIGHT_USUAL = 2;
 /** First entries up to this size are stamped again when their batch is written. */
 const RESTAMP_BYTES_MAX = 64 * 1024;
 /** A batch that nobody waits for is synced with its own write up to this size, when it follows a forced one. */
@@ -96,9 +98,9 @@ export class Committer {
     return this.#inFlight.length > 0;
   }
 
-  /** One more batch could be written beside those that are. */
+  /** One more batch could be written beside those that are, also one that is not full. */
   get hasRoom(): boolean {
-    return this.#inFlight.length < IN_FLIGHT_MAX && !this.#syncing;
+    return this.#inFlight.length < IN_FLIGHT_USUAL && !this.#syncing;
   }
 
   /** Somebody waits until all of the log is durable. */
