@@ -56,6 +56,20 @@ async function young({ pid, errorOutput }: BrokerProcess): Promise<{ atRest: num
   return { atRest: Number(atRest), used: Number(used) };
 }
 
+it.skipIf(!built)(
+  'the optimizing compiler, which rests while the program is loaded, works when it serves',
+  async () => {
+    const script = `process.on('SIGUSR2', () => {
+    const f = () => %IsBeingInterpreted();
+    %PrepareFunctionForOptimization(f); f(); %OptimizeFunctionOnNextCall(f);
+    console.error('interpreted: ' + f());
+  });`;
+    const { pid, errorOutput } = await start({ nodeFlags: ['--allow-natives-syntax', ...importing(script)] });
+    process.kill(pid, 'SIGUSR2');
+    await expect.poll(errorOutput, { timeout: 20_000 }).toContain('interpreted: false');
+  },
+);
+
 // From the sources, the compiler that runs before the program has grown it already.
 describe.skipIf(!built)('the young generation', () => {
   it('is not grown by the start, but by use', async () => {

@@ -133,7 +133,12 @@ export class AmqpConnector implements Connector {
       this.#local.start();
       this.#shared.limits.start();
       topology.start();
-      await topology.completeStreams();
+      // A store that is short of room has to be served all the same.
+      await topology
+        .completeStreams()
+        .catch((error: unknown) =>
+          this.#shared.log.warn('streams refuse delayed messages until the next start', { error }),
+        );
       await this.#declare();
       await this.#loadOptional();
     }
