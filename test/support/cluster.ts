@@ -4,7 +4,13 @@ import { SystemIds } from '../../src/base/ids.js';
 import type { Log } from '../../src/base/log.js';
 import type { Address } from '../../src/connectors/kit/connector.js';
 import { configFrom, type ConfigOverrides } from '../../src/app/read-config.js';
-import { createInstance, startPolymq, type RunningBroker, type StartOptions } from '../../src/app/start.js';
+import {
+  createInstance,
+  startPolymq,
+  type Instance,
+  type RunningBroker,
+  type StartOptions,
+} from '../../src/app/start.js';
 
 /** Where NATS listens when the tests are to run against a cluster; see CONTRIBUTING.md. */
 
@@ -22,9 +28,16 @@ const FREE_PORTS: ConfigOverrides = {
   },
 };
 
-/** The node that owns nothing, and behind it the owner. */
+interface Standby {
+  readonly instance: Instance;
+  readonly addresses: readonly Address[];
+  readonly address: (listener: string) => Address;
+}
+
+/** A node that owns nothing, and behind it the owner and another like itself. */
 export interface ForwardedBroker extends RunningBroker {
   readonly owner: RunningBroker;
+  readonly third: Standby;
 }
 
 /** The name of the cluster that is started for a folder. */
@@ -33,7 +46,7 @@ export function nameOfCluster(folder: string): string {
 }
 
 /**
- * Two nodes of one cluster in this process, as if they were one broker: the owner's state, and the ports of the other node, which
+ * Three nodes of one cluster in this process, as if they were one broker: the owner's state, and the ports of the second node, which
  * owns nothing and forwards what comes. `folder` names the cluster, so that a restart finds what was there.
  */
 export async function startForwarded(
@@ -46,24 +59,20 @@ export async function startForwarded(
   const nats = { ...options.config?.nats, url: natsUrl, name };
   const clusterClock = new SystemClock();
   const owner = await startPolymq({ ...options, clusterClock, config: { ...withFreePorts(config), nats } });
-  const { log, addresses } = standbyLog();
-  const forwarder = createInstance({
-    config: configFrom({ ...config, nats }),
-    clock: options.clock ?? clusterClock,
-    clusterClock,
-    ids: options.ids ?? new SystemIds(),
-    log,
-  });
-  const started = forwarder.start().then(
-    () => new Error('the second node became the owner'),
-    (error: unknown) => error,
-  );
-  const bound = await Promise.race([addresses, started]);
-  if (!Array.isArray(bound)) {
-    await owner.stop(0);
-    throw bound;
+  const others: Standby[] = [];
+  // The owner first, so that clients hear its goodbye; the others are about to take over then.
+  const stop = async (graceMs?: number): Promise<void> => {
+    await owner.stop(graceMs);
+    await Promise.all(others.map(({ instance }) => instance.stop(0)));
+  };
+  try {
+    for (const own of [config, withFreePorts(config)])
+      others.push(await startStandby({ ...options, clusterClock, config: { ...own, nats } }));
+  } catch (error) {
+    await stop(0);
+    throw error;
   }
-  const ports = bound as readonly Address[];
+  const [second, third] = others as [Standby, Standby];
   return {
     owner,
     broker: owner.broker,
@@ -71,23 +80,34 @@ export async function startForwarded(
     get phase() {
       return owner.phase;
     },
-    addresses: ports,
-    address: (listener) => {
-      const found = ports.find((address) => address.name === listener);
-      if (found === undefined) throw new Error(`no listener ${listener}`);
-      return found;
-    },
-    // The owner first, so that clients hear its goodbye; the other is about to take over then.
-    stop: async (graceMs) => {
-      await owner.stop(graceMs);
-      await forwarder.stop(0);
-    },
+    addresses: second.addresses,
+    address: second.address,
+    third,
+    stop,
     ended: owner.ended,
     reload: () => {
       owner.reload();
-      forwarder.reload();
+      for (const { instance } of others) instance.reload();
     },
   };
+}
+
+async function startStandby(
+  options: StartOptions & { readonly clusterClock: SystemClock },
+): Promise<Standby> {
+  const { config = {}, clusterClock, clock = clusterClock, ids = new SystemIds() } = options;
+  const { log, addresses: said } = standbyLog();
+  const instance = createInstance({ config: configFrom(config), clock, clusterClock, ids, log });
+  const addresses = await Promise.race([
+    said,
+    instance.start().then(() => Promise.reject(new Error('a later node became the owner'))),
+  ]);
+  const address = (listener: string): Address => {
+    const found = addresses.find(({ name }) => name === listener);
+    if (found === undefined) throw new Error(`no listener ${listener}`);
+    return found;
+  };
+  return { instance, addresses, address };
 }
 
 function withFreePorts(config: ConfigOverrides): ConfigOverrides {

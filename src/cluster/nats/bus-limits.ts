@@ -8,6 +8,10 @@ export const BUS_LIMITS = {
   assemblyBytesMax: 256 << 20,
   /** Bytes handed to the client before the server is asked whether it took them. */
   unflushedBytesMax: 4 << 20,
+  /** Behind so many bytes of streams to one member it is asked whether they came; so many such slices are under way at most. */
+  sliceBytes: 256 << 10,
+  slicesMax: 8,
+  pingTimeoutMs: 2_000,
   callsMax: 100_000,
   /** One for each forwarded connection, of all nodes and protocols: above what the connectors take by default. */
   streamsMax: 100_000,

@@ -7,6 +7,9 @@ import { BUS_LIMITS } from './bus-limits.js';
 import { NatsBusStream } from './bus-stream.js';
 import type { CallName, FrameSender } from './frame-sender.js';
 import { decodeFailure, encodeFailure, FrameKind, type Frame } from './frames.js';
+import { PeerWindow } from './peer-window.js';
+
+type Ping = (peer: string) => Promise<unknown>;
 
 /** One end of a stream of this node. */
 interface Line {
@@ -34,10 +37,13 @@ export class BusLines {
   readonly #handlersOf: HandlersOf;
   readonly #clock: Clock;
   readonly #lines = new Map<string, Line>();
+  readonly #ping: Ping;
+  readonly #windows = new Map<string, PeerWindow>();
   #probes: Timer | undefined;
   #probed = 0;
 
-  constructor(sender: FrameSender, handlersOf: HandlersOf, clock: Clock) {
+  constructor(sender: FrameSender, handlersOf: HandlersOf, clock: Clock, ping: Ping) {
+    this.#ping = ping;
     this.#sender = sender;
     this.#handlersOf = handlersOf;
     this.#clock = clock;
@@ -88,6 +94,8 @@ export class BusLines {
 
   /** Streams with a member that is not among these fail. */
   keepOnly(members: readonly Member[]): void {
+    for (const peer of this.#windows.keys())
+      if (!members.some(({ id }) => id === peer)) this.#windows.delete(peer);
     for (const line of [...this.#lines.values()]) {
       if (members.some(({ id }) => id === line.peer)) continue;
       line.stream.fail(new BrokerError('unavailable', `member ${line.peer} is gone`));
@@ -169,7 +177,7 @@ export class BusLines {
       data: (chunk) => {
         line.moved = true;
         return (sending = sending.then(async () => {
-          sent = await this.#sender.send(peer, { ...name, kind: FrameKind.data }, chunk, sent);
+          sent = await this.#sendData(peer, name, chunk, sent);
         }));
       },
       credit: (bytes) => {
@@ -209,6 +217,15 @@ export class BusLines {
     this.#lines.set(key, line);
     this.#armProbes();
     return line;
+  }
+
+  #sendData(peer: string, name: CallName, chunk: Uint8Array, part: number): Promise<number> {
+    let window = this.#windows.get(peer);
+    if (window === undefined)
+      this.#windows.set(peer, (window = new PeerWindow(() => this.#ping(peer), this.#clock)));
+    return window.pass(chunk.byteLength, () =>
+      this.#sender.send(peer, { ...name, kind: FrameKind.data }, chunk, part),
+    );
   }
 
   #armProbes(): void {

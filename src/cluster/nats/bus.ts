@@ -4,11 +4,15 @@ import type { Log } from '../../base/log.js';
 import { BrokerError } from '../../core/errors.js';
 import type { Bus, BusHandlers, BusStream, Coordinator, Member } from '../contract.js';
 import { BusCalls } from './bus-calls.js';
+import { BUS_LIMITS } from './bus-limits.js';
 import { BusLines } from './bus-lines.js';
 import { FrameSender } from './frame-sender.js';
 import { decodeFailure, decodeFrame, FrameKind } from './frames.js';
 
 const NO_RESPONDERS = 503;
+/** A node that does not know this service refuses it, which says as much. */
+const PING = 'bus.ping';
+const NOTHING = new Uint8Array(0);
 
 export interface NatsBusOptions {
   readonly nc: NatsConnection;
@@ -48,7 +52,10 @@ class NatsBus implements Bus {
     this.#sender = new FrameSender(nc, id, prefix);
     const handlersOf = (service: string): BusHandlers | undefined => this.#services.get(service);
     this.#calls = new BusCalls(this.#sender, handlersOf, clock);
-    this.#lines = new BusLines(this.#sender, handlersOf, clock);
+    this.#lines = new BusLines(this.#sender, handlersOf, clock, (peer) =>
+      this.request({ id: peer }, PING, NOTHING, BUS_LIMITS.pingTimeoutMs),
+    );
+    this.serve(PING, { request: () => Promise.resolve(NOTHING) });
     this.#subscription = nc.subscribe(`${this.#sender.subjectOf(id)}.>`, {
       callback: (error, message) => {
         if (error === null) this.#receive(message);

@@ -1,3 +1,4 @@
+import { CongestionWindow } from '../../base/congestion-window.js';
 import { BrokerError } from '../../core/errors.js';
 import type { Position } from '../../core/ports/journal.js';
 import type { Batch } from './batch.js';
@@ -13,6 +14,9 @@ const RETRY_MS = 100;
 const OVERDUE_MS = 2_000;
 /** How often what is in front of a message is looked for before the message is stored, to see it then. */
 const LOOKS_BEFORE = 3;
+/** Bytes under way: the renewal of the lease shares their connection, and waits behind them. */
+const WINDOW_BYTES_MIN = 256 << 10;
+const WINDOW_BYTES_MAX = 4 << 20;
 
 /**
  * Publishes batches, several ahead, each expecting the sequence in front of its own; finds out what became of those without an
@@ -28,6 +32,7 @@ export class Committer {
   /** Where the first one under way was stored, with messages in front of it that no server has shown yet. */
   #unshownSeq = 0;
   #inFlight: Batch[] = [];
+  readonly #window = new CongestionWindow(WINDOW_BYTES_MIN, WINDOW_BYTES_MAX);
   #settling = false;
   #state: 'running' | 'stalled' | 'deposed' | 'closed' = 'running';
   #committed: Position;
@@ -54,7 +59,12 @@ export class Committer {
   }
 
   get room(): boolean {
-    return this.#state === 'running' && !this.#settling && this.#inFlight.length < IN_FLIGHT_MAX;
+    if (this.#state !== 'running' || this.#settling) return false;
+    return this.#inFlight.length < IN_FLIGHT_MAX && this.#inFlightBytes < this.#window.size;
+  }
+
+  get #inFlightBytes(): number {
+    return this.#inFlight.reduce((sum, batch) => sum + batch.bytes, 0);
   }
 
   get deposed(): boolean {
@@ -138,6 +148,7 @@ export class Committer {
 
   #report(batch: Batch): void {
     const tookMs = this.#p.monotonicMs() - batch.sentAt;
+    this.#window.answered(tookMs, this.#inFlightBytes + batch.bytes, batch.bytes);
     this.stats.groups += 1;
     this.stats.syncs += 1;
     this.stats.commitMsTotal += tookMs;

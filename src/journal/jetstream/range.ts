@@ -1,8 +1,9 @@
 import type { Clock } from '../../base/clock.js';
+import { CongestionWindow } from '../../base/congestion-window.js';
 import { BrokerError } from '../../core/errors.js';
 import type { FencedStream, StoredMessage } from './stream.js';
 
-/** Messages a read asks for ahead. */
+/** Messages a read asks for ahead at most. */
 const READS_IN_FLIGHT = 32;
 /** How often something is asked again that nobody showed: longer than a server that was cut off takes to notice it. */
 const TRIES = 60;
@@ -35,15 +36,20 @@ export async function readRange(
 
 /** Likewise as far as servers show at once; the sequence it got to, below which all is visited. */
 export async function readShown(
-  { stream }: ReadParts,
+  { stream, clock }: ReadParts,
   { from, to }: Range,
   visit: (message: StoredMessage) => void,
 ): Promise<number> {
   const asked: Promise<StoredMessage | undefined>[] = [];
+  const window = new CongestionWindow(1, READS_IN_FLIGHT);
+  const ask = (seq: number): Promise<StoredMessage | undefined> => {
+    const askedAt = clock.now();
+    return orNothing(stream.get(seq)).finally(() => window.answered(clock.now() - askedAt, asked.length + 1));
+  };
   let at = from;
   let ahead = from;
   while (at <= to) {
-    for (; asked.length < READS_IN_FLIGHT && ahead <= to; ahead++) asked.push(orNothing(stream.get(ahead)));
+    for (; asked.length < window.size && ahead <= to; ahead++) asked.push(ask(ahead));
     const message = (await asked.shift()) ?? (await orNothing(stream.next(at)));
     if (message === undefined) return at;
     if (message.seq <= to) visit(message);

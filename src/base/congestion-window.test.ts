@@ -1,0 +1,14 @@
+import { expect, it } from 'vitest';
+import { CongestionWindow } from './congestion-window.js';
+
+it('grows while it is used and answers are quick, and is halved by each slow one, down to one', () => {
+  const window = new CongestionWindow(1, 6);
+  const sizes = (count: number, tookMs: number, underWay?: number) =>
+    Array.from({ length: count }, () => {
+      window.answered(tookMs, underWay ?? window.size);
+      return window.size;
+    });
+  expect(sizes(3, 1, 1)).toEqual([2, 2, 2]);
+  expect(sizes(5, 1)).toEqual([3, 4, 5, 6, 6]);
+  expect(sizes(4, 1_000)).toEqual([3, 2, 1, 1]);
+});

@@ -1,0 +1,143 @@
+import { describe, expect, it } from 'vitest';
+import { SeededIds } from '../../src/base/ids.js';
+import { silentLog } from '../../src/base/log.js';
+import { ForwardedConnections } from '../../src/cluster/connections.js';
+import type { BusStream } from '../../src/cluster/contract.js';
+import { LocalCoordinator } from '../../src/cluster/local/coordinator.js';
+import { openNatsBus } from '../../src/cluster/nats/bus.js';
+import { BrokerError } from '../../src/core/errors.js';
+import { randomFrom, type Random } from '../support/random.js';
+import { SimulatedSubjects } from '../support/simulated-subjects.js';
+import { ProcessClock, SimulatedTime } from '../support/simulated-time.js';
+
+const SEEDS = Number(process.env['POLYMQ_SEEDS'] ?? 100);
+const MIB = 1 << 20;
+const BYTES = Buffer.from(new SeededIds(1).bytes(2 * MIB));
+const PIECE_BYTES_MAX = 128 << 10;
+const TROUBLE_MS = 8_000;
+const OVER_MS = 120_000;
+
+/** The product's bus and forwarding between two nodes, on simulated NATS. Both ends of a connection write the same bytes. */
+class Forwarding {
+  readonly time = new SimulatedTime();
+  readonly random: Random;
+  readonly nats: SimulatedSubjects;
+  /** How each end of a connection ended: `whole`, `broken`, or what must not be. */
+  readonly endings: string[] = [];
+  #running = 0;
+
+  constructor(seed: number) {
+    this.random = randomFrom(seed);
+    this.nats = new SimulatedSubjects(this.time, this.random, 1 + this.random.below(200));
+  }
+
+  /** One connection for each length. */
+  async run(lengths: readonly number[]): Promise<void> {
+    const connected = this.#connect(lengths);
+    while (this.time.now < OVER_MS && (this.#running > 0 || this.endings.length === 0)) {
+      this.time.step(OVER_MS);
+      await new Promise((resolve) => setImmediate(resolve));
+    }
+    await connected;
+    if (this.#running > 0) this.endings.push('an end waits for ever');
+  }
+
+  async #connect(lengths: readonly number[]): Promise<void> {
+    const [owner, other] = await Promise.all([this.#node('owner'), this.#node('other')]);
+    owner.serve(({ remotePort }, stream) => this.#follow(this.#talk(stream, lengths[remotePort] ?? 0)));
+    for (const [remotePort, length] of lengths.entries()) {
+      const head = {
+        listener: 'amqp',
+        remoteAddress: '',
+        remotePort,
+        localAddress: '',
+        localPort: 0,
+        secure: false,
+      };
+      void this.#follow(other.open(head, 3_000).then((stream) => this.#talk(stream as BusStream, length)));
+    }
+  }
+
+  async #node(id: string): Promise<ForwardedConnections> {
+    const coordinator = new LocalCoordinator({ id });
+    coordinator.owner = () => Promise.resolve({ id: 'owner' });
+    const parts = { coordinator, clock: new ProcessClock(this.time), log: silentLog };
+    const bus = await openNatsBus({ ...parts, nc: this.nats.connect(), prefix: 'sim' });
+    return new ForwardedConnections({ ...parts, bus, claim: 'all' });
+  }
+
+  async #follow(end: Promise<void>): Promise<void> {
+    this.#running++;
+    const isRetryable = (error: unknown) => error instanceof BrokerError && error.kind === 'unavailable';
+    this.endings.push(
+      await end.then(
+        () => 'whole',
+        (error: unknown) => (isRetryable(error) ? 'broken' : String(error)),
+      ),
+    );
+    this.#running--;
+  }
+
+  async #talk(stream: BusStream, length: number): Promise<void> {
+    for (const half of await Promise.allSettled([this.#read(stream, length), this.#write(stream, length)]))
+      if (half.status === 'rejected') throw half.reason;
+  }
+
+  async #write(stream: BusStream, length: number): Promise<void> {
+    for (let at = 0; at < length;) {
+      const end = Math.min(length, at + 1 + this.random.below(PIECE_BYTES_MAX));
+      await stream.write(BYTES.subarray(at, end));
+      at = end;
+      await this.#dawdle();
+    }
+    stream.end();
+  }
+
+  async #read(stream: BusStream, length: number): Promise<void> {
+    let at = 0;
+    for (let chunk = await stream.read(); chunk !== undefined; chunk = await stream.read()) {
+      if (!BYTES.subarray(at, at + chunk.length).equals(chunk)) throw new Error(`other bytes at ${at}`);
+      at += chunk.length;
+      await this.#dawdle();
+    }
+    if (at !== length) throw new Error(`a clean end after ${at} of ${length} bytes`);
+  }
+
+  async #dawdle(): Promise<void> {
+    if (this.random.chance(0.05))
+      await new Promise<void>((resolve) => this.time.after(this.random.below(1_500), resolve));
+  }
+}
+
+async function endingsOf(seed: number, lost: number): Promise<readonly string[]> {
+  const world = new Forwarding(seed);
+  world.nats.lost = lost;
+  world.time.after(TROUBLE_MS, () => (world.nats.lost = 0));
+  await world.run([0, 100, 200_000, 2 * MIB, 2 * MIB, 2 * MIB].map((most) => world.random.below(most)));
+  return world.endings;
+}
+
+describe('forwarded connections', { timeout: 20_000 + SEEDS * 200 }, () => {
+  it('are whole however late NATS is', async () => {
+    for (let seed = 1; seed <= SEEDS; seed++)
+      expect(new Set(await endingsOf(seed, 0)), `seed ${seed}`).toEqual(new Set(['whole']));
+  });
+
+  it('are whole or break when it loses something: no gap, no early end, no end that waits for ever', async () => {
+    const seen = new Set<string>();
+    for (let seed = 1; seed <= SEEDS; seed++) {
+      for (const ending of await endingsOf(seed, seed % 2 === 0 ? 0.01 : 0.1)) {
+        expect(['whole', 'broken'], `seed ${seed}`).toContain(ending);
+        seen.add(ending);
+      }
+    }
+    expect(seen.size).toBe(2);
+  });
+
+  it('leave little with NATS however many there are', async () => {
+    const world = new Forwarding(1);
+    await world.run(new Array<number>(100).fill(MIB));
+    expect(new Set(world.endings)).toEqual(new Set(['whole']));
+    expect(world.nats.pendingBytesMax).toBeLessThan(3 * MIB);
+  });
+});
