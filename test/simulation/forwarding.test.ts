@@ -141,3 +141,32 @@ describe('forwarded connections', { timeout: 20_000 + SEEDS * 200 }, () => {
     expect(world.nats.pendingBytesMax).toBeLessThan(3 * MIB);
   });
 });
+
+it("last words within a stream's credit are taken at once behind a full window, and a bus that closes sends them", async () => {
+  const time = new SimulatedTime();
+  const nats = new SimulatedSubjects(time, randomFrom(1), 50);
+  const parts = { clock: new ProcessClock(time), log: silentLog, prefix: 'sim' };
+  const bus = (id: string) =>
+    openNatsBus({ ...parts, coordinator: new LocalCoordinator({ id }), nc: nats.connect() });
+  const heard: string[] = [];
+  const waitedMs = (async () => {
+    const [near, far] = [await bus('near'), await bus('far')];
+    far.serve('s', {
+      stream: async (_from, stream) => {
+        const chunk = Buffer.from((await stream.read()) ?? []);
+        if ((await stream.read()) === undefined) heard.push(chunk.toString('latin1', 0, 4));
+      },
+    });
+    const [loud, last] = [await near.open({ id: 'far' }, 's'), await near.open({ id: 'far' }, 's')];
+    await loud.write(Buffer.alloc(MIB / 2, 'loud'));
+    const [words, before] = [Buffer.from('last'), time.now];
+    await last.write(words);
+    words.fill(0);
+    const waited = time.now - before;
+    await near.close();
+    nats.lost = 1;
+    return waited;
+  })();
+  while (time.step(TROUBLE_MS)) await new Promise((resolve) => setImmediate(resolve));
+  expect([await waitedMs, heard]).toEqual([0, ['loud', 'last']]);
+});

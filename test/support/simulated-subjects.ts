@@ -27,8 +27,11 @@ export class SimulatedSubjects {
     let lastAt = 0;
     const connection = {
       info: { max_payload: 64 * 1024 },
-      subscribe: (subject: string, { callback }: { readonly callback: Listener }) =>
-        this.#subscribers.push({ prefix: subject.slice(0, -1), listener: callback, pendingBytes: 0 }),
+      subscribe: (subject: string, { callback }: { readonly callback: Listener }) => {
+        const subscriber = { prefix: subject.slice(0, -1), listener: callback, pendingBytes: 0 };
+        this.#subscribers.push(subscriber);
+        return { unsubscribe: () => this.#subscribers.splice(this.#subscribers.indexOf(subscriber), 1) };
+      },
       publish: (subject: string, data: Uint8Array) => {
         lastAt = Math.max(lastAt, this.#time.now + 1 + this.#random.below(this.#delayMsMax));
         this.#carry(subject, data, lastAt);

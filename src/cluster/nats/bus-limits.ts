@@ -12,6 +12,8 @@ export const BUS_LIMITS = {
   sliceBytes: 256 << 10,
   slicesMax: 8,
   pingTimeoutMs: 2_000,
+  /** How long a bus that closes waits for what its streams have written. */
+  closeTimeoutMs: 2_000,
   callsMax: 100_000,
   /** One for each forwarded connection, of all nodes and protocols: above what the connectors take by default. */
   streamsMax: 100_000,

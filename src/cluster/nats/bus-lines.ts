@@ -1,4 +1,5 @@
 import type { Clock, Timer } from '../../base/clock.js';
+import { deferred } from '../../base/deferred.js';
 import { BrokerError } from '../../core/errors.js';
 import type { BusStream, Member } from '../contract.js';
 import { partLost } from './assembly.js';
@@ -7,6 +8,7 @@ import { BUS_LIMITS } from './bus-limits.js';
 import { NatsBusStream } from './bus-stream.js';
 import type { CallName, FrameSender } from './frame-sender.js';
 import { decodeFailure, encodeFailure, FrameKind, type Frame } from './frames.js';
+import { LineOutbox } from './line-outbox.js';
 import { PeerWindow } from './peer-window.js';
 
 type Ping = (peer: string) => Promise<unknown>;
@@ -14,6 +16,7 @@ type Ping = (peer: string) => Promise<unknown>;
 /** One end of a stream of this node. */
 interface Line {
   readonly stream: NatsBusStream;
+  readonly outbox: LineOutbox;
   readonly peer: string;
   /** The part of its data that comes next; its end is the last. */
   due: number;
@@ -87,9 +90,14 @@ export class BusLines {
     this.#probes = undefined;
   }
 
-  /** The other ends hear it. */
-  endAll(): void {
-    for (const line of this.#lines.values()) line.stream.end();
+  /** The other ends hear it, behind all that was written; resolves when that is sent, or has taken too long. */
+  async endAll(): Promise<void> {
+    const lines = [...this.#lines.values()];
+    for (const { stream } of lines) stream.end();
+    const late = deferred<undefined>();
+    const timer = this.#clock.after(BUS_LIMITS.closeTimeoutMs, () => late.resolve(undefined));
+    await Promise.race([late.promise, Promise.all(lines.map(({ outbox }) => outbox.flushed))]);
+    timer.cancel();
   }
 
   /** Streams with a member that is not among these fail. */
@@ -169,16 +177,16 @@ export class BusLines {
         .send(peer, { ...name, kind }, payload)
         .catch((error: unknown) => stream.fail(BrokerError.from(error)));
     };
-    let sent = 0;
     let roomSaid = 0;
-    // One chunk after the other: their parts must not mix.
-    let sending = Promise.resolve();
+    const outbox: LineOutbox = new LineOutbox({
+      send: (kind, body, part) => this.#sender.send(peer, { ...name, kind }, body, part),
+      window: this.#windowOf(peer),
+      failed: (error) => stream.fail(error),
+    });
     const stream = new NatsBusStream({
       data: (chunk) => {
         line.moved = true;
-        return (sending = sending.then(async () => {
-          sent = await this.#sendData(peer, name, chunk, sent);
-        }));
+        return outbox.data(chunk);
       },
       credit: (bytes) => {
         roomSaid += bytes;
@@ -186,46 +194,40 @@ export class BusLines {
         payload.writeUInt32LE(bytes);
         say(FrameKind.credit, payload);
       },
-      // Behind what was written, and counted with it: a loss in front of it shows, and its own.
       end: () => {
-        if (this.#sender.closed) return;
         line.moved = true;
-        sending = sending.then(async () => {
-          sent = await this.#sender.send(peer, { ...name, kind: FrameKind.end }, undefined, sent);
-        });
-        sending.catch((error: unknown) => stream.fail(BrokerError.from(error)));
+        outbox.end();
       },
       closed: (error) => {
+        if (error === undefined) {
+          // Until then a probe must not hear that the stream is gone.
+          void outbox.flushed.then(() => this.#lines.delete(key));
+          return;
+        }
         this.#lines.delete(key);
-        if (error === undefined) return;
+        outbox.drop();
         line.opening?.failed(error);
         line.opening = undefined;
         say(FrameKind.fail, encodeFailure(error));
       },
     });
-    const probe = (): void => {
-      // Behind what is on its way out.
-      sending = sending.then(async () => {
-        if (this.#sender.closed || this.#lines.get(key) !== line) return;
+    const probe = (): void =>
+      outbox.probe(() => {
         const payload = Buffer.alloc(8);
         payload.writeDoubleLE(roomSaid);
-        await this.#sender.send(peer, { ...name, kind: FrameKind.probe }, payload, sent);
+        return payload;
       });
-      sending.catch((error: unknown) => stream.fail(BrokerError.from(error)));
-    };
-    const line: Line = { stream, peer, due: 0, roomHeard: 0, moved: true, probe, opening: undefined };
+    const line: Line = { stream, outbox, peer, due: 0, roomHeard: 0, moved: true, probe, opening: undefined };
     this.#lines.set(key, line);
     this.#armProbes();
     return line;
   }
 
-  #sendData(peer: string, name: CallName, chunk: Uint8Array, part: number): Promise<number> {
+  #windowOf(peer: string): PeerWindow {
     let window = this.#windows.get(peer);
     if (window === undefined)
       this.#windows.set(peer, (window = new PeerWindow(() => this.#ping(peer), this.#clock)));
-    return window.pass(chunk.byteLength, () =>
-      this.#sender.send(peer, { ...name, kind: FrameKind.data }, chunk, part),
-    );
+    return window;
   }
 
   #armProbes(): void {

@@ -85,7 +85,7 @@ class NatsBus implements Bus {
   async close(): Promise<void> {
     if (this.#sender.closed) return;
     // The other ends of streams hear it; whoever waits for an answer from here runs into its timeout or into silence.
-    this.#lines.endAll();
+    await this.#lines.endAll();
     this.#sender.closed = true;
     this.#unwatch();
     const closed = new BrokerError('draining', 'the bus is closed');
@@ -94,7 +94,6 @@ class NatsBus implements Bus {
     this.#lines.close();
     this.#services.clear();
     this.#subscription.unsubscribe();
-    await Promise.resolve();
   }
 
   /** Calls and streams share the numbers. Throws when the bus is closed. */

@@ -21,9 +21,13 @@ export class PeerWindow {
     this.#clock = clock;
   }
 
+  get hasRoom(): boolean {
+    return this.#slices < this.#window.size;
+  }
+
   /** Calls `send`, which sends so many bytes, when there is room; callers keep their order. */
   pass<T>(bytes: number, send: () => Promise<T>): Promise<T> {
-    if (this.#slices < this.#window.size) return this.#send(bytes, send);
+    if (this.hasRoom) return this.#send(bytes, send);
     return new Promise((resolve) => this.#waiting.push(() => resolve(this.#send(bytes, send))));
   }
 
@@ -40,7 +44,7 @@ export class PeerWindow {
     const sentAt = this.#clock.now();
     const arrived = (): void => {
       this.#window.answered(this.#clock.now() - sentAt, this.#slices--);
-      while (this.#slices < this.#window.size && this.#waiting.length > 0) this.#waiting.shift()?.();
+      while (this.hasRoom && this.#waiting.length > 0) this.#waiting.shift()?.();
     };
     this.#ping().then(arrived, arrived);
   }

@@ -27,7 +27,8 @@ export function fillArrival(a: MutableArrival, queue: Queue, message: OutgoingMe
   const { family } = queue;
   const { settings } = family;
   const policy = message.policy;
-  const delayMs = policy?.delayMs ?? 0;
+  const asked = policy?.delayMs ?? 0;
+  const delayMs = asked > 0 && queue.isOrdered ? Math.min(asked, settings.orderedDelayMsMax ?? asked) : asked;
   a.queue = queue.id;
   a.sequence = family.nextSequence++;
   a.enqueuedAt = now;

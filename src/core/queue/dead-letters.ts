@@ -24,6 +24,8 @@ export class DeadLetters {
   readonly #mover: Mover;
   readonly #underWay: LettersUnderWay;
   readonly #routes: LetterRoutes;
+  /** Of each queue the last letter whose body is waited for: later ones leave behind it, also those that are in memory. */
+  readonly #reads = new Map<Queue, Promise<Uint8Array>>();
 
   constructor(
     core: CoreContext,
@@ -107,9 +109,17 @@ export class DeadLetters {
 
   #sendBy(route: string, queue: Queue, slot: number, reason: DeadLetterReason): Promise<void> | undefined {
     this.#core.queues.pick(queue, slot);
-    const body = this.#bodies.peek(slot);
+    const before = this.#reads.get(queue);
+    const body = before === undefined ? this.#bodies.peek(slot) : undefined;
     if (body !== undefined) return this.#routes.send({ queue, slot }, { route, reason, body });
-    return this.#bodies.read(slot).then(
+    const next = (): Promise<Uint8Array> => this.#bodies.read(slot);
+    const reading = before?.then(next, next) ?? next();
+    const forget = (): void => {
+      if (this.#reads.get(queue) === reading) this.#reads.delete(queue);
+    };
+    this.#reads.set(queue, reading);
+    reading.then(forget, forget);
+    return reading.then(
       (read) => this.#routes.send({ queue, slot }, { route, reason, body: read }),
       (caught: unknown) => {
         this.#core.log.error('a dead letter could not be read; it is tried again', {

@@ -52,6 +52,26 @@ async function take(queue: string, channel = 1): Promise<number> {
 
 const passive = (queue: string): Promise<string> => raw.declare(queue, { passive: true });
 
+it('dead letters keep their order when the bodies of the first have to be read', async () => {
+  await raw.close();
+  await server.stop();
+  await start(2_000);
+  await raw.declare('dead', { durable: true });
+  await raw.declare('other', { durable: true });
+  await raw.declare('q', { durable: true, ...toDead({ 'x-message-ttl': 1_000 }) });
+  await raw.call(1, 'confirm.select', { nowait: false });
+  for (const [queue, body] of [
+    ['q', 'cold'],
+    ['other', 'x'.repeat(3_000)],
+    ['q', 'warm'],
+  ] as const) {
+    raw.publish(queue, body, { properties: { deliveryMode: 2 } });
+    await raw.answer();
+  }
+  clock.advance(1_100);
+  expect([await got('dead'), await got('dead')]).toEqual(['cold', 'warm']);
+});
+
 describe.each([
   { durable: true, kind: 'durable queues' },
   { durable: false, kind: 'transient queues' },

@@ -272,6 +272,23 @@ describe('x-delay to a stream', () => {
     expect(server.broker.queues('')).toEqual([]);
   });
 
+  it('takes a queue over that somebody made under the name of its place to wait in', async () => {
+    const channel = `${LOG}:delayed` as ChannelName;
+    await raw.call(1, 'queue.delete', {
+      ticket: 0,
+      queue: 's',
+      ifUnused: false,
+      ifEmpty: false,
+      nowait: false,
+    });
+    await server.broker.change([{ do: 'create-queue', channel }]);
+    await raw.declare('s', stream());
+    await fill([]);
+    await delay('a', 1_000);
+    clock.advance(1_100);
+    expect(await read(server.port, first)).toEqual(['a']);
+  });
+
   it('refuses while the place to wait in is missing, which a start makes anew', async () => {
     const channel = `${LOG}:delayed` as ChannelName;
     await server.broker.change([{ do: 'delete-queue', channel }]);

@@ -6,7 +6,7 @@ import type { QueueSettings } from '../../../core/queue/types.js';
 import type { Change } from '../../../core/registry/types.js';
 import { queueSettings, streamSettings } from '../mapping/queue-arguments.js';
 import type { FieldTable } from '../wire/field-table.js';
-import { delayQueueCreation, delayQueueOf } from './stream-delays.js';
+import { delayQueueChanges, delayQueueOf } from './stream-delays.js';
 import type { Queue, QueueDefinition, QueueType } from './types.js';
 
 /** What arguments and policies decide; the rest of a channel's settings is left as it is. */
@@ -29,6 +29,7 @@ function logSettingsOf(vhost: string, name: string, effective: FieldTable): Part
 
 /** Makes the channel behind a queue, a stream's log or a queue channel, unless it is there. */
 export function creationOf(
+  broker: Broker,
   vhost: string,
   queue: QueueDefinition,
   of: { readonly type: QueueType; readonly effective: FieldTable },
@@ -36,7 +37,7 @@ export function creationOf(
   const { name, channel } = queue;
   if (of.type === 'stream') {
     const settings = logSettingsOf(vhost, name, of.effective);
-    return [{ do: 'create-log', channel, settings, ifMissing: true }, delayQueueCreation(channel)];
+    return [{ do: 'create-log', channel, settings, ifMissing: true }, ...delayQueueChanges(broker, channel)];
   }
   const settings = { ...settingsOf(vhost, name, of.effective), durable: isDurable(queue) };
   return [{ do: 'create-queue', channel, settings, ifMissing: true }];

@@ -1,3 +1,5 @@
+import { isDeepStrictEqual } from 'node:util';
+import type { Broker } from '../../../core/broker-api.js';
 import { channelName, type ChannelName } from '../../../core/channel-name.js';
 import type { OutgoingMessage } from '../../../core/message.js';
 import type { DeadLetterRouter } from '../../../core/queue/types.js';
@@ -19,9 +21,16 @@ export function delayQueueOf(stream: ChannelName): ChannelName {
   return `${stream}:delayed` as ChannelName;
 }
 
-export function delayQueueCreation(stream: ChannelName): Change {
-  const deadLetter = { target: { route: `${DUE_SCHEME}:${stream}` }, reasons: ['expired' as const] };
-  return { do: 'create-queue', channel: delayQueueOf(stream), settings: { deadLetter }, ifMissing: true };
+/** What makes it, or gives a queue of that name its route; nothing when it is as it should be. */
+export function delayQueueChanges(broker: Broker, stream: ChannelName): readonly Change[] {
+  const channel = delayQueueOf(stream);
+  const route = `${DUE_SCHEME}:${stream}`;
+  const settings = { deadLetter: { target: { route }, reasons: ['expired' as const] } };
+  const found = broker.queueStats(channel)?.settings;
+  if (found === undefined) return [{ do: 'create-queue', channel, settings, ifMissing: true }];
+  return isDeepStrictEqual(found.deadLetter, settings.deadLetter)
+    ? []
+    : [{ do: 'update-queue', channel, settings }];
 }
 
 /** A message for a stream as it is to be sent. */

@@ -27,7 +27,7 @@ import {
   resourceKey,
   VHOST_KIND,
 } from './records.js';
-import { delayQueueCreation, delayQueueOf } from './stream-delays.js';
+import { delayQueueChanges } from './stream-delays.js';
 import type { Binding, Exchange, ExchangeDefinition, Queue, QueueDefinition } from './types.js';
 import { Vhost } from './vhost.js';
 
@@ -88,10 +88,13 @@ export class Topology {
 
   /** Gives a delay queue to each stream that has none: it is of an older store, or somebody deleted it by its channel's name. */
   async completeStreams(): Promise<void> {
-    for (const { type, channel } of this.vhosts.flatMap((vhost) => [...vhost.queues.values()])) {
-      if (type === 'stream' && this.#broker.queueStats(delayQueueOf(channel)) === undefined)
-        await this.#broker.change([delayQueueCreation(channel)]);
-    }
+    const streams = this.vhosts
+      .flatMap((vhost) => [...vhost.queues.values()])
+      .filter(({ type }) => type === 'stream');
+    const lacking = streams
+      .map(({ channel }) => delayQueueChanges(this.#broker, channel))
+      .filter((changes) => changes.length > 0);
+    await Promise.all(lacking.map((changes) => this.#broker.change(changes)));
   }
 
   stop(): void {
@@ -178,7 +181,7 @@ export class Topology {
 
   async #makeQueue(vhost: Vhost, definition: QueueDefinition): Promise<Queue> {
     const made = vhost.resolve(definition);
-    const changes = [...creationOf(vhost.name, definition, made)];
+    const changes = [...creationOf(this.#broker, vhost.name, definition, made)];
     if (isDurable(definition)) {
       const key = resourceKey(vhost.name, definition.name);
       changes.push({ do: 'put', kind: QUEUE_KIND, key, value: queueRecord(vhost.name, definition) });
