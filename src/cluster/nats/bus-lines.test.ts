@@ -36,7 +36,12 @@ class Way {
       this.served.push(served);
       await new Promise<void>((resolve) => this.#ends.push(resolve));
     };
-    return new BusLines(new FrameSender(nc, self, 'p'), () => ({ stream }), this.clock);
+    return new BusLines(
+      new FrameSender(nc, self, 'p'),
+      () => ({ stream }),
+      this.clock,
+      () => Promise.resolve(),
+    );
   }
 
   /** Opens a stream from a to b; both its ends. */
