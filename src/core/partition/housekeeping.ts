@@ -43,6 +43,8 @@ export class Housekeeping {
   readonly #blanks: Uint8Array[] = [];
   #running: Promise<void> | undefined;
   #checkpointAt: number;
+  /** Where the journal stood when that one was begun: counted from there, the turns that it took put the next one no further away. */
+  #begunAt: number;
   #checkpointBytes = 0;
   #failedAt = -Infinity;
   #roomAgainAt = -Infinity;
@@ -55,6 +57,7 @@ export class Housekeeping {
     this.#changes = changes;
     this.#sparse = new SparseExtents(state);
     this.#checkpointAt = checkpointAt;
+    this.#begunAt = checkpointAt;
   }
 
   /** Called after each committed group: starts a checkpoint when enough was written since the last. */
@@ -62,7 +65,7 @@ export class Housekeeping {
     const { journal, limits, clock } = this.#state.core;
     if (this.#running !== undefined || this.#state.logs.rewinds.active > 0) return;
     const due = Math.max(limits.checkpointEveryBytes, this.#checkpointBytes * CHECKPOINT_SPACING);
-    if (journal.position - this.#checkpointAt < due || clock.now() < this.#failedAt + RETRY_AFTER_MS) return;
+    if (journal.position - this.#begunAt < due || clock.now() < this.#failedAt + RETRY_AFTER_MS) return;
     void this.run();
   }
 
@@ -117,6 +120,7 @@ export class Housekeeping {
 
   async #checkpoint(): Promise<boolean> {
     const { pipeline, journal, queues } = this.#state.core;
+    const begunAt = journal.position;
     while (this.#blanks.length + CHUNKS_PER_TURN < queues.table.chunks.length) {
       for (let i = 0; i < CHUNKS_PER_TURN; i++) this.#blanks.push(blankChunk());
       await nextTurn();
@@ -132,6 +136,7 @@ export class Housekeeping {
     await journal.flush();
     await journal.writeCheckpoint(position, parts);
     this.#checkpointAt = position;
+    this.#begunAt = begunAt;
     this.#checkpointBytes = parts.reduce((sum, part) => sum + part.length, 0);
     this.checkpoints++;
     this.#discard();

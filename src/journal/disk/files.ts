@@ -57,17 +57,12 @@ export async function writeWhole(
   try {
     await file.truncate(0);
     let offset = 0;
-    let synced = 0;
-    for (const part of parts) {
-      for (let at = 0; at < part.byteLength; at += STEP_BYTES) {
-        const step = part.subarray(at, at + STEP_BYTES);
-        await writeAt(file, step, offset);
-        offset += step.byteLength;
-        if (offset - synced >= UNSYNCED_BYTES_MAX) {
-          await syncFile(file);
-          synced = offset;
-        }
-      }
+    for (const { buffers, bytes } of runsOf(parts)) {
+      if (offset > 0) await syncFile(file);
+      await new Promise<void>((resolve, reject) => {
+        file.write(buffers, offset, false, (error) => (error === null ? resolve() : reject(error)));
+      });
+      offset += bytes;
     }
     await syncFile(file);
   } finally {
@@ -87,4 +82,20 @@ export function syncFile(file: StoreFile): Promise<void> {
   return new Promise((resolve, reject) => {
     file.sync((error) => (error === null ? resolve() : reject(error)));
   });
+}
+
+/** What is written between two syncs, as one write: under load each trip to the thread pool takes a whole turn of the event loop. */
+function* runsOf(parts: Iterable<Uint8Array>): Iterable<{ buffers: Uint8Array[]; bytes: number }> {
+  let run = { buffers: new Array<Uint8Array>(), bytes: 0 };
+  for (const part of parts) {
+    for (let at = 0; at < part.byteLength; at += STEP_BYTES) {
+      const step = part.subarray(at, at + STEP_BYTES);
+      run.buffers.push(step);
+      run.bytes += step.byteLength;
+      if (run.bytes < UNSYNCED_BYTES_MAX) continue;
+      yield run;
+      run = { buffers: [], bytes: 0 };
+    }
+  }
+  if (run.bytes > 0) yield run;
 }
