@@ -82,6 +82,13 @@ export function urlOf(running: RunningBroker, name: string): string {
   return `http://${host}:${port}`;
 }
 
+/** The metrics of the channels: in a cluster each node has its own, and these are the owner's. */
+export async function metricsOf(
+  running: RunningBroker & { readonly owner?: RunningBroker },
+): Promise<string> {
+  return (await fetch(`${urlOf(running.owner ?? running, 'api')}/metrics`)).text();
+}
+
 function merged<T>(below: T, above: T): T {
   if (!isGroup(below) || !isGroup(above)) return above === undefined ? below : above;
   const keys = new Set([...Object.keys(below), ...Object.keys(above)]);

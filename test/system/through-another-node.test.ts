@@ -9,6 +9,7 @@ const root = join(import.meta.dirname, '../..');
 const SUITES = [
   'test/cross/any-to-any.test.ts',
   'test/interop/security/tls.test.ts',
+  'test/interop/security/access-api.test.ts',
   'test/interop/aws/sqs-sdk.test.ts',
   'test/interop/gcp/exactly-once.test.ts',
   'test/interop/amqp/transactions.test.ts',

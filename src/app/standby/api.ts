@@ -100,6 +100,8 @@ export class StandbyApi {
     });
     upstream.once('response', (answer) => {
       response.writeHead(answer.statusCode ?? 502, endToEnd(answer.headers));
+      // A stream of events may have nothing to say for long, and its reader waits to hear that it listens.
+      response.flushHeaders();
       answer.pipe(response);
       answer.on('error', () => response.destroy());
     });

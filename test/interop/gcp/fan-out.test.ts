@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { startServer, urlOf } from '../../support/server.js';
+import { metricsOf, startServer } from '../../support/server.js';
 import { connectClients, subscriptionName, topicName } from './clients.js';
 
 const SUBSCRIPTIONS = 10;
@@ -13,7 +13,7 @@ describe('a topic with ten subscriptions', () => {
     const server = await startServer({ connectors: ['gcp'] });
     const clients = connectClients(server.address('gcp').port);
     const written = async (): Promise<number> => {
-      const text = await (await fetch(`${urlOf(server, 'api')}/metrics`)).text();
+      const text = await metricsOf(server);
       return Number(/^\w*journal_appended_bytes\S* (\d+)$/m.exec(text)?.[1]);
     };
     const topic = topicName('wide');

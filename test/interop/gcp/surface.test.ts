@@ -5,7 +5,7 @@ import { REST_ROUTES } from '../../../src/connectors/gcp/rest/routes.js';
 import { IAMPolicy } from '../../../src/connectors/gcp/wire/gen/google/iam/v1/iam_policy_pb.js';
 import { Publisher, Subscriber } from '../../../src/connectors/gcp/wire/gen/google/pubsub/v1/pubsub_pb.js';
 import { SchemaService } from '../../../src/connectors/gcp/wire/gen/google/pubsub/v1/schema_pb.js';
-import { urlOf, useServer } from '../../support/server.js';
+import { metricsOf, urlOf, useServer } from '../../support/server.js';
 import { connectClients, eventually, subscriptionName, topicName, type Clients } from './clients.js';
 
 const SERVICES: readonly DescService[] = [Publisher, Subscriber, SchemaService, IAMPolicy];
@@ -79,7 +79,7 @@ describe('the API', () => {
 
   it('has its metrics by the documented names', async () => {
     await fetch(`${urlOf(server(), 'gcp')}/v1/projects/p/topics/counted`, { method: 'PUT' });
-    const text = await (await fetch(`${urlOf(server(), 'api')}/metrics`)).text();
+    const text = await metricsOf(server());
     for (const name of [
       'topics',
       'subscriptions',
