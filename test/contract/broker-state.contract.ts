@@ -9,12 +9,17 @@ export function stateContract(f: Fixture): void {
       message(body, { channel, policy: { delayMs: 60_000 } });
     await f.create(queue, { subChannelMarks: ['.g.'] });
     await f.broker.send([delayed('before'), delayed('unordered', queue)]);
-    await f.broker.change([{ do: 'update-queue', channel: queue, settings: { orderedDelayMsMax: 5_000 } }]);
-    await f.broker.send([delayed('after')]);
+    await Promise.all([
+      f.broker.change([{ do: 'update-queue', channel: queue, settings: { orderedDelayMsMax: 5_000 } }]),
+      f.broker.send([delayed('meanwhile')]),
+    ]);
+    expect(await f.broker.send([delayed('after')])).toMatchObject([
+      { delayedTo: f.harness.clock.now() + 5_000 },
+    ]);
     f.broker = await f.harness.crash();
     expect(await f.receive()).toEqual([]);
     f.harness.clock.advance(5_100);
-    expect((await f.receive()).map(text)).toEqual(['before', 'after']);
+    expect((await f.receive()).map(text)).toEqual(['before', 'meanwhile', 'after']);
   });
 
   describe('logs', () => {

@@ -1,4 +1,4 @@
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { ManualClock } from '../../../src/base/clock.js';
 import type { ChannelName } from '../../../src/core/channel-name.js';
 import { MemoryJournal } from '../../../src/journal/memory/index.js';
@@ -39,6 +39,9 @@ async function fill(bodies: readonly string[]): Promise<void> {
     expect(await raw.answer()).toMatch(/^basic\.ack/);
   }
 }
+
+const deleteStream = () =>
+  raw.call(1, 'queue.delete', { ticket: 0, queue: 's', ifUnused: false, ifEmpty: false, nowait: false });
 
 const bodiesOf = (answers: readonly string[]): readonly string[] =>
   answers.map((answer) => /"([^"]*)"/.exec(answer)?.[1] ?? answer);
@@ -88,13 +91,7 @@ describe('a stream', () => {
     clock.advance(3_700_000);
     await fill(['new']);
     expect(await read(server.port, offset(text('first')))).toEqual(['new']);
-    await raw.call(1, 'queue.delete', {
-      ticket: 0,
-      queue: 's',
-      ifUnused: false,
-      ifEmpty: false,
-      nowait: false,
-    });
+    await deleteStream();
     expect(server.broker.logStats(LOG)).toBeUndefined();
     await raw.declare('s', stream({ 'x-max-length-bytes': 1_000 }));
     await fill(['x'.repeat(60).padEnd(990, '.'), 'kept']);
@@ -140,13 +137,7 @@ describe('a stream', () => {
     const reader = await RawAmqp.open(server.port);
     await reader.call(1, 'basic.qos', { prefetchSize: 0, prefetchCount: 5, global: false });
     await reader.consume('s', 't');
-    await raw.call(1, 'queue.delete', {
-      ticket: 0,
-      queue: 's',
-      ifUnused: false,
-      ifEmpty: false,
-      nowait: false,
-    });
+    await deleteStream();
     expect(await reader.answer()).toBe('basic.cancel t true');
     raw.publish('s', 'nowhere', { mandatory: true });
     expect(await raw.answer()).toMatch(/^basic\.return 312 NO_ROUTE/);
@@ -259,28 +250,23 @@ describe('x-delay to a stream', () => {
     ]);
   });
 
+  it('syncs what waits whatever its delivery mode, as the stream itself would', async () => {
+    await fill([]);
+    const append = vi.spyOn(server.journal, 'append');
+    await delay('transient', 1_000);
+    expect(append.mock.calls.map(([, forced]) => forced)).toEqual([true]);
+  });
+
   it('leaves nothing behind a stream that is deleted', async () => {
     await fill([]);
     await delay('a', 1_000);
-    await raw.call(1, 'queue.delete', {
-      ticket: 0,
-      queue: 's',
-      ifUnused: false,
-      ifEmpty: false,
-      nowait: false,
-    });
+    await deleteStream();
     expect(server.broker.queues('')).toEqual([]);
   });
 
   it('takes a queue over that somebody made under the name of its place to wait in', async () => {
     const channel = `${LOG}:delayed` as ChannelName;
-    await raw.call(1, 'queue.delete', {
-      ticket: 0,
-      queue: 's',
-      ifUnused: false,
-      ifEmpty: false,
-      nowait: false,
-    });
+    await deleteStream();
     await server.broker.change([{ do: 'create-queue', channel }]);
     await raw.declare('s', stream());
     await fill([]);
