@@ -11,7 +11,8 @@ export function stateContract(f: Fixture): void {
     await f.broker.send([delayed('before'), delayed('unordered', queue)]);
     await Promise.all([
       f.broker.change([{ do: 'update-queue', channel: queue, settings: { orderedDelayMsMax: 5_000 } }]),
-      f.broker.send([delayed('meanwhile')]),
+      // Behind the change's entry, which is written in a microtask, and before it takes effect.
+      Promise.resolve().then(() => f.broker.send([delayed('meanwhile')])),
     ]);
     expect(await f.broker.send([delayed('after')])).toMatchObject([
       { delayedTo: f.harness.clock.now() + 5_000 },
