@@ -1,3 +1,5 @@
+import type { NodeStream } from '../core/ports/placement.js';
+
 /** A member of the cluster. */
 export interface Member {
   readonly id: string;
@@ -37,14 +39,7 @@ export interface Coordinator {
 }
 
 /** A credit-controlled stream between nodes. */
-export interface BusStream {
-  /** Resolves when the peer has credit for it. */
-  write(chunk: Uint8Array): Promise<void>;
-  read(): Promise<Uint8Array | undefined>;
-  end(): void;
-  /** Ends both directions at once: the peer's `read` and `write` reject. What was written and is under way may be lost. */
-  abort(): void;
-}
+export type BusStream = NodeStream;
 
 /** Node-to-node calls. `service` is a name registered with `serve` on the peer. */
 export interface Bus {

@@ -42,6 +42,10 @@ export interface Alias {
  * What connectors know of the broker. Channel names may be aliases everywhere; results carry the real channel.
  * Methods reject with BrokerError: `not-found` for a missing channel, `invalid-argument`, `unavailable` when space or
  * memory is short (sends only) and `draining` at shutdown.
+ *
+ * In a cluster with several partitions `remembers`, `holds`, `sequenceAt`, `copiesLeft` and `rewind` are answered by the channel's owner
+ * only (see `Placement`), and are `unavailable` elsewhere. There `consume` and `subscribe` tell all refusals but `not-found` later: by
+ * `onCancel` and `next`.
  */
 export interface Broker {
   // Queues ---------------------------------------------------------------------------------------------------
@@ -66,6 +70,11 @@ export interface Broker {
    * ended before. Also when that takes too long or fails. Undefined, mostly: there are none.
    */
   lettersInto(channel: ChannelName): Promise<void> | undefined;
+  /**
+   * Resolves when `queueStats` and `logStats` of these names say what holds now; undefined when they do anyway, as always on one
+   * machine. Of a channel that another node owns they give exact settings, and the counts that were asked for last (at first: none).
+   */
+  refresh(channels: readonly ChannelName[]): Promise<void> | undefined;
   queueStats(channel: ChannelName): QueueStats | undefined;
   /** Queues (no sub-channels) whose name begins with `prefix`, by name. */
   queues(prefix: string): readonly ChannelName[];

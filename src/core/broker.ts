@@ -31,6 +31,7 @@ import { Recovery } from './partition/recovery.js';
 import { RecordType, visitRecords } from './partition/records.js';
 import type { Journal } from './ports/journal.js';
 import { NO_PEERS, type LivePeers } from './ports/live-peers.js';
+import type { Neighbours } from './ports/neighbours.js';
 import { notOwner, UNCONTESTED, type Tenure } from './ports/tenure.js';
 import { ChannelIds } from './queue/channels.js';
 import type { Family } from './queue/family.js';
@@ -70,6 +71,8 @@ export interface BrokerOptions {
   readonly peers?: LivePeers;
   /** While it is not held nothing is answered from memory. Default: nobody else has the journal. */
   readonly tenure?: Tenure;
+  /** The other partitions. Default: this one has all channels. */
+  readonly neighbours?: Neighbours;
   /** Asked at the close: whether a last checkpoint is written. Default: yes. No, when somebody waits who has the state already. */
   readonly lastCheckpoint?: () => boolean;
 }
@@ -293,6 +296,10 @@ class LocalBroker implements OpenBroker {
 
   lettersInto(channel: ChannelName): Promise<void> | undefined {
     return this.#queues.lettersInto(channel);
+  }
+
+  refresh(): undefined {
+    return undefined;
   }
 
   queueStats(channel: ChannelName): QueueStats | undefined {

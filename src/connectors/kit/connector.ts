@@ -1,6 +1,7 @@
 import type { Socket } from 'node:net';
 import type { Gatekeeper } from '../../core/access/gatekeeper.js';
 import type { Broker } from '../../core/broker-api.js';
+import type { Placement } from '../../core/ports/placement.js';
 import type { Clock } from '../../base/clock.js';
 import type { IdSource } from '../../base/ids.js';
 import type { Log } from '../../base/log.js';
@@ -42,6 +43,11 @@ export interface Connector {
   readonly name: string;
   /** Restores what it keeps in the registry, then listens. Resolves when every port is bound. */
   start(): Promise<readonly Address[]>;
+  /**
+   * With a `placement` only, once, after `start`: this node is home from now on, until it stops. Begins the work that one node does
+   * for all. Without a placement `start` does that.
+   */
+  lead?(): Promise<void>;
   /** Serves a connection that another node accepted on its listener of that name, behind its TLS. Unknown names are closed. */
   admit(listener: string, socket: Socket): void;
   /** Stops accepting, tells peers, lets running calls end; resolves at the latest after `graceMs`. */
@@ -55,6 +61,8 @@ export interface Connector {
 export interface ConnectorContext {
   /** For the connector's own work; what its clients ask for goes to the broker that `gate` has for them. */
   readonly broker: Broker;
+  /** Absent: this node has all channels. Else the connector runs on every node of a cluster. */
+  readonly placement?: Placement | undefined;
   readonly gate: Gatekeeper;
   readonly identity: Identity;
   /** Absent: listeners speak in the clear. */

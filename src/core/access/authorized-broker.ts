@@ -156,6 +156,10 @@ export class AuthorizedBroker implements Broker {
     return this.#broker.lettersInto(channel);
   }
 
+  refresh(channels: readonly ChannelName[]): Promise<void> | undefined {
+    return this.#broker.refresh(channels);
+  }
+
   queueStats(channel: ChannelName): QueueStats | undefined {
     this.#requireSight('queue', channel);
     return this.#broker.queueStats(channel);

@@ -152,6 +152,12 @@ export interface SendOptions {
    * A crash in between takes back what somebody had seen; a disk that fails does not: they are written again until it takes them.
    */
   readonly early?: boolean;
+  /**
+   * The batch stays one entry also when its queues lie in several partitions, as it does with `allOrNothing`, `acks` or `append`; else
+   * each partition stores its part. That entry is written where the acks are, else the events, else the first message, and holds what is
+   * for other partitions in its outbox. The outcomes of those messages have the sequence 0, and say only that their queues exist.
+   */
+  readonly together?: boolean;
 }
 
 /** `disk`: the journal is full, fails or does not keep up. `memory`: the watermark is passed. */

@@ -1,5 +1,6 @@
 import type { ChannelName } from '../channel-name.js';
 import type { LogSettings } from '../log/types.js';
+import type { Site } from '../ports/placement.js';
 import type { QueueSettings } from '../queue/types.js';
 
 /** A connector's own resource (an SQS queue, a topic, an exchange): JSON value under a kind and key, with a version. */
@@ -27,6 +28,8 @@ export type Change =
       readonly channel: ChannelName;
       readonly settings?: Partial<QueueSettings>;
       readonly ifMissing?: boolean;
+      /** In a cluster with several partitions: which one it is to share. Absent: one of the emptiest. */
+      readonly at?: Site;
     }
   | { readonly do: 'update-queue'; readonly channel: ChannelName; readonly settings: Partial<QueueSettings> }
   /**
@@ -39,6 +42,7 @@ export type Change =
       readonly channel: ChannelName;
       readonly settings?: Partial<LogSettings>;
       readonly ifMissing?: boolean;
+      readonly at?: Site;
     }
   | { readonly do: 'update-log'; readonly channel: ChannelName; readonly settings: Partial<LogSettings> }
   | { readonly do: 'delete-log'; readonly channel: ChannelName }

@@ -1,5 +1,5 @@
 import * as v from 'valibot';
-import { setting, textSetting, wholeSetting } from '../../connectors/kit/shapes/settings.js';
+import { setting, switchSetting, textSetting, wholeSetting } from '../../connectors/kit/shapes/settings.js';
 import { filledText, textLike } from '../../connectors/kit/shapes/shapes.js';
 
 export const natsSettings = v.object({
@@ -18,6 +18,12 @@ export const natsSettings = v.object({
     3,
     'Copies of everything, for streams that do not exist yet. 1 loses messages with its server.',
   ),
+  partitions: wholeSetting(
+    [1, 256],
+    16,
+    'Journals that the channels are spread over, each with one owner; the same on all nodes. It may be raised, never lowered. With 1 one node does all the work.',
+  ),
+  gateway: switchSetting('This node serves clients and owns no partition. Needs more than one partition.'),
   maxBytes: wholeSetting(
     [0],
     0,
