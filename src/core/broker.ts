@@ -86,6 +86,8 @@ export interface BrokerFigures {
   readonly subChannels: number;
   readonly logs: number;
   readonly messages: number;
+  /** Letters that wait in the outboxes for other partitions. */
+  readonly letters: number;
   readonly memoryBytes: number;
   /** Bytes that messages and events refer to: what several share counts once for each. */
   readonly liveBytes: number;
@@ -98,6 +100,12 @@ export interface BrokerFigures {
 /** A broker with its life: connectors see `Broker` only. */
 export interface OpenBroker extends Broker {
   figures(): BrokerFigures;
+  /** That of `figures`, for whoever asks with every send. */
+  readonly memoryBytes: number;
+  /** Stores what the outbox of a partition has for this one, each letter once however often it comes. Resolves when they are durable. */
+  acceptLetters(letters: Uint8Array): Promise<void>;
+  /** Resolves when the letters that wait here now are at their partitions; also when that takes too long. Undefined: there are none. */
+  lettersDelivered(): Promise<void> | undefined;
   /** Refuses new messages and ends waits; what is under way goes on. */
   drain(): void;
   /** Writes a checkpoint now. */
@@ -394,12 +402,25 @@ class LocalBroker implements OpenBroker {
       subChannels: queues.byId.size - families,
       logs: this.#logs.byId.size,
       messages: queues.table.used,
+      letters: 0,
       memoryBytes: this.#queues.admission.memoryBytes,
       liveBytes: queues.live.total,
       checkpoints: this.#housekeeping?.checkpoints ?? 0,
       cleanedBytes: this.#housekeeping?.cleanedBytes ?? 0,
       shortage: this.#queues.admission.shortage(),
     };
+  }
+
+  get memoryBytes(): number {
+    return this.#queues.admission.memoryBytes;
+  }
+
+  acceptLetters(): Promise<void> {
+    return Promise.reject(new BrokerError('precondition', 'this broker has no neighbours'));
+  }
+
+  lettersDelivered(): Promise<void> | undefined {
+    return undefined;
   }
 
   #families(): Set<Family> {
