@@ -1,0 +1,81 @@
+import type { GrpcStatus } from '../grpc-status.js';
+import type { CallMetadata, StreamCallEvent } from '../grpc/handlers.js';
+import { Inbox } from './inbox.js';
+import type { Bidi } from './methods.js';
+
+/** A stream of requests that is held until it is known who serves it. */
+export class HeldCall implements Bidi {
+  readonly #call: Bidi;
+  readonly #inbox: Inbox;
+  /** Resolves with the first request; with undefined when there will be none. */
+  readonly first: Promise<unknown>;
+
+  constructor(call: Bidi, refusal: (caught: unknown) => GrpcStatus) {
+    this.#call = call;
+    const inbox = new Inbox(
+      () => {
+        if (inbox.isEmpty) call.resume();
+      },
+      (caught) => this.fail(refusal(caught)),
+    );
+    this.#inbox = inbox;
+    this.first = new Promise((resolve) => {
+      call.on('data', (request) => {
+        resolve(request);
+        inbox.push(request);
+        if (!inbox.isEmpty) call.pause();
+      });
+      call.on('end', () => {
+        resolve(undefined);
+        inbox.halfClose();
+      });
+      for (const event of ['cancelled', 'close'] as const) {
+        call.on(event, () => {
+          resolve(undefined);
+          inbox.shut();
+        });
+      }
+    });
+  }
+
+  get metadata(): CallMetadata {
+    return this.#call.metadata;
+  }
+
+  /** Hands on what was held, to those who listen now. */
+  release(): void {
+    this.#inbox.open();
+  }
+
+  on(event: StreamCallEvent | 'data', listener: (request: unknown) => void): void {
+    if (event === 'data' || event === 'end') this.#inbox.on(event, listener);
+    else this.#call.on(event, listener as () => void);
+  }
+
+  write(message: unknown, accepted?: () => void): boolean {
+    return this.#call.write(message, accepted);
+  }
+
+  end(): void {
+    this.#inbox.shut();
+    this.#call.end();
+  }
+
+  fail(status: GrpcStatus): void {
+    this.#inbox.shut();
+    this.#call.fail(status);
+  }
+
+  cut(status: GrpcStatus): void {
+    this.#inbox.shut();
+    this.#call.cut(status);
+  }
+
+  pause(): void {
+    this.#inbox.pause();
+  }
+
+  resume(): void {
+    this.#inbox.resume();
+  }
+}

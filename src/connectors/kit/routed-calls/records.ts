@@ -1,0 +1,115 @@
+import type { Site } from '../../../core/ports/placement.js';
+import type { GrpcStatus, StatusCode } from '../grpc-status.js';
+import type { CallMetadata } from '../grpc/handlers.js';
+
+/* What two nodes tell each other of a call: records of a kind, a length and that many bytes. */
+
+export const Kind = {
+  /** To the server, first: a `Head`. */
+  head: 1,
+  /** A request or a response, by the method's codec. */
+  message: 2,
+  /** The sender's side is done: the client sends nothing more, or the handler ended with OK. */
+  end: 3,
+  /** From the server: the handler ended with a status. */
+  status: 4,
+  /** So many more of the peer's messages were taken: by the handler, or by the client's connection. */
+  taken: 5,
+} as const;
+
+export const RECORD_HEAD_BYTES = 5;
+export const NO_BYTES: Uint8Array = new Uint8Array(0);
+
+export interface Head {
+  readonly path: string;
+  readonly site: Site;
+  readonly peerName?: string | undefined;
+  readonly fields: Readonly<Record<string, string | undefined>>;
+}
+
+export interface CallRecord {
+  readonly kind: number;
+  readonly bytes: Buffer;
+}
+
+export function recordHead(kind: number, length: number): Buffer {
+  const head = Buffer.allocUnsafe(RECORD_HEAD_BYTES);
+  head[0] = kind;
+  head.writeUInt32LE(length, 1);
+  return head;
+}
+
+/** Records as one body. */
+export function joinRecords(...records: readonly (readonly [kind: number, bytes: Uint8Array])[]): Buffer {
+  return Buffer.concat(records.flatMap(([kind, bytes]) => [recordHead(kind, bytes.length), bytes]));
+}
+
+/** Finds the records in chunks that were cut anywhere. */
+export class RecordReader {
+  #pieces: Uint8Array[] = [];
+  #heldBytes = 0;
+  #neededBytes = RECORD_HEAD_BYTES;
+
+  push(chunk: Uint8Array): CallRecord[] {
+    this.#pieces.push(chunk);
+    this.#heldBytes += chunk.length;
+    if (this.#heldBytes < this.#neededBytes) return [];
+    let rest =
+      this.#pieces.length === 1
+        ? Buffer.from(chunk.buffer, chunk.byteOffset, chunk.length)
+        : Buffer.concat(this.#pieces);
+    const records: CallRecord[] = [];
+    for (;;) {
+      this.#neededBytes = RECORD_HEAD_BYTES + (rest.length < RECORD_HEAD_BYTES ? 0 : rest.readUInt32LE(1));
+      if (rest.length < this.#neededBytes) break;
+      records.push({ kind: rest.readUInt8(0), bytes: rest.subarray(RECORD_HEAD_BYTES, this.#neededBytes) });
+      rest = rest.subarray(this.#neededBytes);
+    }
+    this.#pieces = rest.length === 0 ? [] : [rest];
+    this.#heldBytes = rest.length;
+    return records;
+  }
+}
+
+export function encodeHead(head: Head): Buffer {
+  return Buffer.from(JSON.stringify(head));
+}
+
+export function decodeHead(bytes: Buffer): Head {
+  return JSON.parse(bytes.toString()) as Head;
+}
+
+export function metadataOf({ peerName, fields }: Head): CallMetadata {
+  return { peerName, get: (name) => (Object.hasOwn(fields, name) ? fields[name] : undefined) };
+}
+
+interface StatusJson {
+  readonly code: StatusCode;
+  readonly details: string;
+  readonly trailers?: readonly (readonly [string, string | { readonly base64: string }])[] | undefined;
+}
+
+export function encodeStatus({ code, details, trailers }: GrpcStatus): Buffer {
+  const json: StatusJson = {
+    code,
+    details,
+    trailers: trailers?.map(([name, value]) => [
+      name,
+      typeof value === 'string' ? value : { base64: Buffer.from(value).toString('base64') },
+    ]),
+  };
+  return Buffer.from(JSON.stringify(json));
+}
+
+export function decodeStatus(bytes: Buffer): GrpcStatus {
+  const { code, details, trailers } = JSON.parse(bytes.toString()) as StatusJson;
+  if (trailers === undefined) return { code, details };
+  return {
+    code,
+    details,
+    trailers: trailers.map(([name, value]) => [
+      name,
+      typeof value === 'string' ? value : Buffer.from(value.base64, 'base64'),
+    ]),
+  };
+}

@@ -1,0 +1,160 @@
+import type { GrpcStatus } from '../grpc-status.js';
+import type { CallMetadata, StreamCallEvent } from '../grpc/handlers.js';
+import { Listeners } from '../grpc/listeners.js';
+import { Inbox } from './inbox.js';
+import type { Bidi, RoutedMethod, Subscription, Unary } from './methods.js';
+import type { RecordStream } from './record-stream.js';
+import { encodeStatus, joinRecords, Kind, type CallRecord } from './records.js';
+import { Window } from './window.js';
+
+/* Calls that another node took, as handlers know them. */
+
+export interface ServedParts {
+  readonly method: RoutedMethod;
+  readonly metadata: CallMetadata;
+  /** The first one. */
+  readonly request: unknown;
+  readonly refusal: (caught: unknown) => GrpcStatus;
+}
+
+export class ServedUnary implements Unary {
+  readonly request: unknown;
+  readonly metadata: CallMetadata;
+  readonly #parts: ServedParts;
+  #answer: ((body: Uint8Array) => void) | undefined;
+  #listeners: readonly (() => void)[] = [];
+
+  constructor(parts: ServedParts, answer: (body: Uint8Array) => void) {
+    this.#parts = parts;
+    this.request = parts.request;
+    this.metadata = parts.metadata;
+    this.#answer = answer;
+  }
+
+  on(_event: 'cancelled', listener: () => void): void {
+    this.#listeners = [...this.#listeners, listener];
+  }
+
+  off(_event: 'cancelled', listener: () => void): void {
+    this.#listeners = this.#listeners.filter((one) => one !== listener);
+  }
+
+  reply(response: unknown): void {
+    try {
+      this.#finish(Kind.message, this.#parts.method.response.encode(response as never));
+    } catch (caught) {
+      this.fail(this.#parts.refusal(caught));
+    }
+  }
+
+  fail(status: GrpcStatus): void {
+    this.#finish(Kind.status, encodeStatus(status));
+  }
+
+  cut(status: GrpcStatus): void {
+    if (this.#answer === undefined) return;
+    this.fail(status);
+    for (const listener of this.#listeners) listener();
+  }
+
+  #finish(kind: number, bytes: Uint8Array): void {
+    this.#answer?.(joinRecords([kind, bytes]));
+    this.#answer = undefined;
+  }
+}
+
+export class ServedStream implements Subscription, Bidi {
+  readonly request: unknown;
+  readonly metadata: CallMetadata;
+  readonly #parts: ServedParts;
+  readonly #records: RecordStream;
+  readonly #listeners = new Listeners<StreamCallEvent>();
+  readonly #inbox: Inbox;
+  readonly #window = new Window();
+  #wasFull = false;
+  #isEnded = false;
+
+  constructor(parts: ServedParts, records: RecordStream) {
+    this.#parts = parts;
+    this.request = parts.request;
+    this.metadata = parts.metadata;
+    this.#records = records;
+    this.#inbox = new Inbox(
+      () => records.took(),
+      (caught) => this.fail(parts.refusal(caught)),
+    );
+    if (parts.method.kind === 'bidi') this.#inbox.push(parts.request);
+  }
+
+  /** Hands on the requests, to those who listen now. */
+  release(): void {
+    this.#inbox.open();
+  }
+
+  take({ kind, bytes }: CallRecord): void {
+    if (kind === Kind.message) this.#inbox.push(this.#parts.method.request.decode(bytes));
+    else if (kind === Kind.end) this.#inbox.halfClose();
+    else {
+      this.#window.taken(bytes);
+      if (!this.#wasFull || this.#window.isFull) return;
+      this.#wasFull = false;
+      this.#listeners.emit('drain');
+    }
+  }
+
+  /** The client's call is over, or the way to it. */
+  closed(): void {
+    if (this.#ends()) this.#listeners.emit('cancelled');
+    this.#listeners.emit('close');
+  }
+
+  on(event: StreamCallEvent | 'data', listener: (request: unknown) => void): void {
+    if (event === 'data' || event === 'end') this.#inbox.on(event, listener);
+    else this.#listeners.add(event, listener as () => void);
+  }
+
+  write(message: unknown, accepted?: () => void): boolean {
+    if (this.#isEnded) return false;
+    let bytes: Uint8Array;
+    try {
+      bytes = this.#parts.method.response.encode(message as never);
+    } catch (caught) {
+      this.fail(this.#parts.refusal(caught));
+      return false;
+    }
+    this.#records.send(Kind.message, bytes);
+    this.#window.sent(bytes, accepted);
+    this.#wasFull ||= this.#window.isFull;
+    return !this.#window.isFull;
+  }
+
+  end(): void {
+    if (this.#ends()) this.#records.send(Kind.end);
+  }
+
+  fail(status: GrpcStatus): void {
+    if (this.#ends()) this.#records.send(Kind.status, encodeStatus(status));
+  }
+
+  cut(status: GrpcStatus): void {
+    if (this.#isEnded) return;
+    this.fail(status);
+    this.#listeners.emit('cancelled');
+  }
+
+  pause(): void {
+    this.#inbox.pause();
+  }
+
+  resume(): void {
+    this.#inbox.resume();
+  }
+
+  /** True the first time. */
+  #ends(): boolean {
+    if (this.#isEnded) return false;
+    this.#isEnded = true;
+    this.#inbox.shut();
+    return true;
+  }
+}
