@@ -1,4 +1,5 @@
 import type { Socket } from 'node:net';
+import type { Placement } from '../../core/ports/placement.js';
 import type { Address, Connector, ConnectorContext, ConnectorStatus } from '../kit/connector.js';
 import { DEFAULT_HTTP_LIMITS, HttpListener } from '../kit/http-listener.js';
 import { Authentication } from './authentication.js';
@@ -32,10 +33,13 @@ export class AwsConnector implements Connector {
   readonly #listener: HttpListener;
   readonly #endpoint: AwsEndpoint;
   readonly #tokens: TokenSweeper;
+  readonly #placement: Placement | undefined;
   #address: Address | undefined;
+  #ending = false;
 
   constructor(context: ConnectorContext, config: AwsConfig) {
     const { broker, gate, clock, ids, log, host, tls } = context;
+    this.#placement = context.placement;
     const queues = new QueueRegistry(broker);
     const place = (): OwnPlace => ({
       config,
@@ -86,22 +90,46 @@ export class AwsConnector implements Connector {
 
   async start(): Promise<readonly Address[]> {
     if (this.#address === undefined) {
-      const { topics, signing, webhooks, replays, config } = this.#services;
-      topics.start();
-      if (config.signQueueDeliveries) await signing.ready();
-      const declarer = new Declarer(this.#services);
-      await declareQueues(declarer, config.queues);
-      await declareTopics(declarer, config.topics);
-      await declareSubscriptions(declarer, config.topics, 'queue');
+      const placement = this.#placement;
+      this.#services.topics.start();
+      await (placement === undefined ? this.#declare() : this.#join(placement));
       const { host, port } = await this.#listener.start();
-      this.#services.moveTasks.start();
       this.#address = { name: NAME, host, port };
-      webhooks.start();
-      replays.start();
-      this.#tokens.start();
-      await declareSubscriptions(declarer, config.topics, 'url');
+      if (placement === undefined) await this.#beginWork();
     }
     return [this.#address];
+  }
+
+  async lead(): Promise<void> {
+    await this.#declare();
+    if (!this.#ending) await this.#beginWork();
+  }
+
+  async #join(placement: Placement): Promise<void> {
+    const { Carrier } = await import('./cluster/carrier.js');
+    const carrier = new Carrier(placement, this.#services);
+    this.#endpoint.carrier = carrier;
+    carrier.start((exchange) => this.#endpoint.handle(exchange));
+  }
+
+  /** What clients are to find from the first. */
+  async #declare(): Promise<void> {
+    const { signing, config } = this.#services;
+    if (config.signQueueDeliveries) await signing.ready();
+    const declarer = new Declarer(this.#services);
+    await declareQueues(declarer, config.queues);
+    await declareTopics(declarer, config.topics);
+    await declareSubscriptions(declarer, config.topics, 'queue');
+  }
+
+  /** What goes on without a client. Endpoints that are asked to confirm need the listener. */
+  async #beginWork(): Promise<void> {
+    const { moveTasks, webhooks, replays, config } = this.#services;
+    moveTasks.start();
+    webhooks.start();
+    replays.start();
+    this.#tokens.start();
+    await declareSubscriptions(new Declarer(this.#services), config.topics, 'url');
   }
 
   admit(_listener: string, socket: Socket): void {
@@ -109,10 +137,12 @@ export class AwsConnector implements Connector {
   }
 
   async drain(graceMs: number): Promise<void> {
+    this.#ending = true;
     this.#endpoint.endPolls();
     const { moveTasks, webhooks, replays } = this.#services;
     await Promise.all([
       this.#listener.drain(graceMs),
+      this.#endpoint.carrier?.drain(graceMs),
       moveTasks.stop(),
       replays.stop(),
       webhooks.drain(graceMs),
@@ -121,7 +151,9 @@ export class AwsConnector implements Connector {
   }
 
   async stop(): Promise<void> {
+    this.#ending = true;
     this.#endpoint.endPolls();
+    this.#endpoint.carrier?.stop();
     await this.#listener.stop();
     const { moveTasks, webhooks, replays, topics } = this.#services;
     await Promise.all([moveTasks.stop(), webhooks.stop(), replays.stop(), this.#tokens.stop()]);

@@ -1,33 +1,25 @@
 import { LinkedList } from '../../base/linked-list.js';
-import type { HttpExchange } from '../kit/http-listener.js';
 import { Lockstep } from '../kit/lockstep.js';
 import { AccessDenied } from '../../core/access/resource.js';
 import type { Client } from '../../core/access/gatekeeper.js';
 import { accessFault, requireAccess } from './access.js';
 import { BATCH_ENTRIES_MAX } from './batch.js';
+import type { Carrier } from './cluster/carrier.js';
 import { COMMON_FAULTS, faultOf, missingParameter } from './errors.js';
 import type { Service } from './errors.js';
 import type { AwsServices, Call, Operation } from './operation.js';
+import { findOperation, headOf, mayComeUnsigned } from './query-operation.js';
 import { RequestCall } from './request-call.js';
-import type { CallHost } from './request-call.js';
-import { SNS_OPERATIONS } from './sns/operations.js';
-import { NOT_ON_QUEUE_PATH, SQS_OPERATIONS } from './sqs/operations.js';
-import { STS_OPERATIONS } from './sts/operations.js';
+import type { CallHost, Exchange } from './request-call.js';
+import { SQS_OPERATIONS } from './sqs/operations.js';
 import type { OwnPlace } from './urls.js';
 import { AwsFault } from './wire/fault.js';
 import { parseJsonInput, queryErrorHeader, writeJsonFault } from './wire/json.js';
 import { Md5Round } from './wire/md5.js';
 import { readQuery } from './wire/query.js';
 import { acceptsJson, writeQueryJsonAnswer, writeQueryJsonFault } from './wire/query-json.js';
-import { accessKeyOf, jsonRequest, pathOf, QUEUE_PATH, queryRequest } from './wire/request.js';
-import type { QueryRequest, RequestHead } from './wire/request.js';
+import { accessKeyOf, jsonRequest, pathOf, queryRequest } from './wire/request.js';
 import { writeXmlAnswer, writeXmlFault } from './wire/xml.js';
-
-const OPERATIONS: Readonly<Record<Service, ReadonlyMap<string, Operation>>> = {
-  sqs: SQS_OPERATIONS,
-  sns: SNS_OPERATIONS,
-  sts: STS_OPERATIONS,
-};
 
 const NAMESPACE: Readonly<Record<Service, string>> = {
   sqs: 'http://queue.amazonaws.com/doc/2012-11-05/',
@@ -59,6 +51,8 @@ export class AwsEndpoint implements CallHost {
   /** The services with each client's broker in place of the connector's. */
   readonly #clients = new WeakMap<Client, AwsServices>();
   #draining = false;
+  /** Set in a cluster with several partitions. */
+  carrier: Carrier | undefined;
 
   constructor(services: AwsServices, place: () => OwnPlace) {
     this.#services = services;
@@ -77,7 +71,17 @@ export class AwsEndpoint implements CallHost {
     for (const poll of this.#polls.values()) poll.abort();
   }
 
-  handle(exchange: HttpExchange): Promise<void> {
+  handle(exchange: Exchange): Promise<void> {
+    const behind = this.carrier?.current();
+    if (behind === undefined) return this.#serve(exchange);
+    const service = queryRequest(headOf(exchange), exchange.body)?.service ?? 'sqs';
+    return behind.then(
+      () => this.#serve(exchange),
+      (error: unknown) => this.#refuse(exchange, faultOf(service, error), service),
+    );
+  }
+
+  #serve(exchange: Exchange): Promise<void> {
     const target = exchange.header('x-amz-target');
     return target !== undefined && exchange.method === 'POST'
       ? this.#json(exchange, target)
@@ -85,18 +89,22 @@ export class AwsEndpoint implements CallHost {
   }
 
   /** The body was larger than the listener takes. */
-  refuseOversize(exchange: HttpExchange): void {
+  refuseOversize(exchange: Exchange): void {
     const { bodyBytesMax } = this.#services.config;
     const fault = new AwsFault(COMMON_FAULTS.requestTooLarge, `A request is at most ${bodyBytesMax} bytes.`);
-    const requestId = this.#nextRequestId();
+    this.#refuse(exchange, fault, 'sqs');
+  }
+
+  #refuse(exchange: Exchange, fault: AwsFault, service: Service): void {
+    const requestId = this.#requestIdOf(exchange);
     if (exchange.header('x-amz-target') === undefined)
-      this.#queryFault(exchange, fault, { service: 'sqs', requestId });
+      this.#queryFault(exchange, fault, { service, requestId });
     else this.#jsonFault(exchange, fault, requestId);
   }
 
-  async #json(exchange: HttpExchange, target: string): Promise<void> {
+  async #json(exchange: Exchange, target: string): Promise<void> {
     await this.#lockstep.gathered();
-    const requestId = this.#nextRequestId();
+    const requestId = this.#requestIdOf(exchange);
     const { service, operation: name } = jsonRequest(target);
     try {
       this.#authenticate(exchange, 'sqs');
@@ -118,6 +126,8 @@ export class AwsEndpoint implements CallHost {
         strings !== undefined && strings.length <= BATCH_ENTRIES_MAX ? this.#md5.add(strings) : undefined;
       await this.#lockstep.step();
       const call = this.#call(exchange, { service: 'sqs', operation }, { input, strings, sums: sums?.() });
+      const away = this.carrier?.carry(exchange, { service: 'sqs', operation: name, requestId, call });
+      if (away !== undefined && (await away)) return;
       const result = await operation.run(call);
       const text =
         operation.output === undefined ? '' : (operation.toJson?.(result) ?? JSON.stringify(result));
@@ -127,9 +137,9 @@ export class AwsEndpoint implements CallHost {
     }
   }
 
-  async #query(exchange: HttpExchange): Promise<void> {
+  async #query(exchange: Exchange): Promise<void> {
     await this.#lockstep.gathered();
-    const requestId = this.#nextRequestId();
+    const requestId = this.#requestIdOf(exchange);
     const request = queryRequest(headOf(exchange), exchange.body);
     if (request === undefined) {
       const fault = new AwsFault(COMMON_FAULTS.serialization, 'The request parameters are malformed.');
@@ -152,9 +162,15 @@ export class AwsEndpoint implements CallHost {
       const operation = findOperation(request, exchange);
       const input = readQuery(request.parameters, operation.input);
       await this.#lockstep.step();
-      const result = await operation.run(
-        this.#call(exchange, { service, operation }, { input, strings: undefined }, request.parameters),
+      const call = this.#call(
+        exchange,
+        { service, operation },
+        { input, strings: undefined },
+        request.parameters,
       );
+      const away = this.carrier?.carry(exchange, { service, operation: name, requestId, call });
+      if (away !== undefined && (await away)) return;
+      const result = await operation.run(call);
       const answer = { operation: name, requestId, output: operation.output, result };
       const isJson = acceptsJson(exchange.header('accept'));
       const text = isJson
@@ -168,13 +184,14 @@ export class AwsEndpoint implements CallHost {
   }
 
   /** Throws AWS's refusals when signatures are checked and this one does not hold. */
-  #authenticate(exchange: HttpExchange, service: Service): void {
+  #authenticate(exchange: Exchange, service: Service): void {
     const { authentication } = this.#services;
-    if (!authentication.required) return;
+    if (!authentication.required || 'carried' in exchange) return;
     authentication.check(exchange, service);
   }
 
-  #nextRequestId(): string {
+  #requestIdOf(exchange: Exchange): string {
+    if ('carried' in exchange) return exchange.carried.requestId;
     return (
       this.#requestIdPrefix +
       String(++this.#requests % 10 ** REQUEST_COUNT_DIGITS).padStart(REQUEST_COUNT_DIGITS, '0')
@@ -183,7 +200,7 @@ export class AwsEndpoint implements CallHost {
 
   /** What the operation works on. Throws AccessDenied when the client may not ask for it. */
   #call(
-    exchange: HttpExchange,
+    exchange: Exchange,
     { service, operation }: { readonly service: Service; readonly operation: Operation },
     { input, strings, sums }: Pick<Call, 'input' | 'strings' | 'sums'>,
     parameters?: ReadonlyMap<string, string>,
@@ -219,7 +236,7 @@ export class AwsEndpoint implements CallHost {
     return services;
   }
 
-  async whileConnected<T>(exchange: HttpExchange, work: (signal: AbortSignal) => Promise<T>): Promise<T> {
+  async whileConnected<T>(exchange: Exchange, work: (signal: AbortSignal) => Promise<T>): Promise<T> {
     const poll = new AbortController();
     if (this.#draining) poll.abort();
     const link = this.#polls.push(poll);
@@ -242,8 +259,8 @@ export class AwsEndpoint implements CallHost {
     return fault;
   }
 
-  #jsonFault(exchange: HttpExchange, fault: AwsFault, requestId: string): void {
-    this.#services.counters.faults++;
+  #jsonFault(exchange: Exchange, fault: AwsFault, requestId: string): void {
+    if (!('carried' in exchange)) this.#services.counters.faults++;
     const headers = [
       'Content-Type',
       JSON_TYPE,
@@ -256,11 +273,11 @@ export class AwsEndpoint implements CallHost {
   }
 
   #queryFault(
-    exchange: HttpExchange,
+    exchange: Exchange,
     fault: AwsFault,
     { service, requestId }: { readonly service: Service; readonly requestId: string },
   ): void {
-    this.#services.counters.faults++;
+    if (!('carried' in exchange)) this.#services.counters.faults++;
     const isJson = acceptsJson(exchange.header('accept'));
     const text = isJson
       ? writeQueryJsonFault(fault, requestId)
@@ -268,36 +285,4 @@ export class AwsEndpoint implements CallHost {
     const type = isJson ? PLAIN_JSON_TYPE : XML_TYPE;
     exchange.reply(fault.kind.status, ['Content-Type', type, 'x-amzn-RequestId', requestId], text);
   }
-}
-
-/** Whether the request has no signature and its operation needs none: the links in what SNS posts are such. */
-function mayComeUnsigned(
-  { service, operation: name, parameters }: QueryRequest,
-  exchange: HttpExchange,
-): boolean {
-  const operation = OPERATIONS[service].get(name);
-  if (operation?.allowsUnsigned === undefined) return false;
-  if (exchange.header('authorization') !== undefined || parameters.has('X-Amz-Signature')) return false;
-  return operation.allowsUnsigned(readQuery(parameters, operation.input));
-}
-
-function headOf(exchange: HttpExchange): RequestHead {
-  return {
-    url: exchange.url,
-    host: exchange.header('host'),
-    contentType: exchange.header('content-type'),
-    authorization: exchange.header('authorization'),
-  };
-}
-
-function findOperation({ service, operation: name }: QueryRequest, exchange: HttpExchange): Operation {
-  const operation = OPERATIONS[service].get(name);
-  const onQueue = service === 'sqs' && QUEUE_PATH.test(pathOf(exchange.url));
-  if (operation === undefined || (onQueue && NOT_ON_QUEUE_PATH.has(name))) {
-    throw new AwsFault(
-      COMMON_FAULTS.invalidAction,
-      `The action ${name.slice(0, 100)} is not valid for this endpoint.`,
-    );
-  }
-  return operation;
 }

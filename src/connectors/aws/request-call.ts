@@ -1,16 +1,20 @@
 import type { Client } from '../../core/access/gatekeeper.js';
 import type { HttpExchange } from '../kit/http-listener.js';
 import { isSecure } from '../kit/tls-gate.js';
+import type { CarriedExchange } from './cluster/carried-exchange.js';
 import type { Input } from './input.js';
 import type { AwsServices, Call } from './operation.js';
 import { originOf } from './urls.js';
 import type { OwnPlace } from './urls.js';
 
+/** A client's request: as it came to this node, or as another one passed it on. */
+export type Exchange = HttpExchange | CarriedExchange;
+
 /** What a request needs of the endpoint while it runs. */
 export interface CallHost {
   readonly place: () => OwnPlace;
   /** Runs work with a signal that fires when the client leaves or the connector drains. */
-  whileConnected<T>(exchange: HttpExchange, work: (signal: AbortSignal) => Promise<T>): Promise<T>;
+  whileConnected<T>(exchange: Exchange, work: (signal: AbortSignal) => Promise<T>): Promise<T>;
 }
 
 /** What of a call the endpoint has found out. */
@@ -30,9 +34,9 @@ export class RequestCall implements Call {
   readonly signed: boolean;
   readonly path: string;
   readonly #host: CallHost;
-  readonly #exchange: HttpExchange;
+  readonly #exchange: Exchange;
 
-  constructor(host: CallHost, exchange: HttpExchange, parts: CallParts) {
+  constructor(host: CallHost, exchange: Exchange, parts: CallParts) {
     this.#host = host;
     this.#exchange = exchange;
     this.services = parts.services;
@@ -46,9 +50,11 @@ export class RequestCall implements Call {
   }
 
   get origin(): string {
+    const exchange = this.#exchange;
+    if ('carried' in exchange) return exchange.carried.origin;
     return originOf(this.#host.place(), {
-      header: (name) => this.#exchange.header(name),
-      encrypted: isSecure(this.#exchange.socket),
+      header: (name) => exchange.header(name),
+      encrypted: isSecure(exchange.socket),
     });
   }
 

@@ -54,7 +54,7 @@ export function archiveChanges(
   if (is === undefined) return [{ do: 'delete-log', channel }];
   const settings: Partial<LogSettings> = { retentionMs: is };
   return was === undefined
-    ? [{ do: 'create-log', channel, settings }]
+    ? [{ do: 'create-log', channel, settings, at: 'home' }]
     : [{ do: 'update-log', channel, settings }];
 }
 

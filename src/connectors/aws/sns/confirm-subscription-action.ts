@@ -77,7 +77,13 @@ function changesOf(call: Call, found: TokenRecord, authenticate: boolean): reado
   }
   return [
     { do: 'put', kind: SUBSCRIPTION_KIND, key, value: confirmed(found.ended), expected: 0 },
-    { do: 'create-queue', channel: deliveryChannel(key), settings: DELIVERY_QUEUE, ifMissing: true },
+    {
+      do: 'create-queue',
+      channel: deliveryChannel(key),
+      settings: DELIVERY_QUEUE,
+      ifMissing: true,
+      at: 'home',
+    },
   ];
 }
 

@@ -44,7 +44,7 @@ export const createTopic = operation({
     const changes: Change[] = [{ do: 'put', kind: TOPIC_KIND, key: name, value: record, expected: 0 }];
     if (fifo) {
       const channel = ledgerChannel(name);
-      changes.push({ do: 'create-queue', channel, settings: LEDGER_SETTINGS, ifMissing: true });
+      changes.push({ do: 'create-queue', channel, settings: LEDGER_SETTINGS, ifMissing: true, at: 'home' });
       changes.push(...archiveChanges(name, {}, attributes));
     }
     try {

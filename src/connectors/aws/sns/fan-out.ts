@@ -54,6 +54,8 @@ export async function deliver(
 ): Promise<readonly Published[]> {
   if (topic.fifo && topic.archives) return deliverArchived(call.services, topic, publications);
   if (topic.fifo) return deliverInOrder(call.services, topic, publications);
+  // In a cluster this node may listen before home has made the key.
+  if (call.services.config.signQueueDeliveries) await call.services.signing.ready();
   const planned: Planned[] = [];
   for (const publication of publications) addCopies(call.services, topic, publication, planned);
   await store(call.services, written(call.services, planned));
@@ -90,7 +92,7 @@ async function deliverInOrder(
   if (broker.queueStats(ledger) === undefined) {
     // Somebody removed what is not theirs.
     await broker.change([
-      { do: 'create-queue', channel: ledger, settings: LEDGER_SETTINGS, ifMissing: true },
+      { do: 'create-queue', channel: ledger, settings: LEDGER_SETTINGS, ifMissing: true, at: 'home' },
     ]);
   }
   const planned: Planned[] = [];
@@ -114,7 +116,10 @@ async function deliverInOrder(
     }
   }
   const copies = written(services, planned);
-  const outcomes = await broker.send([...notes, ...copies.map(({ message }) => message)], { append });
+  const outcomes = await broker.send([...notes, ...copies.map(({ message }) => message)], {
+    append,
+    together: true,
+  });
   await handleRefused(services, copies, outcomes.slice(notes.length));
   return notes.map((_, i) => {
     const outcome = outcomes[i];
@@ -126,6 +131,7 @@ async function deliverInOrder(
 /** What copies are made with. */
 type CopyServices = Omit<AwsServices, 'webhooks' | 'replays'>;
 
+const TOGETHER = { together: true } as const;
 const NO_BODY = Buffer.alloc(0);
 
 /** Adds a publication's copies for the subscriptions of its topic. */
@@ -249,7 +255,8 @@ async function store(services: AwsServices, copies: readonly Copy[]): Promise<vo
       to++;
     }
     const part = copies.slice(from, to);
-    await handleRefused(services, part, await services.broker.send(part.map(({ message }) => message)));
+    const messages = part.map(({ message }) => message);
+    await handleRefused(services, part, await services.broker.send(messages, TOGETHER));
     from = to;
   }
 }

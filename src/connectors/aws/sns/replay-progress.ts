@@ -9,6 +9,6 @@ const PROGRESS_QUEUE: Partial<QueueSettings> = { maxLength: 1, overflow: 'drop-h
 export function replayChanges(key: string, begins: boolean): readonly Change[] {
   const channel = replayChannel(key);
   return begins
-    ? [{ do: 'create-queue', channel, settings: PROGRESS_QUEUE, ifMissing: true }]
+    ? [{ do: 'create-queue', channel, settings: PROGRESS_QUEUE, ifMissing: true, at: 'home' }]
     : [{ do: 'delete-queue', channel }];
 }

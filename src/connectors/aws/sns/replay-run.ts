@@ -140,7 +140,8 @@ export class ReplayRun {
     const last = events.at(-1);
     if (last === undefined) return false;
     const copies = this.#copies(subscription, events);
-    await broker.send([...copies, this.#mark(last.sequence)]);
+    // The mark first: in a cluster the entry is written at its partition, and the copies go the way that published ones go.
+    await broker.send([this.#mark(last.sequence), ...copies], { together: true });
     this.#position = last.sequence;
     return true;
   }

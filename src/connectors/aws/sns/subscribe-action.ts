@@ -110,7 +110,7 @@ async function subscribeOnce(call: Call, asked: Asked): Promise<Pick<Subscriptio
   if (replays) changes.push(...replayChanges(key, true));
   if (pendingToken !== undefined) {
     changes.push(
-      { do: 'create-queue', channel: deliveryChannel(key), settings: DELIVERY_QUEUE },
+      { do: 'create-queue', channel: deliveryChannel(key), settings: DELIVERY_QUEUE, at: 'home' },
       tokenChange(pendingToken, { subscription: key, createdAt: now }),
     );
   }

@@ -14,7 +14,7 @@ export const getQueueAttributes = operation({
   name: 'GetQueueAttributes',
   input: structure({ QueueUrl: scalar, AttributeNames: flatList('AttributeName') }),
   output: structure({ Attributes: flatMap('Attribute') }),
-  run(call) {
+  async run(call) {
     const queue = queueOf(call);
     const asked = new Set(textsOf(call.input, 'AttributeNames'));
     for (const name of asked) {
@@ -22,6 +22,10 @@ export const getQueueAttributes = operation({
         throw new AwsFault(SQS_FAULTS.invalidAttributeName, `Unknown Attribute ${name}.`);
       }
     }
+    // The rest is known also while the queue's partition has no owner.
+    const counts = [...asked].some((name) => name === 'All' || name.startsWith('ApproximateNumberOf'));
+    const counting = counts ? call.services.broker.refresh([queue.channel]) : undefined;
+    if (counting !== undefined) await counting;
     const chosen = [...allAttributes(call.services, queue)].filter(
       ([name]) => asked.has('All') || asked.has(name),
     );

@@ -40,6 +40,8 @@ export class MoveRun {
   readonly #beganAt: number;
   #movedHere = 0;
   #savedAt: number;
+  /** What a step that failed had taken and not moved. */
+  #held: readonly Delivery[] = [];
   #cancelled = false;
   #interrupted = false;
   #wake: (() => void) | undefined;
@@ -130,6 +132,8 @@ export class MoveRun {
     const { broker } = this.#options;
     const channel = queueChannel(this.#source);
     if (broker.queueStats(channel) === undefined) return NO_QUEUE;
+    // Else the queue would look empty, and the task done, after a partition was without an owner for a moment.
+    await this.#giveBack(this.#held);
     const deliveries = await broker.receive({
       channel,
       max,
@@ -137,6 +141,7 @@ export class MoveRun {
       waitMs: 0,
       handOut: { kind: 'lease', leaseMs: LEASE_MS },
     });
+    this.#held = deliveries;
     const byTarget = new Map<ChannelName, Delivery[]>();
     const stuck: Delivery[] = [];
     let reason: string | undefined;
@@ -151,9 +156,7 @@ export class MoveRun {
         stuck.push(delivery);
       }
     }
-    if (stuck.length > 0) {
-      await broker.settle({ tokens: stuck, settlement: { kind: 'nack', to: 'origin', uncounted: true } });
-    }
+    await this.#giveBack(stuck);
     let moved = 0;
     for (const [target, tokens] of byTarget) {
       const settlement = { kind: 'move', channel: target } as const;
@@ -163,7 +166,16 @@ export class MoveRun {
       this.#moved += count;
       this.#movedHere += count;
     }
+    this.#held = [];
     return reason ?? moved;
+  }
+
+  async #giveBack(tokens: readonly Delivery[]): Promise<void> {
+    if (tokens.length === 0) return;
+    await this.#options.broker.settle({
+      tokens,
+      settlement: { kind: 'nack', to: 'origin', uncounted: true },
+    });
   }
 
   /** Where a message goes: groups keep apart in their new queue. */

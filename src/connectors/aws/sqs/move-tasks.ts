@@ -94,6 +94,8 @@ export class MoveTasks {
   }
 
   #run(source: string, task: MoveTask): void {
+    // In a cluster requests are served before `start`, which may then find a task that is just being begun.
+    if (this.#runs.get(source)?.id === task.id) return;
     const run = new MoveRun(this.#options, source, task, async (now) => {
       await this.#change(source, (tasks) =>
         tasks.some(({ id }) => id === now.id)

@@ -49,8 +49,7 @@ export class QueueRegistry {
   find(name: string): Queue | undefined {
     const entry = this.#broker.registry.get<QueueRecord>(QUEUE_KIND, name);
     if (entry === undefined) {
-      this.#read.delete(name);
-      this.#purgedAt.delete(name);
+      this.forget(name);
       return undefined;
     }
     const known = this.#read.get(name);
@@ -58,6 +57,12 @@ export class QueueRegistry {
     const queue = readOut(name, entry.value, entry.version);
     this.#read.set(name, queue);
     return queue;
+  }
+
+  /** Says that the queue is gone: the next of its name is another. */
+  forget(name: string): void {
+    this.#read.delete(name);
+    this.#purgedAt.delete(name);
   }
 
   /** All, by name. */

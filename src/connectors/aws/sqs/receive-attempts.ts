@@ -71,6 +71,11 @@ export class ReceiveAttempts {
     }
   }
 
+  /** Forgets the attempts of all other queues. */
+  keepOnly(isKept: (queue: string) => boolean): void {
+    for (const key of this.#attempts.keys()) if (!isKept(key.slice(0, key.indexOf(' ')))) this.#forget(key);
+  }
+
   #forgetOld(now: number): void {
     for (const [key, { until }] of this.#attempts) {
       if (until > now) break;

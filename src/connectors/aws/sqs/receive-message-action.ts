@@ -154,7 +154,11 @@ async function receive(
           });
           return [];
         });
-  if (deliveries.length === 0 && waitMs === 0 && !queue.fifo) refuseAtInFlightMax(call, queue);
+  if (deliveries.length === 0 && waitMs === 0 && !queue.fifo) {
+    const counting = broker.refresh([queue.channel]);
+    if (counting !== undefined) await counting;
+    refuseAtInFlightMax(call, queue);
+  }
   if (leaseMs === 0 && deliveries.length > 0) {
     // Handed out and counted, yet visible to the next receive.
     const to = queue.fifo ? 'origin' : 'tail';

@@ -33,6 +33,13 @@ export function mayHaveHandshakes({ broker }: WebhookServices): boolean {
   return broker.queueStats(HANDSHAKE_CHANNEL) !== undefined;
 }
 
+async function makeQueue(services: WebhookServices): Promise<void> {
+  if (mayHaveHandshakes(services)) return;
+  await services.broker.change([
+    { do: 'create-queue', channel: HANDSHAKE_CHANNEL, ifMissing: true, at: 'home' },
+  ]);
+}
+
 /**
  * Stores the confirmation of a subscription to be posted to its endpoint. `ended`: the subscription with this key is no
  * more, and confirming brings it back.
@@ -69,9 +76,8 @@ export async function storeHandshake(
     subscriptionPolicy: record.attributes['DeliveryPolicy'],
   };
   const body = Buffer.from(JSON.stringify(handshake), 'utf8');
-  const [sent] = await broker.send([{ channel: HANDSHAKE_CHANNEL, body, id: handshake.messageId }], {
-    createMissing: true,
-  });
+  await makeQueue(services);
+  const [sent] = await broker.send([{ channel: HANDSHAKE_CHANNEL, body, id: handshake.messageId }]);
   if (sent?.ok !== true) throw sent?.error ?? new BrokerError('internal', 'no outcome');
 }
 
@@ -95,11 +101,8 @@ export class HandshakeLane implements LaneOwner {
     return this.#lane.stop();
   }
 
-  async prepare(): Promise<void> {
-    const { broker } = this.#services;
-    if (broker.queueStats(this.channel) === undefined) {
-      await broker.change([{ do: 'create-queue', channel: this.channel, ifMissing: true }]);
-    }
+  prepare(): Promise<void> {
+    return makeQueue(this.#services);
   }
 
   policy(delivery: Delivery): DeliveryPolicy {

@@ -126,6 +126,7 @@ export class Signing {
       // Somebody else's key came first: that is the one.
       if (BrokerError.from(error).kind !== 'already-exists') throw error;
     }
-    this.#read();
+    // Another node's may not have come here yet.
+    if (!this.#read()) throw new BrokerError('unavailable', 'the signing key is just being made');
   }
 }

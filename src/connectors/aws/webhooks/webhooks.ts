@@ -167,7 +167,7 @@ class SubscriptionLane implements LaneOwner {
     await signing.ready();
     if (broker.queueStats(this.channel) === undefined) {
       await broker.change([
-        { do: 'create-queue', channel: this.channel, settings: DELIVERY_QUEUE, ifMissing: true },
+        { do: 'create-queue', channel: this.channel, settings: DELIVERY_QUEUE, ifMissing: true, at: 'home' },
       ]);
     }
   }
