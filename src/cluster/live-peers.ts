@@ -11,7 +11,7 @@ const NO_ANSWER = new Uint8Array(0);
 export const LIVE_PEER_LIMITS = {
   /** How long a batch may take to arrive. */
   timeoutMs: 5_000,
-  /** Bytes that wait while a batch is on its way; what comes on top is refused. */
+  /** Bytes that wait while a batch is on its way; what comes on top is refused. One message always passes. */
   waitingBytesMax: 64 * 1024 * 1024,
 } as const;
 
@@ -50,9 +50,12 @@ export class BusLivePeers implements LivePeers {
       },
     });
     const seen = (members: readonly Member[]): void => this.#see(members, handlers);
-    this.#unwatch = this.#coordinator.watchMembers(seen);
+    const unwatch = this.#coordinator.watchMembers(seen);
+    this.#unwatch = unwatch;
     // Not in the caller's turn: it may not be ready for what it hears.
-    queueMicrotask(() => seen(this.#coordinator.members()));
+    queueMicrotask(() => {
+      if (this.#unwatch === unwatch) seen(this.#coordinator.members());
+    });
   }
 
   send(member: string, message: Uint8Array): Promise<void> {
@@ -64,6 +67,7 @@ export class BusLivePeers implements LivePeers {
   close(): void {
     this.#unwatch?.();
     this.#unserve?.();
+    this.#unwatch = this.#unserve = undefined;
     for (const line of this.#lines.values()) line.close();
     this.#lines.clear();
   }
@@ -100,7 +104,8 @@ class Line {
   }
 
   send(message: Uint8Array): Promise<void> {
-    if (this.#waitingBytes + message.byteLength > LIVE_PEER_LIMITS.waitingBytesMax) {
+    const isFull = this.#waitingBytes + message.byteLength > LIVE_PEER_LIMITS.waitingBytesMax;
+    if (isFull && this.#waiting.length > 0) {
       return Promise.reject(new BrokerError('limit', `too much waits for member ${this.#member.id}`));
     }
     return new Promise((arrived, lost) => {

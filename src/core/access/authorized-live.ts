@@ -95,6 +95,14 @@ export class AuthorizedLive implements LiveTraffic {
     return this.#live.activity(kind).filter(({ channel }) => this.#client.sees(kind, channel));
   }
 
+  async activityOfAll(kind: LiveKind): Promise<readonly LiveActivity[]> {
+    return (await this.#live.activityOfAll(kind)).filter(({ channel }) => this.#client.sees(kind, channel));
+  }
+
+  announced(): Promise<void> | undefined {
+    return this.#live.announced();
+  }
+
   forget(kind: LiveKind, channel: ChannelName): void {
     this.#client.require(kind, 'write', channel);
     this.#live.forget(kind, channel);

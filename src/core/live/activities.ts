@@ -61,6 +61,31 @@ export class Activities {
   }
 }
 
+/** The figures of an activity that add up. */
+export const COUNTS = [
+  'inMessages',
+  'inBytes',
+  'outMessages',
+  'outBytes',
+  'replies',
+  'timedOut',
+  'subscribers',
+] as const;
+
+/** The lists of several nodes as one, by name. */
+export function addedUp(lists: readonly (readonly LiveActivity[])[]): readonly LiveActivity[] {
+  const byName = new Map<ChannelName, Activity & LiveActivity>();
+  for (const one of lists.flat()) {
+    const total = byName.get(one.channel);
+    if (total === undefined) byName.set(one.channel, { ...one });
+    else {
+      total.lastAt = Math.max(total.lastAt, one.lastAt);
+      for (const count of COUNTS) total[count] += one[count];
+    }
+  }
+  return [...byName.values()].sort((a, b) => (a.channel < b.channel ? -1 : 1));
+}
+
 /** Forgets a tenth: those that were used longest ago and have no subscribers. */
 function forgetSome(byName: Map<string, Activity>, fresh: string): void {
   const idle = [...byName]

@@ -22,6 +22,11 @@ export class Interest<T extends LiveMessage> {
     return this.locals.length === 0 && this.peers.size === 0;
   }
 
+  /** Subscribers at other nodes. */
+  get elsewhere(): number {
+    return this.#peerMembers;
+  }
+
   setPeer(member: string, count: number): void {
     this.#peerMembers += count - (this.peers.get(member) ?? 0);
     if (count === 0) this.peers.delete(member);

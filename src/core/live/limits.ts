@@ -18,6 +18,9 @@ export const LIVE_LIMITS = {
   /** Channels whose way to their subscribers is remembered, and whose figures are kept. */
   routesMax: 10_000,
   activitiesMax: 50_000,
-  /** Other nodes are told again what is listened to here when they missed it. */
+  /** Other nodes are told again what is listened to here when they missed it: after this time, then twice as late, up to the second. */
   resyncMs: 250,
+  resyncMsMax: 4_000,
+  /** How long other nodes are waited for: to hear of a subscription, and to say what their channels did. */
+  peerWaitMs: 2_000,
 } as const;

@@ -5,6 +5,7 @@ import type { Scheduler, Timeouts } from '../../base/scheduler.js';
 import { channelNameFault, type ChannelName } from '../channel-name.js';
 import { BrokerError } from '../errors.js';
 import type { LivePeers } from '../ports/live-peers.js';
+import { addedUp } from './activities.js';
 import { PeerLink } from './peer-link.js';
 import { Requests } from './requests.js';
 import { LiveRouter } from './router.js';
@@ -39,6 +40,7 @@ export class LiveService implements LiveTraffic {
   readonly #options: LiveOptions;
   readonly #router: LiveRouter;
   readonly #requests: Requests;
+  readonly #link: PeerLink;
   #isClosed = false;
 
   constructor(options: LiveOptions) {
@@ -57,7 +59,8 @@ export class LiveService implements LiveTraffic {
       timeouts,
       router: this.#router,
     });
-    new PeerLink({ peers, router: this.#router, requests: this.#requests, clock, log }).start();
+    this.#link = new PeerLink({ peers, router: this.#router, requests: this.#requests, clock, log });
+    this.#link.start();
   }
 
   publish(event: NewEvent): number {
@@ -90,8 +93,20 @@ export class LiveService implements LiveTraffic {
     return this.#router.activities.list(kind);
   }
 
-  forget(kind: LiveKind, channel: ChannelName): void {
-    this.#router.activities.forget(kind, this.#options.resolve(channel));
+  async activityOfAll(kind: LiveKind): Promise<readonly LiveActivity[]> {
+    const others = await this.#link.survey(kind);
+    return others.length === 0 ? this.activity(kind) : addedUp([this.activity(kind), ...others]);
+  }
+
+  announced(): Promise<void> | undefined {
+    return this.#link.announced();
+  }
+
+  forget(kind: LiveKind, name: ChannelName): void {
+    const channel = this.#options.resolve(name);
+    if (this.#router.isListenedTo(kind, channel)) return;
+    this.#router.activities.forget(kind, channel);
+    this.#link.forget(kind, channel);
   }
 
   figures(): LiveFigures {
@@ -109,6 +124,7 @@ export class LiveService implements LiveTraffic {
   close(): void {
     this.#isClosed = true;
     this.#requests.close();
+    this.#link.close();
   }
 
   #channel(name: ChannelName): ChannelName {

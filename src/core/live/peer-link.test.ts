@@ -1,15 +1,21 @@
 import { describe, expect, it } from 'vitest';
-import { event, listen, reply, request, service, text } from '../../../test/support/live.js';
+import { event, Inbox, listen, reply, request, service, text } from '../../../test/support/live.js';
 import { ManualClock } from '../../base/clock.js';
 import type { ChannelName } from '../channel-name.js';
 import type { LivePeerHandlers, LivePeers } from '../ports/live-peers.js';
 import { LIVE_LIMITS } from './limits.js';
 import type { LiveService } from './live-service.js';
+import type { LiveMessage, LiveRequest } from './types.js';
+
+const turn = (): Promise<void> => new Promise(setImmediate);
 
 /** Nodes joined by lines that can be cut; what is sent arrives in the same turn. */
 class Net {
   readonly #nodes = new Map<string, LivePeerHandlers>();
   readonly #down = new Set<string>();
+  readonly held: { arrive(): void; giveUp(): void }[] = [];
+  #holds: string | undefined;
+  sent = 0;
 
   peers(self: string): LivePeers {
     return {
@@ -25,8 +31,18 @@ class Net {
         this.#nodes.set(self, handlers);
       },
       send: (member, message) => {
+        this.sent++;
         const to = this.#nodes.get(member);
         if (to === undefined || this.#down.has(member)) return Promise.reject(new Error('not there'));
+        if (member === this.#holds) {
+          return new Promise((resolve, reject) => {
+            const arrive = (): void => {
+              to.message(self, message);
+              resolve();
+            };
+            this.held.push({ arrive, giveUp: () => reject(new Error('no answer')) });
+          });
+        }
         to.message(self, message);
         return Promise.resolve();
       },
@@ -39,6 +55,16 @@ class Net {
 
   mend(member: string): void {
     this.#down.delete(member);
+  }
+
+  /** What only one node is told by its coordinator. */
+  tell(node: string, news: 'joined' | 'left', member: string): void {
+    this.#nodes.get(node)?.[news](member);
+  }
+
+  /** What is sent to the member from now on stays on its way, in `held`. */
+  hold(member: string | undefined): void {
+    this.#holds = member;
   }
 
   leave(member: string): void {
@@ -105,5 +131,119 @@ describe('several nodes', () => {
     net.leave('b.2');
     for (let i = 0; i < 4; i++) a.publish(event('x'));
     expect(atC.messages.length).toBe(6);
+  });
+
+  it('learn all again of a member that one of them alone had dropped', async () => {
+    const { net, nodes } = await cluster();
+    const [a, b] = nodes as [LiveService, LiveService];
+    const before = listen(b, 'x');
+    net.tell('a', 'left', 'b.2');
+    const meanwhile = listen(b, 'x.*');
+    net.tell('a', 'joined', 'b.2');
+    expect([a.publish(event('x')), a.publish(event('x.1'))]).toEqual([1, 1]);
+    expect([before.messages.length, meanwhile.messages.length]).toEqual([1, 1]);
+  });
+
+  it('try a member that does not serve ever more seldom, tell it all as soon as it does, and stop when closed', async () => {
+    const { net, clock, nodes } = await cluster();
+    const [a] = nodes as [LiveService];
+    const atA = listen(a, 'x');
+    net.tell('a', 'joined', 'late');
+    net.tell('a', 'joined', 'never');
+    const sentWithin = async (ms: number): Promise<number> => {
+      net.sent = 0;
+      for (let left = ms; left > 0; left -= LIVE_LIMITS.resyncMs) {
+        await turn();
+        clock.advance(LIVE_LIMITS.resyncMs);
+      }
+      return net.sent;
+    };
+    expect(await sentWithin(20_000)).toBe(2 * 8);
+    const late = service({ clock, peers: net.peers('late') }).live;
+    await turn();
+    late.publish(event('x'));
+    expect(atA.messages.length).toBe(1);
+    a.close();
+    expect(await sentWithin(20_000)).toBe(0);
+  });
+
+  it('put right what a change did that was given up for lost, and came after all', async () => {
+    const { net, clock, nodes } = await cluster();
+    const [a, b] = nodes as [LiveService, LiveService];
+    const first = b.subscribe({ pattern: 'x', group: '', sink: new Inbox() });
+    net.hold('a');
+    first.cancel();
+    net.hold(undefined);
+    net.held[0]?.giveUp();
+    await turn();
+    const second = listen(b, 'x');
+    clock.advance(LIVE_LIMITS.resyncMs);
+    net.held[0]?.arrive();
+    a.publish(event('x'));
+    expect(second.messages.length).toBe(1);
+  });
+
+  it('say when the others know of a subscription, and do not wait for ever', async () => {
+    const { net, clock, nodes } = await cluster();
+    const [, b] = nodes as [LiveService, LiveService];
+    expect(b.announced()).toBeUndefined();
+    net.hold('a');
+    const known: string[] = [];
+    for (const pattern of ['x', 'y']) {
+      listen(b, pattern);
+      void b.announced()?.then(() => known.push(pattern));
+    }
+    await turn();
+    expect(known).toEqual([]);
+    net.held[0]?.arrive();
+    await turn();
+    expect(known).toEqual(['x']);
+    clock.advance(LIVE_LIMITS.peerWaitMs);
+    await turn();
+    expect(known).toEqual(['x', 'y']);
+  });
+
+  it('pass on to its group alone what waited for a member that left', async () => {
+    const { nodes } = await cluster();
+    const [a, b, c] = nodes as [LiveService, LiveService, LiveService];
+    const stuck = Object.assign(new Inbox<LiveMessage>(), { open: false });
+    const subscription = b.subscribe({ pattern: 'x', group: 'g', sink: stuck });
+    const alone = listen(c, 'x');
+    expect(a.publish(event('x', 'waits'))).toBe(2);
+    const other = listen(c, 'x', 'g');
+    subscription.cancel();
+    expect([other.bodies, alone.bodies]).toEqual([['waits'], ['waits']]);
+  });
+
+  it('take an answer through a third node, and carry whatever a command says of a cache', async () => {
+    const { nodes } = await cluster();
+    const [a, b, c] = nodes as [LiveService, LiveService, LiveService];
+    const sink = new Inbox<LiveRequest>();
+    b.serve({ kind: 'commands', channel: 'c' as ChannelName, group: '', sink });
+    const cache = { key: 'k', ttlMs: -1000 };
+    const pending = a.request(request('c', { kind: 'commands', cache }));
+    expect(sink.messages[0]?.cache).toEqual(cache);
+    c.reply(sink.messages[0]?.replyTo ?? '', reply('by c'));
+    expect(text(await pending.reply)).toBe('by c');
+  });
+
+  it('add up what channels did, without a node that is silent, and forget them together', async () => {
+    const { net, clock, nodes } = await cluster();
+    const [a, b, c] = nodes as [LiveService, LiveService, LiveService];
+    const x = 'x' as ChannelName;
+    const subscription = b.subscribe({ pattern: x, group: '', sink: new Inbox() });
+    a.publish(event(x, 'one'));
+    c.publish(event(x, 'three'));
+    a.forget('events', x);
+    const all = { channel: x, inMessages: 2, inBytes: 8, outMessages: 2, subscribers: 1 };
+    for (const node of nodes) expect(await node.activityOfAll('events')).toMatchObject([all]);
+    net.hold('c');
+    const partly = a.activityOfAll('events');
+    clock.advance(LIVE_LIMITS.peerWaitMs);
+    expect(await partly).toMatchObject([{ inMessages: 1, outMessages: 2 }]);
+    net.hold(undefined);
+    subscription.cancel();
+    a.forget('events', x);
+    expect(await b.activityOfAll('events')).toEqual([]);
   });
 });

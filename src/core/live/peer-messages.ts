@@ -1,7 +1,8 @@
 import { ByteReader, ByteWriter } from '../../base/bytes.js';
 import type { ChannelName } from '../channel-name.js';
 import { NO_TAGS, type Tags } from '../message.js';
-import type { LiveKind, LiveMessage, LiveReply, LiveRequest } from './types.js';
+import { COUNTS } from './activities.js';
+import type { LiveActivity, LiveKind, LiveMessage, LiveReply, LiveRequest } from './types.js';
 
 /** How many subscribers a node has of a pattern and group. */
 export interface InterestCount {
@@ -11,27 +12,49 @@ export interface InterestCount {
   readonly count: number;
 }
 
-/** What nodes tell each other. `isAll`: forget what was told before. */
+export type GroupKey = readonly [pattern: string, group: string];
+
+/** An event or request on its way to another node. */
+export interface Forwarded {
+  readonly kind: LiveKind;
+  readonly message: LiveMessage | LiveRequest;
+  /** Patterns and groups of which one member each is to get it. */
+  readonly groups: readonly GroupKey[];
+  /** It was for a member that left, and is for its group alone. Else who listens without a group gets it, too. */
+  readonly isPassedOn: boolean;
+}
+
+/** What is listened to at the sender. */
+export interface Interests {
+  readonly type: 'interests';
+  /** Forget what was told before. */
+  readonly isAll: boolean;
+  /** The sender wants to be told all in return. */
+  readonly asks: boolean;
+  /** Changes at the sender so far. */
+  readonly version: number;
+  readonly counts: readonly InterestCount[];
+}
+
+/** What nodes tell each other. */
 export type PeerMessage =
-  | { readonly type: 'interests'; readonly isAll: boolean; readonly counts: readonly InterestCount[] }
-  | {
-      readonly type: 'message';
-      readonly kind: LiveKind;
-      readonly message: LiveMessage | LiveRequest;
-      /** Patterns and groups of which one member each is to get it. */
-      readonly groups: readonly (readonly [pattern: string, group: string])[];
-    }
-  | { readonly type: 'reply'; readonly replyTo: string; readonly reply: LiveReply };
+  | Interests
+  | ({ readonly type: 'message' } & Forwarded)
+  | { readonly type: 'reply'; readonly replyTo: string; readonly reply: LiveReply }
+  | { readonly type: 'survey'; readonly id: number; readonly kind: LiveKind }
+  | { readonly type: 'activities'; readonly id: number; readonly activities: readonly LiveActivity[] }
+  | { readonly type: 'forget'; readonly kind: LiveKind; readonly channel: string };
 
 const KINDS: readonly LiveKind[] = ['events', 'commands', 'queries'];
-const TYPES = { interests: 1, message: 2, reply: 3 } as const;
+const TYPES = { interests: 1, message: 2, reply: 3, survey: 4, activities: 5, forget: 6 } as const;
 
 export function encodePeerMessage(told: PeerMessage): Uint8Array {
   const w = new ByteWriter(256);
   w.u8(TYPES[told.type]);
   switch (told.type) {
     case 'interests':
-      w.u8(told.isAll ? 1 : 0);
+      w.u8((told.isAll ? 1 : 0) | (told.asks ? 2 : 0));
+      w.varint(told.version);
       w.varint(told.counts.length);
       for (const { kind, pattern, group, count } of told.counts) {
         w.u8(KINDS.indexOf(kind));
@@ -41,6 +64,7 @@ export function encodePeerMessage(told: PeerMessage): Uint8Array {
       }
       break;
     case 'message':
+      w.u8(told.isPassedOn ? 1 : 0);
       w.varint(told.groups.length);
       for (const [pattern, group] of told.groups) {
         w.text(pattern);
@@ -51,6 +75,19 @@ export function encodePeerMessage(told: PeerMessage): Uint8Array {
     case 'reply':
       w.text(told.replyTo);
       writeReply(w, told.reply);
+      break;
+    case 'survey':
+      w.varint(told.id);
+      w.u8(KINDS.indexOf(told.kind));
+      break;
+    case 'activities':
+      w.varint(told.id);
+      w.varint(told.activities.length);
+      for (const activity of told.activities) writeActivity(w, activity);
+      break;
+    case 'forget':
+      w.u8(KINDS.indexOf(told.kind));
+      w.text(told.channel);
   }
   return w.buffer.subarray(0, w.length);
 }
@@ -60,22 +97,30 @@ export function decodePeerMessage(bytes: Uint8Array): PeerMessage {
   const r = new ByteReader(bytes);
   switch (r.u8()) {
     case TYPES.interests: {
-      const isAll = r.u8() === 1;
+      const flags = r.u8();
+      const version = r.varint();
       const counts = listOf(r, () => ({
         kind: readKind(r),
         pattern: r.text(),
         group: r.text(),
         count: r.varint(),
       }));
-      return { type: 'interests', isAll, counts };
+      return { type: 'interests', isAll: (flags & 1) !== 0, asks: (flags & 2) !== 0, version, counts };
     }
     case TYPES.message: {
+      const isPassedOn = r.u8() === 1;
       const groups = listOf(r, () => [r.text(), r.text()] as const);
       const kind = readKind(r);
-      return { type: 'message', groups, kind, message: readMessage(r, kind) };
+      return { type: 'message', isPassedOn, groups, kind, message: readMessage(r, kind) };
     }
     case TYPES.reply:
       return { type: 'reply', replyTo: r.text(), reply: readReply(r) };
+    case TYPES.survey:
+      return { type: 'survey', id: r.varint(), kind: readKind(r) };
+    case TYPES.activities:
+      return { type: 'activities', id: r.varint(), activities: listOf(r, () => readActivity(r)) };
+    case TYPES.forget:
+      return { type: 'forget', kind: readKind(r), channel: r.text() };
     default:
       throw new RangeError('unknown peer message');
   }
@@ -94,7 +139,8 @@ function writeMessage(w: ByteWriter, kind: LiveKind, message: LiveMessage | Live
   w.text(message.replyTo);
   w.varint(message.timeoutMs);
   w.text(message.cache?.key ?? '');
-  w.varint(message.cache?.ttlMs ?? 0);
+  // As text: of a command it is only passed on, and may be anything.
+  w.text(message.cache?.ttlMs.toString() ?? '');
   w.block(message.trace);
 }
 
@@ -112,8 +158,8 @@ function readMessage(r: ByteReader, kind: LiveKind): LiveMessage | LiveRequest {
   const replyTo = r.text();
   const timeoutMs = r.varint();
   const key = r.text();
-  const ttlMs = r.varint();
-  const cache = ttlMs === 0 ? undefined : { key, ttlMs };
+  const ttl = r.text();
+  const cache = ttl === '' ? undefined : { key, ttlMs: Number(ttl) };
   return { ...message, kind, replyTo, timeoutMs, cache, trace: r.block() };
 }
 
@@ -148,6 +194,19 @@ function readReply(r: ByteReader): LiveReply {
     stamp,
     trace,
   };
+}
+
+function writeActivity(w: ByteWriter, activity: LiveActivity): void {
+  w.text(activity.channel);
+  w.u64(activity.lastAt);
+  for (const count of COUNTS) w.varint(activity[count]);
+}
+
+function readActivity(r: ByteReader): LiveActivity {
+  const channel = r.text() as ChannelName;
+  const lastAt = r.u64();
+  const counts = Object.fromEntries(COUNTS.map((count) => [count, r.varint()]));
+  return { channel, lastAt, ...(counts as Record<(typeof COUNTS)[number], number>) };
 }
 
 function writeTags(w: ByteWriter, tags: Tags): void {

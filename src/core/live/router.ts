@@ -4,6 +4,7 @@ import { BrokerError } from '../errors.js';
 import { Activities, type Activity } from './activities.js';
 import { Interest } from './interest.js';
 import { LIVE_LIMITS } from './limits.js';
+import type { Forwarded, GroupKey } from './peer-messages.js';
 import { SubjectTrie, isWild } from './subject-trie.js';
 import { Subscriber, type SubscriberHost } from './subscriber.js';
 import type { LiveKind, LiveMessage, LiveRequest, LiveSink, LiveSubscription } from './types.js';
@@ -13,13 +14,11 @@ type Message = LiveMessage | LiveRequest;
 
 /** How messages and news of interest come to other nodes. */
 export interface RouterLink {
-  /** `groups`: the patterns and groups of which a member there is to get it; those without a group get it anyway. */
-  forward(member: string, kind: LiveKind, message: Message, groups: readonly GroupKey[]): void;
+  forward(member: string, forwarded: Forwarded): void;
   /** How many subscribers there are here of a pattern and group changed. */
   changed(interest: Interest<Message>): void;
 }
 
-type GroupKey = readonly [pattern: string, group: string];
 type GroupsByMember = Map<string, GroupKey[]>;
 
 interface Route {
@@ -100,13 +99,21 @@ export class LiveRouter implements SubscriberHost<Message> {
     if (!isWild(interest.pattern)) this.activities.of(interest.kind, interest.pattern).subscribers--;
     const waiting = subscriber.takeWaiting();
     if (interest.group !== '') {
-      for (const message of waiting) if (this.isWanted(message)) interest.pickLocal()?.offer(message);
+      for (const message of waiting) if (this.isWanted(message)) this.#passOn(interest, message);
     }
     this.#settle(interest);
     this.link?.changed(interest);
   }
 
-  /** Sends a message from here to everybody it is for; returns how many that are, a whole node counting as one. */
+  /** Gives the message of a member that left to another one of its group: here if there is one. */
+  #passOn(interest: Interest<Message>, message: Message): void {
+    const { kind, pattern, group } = interest;
+    const picked = interest.pickLocal() ?? interest.pick();
+    if (typeof picked !== 'string') picked?.offer(message);
+    else this.link?.forward(picked, { kind, message, groups: [[pattern, group]], isPassedOn: true });
+  }
+
+  /** Sends a message from here to everybody it is for; returns how many that are. */
   route(kind: LiveKind, message: Message): number {
     const { interests, activity } = this.#routeOf(kind, message.channel);
     this.published++;
@@ -118,36 +125,47 @@ export class LiveRouter implements SubscriberHost<Message> {
     for (const interest of interests) {
       if (interest.group === '') {
         for (const subscriber of interest.locals) subscriber.offer(message);
-        reached += interest.locals.length;
+        reached += interest.locals.length + interest.elsewhere;
         for (const member of interest.peers.keys())
           groupsFor((remote ??= new Map<string, GroupKey[]>()), member);
       } else {
         const picked = interest.pick();
         if (picked === undefined) continue;
+        reached++;
         if (typeof picked === 'string') {
           groupsFor((remote ??= new Map<string, GroupKey[]>()), picked).push([
             interest.pattern,
             interest.group,
           ]);
-        } else {
-          picked.offer(message);
-          reached++;
-        }
+        } else picked.offer(message);
       }
     }
     if (remote === undefined) return reached;
-    for (const [member, groups] of remote) this.link?.forward(member, kind, message, groups);
-    return reached + remote.size;
+    for (const [member, groups] of remote)
+      this.link?.forward(member, { kind, message, groups, isPassedOn: false });
+    return reached;
   }
 
   /** Delivers a message that another node sent: to those without a group, and to one member of each group it names. */
-  arrive(kind: LiveKind, message: Message, groups: readonly GroupKey[]): void {
+  arrive({ kind, message, groups, isPassedOn }: Forwarded): void {
     for (const interest of this.#routeOf(kind, message.channel).interests) {
-      if (interest.group === '') for (const subscriber of interest.locals) subscriber.offer(message);
-      else if (groups.some(([pattern, group]) => pattern === interest.pattern && group === interest.group)) {
-        interest.pickLocal()?.offer(message);
+      if (interest.group === '') {
+        if (!isPassedOn) for (const subscriber of interest.locals) subscriber.offer(message);
+      } else if (
+        groups.some(([pattern, group]) => pattern === interest.pattern && group === interest.group)
+      ) {
+        // Its member may have left while it was on its way. It is passed on once, so that it never goes round.
+        if (isPassedOn) interest.pickLocal()?.offer(message);
+        else this.#passOn(interest, message);
       }
     }
+  }
+
+  /** Whether anybody, on any node, listens under exactly this name. */
+  isListenedTo(kind: LiveKind, channel: string): boolean {
+    const patterns: string[] = [];
+    this.#trie.match(subjectOf(kind, channel), ({ pattern }) => patterns.push(pattern));
+    return patterns.includes(channel);
   }
 
   /** Another node has `count` subscribers of a pattern and group. */

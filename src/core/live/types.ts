@@ -109,7 +109,7 @@ export interface LiveActivity {
   readonly replies: number;
   /** Requests nobody answered in time. */
   readonly timedOut: number;
-  /** Listeners at this node under exactly this name. */
+  /** Listeners under exactly this name. */
   readonly subscribers: number;
 }
 
@@ -134,9 +134,16 @@ export interface LiveTraffic {
   /** Answers a request. Late and unknown answers are dropped. */
   reply(replyTo: string, reply: LiveReply): void;
   serve(request: ServeRequest): LiveSubscription;
-  /** Channels of a kind that were used or are listened to (patterns left out), by name; the least lately used are forgotten. */
+  /**
+   * Resolves when the other nodes know of all subscriptions that were made here so far, or were waited for long enough; undefined when
+   * they do anyway. To be asked before a client is told that it listens.
+   */
+  announced(): Promise<void> | undefined;
+  /** Channels of a kind that were used or are listened to here (patterns left out), by name; the least lately used are forgotten. */
   activity(kind: LiveKind): readonly LiveActivity[];
-  /** Forgets the figures of a channel that nobody listens to. */
+  /** The same, added up over all nodes. One that does not answer in time is left out. */
+  activityOfAll(kind: LiveKind): Promise<readonly LiveActivity[]>;
+  /** Forgets, on all nodes, the figures of a channel that nobody listens to. */
   forget(kind: LiveKind, channel: ChannelName): void;
   figures(): LiveFigures;
 }

@@ -45,6 +45,8 @@ export class Subscription implements LogSubscription {
       if (!this.#host.mayAnswer()) continue;
       const last = events[events.length - 1];
       this.#next = last === undefined ? from : last.sequence + 1;
+      // Retention took all that it had not read: no events would say that it is closed.
+      if (last === undefined && max > 0) continue;
       return events;
     }
   }
