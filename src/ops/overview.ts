@@ -16,7 +16,7 @@ export interface Overview {
   /** Likewise, counted since the start. */
   readonly sinceStart: Readonly<Record<(typeof EVENTS)[number], number>>;
   readonly logs: number;
-  /** Open connections by connector. */
+  /** Open connections by connector. These and the memory are of the node that answers. */
   readonly connections: Readonly<Record<string, number>>;
   readonly memoryBytes: number;
   readonly store: { readonly usedBytes: number; readonly freeBytes: number };
@@ -28,7 +28,7 @@ export type OverviewSources = Pick<MetricsSources, 'journal' | 'connectors' | 'v
   readonly figures: () => Pick<BrokerFigures, 'shortage'>;
 };
 
-/** `broker`: as the one who asks may see it. */
+/** `broker`: as the one who asks may see it, with its queues refreshed. */
 export function overviewOf(sources: OverviewSources, broker: Broker): Overview {
   const queues = broker
     .queues('')

@@ -12,6 +12,7 @@ export async function setAlias(
 ): Promise<void> {
   const alias = channelName(names.alias);
   const channel = channelName(names.channel);
+  await broker.refresh([]);
   const known = broker.aliases().find((one) => one.alias === alias);
   if (known?.channel === broker.resolve(channel)) return;
   if (known !== undefined && names.replace !== true) {

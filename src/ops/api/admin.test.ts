@@ -19,6 +19,7 @@ function fakeBroker(): { broker: Broker; changes: Change[] } {
   const part: Partial<Broker> = {
     aliases: () => aliases,
     resolve: (name) => name,
+    refresh: () => undefined,
     queues: (prefix) => names.filter((name) => name.startsWith(prefix)),
     queueStats: (channel: ChannelName) => ({ channel, ready: 3 }) as ReturnType<Broker['queueStats']>,
     change: async (asked) => {

@@ -62,7 +62,12 @@ export function buildAdmin(options: AdminOptions): AdminApi {
     if (options.cluster === undefined) throw new BrokerError('not-found', 'this broker runs alone');
     return options.cluster();
   });
-  app.get('/api/v1/overview', (request) => overviewOf(options.overview, clients.brokerOf(request)));
+  app.get('/api/v1/overview', async (request) => {
+    const broker = clients.brokerOf(request);
+    await broker.refresh([]);
+    await broker.refresh(broker.queues(''));
+    return overviewOf(options.overview, broker);
+  });
   aliasRoutes(app, clients);
   queueRoutes(app, clients);
   logRoutes(app, clients, options.clock);

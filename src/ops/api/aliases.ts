@@ -14,7 +14,11 @@ const newAlias = structure({ alias: v.string(), channel: v.string() });
  * - `DELETE /api/v1/aliases/{alias}` → 204; 404 when there is none
  */
 export function aliasRoutes(app: FastifyInstance, clients: ApiClients): void {
-  app.get('/api/v1/aliases', (request) => ({ aliases: clients.brokerOf(request).aliases() }));
+  app.get('/api/v1/aliases', async (request) => {
+    const broker = clients.brokerOf(request);
+    await broker.refresh([]);
+    return { aliases: broker.aliases() };
+  });
 
   app.post('/api/v1/aliases', async (request, reply) => {
     const body = v.safeParse(newAlias, request.body);
@@ -28,6 +32,7 @@ export function aliasRoutes(app: FastifyInstance, clients: ApiClients): void {
   app.delete<{ Params: { alias: string } }>('/api/v1/aliases/:alias', async (request, reply) => {
     const broker = clients.brokerOf(request);
     const alias = channelName(request.params.alias);
+    await broker.refresh([]);
     if (!broker.aliases().some((known) => known.alias === alias)) {
       throw new BrokerError('not-found', `there is no alias ${alias}`);
     }

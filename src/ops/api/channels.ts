@@ -3,7 +3,7 @@ import * as v from 'valibot';
 import type { IdSource } from '../../base/ids.js';
 import type { Broker } from '../../core/broker-api.js';
 import { oneOf } from '../../connectors/kit/shapes/shapes.js';
-import { channelName } from '../../core/channel-name.js';
+import { channelName, type ChannelName } from '../../core/channel-name.js';
 import type { ApiClients } from './clients.js';
 import { newMessages, outgoing, readBody } from './message-json.js';
 import { MESSAGES_BYTES_MAX } from './queues.js';
@@ -28,13 +28,20 @@ interface ChannelJson {
  * - `POST /api/v1/events/{channel}` with `{ messages: [{ body, … }] }` → 200 with `{ subscribers }`: live, to whoever listens now
  */
 export function channelRoutes(app: FastifyInstance, clients: ApiClients, ids: IdSource): void {
-  app.get<{ Querystring: unknown }>('/api/v1/channels', (request) => {
+  app.get<{ Querystring: unknown }>('/api/v1/channels', async (request) => {
     const { prefix, kind } = readBody(listQuery, request.query);
-    const channels = channelsOf(clients.brokerOf(request), prefix)
-      .filter((channel) => kind === undefined || channel.kind === kind)
+    const broker = clients.brokerOf(request);
+    await broker.refresh([]);
+    const kinds = kind === undefined ? KINDS : [kind];
+    const channels = (await Promise.all(kinds.map((each) => channelsOf(broker, each, prefix))))
+      .flat()
       .sort((a, b) => (a.channel < b.channel ? -1 : 1));
+    const page = channels.slice(0, CHANNELS_PER_ANSWER_MAX);
+    await broker.refresh(
+      page.filter(({ subscribers }) => subscribers === undefined).map(({ channel }) => channel),
+    );
     return {
-      channels: channels.slice(0, CHANNELS_PER_ANSWER_MAX),
+      channels: page.flatMap((listed) => counted(broker, listed)),
       more: channels.length > CHANNELS_PER_ANSWER_MAX,
     };
   });
@@ -55,26 +62,28 @@ export function channelRoutes(app: FastifyInstance, clients: ApiClients, ids: Id
   });
 }
 
-function channelsOf(broker: Broker, prefix: string): ChannelJson[] {
-  const queues = broker.queues(prefix).flatMap((channel): ChannelJson[] => {
-    const stats = broker.queueStats(channel);
-    if (stats === undefined) return [];
-    const { ready, delayed, inFlight, consumers, waiters } = stats;
-    return [
-      { kind: 'queue', channel, messages: ready + delayed + inFlight, subscribers: consumers + waiters },
-    ];
-  });
-  const logs = broker.logs(prefix).flatMap((channel): ChannelJson[] => {
+/** A channel of a list; a live one comes with its subscribers. */
+type Listed = Pick<ChannelJson, 'kind'> & { readonly channel: ChannelName; readonly subscribers?: number };
+
+async function channelsOf(broker: Broker, kind: Listed['kind'], prefix: string): Promise<readonly Listed[]> {
+  if (kind === 'queue') return broker.queues(prefix).map((channel) => ({ kind, channel }));
+  if (kind === 'log') return broker.logs(prefix).map((channel) => ({ kind, channel }));
+  return (await broker.live.activityOfAll(kind))
+    .filter(({ channel }) => channel.startsWith(prefix))
+    .map(({ channel, subscribers }) => ({ kind, channel, subscribers }));
+}
+
+/** Nothing: it was deleted meanwhile. */
+function counted(broker: Broker, { kind, channel, subscribers }: Listed): ChannelJson[] {
+  if (subscribers !== undefined) return [{ kind, channel, messages: 0, subscribers }];
+  if (kind === 'log') {
     const stats = broker.logStats(channel);
     return stats === undefined
       ? []
-      : [{ kind: 'log', channel, messages: stats.events, subscribers: stats.subscriptions }];
-  });
-  const live = (['events', 'commands', 'queries'] as const).flatMap((kind) =>
-    broker.live
-      .activity(kind)
-      .filter(({ channel }) => channel.startsWith(prefix))
-      .map(({ channel, subscribers }): ChannelJson => ({ kind, channel, messages: 0, subscribers })),
-  );
-  return [...queues, ...logs, ...live];
+      : [{ kind, channel, messages: stats.events, subscribers: stats.subscriptions }];
+  }
+  const stats = broker.queueStats(channel);
+  if (stats === undefined) return [];
+  const { ready, delayed, inFlight, consumers, waiters } = stats;
+  return [{ kind, channel, messages: ready + delayed + inFlight, subscribers: consumers + waiters }];
 }

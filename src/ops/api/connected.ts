@@ -2,11 +2,13 @@ import type { EventEmitter } from 'node:events';
 
 /** Runs `work`, and `gone` when the client's socket closes before its end. The socket may serve many requests: nothing stays on it. */
 export async function whileConnected<T>(
-  socket: Pick<EventEmitter, 'once' | 'off'>,
+  socket: Pick<EventEmitter, 'once' | 'off'> & { readonly destroyed?: boolean },
   gone: () => void,
   work: () => Promise<T>,
 ): Promise<T> {
   socket.once('close', gone);
+  // It may have closed while another node was asked something.
+  if (socket.destroyed === true) gone();
   try {
     return await work();
   } finally {

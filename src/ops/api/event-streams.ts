@@ -52,6 +52,8 @@ export class EventStreams {
           stream.leave();
           this.#open.delete(stream);
         });
+        // The head tells the client that it listens: whatever is published from then on, at any node, is to reach it.
+        await live.announced();
         stream.begin();
       },
     );
@@ -80,7 +82,9 @@ class EventStream implements LiveSink<LiveMessage> {
     this.#subscription = live.subscribe({ pattern, group, sink: this });
   }
 
+  /** Idempotent: an event, or the end, may come before it is due. */
   begin(): void {
+    if (this.#response.headersSent || this.#subscription === undefined) return;
     this.#response.writeHead(200, { 'content-type': 'application/x-ndjson; charset=utf-8' });
     this.#response.flushHeaders();
     this.#response.on('drain', () => this.#subscription?.resume());
@@ -93,10 +97,12 @@ class EventStream implements LiveSink<LiveMessage> {
 
   take(event: LiveMessage): void {
     const { channel, sentAt } = event;
+    this.begin();
     this.#response.write(`${JSON.stringify({ ...messageJson(event), channel, sentAt })}\n`);
   }
 
   end(reason: BrokerError): void {
+    this.begin();
     this.leave();
     this.#response.end(`${JSON.stringify({ error: reason.kind, message: reason.message })}\n`);
   }

@@ -30,14 +30,14 @@ interface OfChannel {
  *   `last=n` instead of `from` begins n events before the end. With `waitMs`, an answer without events waits that long for one.
  */
 export function logRoutes(app: FastifyInstance, clients: ApiClients, clock: Clock): void {
-  app.get<{ Querystring: { prefix?: string } }>('/api/v1/logs', (request) => {
+  app.get<{ Querystring: { prefix?: string } }>('/api/v1/logs', async (request) => {
     const broker = clients.brokerOf(request);
+    await broker.refresh([]);
     const names = broker.logs(request.query.prefix ?? '');
+    const page = names.slice(0, LOGS_PER_ANSWER_MAX);
+    await broker.refresh(page);
     return {
-      logs: names
-        .slice(0, LOGS_PER_ANSWER_MAX)
-        .map((name) => broker.logStats(name))
-        .filter((stats) => stats !== undefined),
+      logs: page.map((name) => broker.logStats(name)).filter((stats) => stats !== undefined),
       more: names.length > LOGS_PER_ANSWER_MAX,
     };
   });
@@ -58,6 +58,7 @@ export function logRoutes(app: FastifyInstance, clients: ApiClients, clock: Cloc
     const broker = clients.brokerOf(request);
     const channel = channelName(request.params.channel);
     const { from, last, max, waitMs } = readBody(eventsQuery, request.query);
+    await broker.refresh([channel]);
     const stats = broker.logStats(channel);
     if (stats === undefined) throw new BrokerError('not-found', `there is no log ${channel}`);
     const first = from ?? Math.max(1, stats.lastSequence + 1 - (last ?? max));
@@ -71,7 +72,7 @@ export function logRoutes(app: FastifyInstance, clients: ApiClients, clock: Cloc
         events = await clients.wait(
           request,
           () => subscription.close(),
-          () => subscription.next(max),
+          () => subscription.next(max).catch(noneWhenMoved),
         );
       } finally {
         timer.cancel();
@@ -80,6 +81,12 @@ export function logRoutes(app: FastifyInstance, clients: ApiClients, clock: Cloc
     }
     return { events: events.map(eventJson), next: (events.at(-1)?.sequence ?? first - 1) + 1 };
   });
+}
+
+/** A wait whose log goes to another node ends without events: the next request goes on there, or hears what is wrong. */
+function noneWhenMoved(caught: unknown): readonly LogEvent[] {
+  if (caught instanceof BrokerError && caught.kind === 'unavailable') return [];
+  throw caught;
 }
 
 function eventJson({ message, sequence, storedAt }: LogEvent) {

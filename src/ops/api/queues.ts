@@ -53,21 +53,21 @@ interface OfChannel {
  * - `POST /api/v1/queues/{channel}/move` with `{ to, max }` → `{ moved }`: to the other queue, each in one step; 0 = nothing is ready
  */
 export function queueRoutes(app: FastifyInstance, clients: ApiClients): void {
-  app.get<{ Querystring: { prefix?: string } }>('/api/v1/queues', (request) => {
+  app.get<{ Querystring: { prefix?: string } }>('/api/v1/queues', async (request) => {
     const broker = clients.brokerOf(request);
+    await broker.refresh([]);
     const names = broker.queues(request.query.prefix ?? '');
+    const page = names.slice(0, QUEUES_PER_ANSWER_MAX);
+    await broker.refresh(page);
     return {
-      queues: names
-        .slice(0, QUEUES_PER_ANSWER_MAX)
-        .map((name) => broker.queueStats(name))
-        .filter((stats) => stats !== undefined),
+      queues: page.map((name) => broker.queueStats(name)).filter((stats) => stats !== undefined),
       more: names.length > QUEUES_PER_ANSWER_MAX,
     };
   });
 
-  app.get<OfChannel>('/api/v1/queues/:channel', (request) => {
+  app.get<OfChannel>('/api/v1/queues/:channel', async (request) => {
     const broker = clients.brokerOf(request);
-    return broker.queueStats(existing(broker, request.params.channel));
+    return broker.queueStats(await existing(broker, request.params.channel));
   });
 
   const sending = { bodyLimit: MESSAGES_BYTES_MAX };
@@ -90,7 +90,7 @@ export function queueRoutes(app: FastifyInstance, clients: ApiClients): void {
   });
 
   app.get<OfChannel & { Querystring: unknown }>('/api/v1/queues/:channel/messages', async (request) => {
-    const channel = existing(clients.brokerOf(request), request.params.channel);
+    const channel = await existing(clients.brokerOf(request), request.params.channel);
     const { max } = readBody(peekQuery, request.query);
     const messages = await clients.brokerOf(request).peek(channel, max);
     return {
@@ -105,7 +105,7 @@ export function queueRoutes(app: FastifyInstance, clients: ApiClients): void {
 
   app.post<OfChannel>('/api/v1/queues/:channel/receive', async (request) => {
     const { max, waitMs } = readBody(receiveBody, request.body);
-    const channel = existing(clients.brokerOf(request), request.params.channel);
+    const channel = await existing(clients.brokerOf(request), request.params.channel);
     const gone = new AbortController();
     const wanted = { channel, max, waitMs, maxBytes: ANSWER_BYTES_MAX, signal: gone.signal };
     const deliveries = await clients.wait(
@@ -116,22 +116,23 @@ export function queueRoutes(app: FastifyInstance, clients: ApiClients): void {
     return { messages: deliveries.map(deliveryJson) };
   });
 
-  app.post<OfChannel>('/api/v1/queues/:channel/purge', (request) => {
+  app.post<OfChannel>('/api/v1/queues/:channel/purge', async (request) => {
     const { delayed, inFlight } = readBody(purgeBody, request.body);
     const broker = clients.brokerOf(request);
-    return broker.purge(existing(broker, request.params.channel), { ready: true, delayed, inFlight });
+    return broker.purge(await existing(broker, request.params.channel), { ready: true, delayed, inFlight });
   });
 
   app.post<OfChannel>('/api/v1/queues/:channel/move', async (request) => {
     const { to, max } = readBody(moveBody, request.body);
     const client = clients.clientOf(request);
-    return { moved: await move(client, existing(client.broker, request.params.channel), { to, max }) };
+    return { moved: await move(client, await existing(client.broker, request.params.channel), { to, max }) };
   });
 }
 
-/** Throws `not-found`, so that a misspelt name is not taken for an empty queue. */
-function existing(broker: Broker, name: string): ChannelName {
+/** Throws `not-found`, so that a misspelt name is not taken for an empty queue. Its counts are fresh afterwards. */
+async function existing(broker: Broker, name: string): Promise<ChannelName> {
   const channel = channelName(name);
+  await broker.refresh([channel]);
   if (broker.queueStats(channel) === undefined)
     throw new BrokerError('not-found', `there is no queue ${name}`);
   return channel;
@@ -149,7 +150,7 @@ async function move(
   { to, max }: { readonly to: string; readonly max: number },
 ): Promise<number> {
   const { broker } = client;
-  const channel = existing(broker, to);
+  const channel = await existing(broker, to);
   // A message is not taken from one queue only to hear that the other may not be written to.
   client.require('queue', 'read', from);
   client.require('queue', 'write', channel);

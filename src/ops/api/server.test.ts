@@ -30,7 +30,7 @@ afterEach(async () => {
 
 /** Gives the way to ask it. */
 async function start(state: State = {}): Promise<(path: string, request?: RequestInit) => Promise<Response>> {
-  const part: Partial<Broker> = { aliases: () => [] };
+  const part: Partial<Broker> = { aliases: () => [], refresh: () => undefined };
   const api = createApiServer({
     host: '127.0.0.1',
     port: 0,
