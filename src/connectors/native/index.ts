@@ -3,14 +3,17 @@ import { hostname } from 'node:os';
 import type { Address, Connector, ConnectorContext, ConnectorStatus } from '../kit/connector.js';
 import { createGrpcListener, type GrpcListener } from '../kit/grpc.js';
 import { ANONYMOUS } from '../kit/identity.js';
+import type { NativeRouting } from './cluster/routing.js';
 import type { NativeConfig } from './config.js';
 import { addNativeApi, nativeApi, type NativeApi } from './grpc/api.js';
 import { NATIVE_LIMITS } from './limits.js';
 import { CHANNEL_KIND, channelRule } from './operations/channel-types.js';
 import { GroupReaders } from './operations/group-reader.js';
+import { StoreSubscriber } from './operations/store-subscriber.js';
+import type { SubscribeToStore } from './operations/subscribe-to-events.js';
 import type { RestConfig } from './rest/config.js';
 import { RestApi } from './rest/rest-api.js';
-import { newCounters } from './service.js';
+import { newCounters, type NativeService } from './service.js';
 import { Sessions } from './sessions.js';
 
 export { nativeConfigSchema, type NativeConfig } from './config.js';
@@ -37,6 +40,7 @@ class NativeConnector implements Connector {
   readonly #counters = newCounters();
   #grpc: GrpcListener | undefined;
   #rest: RestApi | undefined;
+  #routing: NativeRouting | undefined;
 
   constructor(context: ConnectorContext, config: NativeConfig, rest?: RestConfig) {
     this.#context = context;
@@ -45,12 +49,13 @@ class NativeConnector implements Connector {
   }
 
   async start(): Promise<readonly Address[]> {
-    const { broker, gate, identity, clock, ids, log, tls, version } = this.#context;
+    const { broker, placement, gate, identity, clock, ids, log, tls, version } = this.#context;
     gate.describe(CHANNEL_KIND, channelRule);
     const service = {
       client: gate.clientOf(ANONYMOUS),
       broker,
       ownBroker: broker,
+      placement,
       gate,
       identity,
       certificates: tls?.credentials.authority !== undefined && tls.certificateIdentity,
@@ -64,8 +69,18 @@ class NativeConnector implements Connector {
       startedAt: clock.now(),
     };
     const groups = new GroupReaders(broker);
-    const apiFor = ({ subBuffSize }: { readonly subBuffSize: number }): NativeApi =>
-      nativeApi({ ...service, subscriberBuffer: subBuffSize }, groups);
+    const here: SubscribeToStore = (own, call) => new StoreSubscriber(own, groups, call).start();
+    const serviceFor = ({ subBuffSize }: { readonly subBuffSize: number }): NativeService => ({
+      ...service,
+      subscriberBuffer: subBuffSize,
+    });
+    if (placement !== undefined) {
+      const { NativeRouting } = await import('./cluster/routing.js');
+      this.#routing = new NativeRouting(this.#context, serviceFor(this.#config), here);
+      await this.#routing.calls.start();
+    }
+    const apiFor = (config: { readonly subBuffSize: number }): NativeApi =>
+      this.#routing?.api(serviceFor(config)) ?? nativeApi(serviceFor(config), here);
     const addresses: Address[] = [];
     if (this.#config.enable) addresses.push(await this.#startGrpc(apiFor(this.#config)));
     const rest = this.#restConfig;
@@ -89,8 +104,19 @@ class NativeConnector implements Connector {
   }
 
   async #startRest(api: NativeApi, config: RestConfig): Promise<Address> {
-    const { clock, log, host, tls, version } = this.#context;
-    this.#rest = new RestApi({ api, config, host, tls, clock, log, hostName: hostname(), version });
+    const { broker, clock, log, host, tls, version } = this.#context;
+    const announced = (): Promise<void> | undefined => broker.live.announced();
+    this.#rest = new RestApi({
+      api,
+      announced,
+      config,
+      host,
+      tls,
+      clock,
+      log,
+      hostName: hostname(),
+      version,
+    });
     return { name: 'native-rest', host, port: await this.#rest.start() };
   }
 
@@ -102,11 +128,13 @@ class NativeConnector implements Connector {
 
   async drain(graceMs: number): Promise<void> {
     this.#sessions.drain();
+    this.#routing?.calls.drain();
     await Promise.all([this.#grpc?.drain(graceMs), this.#rest?.drain(graceMs)]);
     await this.#idle();
   }
 
   async stop(): Promise<void> {
+    this.#routing?.calls.stop();
     await Promise.all([this.#grpc?.stop(), this.#rest?.stop()]);
     await this.#idle();
   }

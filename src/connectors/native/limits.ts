@@ -27,6 +27,12 @@ export const NATIVE_LIMITS = {
   takeOverMs: 1000,
   /** How long the end of the connector waits for cut calls to give back their messages. */
   stopMs: 5000,
+  /** What a closed stream held is given back again after this time while its queue's node cannot be reached, so often at most. */
+  giveBackAgainMs: 1000,
+  giveBackAttemptsMax: 60,
+  /** A subscriber whose Events Store channel lost its owner asks for the next one so often, and ends when none served it for so long. */
+  followAgainMs: 200,
+  followMsMax: 20_000,
   /** Events that one subscriber is given before the first of them has left. */
   eventsPerTurn: 64,
 

@@ -1,5 +1,6 @@
 import type { Client, Gatekeeper } from '../../core/access/gatekeeper.js';
 import type { Broker } from '../../core/broker-api.js';
+import type { Placement } from '../../core/ports/placement.js';
 import type { Identity } from '../kit/identity.js';
 import type { Clock } from '../../base/clock.js';
 import type { IdSource } from '../../base/ids.js';
@@ -47,6 +48,8 @@ export interface NativeService {
   readonly broker: Broker;
   /** The connector's own: what a client held is given back whatever it may do by then. */
   readonly ownBroker: Broker;
+  /** Absent: this node has all channels. */
+  readonly placement?: Placement | undefined;
   readonly gate: Gatekeeper;
   readonly identity: Identity;
   /** Whether a client certificate says who a client is. */

@@ -7,7 +7,6 @@ import { ANONYMOUS } from '../../kit/identity.js';
 import { claimedClientId, requireAccess, stampClientId } from '../access.js';
 import { nativeStatus } from '../errors.js';
 import type { AnyMessageCodec, CallKind, MessageCodec, ServiceDefinition } from '../../kit/grpc-service.js';
-import type { GroupReaders } from '../operations/group-reader.js';
 import type { NativeService } from '../service.js';
 import type { Sessions } from '../sessions.js';
 import { protoFiles } from '../wire/descriptor.js';
@@ -26,7 +25,7 @@ import { sendQueueMessage, sendQueueMessagesBatch } from '../operations/send-que
 import { sendRequest } from '../operations/send-request.js';
 import { sendResponse } from '../operations/send-response.js';
 import { streamQueueMessage } from '../operations/stream-queue-message.js';
-import { subscribeToEvents } from '../operations/subscribe-to-events.js';
+import { subscribeToEvents, type SubscribeToStore } from '../operations/subscribe-to-events.js';
 import { subscribeToRequests } from '../operations/subscribe-to-requests.js';
 
 interface Operation {
@@ -42,11 +41,14 @@ export interface NativeApi {
   readonly handlers: ServiceHandlers;
 }
 
-/** `groups`: the readers that all transports share. */
-export function nativeApi(service: NativeService, groups: GroupReaders): NativeApi {
+/** Clients look whether a broker is there before they have anything to show. */
+export const OPEN_METHODS: ReadonlySet<string> = new Set(['Ping']);
+
+/** `toStore`: by the readers that all transports share. */
+export function nativeApi(service: NativeService, toStore: SubscribeToStore): NativeApi {
   const operationsFor = (client: Client): readonly (readonly [string, Operation])[] => {
     const own = { ...service, client, broker: client.broker };
-    return Object.entries({ ...liveOperations(own, groups), ...queueOperations(own) });
+    return Object.entries({ ...liveOperations(own, toStore), ...queueOperations(own) });
   };
   const { gate, identity, certificates } = service;
   const definition = Object.fromEntries(
@@ -62,8 +64,7 @@ export function nativeApi(service: NativeService, groups: GroupReaders): NativeA
     certificates,
     handlersOf: (client) =>
       Object.fromEntries(operationsFor(client).map(([name, { handler }]) => [name, handler])),
-    // Clients look whether a broker is there before they have anything to show.
-    open: new Set(['Ping']),
+    open: OPEN_METHODS,
     refusal: nativeStatus,
     check: requireAccess,
     claimed: claimedClientId,
@@ -91,7 +92,7 @@ export function addNativeApi(
 export const CONFIRMED_EVENTS = 'SendEventsStreamConfirmed';
 
 /** Ping, events and requests. */
-function liveOperations(service: NativeService, groups: GroupReaders): Record<string, Operation> {
+function liveOperations(service: NativeService, toStore: SubscribeToStore): Record<string, Operation> {
   return {
     Ping: operation('unary', wire.Empty, wire.PingResult, unary(ping(service))),
     SendEvent: operation('unary', wire.Event, wire.Result, unary(sendEvent(service))),
@@ -111,7 +112,7 @@ function liveOperations(service: NativeService, groups: GroupReaders): Record<st
       'server-stream',
       wire.Subscribe,
       sharingBytes(wire.EventReceive),
-      subscribeToEvents(service, groups),
+      subscribeToEvents(service, toStore),
     ),
     SubscribeToRequests: operation(
       'server-stream',

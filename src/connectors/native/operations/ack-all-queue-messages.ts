@@ -18,6 +18,7 @@ export function ackAllQueueMessages(service: NativeService) {
     }
     const channel = request.channel as ChannelName;
     try {
+      await service.broker.refresh([channel]);
       if (service.broker.queueStats(channel) === undefined) return { requestId };
       const purged = await service.broker.purge(channel, { ready: true, delayed: true, inFlight: false });
       return { requestId, affectedMessages: purged.ready + purged.delayed };

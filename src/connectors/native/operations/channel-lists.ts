@@ -48,26 +48,29 @@ export class ChannelLists {
   }
 
   /** Channels of a type whose name matches `search`, by name; or the text of what is wrong. */
-  list(type: ChannelType, search: string): readonly ListedChannel[] | string {
-    const names = this.#names(type);
+  async list(type: ChannelType, search: string): Promise<readonly ListedChannel[] | string> {
+    const { broker } = this.#service;
+    const isStored = type === 'queues' || type === 'events_store';
+    await broker.refresh([]);
+    const live = isStored ? [] : await broker.live.activityOfAll(type);
+    const names = this.#names(type, live);
     const found = search === '' ? names : searched(names, search);
     if (typeof found === 'string') return found;
     if (found.length > NATIVE_LIMITS.listedChannelsMax) return OWN_TEXTS.tooManyChannels;
+    if (isStored) await broker.refresh(found as readonly ChannelName[]);
     switch (type) {
       case 'queues':
         return found.flatMap((name) => this.#queue(name));
       case 'events_store':
         return found.flatMap((name) => this.#log(name));
       default: {
-        const activities = new Map(
-          this.#service.broker.live.activity(type).map((each) => [each.channel as string, each]),
-        );
+        const activities = new Map(live.map((each) => [each.channel as string, each]));
         return found.map((name) => this.#live(type, name, activities.get(name)));
       }
     }
   }
 
-  #names(type: ChannelType): readonly string[] {
+  #names(type: ChannelType, live: readonly LiveActivity[]): readonly string[] {
     const { broker, client } = this.#service;
     switch (type) {
       case 'queues':
@@ -75,7 +78,7 @@ export class ChannelLists {
       case 'events_store':
         return broker.logs('');
       default: {
-        const names = new Set<string>(broker.live.activity(type).map(({ channel }) => channel));
+        const names = new Set<string>(live.map(({ channel }) => channel));
         for (const { key } of broker.registry.list(CHANNEL_KIND)) {
           const [kind, channel] = channelOfKey(key);
           if (kind === type && client.sees(kind, channel)) names.add(channel);

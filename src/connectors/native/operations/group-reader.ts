@@ -155,7 +155,10 @@ class Reader {
     // Small parts for many members share the events out; one member takes them in large ones.
     const max = Math.max(1, Math.floor(NATIVE_LIMITS.eventsPerTurn / Math.max(1, this.#members.size)));
     const events = await this.#subscription.next(max);
-    if (events.length === 0) return undefined;
+    if (events.length === 0) {
+      if (this.#isClosed) return undefined;
+      throw new BrokerError('unavailable', 'the channel is not served here any more');
+    }
     const part = { events, isTaken: false };
     this.#parts.push(part);
     return part;

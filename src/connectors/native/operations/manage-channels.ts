@@ -44,14 +44,14 @@ type ManagementRequest = (
   service: NativeService,
   lists: ChannelLists,
   tags: ReadonlyMap<string, string>,
-) => Promise<Uint8Array | undefined> | Uint8Array;
+) => Promise<Uint8Array | undefined>;
 
 /** What the metadata of a request may be. */
 const REQUESTS: Readonly<Record<string, ManagementRequest>> = {
   'create-channel': (service, _lists, tags) => create(service, typeOf(tags), tags.get('channel') ?? ''),
   'delete-channel': (service, _lists, tags) => remove(service, typeOf(tags), tags.get('channel') ?? ''),
-  [LIST]: (_service, lists, tags) => {
-    const list = lists.list(typeOf(tags), tags.get('channel_search') ?? '');
+  [LIST]: async (_service, lists, tags) => {
+    const list = await lists.list(typeOf(tags), tags.get('channel_search') ?? '');
     if (typeof list === 'string') throw new ManagementFault(list);
     return Buffer.from(JSON.stringify(list));
   },

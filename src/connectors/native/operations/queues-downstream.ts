@@ -15,6 +15,7 @@ import {
 import { onOver } from './calls.js';
 import { channelNamer } from './channel-namer.js';
 import { decisionOf, settle } from './downstream-settlement.js';
+import { giveBack } from './give-back.js';
 import { Transaction } from './transaction.js';
 
 type Call = BidiCall<QueuesDownstreamRequest, QueuesDownstreamResponse>;
@@ -127,6 +128,8 @@ class DownstreamSession {
       this.#writer.write({ ...head, isError: true, error: nativeText(caught) });
     } finally {
       this.#waits.delete(wait);
+      // Messages may have been on their way, from another node, when the wait was ended.
+      if (this.#isHalfClosed) this.#release();
       this.#endWhenDone();
     }
   }
@@ -236,18 +239,7 @@ class DownstreamSession {
 
   #giveBack(deliveries: readonly Delivery[], isRemoved: boolean): void {
     if (deliveries.length === 0 || isRemoved) return;
-    const { ownBroker, log, sessions } = this.#service;
-    sessions.supervise(
-      ownBroker.settle({ tokens: deliveries, settlement: { kind: 'nack', to: 'tail' } }).then(
-        () => undefined,
-        (caught: unknown) => {
-          log.warn('messages of a closed stream could not be given back', {
-            messages: deliveries.length,
-            error: nativeText(caught),
-          });
-        },
-      ),
-    );
+    giveBack(this.#service, deliveries);
   }
 
   #endWhenDone(): void {

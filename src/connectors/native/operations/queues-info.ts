@@ -6,6 +6,7 @@ import type { QueuesInfoRequest, QueuesInfoResponse } from '../wire/messages.js'
 /** QueuesInfo: figures of the queues that are named, separated by `;`; of all queues when none is. Unknown names are left out. */
 export function queuesInfo({ broker }: NativeService) {
   return async (request: QueuesInfoRequest): Promise<QueuesInfoResponse> => {
+    await broker.refresh([]);
     const names =
       request.queueName === ''
         ? broker.queues('').map((channel) => ({ asked: channel, channel }))
@@ -13,6 +14,7 @@ export function queuesInfo({ broker }: NativeService) {
             asked,
             channel: asked as ChannelName,
           }));
+    await broker.refresh(names.map(({ channel }) => channel));
     const queues = names.flatMap(({ asked, channel }) => {
       const stats = broker.queueStats(channel);
       return stats === undefined ? [] : [queueInfo(asked, stats)];

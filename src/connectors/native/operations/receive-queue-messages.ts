@@ -42,6 +42,7 @@ async function peek(
   request: ReceiveQueueMessagesRequest,
 ): Promise<readonly PeekedMessage[]> {
   const channel = request.channel as ChannelName;
+  await broker.refresh([channel]);
   if (broker.queueStats(channel) === undefined) return [];
   return broker.peek(channel, request.maxNumberOfMessages);
 }

@@ -1,3 +1,4 @@
+import type { ChannelName } from '../../../core/channel-name.js';
 import { BrokerError } from '../../../core/errors.js';
 import { FlowWriter, type BidiCall } from '../../kit/grpc-call.js';
 import { nativeStatus, nativeText } from '../errors.js';
@@ -102,7 +103,8 @@ class EventStream {
       const events = this.#gathered;
       this.#gathered = [];
       this.#gatheredBytes = 0;
-      for (const result of await this.#store(events)) this.#writer.write(result);
+      const storing = this.#service.placement === undefined ? this.#store(events) : this.#storeApart(events);
+      for (const result of await storing) this.#writer.write(result);
       // A peer that does not read its results is not read from.
       if (!(await this.#writer.ready())) break;
       this.#resume();
@@ -111,15 +113,36 @@ class EventStream {
     this.#endWhenDone();
   }
 
+  /** Logs may lie in different partitions: each takes its events by itself, and one that is away fails no other. */
+  async #storeApart(events: readonly Event[]): Promise<readonly Result[]> {
+    const parts = new Map<ChannelName, { readonly events: Event[]; readonly places: number[] }>();
+    for (const [place, event] of events.entries()) {
+      const channel = this.#service.broker.resolve(event.channel as ChannelName);
+      let part = parts.get(channel);
+      if (part === undefined) parts.set(channel, (part = { events: [], places: [] }));
+      part.events.push(event);
+      part.places.push(place);
+    }
+    const results = new Array<Result>(events.length);
+    await Promise.all(
+      [...parts.values()].map(async (part) => {
+        const stored = await this.#store(part.events);
+        for (const [index, place] of part.places.entries()) results[place] = stored[index] as Result;
+      }),
+    );
+    return results;
+  }
+
   async #store(events: readonly Event[]): Promise<readonly Result[]> {
     try {
       const stored = await this.#service.broker.append(events.map(outgoingEvent), { createMissing: true });
       this.#service.counters.events_stored += events.length;
       return stored.map(({ id }, place) => ({ eventId: events[place]?.eventId || id, sent: true }));
     } catch (caught) {
-      const [only] = events;
-      if (only === undefined) return [];
-      if (events.length === 1) return [{ eventId: only.eventId, sent: false, error: nativeText(caught) }];
+      // When the way to another node broke they may be stored: to try each again would store them twice.
+      const isAway = this.#service.placement !== undefined && BrokerError.from(caught).kind === 'unavailable';
+      if (events.length === 1 || isAway)
+        return events.map(({ eventId }) => ({ eventId, sent: false, error: nativeText(caught) }));
       // One of them is at fault; the others must not suffer.
       const results: Result[] = [];
       for (const event of events) results.push(...(await this.#store([event])));

@@ -17,6 +17,7 @@ import {
 } from '../wire/messages.js';
 import { onOver } from './calls.js';
 import { channelNamer } from './channel-namer.js';
+import { giveBack } from './give-back.js';
 import { makeMoveTarget } from './move-target.js';
 
 type Call = BidiCall<StreamQueueMessagesRequest, StreamQueueMessagesResponse>;
@@ -140,7 +141,7 @@ class StreamSession {
       if (delivery === undefined) {
         if (!this.#isEnded) this.#refuse(request, TEXTS.noNewMessage);
         this.#end(() => this.#writer.end());
-      } else if (this.#isEnded) this.#giveBack(delivery);
+      } else if (this.#isEnded) giveBack(this.#service, [delivery]);
       else this.#hold(request, delivery, visibilityMs);
     } catch (caught) {
       this.#wait = undefined;
@@ -248,7 +249,7 @@ class StreamSession {
 
   #putBack(held: Held): void {
     if (this.#isEnded) {
-      this.#giveBack(held.delivery);
+      giveBack(this.#service, [held.delivery]);
       return;
     }
     this.#held = held;
@@ -269,24 +270,12 @@ class StreamSession {
     this.#isEnded = true;
     this.#wait?.abort();
     const held = this.#takeHeld();
-    if (held !== undefined) this.#giveBack(held.delivery);
+    if (held !== undefined) giveBack(this.#service, [held.delivery]);
     close();
   }
 
   #failDraining(): void {
     this.#writer.fail(nativeStatus(new BrokerError('draining', TEXTS.shutdown)));
-  }
-
-  #giveBack(delivery: Delivery): void {
-    const { ownBroker, log, sessions } = this.#service;
-    sessions.supervise(
-      ownBroker.settle({ tokens: [delivery], settlement: { kind: 'nack', to: 'tail' } }).then(
-        () => undefined,
-        (caught: unknown) => {
-          log.warn('message of a closed stream could not be given back', { error: nativeText(caught) });
-        },
-      ),
-    );
   }
 }
 

@@ -6,11 +6,12 @@ import { liveEventReceive } from '../live-mapping.js';
 import { subscribeFault } from '../rules.js';
 import type { NativeService } from '../service.js';
 import { SubscribeType, type EventReceive, type Subscribe } from '../wire/messages.js';
-import type { GroupReaders } from './group-reader.js';
 import { LiveSubscriber } from './live-subscriber.js';
-import { StoreSubscriber } from './store-subscriber.js';
 
 type Call = ServerStreamCall<Subscribe, EventReceive>;
+
+/** Serves a checked subscription to an Events Store channel. */
+export type SubscribeToStore = (service: NativeService, call: Call) => void;
 
 /** What is wrong with a subscription to events, or undefined. */
 export function eventsSubscribeFault(request: Subscribe): string | undefined {
@@ -18,7 +19,7 @@ export function eventsSubscribeFault(request: Subscribe): string | undefined {
 }
 
 /** SubscribeToEvents: live ones, or those of an Events Store channel. */
-export function subscribeToEvents(service: NativeService, groups: GroupReaders) {
+export function subscribeToEvents(service: NativeService, toStore: SubscribeToStore) {
   return (call: Call): void => {
     const { request } = call;
     const fault = eventsSubscribeFault(request);
@@ -26,7 +27,7 @@ export function subscribeToEvents(service: NativeService, groups: GroupReaders) 
       service.counters.requests_refused++;
       call.fail(CallFault.input(fault).status);
     } else if (request.subscribeType === SubscribeType.eventsStore) {
-      new StoreSubscriber(service, groups, call).start();
+      toStore(service, call);
     } else subscribeLive(service, call);
   };
 }

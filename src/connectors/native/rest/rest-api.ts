@@ -21,6 +21,8 @@ import { RestUnaryCall } from './unary-call.js';
 
 export interface RestApiOptions {
   readonly api: NativeApi;
+  /** See `LiveTraffic.announced`. */
+  readonly announced: () => Promise<void> | undefined;
   readonly config: RestConfig;
   readonly host: string;
   readonly tls: TlsSource | undefined;
@@ -156,6 +158,13 @@ export class RestApi {
         route.operation === 'StreamQueueMessage' ? { isError: true, error } : { sent: false, error },
     });
     this.#operation(route)(call as never);
+    // The upgrade tells a subscriber that it listens: whatever is sent from then on, at any node, is to reach it.
+    const announced = route.kind === 'subscribe' ? this.#options.announced() : undefined;
+    if (announced === undefined) this.#answerSocket(exchange, call);
+    else void announced.then(() => this.#answerSocket(exchange, call));
+  }
+
+  #answerSocket(exchange: HttpExchange, call: SocketCall): void {
     const { refusal } = call;
     if (refusal === undefined) this.#upgrade(exchange, call);
     else this.#reply(exchange, httpStatus(refusal), envelope(null, refusal.details));

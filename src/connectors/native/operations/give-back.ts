@@ -1,0 +1,32 @@
+import { BrokerError } from '../../../core/errors.js';
+import type { Delivery } from '../../../core/queue/types.js';
+import { nativeText } from '../errors.js';
+import { NATIVE_LIMITS } from '../limits.js';
+import type { NativeService } from '../service.js';
+
+/** What a stream held and did not settle goes back to its queues, counted. Nobody waits for it. */
+export function giveBack(service: NativeService, deliveries: readonly Delivery[]): void {
+  service.sessions.supervise(tryToGiveBack(service, deliveries));
+}
+
+/**
+ * A partition that gets another owner gives such messages back by itself. One whose owner is only out of reach does not, and the leases
+ * of transactions have no end: so it is asked again. Tokens that own nothing by then are passed over.
+ */
+async function tryToGiveBack(service: NativeService, tokens: readonly Delivery[]): Promise<void> {
+  const { ownBroker, placement, clock, log, sessions } = service;
+  for (let attempt = 1; ; attempt++) {
+    try {
+      await ownBroker.settle({ tokens, settlement: { kind: 'nack', to: 'tail' } });
+      return;
+    } catch (caught) {
+      const isAway = placement !== undefined && BrokerError.from(caught).kind === 'unavailable';
+      if (!isAway || sessions.draining || attempt >= NATIVE_LIMITS.giveBackAttemptsMax) {
+        const error = nativeText(caught);
+        log.warn('messages of a closed stream could not be given back', { messages: tokens.length, error });
+        return;
+      }
+    }
+    await new Promise<void>((resolve) => clock.after(NATIVE_LIMITS.giveBackAgainMs, resolve));
+  }
+}
