@@ -12,13 +12,13 @@ import type { AmqpConfig } from './config.js';
 import type { AmqpCounters, ConnectionContext } from './connection/context.js';
 import { AmqpConnection } from './connection/connection.js';
 import { ORIGIN_PROTOCOL } from './mapping/message-origin.js';
-import { neutralView } from './mapping/neutral-view.js';
 import type { ManagementServer } from './management/server.js';
 import { QueueChannelMapping } from './mapping/queue-channel.js';
 import { deadLetterRouter } from './topology/dead-letter-router.js';
 import type { WebSocketListener } from './web-socket/listener.js';
 import type { PeerSocket } from './connection/peer-socket.js';
 import { DUE_SCHEME, dueRouter } from './topology/stream-delays.js';
+import { registerAmqpTranslator } from './translator.js';
 import { Topology } from './topology/topology.js';
 
 /** A port that clients connect to. */
@@ -59,6 +59,7 @@ export class AmqpConnector implements Connector {
     const limits = new Limits(broker, () => this.#occupants());
     this.#shared = {
       broker,
+      placement: context.placement,
       clock,
       ids,
       version,
@@ -127,7 +128,7 @@ export class AmqpConnector implements Connector {
     const { topology } = this.#shared;
     if (!this.#started) {
       this.#started = true;
-      this.#context.broker.registerTranslator(ORIGIN_PROTOCOL, neutralView);
+      registerAmqpTranslator(this.#context.broker);
       this.#context.broker.registerRouter(ORIGIN_PROTOCOL, deadLetterRouter(topology));
       this.#context.broker.registerRouter(DUE_SCHEME, dueRouter);
       this.#local.start();

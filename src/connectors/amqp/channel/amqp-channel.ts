@@ -10,7 +10,7 @@ import type { AckedChannel } from './acknowledgements.js';
 import { Acknowledgements } from './acknowledgements.js';
 import { Confirms } from './confirms.js';
 import type { ConsumerOptions } from './consumer.js';
-import { Consumer } from './consumer.js';
+import { Consumer, inExclusiveUse } from './consumer.js';
 import type { ReplyConsumer } from './direct-replies.js';
 import type { ChannelHost } from './host.js';
 import { StreamReader } from './stream-reader.js';
@@ -115,10 +115,14 @@ export class AmqpChannel implements AckedChannel {
       credit,
       creditBytes: AMQP_LIMITS.consumerWindowBytes,
       onDeliveries: (deliveries: readonly Delivery[]) => this.#onDeliveries(consumer, deliveries),
-      onCancel: (reason: BrokerError) => this.#onConsumerGone(consumer, reason),
+      onCancel: (reason: BrokerError) => {
+        // Only another node's queue refuses this late.
+        if (reason.kind === 'forbidden') this.fail(inExclusiveUse(queue, this.host.vhost.name));
+        else this.#onConsumerGone(consumer, reason);
+      },
     };
     if (queue.type === 'stream') {
-      return new StreamReader(broker, { ...common, sequence: consumer.streamSequence });
+      return new StreamReader(this.host, { ...common, sequence: consumer.streamSequence });
     }
     const handOut = noAck ? ({ kind: 'auto' } as const) : ({ kind: 'lease', leaseMs: 0 } as const);
     return broker.consume({ ...common, handOut, priority, exclusive, single, early: true });

@@ -1,5 +1,6 @@
 import type { Consumer as BrokerConsumer } from '../../../core/queue/types.js';
 import type { FieldTable } from '../wire/field-table.js';
+import { ReplyError } from '../wire/reply.js';
 import type { Queue } from '../topology/types.js';
 
 /** Who decides how much a consumer may get: its channel. */
@@ -24,6 +25,11 @@ export interface ConsumerOptions {
   readonly ackTimeoutMs: number;
   /** As given by the client. */
   readonly arguments: FieldTable;
+}
+
+/** What the broker's `forbidden` for a consumer is to a client. */
+export function inExclusiveUse(queue: Queue, vhost: string): ReplyError {
+  return new ReplyError(403, `queue '${queue.name}' in vhost '${vhost}' in exclusive use`);
 }
 
 /** Starts hand-out from the broker with `credit` messages. */

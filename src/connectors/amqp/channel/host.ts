@@ -1,4 +1,5 @@
 import type { Broker } from '../../../core/broker-api.js';
+import type { Placement } from '../../../core/ports/placement.js';
 import type { OutgoingMessage } from '../../../core/message.js';
 import type { LeaseToken, Settlement } from '../../../core/queue/types.js';
 import type { Clock } from '../../../base/clock.js';
@@ -26,6 +27,8 @@ export interface ClientCapabilities {
 /** What a channel needs of its connection. */
 export interface ChannelHost {
   readonly broker: Broker;
+  /** Undefined: this node has all channels. */
+  readonly placement: Placement | undefined;
   readonly ids: IdSource;
   readonly clock: Clock;
   readonly config: AmqpConfig;

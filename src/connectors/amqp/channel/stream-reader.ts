@@ -1,8 +1,11 @@
-import type { Broker } from '../../../core/broker-api.js';
+import type { Timer } from '../../../base/clock.js';
 import type { ChannelName } from '../../../core/channel-name.js';
 import { BrokerError } from '../../../core/errors.js';
 import type { LogEvent, LogSubscription } from '../../../core/log/types.js';
 import type { Consumer, Delivery } from '../../../core/queue/types.js';
+import type { ChannelHost } from './host.js';
+
+type Host = Pick<ChannelHost, 'broker' | 'placement' | 'clock'>;
 
 export interface StreamReaderOptions {
   readonly channel: ChannelName;
@@ -17,6 +20,8 @@ export interface StreamReaderOptions {
 
 /** Events asked for at once. */
 const READ_EVENTS_MAX = 64;
+/** Pause before a log is asked for again whose partition has moved. */
+const REOPEN_MS = 200;
 
 /**
  * A consumer of a stream: reads its log from a place on, as fast as acknowledgements and the socket give credit. Looks to its
@@ -25,19 +30,24 @@ const READ_EVENTS_MAX = 64;
 export class StreamReader implements Consumer {
   readonly active = true;
   readonly #options: StreamReaderOptions;
-  readonly #subscription: LogSubscription;
+  readonly #host: Host;
+  #subscription: LogSubscription;
+  /** The next event to read. */
+  #sequence: number;
+  #reopening: Timer | undefined;
   #credit: number;
   #creditBytes: number;
   #reading = false;
   #cancelled = false;
 
   /** Throws `not-found` when there is no such log. */
-  constructor(broker: Broker, options: StreamReaderOptions) {
+  constructor(host: Host, options: StreamReaderOptions) {
+    this.#host = host;
     this.#options = options;
     this.#credit = options.credit;
     this.#creditBytes = options.creditBytes;
-    const { channel, sequence } = options;
-    this.#subscription = broker.subscribe({ channel, start: { from: 'sequence', sequence } });
+    this.#sequence = options.sequence;
+    this.#subscription = this.#subscribe();
     this.#read();
   }
 
@@ -49,7 +59,31 @@ export class StreamReader implements Consumer {
 
   cancel(): void {
     this.#cancelled = true;
+    this.#reopening?.cancel();
     this.#subscription.close();
+  }
+
+  #subscribe(): LogSubscription {
+    const start = { from: 'sequence', sequence: this.#sequence } as const;
+    return this.#host.broker.subscribe({ channel: this.#options.channel, start });
+  }
+
+  /** In a cluster a subscription ends with its partition's stay at a node. False: there is no cluster. */
+  #follow(): boolean {
+    if (this.#host.placement === undefined) return false;
+    this.#reading = true;
+    this.#subscription.close();
+    this.#reopening = this.#host.clock.after(REOPEN_MS, () => {
+      try {
+        this.#subscription = this.#subscribe();
+      } catch (caught) {
+        this.#onFailure(caught);
+        return;
+      }
+      this.#reading = false;
+      this.#read();
+    });
+    return true;
   }
 
   #read(): void {
@@ -63,8 +97,14 @@ export class StreamReader implements Consumer {
 
   #onEvents(events: readonly LogEvent[]): void {
     this.#reading = false;
-    // Nothing: it was closed, by its consumer or because the broker shuts down.
-    if (this.#cancelled || events.length === 0) return;
+    if (this.#cancelled) return;
+    const last = events.at(-1);
+    if (last === undefined) {
+      // It was closed: the broker shuts down.
+      this.#follow();
+      return;
+    }
+    this.#sequence = last.sequence + 1;
     this.#credit -= events.length;
     for (const event of events) this.#creditBytes -= event.message.body.length;
     this.#options.onDeliveries(events.map(deliveryOf));
@@ -74,8 +114,10 @@ export class StreamReader implements Consumer {
   #onFailure(caught: unknown): void {
     this.#reading = false;
     if (this.#cancelled) return;
+    const error = BrokerError.from(caught);
+    if (error.kind === 'unavailable' && this.#follow()) return;
     this.#cancelled = true;
-    this.#options.onCancel(BrokerError.from(caught));
+    this.#options.onCancel(error);
   }
 }
 

@@ -2,6 +2,7 @@ import type { Clock } from '../../../base/clock.js';
 import type { IdSource } from '../../../base/ids.js';
 import type { Log } from '../../../base/log.js';
 import type { Broker } from '../../../core/broker-api.js';
+import type { Placement } from '../../../core/ports/placement.js';
 import type { TlsSource } from '../../kit/tls-gate.js';
 import type { AccessPolicy } from '../access/access-policy.js';
 import type { Limits } from '../access/limits.js';
@@ -13,6 +14,8 @@ import type { Topology } from '../topology/topology.js';
 /** What all connections share. */
 export interface ConnectionContext {
   readonly broker: Broker;
+  /** Undefined: this node has all channels. */
+  readonly placement: Placement | undefined;
   readonly clock: Clock;
   readonly ids: IdSource;
   readonly log: Log;

@@ -1,6 +1,7 @@
 import type { Clock } from '../../../base/clock.js';
 import type { IdSource } from '../../../base/ids.js';
 import type { Broker } from '../../../core/broker-api.js';
+import type { Placement } from '../../../core/ports/placement.js';
 import type { OutgoingMessage } from '../../../core/message.js';
 import type { LeaseToken } from '../../../core/queue/types.js';
 import type { AccessPolicy, Identity } from '../access/access-policy.js';
@@ -46,6 +47,7 @@ export interface SessionLine {
 /** What a client has after connection.open: its channels, what it publishes and settles, and the queues that go with it. */
 export class OpenSession implements ChannelsHost, PublisherHost {
   readonly broker: Broker;
+  readonly placement: Placement | undefined;
   readonly clock: Clock;
   readonly ids: IdSource;
   readonly config: AmqpConfig;
@@ -75,6 +77,7 @@ export class OpenSession implements ChannelsHost, PublisherHost {
     const { context } = line;
     this.#line = line;
     this.broker = context.broker;
+    this.placement = context.placement;
     this.clock = context.clock;
     this.ids = context.ids;
     this.config = context.config;
@@ -91,7 +94,7 @@ export class OpenSession implements ChannelsHost, PublisherHost {
     this.connectionId = line.connectionId;
     this.frameMax = line.frameMax;
     this.writer = line.out.writer;
-    this.#settlements = new Settlements(context.broker, (caught) => line.onFailure(caught));
+    this.#settlements = new Settlements(context, (caught) => line.onFailure(caught));
     this.publisher = new Publisher(this);
     this.channels = new Channels(this);
   }

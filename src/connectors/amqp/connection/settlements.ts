@@ -1,13 +1,19 @@
-import type { Broker } from '../../../core/broker-api.js';
+import { BrokerError } from '../../../core/errors.js';
 import type { LeaseToken } from '../../../core/queue/types.js';
 import type { SettleHow } from '../channel/host.js';
 import { SETTLEMENTS } from '../channel/host.js';
+import type { ConnectionContext } from './context.js';
 
 const KINDS: readonly SettleHow[] = ['ack', 'reject', 'requeue', 'return-uncounted'];
+/** How often, and after what pause, a queue's owner is tried that cannot be reached. */
+const ATTEMPTS_MAX = 20;
+const RETRY_MS = 500;
+
+type Context = Pick<ConnectionContext, 'broker' | 'placement' | 'clock'>;
 
 /** Settlements of one turn, gathered so that each kind is one call of the broker. */
 export class Settlements {
-  readonly #broker: Broker;
+  readonly #context: Context;
   readonly #onFailure: (caught: unknown) => void;
   readonly #tokens: Record<SettleHow, LeaseToken[]> = {
     ack: [],
@@ -19,8 +25,8 @@ export class Settlements {
   /** Since the connection began. */
   settled = 0;
 
-  constructor(broker: Broker, onFailure: (caught: unknown) => void) {
-    this.#broker = broker;
+  constructor(context: Context, onFailure: (caught: unknown) => void) {
+    this.#context = context;
     this.#onFailure = onFailure;
   }
 
@@ -37,8 +43,21 @@ export class Settlements {
       const tokens = this.#tokens[how];
       if (tokens.length === 0) continue;
       this.#tokens[how] = [];
-      // A refused token is a message that is gone (its queue was deleted or purged): nothing is left to be done for it.
-      this.#broker.settle({ tokens, settlement: SETTLEMENTS[how] }).catch(this.#onFailure);
+      this.#settle(tokens, how, 1);
     }
+  }
+
+  #settle(tokens: readonly LeaseToken[], how: SettleHow, attempt: number): void {
+    const { broker, placement, clock } = this.#context;
+    // A refused token is a message that is gone (its queue was deleted or purged): nothing is left to be done for it.
+    broker.settle({ tokens, settlement: SETTLEMENTS[how] }).catch((caught: unknown) => {
+      // These leases have no end: another node would keep them, also when the connection closed over this.
+      const isAway =
+        BrokerError.from(caught).kind === 'unavailable' &&
+        tokens.some(({ channel }) => placement?.isHere({ queue: channel }) === false);
+      if (isAway && attempt < ATTEMPTS_MAX)
+        clock.after(RETRY_MS, () => this.#settle(tokens, how, attempt + 1));
+      else this.#onFailure(caught);
+    });
   }
 }

@@ -1,6 +1,7 @@
 import type { Identity } from '../access/access-policy.js';
 import { FREE_ACCESS } from '../access/access-policy.js';
 import type { LocalAccess } from '../access/local-access.js';
+import { recount } from '../channel/operations/remote-queue.js';
 import type { ConnectionInfo } from '../connection/connection-info.js';
 import type { ConnectionContext } from '../connection/context.js';
 import type { Binding } from '../topology/types.js';
@@ -12,6 +13,8 @@ import { Views } from './views.js';
 
 /** Tags that open the management API (RabbitMQ's). */
 const TAGS = ['administrator', 'monitoring', 'policymaker', 'management'];
+/** What the paths begin with whose answers count messages. */
+const COUNTING = ['overview', 'queues', 'vhosts'];
 const NOT_AUTHORISED = 'User not authorised to access object';
 
 /** What the handlers of the management API work with. */
@@ -66,6 +69,22 @@ export class Api {
   /** The virtual hosts a user may see. */
   vhosts(identity: Identity): readonly Vhost[] {
     return this.context.topology.vhosts.filter((vhost) => this.sees(vhost, identity));
+  }
+
+  /** Fetches from other nodes the counts that the answer for a path shows. */
+  recount(
+    [first = '', vhostName, queueName]: readonly string[],
+    identity: Identity,
+  ): Promise<void> | undefined {
+    const { broker, placement } = this.context;
+    if (placement === undefined || !COUNTING.includes(first)) return undefined;
+    const channels = this.vhosts(identity)
+      .filter(({ name }) => vhostName === undefined || name === vhostName)
+      .flatMap(({ queues }) =>
+        queueName === undefined ? [...queues.values()] : (queues.get(queueName) ?? []),
+      )
+      .map(({ channel }) => channel);
+    return recount(broker, channels);
   }
 
   sees(vhost: Vhost, identity: Identity): boolean {

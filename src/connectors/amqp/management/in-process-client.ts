@@ -1,6 +1,7 @@
 import type { Clock } from '../../../base/clock.js';
 import type { IdSource } from '../../../base/ids.js';
 import type { Broker } from '../../../core/broker-api.js';
+import type { Placement } from '../../../core/ports/placement.js';
 import type { LeaseToken } from '../../../core/queue/types.js';
 import type { AccessPolicy, Identity } from '../access/access-policy.js';
 import { AmqpChannel } from '../channel/amqp-channel.js';
@@ -47,6 +48,7 @@ export interface PublishOutcome {
  */
 export class InProcessClient implements ChannelHost, PublisherHost {
   readonly broker: Broker;
+  readonly placement: Placement | undefined;
   readonly clock: Clock;
   readonly ids: IdSource;
   readonly config: AmqpConfig;
@@ -71,6 +73,7 @@ export class InProcessClient implements ChannelHost, PublisherHost {
   constructor(context: ConnectionContext, vhost: Vhost, identity: Identity) {
     this.#context = context;
     this.broker = context.broker;
+    this.placement = context.placement;
     this.clock = context.clock;
     this.ids = context.ids;
     this.config = context.config;

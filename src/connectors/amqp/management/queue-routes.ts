@@ -6,6 +6,7 @@ import { decodeRoute, partsOf } from '../mapping/message-origin.js';
 import type { Queue } from '../topology/types.js';
 import type { Vhost } from '../topology/vhost.js';
 import { requirePermission } from '../channel/operations/access.js';
+import { recount } from '../channel/operations/remote-queue.js';
 import { decodeProperties } from '../wire/properties.js';
 import type { Api } from './api.js';
 import { badRequest, notFound } from './http-error.js';
@@ -139,6 +140,7 @@ async function get(api: Api, call: ApiCall): Promise<ApiAnswer> {
     waitMs: 0,
     handOut: { kind: 'lease', leaseMs: 0 },
   });
+  await recount(broker, [queue.channel]);
   const left = broker.queueStats(queue.channel)?.ready ?? 0;
   const truncate = input.number('truncate', Number.MAX_SAFE_INTEGER);
   const body = deliveries.map((delivery, i) => ({

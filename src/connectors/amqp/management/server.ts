@@ -73,6 +73,7 @@ export class ManagementServer {
       if (found.allowed.length === 0) throw notFound();
       throw new HttpError(405, 'method_not_allowed', `use ${found.allowed.join(' or ')}`);
     }
+    if (method === 'GET') await this.#api.recount(segments, identity);
     return found.route.handler({
       method,
       identity,

@@ -3,7 +3,7 @@ import type { ChannelName } from '../../../core/channel-name.js';
 import { ReplyError } from '../wire/reply.js';
 
 /** First token of every channel of this connector. */
-const PREFIX = 'amqp.';
+export const PREFIX = 'amqp.';
 
 /** Longest channel name of a queue, prefix and virtual host included (seed: channel mapping, constraints). */
 const CHANNEL_CHARS_MAX = 255;

@@ -37,10 +37,13 @@ export function creationOf(
   const { name, channel } = queue;
   if (of.type === 'stream') {
     const settings = logSettingsOf(vhost, name, of.effective);
-    return [{ do: 'create-log', channel, settings, ifMissing: true }, ...delayQueueChanges(broker, channel)];
+    return [
+      { do: 'create-log', channel, settings, ifMissing: true, at: 'home' },
+      ...delayQueueChanges(broker, channel),
+    ];
   }
   const settings = { ...settingsOf(vhost, name, of.effective), durable: isDurable(queue) };
-  return [{ do: 'create-queue', channel, settings, ifMissing: true }];
+  return [{ do: 'create-queue', channel, settings, ifMissing: true, at: 'home' }];
 }
 
 /** Removes what `creationOf` made. */

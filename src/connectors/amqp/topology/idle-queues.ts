@@ -1,14 +1,25 @@
 import type { Clock } from '../../../base/clock.js';
 import { Scheduler, Timeouts } from '../../../base/scheduler.js';
+import type { Broker } from '../../../core/broker-api.js';
 import { integerOf } from '../mapping/queue-arguments.js';
 import type { Queue } from './types.js';
 
 export interface IdleQueuesOptions {
   readonly clock: Clock;
-  /** Whether somebody uses the queue now, over AMQP or otherwise. */
-  readonly inUse: (queue: Queue) => boolean;
+  /** Whether somebody uses the queue now, over AMQP or otherwise. A promise, when another node has to be asked, never rejects. */
+  readonly inUse: (queue: Queue) => boolean | Promise<boolean>;
   /** Its time has passed without any use. */
   readonly onIdle: (queue: Queue) => void;
+}
+
+/** `IdleQueuesOptions.inUse` by the broker's figures. A queue whose owner cannot be asked may be in use. */
+export function isInUse(broker: Broker, queue: Queue): boolean | Promise<boolean> {
+  if (queue.consumers > 0) return true;
+  const byFigures = (): boolean => {
+    const stats = broker.queueStats(queue.channel);
+    return queue.consumers + (stats?.consumers ?? 0) + (stats?.waiters ?? 0) > 0;
+  };
+  return broker.refresh([queue.channel])?.then(byFigures, () => true) ?? byFigures();
 }
 
 /**
@@ -21,6 +32,7 @@ export class IdleQueues {
   readonly #timeouts = new Timeouts();
   /** The next look at each queue that expires. */
   readonly #looks = new Map<Queue, number>();
+  #stopped = false;
 
   constructor(options: IdleQueuesOptions) {
     this.#options = options;
@@ -50,16 +62,31 @@ export class IdleQueues {
     const look = this.#timeouts.set(at, () => {
       this.#looks.delete(queue);
       if (!queue.alive) return;
-      if (this.#options.inUse(queue)) this.touch(queue);
-      const due = queue.usedAt + expiresMs;
-      if (due > this.#options.clock.now()) this.#look(queue, expiresMs, due);
-      else this.#options.onIdle(queue);
+      const used = this.#options.inUse(queue);
+      if (typeof used === 'boolean') {
+        this.#decide(queue, expiresMs, used);
+        return;
+      }
+      const { effective } = queue;
+      void used.then((answer) => {
+        if (this.#stopped || !queue.alive || this.#looks.has(queue)) return;
+        if (queue.effective === effective) this.#decide(queue, expiresMs, answer);
+        else this.add(queue);
+      });
     });
     this.#looks.set(queue, look);
     this.#scheduler.poke();
   }
 
+  #decide(queue: Queue, expiresMs: number, used: boolean): void {
+    if (used) this.touch(queue);
+    const due = queue.usedAt + expiresMs;
+    if (due > this.#options.clock.now()) this.#look(queue, expiresMs, due);
+    else this.#options.onIdle(queue);
+  }
+
   stop(): void {
+    this.#stopped = true;
     this.#scheduler.stop();
   }
 }

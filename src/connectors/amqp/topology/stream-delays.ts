@@ -27,7 +27,7 @@ export function delayQueueChanges(broker: Broker, stream: ChannelName): readonly
   const route = `${DUE_SCHEME}:${stream}`;
   const settings = { deadLetter: { target: { route }, reasons: ['expired' as const] } };
   const found = broker.queueStats(channel)?.settings;
-  if (found === undefined) return [{ do: 'create-queue', channel, settings, ifMissing: true }];
+  if (found === undefined) return [{ do: 'create-queue', channel, settings, ifMissing: true, at: 'home' }];
   return isDeepStrictEqual(found.deadLetter, settings.deadLetter)
     ? []
     : [{ do: 'update-queue', channel, settings }];

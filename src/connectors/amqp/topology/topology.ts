@@ -6,7 +6,7 @@ import type { QueueChannelMapping } from '../mapping/queue-channel.js';
 import { AMQP_LIMITS } from '../config.js';
 import { ReplyError } from '../wire/reply.js';
 import { creationOf, deletionOf, isDurable, updateOf } from './channel-settings.js';
-import { IdleQueues } from './idle-queues.js';
+import { IdleQueues, isInUse } from './idle-queues.js';
 import { sameTable } from './headers-match.js';
 import { followResources, followVhosts } from './followed-records.js';
 import { bindingNames, covers, exchangeLock, queueLock, removalNames } from './lock-names.js';
@@ -56,10 +56,7 @@ export class Topology {
     this.#mapping = mapping;
     this.#idle = new IdleQueues({
       clock,
-      inUse: (queue) => {
-        const stats = queue.consumers > 0 ? undefined : broker.queueStats(queue.channel);
-        return queue.consumers > 0 || (stats?.consumers ?? 0) + (stats?.waiters ?? 0) > 0;
-      },
+      inUse: (queue) => isInUse(broker, queue),
       onIdle: (queue) => {
         const vhost = [...this.#vhosts.values()].find((one) => one.queues.get(queue.name) === queue);
         if (vhost !== undefined) supervise(this.deleteQueue(vhost, queue));

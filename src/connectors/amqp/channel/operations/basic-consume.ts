@@ -6,14 +6,21 @@ import type { FieldTable } from '../../wire/field-table.js';
 import type { MethodArgs } from '../../wire/methods.js';
 import { ReplyError } from '../../wire/reply.js';
 import type { AmqpChannel } from '../amqp-channel.js';
+import { inExclusiveUse } from '../consumer.js';
+import type { ConsumerOptions } from '../consumer.js';
 import { REPLY_QUEUE } from '../direct-replies.js';
+import type { ChannelHost } from '../host.js';
 import { ackTimeoutOf } from './ack-timeout.js';
-import { queueName, requirePermission, usableQueue } from './access.js';
+import { noQueue, queueName, requirePermission, usableQueue } from './access.js';
+import { isRemote, searchSequenceAt, tryConsuming } from './remote-queue.js';
 import { consumeReplies } from './reply-consumer.js';
 import { streamSequence } from './stream-offset.js';
 
+type Args = MethodArgs<'basic.consume'>;
+type Asked = Omit<ConsumerOptions, 'streamSequence'>;
+
 /** basic.consume: starts a consumer. `no-local` is accepted and not looked at, as in RabbitMQ. */
-export function basicConsume(channel: AmqpChannel, args: MethodArgs<'basic.consume'>): void {
+export function basicConsume(channel: AmqpChannel, args: Args): void | Promise<void> {
   const { host } = channel;
   const tag = args.consumerTag === '' ? serverTag(channel) : args.consumerTag;
   if (args.queue === REPLY_QUEUE) {
@@ -21,6 +28,16 @@ export function basicConsume(channel: AmqpChannel, args: MethodArgs<'basic.consu
     if (!args.nowait) channel.answer('basic.consume-ok', { consumerTag: tag });
     return;
   }
+  const options = optionsOf(channel, tag, args);
+  const { queue } = options;
+  if (isRemote(host, queue)) return consumeRemote(channel, options, args);
+  const first = firstSequence(host, options, (time) => host.broker.sequenceAt(queue.channel, time));
+  begin(channel, { ...options, streamSequence: first }, args);
+}
+
+/** The consumer that is asked for. Throws what can be refused without the broker. */
+function optionsOf(channel: AmqpChannel, tag: string, args: Args): Asked {
+  const { host } = channel;
   const name = queueName(channel, args.queue);
   requirePermission(host, 'read', 'queue', name);
   const queue = usableQueue(channel, name);
@@ -30,35 +47,56 @@ export function basicConsume(channel: AmqpChannel, args: MethodArgs<'basic.consu
   if (single && args.exclusive) throw inExclusiveUse(queue, host.vhost.name);
   const priority = priorityOf(args.arguments, queue, host.vhost.name);
   checkType(channel, queue, args);
-  const { broker, vhost } = host;
-  const now = host.clock.now();
+  return {
+    tag,
+    queue,
+    noAck: args.noAck,
+    exclusive: args.exclusive,
+    single,
+    priority,
+    prefetch: channel.prefetch === 0 || args.noAck ? host.config.maxUnacked : channel.prefetch,
+    arguments: args.arguments,
+    ackTimeoutMs: args.noAck ? 0 : ackTimeoutOf(host, queue, args.arguments),
+  };
+}
+
+function firstSequence<T>(host: ChannelHost, asked: Asked, sequenceAt: (time: number) => T): number | T {
+  if (asked.queue.type !== 'stream') return 0;
+  const parts = { broker: host.broker, now: host.clock.now(), vhost: host.vhost.name, sequenceAt };
+  return streamSequence(parts, asked.queue, asked.arguments);
+}
+
+async function consumeRemote(channel: AmqpChannel, asked: Asked, args: Args): Promise<void> {
+  const { host } = channel;
+  const { broker } = host;
+  const { queue } = asked;
   try {
-    channel.addConsumer({
-      tag,
-      queue,
-      noAck: args.noAck,
-      exclusive: args.exclusive,
-      single,
-      priority,
-      prefetch: channel.prefetch === 0 || args.noAck ? host.config.maxUnacked : channel.prefetch,
-      streamSequence:
-        queue.type === 'stream'
-          ? streamSequence({ broker, now, vhost: vhost.name }, queue, args.arguments)
-          : 0,
-      arguments: args.arguments,
-      ackTimeoutMs: args.noAck ? 0 : ackTimeoutOf(host, queue, args.arguments),
-    });
+    if (queue.type === 'stream') await broker.refresh([queue.channel]);
+    else await tryConsuming(broker, queue.channel, asked.exclusive);
   } catch (caught) {
-    if (caught instanceof BrokerError && caught.kind === 'forbidden') {
-      throw inExclusiveUse(queue, host.vhost.name);
-    }
-    throw caught;
+    throw refusalOf(caught, queue, host.vhost.name);
   }
-  if (!args.nowait) channel.answer('basic.consume-ok', { consumerTag: tag });
+  const first = await firstSequence(host, asked, (time) => searchSequenceAt(broker, queue.channel, time));
+  if (channel.closed) return;
+  if (!queue.alive) throw noQueue(channel, queue.name);
+  begin(channel, { ...asked, streamSequence: first }, args);
+}
+
+function begin(channel: AmqpChannel, options: ConsumerOptions, { nowait }: Args): void {
+  try {
+    channel.addConsumer(options);
+  } catch (caught) {
+    throw refusalOf(caught, options.queue, channel.host.vhost.name);
+  }
+  if (!nowait) channel.answer('basic.consume-ok', { consumerTag: options.tag });
+}
+
+function refusalOf(caught: unknown, queue: Queue, vhost: string): unknown {
+  return caught instanceof BrokerError && caught.kind === 'forbidden' ? inExclusiveUse(queue, vhost) : caught;
 }
 
 /** What quorum queues and streams do not do; RabbitMQ's texts. */
-function checkType(channel: AmqpChannel, queue: Queue, args: MethodArgs<'basic.consume'>): void {
+function checkType(channel: AmqpChannel, queue: Queue, args: Args): void {
   if (queue.type === 'classic') return;
   const subject = `queue '${queue.name}' in vhost '${channel.host.vhost.name}'`;
   if (queue.type === 'quorum') {
@@ -71,10 +109,6 @@ function checkType(channel: AmqpChannel, queue: Queue, args: MethodArgs<'basic.c
   if (channel.prefetch === 0) {
     throw new ReplyError(406, `consumer prefetch count is not set for '${subject}'`);
   }
-}
-
-function inExclusiveUse(queue: Queue, vhost: string): ReplyError {
-  return new ReplyError(403, `queue '${queue.name}' in vhost '${vhost}' in exclusive use`);
 }
 
 function serverTag(channel: AmqpChannel): string {

@@ -5,6 +5,7 @@ import { ReplyError } from '../../wire/reply.js';
 import type { AmqpChannel } from '../amqp-channel.js';
 import { ackTimeoutOf } from './ack-timeout.js';
 import { queueName, requirePermission, usableQueue } from './access.js';
+import { recount } from './remote-queue.js';
 
 /** basic.get: one message, or none. Prefetch does not count here, and an exclusive consumer does not keep it away. */
 export async function basicGet(channel: AmqpChannel, args: MethodArgs<'basic.get'>): Promise<void> {
@@ -24,6 +25,8 @@ export async function basicGet(channel: AmqpChannel, args: MethodArgs<'basic.get
     channel.answer('basic.get-empty', { reserved1: '' });
     return;
   }
+  const counting = recount(broker, [queue.channel]);
+  if (counting !== undefined) await counting;
   if (channel.closed) {
     if (!args.noAck) channel.host.settle(delivery, 'requeue');
     return;

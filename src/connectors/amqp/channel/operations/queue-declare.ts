@@ -18,6 +18,7 @@ import {
   requireSight,
   usableQueue,
 } from './access.js';
+import { recount } from './remote-queue.js';
 import { checkReplyName } from './reply-consumer.js';
 
 type Args = MethodArgs<'queue.declare'>;
@@ -81,6 +82,9 @@ async function declare(channel: AmqpChannel, asked: Args): Promise<Queue> {
   if (queue.owner === host.connectionId) host.exclusiveQueues.add(queue);
   // Another connection may have been first.
   checkEquivalent(channel, queue, args);
+  // Its channel may have been there, with messages.
+  const counting = recount(host.broker, [queue.channel]);
+  if (counting !== undefined) await counting;
   return queue;
 }
 

@@ -8,17 +8,22 @@ import { ReplyError } from '../../wire/reply.js';
  * The first event a consumer of a stream reads, from its `x-stream-offset`: `first`, `last`, `next` (also without one), an
  * offset, a timestamp, or a duration back from now such as `1h`. Offsets are sequences less one. 406 for anything else.
  */
-export function streamSequence(
-  parts: { readonly broker: Broker; readonly now: number; readonly vhost: string },
+export function streamSequence<T>(
+  parts: {
+    readonly broker: Broker;
+    readonly now: number;
+    readonly vhost: string;
+    readonly sequenceAt: (time: number) => T;
+  },
   queue: Queue,
   args: FieldTable,
-): number {
-  const { broker, now } = parts;
+): number | T {
+  const { broker, now, sequenceAt } = parts;
   const { channel } = queue;
   const field = args.get('x-stream-offset');
   const last = broker.logStats(channel)?.lastSequence ?? 0;
   if (field === undefined) return last + 1;
-  if (field.tag === 'T') return broker.sequenceAt(channel, Number(field.value) * 1000);
+  if (field.tag === 'T') return sequenceAt(Number(field.value) * 1000);
   const offset = integerOf(field);
   if (offset !== undefined) return Math.max(offset, 0) + 1;
   const text = field.tag === 'S' ? Buffer.from(field.value).toString('utf8') : undefined;
@@ -32,7 +37,7 @@ export function streamSequence(
     default: {
       const back = text === undefined ? undefined : ageMs(text);
       if (back === undefined) throw badOffset(field, queue, parts.vhost);
-      return broker.sequenceAt(channel, now - back);
+      return sequenceAt(now - back);
     }
   }
 }
