@@ -17,7 +17,6 @@ import { unaryHandlers } from './unary.js';
 
 /** What takes part in the life of topics, subscriptions and messages without being a part of their operations. */
 export class Features {
-  readonly #services: GcpServices;
   readonly #schemas: SchemaStore;
   readonly #signer: TokenSigner;
   readonly #push: PushWorkers;
@@ -25,7 +24,6 @@ export class Features {
 
   constructor(services: GcpServices, log: Log) {
     const { broker, clock, config, extensions } = services;
-    this.#services = services;
     this.#schemas = new SchemaStore(broker);
     this.#signer = new TokenSigner(broker, clock);
     this.#push = new PushWorkers(services, this.#signer, log);
@@ -57,7 +55,12 @@ export class Features {
 
   /** Begins what works by itself. */
   start(): void {
-    this.#push.start(this.#services.catalog.subscriptions());
+    this.#push.start();
+  }
+
+  /** Partitions may have moved. */
+  placed(): void {
+    this.#push.placed();
   }
 
   /** Begins nothing more, and waits for what is under way, `graceMs` at most. */

@@ -1,7 +1,6 @@
 import type { Socket } from 'node:net';
 import type { DescService } from '@bufbuild/protobuf';
 import type { Client } from '../../core/access/gatekeeper.js';
-import type { Timer } from '../../base/clock.js';
 import type {
   Address,
   Connector,
@@ -19,13 +18,15 @@ import {
 import type { ServiceHandlers } from '../kit/grpc-call.js';
 import { clientHandlers } from '../kit/grpc-clients.js';
 import { defineService, type ServiceDefinition } from '../kit/grpc-service.js';
+import { RoutedCalls } from '../kit/routed-calls/index.js';
 import { peerNameOf } from '../kit/tls-gate.js';
 import { requireAccess } from './access.js';
 import { GCP_LIMITS, type GcpConfig } from './config.js';
 import { declareResources } from './declared/resources.js';
-import { statusOf } from './errors.js';
+import { statusOf, STREAM_CLOSED } from './errors.js';
 import { noExtensions } from './extensions.js';
 import { Features } from './features.js';
+import { MessageIdBlocks } from './message-id-blocks.js';
 import { MessageIds } from './message-ids.js';
 import { iamOperations } from './iam/operations.js';
 import { GCP_PROTOCOL, translateOrigin } from './message-mapping.js';
@@ -37,12 +38,13 @@ import { RestServer } from './rest/rest-server.js';
 import { Snapshots } from './registry/snapshots.js';
 import { DEAD_LETTER_SCHEME } from './registry/subscription-rules.js';
 import type { GcpServices } from './services.js';
+import { GCP_SITES, WAITING_METHODS } from './sites.js';
 import { deadLetterRouter } from './subscriber/dead-letter-router.js';
-import { expireSubscriptions } from './subscriber/expiration.js';
 import { subscriberOperations } from './subscriber/operations.js';
 import { streamingPull } from './subscriber/streaming-pull.js';
 import { Subscriptions } from './subscriber/subscriptions.js';
 import { unaryHandlers } from './unary.js';
+import { Upkeep } from './upkeep.js';
 import { IAMPolicy } from './wire/gen/google/iam/v1/iam_policy_pb.js';
 import { Publisher, Subscriber } from './wire/gen/google/pubsub/v1/pubsub_pb.js';
 import { SchemaService } from './wire/gen/google/pubsub/v1/schema_pb.js';
@@ -72,21 +74,22 @@ class GcpConnector implements Connector {
   readonly #listener: GrpcListener;
   readonly #served: (RestService & { readonly definition: ServiceDefinition })[] = [];
   readonly #rest: RestServer;
+  readonly #routed: RoutedCalls;
+  readonly #upkeep: Upkeep;
   /** What ends each open stream of reflection. */
   readonly #reflections = new Set<() => void>();
   #addresses: Promise<readonly Address[]> | undefined;
-  #tidy: Timer | undefined;
-  #tidying: Promise<void> | undefined;
-  #stopped = false;
+  #unwatch: (() => void) | undefined;
 
   constructor(context: ConnectorContext, config: GcpConfig, withReflection: boolean) {
     this.#context = context;
     this.#advertisedEndpoint = config.advertisedEndpoint;
-    const { broker, clock, ids, log, host, tls } = context;
+    const { broker, clock, ids, log, host, placement, tls } = context;
     const catalog = new Catalog(broker);
     const subscriptions = new Subscriptions({ broker, clock, catalog, config });
     this.#services = {
       broker,
+      placement,
       client: undefined,
       clock,
       ids,
@@ -96,11 +99,18 @@ class GcpConnector implements Connector {
       snapshots: new Snapshots(broker, clock),
       extensions: noExtensions(),
       subscriptions,
-      messageIds: new MessageIds(clock, ids),
+      messageIds: placement === undefined ? new MessageIds(clock, ids) : new MessageIdBlocks(broker, clock),
       counters: { calls: 0, errors: 0, published: 0, delivered: 0, acknowledged: 0 },
       figures: new AllOperationFigures(),
     };
     this.#features = new Features(this.#services, log);
+    this.#upkeep = new Upkeep(this.#services);
+    this.#routed = new RoutedCalls({
+      context,
+      name: this.name,
+      refusal: statusOf,
+      reopen: STREAM_CLOSED.status,
+    });
     broker.registerTranslator(GCP_PROTOCOL, translateOrigin);
     broker.registerRouter(DEAD_LETTER_SCHEME, deadLetterRouter(this.#services));
     catalog.open();
@@ -140,7 +150,7 @@ class GcpConnector implements Connector {
   #serve(service: DescService, handlersOf: (services: GcpServices) => ServiceHandlers): void {
     const { gate, identity, tls } = this.#context;
     const definition = defineService(service, HOT_CODECS);
-    const handlers = clientHandlers({
+    const own = clientHandlers({
       service: definition,
       gate,
       identity,
@@ -148,6 +158,12 @@ class GcpConnector implements Connector {
       handlersOf: (client) => handlersOf(this.#servicesOf(client)),
       refusal: statusOf,
       check: requireAccess,
+    });
+    const handlers = this.#routed.wrap({
+      definition,
+      handlers: own,
+      sites: GCP_SITES,
+      waiting: WAITING_METHODS,
     });
     this.#served.push({ service, definition, handlers });
   }
@@ -174,6 +190,11 @@ class GcpConnector implements Connector {
     return this.#addresses;
   }
 
+  async lead(): Promise<void> {
+    await declareResources(this.#services, this.#services.config);
+    this.#upkeep.lead();
+  }
+
   admit(_listener: string, socket: Socket): void {
     this.#listener.accept(socket);
   }
@@ -185,14 +206,15 @@ class GcpConnector implements Connector {
     for (const end of this.#reflections) end();
     // Open streams would last for the whole grace. Their clients look for another server at once.
     this.#services.subscriptions.endWaits();
+    this.#routed.drain();
     await Promise.all([drained, pushed]);
   }
 
   async stop(): Promise<void> {
-    this.#stopped = true;
-    this.#tidy?.cancel();
-    await this.#tidying;
+    this.#unwatch?.();
+    await this.#upkeep.stop();
     this.#services.subscriptions.endWaits();
+    this.#routed.stop();
     this.#services.subscriptions.stop();
     await this.#features.stop();
     this.#services.catalog.close();
@@ -222,7 +244,7 @@ class GcpConnector implements Connector {
 
   /** Figures under the names that the specification's broker gives them. */
   #families(): readonly MetricFamily[] {
-    const { catalog, figures, snapshots, subscriptions } = this.#services;
+    const { catalog, figures, placement, snapshots, subscriptions } = this.#services;
     const features = this.#features.counters();
     const gauge = (name: string, help: string, value: number): MetricFamily => ({
       name: `kubemq_pubsub_${name}`,
@@ -246,15 +268,25 @@ class GcpConnector implements Connector {
       gauge('subscriptions', 'Pub/Sub subscriptions.', catalog.subscriptionCount),
       gauge('snapshots', 'Pub/Sub snapshots.', snapshots.count),
       gauge('schemas', 'Pub/Sub schemas.', features['schemas'] ?? 0),
-      gauge('inflight_messages', 'Leased messages of Pub/Sub subscriptions.', catalog.leased()),
+      gauge('inflight_messages', 'Leased messages of Pub/Sub subscriptions.', catalog.leased(placement)),
       gauge('streaming_pull_streams', 'Open StreamingPull streams.', subscriptions.streamCount),
     ];
   }
 
   async #listen(): Promise<readonly Address[]> {
-    await declareResources(this.#services, this.#services.config);
+    const { placement, messageIds, subscriptions } = this.#services;
+    if (placement === undefined) await this.lead();
+    this.#unwatch = placement?.watch(() => {
+      subscriptions.placed(placement);
+      this.#features.placed();
+      this.#upkeep.placed();
+      messageIds.prepare?.();
+    });
+    // Dead letters cannot wait for ids.
+    messageIds.prepare?.();
+    await this.#routed.start();
     const port = await this.#listener.listen();
-    this.#tidyLater();
+    this.#upkeep.start();
     this.#features.start();
     const { host, log } = this.#context;
     // Tools that wait for Google's emulator look for these words.
@@ -262,23 +294,5 @@ class GcpConnector implements Connector {
       endpoint: this.#advertisedEndpoint === '' ? `${host}:${port}` : this.#advertisedEndpoint,
     });
     return [{ name: this.name, host, port }];
-  }
-
-  /** Lets go of what has expired, now and then. */
-  #tidyLater(): void {
-    if (this.#stopped) return;
-    this.#tidy = this.#services.clock.after(GCP_LIMITS.tidyMs, () => {
-      this.#tidying = this.#tidyUp().finally(() => this.#tidyLater());
-    });
-  }
-
-  async #tidyUp(): Promise<void> {
-    try {
-      await this.#services.snapshots.sweep();
-      await expireSubscriptions(this.#services);
-    } catch (caught) {
-      // Tried again the next time.
-      this.#context.log.warn('expired resources could not be removed', { error: String(caught) });
-    }
   }
 }

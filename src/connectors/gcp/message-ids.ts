@@ -1,11 +1,19 @@
 import type { Clock } from '../../base/clock.js';
 import type { IdSource } from '../../base/ids.js';
 
+export interface MessageIdSource {
+  /** Gets ready for what may come, without anybody waiting. */
+  prepare?(): void;
+  /** Undefined, mostly: `next` has that many. Else resolves when it has. */
+  ready?(count: number): Promise<void> | undefined;
+  next(): string;
+}
+
 /**
  * Mints message ids: 17 digits as Google's, strictly rising. Sixteen of them are the microseconds of the clock (pushed on
  * when more than a thousand a millisecond are minted), the last is drawn once per process.
  */
-export class MessageIds {
+export class MessageIds implements MessageIdSource {
   readonly #clock: Clock;
   readonly #lastDigit: string;
   #micros = 0;

@@ -3,9 +3,10 @@ import type { IdSource } from '../../base/ids.js';
 import type { Log } from '../../base/log.js';
 import type { Client } from '../../core/access/gatekeeper.js';
 import type { Broker } from '../../core/broker-api.js';
+import type { Placement } from '../../core/ports/placement.js';
 import type { GcpConfig } from './config.js';
 import type { Extensions } from './extensions.js';
-import type { MessageIds } from './message-ids.js';
+import type { MessageIdSource } from './message-ids.js';
 import type { AllOperationFigures } from './operation-figures.js';
 import type { Catalog } from './registry/catalog.js';
 import type { Snapshots } from './registry/snapshots.js';
@@ -23,6 +24,8 @@ export interface GcpCounters {
 /** What every operation of the connector works with. */
 export interface GcpServices {
   readonly broker: Broker;
+  /** Undefined: this node has all channels. */
+  readonly placement: Placement | undefined;
   /** Who asks, as the access rules see it; undefined when there are none. */
   readonly client: Client | undefined;
   readonly clock: Clock;
@@ -33,7 +36,7 @@ export interface GcpServices {
   readonly snapshots: Snapshots;
   readonly extensions: Extensions;
   readonly subscriptions: Subscriptions;
-  readonly messageIds: MessageIds;
+  readonly messageIds: MessageIdSource;
   readonly counters: GcpCounters;
   readonly figures: AllOperationFigures;
 }

@@ -248,7 +248,7 @@ describe('exactly-once delivery', () => {
 
 describe('expiration', () => {
   it('takes subscriptions that nobody used, and no others', async () => {
-    const { expireSubscriptions } = await import('../../../src/connectors/gcp/subscriber/expiration.js');
+    const { Expiration } = await import('../../../src/connectors/gcp/subscriber/expiration.js');
     const ttl = { seconds: BigInt(DAY_SECONDS) };
     await world.subscription('idle', 'top', { expirationPolicy: { ttl } });
     await world.subscription('used', 'top', { expirationPolicy: { ttl } });
@@ -256,16 +256,16 @@ describe('expiration', () => {
     for (let hour = 0; hour < 30; hour++) {
       world.clock.advance(3600 * SECOND);
       await world.pull('used');
-      await expireSubscriptions(world.services);
+      await new Expiration(world.services).sweep();
     }
     await expect(world.get('idle')).rejects.toMatchObject({ kind: 'not-found' });
     // A restart is no use.
     await world.restart();
     world.clock.advance(20 * 3600 * SECOND);
-    await expireSubscriptions(world.services);
+    await new Expiration(world.services).sweep();
     await world.get('used');
     world.clock.advance(5 * 3600 * SECOND);
-    await expireSubscriptions(world.services);
+    await new Expiration(world.services).sweep();
     await expect(world.get('used')).rejects.toMatchObject({ kind: 'not-found' });
     await world.get('never');
   });

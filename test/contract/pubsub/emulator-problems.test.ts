@@ -1,6 +1,6 @@
 import { create } from '@bufbuild/protobuf';
 import { beforeEach, describe, expect, it } from 'vitest';
-import { expireSubscriptions } from '../../../src/connectors/gcp/subscriber/expiration.js';
+import { Expiration } from '../../../src/connectors/gcp/subscriber/expiration.js';
 import * as pubsub from '../../../src/connectors/gcp/wire/gen/google/pubsub/v1/pubsub_pb.js';
 import { subscriptionName, topicName, World } from './fixture.js';
 import { Stream, turns } from './stream.js';
@@ -248,7 +248,7 @@ describe('expiration', () => {
     for (let day = 0; day < 32; day++) {
       await world.publish('dead', `letter ${day}`);
       world.clock.advance(DAY);
-      await expireSubscriptions(world.services);
+      await new Expiration(world.services).sweep();
     }
     await expect(world.get('letters')).rejects.toMatchObject({ kind: 'not-found' });
     expect((await world.get('kept')).expirationPolicy?.ttl).toBeUndefined();

@@ -81,6 +81,7 @@ export class World {
     this.broker = broker;
     this.services = {
       broker,
+      placement: undefined,
       client: undefined,
       clock,
       ids,

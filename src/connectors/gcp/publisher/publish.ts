@@ -16,6 +16,8 @@ export function publish(services: GcpServices): Operation<PublishRequestView, Bu
   return async (request) => {
     const topic = catalog.requireTopic(request.topic);
     checkRequest(request, config.maxMessageBytes);
+    const idsReady = ids.ready?.(request.messages.length);
+    if (idsReady !== undefined) await idsReady;
     if (hasPublishSteps(topic)) return publishStepwise(services, topic, request.messages);
     const { id } = topic;
     const { messages } = request;

@@ -3,6 +3,7 @@ import { parseAllowList } from '../../kit/outgoing/allow-list.js';
 import { OutgoingHttp } from '../../kit/outgoing/http-client.js';
 import type { SubscriptionInfo } from '../registry/records.js';
 import type { GcpServices } from '../services.js';
+import { subscriptionSite } from '../sites.js';
 import { isPush } from './push-endpoint.js';
 import { PushPump, type PushContext, type PushCounters } from './push-pump.js';
 import { PUSH_LIMITS } from './limits.js';
@@ -14,7 +15,7 @@ interface RunningPump {
   readonly createdAt: number;
 }
 
-/** The pumps of all push subscriptions. They follow the catalog from `start` to `drain`. */
+/** The pumps of the push subscriptions that this node owns. They follow the catalog from `start` to `drain`. */
 export class PushWorkers {
   readonly counters: PushCounters = { acknowledged: 0, refused: 0, failed: 0 };
   readonly #services: GcpServices;
@@ -52,9 +53,16 @@ export class PushWorkers {
   }
 
   /** Begins with all push subscriptions. */
-  start(subscriptions: Iterable<SubscriptionInfo>): void {
+  start(): void {
     this.#isRunning = true;
-    for (const info of subscriptions) this.#changed(info.id, info);
+    this.placed();
+  }
+
+  /** Partitions may have moved. */
+  placed(): void {
+    for (const info of this.#services.catalog.subscriptions()) {
+      if (isPush(info.resource)) this.#changed(info.id, info);
+    }
   }
 
   /** Begins nothing more and waits for the requests under way, `graceMs` at most. */
@@ -87,13 +95,16 @@ export class PushWorkers {
     if (!this.#isRunning) return;
     const running = this.#pumps.get(id);
     const isSame = running?.createdAt === info?.record.createdAt;
-    if (running !== undefined && info !== undefined && isSame && isPush(info.resource)) {
+    const { placement } = this.#services;
+    const isOurs =
+      info !== undefined && isPush(info.resource) && placement?.owns(subscriptionSite(id)) !== false;
+    if (running !== undefined && isOurs && isSame) {
       running.pump.info = info;
       return;
     }
-    // What is under way of a subscription that only changed to pull may end; of one that is gone it need not.
+    // What is under way of a subscription that only changed to pull, or its node, may end; of one that is gone it need not.
     if (running !== undefined) this.#end(id, running.pump, info !== undefined && isSame);
-    if (info === undefined || !isPush(info.resource)) return;
+    if (!isOurs || placement?.isHere(subscriptionSite(id)) === false) return;
     const { createdAt } = info.record;
     this.#pumps.set(id, { pump: new PushPump(this.#context, info), createdAt });
   }

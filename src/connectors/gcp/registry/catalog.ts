@@ -2,6 +2,7 @@ import type { Broker } from '../../../core/broker-api.js';
 import type { ChannelName } from '../../../core/channel-name.js';
 import type { FanOutTarget } from '../../../core/log/types.js';
 import type { StoredMessage } from '../../../core/message.js';
+import type { Placement } from '../../../core/ports/placement.js';
 import type { RegistryEntry } from '../../../core/registry/types.js';
 import { compileFilter } from '../filter.js';
 import { messageAttributes, messageOrderingKey } from '../message-mapping.js';
@@ -64,11 +65,12 @@ export class Catalog {
     return this.#subscriptions.size;
   }
 
-  /** Messages of all subscriptions that are leased now. */
-  leased(): number {
+  /** Messages that are leased now, of the subscriptions that this node owns. */
+  leased(placement: Placement | undefined): number {
     let count = 0;
     for (const id of this.#subscriptions.keys()) {
-      count += this.broker.queueStats(subscriptionChannel(id))?.inFlight ?? 0;
+      const queue = subscriptionChannel(id);
+      if (placement?.owns({ queue }) !== false) count += this.broker.queueStats(queue)?.inFlight ?? 0;
     }
     return count;
   }

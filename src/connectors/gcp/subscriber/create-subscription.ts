@@ -8,6 +8,7 @@ import {
   parseResourceName,
   resourceName,
   subscriptionChannel,
+  topicChannel,
 } from '../resource-names.js';
 import type { GcpServices } from '../services.js';
 import type { Operation } from '../unary.js';
@@ -42,6 +43,8 @@ export function createSubscription(services: GcpServices): Operation<Subscriptio
         channel: subscriptionChannel(id),
         settings: queueSettings(id, subscription),
         ifMissing: true,
+        // Fan-out, Seek and snapshots stay within one partition.
+        at: { log: topicChannel(topic.id) },
       },
       { do: 'put', kind: SUBSCRIPTION_KIND, key: id, value, expected: 0 },
     ]);

@@ -63,6 +63,7 @@ export class PullStream implements CreditHolder, SubscriptionStream {
   /** Joins the subscription, says its properties and begins to hand out. Throws what `consume` throws. */
   start(): void {
     this.#subscription.streams.add(this);
+    this.#subscription.used(this.#services.clock.now());
     this.sayProperties();
     this.#consume();
   }

@@ -47,9 +47,10 @@ export async function acknowledgeIds(
     settlement: { kind: 'ack' },
     durable: true,
   });
-  for (const i of settled) subscription.recentAcks.add(ackIdText(ackIds, i), now);
+  const outcome = outcomeOf(ackIds, sorted, { settled, refused });
+  for (const i of outcome.settled) subscription.recentAcks.add(ackIdText(ackIds, i), now);
   counters.acknowledged += tokens.length - refused.length;
-  return { settled, invalid: sorted.invalid };
+  return outcome;
 }
 
 /** Sets how long the leases last from now; 0 gives the messages back. Outcome and errors as with acknowledging. */
@@ -71,8 +72,25 @@ export async function modifyAckDeadlines(
   const sorted = sortIds(services, subscription, ackIds, () => false);
   const settled = within(sorted, request.room);
   const tokens = settled.flatMap((i) => sorted.tokens[i] ?? []);
-  await settle(services, subscription, { tokens, settlement });
-  return { settled, invalid: sorted.invalid };
+  const { refused } = await settle(services, subscription, { tokens, settlement });
+  return outcomeOf(ackIds, sorted, { settled, refused });
+}
+
+/**
+ * In a cluster a lease may end between the look at it and its settlement: that id is invalid after all. `refused`: places among
+ * the tokens of `settled`; an id that a request names twice is refused once and settled all the same.
+ */
+function outcomeOf(
+  ackIds: AckIdList,
+  { tokens, invalid }: SortedIds,
+  { settled, refused }: { readonly settled: readonly number[]; readonly refused: readonly number[] },
+): SettleOutcome {
+  if (refused.length === 0) return { settled, invalid };
+  const places = new Set(refused);
+  const taken = settled.filter((i) => tokens[i] !== undefined).filter((_, place) => !places.has(place));
+  const takenIds = new Set(taken.map((i) => ackIdText(ackIds, i)));
+  const isLost = (i: number): boolean => tokens[i] !== undefined && !takenIds.has(ackIdText(ackIds, i));
+  return { settled: settled.filter((i) => !isLost(i)), invalid: [...invalid, ...settled.filter(isLost)] };
 }
 
 /** Throws `invalid-argument` for what ModifyAckDeadline does not take: less than 10 seconds, but for 0, or more than 600. */

@@ -1,5 +1,6 @@
 import type { Broker } from '../../../core/broker-api.js';
 import type { ChannelName } from '../../../core/channel-name.js';
+import type { Placement } from '../../../core/ports/placement.js';
 import type { Delivery, LeaseToken } from '../../../core/queue/types.js';
 import type { Clock } from '../../../base/clock.js';
 import { Scheduler, Timeouts } from '../../../base/scheduler.js';
@@ -26,11 +27,14 @@ export interface SubscriptionStream {
 /** Calls back at a time (Unix ms). The function returned forgets it; it must not be called after that time. */
 type CallAt = (time: number, run: () => void) => () => void;
 
+type UseListener = (info: SubscriptionInfo, now: number) => void;
+
 interface LiveParts {
   readonly broker: Broker;
   readonly clock: Clock;
   readonly inflightMax: number;
   readonly callAt: CallAt;
+  readonly used: UseListener | undefined;
 }
 
 /** What the connector keeps in memory of one subscription while it lives. Idle streams of it cost no work at all. */
@@ -73,6 +77,7 @@ export class LiveSubscription {
   /** Somebody uses it now: its expiration starts again. */
   used(now: number): void {
     this.#usedAt = now;
+    this.#parts.used?.(this.info, now);
   }
 
   /** Unix ms of its last use. Streams use it all the time. */
@@ -182,6 +187,7 @@ export class Subscriptions {
   readonly #config: GcpConfig;
   readonly #scheduler: Scheduler;
   readonly #timeouts = new Timeouts();
+  #used: UseListener | undefined;
 
   constructor(parts: { broker: Broker; clock: Clock; catalog: Catalog; config: GcpConfig }) {
     this.#broker = parts.broker;
@@ -203,9 +209,24 @@ export class Subscriptions {
       clock: this.#clock,
       inflightMax: this.#config.maxInflightPerSubscription,
       callAt: (time, run) => this.#callAt(time, run),
+      used: this.#used,
     });
     this.#live.set(info.id, live);
     return live;
+  }
+
+  /** `used` hears of every use. To be set before the first. */
+  onUse(used: UseListener): void {
+    this.#used = used;
+  }
+
+  /** Forgets the subscriptions that another node owns now; their clients open new streams, which lead there. */
+  placed(placement: Placement): void {
+    for (const live of this.#live.values()) {
+      // The streams of one that is being deleted are to hear that.
+      if (placement.owns({ queue: live.name }) || this.#broker.queueStats(live.name) === undefined) continue;
+      this.#drop(live, undefined);
+    }
   }
 
   /** When a subscription was last used since the start, in Unix ms; 0 = not. */
@@ -252,9 +273,13 @@ export class Subscriptions {
       if (fault !== undefined) for (const stream of [...live.streams]) stream.end(fault);
       return;
     }
-    this.#live.delete(id);
+    this.#drop(live, resourceNotFound(id));
+  }
+
+  #drop(live: LiveSubscription, reason: BrokerError | undefined): void {
+    this.#live.delete(live.id);
     live.close();
-    for (const stream of [...live.streams]) stream.end(resourceNotFound(id));
+    for (const stream of [...live.streams]) stream.end(reason);
   }
 }
 

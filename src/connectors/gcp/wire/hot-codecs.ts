@@ -1,8 +1,12 @@
+import { create, toBinary } from '@bufbuild/protobuf';
 import {
   decodeAcknowledgeRequest,
   decodeModifyAckDeadlineRequest,
   decodePullRequest,
+  type AckIdList,
+  type PullRequestView,
 } from './acknowledge.js';
+import { PullRequestSchema } from './gen/google/pubsub/v1/pubsub_pb.js';
 import { decodePublishRequest } from './publish.js';
 import { decodeStreamingPullRequest } from './streaming-pull.js';
 
@@ -21,6 +25,16 @@ function requestCodec<T>(decode: (bytes: Uint8Array) => T): Codec<T> {
   };
 }
 
+/** Ack ids are left in the bytes of their request, and those are what another node is sent. */
+function settlingCodec<T extends { readonly ackIds: AckIdList }>(decode: (bytes: Uint8Array) => T): Codec<T> {
+  return { decode, encode: ({ ackIds }) => ackIds.bytes };
+}
+
+const pullRequest: Codec<PullRequestView> = {
+  decode: decodePullRequest,
+  encode: (view) => toBinary(PullRequestSchema, create(PullRequestSchema, view)),
+};
+
 /** Responses that operations encode themselves. */
 const encodedAlready: Codec<Uint8Array> = { encode: (bytes) => bytes, decode: (bytes) => bytes };
 
@@ -28,10 +42,10 @@ const encodedAlready: Codec<Uint8Array> = { encode: (bytes) => bytes, decode: (b
 export const HOT_CODECS = {
   'google.pubsub.v1.PublishRequest': requestCodec(decodePublishRequest),
   'google.pubsub.v1.PublishResponse': encodedAlready,
-  'google.pubsub.v1.PullRequest': requestCodec(decodePullRequest),
+  'google.pubsub.v1.PullRequest': pullRequest,
   'google.pubsub.v1.PullResponse': encodedAlready,
-  'google.pubsub.v1.StreamingPullRequest': requestCodec(decodeStreamingPullRequest),
+  'google.pubsub.v1.StreamingPullRequest': settlingCodec(decodeStreamingPullRequest),
   'google.pubsub.v1.StreamingPullResponse': encodedAlready,
-  'google.pubsub.v1.AcknowledgeRequest': requestCodec(decodeAcknowledgeRequest),
-  'google.pubsub.v1.ModifyAckDeadlineRequest': requestCodec(decodeModifyAckDeadlineRequest),
+  'google.pubsub.v1.AcknowledgeRequest': settlingCodec(decodeAcknowledgeRequest),
+  'google.pubsub.v1.ModifyAckDeadlineRequest': settlingCodec(decodeModifyAckDeadlineRequest),
 };

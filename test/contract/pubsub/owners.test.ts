@@ -1,0 +1,78 @@
+import { describe, expect, it } from 'vitest';
+import { Expiration } from '../../../src/connectors/gcp/subscriber/expiration.js';
+import { Subscriptions } from '../../../src/connectors/gcp/subscriber/subscriptions.js';
+import type { Placement } from '../../../src/core/ports/placement.js';
+import { World } from './fixture.js';
+import { Stream, turns } from './stream.js';
+
+const MINUTE_MS = 60_000;
+const HOUR_MS = 60 * MINUTE_MS;
+const DAY_MS = 24 * HOUR_MS;
+
+const placed = (isHere: () => boolean): Placement => ({ isHere, owns: isHere }) as unknown as Placement;
+
+async function worldWithSubscription(): Promise<World> {
+  const world = await new World().open();
+  await world.topic('orders');
+  const day = { seconds: 86_400n };
+  await world.subscription('work', 'orders', {
+    expirationPolicy: { ttl: day },
+    messageRetentionDuration: day,
+  });
+  return world;
+}
+
+/** Another node of the same cluster: it has seen no call. */
+function otherNode({ services }: World, isHere: boolean): Expiration {
+  return new Expiration({
+    ...services,
+    subscriptions: new Subscriptions(services),
+    placement: placed(() => isHere),
+  });
+}
+
+describe('a subscription of a partition that moves', () => {
+  const exists = (world: World): boolean => world.services.catalog.subscription('work') !== undefined;
+
+  it('is expired by its owner only', async () => {
+    const world = await worldWithSubscription();
+    world.clock.advance(2 * DAY_MS);
+    await otherNode(world, false).sweep();
+    expect(exists(world)).toBe(true);
+    await otherNode(world, true).sweep();
+    expect(exists(world)).toBe(false);
+  });
+
+  it.each([
+    ['after a long rest', DAY_MS - MINUTE_MS],
+    ['too soon to be written down', 50 * MINUTE_MS],
+  ])('lives for its whole time from a use at the last owner, %s', async (_, restMs) => {
+    const world = await worldWithSubscription();
+    new Expiration({ ...world.services, placement: placed(() => true) });
+    world.clock.advance(restMs);
+    await world.pull('work');
+    await turns();
+    const next = otherNode(world, true);
+    for (const ms of [2 * MINUTE_MS, DAY_MS - 3 * MINUTE_MS]) {
+      world.clock.advance(ms);
+      await next.sweep();
+      expect(exists(world)).toBe(true);
+    }
+    world.clock.advance(HOUR_MS);
+    await next.sweep();
+    expect(exists(world)).toBe(false);
+  });
+
+  it('is forgotten by the node that it left, and its streams are to be opened again', async () => {
+    const world = await worldWithSubscription();
+    const { subscriptions } = world.services;
+    const stream = new Stream(world, 'work');
+    await world.publish('orders', 'a');
+    await turns();
+    subscriptions.placed(placed(() => true));
+    expect([subscriptions.heldCount, stream.failure]).toEqual([1, undefined]);
+    subscriptions.placed(placed(() => false));
+    expect([subscriptions.heldCount, subscriptions.streamCount]).toEqual([0, 0]);
+    expect(stream.failure).toMatchObject({ code: 14 });
+  });
+});
