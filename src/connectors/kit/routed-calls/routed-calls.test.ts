@@ -1,0 +1,243 @@
+import { EventEmitter } from 'node:events';
+import { describe, expect, it } from 'vitest';
+import { silentLog } from '../../../base/log.js';
+import { channelName } from '../../../core/channel-name.js';
+import { BrokerError } from '../../../core/errors.js';
+import { FakeSites } from '../../../../test/support/fake-sites.js';
+import type { ServiceHandlers } from '../grpc-call.js';
+import type { ServiceDefinition } from '../grpc-service.js';
+import { status, type GrpcStatus } from '../grpc-status.js';
+import type { CallMetadata } from '../grpc/handlers.js';
+import { NO_IDENTITY, type Identity } from '../identity.js';
+import { RoutedCalls } from './index.js';
+import { ROUTED_LIMITS, type Bidi, type Unary } from './methods.js';
+
+const text = {
+  encode: (value: string) => Buffer.from(value),
+  decode: (bytes: Uint8Array) => Buffer.from(bytes).toString(),
+};
+const definition: ServiceDefinition = {
+  ask: { path: '/t/ask', kind: 'unary', request: text, response: text },
+  follow: { path: '/t/follow', kind: 'server-stream', request: text, response: text },
+  talk: { path: '/t/talk', kind: 'bidi', request: text, response: text },
+};
+const LARGE = 'x'.repeat(3 * ROUTED_LIMITS.chunkBytes + 7);
+const UNAVAILABLE = { code: status.UNAVAILABLE };
+
+const turns = async (): Promise<void> => {
+  for (let i = 0; i < 5; i++) await new Promise(setImmediate);
+};
+
+/** A call of any kind as a transport has it, with a client that reads when it is told to. */
+class ClientCall extends EventEmitter {
+  metadata: CallMetadata = { peerName: 'peer', get: (name: string) => this.fields[name] };
+  fields: Readonly<Record<string, string>> = {};
+  request = 'first';
+  readonly written: string[] = [];
+  readonly unread: (() => void)[] = [];
+  outcome: GrpcStatus | 'ok' | undefined;
+  isPaused = false;
+
+  write(message: string, accepted?: () => void): boolean {
+    this.written.push(message);
+    if (accepted !== undefined) this.unread.push(accepted);
+    return true;
+  }
+  reply(message: string): void {
+    this.write(message);
+    this.end();
+  }
+  end(): void {
+    this.outcome ??= 'ok';
+  }
+  fail(end: GrpcStatus): void {
+    this.outcome ??= end;
+  }
+  cut(end: GrpcStatus): void {
+    if (this.outcome !== undefined) return;
+    this.fail(end);
+    this.emit('cancelled');
+  }
+  pause(): void {
+    this.isPaused = true;
+  }
+  resume(): void {
+    this.isPaused = false;
+  }
+}
+
+type Served = Unary & Bidi & { readonly node: string; readonly heard: string[] };
+
+/** The nodes `near` and `far`; the site is at `far`. Handlers only note their calls, and what they hear of them. */
+async function twoNodes(identity: Identity = NO_IDENTITY) {
+  const sites = new FakeSites('far');
+  const served: Served[] = [];
+  const state = { exists: true };
+  const broker = { baseOf: channelName, queueStats: () => (state.exists ? {} : undefined) } as never;
+  const start = async (node: string): Promise<{ routed: RoutedCalls; handlers: ServiceHandlers }> => {
+    const handler = (call: Bidi): void => {
+      const heard: string[] = [];
+      call.on('cancelled', () => heard.push('cancelled'));
+      if ('write' in call) {
+        call.on('data', (request) => heard.push(request as string));
+        for (const event of ['end', 'drain', 'close'] as const) call.on(event, () => heard.push(event));
+      }
+      served.push(Object.assign(call, { node, heard }) as Served);
+    };
+    const routed = new RoutedCalls({
+      context: { placement: sites.placementOf(node), identity, log: silentLog, broker },
+      name: 'test',
+      metadata: ['carried'],
+      refusal: (caught) => ({ ...UNAVAILABLE, details: BrokerError.from(caught).message }),
+    });
+    const siteOf = (request: string) => (request === 'nowhere' ? undefined : { queue: channelName('q') });
+    const handlers = routed.wrap({
+      definition,
+      handlers: { ask: handler, follow: handler, talk: handler },
+      sites: { ask: siteOf, follow: siteOf, talk: siteOf },
+      waiting: new Set(['ask']),
+    });
+    await routed.start();
+    return { routed, handlers };
+  };
+  const nodes = { near: await start('near'), far: await start('far') };
+  const call = async (method: string, more: Partial<ClientCall> = {}, node: 'near' | 'far' = 'near') => {
+    const client = Object.assign(new ClientCall(), more);
+    const count = served.length;
+    nodes[node].handlers[method]?.(client as never);
+    if (method === 'talk') client.emit('data', client.request);
+    await turns();
+    return { client, server: served[count] as Served };
+  };
+  return { sites, served, state, nodes, call };
+}
+
+it('leaves the handlers as they are without a placement', () => {
+  const handlers = { ask: () => undefined };
+  const routed = new RoutedCalls({ context: {}, name: 'test' } as never);
+  expect(routed.wrap({ definition, handlers, sites: {} })).toBe(handlers);
+});
+
+describe('a unary call', () => {
+  it('is served at its site, with who sent it, however large it is', async () => {
+    const { call } = await twoNodes();
+    const fields = { authorization: 'a', carried: 'b', other: 'c' };
+    const { client, server } = await call('ask', { request: LARGE, fields });
+    expect([server.node, server.request === LARGE, server.metadata.peerName]).toEqual(['far', true, 'peer']);
+    expect(Object.keys(fields).map((name) => server.metadata.get(name))).toEqual(['a', 'b', undefined]);
+    server.reply('answer');
+    await turns();
+    expect([client.written, client.outcome]).toEqual([['answer'], 'ok']);
+    expect((await call('ask', { request: 'nowhere' })).server.node).toBe('near');
+  });
+
+  it('ends with the status and the trailers of its handler', async () => {
+    const { client, server } = await (await twoNodes()).call('ask');
+    const trailers = [
+      ['a-bin', Buffer.from([0, 255])],
+      ['b', 'text'],
+    ] as const;
+    server.fail({ code: status.ABORTED, details: 'no', trailers });
+    await turns();
+    expect(client.outcome).toEqual({ code: status.ABORTED, details: 'no', trailers });
+  });
+
+  it('is cancelled with its client, and when it waits while that one’s node drains', async () => {
+    const { call, nodes } = await twoNodes();
+    const [gone, waiting] = [await call('ask'), await call('ask')];
+    gone.client.emit('cancelled');
+    expect([gone.server.heard, waiting.server.heard]).toEqual([['cancelled'], []]);
+    nodes.near.routed.drain();
+    expect(waiting.server.heard).toEqual(['cancelled']);
+    expect(waiting.client.outcome).toMatchObject(UNAVAILABLE);
+  });
+
+  it('waits for a current catalog, and is refused when there is none', async () => {
+    const { call, sites, served } = await twoNodes();
+    let refuse: (error: Error) => void = () => undefined;
+    sites.current = new Promise((_, reject) => (refuse = reject));
+    const { client } = await call('ask', { request: 'nowhere' });
+    refuse(new BrokerError('unavailable', 'behind'));
+    await turns();
+    expect([served, client.outcome]).toEqual([[], { ...UNAVAILABLE, details: 'behind' }]);
+  });
+
+  it('leaves its node only when its token is good', async () => {
+    const verify = (token: string): Promise<string> =>
+      token === 'good' ? Promise.resolve('id') : NO_IDENTITY.verify(token);
+    const { call } = await twoNodes({ ...NO_IDENTITY, required: true, verify });
+    const nodeOf = async (token: string) =>
+      (await call('ask', { metadata: { get: () => token } })).server.node;
+    expect([await nodeOf(''), await nodeOf('bad'), await nodeOf('good')]).toEqual(['near', 'near', 'far']);
+  });
+});
+
+describe('a stream', () => {
+  it.each(['near', 'far'] as const)(
+    'from the %s node keeps the order of requests and half-close',
+    async (node) => {
+      const { client, server } = await (await twoNodes()).call('talk', {}, node);
+      server.pause();
+      for (const request of ['', LARGE, 'last']) client.emit('data', request);
+      client.emit('end');
+      await turns();
+      expect([server.node, server.heard, client.isPaused]).toEqual(['far', ['first'], true]);
+      server.resume();
+      await turns();
+      expect([server.heard, client.isPaused]).toEqual([['first', '', LARGE, 'last', 'end'], false]);
+      server.write('bye');
+      server.end();
+      await turns();
+      client.emit('close');
+      await turns();
+      expect([client.written, client.outcome, server.heard.slice(5)]).toEqual([['bye'], 'ok', ['close']]);
+    },
+  );
+
+  it('holds its handler back, and calls a message accepted when the client’s connection has it', async () => {
+    const { client, server } = await (await twoNodes()).call('follow');
+    const accepted: number[] = [];
+    const room = ['small', LARGE, 'never'].map((message, i) => server.write(message, () => accepted.push(i)));
+    await turns();
+    expect([room, client.written.length, accepted]).toEqual([[true, false, false], 3, []]);
+    client.unread.shift()?.();
+    await turns();
+    expect([accepted, server.heard]).toEqual([[0], []]);
+    client.unread.shift()?.();
+    client.emit('cancelled');
+    await turns();
+    expect([accepted, server.heard]).toEqual([
+      [0, 1],
+      ['drain', 'cancelled', 'close'],
+    ]);
+  });
+
+  type Nodes = Awaited<ReturnType<typeof twoNodes>>;
+  it.each<[string, (nodes: Nodes) => void]>([
+    ['its site moves', ({ sites }) => sites.moveTo('near')],
+    ['the way breaks', ({ sites }) => sites.breakStreams()],
+    ['the client’s node drains', ({ nodes }) => nodes.near.routed.drain()],
+    ['the serving node drains', ({ nodes }) => nodes.far.routed.drain()],
+    ['the serving node stops', ({ nodes }) => nodes.far.routed.stop()],
+  ])('ends with UNAVAILABLE when %s', async (_, happen) => {
+    const nodes = await twoNodes();
+    const { client, server } = await nodes.call('talk');
+    happen(nodes);
+    await turns();
+    expect(client.outcome).toMatchObject(UNAVAILABLE);
+    client.emit('close');
+    await turns();
+    expect([server.heard, nodes.sites.streamsServed]).toEqual([['first', 'cancelled', 'close'], 0]);
+  });
+
+  it('of the serving node’s own client ends when its site moves, but not for that when its channel is deleted', async () => {
+    const { call, sites, state } = await twoNodes();
+    const { client } = await call('follow', {}, 'far');
+    state.exists = false;
+    sites.moveTo('near');
+    expect(client.outcome).toBeUndefined();
+    state.exists = true;
+    sites.moveTo('near');
+    expect(client.outcome).toMatchObject(UNAVAILABLE);
+  });
+});
