@@ -27,7 +27,10 @@ class Pipe {
 
 function endOf(from: Pipe, to: Pipe): NodeStream {
   return {
-    write: (chunk) => Promise.resolve(to.push(Buffer.from(chunk))),
+    write: (chunk) => {
+      to.push(Buffer.from(chunk));
+      return Promise.resolve();
+    },
     read: () => from.read(),
     end: () => to.push(undefined),
     abort: () => {
