@@ -23,6 +23,7 @@ import type {
   SubscribeRequest,
 } from './log/types.js';
 import type { OutgoingMessage, Translator } from './message.js';
+import type { PostOffice } from './outbox/post-office.js';
 import { readCheckpoint } from './partition/checkpoint.js';
 import { Housekeeping } from './partition/housekeeping.js';
 import { LiveExtents } from './partition/live-extents.js';
@@ -57,7 +58,7 @@ import type {
 import { Changes } from './registry/changes.js';
 import { OwnedRegistry } from './registry/owned-registry.js';
 import { RegistryStore } from './registry/registry-store.js';
-import type { Change, RegistryView } from './registry/types.js';
+import type { Change, RegistryEntry, RegistryView } from './registry/types.js';
 
 export interface BrokerOptions {
   /** Opened, not started: the broker replays it, starts it and closes it. */
@@ -106,6 +107,8 @@ export interface OpenBroker extends Broker {
   acceptLetters(letters: Uint8Array): Promise<void>;
   /** Resolves when the letters that wait here now are at their partitions; also when that takes too long. Undefined: there are none. */
   lettersDelivered(): Promise<void> | undefined;
+  /** Every entry of the registry, of all kinds. */
+  records(): Iterable<RegistryEntry>;
   /** Refuses new messages and ends waits; what is under way goes on. */
   drain(): void;
   /** Writes a checkpoint now. */
@@ -119,12 +122,20 @@ export async function openBroker(options: BrokerOptions): Promise<OpenBroker> {
   const { journal } = options;
   const broker = new LocalBroker(options);
   try {
-    await broker.recover();
+    await broker.recover(options.neighbours === undefined ? undefined : await loadPostOffice());
   } catch (caught) {
     await journal.close();
     throw caught;
   }
   return broker;
+}
+
+let postOffice: Promise<typeof PostOffice> | undefined;
+
+/** Only partitions with neighbours have one, and code that is loaded stays in memory. */
+function loadPostOffice(): Promise<typeof PostOffice> {
+  postOffice ??= import('./outbox/post-office.js').then((loaded) => loaded.PostOffice);
+  return postOffice;
 }
 
 /** How soon what the journal refused, and must not be lost, is written again. */
@@ -143,6 +154,7 @@ class LocalBroker implements OpenBroker {
   readonly #changes: Changes;
   readonly #live: LiveService;
   #housekeeping: Housekeeping | undefined;
+  #post: PostOffice | undefined;
   readonly #lastCheckpoint: () => boolean;
   #closing: Promise<void> | undefined;
   #writesAgainSoon = false;
@@ -156,6 +168,7 @@ class LocalBroker implements OpenBroker {
       log: options.log,
       journal: options.journal,
       tenure: options.tenure ?? UNCONTESTED,
+      neighbours: options.neighbours,
       pipeline: new Pipeline(options.journal, () => {
         this.#afterCommit();
       }),
@@ -166,6 +179,7 @@ class LocalBroker implements OpenBroker {
       routers: new Map(),
       limits: { ...DEFAULT_CORE_LIMITS, ...options.limits },
     };
+    this.#core.queues.directory.partition = options.neighbours?.partition ?? 0;
     this.registry = new OwnedRegistry(this.#registry, this.#core.tenure);
     scheduler.add(timeouts);
     this.#queues = new QueueService(this.#core, new ChannelIds());
@@ -176,7 +190,9 @@ class LocalBroker implements OpenBroker {
       registry: this.#registry,
     });
     this.#queues.admission.otherBytes = () =>
-      this.#registry.memoryBytes + this.#queues.channels.aliases.size * ALIAS_BYTES;
+      this.#registry.memoryBytes +
+      this.#queues.channels.aliases.size * ALIAS_BYTES +
+      (this.#post?.memoryBytes ?? 0);
     this.#live = new LiveService({
       clock: options.clock,
       log: options.log,
@@ -194,6 +210,7 @@ class LocalBroker implements OpenBroker {
 
   #afterCommit(): void {
     this.#queues.handOut.serveDirty();
+    this.#post?.look();
     this.#housekeeping?.look();
     if (!this.#core.pipeline.writesAgain) return;
     const { pipeline, tenure, journal } = this.#core;
@@ -216,8 +233,8 @@ class LocalBroker implements OpenBroker {
     scheduler.poke();
   }
 
-  async recover(): Promise<void> {
-    const { journal, clock, log } = this.#core;
+  async recover(Post: typeof PostOffice | undefined): Promise<void> {
+    const { journal, clock, log, neighbours } = this.#core;
     const state = { core: this.#core, queues: this.#queues, logs: this.#logs, registry: this.#registry };
     const began = clock.now();
     const checkpoint = await journal.checkpoint();
@@ -249,7 +266,9 @@ class LocalBroker implements OpenBroker {
     this.#housekeeping = housekeeping;
     this.#core.pipeline.lacksSpace = () => housekeeping.makeRoom();
     this.#logs.rewinds.housekeepingIdle = () => housekeeping.idle();
+    if (Post !== undefined && neighbours !== undefined) this.#post = new Post(this.#core, neighbours, state);
     this.#queues.returnEndless();
+    this.#post?.look();
     for (const log of this.#logs.byId.values()) this.#logs.retain(log);
     // In a later turn: what is too much leaves its queue then, and routers of dead letters register once the broker is open.
     this.#core.timeouts.set(this.#core.clock.now(), () => {
@@ -260,7 +279,7 @@ class LocalBroker implements OpenBroker {
 
   send(messages: readonly OutgoingMessage[], options: SendOptions = {}): Promise<readonly SendOutcome[]> {
     if (!this.#core.tenure.held) return Promise.reject(notOwner());
-    return this.#queues.send(messages, options);
+    return (this.#post ?? this.#queues).send(messages, options);
   }
 
   shortages(): readonly Shortage[] {
@@ -284,7 +303,7 @@ class LocalBroker implements OpenBroker {
 
   settle(request: SettleRequest): Promise<SettleResult> {
     if (!this.#core.tenure.held) return this.#queues.refuseToSettle(request);
-    return this.#queues.settle(request);
+    return (this.#post ?? this.#queues).settle(request);
   }
 
   holds(token: LeaseToken): boolean {
@@ -323,7 +342,7 @@ class LocalBroker implements OpenBroker {
     options: { readonly createMissing?: boolean } = {},
   ): Promise<readonly AppendResult[]> {
     if (!this.#core.tenure.held) return Promise.reject(notOwner());
-    return this.#logs.append(events, options);
+    return (this.#post ?? this.#logs).append(events, options);
   }
 
   subscribe(request: SubscribeRequest): LogSubscription {
@@ -394,15 +413,20 @@ class LocalBroker implements OpenBroker {
     this.#core.routers.set(scheme, router);
   }
 
+  records(): Iterable<RegistryEntry> {
+    return this.#registry.all();
+  }
+
   figures(): BrokerFigures {
     const { queues } = this.#core;
-    const families = this.#families().size;
+    const families = this.#families();
+    const letters = this.#post?.letters ?? 0;
     return {
-      queues: families,
-      subChannels: queues.byId.size - families,
-      logs: this.#logs.byId.size,
-      messages: queues.table.used,
-      letters: 0,
+      queues: families.size - (this.#post?.queues ?? 0),
+      subChannels: queues.byId.size - families.size,
+      logs: this.#logs.byId.size - (this.#post?.logs ?? 0),
+      messages: queues.table.used - letters,
+      letters,
       memoryBytes: this.#queues.admission.memoryBytes,
       liveBytes: queues.live.total,
       checkpoints: this.#housekeeping?.checkpoints ?? 0,
@@ -415,12 +439,15 @@ class LocalBroker implements OpenBroker {
     return this.#queues.admission.memoryBytes;
   }
 
-  acceptLetters(): Promise<void> {
-    return Promise.reject(new BrokerError('precondition', 'this broker has no neighbours'));
+  acceptLetters(letters: Uint8Array): Promise<void> {
+    return (
+      this.#post?.accept(letters) ??
+      Promise.reject(new BrokerError('precondition', 'this broker has no neighbours'))
+    );
   }
 
   lettersDelivered(): Promise<void> | undefined {
-    return undefined;
+    return this.#post?.delivered();
   }
 
   #families(): Set<Family> {
@@ -434,6 +461,7 @@ class LocalBroker implements OpenBroker {
     this.#core.pipeline.refuseWaiters(new BrokerError('draining', 'the broker is shutting down'), true);
     this.#queues.handOut.endWaits(this.#families());
     this.#queues.lettersUnderWay.endWaits();
+    this.#post?.stop();
     this.#logs.closeAll();
     this.#live.close();
   }

@@ -8,6 +8,13 @@ export type ChannelName = string & { readonly [channelNameBrand]: true };
 /** Longest channel name, in UTF-8 bytes. Connectors may be stricter. */
 export const CHANNEL_NAME_BYTES_MAX = 1024;
 
+/** What the names of the core's own channels begin with: no channel of a client can have it in its name. */
+export const INTERNAL_PREFIX = ';';
+
+export function isInternal(name: string): boolean {
+  return name.startsWith(INTERNAL_PREFIX);
+}
+
 // White space of every kind, control characters, wildcards and the multicast separator.
 // eslint-disable-next-line no-control-regex -- control characters are exactly what is refused
 const ILLEGAL = /[\s\u0000-\u001f\u007f*>;]/u;

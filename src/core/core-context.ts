@@ -5,6 +5,7 @@ import { DEFAULT_LOG_SETTINGS, type LogSettings } from './log/types.js';
 import type { Translator } from './message.js';
 import type { Pipeline } from './partition/pipeline.js';
 import type { Journal } from './ports/journal.js';
+import type { Neighbours } from './ports/neighbours.js';
 import type { Tenure } from './ports/tenure.js';
 import type { QueueStore } from './queue/queue-store.js';
 import type { DeadLetterRouter } from './queue/types.js';
@@ -15,6 +16,8 @@ export interface CoreContext {
   readonly log: Log;
   readonly journal: Journal;
   readonly tenure: Tenure;
+  /** Absent: this partition has all channels. */
+  readonly neighbours?: Neighbours | undefined;
   readonly pipeline: Pipeline;
   readonly queues: QueueStore;
   readonly scheduler: Scheduler;
@@ -53,6 +56,8 @@ export interface CoreLimits {
   readonly deliveriesPerTurnMax: number;
   /** Ids one dedup window remembers; the oldest go first. */
   readonly dedupIdsMax: number;
+  /** Letters that wait for one other partition: with so many, sends and appends that have more for it are refused. */
+  readonly outboxLettersMax: number;
   /** Retention of logs that were made without settings. */
   readonly logRetention: LogSettings;
   /** Events and messages that a rewind looks at, or puts back, in one turn of the event loop. */
@@ -77,6 +82,7 @@ export const DEFAULT_CORE_LIMITS: CoreLimits = {
   backlogBytesMax: 256 * 1024 * 1024,
   deliveriesPerTurnMax: 1_000,
   dedupIdsMax: 1_000_000,
+  outboxLettersMax: 100_000,
   logRetention: DEFAULT_LOG_SETTINGS,
   rewindSliceMax: 10_000,
   checkpointEveryBytes: 128 * 1024 * 1024,

@@ -29,14 +29,31 @@ const HAS_ORIGIN = 64;
 const MINTED_BODY_AT = 13;
 const NO_POLICY: MessagePolicy = {};
 
+/** A message that was stored before, in another partition: it is stored as it is, with the id it has. */
+export interface EncodedMessage extends OutgoingMessage {
+  readonly encoded: Uint8Array;
+}
+
+/** Ids of channels that one partition mints with before it reaches those of the next. */
+const CHANNELS_PER_PARTITION = 0x100_0000;
+
+/** What a channel mints ids with: its own id, with the number of its partition in the top eight bits. */
+export function mintIdOf(channelId: number, partition: number): number {
+  return (channelId + partition * CHANNELS_PER_PARTITION) >>> 0;
+}
+
 /** Writes `message`; the id of its first family (of its base) and its sequence there mint an id when it has none. */
 export function encodeMessage(
   w: ByteWriter,
-  message: OutgoingMessage,
+  message: OutgoingMessage & Partial<EncodedMessage>,
   channelId: number,
   sequence: number,
 ): void {
-  const { id, clientId, metadata, tags, policy, origin } = message;
+  const { id, clientId, metadata, tags, policy, origin, encoded } = message;
+  if (encoded !== undefined) {
+    w.bytes(encoded);
+    return;
+  }
   const priority = message.priority ?? 0;
   const flags =
     (id === undefined ? 0 : HAS_ID) |

@@ -41,6 +41,7 @@ describe('metrics', () => {
         subChannels: 2,
         logs: 3,
         messages: 4,
+        letters: 0,
         memoryBytes: 5,
         liveBytes: 6,
         checkpoints: 7,

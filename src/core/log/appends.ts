@@ -7,6 +7,7 @@ import type { PendingOperation } from '../partition/pipeline.js';
 import { RecordType, writeSequences } from '../partition/records.js';
 import type { EventsAlong } from '../queue/along.js';
 import type { Queue } from '../queue/family.js';
+import type { PartedEvents } from '../queue/post.js';
 import type { QueueService } from '../queue/queue-service.js';
 import type { EventLog } from './event-log.js';
 import { FanOut, type Copies } from './fan-out.js';
@@ -23,6 +24,16 @@ export interface Run {
   readonly first: number;
   end: number;
 }
+
+/** How events come: whether their logs are made for them, and whether a full outbox refuses them. */
+interface Manner {
+  readonly createMissing: boolean;
+  readonly refusable: boolean;
+}
+
+const SENT: Manner = { createMissing: false, refusable: true };
+const MAKING: Manner = { createMissing: true, refusable: true };
+const ADMITTED: Manner = { createMissing: false, refusable: false };
 
 /** What the service does for its appends. */
 export interface AppendHost {
@@ -43,7 +54,7 @@ class Appended implements AppendResult {
     this.sequence = sequence;
     this.storedAt = storedAt;
     this.#ownId = ownId;
-    this.#logId = log.id;
+    this.#logId = log.mintId;
   }
 
   // Minting costs more than the rest of an append, and few senders look.
@@ -77,8 +88,7 @@ export class Appends {
 
   #append(events: readonly OutgoingMessage[], createMissing: boolean): Promise<readonly AppendResult[]> {
     const bytes = this.#queues.admission.check(events);
-    const runs = this.#runsOf(events, createMissing);
-    const operation = new AppendOperation(this, runs);
+    const operation = this.#operation(events, createMissing ? MAKING : SENT);
     this.write(operation, events, bytes);
     return new Promise((resolve, reject) => {
       operation.resolve = resolve;
@@ -95,7 +105,7 @@ export class Appends {
     from: Sender | undefined,
     ended: (written: boolean) => void,
   ): void {
-    const operation = new AppendOperation(this, this.#runsOf(events, false), from);
+    const operation = this.#operation(events, ADMITTED, from);
     operation.ended = ended;
     // Its record must find the delivery it is about.
     this.#core.pipeline.flushSide();
@@ -108,10 +118,18 @@ export class Appends {
 
   /** Events for the entry of a send. Throws `not-found`, and what an append is refused with. */
   along(events: readonly OutgoingMessage[]): EventsAlong {
-    const operation = new AppendOperation(this, this.#runsOf(events, false));
-    const bytes = this.#queues.admission.check(events) + this.#overhead(operation, events);
+    const operation = this.#operation(events, SENT);
+    return this.#along(operation, events, this.#queues.admission.check(events));
+  }
+
+  /** Likewise an event that another partition has taken from its sender: no bound of a batch or an outbox refuses it. */
+  admitted(event: OutgoingMessage): EventsAlong {
+    return this.#along(this.#operation([event], ADMITTED), [event], eventBytes(event));
+  }
+
+  #along(operation: AppendOperation, events: readonly OutgoingMessage[], bytes: number): EventsAlong {
     return {
-      bytes,
+      bytes: bytes + this.#overhead(operation, events),
       get slots() {
         return operation.slots;
       },
@@ -135,6 +153,15 @@ export class Appends {
         writeSequences(w, [sequence]);
       },
     };
+  }
+
+  #operation(events: readonly OutgoingMessage[], manner: Manner, from?: Sender): AppendOperation {
+    const parted = this.#queues.channels.post?.sortEvents(events, manner.refusable);
+    const runs = this.#runsOf(parted?.here ?? events, manner.createMissing);
+    const operation = new AppendOperation(this, runs, from);
+    operation.parted = parted;
+    operation.refusable = manner.refusable;
+    return operation;
   }
 
   /** Runs of events of the same log; what they will be numbered is known when they are written. */
@@ -166,14 +193,16 @@ export class Appends {
   }
 
   /** Writes events and copies into the open entry. When it throws, that is abandoned and nothing is left behind. */
-  #fill(operation: AppendOperation, events: readonly OutgoingMessage[]): void {
+  #fill(operation: AppendOperation, all: readonly OutgoingMessage[]): void {
+    const events = operation.parted?.here ?? all;
     const { main } = this.#core.pipeline;
     try {
       operation.acks?.write(main);
       this.#writeEvents(operation, events);
       for (const run of operation.runs) {
-        if (run.log.targets.length > 0) this.#fanOut.write(run, events, operation.copies);
+        if (run.log.targets.length > 0) this.#fanOut.write(run, events, operation);
       }
+      operation.parted?.write(operation.copies, operation.results);
     } catch (caught) {
       main.abandon();
       this.#fanOut.unwrite(operation.copies);
@@ -216,7 +245,7 @@ export class Appends {
     const lengthAt = main.offset;
     main.u32(0);
     const at = main.offset;
-    encodeMessage(main, event, log.id, sequence);
+    encodeMessage(main, event, log.mintId, sequence);
     const length = main.offset - at;
     main.patchU32(lengthAt, length);
     log.index.push(at, length, storedAt);
@@ -300,6 +329,9 @@ export class AppendOperation implements PendingOperation {
   reject: ((error: BrokerError) => void) | undefined;
   /** Hears whether it was written, also of a log that has gone since. */
   ended: ((written: boolean) => void) | undefined;
+  /** Set when some of its events are for other partitions. */
+  parted: PartedEvents | undefined;
+  refusable = true;
   readonly from: Sender | undefined;
   readonly #appends: Appends;
 

@@ -6,6 +6,8 @@ import type { FanOutTarget, LogSettings } from './types.js';
 /** A replayable log: its index, its durable positions and its readers. */
 export class EventLog {
   readonly id: number;
+  /** See `mintIdOf`. */
+  mintId: number;
   readonly name: ChannelName;
   settings: LogSettings;
   readonly index = new EventIndex();
@@ -21,6 +23,7 @@ export class EventLog {
 
   constructor(id: number, name: ChannelName, settings: LogSettings) {
     this.id = id;
+    this.mintId = id;
     this.name = name;
     this.settings = settings;
   }

@@ -1,9 +1,11 @@
+import type { ChannelName } from '../channel-name.js';
 import type { CoreContext } from '../core-context.js';
 import type { OutgoingMessage } from '../message.js';
 import { MessageView } from '../message-codec.js';
-import { RecordType, writeArrival } from '../partition/records.js';
+import { RecordType, writeArrival, type Arrival } from '../partition/records.js';
 import { blankArrival, fillArrival, setExtras } from '../queue/arrival.js';
 import type { Queue } from '../queue/family.js';
+import type { Address, Post } from '../queue/post.js';
 import type { QueueService } from '../queue/queue-service.js';
 import type { Run } from './appends.js';
 import type { FanOutTarget } from './types.js';
@@ -13,6 +15,8 @@ export interface Copies {
   readonly slots: number[];
   readonly queues: Queue[];
 }
+
+type Route = NonNullable<FanOutTarget['route']>;
 
 /** Puts what is appended to a log on the queues of its targets, in the entry of the append. */
 export class FanOut {
@@ -34,9 +38,16 @@ export class FanOut {
   }
 
   /** Writes the copies of a run, target after target. Throws what a channel is refused with. */
-  write(run: Run, events: readonly OutgoingMessage[], copies: Copies): void {
+  write(run: Run, events: readonly OutgoingMessage[], append: { copies: Copies; refusable: boolean }): void {
+    const { copies } = append;
+    const { post } = this.#queues.channels;
     this.#views = [];
     for (const target of run.log.targets) {
+      const address = post?.forCopies(target.queue, append.refusable);
+      if (post !== undefined && address !== undefined) {
+        this.#post(run, { post, address, route: target.route }, { events, copies });
+        continue;
+      }
       const base = this.#queues.channels.find(target.queue);
       if (base === undefined) continue;
       for (let s = run.first; s < run.end; s++) {
@@ -48,14 +59,39 @@ export class FanOut {
     this.#views = [];
   }
 
-  #routed(route: NonNullable<FanOutTarget['route']>, run: Run, sequence: number): Queue | undefined {
+  /** The copies for a queue in another partition: letters that refer to their events. */
+  #post(
+    run: Run,
+    { post, address, route }: { post: Post; address: Address; route: FanOutTarget['route'] },
+    { events, copies }: { events: readonly OutgoingMessage[]; copies: Copies },
+  ): void {
+    const { index } = run.log;
+    for (let s = run.first; s < run.end; s++) {
+      const channel = route === undefined ? address.to : this.#channelOf(route, run, s);
+      if (channel === undefined) continue;
+      const { priority, body } = events[run.at + s - run.first] as OutgoingMessage;
+      const arrival = post.enter(post.within(address, channel), { priority }, index.storedAt(s));
+      const stored = { length: index.length(s), bodyBytes: body.length };
+      this.#addSingle(arrival, index.position(s), stored.length);
+      const slot = this.#core.queues.allocateUnplaced(address.outbox, arrival, index.position(s), stored);
+      setExtras(this.#core, slot, arrival);
+      copies.slots.push(slot);
+      copies.queues.push(address.outbox);
+    }
+  }
+
+  #routed(route: Route, run: Run, sequence: number): Queue | undefined {
+    const channel = this.#channelOf(route, run, sequence);
+    return channel === undefined ? undefined : this.#queues.channels.forArrival(channel, false);
+  }
+
+  #channelOf(route: Route, run: Run, sequence: number): ChannelName | undefined {
     const { index } = run.log;
     const view = (this.#views[sequence - run.first] ??= new MessageView(
       this.#core.pipeline.main.view(index.position(sequence), index.length(sequence)),
       this.#core.translators,
     ));
-    const channel = route(view, sequence);
-    return channel === undefined ? undefined : this.#queues.channels.forArrival(channel, false);
+    return route(view, sequence);
   }
 
   #copy(
@@ -73,7 +109,7 @@ export class FanOut {
     const { maxPriority } = queue.family.settings;
     if (maxPriority > 0) arrival.priority = Math.min(event.priority ?? 0, maxPriority);
     if (arrival.expiresAt === 0 && arrival.priority === 0) this.#add(queue, at, length);
-    else this.#addSingle(at, length);
+    else this.#addSingle(arrival, at, length);
     const stored = { length, bodyBytes: event.body.length };
     const slot = this.#core.queues.allocateUnplaced(queue, arrival, at, stored);
     setExtras(this.#core, slot, arrival);
@@ -109,11 +145,11 @@ export class FanOut {
     this.#count = 0;
   }
 
-  #addSingle(at: number, length: number): void {
+  #addSingle(arrival: Arrival, at: number, length: number): void {
     const { main } = this.#core.pipeline;
     this.#close();
     main.u8(RecordType.copy);
-    writeArrival(main, this.#arrival);
+    writeArrival(main, arrival);
     main.u32(at);
     main.u32(length);
   }

@@ -1,12 +1,13 @@
 import { DeadlineHeap } from '../../base/deadline-heap.js';
 import type { ChannelName } from '../channel-name.js';
-import { channelNameFault } from '../channel-name.js';
+import { channelNameFault, isInternal } from '../channel-name.js';
 import { NOT_HELD_RETRY_MS, type CoreContext } from '../core-context.js';
 import { BrokerError } from '../errors.js';
 import type { OutgoingMessage } from '../message.js';
-import { MessageView } from '../message-codec.js';
+import { MessageView, mintIdOf } from '../message-codec.js';
 import { EntryWriter } from '../partition/entry-writer.js';
 import { ChannelKind, RecordType, writeOpenChannel } from '../partition/records.js';
+import type { EventsAlong } from '../queue/along.js';
 import type { QueueService } from '../queue/queue-service.js';
 import { Appends } from './appends.js';
 import { EventLog } from './event-log.js';
@@ -23,7 +24,7 @@ import type {
   StartPosition,
   SubscribeRequest,
 } from './types.js';
-import { INHERITED_LOG_SETTINGS } from './types.js';
+import { DEFAULT_LOG_SETTINGS, INHERITED_LOG_SETTINGS } from './types.js';
 
 const OPENING_ARENA_BYTES = 16 * 1024;
 
@@ -62,6 +63,7 @@ export class LogService {
   adopt(log: EventLog): EventLog {
     if (log.settings.inherited === true)
       log.settings = { ...this.#core.limits.logRetention, inherited: true };
+    log.mintId = mintIdOf(log.id, this.#core.queues.directory.partition);
     this.byId.set(log.id, log);
     this.byName.set(log.name, log);
     return log;
@@ -77,13 +79,22 @@ export class LogService {
 
   /** Makes a log at once; its record goes out before anything that refers to it. */
   open(name: ChannelName, settings: LogSettings): EventLog {
-    const log = this.create(name, settings);
+    return this.#record(this.create(name, settings), settings);
+  }
+
+  /** Likewise one of the core's own, which no bound refuses. */
+  openInternal(name: ChannelName): EventLog {
+    const log = new EventLog(this.#queues.channels.ids.take(), name, DEFAULT_LOG_SETTINGS);
+    return this.#record(this.adopt(log), DEFAULT_LOG_SETTINGS);
+  }
+
+  #record(log: EventLog, settings: LogSettings): EventLog {
     const w = this.#writer;
     w.begin(256);
     writeOpenChannel(w, {
       id: log.id,
       kind: ChannelKind.log,
-      name,
+      name: log.name,
       baseId: 0,
       settings: JSON.stringify(settings),
     });
@@ -113,6 +124,11 @@ export class LogService {
     options: { readonly createMissing?: boolean },
   ): Promise<readonly AppendResult[]> {
     return this.#appends.append(events, options.createMissing === true);
+  }
+
+  /** See `Appends.admitted`. */
+  admitted(event: OutgoingMessage): EventsAlong {
+    return this.#appends.admitted(event);
   }
 
   /** The log of a name; throws `not-found` unless it may be made. */
@@ -279,7 +295,7 @@ export class LogService {
   names(prefix: string): readonly ChannelName[] {
     return [...this.byName.values()]
       .map((log) => log.name)
-      .filter((name) => name.startsWith(prefix))
+      .filter((name) => name.startsWith(prefix) && !isInternal(name))
       .sort();
   }
 

@@ -30,6 +30,7 @@ export class Rewinds {
   }
 
   copiesLeft(queue: ChannelName, log: ChannelName): CopiesLeft {
+    this.#queues.channels.post?.requireHere(queue, log);
     const family = this.#family(queue);
     const events = this.#log(log);
     const { slots, picked } = contentOf(this.#core, family);
@@ -47,6 +48,7 @@ export class Rewinds {
 
   /** Those of one queue one after the other. */
   async rewind(request: RewindRequest): Promise<RewindResult> {
+    this.#queues.channels.post?.requireHere(request.queue, request.log);
     const family = this.#family(request.queue);
     const log = request.log === undefined ? undefined : this.#log(request.log);
     if (!family.settings.durable)

@@ -118,7 +118,7 @@ export class Recovery implements RecordVisitor {
         at: enqueuedAt,
         id:
           payload === undefined
-            ? mintedId(family.base.id, sequence)
+            ? mintedId(family.mintId, sequence)
             : new MessageView(payload, core.translators).id,
         channel: queue.name,
         sequence,

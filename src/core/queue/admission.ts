@@ -48,12 +48,17 @@ export class Admission {
   shortages(): Shortage[] {
     const short: Shortage[] = [];
     if (this.#core.journal.shortage !== undefined || isBehind(this.#core)) short.push('disk');
-    if (this.memoryBytes > this.#core.limits.memoryBytesMax) short.push('memory');
+    if (this.#lacksMemory()) short.push('memory');
     return short;
   }
 
+  #lacksMemory(): boolean {
+    const { neighbours, limits } = this.#core;
+    return this.memoryBytes + (neighbours?.memoryBytes() ?? 0) > limits.memoryBytesMax;
+  }
+
   #ownShortage(): string | undefined {
-    if (this.memoryBytes > this.#core.limits.memoryBytesMax) return 'memory is nearly full';
+    if (this.#lacksMemory()) return 'memory is nearly full';
     return isBehind(this.#core) ? BEHIND : undefined;
   }
 

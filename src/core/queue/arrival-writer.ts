@@ -27,7 +27,7 @@ export class ArrivalWriter {
     const lengthAt = main.offset;
     main.u32(0);
     const at = main.offset;
-    encodeMessage(main, message, queue.family.base.id, arrival.sequence);
+    encodeMessage(main, message, queue.family.mintId, arrival.sequence);
     const length = main.offset - at;
     main.patchU32(lengthAt, length);
     return this.#core.queues.allocateUnplaced(queue, arrival, at, { length, bodyBytes: message.body.length });
@@ -54,7 +54,7 @@ export class ArrivalWriter {
     const { queues } = this.#core;
     const scratch = this.#scratch;
     scratch.length = 0;
-    encodeMessage(scratch, message, queue.family.base.id, arrival.sequence);
+    encodeMessage(scratch, message, queue.family.mintId, arrival.sequence);
     const bytes = Buffer.from(scratch.buffer.subarray(0, scratch.length));
     const slot = queues.allocate(queue, arrival, -1, {
       length: bytes.length,

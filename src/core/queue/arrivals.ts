@@ -53,6 +53,7 @@ export class Arrivals {
     const now = this.#core.clock.now();
     const bytes = this.#admission.check(messages);
     const outcomes = new Array<SendOutcome>(messages.length);
+    this.#channels.post?.sortMessages(messages, outcomes);
     const duplicates = this.#decide(messages, options, outcomes, now);
     const along = this.#along(options, outcomes);
     const { acks, events } = along;
@@ -197,6 +198,12 @@ export class Arrivals {
     let lastName: string | undefined;
     for (let i = 0; i < messages.length; i++) {
       const message = messages[i] as OutgoingMessage;
+      // What is for another partition has its outcome.
+      const posted = this.#channels.post === undefined ? undefined : outcomes[i];
+      if (posted !== undefined) {
+        if (!posted.ok) refused = posted.error;
+        continue;
+      }
       try {
         if (message.channel !== lastName || last === undefined || last.deleted) {
           last = this.#channels.forArrival(message.channel, options.createMissing === true);
@@ -241,7 +248,7 @@ export class Arrivals {
   /** Writes the entry and takes slots; their positions are offsets until the entry has its own. */
   #write(messages: readonly OutgoingMessage[], outcomes: SendOutcome[], bytes: number, now: number): void {
     const { main } = this.#core.pipeline;
-    const arrival = this.#arrival;
+    const { post } = this.#channels;
     let original: Acceptance | undefined;
     let stored: OutgoingMessage | undefined;
     for (let i = 0; i < outcomes.length; i++) {
@@ -257,10 +264,13 @@ export class Arrivals {
           continue;
         }
       }
-      fillArrival(arrival, queue, message, now);
+      const letter = post?.isPosted(outcome) === true ? outcome.enter(now) : undefined;
+      if (letter === undefined) fillArrival(this.#arrival, queue, message, now);
+      const arrival = letter ?? this.#arrival;
       if (queue.family.settings.durable) {
         if (this.#records++ === 0) main.begin(bytes + messages.length * ARRIVAL_BYTES);
-        if (message.transient !== true) this.#forced = true;
+        // The number of a letter that was delivered must not be given again after a crash.
+        if (message.transient !== true || letter !== undefined) this.#forced = true;
         if (original !== undefined && sharesContent(message, stored)) {
           outcome.original = original;
           outcome.slot = this.#writer.refer(queue, arrival, original.slot);
@@ -273,7 +283,7 @@ export class Arrivals {
         outcome.slot = this.#writer.keep(queue, arrival, message);
       }
       setExtras(this.#core, outcome.slot, arrival);
-      this.#accept(outcome, message);
+      if (letter === undefined) this.#accept(outcome, message);
     }
   }
 

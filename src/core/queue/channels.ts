@@ -5,6 +5,7 @@ import { BrokerError } from '../errors.js';
 import { ChannelKind, writeOpenChannel } from '../partition/records.js';
 import { EntryWriter } from '../partition/entry-writer.js';
 import type { Family, Queue } from './family.js';
+import type { Post } from './post.js';
 import type { QueueSettings } from './types.js';
 import { DEFAULT_QUEUE_SETTINGS } from './types.js';
 
@@ -33,6 +34,8 @@ export class Channels {
   readonly #writer = new EntryWriter(OPENING_ARENA_BYTES);
   /** Alias to channel. */
   readonly aliases = new Map<string, ChannelName>();
+  /** Set when there are neighbours. */
+  post: Post | undefined;
 
   constructor(core: CoreContext, ids: ChannelIds) {
     this.#core = core;
@@ -41,6 +44,8 @@ export class Channels {
 
   /** The real name behind an alias; a sub-channel of an alias is a sub-channel of what it stands for. */
   resolve(name: ChannelName): ChannelName {
+    const { neighbours } = this.#core;
+    if (neighbours !== undefined) return neighbours.resolve(name);
     if (this.aliases.size === 0) return name;
     const direct = this.aliases.get(name);
     if (direct !== undefined) return direct;
@@ -84,6 +89,13 @@ export class Channels {
   open(name: ChannelName, settings: QueueSettings): Queue {
     const queue = this.create(name, settings);
     if (settings.durable) this.#record(queue, 0, JSON.stringify(settings));
+    return queue;
+  }
+
+  /** Likewise one of the core's own, which no bound refuses. */
+  openInternal(name: ChannelName): Queue {
+    const queue = this.#core.queues.createQueue(this.ids.take(), name, DEFAULT_QUEUE_SETTINGS);
+    this.#record(queue, 0, JSON.stringify(DEFAULT_QUEUE_SETTINGS));
     return queue;
   }
 

@@ -11,7 +11,7 @@ import type { Family, Queue } from './family.js';
 import { LetterRoutes, type LetterLogs } from './letter-routes.js';
 import type { LettersUnderWay } from './letters-under-way.js';
 import type { Mover } from './mover.js';
-import type { DeadLetterReason, DeadLetterTarget } from './types.js';
+import type { DeadLetterCopy, DeadLetterReason, DeadLetterTarget } from './types.js';
 
 /** Pause before a dead letter that could not be moved is tried again. */
 const RETRY_MS = 1000;
@@ -192,6 +192,15 @@ export class DeadLetters {
       if (head < 0) return;
       void this.bury(queue, head, 'overflow');
     }
+  }
+
+  /** Where a letter goes that a full queue refuses; whoever asks takes it there. */
+  copiesOfRefused(queue: Queue, view: MessageView): readonly DeadLetterCopy[] {
+    const { overflow, deadLetter } = queue.family.settings;
+    if (overflow !== 'reject-dead-letter' || deadLetter?.reasons.includes('overflow') !== true) return [];
+    queue.family.deadLettered++;
+    const { target } = deadLetter;
+    return 'channel' in target ? [target] : this.#routes.copiesOfRefused(queue, target.route, view);
   }
 
   /** A message that was refused at the door of a full queue: dead-lettered as it came. */

@@ -1,6 +1,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import { IdTable } from '../../base/id-table.js';
 import type { ChannelName } from '../channel-name.js';
+import { mintIdOf } from '../message-codec.js';
 import { Family, Queue } from './family.js';
 import type { QueueSettings } from './types.js';
 
@@ -15,6 +16,8 @@ const SEQUENCES_PER_MS = 100;
 export class Directory {
   readonly byId = new IdTable<Queue>();
   readonly byName = new Map<string, Queue>();
+  /** Set before the first queue is made. */
+  partition = 0;
   /** Queues, their sub-channels not counted. */
   families = 0;
   /** Sub-channel marks in use, with the number of families that have them. */
@@ -45,7 +48,7 @@ export class Directory {
   createQueue(id: number, name: ChannelName, settings: QueueSettings): Queue {
     if (this.#lastSettings === undefined || !isDeepStrictEqual(this.#lastSettings, settings))
       this.#lastSettings = settings;
-    const family = new Family(id, name, this.#lastSettings);
+    const family = new Family(id, name, this.#lastSettings, mintIdOf(id, this.partition));
     // Of one that lived in memory only, nothing is known after a restart.
     family.nextSequence = Math.max(this.retired.get(name) ?? 1, settings.durable ? 1 : this.#firstOfLife);
     this.#adopt(family.base);

@@ -109,6 +109,8 @@ export class Queue {
 /** A queue with its sub-channels: what is consumed together. A queue without sub-channels is a family of one. */
 export class Family {
   readonly base: Queue;
+  /** See `mintIdOf`. */
+  readonly mintId: number;
   settings: QueueSettings;
   /** Next sequence; one counter for all members, so that a token never fits a later incarnation of a sub-channel. */
   nextSequence = 1;
@@ -160,7 +162,8 @@ export class Family {
   expired = 0;
   deadLettered = 0;
 
-  constructor(id: number, name: ChannelName, settings: QueueSettings) {
+  constructor(id: number, name: ChannelName, settings: QueueSettings, mintId = id) {
+    this.mintId = mintId;
     this.settings = settings;
     this.base = new Queue(id, name, this);
   }

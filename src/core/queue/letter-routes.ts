@@ -84,11 +84,13 @@ export class LetterRoutes {
     return undefined;
   }
 
+  copiesOfRefused(queue: Queue, route: string, view: MessageView): readonly DeadLetterCopy[] {
+    return this.#resolve(route, { queue, reason: 'overflow', view, receiveCount: 0 }) ?? [];
+  }
+
   /** Sends on what was refused at the door of a queue, as the route says. */
   resend(queue: Queue, route: string, view: MessageView): void {
-    const copies = this.#resolve(route, { queue, reason: 'overflow', view, receiveCount: 0 });
-    if (copies === undefined) return;
-    const { toQueues, toLogs } = parted(copies);
+    const { toQueues, toLogs } = parted(this.copiesOfRefused(queue, route, view));
     if (toQueues.length > 0) this.#mover.resend(view, toQueues, undefined);
     if (toLogs.length === 0) return;
     this.#forward(view, toLogs, undefined, (written) => {
@@ -154,6 +156,13 @@ export class LetterRoutes {
     }
   }
 
+  #exists({ channel, toLog }: DeadLetterCopy): boolean {
+    const { post } = this.#channels;
+    if (post !== undefined)
+      return toLog === true ? post.hasLog(channel) : post.settingsOf(channel) !== undefined;
+    return toLog === true ? this.logs?.has(channel) === true : this.#channels.find(channel) !== undefined;
+  }
+
   /** Where a route says the message goes; undefined when nobody can say. */
   #resolve(
     route: string,
@@ -174,11 +183,7 @@ export class LetterRoutes {
         receiveCount: letter.receiveCount,
         now: this.#core.clock.now(),
       });
-      return copies.filter((copy) =>
-        copy.toLog === true
-          ? this.logs?.has(copy.channel) === true
-          : this.#channels.find(copy.channel) !== undefined,
-      );
+      return copies.filter((copy) => this.#exists(copy));
     } catch (caught) {
       this.#core.log.error('a dead-letter router failed; the message is kept', {
         route,

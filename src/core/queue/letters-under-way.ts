@@ -46,6 +46,10 @@ export class LettersUnderWay {
     this.#read.add(over);
   }
 
+  get someLeaveLater(): boolean {
+    return this.#read.size > 0;
+  }
+
   /** Resolves when those that are on their way there now have come, or cannot be; undefined when there are none. */
   awaited(to: Destination): Promise<void> | undefined {
     if (this.#into.size === 0 && this.#read.size === 0) return undefined;

@@ -12,6 +12,7 @@ import type { Channels } from './channels.js';
 import type { Effects } from './effects.js';
 import type { Queue } from './family.js';
 import type { LettersUnderWay } from './letters-under-way.js';
+import type { Address, Handling } from './post.js';
 import type { DeadLetterCopy } from './types.js';
 
 export interface MoveOrder {
@@ -21,6 +22,11 @@ export interface MoveOrder {
   /** Whether the limit of deliveries that the message itself names goes with it. */
   readonly keepLimit: boolean;
   readonly createMissing: boolean;
+}
+
+/** An order with its way: through an outbox when it has an address. */
+interface Move extends MoveOrder {
+  readonly address?: Address;
 }
 
 /** A message on its way into a queue. */
@@ -52,8 +58,11 @@ export class Mover {
    * Moves one message from any state. Throws `not-found` without `createMissing`; nothing has changed then. Gives a promise
    * when its body has to be read first.
    */
-  move(queue: Queue, slot: number, order: MoveOrder): Promise<void> | undefined {
-    const target = this.#channels.forArrival(this.#placeIn(queue, order.target), order.createMissing);
+  move(queue: Queue, slot: number, given: MoveOrder): Promise<void> | undefined {
+    const place = this.#placeIn(queue, given.target);
+    const address = this.#channels.post?.forMove(place, given.createMissing);
+    const target = address?.outbox ?? this.#channels.forArrival(place, given.createMissing);
+    const order: Move = address === undefined ? given : { ...given, address };
     this.#core.queues.pick(queue, slot);
     if (queue.family.settings.durable && target.family.settings.durable) {
       this.#transfer(queue, slot, target, order);
@@ -89,11 +98,32 @@ export class Mover {
   #placeIn(queue: Queue, target: ChannelName): ChannelName {
     if (!queue.isSubChannel) return target;
     const suffix = queue.name.slice(queue.family.base.name.length);
-    const marks = this.#channels.find(target)?.family.settings.subChannelMarks ?? [];
+    const { post } = this.#channels;
+    const settings =
+      post === undefined ? this.#channels.find(target)?.family.settings : post.settingsOf(target);
+    const marks = settings?.subChannelMarks ?? [];
     return marks.some((mark) => suffix.startsWith(mark)) ? ((target + suffix) as ChannelName) : target;
   }
 
-  #arrival(slot: number, target: Queue, order: MoveOrder): Arrival {
+  /** What `#arrival` makes of a message, for the partition of its target. */
+  #handling(slot: number, order: MoveOrder): Handling {
+    const { table } = this.#core.queues;
+    const { expiresAt = 0, maxReceiveCount = 0, maxReceiveQueue = '' } = table.extras.get(slot) ?? {};
+    const limit = { maxReceiveCount, maxReceiveQueue: maxReceiveQueue as ChannelName };
+    return {
+      priority: table.priority(slot),
+      expiresAt: order.keepExpiry ? expiresAt : 0,
+      policy: order.keepLimit && maxReceiveCount > 0 ? limit : undefined,
+      reRoutedFrom: order.reRoutedFrom,
+    };
+  }
+
+  #arrival(slot: number, target: Queue, order: Move, entry: 'main' | 'side'): Arrival {
+    const { post } = this.#channels;
+    if (post !== undefined && order.address !== undefined) {
+      const letter = [order.address, this.#handling(slot, order), this.#core.clock.now()] as const;
+      return entry === 'side' ? post.enterAside(...letter) : post.enter(...letter);
+    }
     const { table } = this.#core.queues;
     const extras = table.extras.get(slot);
     const expiresAt = order.keepExpiry ? (extras?.expiresAt ?? 0) : 0;
@@ -109,10 +139,10 @@ export class Mover {
     };
   }
 
-  #transfer(queue: Queue, slot: number, target: Queue, order: MoveOrder): void {
+  #transfer(queue: Queue, slot: number, target: Queue, order: Move): void {
     const { queues, pipeline } = this.#core;
     const sequence = queues.table.sequence(slot);
-    const arrival = this.#arrival(slot, target, order);
+    const arrival = this.#arrival(slot, target, order, 'side');
     const w = pipeline.side(128);
     w.u8(RecordType.transfer);
     w.u32(queue.family.base.id);
@@ -128,7 +158,11 @@ export class Mover {
       this.#land(target, slot);
     };
     // Lost on disk, the message is still in its old queue there; in memory it goes on in the new one.
-    return { position: -1, slots: [slot], commit: land, lose: land };
+    const lose = (): void => {
+      this.#channels.post?.doubt(target);
+      land();
+    };
+    return { position: -1, slots: [slot], commit: land, lose };
   }
 
   #land(target: Queue, slot: number): void {
@@ -138,10 +172,10 @@ export class Mover {
     else store.land(target, slot);
   }
 
-  #carry(m: { queue: Queue; slot: number; target: Queue; order: MoveOrder; body: Uint8Array }): void {
+  #carry(m: { queue: Queue; slot: number; target: Queue; order: Move; body: Uint8Array }): void {
     const { queue, slot, target, order, body } = m;
     const { queues, pipeline } = this.#core;
-    const arrival = this.#arrival(slot, target, order);
+    const arrival = this.#arrival(slot, target, order, 'main');
     const stored = { length: body.length, bodyBytes: queues.table.bodyBytes(slot) };
     if (!target.family.settings.durable) {
       const kept = queues.allocate(target, arrival, -1, stored);
@@ -171,7 +205,11 @@ export class Mover {
     from: { queue: Queue; slot: number } | undefined,
   ): void {
     const { queues, pipeline, clock } = this.#core;
-    const targets = copies.map((copy) => this.#channels.forArrival(copy.channel, true));
+    const { post } = this.#channels;
+    const addresses = copies.map((copy) => post?.forMove(copy.channel, true));
+    const targets = copies.map(
+      (copy, i) => addresses[i]?.outbox ?? this.#channels.forArrival(copy.channel, true),
+    );
     pipeline.flushSide();
     const { main } = pipeline;
     main.begin(view.payload.length * Math.max(1, copies.length) + 256);
@@ -184,13 +222,18 @@ export class Mover {
     copies.forEach((copy, i) => {
       const target = targets[i] as Queue;
       const message = copyOf(view, copy, from !== undefined);
-      const arrival = { ...newArrival(target, message, clock.now()), reRoutedFrom: from?.queue.name ?? '' };
+      const address = addresses[i];
+      const reRoutedFrom = from?.queue.name ?? '';
+      const arrival =
+        post === undefined || address === undefined
+          ? { ...newArrival(target, message, clock.now()), reRoutedFrom }
+          : post.enter(address, { priority: message.priority, reRoutedFrom }, clock.now());
       main.u8(RecordType.send);
       writeArrival(main, arrival);
       const lengthAt = main.offset;
       main.u32(0);
       const at = main.offset;
-      encodeMessage(main, message, target.family.base.id, arrival.sequence);
+      encodeMessage(main, message, target.family.mintId, arrival.sequence);
       const length = main.offset - at;
       main.patchU32(lengthAt, length);
       const stored = { length, bodyBytes: message.body.length };

@@ -1,5 +1,5 @@
 import type { DeadlineSource } from '../../base/scheduler.js';
-import type { ChannelName } from '../channel-name.js';
+import { isInternal, type ChannelName } from '../channel-name.js';
 import type { CoreContext } from '../core-context.js';
 import { BrokerError } from '../errors.js';
 import type { OutgoingMessage } from '../message.js';
@@ -64,7 +64,7 @@ export class QueueService {
   readonly #lapsed: LapsedLeases;
   readonly #returns: Returns;
   readonly #sweeper: Sweeper;
-  readonly #deadLetters: DeadLetters;
+  readonly deadLetters: DeadLetters;
   readonly lettersUnderWay: LettersUnderWay;
 
   constructor(core: CoreContext, ids: ChannelIds) {
@@ -76,7 +76,7 @@ export class QueueService {
     const mover = new Mover(core, { channels, effects, bodies, underWay });
     const deadLetters = new DeadLetters(core, { channels, effects, bodies, mover, underWay });
     this.lettersUnderWay = underWay;
-    this.#deadLetters = deadLetters;
+    this.deadLetters = deadLetters;
     this.channels = channels;
     this.bodies = bodies;
     this.admission = new Admission(core);
@@ -101,7 +101,7 @@ export class QueueService {
 
   /** Dead letters, and events in the entry of a send, may go to these logs from now on. */
   connectLogs(logs: LetterLogs, appendAlong: AppendAlong): void {
-    this.#deadLetters.logs = logs;
+    this.deadLetters.logs = logs;
     this.#arrivals.appendAlong = appendAlong;
   }
 
@@ -383,7 +383,8 @@ export class QueueService {
   names(prefix: string): readonly ChannelName[] {
     const out: ChannelName[] = [];
     for (const queue of this.#core.queues.byName.values()) {
-      if (!queue.isSubChannel && queue.name.startsWith(prefix)) out.push(queue.name);
+      if (!queue.isSubChannel && queue.name.startsWith(prefix) && !isInternal(queue.name))
+        out.push(queue.name);
     }
     return out.sort();
   }

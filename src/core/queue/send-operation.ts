@@ -41,7 +41,7 @@ export class Acceptance implements SendResult {
 
   // Minting costs more than all else here, and few senders look.
   get id(): string {
-    return this.#ownId ?? this.original?.id ?? mintedId(this.queue.family.base.id, this.sequence);
+    return this.#ownId ?? this.original?.id ?? mintedId(this.queue.family.mintId, this.sequence);
   }
 }
 

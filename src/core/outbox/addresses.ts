@@ -1,0 +1,181 @@
+import { channelName, type ChannelName } from '../channel-name.js';
+import type { CoreContext } from '../core-context.js';
+import { BrokerError } from '../errors.js';
+import type { LogService } from '../log/log-service.js';
+import type { OutgoingMessage } from '../message.js';
+import { mintedId } from '../message-codec.js';
+import type { Arrival } from '../partition/records.js';
+import { HOME, type Neighbours } from '../ports/neighbours.js';
+import { setExtras } from '../queue/arrival.js';
+import { ArrivalWriter } from '../queue/arrival-writer.js';
+import type { Queue } from '../queue/family.js';
+import type { Address, Handling, PartedEvents, Post, Posted } from '../queue/post.js';
+import type { Acceptance } from '../queue/send-operation.js';
+import type { QueueSettings, SendOutcome } from '../queue/types.js';
+import { sealed } from './letters.js';
+import type { Outboxes } from './outboxes.js';
+import { PostedMessage } from './posted-message.js';
+
+/**
+ * Says by the catalog what goes through which outbox. What it places here, and is not made yet, waits in the outbox for this partition
+ * itself.
+ */
+export class Addresses implements Post {
+  readonly #core: CoreContext;
+  readonly #neighbours: Neighbours;
+  readonly #outboxes: Outboxes;
+  readonly #logs: LogService;
+  readonly #writer: ArrivalWriter;
+
+  constructor(core: CoreContext, parts: { neighbours: Neighbours; outboxes: Outboxes; logs: LogService }) {
+    this.#core = core;
+    this.#neighbours = parts.neighbours;
+    this.#outboxes = parts.outboxes;
+    this.#logs = parts.logs;
+    this.#writer = new ArrivalWriter(core);
+  }
+
+  settingsOf(queue: ChannelName): QueueSettings | undefined {
+    return this.#neighbours.queueAt(this.#neighbours.resolve(queue))?.settings;
+  }
+
+  hasLog(name: ChannelName): boolean {
+    return this.#neighbours.logAt(this.#neighbours.resolve(name)) !== undefined;
+  }
+
+  requireHere(queue: ChannelName, log: ChannelName | undefined): void {
+    const neighbours = this.#neighbours;
+    const places = [
+      neighbours.queueAt(neighbours.resolve(queue)),
+      log === undefined ? undefined : neighbours.logAt(neighbours.resolve(log)),
+    ];
+    if (places.some((place) => place !== undefined && place.partition !== neighbours.partition))
+      throw new BrokerError('precondition', `queue '${queue}' and its log are not in one partition`);
+  }
+
+  /** Whether the queue of a real name, or its family, is made here. */
+  isMade(queue: ChannelName): boolean {
+    const { directory } = this.#core.queues;
+    return directory.byName.has(queue) || directory.familyOf(queue) !== undefined;
+  }
+
+  #isHere(queue: ChannelName, partition: number): boolean {
+    return partition === this.#neighbours.partition && this.isMade(queue);
+  }
+
+  /** A name that no channel can have is refused here, where somebody hears of it. */
+  #address(to: ChannelName, partition: number): Address {
+    return { to: channelName(to), outbox: this.#outboxes.queueFor(partition) };
+  }
+
+  /** What is on its way in does not count: the backlog bounds that, and a batch of any size gets in while there is room. */
+  #refuseWhenFull(outbox: Queue): void {
+    if (outbox.ready >= this.#core.limits.outboxLettersMax)
+      throw new BrokerError('unavailable', 'too much waits for another partition');
+  }
+
+  sortMessages(messages: readonly OutgoingMessage[], outcomes: SendOutcome[]): void {
+    let name: ChannelName | undefined;
+    let place: ReturnType<Addresses['forSend']>;
+    messages.forEach((message, i) => {
+      if (message.channel !== name) place = this.forSend(message.channel);
+      name = message.channel;
+      if (place instanceof BrokerError) outcomes[i] = { ok: false, error: place };
+      else if (place !== undefined) outcomes[i] = new PostedMessage(this, place, message);
+    });
+  }
+
+  forSend(queue: ChannelName): { address: Address; settings: QueueSettings } | BrokerError | undefined {
+    const real = this.#neighbours.resolve(queue);
+    const place = this.#neighbours.queueAt(real);
+    if (place === undefined || this.#isHere(real, place.partition)) return undefined;
+    this.#refuseWhenFull(this.#outboxes.queueFor(place.partition));
+    try {
+      return { address: this.#address(real, place.partition), settings: place.settings };
+    } catch (caught) {
+      return BrokerError.from(caught);
+    }
+  }
+
+  isPosted(outcome: Acceptance): outcome is Posted {
+    return outcome instanceof PostedMessage;
+  }
+
+  sortEvents(events: readonly OutgoingMessage[], refusable: boolean): PartedEvents | undefined {
+    let name: ChannelName | undefined;
+    let address: Address | undefined;
+    const away = new Map<number, Address>();
+    events.forEach(({ channel }, i) => {
+      if (channel !== name) address = this.forEvent(channel);
+      name = channel;
+      if (address === undefined) return;
+      if (refusable) this.#refuseWhenFull(address.outbox);
+      away.set(i, address);
+    });
+    if (away.size === 0) return undefined;
+    return {
+      here: events.filter((_, i) => !away.has(i)),
+      write: (letters, results) => {
+        const storedAt = this.#core.clock.now();
+        for (const [i, to] of away) {
+          const event = events[i] as OutgoingMessage;
+          const arrival = this.enter(to, {}, storedAt);
+          const slot = this.#writer.store(to.outbox, arrival, event);
+          setExtras(this.#core, slot, arrival);
+          letters.slots.push(slot);
+          letters.queues.push(to.outbox);
+          const id = event.id ?? mintedId(to.outbox.family.mintId, arrival.sequence);
+          results.splice(i, 0, { sequence: 0, id, storedAt });
+        }
+      },
+    };
+  }
+
+  forEvent(log: ChannelName): Address | undefined {
+    const real = this.#neighbours.resolve(log);
+    const partition = this.#neighbours.logAt(real)?.partition;
+    if (partition === undefined) return undefined;
+    if (partition === this.#neighbours.partition && this.#logs.byName.has(real)) return undefined;
+    return { ...this.#address(real, partition), toLog: true };
+  }
+
+  forMove(queue: ChannelName, createMissing: boolean): Address | undefined {
+    const real = this.#neighbours.resolve(queue);
+    const partition = this.#neighbours.queueAt(real)?.partition;
+    if (partition === undefined) {
+      if (!createMissing) throw new BrokerError('not-found', `no queue '${queue}'`);
+      return { ...this.#address(real, HOME), createMissing };
+    }
+    if (partition !== this.#neighbours.partition) return this.#address(real, partition);
+    if (!this.isMade(real))
+      return { ...this.#address(real, partition), createMissing: createMissing || undefined };
+    // It does not overtake those that came before the queue was made.
+    return this.#outboxes.hasLettersFor(partition) ? this.#address(real, partition) : undefined;
+  }
+
+  forCopies(queue: ChannelName, refusable: boolean): Address | undefined {
+    const real = this.#neighbours.resolve(queue);
+    const partition = this.#neighbours.queueAt(real)?.partition;
+    if (partition === undefined || this.#isHere(real, partition)) return undefined;
+    const address = this.#address(real, partition);
+    if (refusable) this.#refuseWhenFull(address.outbox);
+    return address;
+  }
+
+  within(address: Address, channel: ChannelName): Address {
+    const to = this.#neighbours.resolve(channel);
+    return to === address.to ? address : { outbox: address.outbox, to: channelName(to) };
+  }
+
+  enter(address: Address, handling: Handling, at: number): Arrival {
+    return this.#outboxes.enter(address.outbox, { envelope: sealed(address, handling), at, aside: false });
+  }
+
+  enterAside(address: Address, handling: Handling, at: number): Arrival {
+    return this.#outboxes.enter(address.outbox, { envelope: sealed(address, handling), at, aside: true });
+  }
+
+  doubt(outbox: Queue): void {
+    this.#outboxes.doubt(outbox);
+  }
+}

@@ -1,0 +1,220 @@
+import { describe, expect, it } from 'vitest';
+import {
+  ANSWER_LOST,
+  CUT,
+  message,
+  named,
+  Partitions,
+  WORKING,
+} from '../../../test/support/neighbouring-brokers.js';
+import { BrokerError } from '../errors.js';
+import { RecordType } from '../partition/records.js';
+import { ENTRY_HEADER_BYTES } from '../ports/journal.js';
+import { LONGEST_PAUSE_MS } from './outbox.js';
+
+const FAILED = new BrokerError('unavailable', 'the disk failed');
+const MOVE = { settlement: { kind: 'move', channel: named('q') } } as const;
+const IGNORE = (): undefined => undefined;
+
+/** Partition 1 has `from`; partition 2 has `q`, and `log`, which copies to it. */
+async function made(options: Parameters<typeof Partitions.open>[0] = {}): Promise<Partitions> {
+  const p = await Partitions.open(options);
+  await Promise.all([p.queue('from', 1), p.queue('q', 2, { subChannelMarks: ['.g.'] }), p.log('log', 2)]);
+  p.opened = (broker, partition) => {
+    if (partition === 2) broker.setFanOut(named('log'), [{ queue: named('q') }]);
+  };
+  p.opened(p.at(2), 2);
+  return p;
+}
+
+/** Letters a, b (an event) and c, which are durable in their outbox and have not left it. */
+async function waiting(options?: Parameters<typeof made>[0]): Promise<Partitions> {
+  const p = await made(options);
+  p.link = CUT;
+  void p.at(1).send([message('q', 'a')]);
+  void p.at(1).send([message('q', 'c')], { append: [message('log', 'b')] });
+  await p.pass();
+  return p;
+}
+
+/** What the queue holds when all is well again and one more letter was sent. */
+async function inTheEnd(p: Partitions): Promise<string> {
+  p.link = WORKING;
+  void p.at(1).send([message('q', 'z')]);
+  await p.pass(2 * LONGEST_PAUSE_MS);
+  expect(p.at(1).figures()).toMatchObject({ letters: 0, liveBytes: 0 });
+  return (await p.bodies('q')).join('');
+}
+
+const STEPS: Record<string, (p: Partitions) => Promise<void>> = {
+  'before they leave': () => Promise.resolve(),
+  'while the target writes them': async (p) => {
+    p.owner(2).journal.faults.holdCommits = true;
+    p.link = WORKING;
+    await p.pass(100);
+  },
+  'when the answer was lost': async (p) => {
+    p.link = ANSWER_LOST;
+    await p.pass(100);
+  },
+  'before the source has written that they are gone': async (p) => {
+    p.owner(1).journal.faults.holdCommits = true;
+    p.link = WORKING;
+    await p.pass(100);
+  },
+};
+
+function goOn(p: Partitions): void {
+  for (const { journal } of [p.owner(1), p.owner(2)]) {
+    journal.faults.holdCommits = false;
+    journal.commit();
+  }
+}
+
+describe.each(Object.entries(STEPS))('letters arrive once and in order: %s', (_, step) => {
+  const cases = [[1], [2], [1, 2]].flatMap((sides) => [0, 1, 2].map((seed) => ({ sides, seed })));
+
+  it.each(cases)('partitions $sides crash, with $seed loose entries kept', async ({ sides, seed }) => {
+    const p = await waiting();
+    await step(p);
+    for (const side of sides) await p.crash(side, seed);
+    goOn(p);
+    expect([await inTheEnd(p), await p.bodies('log')]).toEqual(['abcz', ['b']]);
+  });
+
+  it.each(['crash', 'restart'] as const)('both write a checkpoint, and then %s', async (end) => {
+    const p = await waiting({ peekBytesMax: 0 });
+    await step(p);
+    p.link = CUT;
+    const { journal } = p.owner(2);
+    const written = Promise.all([p.at(1).checkpoint(), p.at(2).checkpoint()]);
+    await p.pass();
+    // The source hears nothing of what the target commits now.
+    for (const cut of p.owner(2).calls) cut();
+    goOn(p);
+    await written;
+    expect(await journal.checkpoint()).toBeDefined();
+    for (const side of [2, 1]) await p[end](side);
+    expect([await inTheEnd(p), await p.bodies('log')]).toEqual(['abcz', ['b']]);
+  });
+});
+
+describe('the target', () => {
+  it('takes a batch once that comes twice at a time, and again from a deposed owner', async () => {
+    const p = await waiting();
+    let late: Uint8Array | undefined;
+    p.link = async (arrive, { bytes }) => {
+      late ??= bytes;
+      await Promise.all([arrive(), arrive()]);
+    };
+    await p.pass(100);
+    expect(await inTheEnd(p)).toBe('abcz');
+    await p.at(2).acceptLetters(late as Uint8Array);
+    expect(await p.bodies('q')).toHaveLength(4);
+    await expect(p.at(2).acceptLetters(Buffer.from('no'))).rejects.toMatchObject({
+      kind: 'invalid-argument',
+    });
+  });
+
+  it('keeps a mark for each source', async () => {
+    const p = await made();
+    await p.at(1).send([message('q', 'a'), message('q', 'b')]);
+    await p.at(0).send([message('q', 'c')]);
+    expect(await p.bodies('q')).toEqual(['a', 'b', 'c']);
+  });
+
+  it('takes its mark back with an entry that is lost', async () => {
+    const p = await waiting();
+    p.owner(2).journal.faults.failNextGroup = FAILED;
+    expect([await inTheEnd(p), await p.bodies('log')]).toEqual(['abcz', ['b']]);
+  });
+
+  it('leaves nothing behind of a batch of which one letter is refused', async () => {
+    const p = await waiting({ limits: { subChannelsMax: 1 } });
+    await p.at(2).send([message('q.g.held', 'held')]);
+    void p.at(1).send([message('q.g.next', 'd')]);
+    const before = p.at(2).figures();
+    p.link = WORKING;
+    await p.pass(100);
+    expect([p.at(2).figures(), await p.bodies('log')]).toEqual([before, []]);
+    await p.at(2).settle({ tokens: await p.take('q'), settlement: { kind: 'ack' } });
+    expect(await inTheEnd(p)).toBe('abczd');
+  });
+});
+
+describe('the source', () => {
+  it('delivers nothing while its tenure is not held', async () => {
+    const p = await waiting();
+    p.owner(1).tenure.held = false;
+    p.link = WORKING;
+    await p.pass(1000);
+    expect(await p.bodies('q')).toEqual([]);
+    p.owner(1).tenure.held = true;
+    expect(await inTheEnd(p)).toBe('abcz');
+  });
+
+  it('lets no send overtake a move of the same turn', async () => {
+    const p = await made();
+    await p.at(1).send([message('from', 'moved'), message('q', 'first')]);
+    const tokens = await p.take('from');
+    const { journal } = p.owner(1);
+    journal.faults.holdCommits = true;
+    void p.at(1).settle({ tokens, ...MOVE });
+    void p.at(1).send([message('q', 'sent')]);
+    for (let entries = 0; entries < 4; entries++) {
+      await p.pass();
+      journal.commit(1);
+    }
+    expect(await p.bodies('q')).toEqual(['first', 'moved', 'sent']);
+  });
+
+  it('delivers no moved message before its entry is durable', async () => {
+    const p = await made();
+    await p.at(1).send([message('from', 'm'), message('q', 'a')]);
+    const tokens = await p.take('from');
+    const { journal } = p.owner(1);
+    Object.assign(journal.faults, { holdCommits: true, failNextGroup: FAILED });
+    void p.at(1).settle({ tokens, ...MOVE });
+    await p.pass();
+    journal.commit();
+    await p.pass(200);
+    await p.crash(1);
+    await p.at(1).settle({ tokens: await p.take('from'), ...MOVE });
+    expect(await inTheEnd(p)).toBe('amz');
+  });
+
+  it('gives the number of a transient letter to no other after a crash', async () => {
+    const p = await made();
+    await p.at(1).send([message('q', 'a', { transient: true })]);
+    await p.crash(1);
+    expect(await inTheEnd(p)).toBe('az');
+  });
+});
+
+describe('bugs that are planted show', () => {
+  it('a letter that is acknowledged before the target is durable is lost', async () => {
+    const p = await waiting();
+    p.owner(2).journal.faults.holdCommits = true;
+    p.link = (arrive) => Promise.resolve(void arrive().catch(IGNORE));
+    await p.pass(100);
+    await p.crash(2);
+    expect(await inTheEnd(p)).toBe('z');
+  });
+
+  it('a mark that is not in the entry lets letters come twice', async () => {
+    const p = await waiting();
+    const { journal } = p.owner(2);
+    const append = journal.append.bind(journal);
+    journal.append = (bytes, forced) => {
+      const at = ENTRY_HEADER_BYTES;
+      return append(
+        bytes[at] === RecordType.cursor ? Buffer.from(bytes).fill(0, at + 1, at + 5) : bytes,
+        forced,
+      );
+    };
+    p.link = ANSWER_LOST;
+    await p.pass(100);
+    await p.crash(2);
+    expect(await inTheEnd(p)).toBe('abcabcz');
+  });
+});

@@ -1,0 +1,183 @@
+import type { CoreContext } from '../core-context.js';
+import { BrokerError } from '../errors.js';
+import type { LogService } from '../log/log-service.js';
+import type { OutgoingMessage } from '../message.js';
+import { MessageView, type EncodedMessage } from '../message-codec.js';
+import type { PendingOperation } from '../partition/pipeline.js';
+import type { Arrival } from '../partition/records.js';
+import type { EventsAlong } from '../queue/along.js';
+import { newArrival, setExtras } from '../queue/arrival.js';
+import type { ArrivalWriter } from '../queue/arrival-writer.js';
+import { exceeds } from '../queue/bounds.js';
+import type { Queue } from '../queue/family.js';
+import { copyOf } from '../queue/mover.js';
+import type { Address, Handling } from '../queue/post.js';
+import type { QueueService } from '../queue/queue-service.js';
+import type { Addresses } from './addresses.js';
+import type { Envelope } from './letters.js';
+
+export interface IntakeParts {
+  readonly core: CoreContext;
+  readonly queues: QueueService;
+  readonly logs: LogService;
+  readonly addresses: Addresses;
+  readonly writer: ArrivalWriter;
+}
+
+/** A letter whose next place is known. */
+export interface Incoming {
+  readonly envelope: Envelope;
+  readonly at: number;
+  readonly content: Uint8Array;
+  /** Undefined: its channel is here. */
+  readonly onward: Address | undefined;
+}
+
+/** What one letter has put into the entry. */
+type Written = Pick<EventsAlong, 'slots' | 'place' | 'commit' | 'lose'>;
+
+/** The entry that takes a batch of letters in: for queues, logs and other outboxes, in the order of the batch. */
+export class IntakeEntry {
+  readonly #parts: IntakeParts;
+  readonly #written: Written[] = [];
+  /** The slot that has a content in this entry. */
+  readonly #stored = new Map<Uint8Array, number>();
+
+  constructor(parts: IntakeParts) {
+    this.#parts = parts;
+  }
+
+  /** Adds the letters to the open main entry and appends it. Throws what a channel is refused with; nothing is left behind then. */
+  append(letters: readonly Incoming[], ended: (error?: BrokerError) => void): void {
+    const { pipeline } = this.#parts.core;
+    let position: number;
+    try {
+      for (const letter of letters) this.#take(letter);
+      position = pipeline.append(pipeline.main, true, this.#operation(ended));
+    } catch (caught) {
+      if (pipeline.main.open) pipeline.main.abandon();
+      // Placed anywhere, so that letting go of them comes out even.
+      for (const written of this.#written) written.place(0);
+      this.#lose(BrokerError.from(caught));
+      throw caught;
+    }
+    for (const written of this.#written) written.place(position);
+  }
+
+  #operation(ended: (error?: BrokerError) => void): PendingOperation {
+    return {
+      position: -1,
+      size: this.#written.length,
+      slots: this.#written.flatMap(({ slots }) => slots),
+      commit: () => {
+        for (const written of this.#written) written.commit();
+        ended();
+      },
+      lose: (error) => {
+        this.#lose(error);
+        ended(error);
+      },
+    };
+  }
+
+  #lose(error: BrokerError): void {
+    for (const written of this.#written.reverse()) written.lose(error);
+  }
+
+  #take({ envelope, at, content, onward }: Incoming): void {
+    const { core, queues, addresses } = this.#parts;
+    const view = new MessageView(content, core.translators);
+    const message: EncodedMessage = {
+      channel: envelope.to,
+      body: view.body,
+      priority: view.priority,
+      encoded: content,
+    };
+    if (onward !== undefined) {
+      this.#store(onward.outbox, addresses.enter(onward, envelope, at), message);
+    } else if (envelope.toLog === true) {
+      this.#appendEvent(message);
+    } else {
+      const queue = queues.channels.forArrival(envelope.to, false);
+      if (envelope.refusable === true && isFull(queue, view.bodyBytes)) this.#refuse(queue, view);
+      else if (core.queues.dedupIds.recall(queue.family, envelope.dedupId, at) === undefined)
+        this.#enqueue(queue, message, { handling: envelope, at, view });
+    }
+  }
+
+  #appendEvent(event: OutgoingMessage): void {
+    const along = this.#parts.logs.admitted(event);
+    along.write();
+    this.#written.push(along);
+  }
+
+  #enqueue(
+    queue: Queue,
+    message: OutgoingMessage,
+    { handling, at, view }: { handling: Handling; at: number; view: MessageView },
+  ): void {
+    const { policy, priority, dedupId } = handling;
+    const arrival = newArrival(queue, { ...message, policy, priority, dedupId }, at);
+    arrival.expiresAt = handling.expiresAt ?? arrival.expiresAt;
+    arrival.reRoutedFrom = handling.reRoutedFrom ?? '';
+    this.#store(queue, arrival, message);
+    if (arrival.dedupId === '') return;
+    const { queues, limits } = this.#parts.core;
+    const { sequence, expiresAt, delayedTo } = arrival;
+    const known = { at, id: view.id, channel: queue.name, sequence, enqueuedAt: at, expiresAt, delayedTo };
+    queues.dedupIds.remember(queue.family, arrival.dedupId, known, limits.dedupIdsMax);
+  }
+
+  /** Its dead letters are part of this entry: one of their own would be written again with a batch that comes again. */
+  #refuse(queue: Queue, view: MessageView): void {
+    const { core, queues, addresses } = this.#parts;
+    const at = core.clock.now();
+    for (const copy of queues.deadLetters.copiesOfRefused(queue, view)) {
+      const message = copyOf(view, copy, false);
+      const handling = { priority: message.priority };
+      const toLog = copy.toLog === true;
+      const address = toLog ? addresses.forEvent(copy.channel) : addresses.forMove(copy.channel, true);
+      if (address !== undefined) this.#store(address.outbox, addresses.enter(address, handling, at), message);
+      else if (toLog) this.#appendEvent(message);
+      else this.#enqueue(queues.channels.forArrival(copy.channel, false), message, { handling, at, view });
+    }
+  }
+
+  #store(queue: Queue, arrival: Arrival, message: OutgoingMessage | EncodedMessage): void {
+    const { core, queues, writer } = this.#parts;
+    const store = core.queues;
+    // Replay finds the id that a dedup window answers with in the content itself.
+    const content = 'encoded' in message && arrival.dedupId === '' ? message.encoded : undefined;
+    const original = content === undefined ? undefined : this.#stored.get(content);
+    let slot: number;
+    if (!queue.family.settings.durable) slot = writer.keep(queue, arrival, message);
+    else if (original !== undefined) slot = writer.refer(queue, arrival, original);
+    else {
+      slot = writer.store(queue, arrival, message);
+      if (content !== undefined) this.#stored.set(content, slot);
+    }
+    setExtras(core, slot, arrival);
+    this.#written.push({
+      slots: [slot],
+      place: (position) => {
+        store.place(slot, position);
+        if (original !== undefined && queue.family.settings.durable)
+          store.live.share(store.table.position(slot));
+      },
+      commit: () => queues.land([slot], [queue]),
+      lose: () => {
+        store.dedupIds.forget(queue.family, arrival.dedupId, arrival.sequence);
+        queues.abandon([slot], [queue]);
+      },
+    });
+  }
+}
+
+/** Whether the queue refuses one more message; those in front of it in the entry are on their way in already. */
+function isFull({ family: { settings, base } }: Queue, bodyBytes: number): boolean {
+  return (
+    settings.overflow !== 'drop-head' &&
+    (exceeds(settings.maxLength, base.ready + base.arriving + 1) ||
+      exceeds(settings.maxLengthBytes, base.readyBytes + base.arrivingBytes + bodyBytes))
+  );
+}

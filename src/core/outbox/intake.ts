@@ -1,0 +1,123 @@
+import { INTERNAL_PREFIX, type ChannelName } from '../channel-name.js';
+import { BrokerError } from '../errors.js';
+import { RecordType } from '../partition/records.js';
+import { HOME, type Neighbours } from '../ports/neighbours.js';
+import { notOwner } from '../ports/tenure.js';
+import { IntakeEntry, type Incoming, type IntakeParts } from './intake-entry.js';
+import { decodeBatch, unsealed, type Batch, type Envelope } from './letters.js';
+import type { Outboxes } from './outboxes.js';
+
+/** A log without events. Its cursors, named by partition, are the marks: the number of the last letter that came from there. */
+export const MARKS = `${INTERNAL_PREFIX}marks` as ChannelName;
+
+/** Bytes of an entry around one letter's content, to size the entry. */
+const LETTER_BYTES = 128;
+
+type Opened = Omit<Incoming, 'onward'>;
+
+/** Takes letters in, each once: those above the mark of their source, in one entry with the new mark. */
+export class Intake {
+  readonly #parts: IntakeParts;
+  readonly #neighbours: Neighbours;
+  readonly #outboxes: Outboxes;
+  /** Of each source the end of its last call: a mark that the next one reads is durable. */
+  readonly #last = new Map<number, Promise<void>>();
+
+  constructor(parts: IntakeParts, neighbours: Neighbours, outboxes: Outboxes) {
+    this.#parts = parts;
+    this.#neighbours = neighbours;
+    this.#outboxes = outboxes;
+  }
+
+  async accept(bytes: Uint8Array): Promise<void> {
+    const batch = decodeBatch(bytes);
+    this.#admit();
+    // Calls that are given up and made again gather behind a journal that stands still: they count as its backlog.
+    const release = this.#parts.core.pipeline.setAside(bytes.length);
+    const before = this.#last.get(batch.source) ?? Promise.resolve();
+    const done = before.then(() => {
+      release();
+      return this.#accept(batch);
+    });
+    this.#last.set(batch.source, done.then(NOTHING, NOTHING));
+    await done;
+  }
+
+  #admit(): void {
+    if (!this.#parts.core.tenure.held) throw notOwner();
+    this.#parts.queues.admission.check([]);
+  }
+
+  async #accept({ source, letters }: Batch): Promise<void> {
+    const mark = this.#parts.logs.byName.get(MARKS)?.cursors.get(String(source)) ?? 0;
+    const fresh = letters.filter(({ number }) => number > mark);
+    const last = fresh.at(-1);
+    if (last === undefined) return;
+    const opened = fresh.map(({ envelope, at, content }) => ({ envelope: unsealed(envelope), at, content }));
+    const missing = this.#neighbours.partition === HOME ? this.#missing(opened) : [];
+    if (missing.length > 0) await this.#neighbours.createAtHome(missing);
+    this.#admit();
+    const incoming = opened.flatMap((letter) => this.#placed(letter) ?? []);
+    await this.#write(incoming, { source: String(source), before: mark, after: last.number });
+  }
+
+  #missing(letters: readonly Opened[]): ChannelName[] {
+    const wanted = letters.filter(({ envelope }) => envelope.createMissing === true);
+    const names = new Set(wanted.map(({ envelope }) => this.#neighbours.resolve(envelope.to)));
+    return [...names].filter((name) => this.#neighbours.queueAt(name) === undefined);
+  }
+
+  /** Undefined: its channel is gone. Throws `unavailable` when that is still to be made here. */
+  #placed(letter: Opened): Incoming | undefined {
+    const { addresses, logs } = this.#parts;
+    const to = this.#neighbours.resolve(letter.envelope.to);
+    const envelope = { ...letter.envelope, to };
+    const { toLog, createMissing } = envelope;
+    const partition = this.#partitionOf(envelope);
+    if (partition === undefined) return undefined;
+    if (partition !== this.#neighbours.partition) {
+      const onward = { outbox: this.#outboxes.queueFor(partition), to, toLog, createMissing };
+      return { ...letter, envelope, onward };
+    }
+    const isMade =
+      toLog === true
+        ? logs.byName.has(to)
+        : addresses.isMade(to) && this.#neighbours.queueAt(to) !== undefined;
+    if (!isMade) throw new BrokerError('unavailable', `channel '${to}' is not made yet`);
+    return { ...letter, envelope, onward: undefined };
+  }
+
+  #partitionOf({ to, toLog, createMissing }: Envelope): number | undefined {
+    if (toLog === true) return this.#neighbours.logAt(to)?.partition;
+    return this.#neighbours.queueAt(to)?.partition ?? (createMissing === true ? HOME : undefined);
+  }
+
+  #write(
+    letters: readonly Incoming[],
+    mark: { source: string; before: number; after: number },
+  ): Promise<void> {
+    const { core, logs } = this.#parts;
+    const marks = logs.byName.get(MARKS) ?? logs.openInternal(MARKS);
+    const { main } = core.pipeline;
+    const contents = [...new Set(letters.map(({ content }) => content))];
+    main.begin(contents.reduce((sum, { length }) => sum + length, (letters.length + 1) * LETTER_BYTES));
+    main.u8(RecordType.cursor);
+    main.u32(marks.id);
+    main.text(mark.source);
+    main.u64(mark.after);
+    return new Promise((resolve, reject) => {
+      new IntakeEntry(this.#parts).append(letters, (error) => {
+        if (error === undefined) {
+          resolve();
+          return;
+        }
+        marks.cursors.set(mark.source, mark.before);
+        reject(error);
+      });
+      // Now, and not when it is durable: a checkpoint that is taken meanwhile counts the letters as arrived.
+      marks.cursors.set(mark.source, mark.after);
+    });
+  }
+}
+
+const NOTHING = (): void => undefined;

@@ -1,0 +1,163 @@
+import type { CoreContext } from '../core-context.js';
+import type { Neighbours } from '../ports/neighbours.js';
+import { notOwner } from '../ports/tenure.js';
+import { Bodies } from '../queue/bodies.js';
+import { Effects } from '../queue/effects.js';
+import type { Queue } from '../queue/family.js';
+import { encodeBatch, type Letter } from './letters.js';
+
+/** Letters of one batch, and the bytes of their contents and envelopes; one letter always passes. */
+export const BATCH_LETTERS_MAX = 1000;
+export const BATCH_BYTES_MAX = 512 * 1024;
+
+/** Pause after a batch that did not arrive: twice as long each time, up to the longest. */
+const FIRST_PAUSE_MS = 20;
+export const LONGEST_PAUSE_MS = 500;
+
+interface Parts {
+  readonly neighbours: Neighbours;
+  readonly target: number;
+  readonly queue: Queue;
+  /** Letters have left. */
+  readonly delivered: () => void;
+}
+
+/**
+ * The letters for one partition, and the pump that takes them there: one batch at a time, from the front. They are not leased, for nobody
+ * else takes any, so a restart finds them in their order. The target knows a letter by its number: only those go out whose entry is
+ * durable, and with it those of all lower numbers.
+ */
+export class Outbox {
+  readonly #core: CoreContext;
+  readonly #parts: Parts;
+  readonly #bodies: Bodies;
+  readonly #effects: Effects;
+  readonly queue: Queue;
+  /** How many letters the partition had written with the last one of these. */
+  writtenAt = 0;
+  /** Some of them may not be durable. */
+  doubtful = false;
+  /** A batch is on its way, or the pause after one lasts. */
+  #busy = false;
+  #stopped = false;
+  #pauseMs = 0;
+
+  constructor(core: CoreContext, parts: Parts) {
+    this.#core = core;
+    this.#parts = parts;
+    this.queue = parts.queue;
+    this.#bodies = new Bodies(core);
+    this.#effects = new Effects(core.pipeline);
+  }
+
+  get lastNumber(): number {
+    return this.queue.family.nextSequence - 1;
+  }
+
+  /** Whether none of the letters up to this number is here or on its way in. */
+  isPast(number: number): boolean {
+    const { front, arriving } = this.queue;
+    return front < 0 ? arriving === 0 : this.#core.queues.table.sequence(front) > number;
+  }
+
+  /** Starts the pump when there is something to do. */
+  wake(): void {
+    if (this.#busy || this.#stopped || this.queue.ready === 0) return;
+    this.#busy = true;
+    this.#deliverFront().then(
+      () => {
+        this.#pauseMs = 0;
+        this.#goOn();
+      },
+      (caught: unknown) => this.#pause(caught),
+    );
+  }
+
+  stop(): void {
+    this.#stopped = true;
+  }
+
+  #goOn(): void {
+    this.#busy = false;
+    this.wake();
+  }
+
+  #pause(caught: unknown): void {
+    if (this.#stopped) return;
+    const { timeouts, clock, scheduler, log } = this.#core;
+    const before = this.#pauseMs;
+    this.#pauseMs = Math.min(Math.max(before * 2, FIRST_PAUSE_MS), LONGEST_PAUSE_MS);
+    // Once, and not for the moment in which a partition moves or makes a queue.
+    if (before < LONGEST_PAUSE_MS && this.#pauseMs === LONGEST_PAUSE_MS)
+      log.warn('letters do not reach their partition; they are tried again', {
+        partition: this.#parts.target,
+        error: String(caught),
+      });
+    timeouts.set(clock.now() + this.#pauseMs, () => this.#goOn());
+    scheduler.poke();
+  }
+
+  async #deliverFront(): Promise<void> {
+    const { neighbours, target } = this.#parts;
+    this.#requireTenure();
+    while (this.doubtful) await this.#durable();
+    const slots = this.#front();
+    const letters = await this.#read(slots);
+    this.#requireTenure();
+    await neighbours.deliver(target, encodeBatch({ source: neighbours.partition, letters }));
+    // Who owns the journal next delivers them again, and the target knows them.
+    this.#requireTenure();
+    this.#effects.remove(
+      this.queue.family,
+      letters.map(({ number }) => number),
+    );
+    for (const slot of slots) this.#core.queues.remove(this.queue, slot);
+    this.#parts.delivered();
+  }
+
+  #requireTenure(): void {
+    if (this.#stopped || !this.#core.tenure.held) throw notOwner();
+  }
+
+  #durable(): Promise<void> {
+    this.doubtful = false;
+    return new Promise((resolve, reject) => {
+      const lose = (error: Error): void => {
+        this.doubtful = true;
+        reject(error);
+      };
+      this.#core.pipeline.whenDurable({ position: -1, commit: resolve, lose });
+    });
+  }
+
+  #front(): number[] {
+    const { table } = this.#core.queues;
+    const slots: number[] = [];
+    const positions = new Set<number>();
+    let bytes = 0;
+    for (let slot = this.queue.front; slot >= 0; slot = table.next(slot)) {
+      bytes += table.extrasOf(slot).reRoutedFrom.length;
+      if (!positions.has(table.position(slot))) bytes += table.length(slot);
+      if (slots.length === BATCH_LETTERS_MAX || (slots.length > 0 && bytes > BATCH_BYTES_MAX)) break;
+      positions.add(table.position(slot));
+      slots.push(slot);
+    }
+    return slots;
+  }
+
+  async #read(slots: readonly number[]): Promise<Letter[]> {
+    const { table } = this.#core.queues;
+    const contents = new Map<number, Uint8Array>();
+    const letters: Letter[] = [];
+    for (const slot of slots) {
+      const position = table.position(slot);
+      // A copy: what was peeked at is not ours to keep while another one is read.
+      const content =
+        contents.get(position) ?? Buffer.from(this.#bodies.peek(slot) ?? (await this.#bodies.read(slot)));
+      contents.set(position, content);
+      const envelope = table.extrasOf(slot).reRoutedFrom;
+      letters.push({ number: table.sequence(slot), at: table.enqueuedAt(slot), envelope, content });
+    }
+    return letters;
+  }
+}

@@ -1,0 +1,51 @@
+import type { ChannelName } from '../channel-name.js';
+import type { OutgoingMessage } from '../message.js';
+import { mintedId } from '../message-codec.js';
+import type { Arrival } from '../partition/records.js';
+import { endOfLife } from '../queue/bounds.js';
+import type { Address, Post, Posted } from '../queue/post.js';
+import { Acceptance } from '../queue/send-operation.js';
+import type { QueueSettings } from '../queue/types.js';
+
+/** A message of a send that goes as a letter. Its sequence stays 0; its times are those that its queue will give it. */
+export class PostedMessage extends Acceptance implements Posted {
+  readonly #post: Post;
+  readonly #address: Address;
+  readonly #settings: QueueSettings;
+  readonly #message: OutgoingMessage;
+  #number = 0;
+
+  constructor(post: Post, place: { address: Address; settings: QueueSettings }, message: OutgoingMessage) {
+    super(place.address.outbox, message);
+    this.#post = post;
+    this.#address = place.address;
+    this.#settings = place.settings;
+    this.#message = message;
+  }
+
+  override get channel(): ChannelName {
+    return this.#address.to;
+  }
+
+  override get id(): string {
+    return this.#message.id ?? this.original?.id ?? mintedId(this.queue.family.mintId, this.#number);
+  }
+
+  enter(now: number): Arrival {
+    const { policy, priority, dedupId } = this.#message;
+    const arrival = this.#post.enter(this.#address, { policy, priority, dedupId, refusable: true }, now);
+    const delayMs = this.#delayMs();
+    this.#number = arrival.sequence;
+    this.enqueuedAt = now;
+    this.delayedTo = delayMs > 0 ? now + delayMs : 0;
+    this.expiresAt = endOfLife(now + delayMs, policy?.expirationMs, this.#settings.messageTtlMs);
+    return arrival;
+  }
+
+  #delayMs(): number {
+    const asked = this.#message.policy?.delayMs ?? 0;
+    const { orderedDelayMsMax = asked, subChannels, subChannelMarks } = this.#settings;
+    const isOrdered = subChannels !== 'fair' && subChannelMarks.some((mark) => this.channel.includes(mark));
+    return isOrdered ? Math.min(asked, orderedDelayMsMax) : asked;
+  }
+}

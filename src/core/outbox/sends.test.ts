@@ -1,0 +1,210 @@
+import { describe, expect, it } from 'vitest';
+import { CUT, message, named, Partitions, WORKING } from '../../../test/support/neighbouring-brokers.js';
+import { channelNameFault } from '../channel-name.js';
+import type { SendResult } from '../queue/types.js';
+import { decodeBatch } from './letters.js';
+import { BATCH_BYTES_MAX, BATCH_LETTERS_MAX } from './outbox.js';
+import { DELIVERY_WAIT_MS } from './outboxes.js';
+
+const GROUPS = { subChannelMarks: ['.g.'] };
+
+describe('a send with messages for another partition', () => {
+  it('has them arrive as they do here, with the id and the times that its sender was told', async () => {
+    const p = await Partitions.open();
+    const settings = { ...GROUPS, maxPriority: 5, messageTtlMs: 9000, orderedDelayMsMax: 300 };
+    await p.queue('near', 1, settings);
+    await p.queue('far', 2, settings);
+    p.aliases.set('alias', 'far');
+    const more = {
+      tags: new Map([['k', 'v']]),
+      origin: { protocol: 'x', bytes: Buffer.from('origin') },
+      priority: 9,
+      policy: { delayMs: 500, expirationMs: 4000, maxReceiveCount: 3 },
+    };
+    const sent = await p.at(1).send([message('near.g.a', 'm', more), message('alias.g.a', 'm', more)]);
+    const [here, there] = sent as [SendResult, SendResult];
+    const { enqueuedAt, expiresAt, delayedTo } = here;
+    expect(there).toMatchObject({ ok: true, sequence: 0, enqueuedAt, expiresAt, delayedTo });
+    expect(there.channel).toBe('far.g.a');
+    await p.pass(300);
+    const [far] = await p.take('far');
+    expect(far).toMatchObject({ channel: 'far.g.a', enqueuedAt, expiresAt, delayedTo, maxReceiveCount: 3 });
+    const { id, hasOwnId, tags, origin, priority } = far?.message ?? {};
+    expect([id, hasOwnId, tags, priority]).toEqual([there.id, false, more.tags, 9]);
+    expect([far?.reRoutedFrom, Buffer.from(origin?.bytes ?? []).toString()]).toEqual(['', 'origin']);
+  });
+
+  it('keeps priorities and the dedup window of the target, over its restart too', async () => {
+    const p = await Partitions.open();
+    await p.queue('q', 2, { maxPriority: 3, dedupWindowMs: 60_000 });
+    const twice = message('q', 'once', { dedupId: 'd' });
+    const [first] = await p.at(1).send([twice, twice, message('q', 'urgent', { priority: 2 })]);
+    await p.crash(2);
+    await p.at(1).send([twice]);
+    expect(await p.bodies('q')).toEqual(['urgent', 'once']);
+    expect(await p.at(2).send([twice])).toMatchObject([{ duplicate: true, id: (first as SendResult).id }]);
+  });
+
+  it('writes them, its events and its acknowledgements in one entry, or nothing', async () => {
+    const p = await Partitions.open();
+    await Promise.all([p.queue('in', 1), p.queue('out', 2), p.log('near', 1), p.log('far', 0)]);
+    await p.at(1).send([message('in', 'job')]);
+    const options = { acks: await p.take('in'), append: [message('far', 'e1'), message('near', 'e2')] };
+    const refused = await p
+      .at(1)
+      .send([message('out', 'a'), message('none', 'b')], { ...options, allOrNothing: true });
+    expect(refused.map(({ ok }) => ok)).toEqual([false, false]);
+    await p.pass();
+    const { journal } = p.owner(1);
+    journal.faults.holdCommits = true;
+    const before = journal.stats().entries;
+    const sent = p.at(1).send([message('out', 'result')], options);
+    await p.pass();
+    expect(await p.bodies('out')).toEqual([]);
+    // The other one opens the outbox for home.
+    expect(journal.stats().entries - before).toBe(2);
+    journal.commit();
+    await sent;
+    const found = await Promise.all(['out', 'near', 'far'].map((name) => p.bodies(name)));
+    expect(found).toEqual([['result'], ['e2'], ['e1']]);
+    expect(p.at(1).queueStats(named('in'))).toMatchObject({ inFlight: 0, ready: 0 });
+  });
+
+  it('stores and carries the content of copies once, and they have one id', async () => {
+    const p = await Partitions.open();
+    const names = ['a', 'b', 'c', 'd'];
+    for (const name of names) await p.queue(name, name === 'b' ? 1 : 2);
+    const first = message('a', 'x'.repeat(50_000));
+    const copies = names.slice(1).map((name) => ({ ...first, channel: named(name), copyOf: first }));
+    const sent = (await p.at(1).send([first, ...copies])) as SendResult[];
+    for (const partition of [1, 2]) expect(p.owner(partition).journal.stats().bytes).toBeLessThan(60_000);
+    await p.crash(2);
+    const got = await Promise.all(names.map(async (name) => (await p.take(name))[0]?.message));
+    expect(got.map((one) => one?.body.length)).toEqual([50_000, 50_000, 50_000, 50_000]);
+    expect(new Set([...got, ...sent].map((one) => one?.id)).size).toBe(1);
+  });
+
+  it('gets the largest batch through, in bounded parts and in order', async () => {
+    const p = await Partitions.open({
+      limits: { batchMax: 2500, messageBytesMax: 1 << 20, outboxLettersMax: 10 },
+    });
+    await p.queue('q', 2);
+    const sizes: number[] = [];
+    p.link = (arrive, { bytes }) => (sizes.push(decodeBatch(bytes).letters.length), arrive());
+    const bodies = Array.from({ length: 2500 }, (_, i) =>
+      i === 1 ? 'x'.repeat(BATCH_BYTES_MAX * 2) : String(i),
+    );
+    await p.at(1).send(bodies.map((body) => message('q', body)));
+    expect(sizes).toEqual([1, 1, BATCH_LETTERS_MAX, BATCH_LETTERS_MAX, 498]);
+    expect(await p.bodies('q')).toEqual(bodies);
+  });
+
+  it('reaches queues that live in memory, and refuses a name that no channel can have', async () => {
+    const p = await Partitions.open();
+    await p.queue('q', 0, { ...GROUPS, durable: false });
+    const sent = await p.at(1).send([message('q.g.a b', 'bad'), message('q', 'good')]);
+    expect(sent).toMatchObject([{ error: { kind: 'invalid-argument' } }, { ok: true }]);
+    expect(await p.bodies('q')).toEqual(['good']);
+  });
+
+  it('has a full queue refuse them when they come, and dead-letter them as it says', async () => {
+    const p = await Partitions.open();
+    const deadLetter = { target: { channel: named('dead') }, reasons: ['overflow'] } as const;
+    await p.queue('q', 2, { maxLength: 1, overflow: 'reject-dead-letter', deadLetter });
+    await p.queue('strict', 2, { maxLength: 1, overflow: 'reject', deadLetter });
+    await p.queue('dead', 1);
+    await p.at(0).send(['q', 'strict'].flatMap((name) => [message(name, 'a'), message(name, name)]));
+    await p.pass();
+    const found = await Promise.all(['q', 'strict', 'dead'].map((name) => p.bodies(name)));
+    expect(found).toEqual([['a'], ['a'], ['q']]);
+  });
+});
+
+describe('a partition that is away', () => {
+  it('holds up for a bounded time those who have letters for it, and nobody else', async () => {
+    const p = await Partitions.open();
+    await Promise.all([p.queue('near', 1), p.queue('home', 0), p.queue('far', 2)]);
+    expect(p.at(1).lettersDelivered()).toBeUndefined();
+    p.link = (arrive, batch) => (batch.to === 2 ? CUT : WORKING)(arrive, batch);
+    const ended: string[] = [];
+    void p
+      .at(1)
+      .send([message('far', 'a')])
+      .then(() => ended.push('send'));
+    void p
+      .at(1)
+      .lettersDelivered()
+      ?.then(() => ended.push('wait'));
+    await p.at(1).send([message('near', 'b'), message('home', 'c')]);
+    await p.pass(DELIVERY_WAIT_MS - 100);
+    expect(ended).toEqual([]);
+    await p.pass(200);
+    expect(ended.sort()).toEqual(['send', 'wait']);
+    expect(p.at(1).figures()).toMatchObject({ letters: 1, messages: 1, queues: 1, subChannels: 0 });
+    p.link = WORKING;
+    await p.pass(500);
+    expect([await p.bodies('far'), p.at(1).figures().letters]).toEqual([['a'], 0]);
+    expect([p.at(1).queues(''), p.at(2).logs(''), p.at(2).figures().logs]).toEqual([['near'], [], 0]);
+    expect(channelNameFault(';outbox.2')).toBeDefined();
+  });
+
+  it('holds up nobody once the broker drains', async () => {
+    const p = await Partitions.open();
+    await p.queue('far', 2);
+    p.link = CUT;
+    const sent = p.at(1).send([message('far', 'a')]);
+    await p.pass();
+    p.at(1).drain();
+    expect(await sent).toMatchObject([{ ok: true }]);
+    p.link = WORKING;
+    await p.pass(1000);
+    expect(await p.bodies('far')).toEqual([]);
+  });
+
+  it('fills its outbox: senders are refused then, dead letters never', async () => {
+    const p = await Partitions.open({ limits: { outboxLettersMax: 2 } });
+    const deadLetter = { target: { channel: named('far') }, reasons: ['rejected'] } as const;
+    await Promise.all([p.queue('near', 1, { deadLetter }), p.queue('far', 2), p.log('l', 1), p.log('fl', 2)]);
+    p.at(1).setFanOut(named('l'), [{ queue: named('far') }]);
+    p.owner(2).journal.faults.lowSpace = true;
+    void p.at(1).send([message('far', 'a'), message('far', 'b')]);
+    await p.pass();
+    const full = { kind: 'unavailable' };
+    await expect(p.at(1).send([message('near', 'x'), message('far', 'x')])).rejects.toMatchObject(full);
+    await expect(p.at(1).send([], { append: [message('fl', 'x')] })).rejects.toMatchObject(full);
+    await expect(p.at(1).append([message('l', 'x')])).rejects.toMatchObject(full);
+    await p.at(1).send([message('near', 'c')]);
+    await p.at(1).settle({ tokens: await p.take('near'), settlement: { kind: 'reject' } });
+    p.owner(2).journal.faults.lowSpace = false;
+    await p.pass(1000);
+    expect([await p.bodies('far'), await p.bodies('l')]).toEqual([['a', 'b', 'c'], []]);
+  });
+});
+
+describe('partitions of one cluster', () => {
+  it('mint different ids for the first messages of their first channels', async () => {
+    const p = await Partitions.open();
+    const ids: string[] = [];
+    for (const at of [0, 1, 2]) {
+      await Promise.all([p.queue(`q${at}`, at), p.log(`l${at}`, at)]);
+      await p.restart(at);
+      const [sent] = (await p.at(at).send([message(`q${at}`, 'm')])) as [SendResult];
+      const [appended] = await p.at(at).append([message(`l${at}`, 'e')]);
+      const [event] = await p.at(at).readLog({ channel: named(`l${at}`), fromSequence: 1, max: 1 });
+      expect([(await p.take(`q${at}`))[0]?.message.id, event?.message.id]).toEqual([sent.id, appended?.id]);
+      ids.push(sent.id.slice(0, 8), appended?.id.slice(0, 8) ?? '');
+    }
+    expect(ids).toEqual(['00000001', '00000002', '01000001', '01000002', '02000001', '02000002']);
+  });
+
+  it('share the watermark of their node, and each tells its own memory', async () => {
+    const p = await Partitions.open({ limits: { memoryBytesMax: 100_000 } });
+    await p.queue('q', 1);
+    const own = p.at(1).memoryBytes;
+    p.otherBytes = 100_001 - own;
+    await expect(p.at(1).send([message('q', 'm')])).rejects.toMatchObject({ kind: 'unavailable' });
+    expect([p.at(1).shortages(), p.at(1).figures().memoryBytes]).toEqual([['memory'], own]);
+    p.otherBytes--;
+    expect(await p.at(1).send([message('q', 'm')])).toMatchObject([{ ok: true }]);
+  });
+});
