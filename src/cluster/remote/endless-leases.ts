@@ -1,0 +1,120 @@
+import type { Log } from '../../base/log.js';
+import type { ChannelName } from '../../core/channel-name.js';
+import { BrokerError } from '../../core/errors.js';
+import type { Delivery, LeaseToken, SettleRequest, SettleResult } from '../../core/queue/types.js';
+import type { Partition } from '../partitions/partition.js';
+import { PARTITION_LIMITS } from './limits.js';
+
+/** The leases without an end that another node holds: nothing but this brings them back when that node is gone. */
+export class EndlessLeases {
+  readonly #partition: Pick<Partition, 'settle'>;
+  readonly #log: Log;
+  /** The attempt, by channel and sequence. */
+  readonly #held = new Map<ChannelName, Map<number, number>>();
+  #size = 0;
+  #checkAt: number = PARTITION_LIMITS.leasesUncheckedMax;
+
+  constructor(partition: Pick<Partition, 'settle'>, log: Log) {
+    this.#partition = partition;
+    this.#log = log;
+  }
+
+  get size(): number {
+    return this.#size;
+  }
+
+  handedOut(deliveries: readonly Delivery[]): void {
+    for (const delivery of deliveries) if (delivery.leaseEndsAt === 0) this.#add(delivery);
+    if (this.#size >= this.#checkAt) void this.#check();
+  }
+
+  /** Makes a settlement of their holder. */
+  settle(request: SettleRequest): Promise<SettleResult> {
+    const { tokens, settlement } = request;
+    if (settlement.kind === 'extend') return this.#extend(request, settlement.leaseMs);
+    if (this.#size === 0) return this.#partition.settle(request);
+    return this.#partition.settle(request).then((result) => {
+      this.forget(tokens);
+      return result;
+    });
+  }
+
+  async #extend(request: SettleRequest, leaseMs: number): Promise<SettleResult> {
+    const { tokens } = request;
+    const endless = tokens.filter(
+      ({ channel, sequence, attempt }) => this.#held.get(channel)?.get(sequence) === attempt,
+    );
+    // Beforehand: a check in between would take their new end away.
+    if (leaseMs > 0) this.forget(endless);
+    try {
+      const result = await this.#partition.settle(request);
+      const lost = new Set(result.refused);
+      if (!(leaseMs > 0)) for (const [i, token] of tokens.entries()) if (!lost.has(i)) this.#add(token);
+      return result;
+    } catch (caught) {
+      for (const token of endless) this.#add(token);
+      throw caught;
+    }
+  }
+
+  forget(tokens: readonly LeaseToken[]): void {
+    if (this.#size === 0) return;
+    for (const { channel, sequence, attempt } of tokens) {
+      const held = this.#held.get(channel);
+      // The message may be out again already.
+      if (held?.get(sequence) !== attempt) continue;
+      held.delete(sequence);
+      this.#size--;
+      if (held.size === 0) this.#held.delete(channel);
+    }
+  }
+
+  /** Back to their places; the deliveries count, as after a restart. */
+  async giveBack(): Promise<void> {
+    const tokens = this.#tokens();
+    this.#held.clear();
+    this.#size = 0;
+    if (tokens.length === 0) return;
+    try {
+      await this.#partition.settle({ tokens, settlement: { kind: 'nack', to: 'origin' } });
+    } catch (caught) {
+      // The core keeps a settlement that it may not answer, and a next owner returns them as it opens.
+      this.#log.debug('leases were not given back at once', { reason: BrokerError.from(caught).message });
+    }
+  }
+
+  /**
+   * Forgets those that were purged, or settled through another node. To extend them without an end changes nothing, and says which they
+   * are. Due each time they have doubled, so that it costs each lease little.
+   */
+  async #check(): Promise<void> {
+    this.#checkAt = Infinity;
+    // Not from within the broker's turn.
+    await Promise.resolve();
+    const tokens = this.#tokens();
+    try {
+      const { refused } = await this.#partition.settle({
+        tokens,
+        settlement: { kind: 'extend', leaseMs: 0 },
+      });
+      this.forget(refused.map((i) => tokens[i] as LeaseToken));
+    } catch (caught) {
+      this.#log.debug('leases were not checked', { reason: BrokerError.from(caught).message });
+    }
+    this.#checkAt = Math.max(2 * this.#size, PARTITION_LIMITS.leasesUncheckedMax);
+  }
+
+  #add({ channel, sequence, attempt }: LeaseToken): void {
+    let held = this.#held.get(channel);
+    if (held === undefined) this.#held.set(channel, (held = new Map<number, number>()));
+    this.#size -= held.size;
+    this.#size += held.set(sequence, attempt).size;
+  }
+
+  #tokens(): LeaseToken[] {
+    const tokens: LeaseToken[] = [];
+    for (const [channel, held] of this.#held)
+      for (const [sequence, attempt] of held) tokens.push({ channel, sequence, attempt });
+    return tokens;
+  }
+}

@@ -1,0 +1,196 @@
+import type { ByteReader, ByteWriter } from '../../base/bytes.js';
+import type { Log } from '../../base/log.js';
+import { BrokerError } from '../../core/errors.js';
+import type { BusStream } from '../contract.js';
+import { NotHere } from '../partitions/partition.js';
+import type { LinkLimits } from './limits.js';
+import { readError, writeError } from './values.js';
+import { Wire } from './wire.js';
+
+/** A frame is its kind (u8), the number of its session (varint), and what the kind says. */
+const Frame = {
+  /** The service's name, then the first message. */
+  open: 1,
+  message: 2,
+  close: 3,
+  /** An error; it closes, too. */
+  fail: 4,
+  /** The serving node ends the link, and has not looked at the sessions behind this one. */
+  farewell: 5,
+} as const;
+
+export interface SessionListener {
+  message(r: ByteReader): void;
+  /** The other side closed it (no error), or failed it, or the link is gone. Not called after this side has closed it. */
+  closed(error: BrokerError | undefined): void;
+  /** This node is about to end the link and reads no more: what is written now still goes. */
+  leaving?(): void;
+}
+
+/** Begins a session that another node opened with the message in `r`. What it throws fails the session. */
+export type SessionHandler = (session: Session, r: ByteReader) => SessionListener;
+
+/** Messages both ways between a caller and a service, in the order of all that goes over their link. */
+export class Session {
+  readonly #link: Link;
+  readonly #id: number;
+
+  constructor(link: Link, id: number) {
+    this.#link = link;
+    this.#id = id;
+  }
+
+  /** Where a message is written to; it counts with `end`, and nothing else may be written on the link in between. */
+  begin(): ByteWriter {
+    return this.#link.begin(Frame.message, this.#id);
+  }
+
+  /** Throws `limit`. */
+  end(): void {
+    this.#link.wire.end();
+  }
+
+  /** See `LinkLimits.congestedBytes`. */
+  get isCongested(): boolean {
+    return this.#link.wire.waitingBytes >= this.#link.limits.congestedBytes;
+  }
+
+  /** See `LinkLimits.waitingBytesMax`. */
+  get isFull(): boolean {
+    return this.#link.wire.waitingBytes >= this.#link.limits.waitingBytesMax;
+  }
+
+  /** Calls once, when it is not congested any more. */
+  whenRoom(run: () => void): void {
+    this.#link.wire.whenRoom(run);
+  }
+
+  close(error?: BrokerError): void {
+    this.#link.closeSession(this.#id, error);
+  }
+}
+
+export interface LinkParts {
+  readonly limits: LinkLimits;
+  readonly log: Log;
+  /** Absent at the end that opened the link: sessions begin there only. */
+  readonly handlerOf?: (service: string) => SessionHandler | undefined;
+  /** Called before its sessions hear of its end. */
+  readonly gone: () => void;
+}
+
+/** One end of the stream on which one node calls another. */
+export class Link {
+  readonly wire: Wire;
+  readonly limits: LinkLimits;
+  readonly #p: LinkParts;
+  readonly #sessions = new Map<number, SessionListener>();
+  #lastSession = 0;
+  /** The last session that the other node may have seen. */
+  #seenUpTo = 0;
+  #isLeaving = false;
+
+  constructor(parts: LinkParts) {
+    this.#p = parts;
+    this.limits = parts.limits;
+    this.wire = new Wire({ frame: (r) => this.#frame(r), over: (cause) => this.#over(cause) }, parts.limits);
+  }
+
+  /** Resolves at the link's end. */
+  run(stream: BusStream): Promise<void> {
+    this.#seenUpTo = Infinity;
+    return this.wire.run(stream);
+  }
+
+  /** Throws `limit`, `unavailable`. */
+  open(service: string, write: (w: ByteWriter) => void, listener: SessionListener): Session {
+    if (this.#sessions.size >= this.limits.sessionsMax)
+      throw new BrokerError('unavailable', 'too many calls wait for another node');
+    const id = ++this.#lastSession;
+    const w = this.begin(Frame.open, id);
+    w.text(service);
+    write(w);
+    this.wire.end();
+    this.#sessions.set(id, listener);
+    return new Session(this, id);
+  }
+
+  begin(kind: number, id: number): ByteWriter {
+    const w = this.wire.begin();
+    w.u8(kind);
+    w.varint(id);
+    return w;
+  }
+
+  closeSession(id: number, error: BrokerError | undefined): void {
+    if (this.#sessions.delete(id)) this.#writeClose(id, error);
+  }
+
+  /** Resolves when all is written and the link is ended. */
+  async leave(): Promise<void> {
+    if (this.#p.handlerOf !== undefined) {
+      this.#isLeaving = true;
+      for (const listener of [...this.#sessions.values()]) listener.leaving?.();
+      this.begin(Frame.farewell, this.#lastSession);
+      this.wire.end();
+    }
+    await this.wire.emptied();
+    this.wire.finish();
+  }
+
+  #writeClose(id: number, error: BrokerError | undefined): void {
+    const w = this.begin(error === undefined ? Frame.close : Frame.fail, id);
+    if (error !== undefined) writeError(w, error);
+    this.wire.end();
+  }
+
+  #frame(r: ByteReader): void {
+    if (this.#isLeaving) return;
+    const kind = r.u8();
+    const id = r.varint();
+    if (kind === Frame.message) this.#sessions.get(id)?.message(r);
+    else if (kind === Frame.open) this.#accept(id, r);
+    else if (kind === Frame.farewell) this.#seenUpTo = id;
+    else if (kind === Frame.close || kind === Frame.fail) {
+      const error = kind === Frame.fail ? readError(r) : undefined;
+      const listener = this.#sessions.get(id);
+      this.#sessions.delete(id);
+      listener?.closed(error);
+    } else throw new RangeError(`a frame of kind ${kind}`);
+  }
+
+  #accept(id: number, r: ByteReader): void {
+    this.#lastSession = id;
+    const service = r.text();
+    try {
+      const handler = this.#p.handlerOf?.(service);
+      if (handler === undefined) throw new NotHere(`nobody serves ${service}`);
+      this.#sessions.set(id, handler(new Session(this, id), r));
+    } catch (caught) {
+      this.#writeClose(id, forCaller(caught, this.#p.log));
+    }
+  }
+
+  #over(cause: unknown): void {
+    if (cause instanceof BrokerError) this.#p.log.debug('a link broke', { reason: cause.message });
+    else if (cause !== undefined) this.#p.log.error('a link failed', { error: textOf(cause) });
+    this.#p.gone();
+    const broken = new BrokerError('unavailable', 'the link to another node broke', { cause });
+    const unseen = new NotHere('the other node cannot be reached');
+    const sessions = [...this.#sessions];
+    this.#sessions.clear();
+    for (const [id, listener] of sessions) listener.closed(id > this.#seenUpTo ? unseen : broken);
+  }
+}
+
+/** What a caller is told of a failure. The cause of an unexpected one stays on this node, so it is logged here. */
+export function forCaller(caught: unknown, log: Log): BrokerError {
+  const error = BrokerError.from(caught);
+  if (error.kind === 'internal')
+    log.error('a call of another node failed', { error: textOf(error.cause ?? error) });
+  return error;
+}
+
+function textOf(caught: unknown): string {
+  return caught instanceof Error ? (caught.stack ?? caught.message) : String(caught);
+}

@@ -1,0 +1,38 @@
+import type { Log } from '../../base/log.js';
+import { NotHere, type Partition } from '../partitions/partition.js';
+import type { Links } from './links.js';
+import { PARTITION_SERVICE } from './protocol.js';
+import { ServedPartition } from './served-partition.js';
+
+/** Lets other nodes attach to the partitions that this one serves. Returns how to stop, which ends their attachments. */
+export function servePartitions(parts: {
+  links: Links;
+  partitionOf: (partition: number) => Partition | undefined;
+  log: Log;
+}): () => void {
+  const { links, log } = parts;
+  const attached = new Map<Partition, Set<ServedPartition>>();
+  /** One wait for each partition: those of attachments that come and go would pile up on its promise. */
+  const watch = (partition: Partition): Set<ServedPartition> => {
+    const sessions = new Set<ServedPartition>();
+    attached.set(partition, sessions);
+    void partition.ended.then(() => {
+      attached.delete(partition);
+      for (const served of sessions) served.partitionEnded();
+    });
+    return sessions;
+  };
+  const unserve = links.serveSessions(PARTITION_SERVICE, (session, r) => {
+    const partition = parts.partitionOf(r.varint());
+    if (partition === undefined) throw new NotHere();
+    const sessions = attached.get(partition) ?? watch(partition);
+    const gone = (): void => void sessions.delete(served);
+    const served = new ServedPartition({ partition, session, clock: links.clock, log, gone });
+    sessions.add(served);
+    return served;
+  });
+  return () => {
+    unserve();
+    for (const sessions of attached.values()) for (const served of sessions) served.leaving();
+  };
+}

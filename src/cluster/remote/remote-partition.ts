@@ -1,0 +1,131 @@
+import type { ByteReader, ByteWriter } from '../../base/bytes.js';
+import type { ChannelName } from '../../core/channel-name.js';
+import { BrokerError } from '../../core/errors.js';
+import type {
+  AppendResult,
+  LogEvent,
+  LogReadRequest,
+  LogSubscription,
+  SubscribeRequest,
+} from '../../core/log/types.js';
+import type { OutgoingMessage } from '../../core/message.js';
+import type {
+  Consumer,
+  ConsumeRequest,
+  Delivery,
+  PeekedMessage,
+  PurgeResult,
+  PurgeScope,
+  ReceiveRequest,
+  SendOptions,
+  SendOutcome,
+  SettleRequest,
+  SettleResult,
+} from '../../core/queue/types.js';
+import { NotHere, type ChannelStats, type Partition } from '../partitions/partition.js';
+import { readAppended, readEvents, readOutcomes, readPeeked, readSettled } from './answer-codec.js';
+import { Attachment, type AnswerReader, type AttachParts } from './attachment.js';
+import { PARTITION_LIMITS } from './limits.js';
+import { writeMessages } from './outgoing-codec.js';
+import { Ask } from './protocol.js';
+import { receive, RemoteConsumer, RemoteSubscription } from './remote-readers.js';
+import { writeSendOptions, writeSettle } from './request-codec.js';
+import { readValue, writeValue, type NamesOut } from './values.js';
+
+/** The partition as `member` serves it now, until that ends or the link breaks. Rejects with NotHere. */
+export async function attachPartition(parts: AttachParts): Promise<Partition> {
+  let attachment: Attachment;
+  try {
+    attachment = new Attachment(parts);
+  } catch (caught) {
+    throw new NotHere(BrokerError.from(caught).message);
+  }
+  await attachment.attached.promise;
+  return new RemotePartition(attachment);
+}
+
+const NO_OPTIONS: SendOptions = {};
+
+class RemotePartition implements Partition {
+  readonly ended: Promise<void>;
+  readonly #attachment: Attachment;
+
+  constructor(attachment: Attachment) {
+    this.#attachment = attachment;
+    this.ended = attachment.ended.promise;
+  }
+
+  send(messages: readonly OutgoingMessage[], options = NO_OPTIONS): Promise<readonly SendOutcome[]> {
+    const write = (w: ByteWriter, names: NamesOut): void => {
+      writeMessages(w, names, messages);
+      writeSendOptions(w, names, options);
+    };
+    return this.#store(Ask.send, write, readOutcomes);
+  }
+
+  receive(request: ReceiveRequest): Promise<readonly Delivery[]> {
+    return receive(this.#attachment, request);
+  }
+
+  consume(request: ConsumeRequest): Consumer {
+    return new RemoteConsumer(this.#attachment, request);
+  }
+
+  settle(request: SettleRequest): Promise<SettleResult> {
+    return this.#attachment.call(Ask.settle, (w, names) => writeSettle(w, names, request), readSettled);
+  }
+
+  peek(channel: ChannelName, max: number): Promise<readonly PeekedMessage[]> {
+    return this.#ask(Ask.peek, [channel, max], readPeeked);
+  }
+
+  purge(channel: ChannelName, { ready, delayed, inFlight }: PurgeScope): Promise<PurgeResult> {
+    return this.#ask(Ask.purge, [channel, { ready, delayed, inFlight }], (r) => readValue(r) as PurgeResult);
+  }
+
+  append(
+    events: readonly OutgoingMessage[],
+    options?: { readonly createMissing?: boolean },
+  ): Promise<readonly AppendResult[]> {
+    const write = (w: ByteWriter, names: NamesOut): void => {
+      writeMessages(w, names, events);
+      w.u8(options?.createMissing === true ? 1 : 0);
+    };
+    return this.#store(Ask.append, write, readAppended);
+  }
+
+  subscribe(request: SubscribeRequest): LogSubscription {
+    return new RemoteSubscription(this.#attachment, request);
+  }
+
+  readLog({ channel, fromSequence, max, maxBytes }: LogReadRequest): Promise<readonly LogEvent[]> {
+    const bounded = Math.min(maxBytes ?? Infinity, PARTITION_LIMITS.answerBytesMax);
+    return this.#ask(Ask.readLog, { channel, fromSequence, max, maxBytes: bounded }, readEvents);
+  }
+
+  stats(channels: readonly ChannelName[]): Promise<ChannelStats> {
+    return this.#ask(Ask.stats, channels, (r: ByteReader) => readValue(r) as ChannelStats);
+  }
+
+  acceptLetters(letters: Uint8Array): Promise<void> {
+    return this.#store(
+      Ask.acceptLetters,
+      (w) => w.block(letters),
+      () => undefined,
+    );
+  }
+
+  #ask<T>(kind: number, request: unknown, read: AnswerReader<T>): Promise<T> {
+    return this.#attachment.call(kind, (w) => writeValue(w, request), read);
+  }
+
+  #store<T>(
+    kind: number,
+    write: (w: ByteWriter, names: NamesOut) => void,
+    read: AnswerReader<T>,
+  ): Promise<T> {
+    const attachment = this.#attachment;
+    if (attachment.isEnded || !attachment.out.session.isFull) return attachment.call(kind, write, read);
+    return Promise.reject(new BrokerError('unavailable', "the link to the channel's owner does not keep up"));
+  }
+}

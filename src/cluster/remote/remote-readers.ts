@@ -1,0 +1,164 @@
+import { deferred, type Deferred } from '../../base/deferred.js';
+import { BrokerError } from '../../core/errors.js';
+import type { LogEvent, LogSubscription, SubscribeRequest } from '../../core/log/types.js';
+import type { Consumer, ConsumeRequest, Delivery, ReceiveRequest } from '../../core/queue/types.js';
+import { NotHere } from '../partitions/partition.js';
+import { readDeliveries, readEvents, type RemoteDelivery } from './answer-codec.js';
+import type { Attachment, ConsumerEar } from './attachment.js';
+import { Ask } from './protocol.js';
+import { leaseMsOf, writeReceive } from './request-codec.js';
+import type { ConsumerTerms } from './served-consumer.js';
+import { writeNumber, writeValue } from './values.js';
+
+export function receive(attachment: Attachment, request: ReceiveRequest): Promise<readonly Delivery[]> {
+  const { signal, handOut } = request;
+  if (signal?.aborted === true && !attachment.isEnded) return Promise.resolve([]);
+  let isAnswered = false;
+  const answer = attachment.call<readonly Delivery[]>(
+    Ask.receive,
+    (w, names) => writeReceive(w, names, request),
+    (r) => {
+      isAnswered = true;
+      const deliveries = readDeliveries(r, attachment);
+      // What cannot be acknowledged any more comes again from the next owner.
+      if (signal?.aborted === true || (handOut.kind === 'auto' && attachment.isEnded)) {
+        attachment.giveBack(deliveries);
+        return [];
+      }
+      attachment.handOn(deliveries, handOut);
+      return deliveries;
+    },
+  );
+  if (signal === undefined || attachment.isEnded) return answer;
+  const id = attachment.lastId;
+  const done = deferred<readonly Delivery[]>();
+  // At once: whoever gives up is not to wait for an owner that hangs.
+  const giveUp = (): void => {
+    if (isAnswered) return;
+    attachment.tell(Ask.abort, id);
+    done.resolve([]);
+  };
+  signal.addEventListener('abort', giveUp, { once: true });
+  answer.then(
+    (deliveries) => {
+      signal.removeEventListener('abort', giveUp);
+      done.resolve(deliveries);
+    },
+    (caught: unknown) => {
+      signal.removeEventListener('abort', giveUp);
+      done.reject(BrokerError.from(caught));
+    },
+  );
+  return done.promise;
+}
+
+export class RemoteConsumer implements Consumer, ConsumerEar {
+  readonly #attachment: Attachment;
+  readonly #request: ConsumeRequest;
+  readonly #id: number;
+  #isActive: boolean;
+
+  constructor(attachment: Attachment, request: ConsumeRequest) {
+    this.#attachment = attachment;
+    this.#request = request;
+    this.#id = attachment.nextId();
+    this.#isActive = request.single !== true;
+    const terms: ConsumerTerms = {
+      channel: request.channel,
+      leaseMs: leaseMsOf(request.handOut),
+      credit: request.credit,
+      creditBytes: request.creditBytes ?? Infinity,
+      priority: request.priority ?? 0,
+      exclusive: request.exclusive === true,
+      single: request.single === true,
+      perSubChannelMax: request.perSubChannelMax ?? Infinity,
+    };
+    attachment.tell(Ask.consume, this.#id, (w) => writeValue(w, terms));
+    attachment.consumers.set(this.#id, this);
+    // The holder gets its handle first.
+    if (attachment.isEnded) queueMicrotask(() => this.cancelled(new NotHere()));
+  }
+
+  get active(): boolean {
+    return this.#isActive;
+  }
+
+  grant(messages: number, bytes = 0): void {
+    if (!this.#attachment.consumers.has(this.#id)) return;
+    this.#attachment.tell(Ask.grant, this.#id, (w) => {
+      writeNumber(w, messages);
+      writeNumber(w, bytes);
+    });
+  }
+
+  cancel(): void {
+    if (this.#leave()) this.#attachment.tell(Ask.cancel, this.#id);
+  }
+
+  deliver(deliveries: RemoteDelivery[]): void {
+    this.#attachment.handOn(deliveries, this.#request.handOut);
+    this.#attachment.guarded(() => this.#request.onDeliveries(deliveries));
+  }
+
+  activate(active: boolean): void {
+    this.#isActive = active;
+  }
+
+  cancelled(reason: BrokerError): void {
+    if (this.#leave()) this.#attachment.guarded(() => this.#request.onCancel(reason));
+  }
+
+  /** False when it had left already. */
+  #leave(): boolean {
+    if (this.#request.single === true) this.#isActive = false;
+    return this.#attachment.consumers.delete(this.#id);
+  }
+}
+
+export class RemoteSubscription implements LogSubscription {
+  readonly #attachment: Attachment;
+  readonly #id: number;
+  #reader: Deferred<readonly LogEvent[]> | undefined;
+  #isClosed = false;
+
+  constructor(attachment: Attachment, request: SubscribeRequest) {
+    this.#attachment = attachment;
+    this.#id = attachment.nextId();
+    const { channel, start, durable, createMissing } = request;
+    attachment.tell(Ask.subscribe, this.#id, (w) =>
+      writeValue(w, { channel, start, durable, createMissing }),
+    );
+  }
+
+  async next(max: number): Promise<readonly LogEvent[]> {
+    if (this.#isClosed) return [];
+    if (this.#reader !== undefined)
+      throw new BrokerError('precondition', 'a subscription is read by one reader at a time');
+    const reader = (this.#reader = deferred());
+    const answer = this.#attachment.call(
+      Ask.next,
+      (w) => {
+        w.varint(this.#id);
+        writeNumber(w, max);
+      },
+      readEvents,
+    );
+    answer.then(reader.resolve, reader.reject);
+    try {
+      return await reader.promise;
+    } finally {
+      this.#reader = undefined;
+    }
+  }
+
+  advance(sequence: number): void {
+    this.#attachment.tell(Ask.advance, this.#id, (w) => writeNumber(w, sequence));
+  }
+
+  close(): void {
+    if (this.#isClosed) return;
+    this.#isClosed = true;
+    this.#attachment.tell(Ask.unsubscribe, this.#id);
+    this.#reader?.resolve([]);
+  }
+}

@@ -1,0 +1,124 @@
+import type { ByteReader, ByteWriter } from '../../base/bytes.js';
+import type { ChannelName } from '../../core/channel-name.js';
+import type {
+  HandOut,
+  LeaseToken,
+  ReceiveRequest,
+  SendOptions,
+  Settlement,
+  SettleRequest,
+} from '../../core/queue/types.js';
+import { PARTITION_LIMITS } from './limits.js';
+import { readMessages, writeMessages } from './outgoing-codec.js';
+import type { NamesIn, NamesOut } from './values.js';
+import { readNumber, readOptionalNumber, readValue, writeNumber, writeValue } from './values.js';
+
+type Mutable<T> = { -readonly [K in keyof T]: T[K] };
+
+function writeTokens(w: ByteWriter, names: NamesOut, tokens: readonly LeaseToken[]): void {
+  w.varint(tokens.length);
+  for (const { channel, sequence, attempt } of tokens) {
+    names.write(w, channel);
+    writeNumber(w, sequence);
+    writeNumber(w, attempt);
+  }
+}
+
+function readTokens(r: ByteReader, names: NamesIn): LeaseToken[] {
+  const tokens: LeaseToken[] = [];
+  for (let left = r.varint(); left > 0; left--)
+    tokens.push({ channel: names.read(r) as ChannelName, sequence: readNumber(r), attempt: readNumber(r) });
+  return tokens;
+}
+
+const CREATE_MISSING = 1;
+const ALL_OR_NOTHING = 2;
+const TOGETHER = 4;
+const ACKS = 8;
+const APPEND = 16;
+
+/** Without `early`: what was seen on another node cannot be taken back by a crash of this one alone. */
+export function writeSendOptions(w: ByteWriter, names: NamesOut, options: SendOptions): void {
+  const { acks, append } = options;
+  w.u8(
+    (options.createMissing === true ? CREATE_MISSING : 0) |
+      (options.allOrNothing === true ? ALL_OR_NOTHING : 0) |
+      (options.together === true ? TOGETHER : 0) |
+      (acks === undefined ? 0 : ACKS) |
+      (append === undefined ? 0 : APPEND),
+  );
+  if (acks !== undefined) writeTokens(w, names, acks);
+  if (append !== undefined) writeMessages(w, names, append);
+}
+
+export function readSendOptions(r: ByteReader, names: NamesIn): SendOptions {
+  const flags = r.u8();
+  const options: Mutable<SendOptions> = {};
+  if ((flags & CREATE_MISSING) !== 0) options.createMissing = true;
+  if ((flags & ALL_OR_NOTHING) !== 0) options.allOrNothing = true;
+  if ((flags & TOGETHER) !== 0) options.together = true;
+  if ((flags & ACKS) !== 0) options.acks = readTokens(r, names);
+  if ((flags & APPEND) !== 0) options.append = readMessages(r, names);
+  return options;
+}
+
+/**
+ * Nothing is removed as it leaves the owner: it might meet a cancel, or a link that breaks. What is to be handed out `auto` is leased
+ * without an end, and acknowledged by the node that hands it on.
+ */
+export function leaseMsOf(handOut: HandOut): number {
+  return handOut.kind === 'auto' ? 0 : handOut.leaseMs;
+}
+
+export function writeReceive(w: ByteWriter, names: NamesOut, request: ReceiveRequest): void {
+  names.write(w, request.channel);
+  writeNumber(w, request.max);
+  writeNumber(w, Math.min(request.maxBytes ?? Infinity, PARTITION_LIMITS.answerBytesMax));
+  writeNumber(w, request.waitMs);
+  writeNumber(w, leaseMsOf(request.handOut));
+  w.u8(request.createMissing === true ? 1 : 0);
+  writeNumber(w, request.perSubChannelMax);
+  writeNumber(w, request.inFlightMax);
+}
+
+export function readReceive(r: ByteReader, names: NamesIn): Mutable<ReceiveRequest> {
+  const request: Mutable<ReceiveRequest> = {
+    channel: names.read(r) as ChannelName,
+    max: readNumber(r),
+    maxBytes: readNumber(r),
+    waitMs: readNumber(r),
+    handOut: { kind: 'lease', leaseMs: readNumber(r) },
+    createMissing: r.u8() === 1,
+    signal: undefined,
+  };
+  const perSubChannelMax = readOptionalNumber(r);
+  const inFlightMax = readOptionalNumber(r);
+  if (perSubChannelMax !== undefined) request.perSubChannelMax = perSubChannelMax;
+  if (inFlightMax !== undefined) request.inFlightMax = inFlightMax;
+  return request;
+}
+
+export const ACK: Settlement = { kind: 'ack' };
+/** For what never reached a holder. */
+export const UNSEEN: Settlement = { kind: 'nack', to: 'origin', uncounted: true };
+
+const DURABLE = 1;
+const LATE = 2;
+const NO_ACK = 4;
+
+export function writeSettle(w: ByteWriter, names: NamesOut, request: SettleRequest): void {
+  const isAck = request.settlement.kind === 'ack';
+  w.u8((request.durable === true ? DURABLE : 0) | (request.late === true ? LATE : 0) | (isAck ? 0 : NO_ACK));
+  if (!isAck) writeValue(w, request.settlement);
+  writeTokens(w, names, request.tokens);
+}
+
+export function readSettle(r: ByteReader, names: NamesIn): SettleRequest {
+  const flags = r.u8();
+  return {
+    settlement: (flags & NO_ACK) === 0 ? ACK : (readValue(r) as Settlement),
+    tokens: readTokens(r, names),
+    durable: (flags & DURABLE) !== 0,
+    late: (flags & LATE) !== 0,
+  };
+}

@@ -1,0 +1,169 @@
+import type { Clock, Timer } from '../../base/clock.js';
+import type { Log } from '../../base/log.js';
+import type { ChannelName } from '../../core/channel-name.js';
+import type { BrokerError } from '../../core/errors.js';
+import type { Consumer, Delivery, LeaseToken } from '../../core/queue/types.js';
+import type { Partition } from '../partitions/partition.js';
+import { viewOf, writeDeliveries } from './answer-codec.js';
+import type { EndlessLeases } from './endless-leases.js';
+import { PARTITION_LIMITS } from './limits.js';
+import { forCaller } from './link.js';
+import { Tell, type Outlet } from './protocol.js';
+import { writeError } from './values.js';
+
+/** A `ConsumeRequest` as it goes to the owner. */
+export interface ConsumerTerms {
+  readonly channel: ChannelName;
+  readonly leaseMs: number;
+  readonly credit: number;
+  readonly creditBytes: number;
+  readonly priority: number;
+  readonly exclusive: boolean;
+  readonly single: boolean;
+  readonly perSubChannelMax: number;
+}
+
+export interface ConsumerHost {
+  readonly partition: Partition;
+  readonly out: Outlet;
+  readonly leases: EndlessLeases;
+  readonly consumers: Map<number, ServedConsumer>;
+  readonly clock: Clock;
+  readonly log: Log;
+  /** For deliveries that do not leave this node after all. */
+  giveBack(tokens: readonly LeaseToken[]): void;
+}
+
+/** A holder's credit, of which the core has a window at a time. */
+class Credit {
+  readonly #window: number;
+  #kept: number;
+  #passed = 0;
+
+  constructor(credit: number, window: number) {
+    this.#kept = credit;
+    this.#window = window;
+  }
+
+  add(more: number): void {
+    this.#kept += more;
+  }
+
+  spend(used: number): void {
+    this.#passed -= used;
+  }
+
+  /** What the core is to get now. */
+  pass(): number {
+    const more = Math.min(this.#kept, this.#window - this.#passed);
+    this.#kept -= more;
+    this.#passed += more;
+    return more;
+  }
+}
+
+/** Stands in for a consumer on another node. While the link is congested it passes no credit on, so messages stay in their queue. */
+export class ServedConsumer {
+  readonly #host: ConsumerHost;
+  readonly #id: number;
+  readonly #messages: Credit;
+  readonly #bytes: Credit;
+  #consumer: Consumer | undefined;
+  #isActive: boolean;
+  #look: Timer | undefined;
+  #waitsForRoom = false;
+  #isCancelled = false;
+
+  constructor(host: ConsumerHost, id: number, terms: ConsumerTerms) {
+    this.#host = host;
+    this.#id = id;
+    this.#messages = new Credit(terms.credit, PARTITION_LIMITS.windowMessages);
+    this.#bytes = new Credit(terms.creditBytes, PARTITION_LIMITS.windowBytes);
+    this.#isActive = !terms.single;
+    host.consumers.set(id, this);
+    const { leaseMs, ...rest } = terms;
+    const hasRoom = !host.out.session.isCongested;
+    try {
+      this.#consumer = host.partition.consume({
+        ...rest,
+        handOut: { kind: 'lease', leaseMs },
+        credit: hasRoom ? this.#messages.pass() : 0,
+        creditBytes: hasRoom ? this.#bytes.pass() : 0,
+        onDeliveries: (deliveries) => this.#deliver(deliveries),
+        onCancel: (reason) => this.#refuse(reason),
+      });
+    } catch (caught) {
+      this.#refuse(forCaller(caught, host.log));
+    }
+    this.#passCredit();
+    if (terms.single) this.#watchActive();
+  }
+
+  grant(messages: number, bytes: number): void {
+    this.#messages.add(messages);
+    this.#bytes.add(bytes);
+    this.#passCredit();
+  }
+
+  cancel(): void {
+    this.#isCancelled = true;
+    this.#host.consumers.delete(this.#id);
+    this.#look?.cancel();
+    this.#consumer?.cancel();
+  }
+
+  #refuse(reason: BrokerError): void {
+    if (this.#isCancelled) return;
+    this.cancel();
+    writeError(this.#host.out.begin(Tell.cancelled, this.#id), reason);
+    this.#host.out.end();
+  }
+
+  #deliver(deliveries: readonly Delivery[]): void {
+    const host = this.#host;
+    if (this.#isCancelled) return host.giveBack(deliveries);
+    this.#tellActive();
+    let bytes = 0;
+    try {
+      for (const { message } of deliveries) bytes += viewOf(message).bodyBytes;
+      writeDeliveries(host.out.begin(Tell.deliveries, this.#id), deliveries, host.out.names);
+      host.out.end();
+    } catch (caught) {
+      this.#refuse(forCaller(caught, host.log));
+      return host.giveBack(deliveries);
+    }
+    host.leases.handedOut(deliveries);
+    this.#messages.spend(deliveries.length);
+    this.#bytes.spend(bytes);
+    this.#passCredit();
+  }
+
+  #passCredit(): void {
+    if (this.#isCancelled || this.#waitsForRoom || this.#consumer === undefined) return;
+    const { session } = this.#host.out;
+    if (session.isCongested) {
+      this.#waitsForRoom = true;
+      session.whenRoom(() => {
+        this.#waitsForRoom = false;
+        this.#passCredit();
+      });
+      return;
+    }
+    const messages = this.#messages.pass();
+    const bytes = this.#bytes.pass();
+    if (messages !== 0 || bytes !== 0) this.#consumer.grant(messages, bytes);
+  }
+
+  #watchActive(): void {
+    if (this.#isCancelled) return;
+    this.#tellActive();
+    this.#look = this.#host.clock.after(PARTITION_LIMITS.activeLookMs, () => this.#watchActive());
+  }
+
+  #tellActive(): void {
+    if (this.#consumer === undefined || this.#consumer.active === this.#isActive) return;
+    this.#isActive = !this.#isActive;
+    this.#host.out.begin(Tell.active, this.#id).u8(this.#isActive ? 1 : 0);
+    this.#host.out.end();
+  }
+}

@@ -1,0 +1,262 @@
+import type { ByteReader, ByteWriter } from '../../base/bytes.js';
+import type { Clock } from '../../base/clock.js';
+import type { Log } from '../../base/log.js';
+import { nextTurn } from '../../base/turn.js';
+import type { ChannelName } from '../../core/channel-name.js';
+import { BrokerError } from '../../core/errors.js';
+import type { LogEvent, LogReadRequest, LogSubscription, SubscribeRequest } from '../../core/log/types.js';
+import type { Delivery, LeaseToken, PurgeScope, SendOutcome } from '../../core/queue/types.js';
+import { NotHere, type Partition } from '../partitions/partition.js';
+import * as answers from './answer-codec.js';
+import { EndlessLeases } from './endless-leases.js';
+import { forCaller, type Session, type SessionListener } from './link.js';
+import { readMessages } from './outgoing-codec.js';
+import { Ask, Outlet, Tell, UNANSWERED } from './protocol.js';
+import { readReceive, readSendOptions, readSettle, UNSEEN } from './request-codec.js';
+import { ServedConsumer, type ConsumerHost, type ConsumerTerms } from './served-consumer.js';
+import { NamesIn, readNumber, readValue, writeError, writeValue, type NamesOut } from './values.js';
+
+type AnswerWriter<T> = (w: ByteWriter, value: T, names: NamesOut) => void;
+
+interface Parts {
+  readonly partition: Partition;
+  readonly session: Session;
+  readonly clock: Clock;
+  readonly log: Log;
+  /** Called when it makes no more calls. */
+  readonly gone: () => void;
+}
+
+/** The owner's side of one attachment: makes the calls as they come, and keeps what has to be undone when the caller is gone. */
+export class ServedPartition implements SessionListener, ConsumerHost {
+  readonly partition: Partition;
+  readonly out: Outlet;
+  readonly leases: EndlessLeases;
+  readonly consumers = new Map<number, ServedConsumer>();
+  readonly clock: Clock;
+  readonly log: Log;
+  readonly #gone: () => void;
+  readonly #names = new NamesIn();
+  readonly #waits = new Map<number, AbortController>();
+  /** Or why there is none. */
+  readonly #subscriptions = new Map<number, LogSubscription | BrokerError>();
+  #lastCall = UNANSWERED;
+  /** Calls that have not come to their end. */
+  #running = 0;
+  /** `ended`: the partition has. `left`: it goes on without this attachment. */
+  #state: 'serving' | 'ended' | 'left' = 'serving';
+  #hasToldEnd = false;
+
+  constructor(parts: Parts) {
+    this.partition = parts.partition;
+    this.clock = parts.clock;
+    this.log = parts.log;
+    this.#gone = parts.gone;
+    this.out = new Outlet(parts.session);
+    this.leases = new EndlessLeases(parts.partition, parts.log);
+    this.out.say(Tell.attached, 0);
+  }
+
+  message(r: ByteReader): void {
+    if (this.#state !== 'serving') return;
+    const kind = r.u8();
+    const id = r.varint();
+    if (kind >= Ask.consume) return this.#hear(kind, id, r);
+    if (id !== UNANSWERED) this.#lastCall = id;
+    try {
+      this.#call(kind, id, r);
+    } catch (caught) {
+      // What was not read to its end may have held names: nothing behind it can be trusted.
+      if (!r.done) throw caught;
+      this.#answer(id, Promise.reject(BrokerError.from(caught)), writeValue);
+    }
+  }
+
+  closed(): void {
+    this.#hasToldEnd = true;
+    this.#stop('left');
+  }
+
+  leaving(): void {
+    this.#stop('left');
+    this.#tellEnd();
+  }
+
+  partitionEnded(): void {
+    this.#stop('ended');
+    // Behind the partition's own refusals, which are some promises away: the caller makes all of them again, in their order.
+    void nextTurn().then(() => this.#tellEnd());
+  }
+
+  giveBack(tokens: readonly LeaseToken[]): void {
+    if (tokens.length === 0) return;
+    // Not from within the broker's turn.
+    const settled = Promise.resolve().then(() => this.partition.settle({ tokens, settlement: UNSEEN }));
+    this.#answer(UNANSWERED, settled, answers.writeSettled);
+  }
+
+  #call(kind: number, id: number, r: ByteReader): void {
+    const { partition } = this;
+    switch (kind) {
+      case Ask.send:
+        return this.#answer(id, this.#send(r), answers.writeOutcomes);
+      case Ask.receive:
+        return this.#receive(id, r);
+      case Ask.settle:
+        return this.#answer(id, this.leases.settle(readSettle(r, this.#names)), answers.writeSettled);
+      case Ask.peek: {
+        const [channel, max] = readValue(r) as [ChannelName, number];
+        return this.#answer(id, partition.peek(channel, max), answers.writePeeked);
+      }
+      case Ask.purge: {
+        const [channel, scope] = readValue(r) as [ChannelName, PurgeScope];
+        return this.#answer(id, partition.purge(channel, scope), writeValue);
+      }
+      case Ask.append: {
+        const appended = partition.append(readMessages(r, this.#names), { createMissing: r.u8() === 1 });
+        return this.#answer(id, appended, answers.writeAppended);
+      }
+      case Ask.readLog:
+        return this.#answer(id, partition.readLog(readValue(r) as LogReadRequest), answers.writeEvents);
+      case Ask.stats:
+        return this.#answer(id, partition.stats(readValue(r) as ChannelName[]), writeValue);
+      case Ask.acceptLetters:
+        return this.#answer(id, partition.acceptLetters(r.block()), () => undefined);
+      case Ask.next:
+        return this.#answer(id, this.#next(r.varint(), readNumber(r)), answers.writeEvents);
+      default:
+        throw new RangeError(`a call of kind ${kind}`);
+    }
+  }
+
+  #hear(kind: number, id: number, r: ByteReader): void {
+    switch (kind) {
+      case Ask.consume:
+        return void new ServedConsumer(this, id, readValue(r) as ConsumerTerms);
+      case Ask.grant:
+        return this.consumers.get(id)?.grant(readNumber(r), readNumber(r));
+      case Ask.cancel:
+        return this.consumers.get(id)?.cancel();
+      case Ask.abort:
+        return this.#waits.get(id)?.abort();
+      case Ask.subscribe:
+        return this.#subscribe(id, readValue(r) as SubscribeRequest);
+      case Ask.advance:
+        return this.#subscription(id)?.advance(readNumber(r));
+      case Ask.unsubscribe:
+        this.#subscription(id)?.close();
+        return void this.#subscriptions.delete(id);
+      default:
+        throw new RangeError(`a message of kind ${kind}`);
+    }
+  }
+
+  #send(r: ByteReader): Promise<readonly SendOutcome[]> {
+    const messages = readMessages(r, this.#names);
+    const options = readSendOptions(r, this.#names);
+    const sent = this.partition.send(messages, options);
+    const { acks } = options;
+    if (acks === undefined) return sent;
+    return sent.then((outcomes) => {
+      // In doubt they are remembered: to give back what is gone does nothing.
+      if (outcomes.every(({ ok }) => ok)) this.leases.forget(acks);
+      return outcomes;
+    });
+  }
+
+  #receive(id: number, r: ByteReader): void {
+    const request = readReceive(r, this.#names);
+    if (request.waitMs > 0) {
+      const wait = new AbortController();
+      request.signal = wait.signal;
+      this.#waits.set(id, wait);
+    }
+    this.#answer(id, this.partition.receive(request), this.#writeReceived);
+  }
+
+  readonly #writeReceived = (w: ByteWriter, deliveries: readonly Delivery[], names: NamesOut): void => {
+    if (this.#state === 'left') {
+      this.giveBack(deliveries);
+      return answers.writeDeliveries(w, [], names);
+    }
+    this.leases.handedOut(deliveries);
+    answers.writeDeliveries(w, deliveries, names);
+  };
+
+  #subscribe(id: number, request: SubscribeRequest): void {
+    try {
+      this.#subscriptions.set(id, this.partition.subscribe(request));
+    } catch (caught) {
+      this.#subscriptions.set(id, BrokerError.from(caught));
+    }
+  }
+
+  #subscription(id: number): LogSubscription | undefined {
+    const subscription = this.#subscriptions.get(id);
+    return subscription instanceof BrokerError ? undefined : subscription;
+  }
+
+  async #next(id: number, max: number): Promise<readonly LogEvent[]> {
+    const subscription = this.#subscriptions.get(id);
+    if (subscription instanceof BrokerError) throw subscription;
+    const events = (await subscription?.next(max)) ?? [];
+    // No events would tell its reader that it has closed it.
+    if (events.length === 0 && this.#state !== 'serving') throw new NotHere();
+    return events;
+  }
+
+  /** Written as soon as it is there: bodies may be views of memory that is used again. */
+  #answer<T>(id: number, answer: Promise<T>, write: AnswerWriter<T>): void {
+    this.#running++;
+    answer.then(
+      (value) => {
+        if (id === UNANSWERED) return this.#done(id);
+        try {
+          write(this.out.begin(Tell.answer, id), value, this.out.names);
+          this.out.end();
+        } catch (caught) {
+          return this.#fail(id, caught);
+        }
+        this.#done(id);
+      },
+      (caught: unknown) => this.#fail(id, caught),
+    );
+  }
+
+  #fail(id: number, caught: unknown): void {
+    const error = forCaller(caught, this.log);
+    if (id !== UNANSWERED) {
+      writeError(this.out.begin(Tell.failure, id), error);
+      this.out.end();
+    }
+    this.#done(id);
+  }
+
+  #done(id: number): void {
+    if (this.#waits.size > 0) this.#waits.delete(id);
+    this.#running--;
+    this.#returnLeases();
+  }
+
+  #stop(state: 'ended' | 'left'): void {
+    if (this.#state !== 'serving') return;
+    this.#state = state;
+    this.#gone();
+    for (const consumer of this.consumers.values()) consumer.cancel();
+    for (const wait of this.#waits.values()) wait.abort();
+    for (const id of this.#subscriptions.keys()) this.#subscription(id)?.close();
+    this.#subscriptions.clear();
+    this.#returnLeases();
+  }
+
+  /** When the last call is over, for a send may be acknowledging them. Those of a partition that ended are its next owner's to return. */
+  #returnLeases(): void {
+    if (this.#state === 'left' && this.#running === 0) void this.leases.giveBack();
+  }
+
+  #tellEnd(): void {
+    if (this.#hasToldEnd) return;
+    this.#hasToldEnd = true;
+    this.out.say(Tell.ended, this.#lastCall);
+  }
+}

@@ -1,0 +1,148 @@
+import type { ByteReader, ByteWriter } from '../../base/bytes.js';
+import { BrokerError, type ErrorKind } from '../../core/errors.js';
+import { NotHere } from '../partitions/partition.js';
+
+/** A number is a varint: one of these two, or a whole number plus `WHOLE`. */
+const ABSENT = 0;
+const DOUBLE = 1;
+const WHOLE = 2;
+const WHOLE_MAX = Number.MAX_SAFE_INTEGER - WHOLE;
+const DOUBLE_BYTES = 8;
+const double = Buffer.alloc(DOUBLE_BYTES);
+
+/** Any number exactly, or none; small whole ones in one byte. */
+export function writeNumber(w: ByteWriter, value: number | undefined): void {
+  if (value === undefined) w.u8(ABSENT);
+  else if (value > 0 ? value <= WHOLE_MAX && Number.isInteger(value) : Object.is(value, 0))
+    w.varint(value + WHOLE);
+  else {
+    w.u8(DOUBLE);
+    double.writeDoubleLE(value);
+    w.bytes(double);
+  }
+}
+
+export function readOptionalNumber(r: ByteReader): number | undefined {
+  const code = r.varint();
+  if (code >= WHOLE) return code - WHOLE;
+  if (code === ABSENT) return undefined;
+  double.set(r.bytes(DOUBLE_BYTES));
+  return double.readDoubleLE();
+}
+
+export function readNumber(r: ByteReader): number {
+  const value = readOptionalNumber(r);
+  if (value === undefined) throw new RangeError('a number is missing');
+  return value;
+}
+
+const Tag = { number: 0, false: 1, true: 2, text: 3, list: 4, record: 5, null: 6 } as const;
+
+/** Plain data of calls that are rare. Not JSON, which knows neither Infinity nor undefined. */
+export function writeValue(w: ByteWriter, value: unknown): void {
+  if (value === undefined || typeof value === 'number') {
+    w.u8(Tag.number);
+    writeNumber(w, value);
+  } else if (typeof value === 'boolean') w.u8(value ? Tag.true : Tag.false);
+  else if (value === null) w.u8(Tag.null);
+  else if (typeof value === 'string') {
+    w.u8(Tag.text);
+    w.text(value);
+  } else if (Array.isArray(value)) {
+    w.u8(Tag.list);
+    w.varint(value.length);
+    for (const item of value) writeValue(w, item);
+  } else if (typeof value === 'object') {
+    const entries = Object.entries(value);
+    w.u8(Tag.record);
+    w.varint(entries.length);
+    for (const [key, item] of entries) {
+      w.text(key);
+      writeValue(w, item);
+    }
+  } else throw new TypeError(`a ${typeof value} cannot go to another node`);
+}
+
+export function readValue(r: ByteReader): unknown {
+  const tag = r.u8();
+  switch (tag) {
+    case Tag.number:
+      return readOptionalNumber(r);
+    case Tag.false:
+    case Tag.true:
+      return tag === Tag.true;
+    case Tag.null:
+      return null;
+    case Tag.text:
+      return r.text();
+    case Tag.list:
+      return Array.from({ length: r.varint() }, () => readValue(r));
+    case Tag.record:
+      return Object.fromEntries(Array.from({ length: r.varint() }, () => [r.text(), readValue(r)]));
+    default:
+      throw new RangeError(`a value with tag ${tag}`);
+  }
+}
+
+export function writeError(w: ByteWriter, error: BrokerError): void {
+  w.text(error instanceof NotHere ? '' : error.kind);
+  w.text(error.message);
+}
+
+export function readError(r: ByteReader): BrokerError {
+  const kind = r.text();
+  return kind === '' ? new NotHere(r.text()) : new BrokerError(kind as ErrorKind, r.text());
+}
+
+/** Names that one direction of a session remembers; then it begins anew. */
+const NAMES_MAX = 4_096;
+const NAME_CHARS_MAX = 1_024;
+/** A name is a varint: one of these two in front of its text, or its place plus `KNOWN`. */
+const ONCE = 0;
+const NEW = 1;
+const KNOWN = 2;
+
+/** Writes a name in full the first time, and as a number from then on. All that it writes has to be read, in order, by one `NamesIn`. */
+export class NamesOut {
+  readonly #codes = new Map<string, number>();
+  #last: string | undefined;
+  #lastCode = 0;
+
+  write(w: ByteWriter, name: string): void {
+    const code = name === this.#last ? this.#lastCode : this.#codes.get(name);
+    if (code !== undefined) {
+      this.#last = name;
+      this.#lastCode = code;
+      w.varint(code);
+      return;
+    }
+    if (name.length > NAME_CHARS_MAX) w.u8(ONCE);
+    else {
+      if (this.#codes.size >= NAMES_MAX) this.forget();
+      w.u8(NEW);
+      w.varint(this.#codes.size);
+      this.#codes.set(name, this.#codes.size + KNOWN);
+    }
+    w.text(name);
+  }
+
+  /** For when something that was written will not be read. */
+  forget(): void {
+    this.#codes.clear();
+    this.#last = undefined;
+  }
+}
+
+export class NamesIn {
+  readonly #names: string[] = [];
+
+  read(r: ByteReader): string {
+    const code = r.varint();
+    if (code === ONCE) return r.text();
+    const place = code === NEW ? r.varint() : code - KNOWN;
+    if (code === NEW && place < NAMES_MAX) this.#names[place] = r.text();
+    const name = this.#names[place];
+    if (name === undefined) throw new RangeError(`no name at ${place}`);
+    return name;
+  }
+}
