@@ -1,0 +1,40 @@
+import { describe, expect, it } from 'vitest';
+import { ManualClock } from '../../../base/clock.js';
+import { silentLog } from '../../../base/log.js';
+import { BrokerError, type ErrorKind } from '../../../core/errors.js';
+import { NATIVE_LIMITS } from '../limits.js';
+import type { NativeService } from '../service.js';
+import { Sessions } from '../sessions.js';
+import { giveBack } from './give-back.js';
+
+/** How often a broker is asked that fails so many times. */
+async function attempts(placement: object | undefined, kind: ErrorKind, failures: number): Promise<number> {
+  const clock = new ManualClock();
+  const sessions = new Sessions();
+  let asked = 0;
+  const settle = async (): Promise<void> => {
+    if (++asked <= failures) throw new BrokerError(kind, 'no');
+  };
+  giveBack(
+    { ownBroker: { settle }, placement, clock, sessions, log: silentLog } as unknown as NativeService,
+    [],
+  );
+  for (let left = 2 * NATIVE_LIMITS.giveBackAttemptsMax; left > 0; left--) {
+    await new Promise(setImmediate);
+    clock.advance(NATIVE_LIMITS.giveBackAgainMs);
+  }
+  await sessions.idle();
+  return asked;
+}
+
+describe('what a closed stream held', () => {
+  it('is given back again while its owner is out of reach, but not for ever', async () => {
+    expect(await attempts({}, 'unavailable', 2)).toBe(3);
+    expect(await attempts({}, 'unavailable', Infinity)).toBe(NATIVE_LIMITS.giveBackAttemptsMax);
+  });
+
+  it('is given back once on one machine, and when it is refused for good', async () => {
+    expect(await attempts(undefined, 'unavailable', 2)).toBe(1);
+    expect(await attempts({}, 'draining', 2)).toBe(1);
+  });
+});
