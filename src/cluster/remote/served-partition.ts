@@ -198,8 +198,13 @@ export class ServedPartition implements SessionListener, ConsumerHost {
 
   async #next(id: number, max: number): Promise<readonly LogEvent[]> {
     const subscription = this.#subscriptions.get(id);
-    if (subscription instanceof BrokerError) throw subscription;
-    const events = (await subscription?.next(max)) ?? [];
+    if (subscription === undefined) throw new BrokerError('precondition', 'the subscription was refused');
+    if (subscription instanceof BrokerError) {
+      // Nobody closes what never began.
+      this.#subscriptions.delete(id);
+      throw subscription;
+    }
+    const events = await subscription.next(max);
     // No events would tell its reader that it has closed it.
     if (events.length === 0 && this.#state !== 'serving') throw new NotHere();
     return events;

@@ -1,0 +1,191 @@
+import fc from 'fast-check';
+import { describe, expect, it } from 'vitest';
+import { ByteReader, ByteWriter } from '../../base/bytes.js';
+import type { ChannelName } from '../../core/channel-name.js';
+import { MessageView } from '../../core/message-codec.js';
+import { sharesContent, type OutgoingMessage } from '../../core/message.js';
+import type { Delivery, SendOptions, SettleRequest } from '../../core/queue/types.js';
+import { readDeliveries, writeDeliveries } from './answer-codec.js';
+import { readMessages, writeMessages } from './outgoing-codec.js';
+import { readSendOptions, readSettle, writeSendOptions, writeSettle } from './request-codec.js';
+import { NamesIn, NamesOut, readOptionalNumber, readValue, writeNumber, writeValue } from './values.js';
+
+function trip<T>(
+  write: (w: ByteWriter, names: NamesOut) => void,
+  read: (r: ByteReader, names: NamesIn) => T,
+): T {
+  const w = new ByteWriter();
+  write(w, new NamesOut());
+  const r = new ByteReader(Uint8Array.from(w.buffer.subarray(0, w.length)));
+  const value = read(r, new NamesIn());
+  expect(r.done).toBe(true);
+  return value;
+}
+
+const tripOf = (messages: readonly OutgoingMessage[]): OutgoingMessage[] =>
+  trip((w, names) => writeMessages(w, names, messages), readMessages);
+
+const some = { requiredKeys: [], noNullPrototype: true };
+const plain = { noNullPrototype: true };
+const number = fc.oneof(
+  fc.nat(),
+  fc.maxSafeInteger(),
+  fc.double(),
+  fc.constantFrom(0, -0, Infinity, 2 ** 53),
+);
+const text = fc.string({ unit: 'binary' });
+const channel = fc.oneof(fc.constantFrom('a', 'b'), text).map((name) => name as ChannelName);
+const message = fc
+  .tuple(
+    fc.record({ channel, body: fc.uint8Array() }),
+    fc.record(
+      {
+        id: text,
+        clientId: text,
+        metadata: text,
+        tags: fc.array(fc.tuple(text, text)).map((pairs) => new Map(pairs)),
+        policy: fc.record(
+          { delayMs: number, expirationMs: number, maxReceiveCount: number, maxReceiveQueue: channel },
+          some,
+        ),
+        origin: fc.record({ protocol: text, bytes: fc.uint8Array() }, plain),
+        priority: number,
+        transient: fc.boolean(),
+        dedupId: text,
+      },
+      some,
+    ),
+  )
+  .map(([needed, rest]): OutgoingMessage => ({ ...needed, ...rest }));
+const tokens = fc.array(fc.record({ channel, sequence: number, attempt: number }, plain));
+
+describe('what goes over a link comes out the same', () => {
+  it('numbers and plain values', () => {
+    fc.assert(
+      fc.property(fc.option(number, { nil: undefined }), (value) => {
+        expect(trip((w) => writeNumber(w, value), readOptionalNumber)).toBe(value);
+      }),
+    );
+    fc.assert(
+      fc.property(fc.anything(), (value) => {
+        expect(trip((w) => writeValue(w, value), readValue)).toEqual(value);
+      }),
+    );
+    const odd = { none: undefined, all: [Infinity, -1.5] };
+    expect(trip((w) => writeValue(w, odd), readValue)).toStrictEqual(odd);
+  });
+
+  it('names, also more than are remembered, and long ones', () => {
+    const list = Array.from({ length: 30_000 }, (_, i) =>
+      i % 1000 === 0 ? 'x'.repeat(2000) : `n${(i >> 1) % 5000}`,
+    );
+    const read = trip(
+      (w, names) => list.forEach((name) => names.write(w, name)),
+      (r, names) => list.map(() => names.read(r)),
+    );
+    expect(read).toEqual(list);
+  });
+
+  it('messages', () => {
+    fc.assert(
+      fc.property(fc.array(message), (messages) => {
+        expect(tripOf(messages)).toEqual(messages);
+      }),
+    );
+  });
+
+  it('copies, whether their original is in the batch or not', () => {
+    const picks = fc.array(fc.record({ of: fc.nat(2), isCopy: fc.boolean(), channel }));
+    fc.assert(
+      fc.property(fc.tuple(message, message, message), picks, (originals, batch) => {
+        const messages = batch.map(({ of, isCopy, channel }) => {
+          const original = originals[of] as OutgoingMessage;
+          return isCopy ? { ...original, channel, copyOf: original } : original;
+        });
+        // The same object twice in a batch is two messages on the other side.
+        const once = [...new Set(messages)];
+        const sharing = (list: OutgoingMessage[]): boolean[] =>
+          list.map((m, i) => sharesContent(m, list[i - 1]));
+        const read = tripOf(once);
+        expect(read).toEqual(once);
+        for (const [i, shares] of sharing(once).entries()) expect(sharing(read)[i]).toBe(shares);
+      }),
+    );
+  });
+
+  it('a copy without its body, a message without its channel', () => {
+    const first = { channel: 'a-long-name'.repeat(10) as ChannelName, body: new Uint8Array(1000) };
+    const w = new ByteWriter();
+    writeMessages(w, new NamesOut(), [
+      first,
+      ...Array.from({ length: 50 }, () => ({ ...first, copyOf: first })),
+    ]);
+    expect(w.length).toBeLessThan(1500);
+  });
+
+  it('options of a send, but `early`', () => {
+    const yes = fc.constant(true);
+    const all = {
+      createMissing: yes,
+      allOrNothing: yes,
+      together: yes,
+      acks: tokens,
+      append: fc.array(message),
+    };
+    fc.assert(
+      fc.property(fc.record(all, some), (options: SendOptions) => {
+        const read = trip(
+          (w, names) => writeSendOptions(w, names, { ...options, early: true }),
+          readSendOptions,
+        );
+        expect(read).toEqual(options);
+      }),
+    );
+  });
+
+  it('settlements', () => {
+    const settlement = fc.oneof(
+      fc.constantFrom({ kind: 'ack' } as const, { kind: 'reject' } as const),
+      fc
+        .record({ delayMs: number, uncounted: fc.boolean() }, some)
+        .map((how) => ({ kind: 'nack', to: 'tail', ...how }) as const),
+      number.map((leaseMs) => ({ kind: 'extend', leaseMs }) as const),
+      channel.map((to) => ({ kind: 'move', channel: to }) as const),
+    );
+    const requests = fc.record({ tokens, settlement, durable: fc.boolean(), late: fc.boolean() });
+    fc.assert(
+      fc.property(requests, (request: SettleRequest) => {
+        expect(trip((w, names) => writeSettle(w, names, request), readSettle)).toEqual(request);
+      }),
+    );
+  });
+
+  it('deliveries', () => {
+    const translators = new Map();
+    const rare = fc.oneof(fc.constant(0), fc.integer({ min: 1 }));
+    const delivery = fc.record<Delivery>({
+      channel,
+      sequence: number,
+      attempt: number,
+      enqueuedAt: number,
+      receiveCount: number,
+      redelivered: fc.boolean(),
+      firstReceivedAt: number,
+      expiresAt: rare,
+      delayedTo: rare,
+      reRoutedFrom: fc.constantFrom('', 'a'),
+      maxReceiveCount: rare,
+      leaseEndsAt: fc.option(number, { nil: undefined }),
+      message: fc.uint8Array().map((payload) => new MessageView(payload, translators)),
+    });
+    fc.assert(
+      fc.property(fc.array(delivery), (deliveries) => {
+        const read = trip(
+          (w, names) => writeDeliveries(w, deliveries, names),
+          (r, names) => readDeliveries(r, { names, translators }),
+        );
+        expect(read).toEqual(deliveries);
+      }),
+    );
+  });
+});

@@ -1,0 +1,228 @@
+import { describe, expect, it } from 'vitest';
+import {
+  attachedPair,
+  quiet,
+  testPartition,
+  type TestPartition,
+} from '../../../test/support/linked-nodes.js';
+import type { ChannelName } from '../../core/channel-name.js';
+import { BrokerError } from '../../core/errors.js';
+import { MessageView } from '../../core/message-codec.js';
+import type { OutgoingMessage } from '../../core/message.js';
+import type { Delivery, HandOut } from '../../core/queue/types.js';
+import { NotHere, type Partition } from '../partitions/partition.js';
+
+const [channel, other, log, missing] = ['q', 'other', 'log', 'missing'] as [
+  ChannelName,
+  ChannelName,
+  ChannelName,
+  ChannelName,
+];
+const lease = { kind: 'lease', leaseMs: 30_000 } as const;
+const message = (text: string, to = channel): OutgoingMessage => ({ channel: to, body: Buffer.from(text) });
+const take = (p: Partition, max: number, handOut: HandOut = lease, from = channel) =>
+  p.receive({ channel: from, max, waitMs: 0, handOut });
+const FULL: OutgoingMessage = {
+  ...message('full'),
+  id: 'own',
+  clientId: 'me',
+  metadata: 'méta',
+  tags: new Map([['__proto__', 'x']]),
+  policy: { expirationMs: 90_000, maxReceiveCount: 3, maxReceiveQueue: other },
+  origin: { protocol: 'test', bytes: Buffer.from('said') },
+  priority: 2,
+  dedupId: 'once',
+};
+
+/** All that a caller can see of a result, getters too. */
+function seen(value: unknown): unknown {
+  if (Array.isArray(value)) return value.map(seen);
+  if (value instanceof BrokerError) return { kind: value.kind, message: value.message };
+  if (value instanceof MessageView) return { payload: [...value.payload], id: value.id, tags: value.tags };
+  if (typeof value !== 'object' || value === null) return value;
+  const keys = new Set([
+    ...Object.keys(value),
+    ...['id', 'channel', 'message'].filter((key) => key in value),
+  ]);
+  // What the core keeps for itself in an outcome.
+  for (const key of ['queue', 'slot', 'early', 'original', 'dedupId']) keys.delete(key);
+  return Object.fromEntries([...keys].map((key) => [key, seen(Reflect.get(value, key))]));
+}
+
+async function prepare({ broker }: TestPartition): Promise<void> {
+  await broker.change([
+    {
+      do: 'create-queue',
+      channel,
+      settings: { maxPriority: 3, dedupWindowMs: 1000, subChannelMarks: ['.g.'] },
+    },
+    { do: 'create-queue', channel: other },
+    { do: 'create-log', channel: log },
+  ]);
+}
+
+type Script = (p: Partition, note: (result: Promise<unknown>) => Promise<void>) => Promise<void>;
+
+const SCRIPTS: Record<string, Script> = {
+  async send(p, note) {
+    const delayed = { ...message('later'), policy: { delayMs: 5000 } };
+    await note(p.send([message('a'), FULL, message('lost', missing), delayed]));
+    await note(p.send([FULL]));
+    await note(p.send([message('b'), message('c', missing)], { allOrNothing: true }));
+    await note(p.send([message('d', missing)], { createMissing: true }));
+    await note(p.send([]));
+    const original = message('shared');
+    await note(p.send([original, { ...original, channel: other, copyOf: original }]));
+    await note(p.send([message('e', other)], { acks: await take(p, 1), append: [message('f', log)] }));
+    await note(p.send([message('g')], { append: [message('h', missing)] }));
+    await note(take(p, 10, lease, other));
+  },
+  async receive(p, note) {
+    const group = 'q.g.1' as ChannelName;
+    await p.send([message('a'), FULL, message('b'), message('c'), message('1', group), message('2', group)]);
+    await note(take(p, 1));
+    await note(take(p, 1, { kind: 'auto' }));
+    await note(p.receive({ channel, max: 9, waitMs: 0, handOut: lease, inFlightMax: 1 }));
+    await note(p.receive({ channel, max: 9, waitMs: -0.5, handOut: lease, maxBytes: 1 }));
+    await note(p.receive({ channel, max: Infinity, waitMs: 1e30, handOut: lease, perSubChannelMax: 1 }));
+    await note(take(p, 0));
+    await note(take(p, 1, lease, missing));
+    await note(p.receive({ channel: missing, max: 1, waitMs: 0, handOut: lease, createMissing: true }));
+    const waiting = p.receive({
+      channel: other,
+      max: 1,
+      waitMs: 1000,
+      handOut: { kind: 'lease', leaseMs: 0 },
+    });
+    await p.send([message('awaited', other)]);
+    await note(waiting);
+  },
+  async settle(p, note) {
+    await p.send(['a', 'b', 'c', 'd', 'e', 'f'].map((text) => message(text)));
+    const all = await take(p, 6);
+    const one = (i: number): Delivery[] => all.slice(i, i + 1);
+    await note(p.settle({ tokens: one(0), settlement: { kind: 'ack' }, durable: true }));
+    await note(p.settle({ tokens: all.slice(0, 2), settlement: { kind: 'nack', to: 'tail' } }));
+    await note(p.settle({ tokens: one(1), settlement: { kind: 'ack' }, late: true }));
+    await note(p.settle({ tokens: one(2), settlement: { kind: 'nack', to: 'origin', uncounted: true } }));
+    await note(p.settle({ tokens: one(3), settlement: { kind: 'reject' } }));
+    await note(p.settle({ tokens: all.slice(3), settlement: { kind: 'extend', leaseMs: 5 } }));
+    await note(p.settle({ tokens: one(5), settlement: { kind: 'move', channel: other }, durable: true }));
+    await note(take(p, 9));
+    await note(take(p, 9, lease, other));
+  },
+  async 'peek and purge'(p, note) {
+    await p.send([message('a'), FULL, message('b')]);
+    const peeked = p.peek(channel, 2);
+    // The core's are deliveries, too, which nobody may rely on.
+    const extra = { attempt: 0, redelivered: 0, firstReceivedAt: 0, leaseEndsAt: 0 };
+    await note(peeked.then((list) => list.map((one) => ({ ...(seen(one) as object), ...extra }))));
+    await note(p.peek(missing, 1));
+    await take(p, 1);
+    await note(p.purge(channel, { ready: true, delayed: false, inFlight: false }));
+  },
+  async logs(p, note) {
+    await note(p.append([message('a', log), { ...FULL, channel: log }, message('b', log)]));
+    await note(p.append([message('c', missing)]));
+    await note(p.append([message('c', missing)], { createMissing: true }));
+    await note(p.readLog({ channel: log, fromSequence: 2, max: 10 }));
+    await note(p.readLog({ channel: log, fromSequence: -1, max: Infinity, maxBytes: 1 }));
+    const first = p.subscribe({ channel: log, start: { from: 'time', time: -0.5 }, durable: 'me' });
+    await note(first.next(2));
+    first.advance(1);
+    first.close();
+    await note(first.next(1));
+    const second = p.subscribe({ channel: log, start: { from: 'new' }, durable: 'me' });
+    await note(second.next(10));
+    const waiting = second.next(10);
+    await note(second.next(10));
+    await p.append([message('d', log)]);
+    await note(waiting);
+    const last = second.next(10);
+    second.close();
+    await note(last);
+  },
+};
+
+describe('a partition of another node', () => {
+  it.each(Object.entries(SCRIPTS))('answers as it does at its owner: %s', async (_, script) => {
+    const { world, local, remote, owner } = await attachedPair();
+    const direct = await testPartition(world.clock);
+    await Promise.all([prepare(local), prepare(direct)]);
+    const run = async (p: Partition): Promise<unknown[]> => {
+      const notes: unknown[] = [];
+      const note = async (result: Promise<unknown>): Promise<void> =>
+        void notes.push(await result.then(seen, seen));
+      await script(p, note);
+      await note(p.stats([channel, other, log, missing]));
+      return notes;
+    };
+    expect(await run(remote)).toStrictEqual(await run(direct));
+    expect(owner.errors).toEqual([]);
+  });
+
+  it('cannot be attached where it is not served', async () => {
+    const { attach, caller, stopServing } = await attachedPair();
+    await expect(attach(caller, 2)).rejects.toBeInstanceOf(NotHere);
+    stopServing();
+    await expect(attach(caller)).rejects.toBeInstanceOf(NotHere);
+  });
+
+  it('takes letters', async () => {
+    const { local, remote } = await attachedPair();
+    await remote.acceptLetters(Buffer.from('letters'));
+    expect(local.letters.map(String)).toEqual(['letters']);
+  });
+
+  it("tells a subscription's refusal by next", async () => {
+    const { remote } = await attachedPair();
+    const subscription = remote.subscribe({ channel: missing, start: { from: 'first' } });
+    await expect(subscription.next(1)).rejects.toMatchObject({ kind: 'not-found' });
+  });
+
+  it('makes the calls of one turn in their order, from one chunk', async () => {
+    const { local, remote, caller } = await attachedPair();
+    await prepare(local);
+    await quiet();
+    caller.chunks.length = 0;
+    const texts = Array.from({ length: 1000 }, (_, i) => String(i));
+    await Promise.all(texts.map((text) => remote.send([message(text)])));
+    expect(caller.chunks).toHaveLength(1);
+    expect((await take(remote, 1000)).map((one) => String(one.message.body))).toEqual(texts);
+  });
+
+  it('carries a message that is larger than a chunk', async () => {
+    const { local, remote } = await attachedPair();
+    await prepare(local);
+    const body = Buffer.alloc(20 << 20, 'seventeen letters');
+    await remote.send([{ channel, body }]);
+    const [delivery] = await take(remote, 1);
+    expect(body.equals(delivery?.message.body ?? Buffer.alloc(0))).toBe(true);
+  });
+
+  it('goes on after a call or an answer that was too large, whose names never arrived', async () => {
+    const { local, remote } = await attachedPair({ frameBytesMax: 1000 });
+    await prepare(local);
+    await expect(remote.send([message('x'.repeat(1000))])).rejects.toMatchObject({ kind: 'limit' });
+    await local.send([message('x'.repeat(1000))]);
+    await expect(remote.peek(channel, 1)).rejects.toMatchObject({ kind: 'limit' });
+    expect(await remote.send([message('small')])).toMatchObject([{ ok: true, channel }]);
+  });
+
+  it('refuses to store more while its link is full, and still settles', async () => {
+    const { local, remote, caller } = await attachedPair({ waitingBytesMax: 1000 });
+    await prepare(local);
+    await remote.send([message('a')]);
+    const tokens = await take(remote, 1);
+    const release = caller.hold();
+    const sent = remote.send([message('x'.repeat(1000))]);
+    const settled = remote.settle({ tokens, settlement: { kind: 'ack' } });
+    for (const refused of [remote.send([message('b')]), remote.append([message('c', log)])]) {
+      await expect(refused).rejects.toMatchObject({ kind: 'unavailable' });
+      await expect(refused).rejects.not.toBeInstanceOf(NotHere);
+    }
+    release();
+    expect(await Promise.all([sent, settled])).toMatchObject([[{ ok: true }], { refused: [] }]);
+    expect(await remote.send([message('d')])).toMatchObject([{ sequence: 3 }]);
+  });
+});
