@@ -72,6 +72,26 @@ export async function requireStoreFile(path: string): Promise<void> {
 /** Reads a file, frame by frame. Throws `invalid-argument` for what is no such file, damaged or cut off, by its place. */
 export async function* readStoreFile(path: string): AsyncGenerator<PortableItem> {
   const source = new Source(path);
+  try {
+    yield* itemsOf(source);
+  } finally {
+    await source.close();
+  }
+}
+
+/** Likewise, with the state in front also where an earlier build wrote it last: such a file is read twice, unless it is a pipe. */
+export async function* readStoreFileStateFirst(path: string): AsyncGenerator<PortableItem> {
+  const canRepeat = (await stat(path)).isFile();
+  let skipsBodies: boolean | undefined;
+  for await (const item of readStoreFile(path)) {
+    skipsBodies ??= canRepeat && item.kind === 'body';
+    if (!skipsBodies || item.kind === 'state') yield item;
+  }
+  if (skipsBodies !== true) return;
+  for await (const item of readStoreFile(path)) if (item.kind === 'body') yield item;
+}
+
+async function* itemsOf(source: Source): AsyncGenerator<PortableItem> {
   const magic = await source.take(MAGIC.length);
   if (!magic.subarray(0, 7).equals(MAGIC.subarray(0, 7))) throw fault('it is no export of a store');
   if (!magic.equals(MAGIC)) throw fault(`its format ${magic.toString('latin1', 7)} is not format 1`);
@@ -122,6 +142,10 @@ class Source {
 
   async ended(): Promise<boolean> {
     return this.#heldBytes === 0 && !(await this.#more());
+  }
+
+  async close(): Promise<void> {
+    await this.#chunks.return?.();
   }
 
   async #more(): Promise<boolean> {

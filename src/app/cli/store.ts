@@ -3,15 +3,10 @@ import { pathOf, reasonOf } from '../../base/file-fault.js';
 import { SystemIds } from '../../base/ids.js';
 import { silentLog } from '../../base/log.js';
 import { BrokerError } from '../../core/errors.js';
-import {
-  exportState,
-  importState,
-  type PortableFigures,
-  type PortableParts,
-} from '../../core/partition/portable.js';
+import type { PortableFigures } from '../../core/partition/portable.js';
 import { repairStore, verifyStore, type RepairStep, type StoreReport } from '../../journal/disk/index.js';
-import { readStoreFile, requireStoreFile, writeStoreFile } from '../store-file.js';
-import { withStoppedStore } from '../stopped-store.js';
+import { requireStoreFile } from '../store-file.js';
+import { exportStore, importStore, type StoppedStoreParts } from '../stopped-store.js';
 import { addSettings, configOf } from './options.js';
 import { CommandFailure, EXIT, type Terminal } from './output.js';
 import { size } from './table.js';
@@ -39,8 +34,7 @@ export function storeCommand(program: Command, terminal: Terminal): void {
     await carry(exporting, terminal, {
       done: 'exported',
       refused: 'written',
-      mustExist: true,
-      act: (parts) => writeStoreFile(file, exportState(parts)),
+      act: (parts) => exportStore(parts, file),
     });
   });
   const importing = group
@@ -52,8 +46,7 @@ export function storeCommand(program: Command, terminal: Terminal): void {
     await carry(importing, terminal, {
       done: 'imported',
       refused: 'read',
-      mustExist: false,
-      act: (parts) => importState(parts, readStoreFile(file)),
+      act: (parts) => importStore(parts, file),
     });
   });
 }
@@ -65,21 +58,12 @@ async function carry(
     readonly done: string;
     /** What may have been refused with the file. */
     readonly refused: 'read' | 'written';
-    readonly mustExist: boolean;
-    readonly act: (parts: PortableParts) => Promise<PortableFigures>;
+    readonly act: (parts: StoppedStoreParts) => Promise<PortableFigures>;
   },
 ): Promise<void> {
   const { config } = await configOf(command, terminal);
-  const { clock } = terminal;
-  const log = silentLog;
-  const { mustExist, refused } = work;
-  const figures = await orFailure(
-    () =>
-      withStoppedStore({ config, clock, ids: new SystemIds(), log, mustExist }, (journal) =>
-        work.act({ journal, clock, log }),
-      ),
-    refused,
-  );
+  const parts = { config, clock: terminal.clock, ids: new SystemIds(), log: silentLog };
+  const figures = await orFailure(() => work.act(parts), work.refused);
   const { messages, events, bodies, bytes } = figures;
   terminal.out(`${work.done} ${messages} messages and ${events} events: ${bodies} bodies, ${size(bytes)}\n`);
 }

@@ -8,7 +8,7 @@ export const SQS_PREFIX = 'sqs.';
 /** Marks the sub-channel of a message group: `sqs.{name}.g.{enc(group)}`. */
 export const GROUP_MARK = '.g.';
 export const FIFO_SUFFIX = '.fifo';
-const SNS_PREFIX = 'sns.';
+export const SNS_PREFIX = 'sns.';
 /** The internal queue of confirmations to be posted. */
 export const HANDSHAKE_CHANNEL = channelName(`${SNS_PREFIX}handshakes`);
 

@@ -1,24 +1,15 @@
-import type { Clock } from '../../base/clock.js';
-import type { Log } from '../../base/log.js';
-import { Scheduler, Timeouts } from '../../base/scheduler.js';
-import { DEFAULT_CORE_LIMITS, type CoreContext } from '../core-context.js';
 import { BrokerError } from '../errors.js';
-import { LogService } from '../log/log-service.js';
-import type { Journal, JournalListener, Position } from '../ports/journal.js';
-import { UNCONTESTED } from '../ports/tenure.js';
-import { ChannelIds } from '../queue/channels.js';
+import type { Journal, Position } from '../ports/journal.js';
 import { State } from '../queue/message-table.js';
-import { QueueService } from '../queue/queue-service.js';
-import { QueueStore } from '../queue/queue-store.js';
-import { RegistryStore } from '../registry/registry-store.js';
+import { BodyWriter, Losses } from './body-writer.js';
 import { readCheckpoint, writeCheckpoint, type PartitionState } from './checkpoint.js';
-import { EntryWriter } from './entry-writer.js';
-import { LiveExtents } from './live-extents.js';
-import { Pipeline } from './pipeline.js';
 import { Recovery } from './recovery.js';
-import { RecordType, visitRecords } from './records.js';
+import { emptyState, recoveredState, type StoppedParts } from './stopped-state.js';
 
-/** Everything a store holds, in an order in which it can be taken in: bodies first, then the state that refers to them. */
+/**
+ * Everything a store holds: all parts of its state, and the bodies that it refers to. The state comes first, so that it is known where
+ * each body belongs; earlier builds wrote it last.
+ */
 export type PortableItem =
   | { readonly kind: 'body'; readonly position: Position; readonly bytes: Uint8Array }
   | { readonly kind: 'state'; readonly bytes: Uint8Array };
@@ -31,188 +22,157 @@ export interface PortableFigures {
   bytes: number;
 }
 
-export interface PortableParts {
-  /** Opened, not started; whoever opened it closes it. */
-  readonly journal: Journal;
-  readonly clock: Clock;
-  readonly log: Log;
-}
-
 /** Positions of bodies on their way: no journal has such, so that old and new places never meet. */
 const CARRIED_FROM = 2 ** 50;
-/** Bytes of bodies in one entry, and between two waits for the journal. */
-const ENTRY_BYTES = 1 << 20;
-const AHEAD_BYTES = 16 << 20;
 
 /** The state of a store as its journal tells it, and a body at a time. Nobody else may use the store meanwhile. */
-export async function* exportState(parts: PortableParts): AsyncGenerator<PortableItem, PortableFigures> {
-  const { journal } = parts;
-  const state = await recovered(parts);
-  journal.start(new Losses());
+export async function* exportState(parts: StoppedParts): AsyncGenerator<PortableItem, PortableFigures> {
+  const state = await recoveredState(parts);
+  return yield* exportStates([state], () => state);
+}
+
+/**
+ * Likewise for several states, as one. `join` makes it of them, when no two of their bodies have the same place any more. Each journal
+ * is closed behind its last body: what it read ahead goes with it.
+ */
+export async function* exportStates(
+  states: readonly PartitionState[],
+  join: () => PartitionState,
+): AsyncGenerator<PortableItem, PortableFigures> {
   const figures = { messages: 0, events: 0, bodies: 0, bytes: 0 };
-  const bodies = bodiesOf(state, figures);
-  const carried = new Recovery(state);
+  const sources = states.map((state) => {
+    const bodies = new Map([...bodiesOf(state, figures).lengths].sort(([a], [b]) => a - b));
+    const carried = new Recovery(state);
+    for (const [position, length] of bodies) {
+      carried.relocate(position, CARRIED_FROM + figures.bytes);
+      figures.bodies++;
+      figures.bytes += length;
+    }
+    carried.finish();
+    return { journal: state.core.journal, bodies };
+  });
+  for (const bytes of writeCheckpoint(join(), [])) yield { kind: 'state', bytes };
   let next = CARRIED_FROM;
-  for (const [position, length] of bodies) {
-    const bytes = journal.peek(position, length) ?? (await journal.read(position, length));
-    yield { kind: 'body', position: next, bytes };
-    carried.relocate(position, next);
-    next += length;
-    figures.bodies++;
-    figures.bytes += length;
+  for (const { journal, bodies } of sources) {
+    journal.start(new Losses());
+    for (const [position, length] of bodies) {
+      const bytes = journal.peek(position, length) ?? (await journal.read(position, length));
+      yield { kind: 'body', position: next, bytes };
+      next += length;
+    }
+    await journal.close();
   }
-  carried.finish();
-  for (const bytes of writeCheckpoint(state, [])) yield { kind: 'state', bytes };
   return figures;
 }
 
 /** Fills an empty store. Rejects with `precondition` when it is not; until it resolves, the store is of no use. */
-export async function importState(
-  parts: PortableParts,
+export function importState(
+  parts: StoppedParts,
   items: AsyncIterable<PortableItem>,
 ): Promise<PortableFigures> {
-  const { journal } = parts;
-  await mustBeEmpty(journal);
-  const losses = new Losses();
-  journal.start(losses);
-  const bodies = new BodyWriter(journal, losses);
-  const described: Uint8Array[] = [];
-  for await (const item of items) {
-    if (item.kind === 'body') await bodies.add(item.position, item.bytes);
-    else described.push(item.bytes);
-  }
-  await bodies.flush();
-  const state = emptyState(parts);
-  readCheckpoint(state, Buffer.concat(described));
+  return importStates([parts], items, (whole) => [whole]);
+}
+
+/**
+ * Likewise for several stores. `divide` makes a state for each of them, in their order; `allInFirst`: the bodies came before the state,
+ * and lie in the first store. That one is finished last.
+ */
+export async function importStates(
+  stores: readonly [StoppedParts, ...StoppedParts[]],
+  items: AsyncIterable<PortableItem>,
+  divide: (whole: PartitionState, allInFirst: boolean) => readonly PartitionState[],
+): Promise<PortableFigures> {
+  for (const { journal } of stores) await mustBeEmpty(journal);
+  const writers = stores.map(({ journal }) => new BodyWriter(journal, stores.length));
   const figures = { messages: 0, events: 0, bodies: 0, bytes: 0 };
-  const wanted = bodiesOf(state, figures);
-  for (const position of wanted.keys())
-    if (!bodies.places.has(position))
-      throw new BrokerError('invalid-argument', 'a message is there without its body');
-  const carried = new Recovery(state);
-  for (const [from, to] of bodies.places) carried.relocate(from, to);
-  carried.finish();
-  await journal.writeCheckpoint(journal.position, writeCheckpoint(state, []));
-  figures.bodies = bodies.places.size;
-  figures.bytes = bodies.bytes;
+  const described: Uint8Array[] = [];
+  const divided = (): readonly Share[] => {
+    const whole = emptyState(stores[0]);
+    readCheckpoint(whole, Buffer.concat(described.splice(0)));
+    return divide(whole, figures.bodies > 0).map((state, i) => ({
+      state,
+      bodies: bodiesOf(state, figures),
+      writer: writers[i] as BodyWriter,
+    }));
+  };
+  let shares: readonly Share[] | undefined;
+  for await (const item of items) {
+    if (item.kind === 'state') {
+      described.push(item.bytes);
+      continue;
+    }
+    if (described.length > 0) shares ??= divided();
+    if (shares === undefined) await writers[0]?.add(item.position, item.bytes);
+    for (const { bodies, writer } of shares ?? [])
+      if (bodies.lengths.has(item.position)) await writer.add(item.position, item.bytes);
+    figures.bodies++;
+    figures.bytes += item.bytes.byteLength;
+  }
+  shares ??= divided();
+  for (const share of shares) await place(share);
+  for (const { state } of shares.toReversed()) {
+    const { journal } = state.core;
+    await journal.writeCheckpoint(journal.position, writeCheckpoint(state, []));
+  }
   return figures;
 }
 
-async function mustBeEmpty(journal: Journal): Promise<void> {
+/** Rejects with `precondition` when the journal holds anything. */
+export async function mustBeEmpty(journal: Journal): Promise<void> {
   let entries = (await journal.checkpoint()) === undefined ? 0 : 1;
-  await journal.replay(0, () => entries++);
+  if (entries === 0) await journal.replay(0, () => entries++);
   if (entries > 0) throw new BrokerError('precondition', 'the store is not empty');
 }
 
-/** Puts bodies into the journal, and knows where. */
-class BodyWriter {
-  readonly places = new Map<Position, Position>();
-  bytes = 0;
-  readonly #journal: Journal;
-  readonly #losses: Losses;
-  readonly #writer = new EntryWriter(ENTRY_BYTES);
-  #open: { readonly from: Position; readonly offset: number }[] = [];
-  #openBytes = 0;
-  #ahead = 0;
-
-  constructor(journal: Journal, losses: Losses) {
-    this.#journal = journal;
-    this.#losses = losses;
-  }
-
-  async add(from: Position, bytes: Uint8Array): Promise<void> {
-    const w = this.#writer;
-    if (this.#open.length === 0) w.begin(Math.max(ENTRY_BYTES, bytes.byteLength + 64));
-    w.u8(RecordType.relocate);
-    w.u64(from);
-    w.u32(bytes.byteLength);
-    this.#open.push({ from, offset: w.offset });
-    w.bytes(bytes);
-    this.bytes += bytes.byteLength;
-    this.#openBytes += bytes.byteLength;
-    this.#ahead += bytes.byteLength;
-    if (this.#openBytes >= ENTRY_BYTES) this.#close();
-    if (this.#ahead >= AHEAD_BYTES) await this.flush();
-  }
-
-  async flush(): Promise<void> {
-    this.#close();
-    this.#ahead = 0;
-    await this.#journal.flush();
-    this.#losses.check();
-  }
-
-  #close(): void {
-    if (this.#open.length === 0) return;
-    const base = this.#journal.append(this.#writer.take(), true);
-    for (const { from, offset } of this.#open) this.places.set(from, base + offset);
-    this.#open = [];
-    this.#openBytes = 0;
-  }
+/** What one store gets of an import. */
+interface Share {
+  readonly state: PartitionState;
+  readonly bodies: Bodies;
+  readonly writer: BodyWriter;
 }
 
-/** Hears whether the journal lost something. */
-class Losses implements JournalListener {
-  #error: BrokerError | undefined;
-
-  committed(): void {
-    // `flush` tells.
+/** Points the state at where its bodies were written. */
+async function place({ state, bodies, writer }: Share): Promise<void> {
+  await writer.flush();
+  const carried = new Recovery(state);
+  for (const position of bodies.lengths.keys()) {
+    const written = writer.places.get(position);
+    if (written === undefined)
+      throw new BrokerError('invalid-argument', 'a message is there without its body');
+    carried.relocate(position, written);
   }
-
-  lost(_from: Position, error: BrokerError): void {
-    this.#error = error;
-  }
-
-  check(): void {
-    if (this.#error !== undefined) throw this.#error;
-  }
+  // Said anew: the file tells it by the extents of the journal it came from.
+  const { live } = state.core.queues;
+  for (const extent of [...live.shared]) live.unshare(extent);
+  for (const position of bodies.shared) live.share(position);
+  carried.finish();
 }
 
-/** Every body that something refers to, in the order of the journal. */
-function bodiesOf(state: PartitionState, figures: PortableFigures): Map<Position, number> {
+interface Bodies {
+  readonly lengths: ReadonlyMap<Position, number>;
+  /** Those that several refer to. */
+  readonly shared: ReadonlySet<Position>;
+}
+
+/** Every body that something refers to. */
+function bodiesOf(state: PartitionState, figures: PortableFigures): Bodies {
   const { table } = state.core.queues;
-  const found = new Map<Position, number>();
+  const lengths = new Map<Position, number>();
+  const shared = new Set<Position>();
+  const found = (position: Position, length: number): void => {
+    if (lengths.has(position)) shared.add(position);
+    else lengths.set(position, length);
+  };
   for (let slot = 0; slot < table.end; slot++) {
     if (table.state(slot) === State.free || table.position(slot) < 0) continue;
     figures.messages++;
-    found.set(table.position(slot), table.length(slot));
+    found(table.position(slot), table.length(slot));
   }
   for (const { index } of state.logs.byId.values()) {
     for (let s = index.first; s < index.end; s++) {
       figures.events++;
-      found.set(index.position(s), index.length(s));
+      found(index.position(s), index.length(s));
     }
   }
-  return new Map([...found].sort(([a], [b]) => a - b));
-}
-
-async function recovered(parts: PortableParts): Promise<PartitionState> {
-  const { journal } = parts;
-  const state = emptyState(parts);
-  const checkpoint = await journal.checkpoint();
-  if (checkpoint !== undefined) readCheckpoint(state, checkpoint.data);
-  const recovery = new Recovery(state);
-  await journal.replay(checkpoint?.position ?? 0, (position, payload) =>
-    visitRecords(position, payload, recovery),
-  );
-  recovery.finish();
-  return state;
-}
-
-function emptyState({ journal, clock, log }: PortableParts): PartitionState {
-  const core: CoreContext = {
-    clock,
-    log,
-    journal,
-    tenure: UNCONTESTED,
-    pipeline: new Pipeline(journal, () => undefined),
-    queues: new QueueStore(new LiveExtents(journal.extentBytes)),
-    scheduler: new Scheduler(clock),
-    timeouts: new Timeouts(),
-    translators: new Map(),
-    routers: new Map(),
-    limits: DEFAULT_CORE_LIMITS,
-  };
-  const queues = new QueueService(core, new ChannelIds());
-  return { core, queues, logs: new LogService(core, queues), registry: new RegistryStore() };
+  return { lengths, shared };
 }

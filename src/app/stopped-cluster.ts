@@ -1,0 +1,102 @@
+import type { Clock } from '../base/clock.js';
+import type { Claim, Coordinator } from '../cluster/contract.js';
+import { claimOf } from '../cluster/partitions/claims.js';
+import { exportCluster, importCluster, type StoppedCluster } from '../cluster/transfer/index.js';
+import { BrokerError } from '../core/errors.js';
+import { mustBeEmpty, type PortableFigures } from '../core/partition/portable.js';
+import type { Journal } from '../core/ports/journal.js';
+import { openJetStreamJournal } from '../journal/jetstream/index.js';
+import { joinCluster } from './cluster.js';
+import type { StoppedStoreParts } from './stopped-store.js';
+import { readStoreFile, readStoreFileStateFirst, writeStoreFile } from './store-file.js';
+import { prepareForLetters, sitesBy } from './stored-channels.js';
+
+/** How often a claim is asked for. */
+const ASK_MS = 150;
+/** What all journals together keep of what they wrote. */
+const FRESH_BYTES_MAX = 64 << 20;
+
+/** Writes all journals that there are, whatever the configuration says of their number, into one file. */
+export function exportFromNats(parts: StoppedStoreParts, file: string): Promise<PortableFigures> {
+  // A mistyped name would look like a cluster that holds nothing.
+  return withCluster(parts, { mustExist: true, partitionsMin: 1 }, (cluster) =>
+    writeStoreFile(file, exportCluster(cluster, prepareForLetters)),
+  );
+}
+
+export function importIntoNats(parts: StoppedStoreParts, file: string): Promise<PortableFigures> {
+  const { config, ids } = parts;
+  const { partitions } = config.nats;
+  return withCluster(parts, { mustExist: false, partitionsMin: partitions }, async (cluster, found) => {
+    // Before any journal is added: a cluster that is refused must be left with as many as it had.
+    for (let partition = 0; partition < found; partition++) {
+      const journal = await cluster.open(partition);
+      await mustBeEmpty(journal);
+      await journal.close();
+    }
+    if (found > partitions) {
+      const why = `the cluster has ${found} partitions, and cannot have fewer`;
+      throw new BrokerError('precondition', `NATS_PARTITIONS: ${why}`);
+    }
+    const items = partitions > 1 ? readStoreFileStateFirst(file) : readStoreFile(file);
+    return importCluster(cluster, items, { sitesBy, ids });
+  });
+}
+
+/** Gives `use` a cluster all of whose partitions this process has claimed, and how many of them had a journal. */
+async function withCluster<T>(
+  { config, clock, ids, log }: StoppedStoreParts,
+  { mustExist, partitionsMin }: { readonly mustExist: boolean; readonly partitionsMin: number },
+  use: (cluster: StoppedCluster, found: number) => Promise<T>,
+): Promise<T> {
+  const about = (): { role: string } => ({ role: 'tool' });
+  const cluster = await joinCluster({ config, id: ids.uuid(), about, mustExist, clock, log });
+  const opened: Journal[] = [];
+  try {
+    const found = await cluster.partitionCount();
+    const partitions = Math.max(found, partitionsMin);
+    const claims = await claimAll(cluster.coordinator, partitions, 2 * config.nats.leaseMs, clock);
+    const open = async (partition: number): Promise<Journal> => {
+      const journal = await openJetStreamJournal({
+        ...(await cluster.openStreams(partition)),
+        claim: (claims[partition] as Claim).epoch,
+        freshBytesMax: Math.floor(FRESH_BYTES_MAX / partitions),
+        clock,
+        monotonicMs: () => performance.now(),
+        log,
+      });
+      opened.push(journal);
+      return journal;
+    };
+    return await use({ partitions, open, clock, log }, found);
+  } finally {
+    await Promise.allSettled(opened.map((journal) => journal.close()));
+    await cluster.coordinator.close();
+    await cluster.close();
+  }
+}
+
+/**
+ * A node that crashed gave nothing back: its lease has to end before it is known that it serves no more. Home comes first, which a
+ * running cluster never gives away: no partition that is between two of its nodes is taken from it.
+ */
+async function claimAll(
+  coordinator: Coordinator,
+  partitions: number,
+  waitMs: number,
+  clock: Clock,
+): Promise<readonly Claim[]> {
+  const claims: Claim[] = [];
+  for (let leftMs = waitMs; claims.length < partitions;) {
+    const claim = await coordinator.claim(claimOf(claims.length));
+    if (claim !== undefined) {
+      claims.push(claim);
+      continue;
+    }
+    if (leftMs <= 0)
+      throw new BrokerError('precondition', 'a node of this cluster serves: stop all of them first');
+    await new Promise<void>((resolve) => clock.after(ASK_MS, resolve));
+    leftMs -= ASK_MS;
+  }
+  return claims;
+}

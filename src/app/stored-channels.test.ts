@@ -1,0 +1,52 @@
+import { create } from '@bufbuild/protobuf';
+import { describe, expect, it } from 'vitest';
+import { StoppedJournals } from '../../test/support/stopped-journals.js';
+import { SUBSCRIPTION_KIND, subscriptionRecord } from '../connectors/gcp/registry/records.js';
+import { SubscriptionSchema } from '../connectors/gcp/wire/gen/google/pubsub/v1/pubsub_pb.js';
+import type { Broker } from '../core/broker-api.js';
+import type { ChannelName } from '../core/channel-name.js';
+import { HOME } from '../core/ports/neighbours.js';
+import { prepareForLetters, sitesBy } from './stored-channels.js';
+
+const on = (name: string): ChannelName => name as ChannelName;
+const TOPIC = on('gcp.readings');
+const SUBSCRIPTIONS = {
+  all: { topicId: 'readings' },
+  some: { topicId: 'readings', filter: 'attributes.kind = "yes"' },
+  detached: { topicId: 'readings', detached: true },
+  orphan: { topicId: '' },
+};
+
+function withSubscriptions(use: (broker: Broker) => Promise<void> | void): Promise<void> {
+  return new StoppedJournals(1).serve(HOME, async (broker) => {
+    await broker.change([{ do: 'create-log', channel: TOPIC }]);
+    for (const [key, { topicId, ...resource }] of Object.entries(SUBSCRIPTIONS)) {
+      const value = subscriptionRecord(create(SubscriptionSchema, resource), { createdAt: 1, topicId });
+      await broker.change([
+        { do: 'create-queue', channel: on(`gcp.sub.${key}`) },
+        { do: 'put', kind: SUBSCRIPTION_KIND, key, value },
+      ]);
+    }
+    await use(broker);
+  });
+}
+
+describe('what the connectors say of a stopped store', () => {
+  it('is where their channels belong', () =>
+    withSubscriptions(({ registry }) => {
+      const queues = ['amqp.default.q', 'sns.t.s.1', 'gcp.sub.some', 'gcp.sub.orphan', 'sqs.q', 'plain'];
+      const sites = queues.map((name) => sitesBy(registry)('queue', on(name)));
+      expect(sites).toEqual(['home', 'home', { log: TOPIC }, undefined, undefined, undefined]);
+    }));
+
+  it('is which subscriptions get a letter for their topic', () =>
+    withSubscriptions(async (broker) => {
+      prepareForLetters([broker]);
+      const body = Buffer.from('dead');
+      await broker.append(
+        ['yes', 'no'].map((kind) => ({ channel: TOPIC, body, tags: new Map([['kind', kind]]) })),
+      );
+      const ready = Object.keys(SUBSCRIPTIONS).map((id) => broker.queueStats(on(`gcp.sub.${id}`))?.ready);
+      expect(ready).toEqual([2, 1, 0, 0]);
+    }));
+});

@@ -1,0 +1,72 @@
+import { isInternal, type ChannelName } from '../../core/channel-name.js';
+import type { PartitionState } from '../../core/partition/checkpoint.js';
+import { copyFamily, copyLog, copyNames, countOn, familiesOf } from '../../core/partition/state-copy.js';
+import { HOME } from '../../core/ports/neighbours.js';
+import { DEFAULT_QUEUE_SETTINGS } from '../../core/queue/types.js';
+import type { RegistryView } from '../../core/registry/types.js';
+import {
+  RECORD_KINDS,
+  type ChannelKind,
+  type ChannelRecord,
+  type MadeRecord,
+  type SettingsOf,
+} from '../catalog/records.js';
+
+/** Kinds of the registry that say how a cluster is divided, and nothing to another store. */
+const OWN_KINDS: ReadonlySet<string> = new Set([RECORD_KINDS.queue, RECORD_KINDS.log]);
+
+/**
+ * Leaves in the states of all partitions, home's first, what the catalog says there is: an owner may have stopped before it followed a
+ * change. The channels that partitions have for their letters go, with whatever they hold.
+ */
+export function followCatalog(states: readonly PartitionState[]): void {
+  const home = states[HOME] as PartitionState;
+  states.forEach((state, partition) => {
+    const recorded = <K extends ChannelKind>(kind: K, name: string): SettingsOf[K] | undefined => {
+      const record = home.registry.get<ChannelRecord<K>>(RECORD_KINDS[kind], name)?.value;
+      return record?.partition === partition && isMade(state.registry, kind, name, record)
+        ? record.settings
+        : undefined;
+    };
+    const isOfHome = (kind: ChannelKind, name: string): boolean =>
+      partition === HOME && !isInternal(name) && home.registry.get(RECORD_KINDS[kind], name) === undefined;
+    for (const family of familiesOf(state)) {
+      const { name } = family.base;
+      const settings = recorded('queue', name);
+      if (settings !== undefined)
+        state.core.queues.updateSettings(family, { ...DEFAULT_QUEUE_SETTINGS, ...settings });
+      else if (!isOfHome('queue', name)) state.queues.drop(family);
+    }
+    for (const log of [...state.logs.byId.values()]) {
+      const settings = recorded('log', log.name);
+      if (settings !== undefined) log.settings = settings;
+      else if (!isOfHome('log', log.name)) state.logs.drop(log);
+    }
+  });
+}
+
+/** Whether the partition with this registry has made the very channel that the record is about. */
+function isMade(registry: RegistryView, kind: ChannelKind, name: string, record: MadeRecord): boolean {
+  return registry.get<MadeRecord>(RECORD_KINDS[kind], name)?.value.incarnation === record.incarnation;
+}
+
+/** Fills an empty state with all that those of the partitions hold after `followCatalog`: the store of one machine. */
+export function merge(states: readonly PartitionState[], whole: PartitionState): PartitionState {
+  const home = states[HOME] as PartitionState;
+  for (const state of states) countOn(state, whole);
+  const { retired } = whole.core.queues.directory;
+  for (const name of retired.keys()) if (isInternal(name)) retired.delete(name);
+  copyNames(home, whole, ({ kind }) => !OWN_KINDS.has(kind));
+  for (const state of states) {
+    for (const family of familiesOf(state)) copyFamily(state, family, whole);
+    for (const log of state.logs.byId.values()) copyLog(log, whole);
+  }
+  // What no owner has made yet.
+  for (const { key, value } of home.registry.list<ChannelRecord<'queue'>>(RECORD_KINDS.queue)) {
+    if (!whole.core.queues.byName.has(key))
+      whole.queues.channels.create(key as ChannelName, { ...DEFAULT_QUEUE_SETTINGS, ...value.settings });
+  }
+  for (const { key, value } of home.registry.list<ChannelRecord<'log'>>(RECORD_KINDS.log))
+    if (!whole.logs.byName.has(key)) whole.logs.create(key as ChannelName, value.settings);
+  return whole;
+}

@@ -1,0 +1,107 @@
+import type { IdSource } from '../../base/ids.js';
+import type { ChannelName } from '../../core/channel-name.js';
+import { EventLog } from '../../core/log/event-log.js';
+import { listedSlots } from '../../core/log/held-copies.js';
+import type { PartitionState } from '../../core/partition/checkpoint.js';
+import {
+  copyFamily,
+  copyLog,
+  copyNames,
+  countOn,
+  familiesOf,
+  putEntry,
+} from '../../core/partition/state-copy.js';
+import type { Position } from '../../core/ports/journal.js';
+import { HOME } from '../../core/ports/neighbours.js';
+import type { Site } from '../../core/ports/placement.js';
+import type { Family } from '../../core/queue/family.js';
+import { RECORD_KINDS, type ChannelKind, type ChannelRecord, type MadeRecord } from '../catalog/records.js';
+
+/** The `at` with which a channel would be made in a cluster. */
+export type SiteOf = (kind: ChannelKind, name: ChannelName) => Site | undefined;
+
+type Channel = Family | EventLog;
+
+/** Fills the empty states of all partitions, home's first, with what one store holds, as if it had been made in the cluster. */
+export function spread(
+  whole: PartitionState,
+  states: readonly PartitionState[],
+  { siteOf, ids }: { readonly siteOf: SiteOf; readonly ids: IdSource },
+): void {
+  const home = states[HOME] as PartitionState;
+  for (const state of states) countOn(whole, state);
+  copyNames(whole, home);
+  for (const [channel, partition] of partitionsOf(whole, states.length, siteOf)) {
+    const state = states[partition] as PartitionState;
+    if (channel instanceof EventLog) copyLog(channel, state);
+    else copyFamily(whole, channel, state);
+    if (partition === HOME) continue;
+    const [kind, key] = nameOf(channel);
+    const made: MadeRecord = { incarnation: ids.uuid() };
+    const record: ChannelRecord = { partition, ...made, settings: channel.settings };
+    putEntry(home, { kind: RECORD_KINDS[kind], key, version: 1, value: record });
+    putEntry(state, { kind: RECORD_KINDS[kind], key, version: 1, value: made });
+  }
+}
+
+function nameOf(channel: Channel): readonly [ChannelKind, ChannelName] {
+  return channel instanceof EventLog ? ['log', channel.name] : ['queue', channel.base.name];
+}
+
+/** Those that belong together go to the partition with the fewest channels so far, or home when one of them has to. */
+function partitionsOf(whole: PartitionState, count: number, siteOf: SiteOf): Map<Channel, number> {
+  const channels = [...whole.logs.byId.values(), ...familiesOf(whole)];
+  const groups = new Groups<Channel | 'home'>();
+  for (const channel of channels) {
+    const site = siteOf(...nameOf(channel));
+    if (site !== undefined) groups.join(channel, channelAt(whole, site) ?? 'home');
+  }
+  for (const [family, log] of holdersOfCopies(whole)) groups.join(family, log);
+  const ofGroups = new Map([[groups.of('home'), HOME]]);
+  const sizes = Array.from({ length: count }, (_, partition) => (partition === HOME ? Infinity : 0));
+  const partitions = new Map<Channel, number>();
+  for (const channel of channels) {
+    const group = groups.of(channel);
+    const partition = ofGroups.get(group) ?? sizes.indexOf(Math.min(...sizes));
+    ofGroups.set(group, partition);
+    sizes[partition] = (sizes[partition] as number) + 1;
+    partitions.set(channel, partition);
+  }
+  return partitions;
+}
+
+function channelAt({ queues, logs }: PartitionState, site: Site): Channel | undefined {
+  if (site === 'home') return undefined;
+  return 'log' in site ? logs.find(site.log) : queues.channels.find(site.queue)?.family;
+}
+
+/** A copy is known as that of an event by lying where the event does, which it can in one journal only. */
+function* holdersOfCopies(whole: PartitionState): Generator<readonly [Family, EventLog]> {
+  const logsAt = new Map<Position, EventLog>();
+  for (const log of whole.logs.byId.values())
+    for (let s = log.index.first; s < log.index.end; s++) logsAt.set(log.index.position(s), log);
+  for (const family of familiesOf(whole)) {
+    const logs = new Set<EventLog | undefined>();
+    for (const slot of listedSlots(whole.core, family))
+      logs.add(logsAt.get(whole.core.queues.table.position(slot)));
+    for (const log of logs) if (log !== undefined) yield [family, log];
+  }
+}
+
+/** Sets that grow together. */
+class Groups<T> {
+  readonly #joined = new Map<T, T>();
+
+  /** The one member that stands for all of a group. */
+  of(member: T): T {
+    let first = member;
+    for (let next = this.#joined.get(first); next !== undefined; next = this.#joined.get(next)) first = next;
+    if (first !== member) this.#joined.set(member, first);
+    return first;
+  }
+
+  join(one: T, other: T): void {
+    const [a, b] = [this.of(one), this.of(other)];
+    if (a !== b) this.#joined.set(a, b);
+  }
+}

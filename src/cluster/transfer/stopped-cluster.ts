@@ -1,0 +1,22 @@
+import type { Clock } from '../../base/clock.js';
+import type { Log } from '../../base/log.js';
+import type { StoppedParts } from '../../core/partition/stopped-state.js';
+import type { Journal } from '../../core/ports/journal.js';
+
+/** The journals of a cluster that no node serves. */
+export interface StoppedCluster {
+  readonly partitions: number;
+  /** Opens a partition's journal, also once more after it was closed. Whoever gave the cluster closes what is left open. */
+  open(partition: number): Promise<Journal>;
+  readonly clock: Clock;
+  readonly log: Log;
+}
+
+/** Home's first. */
+export async function openAll(cluster: StoppedCluster): Promise<StoppedParts[]> {
+  const { clock, log } = cluster;
+  const stores: StoppedParts[] = [];
+  for (let partition = 0; partition < cluster.partitions; partition++)
+    stores.push({ journal: await cluster.open(partition), clock, log });
+  return stores;
+}

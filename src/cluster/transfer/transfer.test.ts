@@ -1,0 +1,243 @@
+import { describe, expect, it } from 'vitest';
+import { contentsOf, StoppedJournals } from '../../../test/support/stopped-journals.js';
+import type { Broker } from '../../core/broker-api.js';
+import type { ChannelName } from '../../core/channel-name.js';
+import { familiesOf } from '../../core/partition/state-copy.js';
+import { HOME } from '../../core/ports/neighbours.js';
+import { DEFAULT_QUEUE_SETTINGS, type Delivery } from '../../core/queue/types.js';
+import { createMemoryJournal } from '../../journal/memory/index.js';
+import { RECORD_KINDS, type ChannelKind, type ChannelRecord } from '../catalog/records.js';
+import type { SiteOf } from './index.js';
+
+const on = (name: string): ChannelName => name as ChannelName;
+const HOUR_MS = 3_600_000;
+
+async function send(broker: Broker, channel: string, body: string, more = {}): Promise<string> {
+  const [sent] = await broker.send([{ channel: on(channel), body: Buffer.from(body), ...more }]);
+  if (sent?.ok !== true) throw new Error(`${channel} refused ${body}`);
+  return sent.id;
+}
+
+function take(broker: Broker, channel: string, max = 100): Promise<readonly Delivery[]> {
+  return broker.receive({
+    channel: on(channel),
+    max,
+    waitMs: 0,
+    handOut: { kind: 'lease', leaseMs: HOUR_MS },
+  });
+}
+
+/** Messages in every state, logs with copies and positions, and what has a name. */
+async function machine(): Promise<StoppedJournals> {
+  const store = new StoppedJournals(1);
+  await store.serve(HOME, async (broker) => {
+    await broker.change([
+      { do: 'create-queue', channel: on('plain'), settings: { dedupWindowMs: HOUR_MS, maxPriority: 3 } },
+      {
+        do: 'create-queue',
+        channel: on('fifo'),
+        settings: { subChannelMarks: ['.g.'], retentionMs: HOUR_MS },
+      },
+      ...['moved', 'copies', 'idle', 'gone', 'twin'].map(
+        (name) => ({ do: 'create-queue', channel: on(name) }) as const,
+      ),
+      { do: 'create-log', channel: on('topic'), settings: { retentionCount: 3 } },
+      { do: 'create-log', channel: on('plain') },
+      { do: 'set-alias', alias: on('other'), channel: on('plain') },
+      { do: 'put', kind: 'test.things', key: 'one', value: { colour: 'red' } },
+    ]);
+    for (let i = 0; i < 6; i++) await send(broker, 'plain', `plain ${i}`);
+    store.time.advance(50);
+    const [acked, back, uncounted, moved] = (await take(broker, 'plain', 5)).map((one) => [one]);
+    await broker.settle({ tokens: acked!, settlement: { kind: 'ack' } });
+    await broker.settle({ tokens: back!, settlement: { kind: 'nack', to: 'tail' } });
+    await broker.settle({ tokens: uncounted!, settlement: { kind: 'nack', to: 'origin', uncounted: true } });
+    await broker.settle({ tokens: moved!, settlement: { kind: 'move', channel: on('moved') } });
+    await send(broker, 'plain', 'urgent', { priority: 2, dedupId: 'once' });
+    await send(broker, 'plain', 'later', { policy: { delayMs: HOUR_MS } });
+    await send(broker, 'plain', 'mortal', { policy: { expirationMs: HOUR_MS, maxReceiveCount: 2 } });
+    for (const group of 'aabbcc') await send(broker, `fifo.g.${group}`, group);
+    const handOut = { kind: 'lease', leaseMs: HOUR_MS } as const;
+    const [held] = await broker.receive({
+      channel: on('fifo'),
+      max: 2,
+      perSubChannelMax: 1,
+      waitMs: 0,
+      handOut,
+    });
+    await broker.settle({ tokens: [held!], settlement: { kind: 'nack', to: 'origin', delayMs: 9000 } });
+    const shared = { channel: on('twin'), body: Buffer.from('shared') };
+    await broker.send([shared, { ...shared, channel: on('moved'), copyOf: shared }]);
+    broker.setFanOut(on('topic'), [{ queue: on('copies') }]);
+    for (let i = 0; i < 5; i++)
+      await broker.append([{ channel: on('topic'), body: Buffer.from(`event ${i}`) }]);
+    broker.subscribe({ channel: on('topic'), start: { from: 'first' }, durable: 'reader' }).advance(4);
+    await send(broker, 'gone', 'with its queue');
+    await broker.change([{ do: 'delete-queue', channel: on('gone') }]);
+  });
+  return store;
+}
+
+async function cluster(partitions: number, siteOf?: SiteOf): Promise<StoppedJournals> {
+  return new StoppedJournals(partitions).import(await (await machine()).export(), siteOf);
+}
+
+async function recordOf(
+  store: StoppedJournals,
+  kind: ChannelKind,
+  name: string,
+): Promise<ChannelRecord | undefined> {
+  return (await store.state(HOME)).registry.get<ChannelRecord>(RECORD_KINDS[kind], name)?.value;
+}
+
+async function partitionOf(store: StoppedJournals, kind: ChannelKind, name: string): Promise<number> {
+  return (await recordOf(store, kind, name))?.partition ?? HOME;
+}
+
+async function onMachine(store: StoppedJournals): Promise<StoppedJournals> {
+  return new StoppedJournals(1).import(await store.export());
+}
+
+describe('a store that is carried between machines and clusters', () => {
+  it.each([[[4]], [[2, 16]], [[16, 1, 3]]])(
+    'is what it was after clusters of %j partitions',
+    async (sizes) => {
+      let store = await machine();
+      const before = contentsOf(await store.state(HOME));
+      for (const size of [...sizes, 1]) store = await new StoppedJournals(size).import(await store.export());
+      expect(contentsOf(await store.state(HOME))).toEqual(before);
+    },
+  );
+
+  it('has every channel in the partition that its record names, and none at home', async () => {
+    const store = await cluster(4);
+    const sizes: number[] = [];
+    for (let partition = 0; partition < 4; partition++) {
+      const state = await store.state(partition);
+      const channels = [
+        ...familiesOf(state).map(({ base, settings }) => ['queue', base.name, settings] as const),
+        ...[...state.logs.byId.values()].map(({ name, settings }) => ['log', name, settings] as const),
+      ];
+      sizes.push(channels.length);
+      for (const [kind, name, settings] of channels) {
+        const made = state.registry.get<object>(RECORD_KINDS[kind], name)?.value;
+        expect(await recordOf(store, kind, name)).toEqual({ partition, settings, ...made });
+      }
+    }
+    expect(sizes).toEqual([0, 3, 3, 2]);
+  });
+
+  it('keeps a queue with the log of its copies, and channels at the sites they are given', async () => {
+    const sites = { fifo: 'home', idle: { log: on('plain') }, twin: { log: on('missing') } } as const;
+    const store = await cluster(16, (kind, name) => (kind === 'queue' ? sites[name as 'fifo'] : undefined));
+    const topic = await partitionOf(store, 'log', 'topic');
+    const queues = await Promise.all(
+      ['copies', 'idle', 'fifo', 'twin'].map((name) => partitionOf(store, 'queue', name)),
+    );
+    expect(queues).toEqual([topic, await partitionOf(store, 'log', 'plain'), HOME, HOME]);
+    expect(
+      await store.serve(topic, (broker) => Promise.resolve(broker.copiesLeft(on('copies'), on('topic')))),
+    ).toEqual({
+      upTo: 5,
+      runs: [3, 3],
+    });
+    expect((await store.state(topic)).core.queues.live.shared.size).toBe(1);
+  });
+
+  it('stays at home when the bodies come before the state', async () => {
+    const first = await machine();
+    const items = await first.export();
+    const older = [
+      ...items.filter(({ kind }) => kind === 'body'),
+      ...items.filter(({ kind }) => kind === 'state'),
+    ];
+    for (const partitions of [1, 3]) {
+      const store = await new StoppedJournals(partitions).import(older);
+      expect(contentsOf(await store.state(HOME))).toEqual(contentsOf(await first.state(HOME)));
+    }
+  });
+
+  it('mints no id twice, wherever a channel gets to', async () => {
+    const ids: string[] = [];
+    let store = await cluster(3);
+    for (const [round, size] of [3, 2, 1, 3, 1].entries()) {
+      for (let partition = 0; partition < store.partitions; partition++) {
+        await store.serve(partition, async (broker) => {
+          const channel = on(`short-lived-${round}-${partition}`);
+          await broker.change([{ do: 'create-queue', channel }]);
+          for (const name of broker.queues('')) ids.push(await send(broker, name, 'x'));
+          await broker.change([{ do: 'delete-queue', channel }]);
+        });
+      }
+      store = await new StoppedJournals(size).import(await store.export());
+    }
+    expect(ids.length).toBeGreaterThan(40);
+    expect(new Set(ids).size).toBe(ids.length);
+  });
+
+  it('gives no sequence again that a crash may have taken from the journal', async () => {
+    const store = new StoppedJournals(1);
+    store.time.advance(HOUR_MS);
+    await store.serve(HOME, async (broker) => {
+      await broker.change([{ do: 'create-queue', channel: on('q') }]);
+      await send(broker, 'q', 'x');
+      store.journals[HOME] = createMemoryJournal({ image: store.journals[HOME]!.image() });
+    });
+    const [family] = familiesOf(await (await onMachine(store)).state(HOME));
+    expect(family?.nextSequence).toBeGreaterThan(HOUR_MS);
+  });
+
+  it('is refused by a cluster of which one partition holds something, and when a body is missing', async () => {
+    const items = await (await machine()).export();
+    const used = new StoppedJournals(3);
+    await used.serve(2, (broker) => broker.change([{ do: 'create-queue', channel: on('q') }]));
+    await expect(used.import(items)).rejects.toThrow(/not empty/);
+    const lacking = new StoppedJournals(3);
+    await expect(lacking.import(items.slice(0, -1))).rejects.toThrow(/without its body/);
+    expect(await lacking.journals[HOME]?.checkpoint()).toBeUndefined();
+  });
+});
+
+describe('the export of a cluster whose partitions are behind the catalog', () => {
+  it('holds what the catalog says', async () => {
+    const store = await cluster(4);
+    const record = async (name: string): Promise<ChannelRecord> => (await recordOf(store, 'queue', name))!;
+    const put = (kind: ChannelKind, key: string, value: object) =>
+      ({ do: 'put', kind: RECORD_KINDS[kind], key, value }) as const;
+    const [fifo, twin, moved] = [await record('fifo'), await record('twin'), await record('moved')];
+    const settings = { ...DEFAULT_QUEUE_SETTINGS, maxLength: 7 };
+    await store.serve(HOME, (broker) =>
+      broker.change([
+        { do: 'remove', kind: RECORD_KINDS.queue, key: 'plain' },
+        { do: 'remove', kind: RECORD_KINDS.log, key: 'topic' },
+        put('queue', 'fifo', { ...fifo, incarnation: 'later' }),
+        put('queue', 'twin', { ...twin, partition: (twin.partition % 3) + 1 }),
+        put('queue', 'moved', { ...moved, settings }),
+        put('queue', 'new', { partition: 2, incarnation: 'new', settings }),
+        put('log', 'new', { partition: 9, incarnation: 'new', settings: { retentionCount: 5 } }),
+      ]),
+    );
+    await (
+      await onMachine(store)
+    ).serve(HOME, (broker) => {
+      const queues = broker.queues('').map((name) => {
+        const { ready, lastSequence, settings } = broker.queueStats(name)!;
+        return [name, ready, lastSequence, settings.maxLength];
+      });
+      // A receipt of the queue before must not fit a message of the one that is made anew.
+      expect(queues).toEqual([
+        ['copies', 5, 5, 0],
+        ['fifo', 0, 6, 0],
+        ['idle', 0, 0, 0],
+        ['moved', 2, 2, 7],
+        ['new', 0, 0, 7],
+        ['twin', 0, 1, 0],
+      ]);
+      expect(broker.logs('')).toEqual(['new', 'plain']);
+      expect(broker.logStats(on('new'))?.settings.retentionCount).toBe(5);
+      expect([...broker.records()].map(({ kind }) => kind)).toEqual(['test.things']);
+      expect(broker.figures().messages).toBe(7);
+      return Promise.resolve();
+    });
+  });
+});

@@ -1,0 +1,73 @@
+import type { BrokerError } from '../errors.js';
+import type { Journal, JournalListener, Position } from '../ports/journal.js';
+import { EntryWriter } from './entry-writer.js';
+import { RecordType } from './records.js';
+
+/** Bytes of bodies in one entry, and between two waits for the journals. */
+const ENTRY_BYTES = 1 << 20;
+const AHEAD_BYTES = 16 << 20;
+
+/** Puts bodies into the journal, and knows where. */
+export class BodyWriter {
+  readonly places = new Map<Position, Position>();
+  readonly #journal: Journal;
+  readonly #aheadBytes: number;
+  readonly #losses = new Losses();
+  readonly #writer = new EntryWriter(ENTRY_BYTES);
+  #open: { readonly from: Position; readonly offset: number }[] = [];
+  #openBytes = 0;
+  #ahead = 0;
+
+  /** Starts the journal. `writers`: how many write side by side. */
+  constructor(journal: Journal, writers: number) {
+    this.#journal = journal;
+    this.#aheadBytes = Math.max(ENTRY_BYTES, AHEAD_BYTES / writers);
+    journal.start(this.#losses);
+  }
+
+  async add(from: Position, bytes: Uint8Array): Promise<void> {
+    const w = this.#writer;
+    if (this.#open.length === 0) w.begin(Math.max(ENTRY_BYTES, bytes.byteLength + 64));
+    w.u8(RecordType.relocate);
+    w.u64(from);
+    w.u32(bytes.byteLength);
+    this.#open.push({ from, offset: w.offset });
+    w.bytes(bytes);
+    this.#openBytes += bytes.byteLength;
+    this.#ahead += bytes.byteLength;
+    if (this.#openBytes >= ENTRY_BYTES) this.#close();
+    if (this.#ahead >= this.#aheadBytes) await this.flush();
+  }
+
+  async flush(): Promise<void> {
+    this.#close();
+    this.#ahead = 0;
+    await this.#journal.flush();
+    this.#losses.check();
+  }
+
+  #close(): void {
+    if (this.#open.length === 0) return;
+    const base = this.#journal.append(this.#writer.take(), true);
+    for (const { from, offset } of this.#open) this.places.set(from, base + offset);
+    this.#open = [];
+    this.#openBytes = 0;
+  }
+}
+
+/** Hears whether the journal lost something. */
+export class Losses implements JournalListener {
+  #error: BrokerError | undefined;
+
+  committed(): void {
+    // `flush` tells.
+  }
+
+  lost(_from: Position, error: BrokerError): void {
+    this.#error = error;
+  }
+
+  check(): void {
+    if (this.#error !== undefined) throw this.#error;
+  }
+}

@@ -1,0 +1,62 @@
+import type { Clock } from '../../base/clock.js';
+import type { Log } from '../../base/log.js';
+import { Scheduler, Timeouts } from '../../base/scheduler.js';
+import { DEFAULT_CORE_LIMITS, type CoreContext } from '../core-context.js';
+import { LogService } from '../log/log-service.js';
+import type { Journal } from '../ports/journal.js';
+import { UNCONTESTED } from '../ports/tenure.js';
+import { ChannelIds } from '../queue/channels.js';
+import { QueueService } from '../queue/queue-service.js';
+import { QueueStore } from '../queue/queue-store.js';
+import { RegistryStore } from '../registry/registry-store.js';
+import { readCheckpoint, type PartitionState } from './checkpoint.js';
+import { LiveExtents } from './live-extents.js';
+import { Pipeline } from './pipeline.js';
+import { Recovery } from './recovery.js';
+import { RecordType, visitRecords } from './records.js';
+
+export interface StoppedParts {
+  /** Opened, not started; whoever opened it closes it. */
+  readonly journal: Journal;
+  readonly clock: Clock;
+  readonly log: Log;
+}
+
+/** The state of a store as its journal tells it. Nothing serves it: no time passes in it, and nothing is written. */
+export async function recoveredState(parts: StoppedParts): Promise<PartitionState> {
+  const { journal, clock } = parts;
+  const state = emptyState(parts);
+  const checkpoint = await journal.checkpoint();
+  if (checkpoint !== undefined) readCheckpoint(state, checkpoint.data);
+  const recovery = new Recovery(state);
+  let crashed = false as boolean;
+  await journal.replay(checkpoint?.position ?? 0, (position, payload) => {
+    crashed = payload[0] !== RecordType.closed;
+    visitRecords(position, payload, recovery);
+  });
+  recovery.finish();
+  // As a start does: where the state is carried to, nothing tells of the crash any more.
+  if (crashed) {
+    state.core.queues.directory.begin(clock.now());
+    state.core.queues.directory.passOverLost();
+  }
+  return state;
+}
+
+export function emptyState({ journal, clock, log }: StoppedParts): PartitionState {
+  const core: CoreContext = {
+    clock,
+    log,
+    journal,
+    tenure: UNCONTESTED,
+    pipeline: new Pipeline(journal, () => undefined),
+    queues: new QueueStore(new LiveExtents(journal.extentBytes)),
+    scheduler: new Scheduler(clock),
+    timeouts: new Timeouts(),
+    translators: new Map(),
+    routers: new Map(),
+    limits: DEFAULT_CORE_LIMITS,
+  };
+  const queues = new QueueService(core, new ChannelIds());
+  return { core, queues, logs: new LogService(core, queues), registry: new RegistryStore() };
+}
