@@ -2,6 +2,7 @@ import { Readable } from 'node:stream';
 import { ManualClock, SystemClock } from '../../src/base/clock.js';
 import { SystemIds } from '../../src/base/ids.js';
 import { silentLog } from '../../src/base/log.js';
+import type { Catalog } from '../../src/cluster/catalog/catalog.js';
 import {
   exportCluster,
   importCluster,
@@ -52,18 +53,10 @@ export class StoppedJournals {
   async serve<T>(
     partition: number,
     use: (broker: OpenBroker) => Promise<T>,
-    deliver: Neighbours['deliver'] = () => Promise.reject(new BrokerError('unavailable', 'away')),
+    deliver?: Neighbours['deliver'],
   ): Promise<T> {
     const catalog = catalogOf(await this.state(HOME), this.log);
-    const neighbours: Neighbours = {
-      partition,
-      resolve: (name) => catalog.resolve(name),
-      queueAt: (name) => catalog.queueAt(name),
-      logAt: (name) => catalog.channels.log.get(name),
-      deliver,
-      createAtHome: () => Promise.reject(new BrokerError('unavailable', 'away')),
-      memoryBytes: () => 0,
-    };
+    const neighbours = { ...cutOff(catalog, partition), ...(deliver && { deliver }) };
     const journal = await this.open(partition);
     const broker = await openBroker({
       journal,
@@ -95,6 +88,20 @@ export class StoppedJournals {
 }
 
 const SYSTEM = new SystemClock();
+
+/** The neighbours of a partition that reaches none of them. */
+export function cutOff(catalog: Catalog, partition: number): Neighbours {
+  const away = (): Promise<void> => Promise.reject(new BrokerError('unavailable', 'away'));
+  return {
+    partition,
+    resolve: (name) => catalog.resolve(name),
+    queueAt: (name) => catalog.queueAt(name),
+    logAt: (name) => catalog.channels.log.get(name),
+    deliver: away,
+    createAtHome: away,
+    memoryBytes: () => 0,
+  };
+}
 
 /** All of a state but what is its store's own: ids of channels, slots, places of bodies. */
 export function contentsOf(state: PartitionState): unknown {

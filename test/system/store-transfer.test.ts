@@ -1,16 +1,27 @@
 import { appendFileSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { Readable } from 'node:stream';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
 import { SystemClock } from '../../src/base/clock.js';
+import { silentLog } from '../../src/base/log.js';
+import { joinCluster } from '../../src/app/cluster.js';
 import { runProgram } from '../../src/app/cli/program.js';
 import { startPolymq, type ConfigOverrides, type RunningBroker } from '../../src/app/index.js';
+import { configFrom } from '../../src/app/read-config.js';
+import { claimOf } from '../../src/cluster/partitions/claims.js';
+import { catalogOf } from '../../src/cluster/transfer/letters.js';
+import { openBroker } from '../../src/core/broker.js';
 import type { Broker } from '../../src/core/broker-api.js';
 import type { ChannelName } from '../../src/core/channel-name.js';
+import { recoveredState } from '../../src/core/partition/stopped-state.js';
+import type { Journal } from '../../src/core/ports/journal.js';
+import { HOME } from '../../src/core/ports/neighbours.js';
 import type { Delivery } from '../../src/core/queue/types.js';
+import { openJetStreamJournal } from '../../src/journal/jetstream/index.js';
 import { temporaryFolder } from '../support/folder.js';
 import { natsMissing, startNats, type NatsServers } from '../support/nats-server.js';
 import { spawnBroker } from '../support/process.js';
+import { cutOff } from '../support/stopped-journals.js';
 
 const on = (name: string): ChannelName => name as ChannelName;
 const PLAIN = on('orders');
@@ -161,6 +172,60 @@ describe.skipIf(natsMissing !== undefined)('polymq store export and import', () 
     broker = await start({ engine: 'disk', path: second });
     expect(broker.broker.queueStats(FIFO)).toMatchObject({ ready: 4, inFlight: 1 });
     await broker.stop(0);
+  });
+
+  const flagsOf = (name: string, partitions: number): string[] => [
+    ...['--store-engine', 'nats', '--nats-url', nats.url, '--nats-replicas', '1'],
+    ...['--nats-name', name, '--nats-partitions', String(partitions)],
+  ];
+
+  /** Moves the first message of PLAIN to FIFO as its owner would, and ends before the letter has left. */
+  async function leaveLetter(name: string, partitions: number): Promise<void> {
+    const parts = { clock: new SystemClock(), log: silentLog };
+    const config = configFrom({
+      store: { engine: 'nats' },
+      nats: { url: nats.url, replicas: 1, name, partitions },
+    });
+    const cluster = await joinCluster({ ...parts, config, id: 'owner', about: () => ({}) });
+    const open = async (partition: number): Promise<Journal> =>
+      openJetStreamJournal({
+        ...parts,
+        ...(await cluster.openStreams(partition)),
+        claim: (await cluster.coordinator.claim(claimOf(partition)))?.epoch ?? 0,
+        monotonicMs: () => performance.now(),
+      });
+    const home = await open(HOME);
+    const catalog = catalogOf(await recoveredState({ ...parts, journal: home }), silentLog);
+    await home.close();
+    const partition = catalog.partitionOf({ queue: PLAIN });
+    const neighbours = cutOff(catalog, partition);
+    const broker = await openBroker({ ...parts, journal: await open(partition), neighbours });
+    await broker.settle({
+      tokens: await receive(broker, PLAIN, 1),
+      settlement: { kind: 'move', channel: FIFO },
+    });
+    await vi.waitFor(() => expect(broker.figures().letters).toBe(1));
+    await broker.close();
+    await cluster.close();
+  }
+
+  it('carry a cluster to one with fewer partitions, with a letter that was on its way', async () => {
+    const ok = { code: 0, error: '' };
+    let broker = await start({ engine: 'disk', path: path('posting') });
+    await fill(broker.broker);
+    await broker.stop(0);
+    expect(await polymq('store', 'export', path('d'), '--store-path', path('posting'))).toMatchObject(ok);
+    expect(await polymq('store', 'import', path('d'), ...flagsOf('five', 5))).toMatchObject(ok);
+    expect((await polymq('store', 'import', path('d'), ...flagsOf('five', 8))).error).toMatch(/not empty/);
+    await leaveLetter('five', 5);
+    // The journals that there are count, not the setting.
+    expect(await polymq('store', 'export', path('e'), ...flagsOf('five', 1))).toMatchObject(ok);
+    expect(await polymq('store', 'import', path('e'), ...flagsOf('one', 1))).toMatchObject(ok);
+    broker = await start({ engine: 'nats' }, { url: nats.url, replicas: 1, name: 'one', partitions: 1 });
+    const [plain, fifo] = [await broker.broker.peek(PLAIN, 1), await broker.broker.peek(FIFO, 10)];
+    await broker.stop(0);
+    expect(plain.map(text)).toEqual(['plain 3']);
+    expect(fifo.map(text).sort()).toEqual(['plain 2', 'task 0', 'task 1', 'task 2', 'task 3', 'task 4']);
   });
 
   it('export what a cluster holds whose nodes all crashed', { timeout: 120_000 }, async () => {
