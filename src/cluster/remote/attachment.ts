@@ -121,22 +121,29 @@ export class Attachment implements SessionListener, Reading {
     switch (kind) {
       case Tell.answer:
       case Tell.failure:
-        return this.#answer(id, kind, r);
+        this.#answer(id, kind, r);
+        return;
       case Tell.deliveries: {
         const deliveries = readDeliveries(r, this);
         const consumer = this.consumers.get(id);
-        return consumer === undefined ? this.giveBack(deliveries) : consumer.deliver(deliveries);
+        if (consumer === undefined) this.giveBack(deliveries);
+        else consumer.deliver(deliveries);
+        return;
       }
       case Tell.active:
         return this.consumers.get(id)?.activate(r.u8() === 1);
       case Tell.cancelled:
         return this.consumers.get(id)?.cancelled(readError(r));
       case Tell.attached:
-        return this.attached.resolve(undefined);
+        this.attached.resolve(undefined);
+        return;
       case Tell.ended:
         this.#fail(id, new NotHere());
         this.#end();
-        return this.#closeWhenDone();
+        {
+          this.#closeWhenDone();
+          return;
+        }
       default:
         throw new RangeError(`a message of kind ${kind}`);
     }

@@ -34,4 +34,6 @@ export const PARTITION_LIMITS = {
   activeLookMs: 200,
   /** So many leases without an end are remembered before the owner asks which of them still hold. */
   leasesUncheckedMax: 16_384,
+  /** Closed subscriptions whose durable position can still be advanced. */
+  closedSubscriptionsMax: 1_024,
 } as const;

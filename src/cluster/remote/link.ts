@@ -70,7 +70,7 @@ export class Session {
   }
 }
 
-export interface LinkParts {
+interface LinkParts {
   readonly limits: LinkLimits;
   readonly log: Log;
   /** Absent at the end that opened the link: sessions begin there only. */

@@ -194,6 +194,18 @@ describe('a partition that ends', () => {
     expect([cancels, late.cancels]).toEqual([[expect.any(NotHere)], [expect.any(NotHere)]]);
   });
 
+  it('hands out nothing that could not be acknowledged any more', async () => {
+    const { remote, local, fill } = await start();
+    await fill(['a']);
+    local.receive = async (request) => {
+      const deliveries = await local.broker.receive(request);
+      local.end();
+      await local.ended;
+      return deliveries;
+    };
+    expect(await take(remote, 1, auto)).toEqual([]);
+  });
+
   it('leaves no session behind', async () => {
     const { remote, local, attach, caller } = await start({ sessionsMax: 1 });
     await expect(attach(caller)).rejects.toBeInstanceOf(NotHere);

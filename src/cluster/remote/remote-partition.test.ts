@@ -131,6 +131,7 @@ const SCRIPTS: Record<string, Script> = {
     await note(first.next(2));
     first.advance(1);
     first.close();
+    first.advance(2);
     await note(first.next(1));
     const second = p.subscribe({ channel: log, start: { from: 'new' }, durable: 'me' });
     await note(second.next(10));
@@ -141,6 +142,11 @@ const SCRIPTS: Record<string, Script> = {
     const last = second.next(10);
     second.close();
     await note(last);
+    const third = p.subscribe({ channel: log, start: { from: 'first' }, durable: 'you' });
+    await third.next(3);
+    third.advance(3);
+    third.close();
+    await note(p.subscribe({ channel: log, start: { from: 'first' }, durable: 'you' }).next(9));
   },
 };
 

@@ -37,7 +37,7 @@ const TOGETHER = 4;
 const ACKS = 8;
 const APPEND = 16;
 
-/** Without `early`: what was seen on another node cannot be taken back by a crash of this one alone. */
+/** Without `early`: it is for a sender and a consumer on the owner's own node. */
 export function writeSendOptions(w: ByteWriter, names: NamesOut, options: SendOptions): void {
   const { acks, append } = options;
   w.u8(

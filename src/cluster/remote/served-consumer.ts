@@ -121,7 +121,10 @@ export class ServedConsumer {
 
   #deliver(deliveries: readonly Delivery[]): void {
     const host = this.#host;
-    if (this.#isCancelled) return host.giveBack(deliveries);
+    if (this.#isCancelled) {
+      host.giveBack(deliveries);
+      return;
+    }
     this.#tellActive();
     let bytes = 0;
     try {
@@ -130,7 +133,8 @@ export class ServedConsumer {
       host.out.end();
     } catch (caught) {
       this.#refuse(forCaller(caught, host.log));
-      return host.giveBack(deliveries);
+      host.giveBack(deliveries);
+      return;
     }
     host.leases.handedOut(deliveries);
     this.#messages.spend(deliveries.length);

@@ -4,9 +4,9 @@ import type { Log } from '../../base/log.js';
 import { nextTurn } from '../../base/turn.js';
 import type { ChannelName } from '../../core/channel-name.js';
 import { BrokerError } from '../../core/errors.js';
-import type { LogEvent, LogReadRequest, LogSubscription, SubscribeRequest } from '../../core/log/types.js';
+import type { LogReadRequest, SubscribeRequest } from '../../core/log/types.js';
 import type { Delivery, LeaseToken, PurgeScope, SendOutcome } from '../../core/queue/types.js';
-import { NotHere, type Partition } from '../partitions/partition.js';
+import type { Partition } from '../partitions/partition.js';
 import * as answers from './answer-codec.js';
 import { EndlessLeases } from './endless-leases.js';
 import { forCaller, type Session, type SessionListener } from './link.js';
@@ -14,6 +14,7 @@ import { readMessages } from './outgoing-codec.js';
 import { Ask, Outlet, Tell, UNANSWERED } from './protocol.js';
 import { readReceive, readSendOptions, readSettle, UNSEEN } from './request-codec.js';
 import { ServedConsumer, type ConsumerHost, type ConsumerTerms } from './served-consumer.js';
+import { ServedSubscriptions } from './served-subscriptions.js';
 import { NamesIn, readNumber, readValue, writeError, writeValue, type NamesOut } from './values.js';
 
 type AnswerWriter<T> = (w: ByteWriter, value: T, names: NamesOut) => void;
@@ -38,8 +39,7 @@ export class ServedPartition implements SessionListener, ConsumerHost {
   readonly #gone: () => void;
   readonly #names = new NamesIn();
   readonly #waits = new Map<number, AbortController>();
-  /** Or why there is none. */
-  readonly #subscriptions = new Map<number, LogSubscription | BrokerError>();
+  readonly #subscriptions: ServedSubscriptions;
   #lastCall = UNANSWERED;
   /** Calls that have not come to their end. */
   #running = 0;
@@ -54,6 +54,7 @@ export class ServedPartition implements SessionListener, ConsumerHost {
     this.#gone = parts.gone;
     this.out = new Outlet(parts.session);
     this.leases = new EndlessLeases(parts.partition, parts.log);
+    this.#subscriptions = new ServedSubscriptions(parts.partition);
     this.out.say(Tell.attached, 0);
   }
 
@@ -61,7 +62,10 @@ export class ServedPartition implements SessionListener, ConsumerHost {
     if (this.#state !== 'serving') return;
     const kind = r.u8();
     const id = r.varint();
-    if (kind >= Ask.consume) return this.#hear(kind, id, r);
+    if (kind >= Ask.consume) {
+      this.#hear(kind, id, r);
+      return;
+    }
     if (id !== UNANSWERED) this.#lastCall = id;
     try {
       this.#call(kind, id, r);
@@ -99,31 +103,41 @@ export class ServedPartition implements SessionListener, ConsumerHost {
     const { partition } = this;
     switch (kind) {
       case Ask.send:
-        return this.#answer(id, this.#send(r), answers.writeOutcomes);
+        this.#answer(id, this.#send(r), answers.writeOutcomes);
+        return;
       case Ask.receive:
-        return this.#receive(id, r);
+        this.#receive(id, r);
+        return;
       case Ask.settle:
-        return this.#answer(id, this.leases.settle(readSettle(r, this.#names)), answers.writeSettled);
+        this.#answer(id, this.leases.settle(readSettle(r, this.#names)), answers.writeSettled);
+        return;
       case Ask.peek: {
         const [channel, max] = readValue(r) as [ChannelName, number];
-        return this.#answer(id, partition.peek(channel, max), answers.writePeeked);
+        this.#answer(id, partition.peek(channel, max), answers.writePeeked);
+        return;
       }
       case Ask.purge: {
         const [channel, scope] = readValue(r) as [ChannelName, PurgeScope];
-        return this.#answer(id, partition.purge(channel, scope), writeValue);
+        this.#answer(id, partition.purge(channel, scope), writeValue);
+        return;
       }
       case Ask.append: {
         const appended = partition.append(readMessages(r, this.#names), { createMissing: r.u8() === 1 });
-        return this.#answer(id, appended, answers.writeAppended);
+        this.#answer(id, appended, answers.writeAppended);
+        return;
       }
       case Ask.readLog:
-        return this.#answer(id, partition.readLog(readValue(r) as LogReadRequest), answers.writeEvents);
+        this.#answer(id, partition.readLog(readValue(r) as LogReadRequest), answers.writeEvents);
+        return;
       case Ask.stats:
-        return this.#answer(id, partition.stats(readValue(r) as ChannelName[]), writeValue);
+        this.#answer(id, partition.stats(readValue(r) as ChannelName[]), writeValue);
+        return;
       case Ask.acceptLetters:
-        return this.#answer(id, partition.acceptLetters(r.block()), () => undefined);
+        this.#answer(id, partition.acceptLetters(r.block()), () => undefined);
+        return;
       case Ask.next:
-        return this.#answer(id, this.#next(r.varint(), readNumber(r)), answers.writeEvents);
+        this.#answer(id, this.#subscriptions.next(r.varint(), readNumber(r)), answers.writeEvents);
+        return;
       default:
         throw new RangeError(`a call of kind ${kind}`);
     }
@@ -132,7 +146,9 @@ export class ServedPartition implements SessionListener, ConsumerHost {
   #hear(kind: number, id: number, r: ByteReader): void {
     switch (kind) {
       case Ask.consume:
-        return void new ServedConsumer(this, id, readValue(r) as ConsumerTerms);
+        // It stands among `consumers` for as long as it lives.
+        new ServedConsumer(this, id, readValue(r) as ConsumerTerms);
+        return;
       case Ask.grant:
         return this.consumers.get(id)?.grant(readNumber(r), readNumber(r));
       case Ask.cancel:
@@ -140,12 +156,14 @@ export class ServedPartition implements SessionListener, ConsumerHost {
       case Ask.abort:
         return this.#waits.get(id)?.abort();
       case Ask.subscribe:
-        return this.#subscribe(id, readValue(r) as SubscribeRequest);
+        this.#subscriptions.subscribe(id, readValue(r) as SubscribeRequest);
+        return;
       case Ask.advance:
-        return this.#subscription(id)?.advance(readNumber(r));
+        this.#subscriptions.advance(id, readNumber(r));
+        return;
       case Ask.unsubscribe:
-        this.#subscription(id)?.close();
-        return void this.#subscriptions.delete(id);
+        this.#subscriptions.close(id);
+        return;
       default:
         throw new RangeError(`a message of kind ${kind}`);
     }
@@ -175,52 +193,31 @@ export class ServedPartition implements SessionListener, ConsumerHost {
   }
 
   readonly #writeReceived = (w: ByteWriter, deliveries: readonly Delivery[], names: NamesOut): void => {
-    if (this.#state === 'left') {
+    // A lease without an end does not outlive its owner: whoever got it now would get the message twice.
+    if (this.#state === 'left' || (this.#state === 'ended' && deliveries[0]?.leaseEndsAt === 0)) {
       this.giveBack(deliveries);
-      return answers.writeDeliveries(w, [], names);
+      answers.writeDeliveries(w, [], names);
+      return;
     }
     this.leases.handedOut(deliveries);
     answers.writeDeliveries(w, deliveries, names);
   };
-
-  #subscribe(id: number, request: SubscribeRequest): void {
-    try {
-      this.#subscriptions.set(id, this.partition.subscribe(request));
-    } catch (caught) {
-      this.#subscriptions.set(id, BrokerError.from(caught));
-    }
-  }
-
-  #subscription(id: number): LogSubscription | undefined {
-    const subscription = this.#subscriptions.get(id);
-    return subscription instanceof BrokerError ? undefined : subscription;
-  }
-
-  async #next(id: number, max: number): Promise<readonly LogEvent[]> {
-    const subscription = this.#subscriptions.get(id);
-    if (subscription === undefined) throw new BrokerError('precondition', 'the subscription was refused');
-    if (subscription instanceof BrokerError) {
-      // Nobody closes what never began.
-      this.#subscriptions.delete(id);
-      throw subscription;
-    }
-    const events = await subscription.next(max);
-    // No events would tell its reader that it has closed it.
-    if (events.length === 0 && this.#state !== 'serving') throw new NotHere();
-    return events;
-  }
 
   /** Written as soon as it is there: bodies may be views of memory that is used again. */
   #answer<T>(id: number, answer: Promise<T>, write: AnswerWriter<T>): void {
     this.#running++;
     answer.then(
       (value) => {
-        if (id === UNANSWERED) return this.#done(id);
+        if (id === UNANSWERED) {
+          this.#done(id);
+          return;
+        }
         try {
           write(this.out.begin(Tell.answer, id), value, this.out.names);
           this.out.end();
         } catch (caught) {
-          return this.#fail(id, caught);
+          this.#fail(id, caught);
+          return;
         }
         this.#done(id);
       },
@@ -249,8 +246,7 @@ export class ServedPartition implements SessionListener, ConsumerHost {
     this.#gone();
     for (const consumer of this.consumers.values()) consumer.cancel();
     for (const wait of this.#waits.values()) wait.abort();
-    for (const id of this.#subscriptions.keys()) this.#subscription(id)?.close();
-    this.#subscriptions.clear();
+    this.#subscriptions.closeAll();
     this.#returnLeases();
   }
 

@@ -14,7 +14,7 @@ const FIRST_BUFFER_BYTES = 16 << 10;
 const SPARES_MAX = 4;
 const SPARE_BYTES_MAX = 2 << 20;
 
-export interface WireListener {
+interface WireListener {
   /** The bytes stay as they are: views of them may be kept. What it throws breaks the wire. */
   frame(r: ByteReader): void;
   /** Called once, and never from within `begin` or `end`. No cause: one of the two sides ended it. */
@@ -48,7 +48,10 @@ export class Wire {
 
   /** Frames wait until this is called. Resolves when nothing more can be read. */
   async run(stream: BusStream): Promise<void> {
-    if (this.#isOver) return stream.abort();
+    if (this.#isOver) {
+      stream.abort();
+      return;
+    }
     this.#stream = stream;
     this.#flush();
     try {
