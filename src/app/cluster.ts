@@ -1,19 +1,22 @@
 import type { Clock } from '../base/clock.js';
 import type { Log } from '../base/log.js';
 import { ForwardedConnections } from '../cluster/connections.js';
-import type { Coordinator, MemberAbout } from '../cluster/contract.js';
+import type { Bus, Coordinator, MemberAbout } from '../cluster/contract.js';
 import { openNatsBus } from '../cluster/nats/bus.js';
 import { connectNats } from '../cluster/nats/connection.js';
 import { openNatsCoordinator } from '../cluster/nats/coordinator.js';
 import { BrokerError } from '../core/errors.js';
+import { HOME } from '../core/ports/neighbours.js';
 import {
   journalNames,
   natsStreamExists,
+  natsStreamNames,
+  partitionCount,
   openNatsStream,
   type JetStreamJournalOptions,
 } from '../journal/jetstream/index.js';
 import { textOf } from '../ops/security/secret-text.js';
-import { CLAIM, PARTITION } from './partition.js';
+import { CLAIM } from './partition.js';
 import type { Config } from './settings.js';
 
 /** Renewals within a lease. */
@@ -24,9 +27,12 @@ export type Streams = Pick<JetStreamJournalOptions, 'names' | 'stream' | 'checkp
 /** A node's membership in a cluster. */
 export interface Cluster {
   readonly coordinator: Coordinator;
+  readonly bus: Bus;
   readonly connections: ForwardedConnections;
-  /** The streams of the journal, made when there are none. */
-  openStreams(): Promise<Streams>;
+  /** The streams of a partition's journal, made when there are none. Default: home's. */
+  openStreams(partition?: number): Promise<Streams>;
+  /** One more than the highest partition that has a journal. */
+  partitionCount(): Promise<number>;
   /** Leaves it; claims are given back. */
   close(): Promise<void>;
 }
@@ -45,9 +51,8 @@ export async function joinCluster(parts: {
   const { nats } = parts.config;
   requireFiles(nats);
   const nc = await connectNats({ ...natsAccess(parts.config), name: `polymq ${id}`, log });
-  const names = journalNames(nats.name, PARTITION);
   try {
-    if (parts.mustExist === true && !(await natsStreamExists(nc, names.stream)))
+    if (parts.mustExist === true && !(await natsStreamExists(nc, journalNames(nats.name, HOME).stream)))
       throw new BrokerError('not-found', `NATS_NAME: there is no cluster named ${nats.name}`);
     const coordinator = await openNatsCoordinator({
       nc,
@@ -63,8 +68,11 @@ export async function joinCluster(parts: {
     const bus = await openNatsBus({ nc, coordinator, prefix: nats.name, clock, log });
     return {
       coordinator,
+      bus,
       connections: new ForwardedConnections({ coordinator, bus, claim: CLAIM, clock, log }),
-      openStreams: async () => {
+      partitionCount: async () => partitionCount(nats.name, await natsStreamNames(nc)),
+      openStreams: async (partition = HOME) => {
+        const names = journalNames(nats.name, partition);
         const { replicas, maxBytes } = nats;
         const bytesMax = maxBytes > 0 ? maxBytes : undefined;
         const [stream, checkpoints] = await Promise.all([

@@ -33,7 +33,8 @@ export async function loadConnectors({ grpc, rest, connectors }: Config): Promis
 export async function createConnectors(
   context: ConnectorContext,
   config: Config,
+  wanted: (name: string) => boolean,
 ): Promise<readonly Connector[]> {
-  const makers = await loadConnectors(config);
-  return [...makers].map(([component, make]) => make({ ...context, log: context.log.child({ component }) }));
+  const makers = [...(await loadConnectors(config))].filter(([name]) => wanted(name));
+  return makers.map(([component, make]) => make({ ...context, log: context.log.child({ component }) }));
 }

@@ -35,6 +35,8 @@ function node(log = new SimulatedStream(), coordinator = new LocalCoordinator({ 
       clock,
       log: silentLog,
     }),
+    bus: new LocalBus(),
+    partitionCount: () => Promise.resolve(1),
     openStreams: () =>
       Promise.resolve({ names: journalNames('x', 0), stream: connection(log), checkpoints: connection() }),
     close: () => coordinator.close(),

@@ -1,7 +1,7 @@
 import type { Clock } from '../base/clock.js';
 import type { Log } from '../base/log.js';
 import { hostname } from 'node:os';
-import type { Claim, MemberAbout } from '../cluster/contract.js';
+import type { Claim, Member, MemberAbout } from '../cluster/contract.js';
 import type { Address } from '../connectors/kit/connector.js';
 import { ForwardedSocket } from '../connectors/kit/forwarded-socket.js';
 import { LEAVING } from '../connectors/kit/tcp-listener.js';
@@ -54,6 +54,8 @@ export interface OwnershipParts {
   readonly minFreeBytes: number;
   /** Sizes and times of the journal other than its own. */
   readonly journal?: Pick<JetStreamJournalOptions, 'extentBytes' | 'giveUpMs' | 'freshBytesMax'>;
+  /** It forwards, and never asks for the claim. */
+  readonly isGateway?: boolean;
   /** Waits for a cluster that does not answer. */
   readonly isPatient: boolean;
   /** This node forwards, until it is its turn. */
@@ -66,7 +68,10 @@ export interface OwnershipParts {
   readonly log: Log;
 }
 
-/** This node's part in a cluster: it waits until it owns everything, then has the journal, until it has to let go. */
+/**
+ * This node's part in a cluster, and its claim to home (which has all channels, where there is one partition): it waits until it is its
+ * turn, then has the journal, until it has to let go.
+ */
 export class Ownership {
   readonly #p: OwnershipParts;
   #cluster: Cluster | undefined;
@@ -80,6 +85,8 @@ export class Ownership {
   /** Why it will never be the owner: its ports are taken, for one. */
   #cannotWait: { readonly error: unknown } | undefined;
   #standIn: StandIn | undefined;
+  /** Where this node listens for connections that it forwards; undefined when it never had to. */
+  standbyAddresses: readonly Address[] | undefined;
   readonly #doors = new Doors();
   #unserve = (): void => undefined;
   #cancelled = false;
@@ -101,9 +108,23 @@ export class Ownership {
     };
   }
 
+  get cluster(): Cluster {
+    if (this.#cluster === undefined) throw new Error('this node is no member');
+    return this.#cluster;
+  }
+
+  get members(): readonly Member[] {
+    return this.#cluster?.coordinator.members() ?? [];
+  }
+
+  /** Resolves when this node has the claim; rejects with why it never will. */
+  get waiting(): Promise<unknown> | undefined {
+    return this.#claimed;
+  }
+
   /** The cluster as this node sees it. */
   status(): ClusterStatus {
-    const members = this.#cluster?.coordinator.members() ?? [];
+    const { members } = this;
     const leaseLeftMs = this.#claim?.leaseLeftMs;
     return {
       node: this.#p.id,
@@ -134,7 +155,8 @@ export class Ownership {
   #about(): MemberAbout {
     const isOwner = this.#claim?.held === true;
     const lag = isOwner ? 0 : this.#lag;
-    return { host: hostname(), role: isOwner ? 'owner' : this.#phase, epoch: this.#claim?.epoch ?? 0, lag };
+    const role = isOwner ? 'owner' : this.#p.isGateway === true && !this.#cancelled ? 'gateway' : this.#phase;
+    return { host: hostname(), role, epoch: this.#claim?.epoch ?? 0, lag };
   }
 
   get claim(): Claim | undefined {
@@ -254,7 +276,7 @@ export class Ownership {
       for (;;) {
         if (this.#cancelled) throw new BrokerError('draining', 'stopped while waiting to be the owner');
         // Everybody would wait for what this node has yet to read.
-        const yields = this.#role === 'loading' && this.hasFollower;
+        const yields = this.#p.isGateway === true || (this.#role === 'loading' && this.hasFollower);
         const claim = yields
           ? undefined
           : await coordinator.claim(CLAIM).catch((error: unknown) => {
@@ -282,6 +304,7 @@ export class Ownership {
     });
     const bound = await this.#standIn.start();
     const addresses = bound.map(({ name, host, port }) => [name, `${host}:${port}`] as const);
+    this.standbyAddresses = bound;
     this.#p.onStandby?.();
     log.info('standby', { node: id, addresses: Object.fromEntries(addresses) });
   }

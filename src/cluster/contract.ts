@@ -7,7 +7,7 @@ export interface Member {
   readonly about?: MemberAbout;
 }
 
-/** Plain facts for people: never decide anything by them. */
+/** Plain facts that may be out of date: good for people and for who should ask for a claim, never for who has one. */
 export type MemberAbout = Readonly<Record<string, string | number>>;
 
 /** A held claim. `epoch` rises with every change of owner; journals refuse writers of older epochs. */
@@ -18,6 +18,8 @@ export interface Claim {
   readonly held: boolean;
   /** What is left of the lease; Infinity where it never ends. */
   readonly leaseLeftMs: number;
+  /** Since the last renewal that was granted was asked for. */
+  readonly leaseAgeMs: number;
   /** Resolves when the claim is gone, with the reason. */
   readonly lost: Promise<string>;
   release(): Promise<void>;
@@ -27,6 +29,8 @@ export interface Claim {
 export interface Coordinator {
   readonly self: Member;
   members(): readonly Member[];
+  /** Has the others hear soon what this member says of itself, and not only with its next sign of life. */
+  announce(): void;
   /** Called at each change of the member list. Returns the un-watch. */
   watchMembers(seen: (members: readonly Member[]) => void): () => void;
   /** Called when some claim was given back: whoever wants one asks again. Returns the un-watch. */

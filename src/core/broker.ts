@@ -103,6 +103,8 @@ export interface OpenBroker extends Broker {
   figures(): BrokerFigures;
   /** That of `figures`, for whoever asks with every send. */
   readonly memoryBytes: number;
+  /** Likewise. */
+  readonly letters: number;
   /** Stores what the outbox of a partition has for this one, each letter once however often it comes. Resolves when they are durable. */
   acceptLetters(letters: Uint8Array): Promise<void>;
   /** Resolves when the letters that wait here now are at their partitions; also when that takes too long. Undefined: there are none. */
@@ -420,7 +422,7 @@ class LocalBroker implements OpenBroker {
   figures(): BrokerFigures {
     const { queues } = this.#core;
     const families = this.#families();
-    const letters = this.#post?.letters ?? 0;
+    const { letters } = this;
     return {
       queues: families.size - (this.#post?.queues ?? 0),
       subChannels: queues.byId.size - families.size,
@@ -437,6 +439,10 @@ class LocalBroker implements OpenBroker {
 
   get memoryBytes(): number {
     return this.#queues.admission.memoryBytes;
+  }
+
+  get letters(): number {
+    return this.#post?.letters ?? 0;
   }
 
   acceptLetters(letters: Uint8Array): Promise<void> {

@@ -239,6 +239,8 @@ export class NodeProcess {
     const bus = new LocalBus();
     return {
       coordinator,
+      bus,
+      partitionCount: () => Promise.resolve(1),
       connections: new ForwardedConnections({ coordinator, bus, claim: CLAIM, clock, log: silentLog }),
       openStreams: () => Promise.resolve(streams),
       close: () => coordinator.close(),

@@ -1,4 +1,9 @@
 import { createHash } from 'node:crypto';
+import { setTimeout } from 'node:timers/promises';
+import type { NodeRoot } from '../../src/app/node-root.js';
+import type { Broker } from '../../src/core/broker-api.js';
+import { HOME } from '../../src/core/ports/neighbours.js';
+import type { Site } from '../../src/core/ports/placement.js';
 import { SystemClock } from '../../src/base/clock.js';
 import { SystemIds } from '../../src/base/ids.js';
 import type { Log } from '../../src/base/log.js';
@@ -16,6 +21,9 @@ import {
 
 export const clusterUrl: string | undefined = process.env['POLYMQ_TEST_CLUSTER'];
 
+/** Of the clusters that tests start, unless they say otherwise: home, and two for each node that takes any. */
+const PARTITIONS = Number(process.env['POLYMQ_TEST_PARTITIONS'] ?? 5);
+
 /** Ports from the system, whatever the configuration says. */
 const FREE_PORTS: ConfigOverrides = {
   api: { port: 0 },
@@ -29,14 +37,18 @@ const FREE_PORTS: ConfigOverrides = {
 };
 
 interface Standby {
-  readonly instance: Instance;
+  readonly instance: Pick<Instance, 'stop' | 'reload'>;
+  /** With several partitions. */
+  readonly running?: RunningBroker;
   readonly addresses: readonly Address[];
   readonly address: (listener: string) => Address;
 }
 
-/** A node that owns nothing, and behind it the owner and another like itself. */
+/** A node that owns nothing, and behind it the owner of home and a third node, which has its share where there are several partitions. */
 export interface ForwardedBroker extends RunningBroker {
   readonly owner: RunningBroker;
+  /** With several partitions: all three, this one first. */
+  readonly nodes: readonly RunningBroker[];
   readonly third: Standby;
 }
 
@@ -56,8 +68,9 @@ export async function startForwarded(
 ): Promise<ForwardedBroker> {
   const name = nameOfCluster(folder);
   const config = { ...options.config, store: { ...options.config?.store, engine: 'nats' as const } };
-  const nats = { ...options.config?.nats, url: natsUrl, name };
+  const nats = { partitions: PARTITIONS, ...options.config?.nats, url: natsUrl, name };
   const clusterClock = new SystemClock();
+  if (nats.partitions > 1) return startSpread({ ...options, clusterClock, config: { ...config, nats } });
   const owner = await startPolymq({ ...options, clusterClock, config: { ...withFreePorts(config), nats } });
   const others: Standby[] = [];
   // The owner first, so that clients hear its goodbye; the others are about to take over then.
@@ -75,6 +88,7 @@ export async function startForwarded(
   const [second, third] = others as [Standby, Standby];
   return {
     owner,
+    nodes: [],
     broker: owner.broker,
     config: owner.config,
     get phase() {
@@ -90,6 +104,89 @@ export async function startForwarded(
       for (const { instance } of others) instance.reload();
     },
   };
+}
+
+/** Home and another node share the partitions; clients come to a gateway. */
+async function startSpread(
+  options: StartOptions & { readonly config: ConfigOverrides },
+): Promise<ForwardedBroker> {
+  const { config } = options;
+  const started: RunningBroker[] = [];
+  const stop = async (graceMs?: number): Promise<void> => {
+    await Promise.all(started.map((node) => node.stop(graceMs)));
+  };
+  const start = async (own: ConfigOverrides): Promise<RunningBroker> => {
+    const node = await startPolymq({ ...options, config: own });
+    started.push(node);
+    return node;
+  };
+  try {
+    const owner = await start(withFreePorts(config));
+    const third = await start(withFreePorts(config));
+    const gateway = await start({ ...config, nats: { ...config.nats, gateway: true } });
+    await balanced([owner, third]);
+    const nodes = [gateway, owner, third];
+    return {
+      owner,
+      nodes,
+      broker: countedAtOwners(nodes),
+      config: owner.config,
+      get phase() {
+        return gateway.phase;
+      },
+      addresses: gateway.addresses,
+      address: (listener) => gateway.address(listener),
+      third: {
+        instance: third,
+        running: third,
+        addresses: third.addresses,
+        address: (name) => third.address(name),
+      },
+      stop,
+      ended: owner.ended,
+      reload: () => nodes.forEach((node) => node.reload()),
+    };
+  } catch (error) {
+    await stop(0);
+    throw error;
+  }
+}
+
+/** Resolves when these nodes own all partitions between them, in shares that differ by one at most. */
+export async function balanced(nodes: readonly RunningBroker[]): Promise<void> {
+  const { partitions } = (nodes[0] as RunningBroker).config.nats;
+  for (let tries = 0; tries < 3_000; tries++) {
+    const shares = nodes.map((node) => partitionsOf(node).filter((partition) => partition !== HOME).length);
+    const isEven = Math.max(...shares) - Math.min(...shares) <= 1;
+    if (isEven && shares.reduce((sum, share) => sum + share) === partitions - 1) return;
+    await setTimeout(10);
+  }
+  throw new Error('the partitions are not shared evenly');
+}
+
+export function partitionsOf(node: RunningBroker): readonly number[] {
+  return (node as NodeRoot).partitions;
+}
+
+/** The first node's broker; what only a channel's owner can say at once is asked of that. */
+function countedAtOwners(nodes: readonly RunningBroker[]): Broker {
+  const { broker } = nodes[0] as RunningBroker;
+  const at = (site: Site): Broker => nodes.find(({ placement }) => placement?.owns(site))?.broker ?? broker;
+  const local: Partial<Broker> = {
+    queueStats: (queue) => at({ queue }).queueStats(queue),
+    logStats: (log) => at({ log }).logStats(log),
+    remembers: (queue, id) => at({ queue }).remembers(queue, id),
+    holds: (token) => at({ queue: token.channel }).holds(token),
+    sequenceAt: (log, time) => at({ log }).sequenceAt(log, time),
+    copiesLeft: (queue, log) => at({ queue }).copiesLeft(queue, log),
+    shortages: () => at('home').shortages(),
+  };
+  return new Proxy(broker, {
+    get: (target, name) => {
+      const value: unknown = Reflect.get(local, name) ?? Reflect.get(target, name);
+      return typeof value === 'function' ? value.bind(target) : value;
+    },
+  });
 }
 
 async function startStandby(

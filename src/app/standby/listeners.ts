@@ -20,7 +20,7 @@ export class StandbyListeners {
   readonly #o: StandbyOptions;
   readonly #refusals: Refusals;
   readonly #listeners: TcpListener[] = [];
-  readonly #api: StandbyApi;
+  readonly #api: StandbyApi | undefined;
   #open = 0;
   #total = 0;
   #refused = 0;
@@ -28,6 +28,7 @@ export class StandbyListeners {
   constructor(options: StandbyOptions) {
     this.#o = options;
     this.#refusals = new Refusals(options.clock, options.log);
+    if (options.forwards?.('api') === false) return;
     this.#api = new StandbyApi(options, () => ({
       open: this.#open,
       total: this.#total,
@@ -40,6 +41,7 @@ export class StandbyListeners {
     const { host } = config;
     const addresses: Address[] = [];
     for (const plan of plannedListeners(config, tls)) {
+      if (this.#o.forwards?.(plan.name) === false) continue;
       const listener = new TcpListener({
         host,
         port: plan.port,
@@ -52,14 +54,14 @@ export class StandbyListeners {
       this.#listeners.push(listener);
       addresses.push({ name: plan.name, host, port: await listener.start() });
     }
-    addresses.push({ name: 'api', host, port: await this.#api.start() });
+    if (this.#api !== undefined) addresses.push({ name: 'api', host, port: await this.#api.start() });
     return addresses;
   }
 
   /** Gives the ports back to those who serve from now on; connections that wait for an owner stay. */
   async unbind(): Promise<void> {
     for (const listener of this.#listeners) listener.unbind();
-    await this.#api.stop();
+    await this.#api?.stop();
   }
 
   /** Takes nothing new; calls that run are answered, within `graceMs`. Rejects at once when no owner could answer them. */
@@ -70,7 +72,7 @@ export class StandbyListeners {
   }
 
   async stop(): Promise<void> {
-    await Promise.all([this.#api.stop(), ...this.#listeners.map((listener) => listener.stop())]);
+    await Promise.all([this.#api?.stop(), ...this.#listeners.map((listener) => listener.stop())]);
   }
 
   #accept(plan: ListenerPlan, socket: Socket): PeerConnection {

@@ -21,6 +21,8 @@ export interface StandbyOptions {
   readonly tls: TlsSource | undefined;
   readonly connections: ForwardedConnections;
   readonly doors: Doors;
+  /** Which listeners it stands in for. Default: all, the API's too. */
+  readonly forwards?: ((listener: string) => boolean) | undefined;
   readonly status: () => ClusterStatus;
   /** Whether there is an owner now. */
   readonly hasOwner: () => Promise<boolean>;

@@ -21,6 +21,10 @@ export class LocalCoordinator implements Coordinator {
   }
 
   /** The list never changes here. */
+  announce(): void {
+    // Nobody else is there.
+  }
+
   watchMembers(): () => void {
     return () => undefined;
   }
@@ -50,6 +54,7 @@ export class LocalCoordinator implements Coordinator {
       name,
       epoch,
       leaseLeftMs: Infinity,
+      leaseAgeMs: 0,
       lost,
       release,
       get held() {

@@ -81,6 +81,8 @@ class NatsCoordinator implements Coordinator {
   #beat = 0;
   #timer: Timer | undefined;
   #beating: Promise<void> = Promise.resolve();
+  #announcing: Promise<void> | undefined;
+  #hasNews = false;
   #newsAt: number;
   #news: { stop(): void } | undefined;
   #watching: Promise<void> = Promise.resolve();
@@ -111,6 +113,20 @@ class NatsCoordinator implements Coordinator {
       const about = id === this.self.id ? this.#o.about?.() : this.#abouts.get(id);
       return about === undefined ? { id } : { id, about };
     });
+  }
+
+  announce(): void {
+    if (this.#announcing !== undefined) this.#hasNews = true;
+    else if (this.#closing === undefined) this.#announcing = this.#announce();
+  }
+
+  async #announce(): Promise<void> {
+    // What changes in one turn goes together.
+    await Promise.resolve();
+    this.#hasNews = false;
+    await this.#sayAlive().catch(() => undefined);
+    this.#announcing = undefined;
+    if (this.#hasNews as boolean) this.announce();
   }
 
   watchMembers(seen: (members: readonly Member[]) => void): () => void {
@@ -170,7 +186,7 @@ class NatsCoordinator implements Coordinator {
 
   async #close(): Promise<void> {
     this.#timer?.cancel();
-    await this.#beating;
+    await Promise.all([this.#beating, this.#announcing]);
     for (const claim of [...this.#held.values()]) await claim.release();
     // Others learn at once; a server that does not answer would tell them by silence.
     await this.#kv.delete(memberKey(this.self.id)).catch(() => undefined);

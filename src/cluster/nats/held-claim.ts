@@ -95,6 +95,10 @@ export class HeldClaim implements Claim {
     return this.#isLost ? 0 : Math.max(0, Math.min(end - monotonicMs(), wallMs - clock.now()));
   }
 
+  get leaseAgeMs(): number {
+    return this.#p.times.leaseMs * (1 - SAFETY_SHARE) - this.leaseLeftMs;
+  }
+
   release(): Promise<void> {
     this.#releasing ??= this.#release();
     return this.#releasing;

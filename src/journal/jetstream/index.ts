@@ -8,8 +8,8 @@ import type { JournalNames } from './names.js';
 import { closedWhileFollowing, writeMark } from './marks.js';
 import type { FencedStream } from './stream.js';
 
-export { journalNames } from './names.js';
-export { natsStreamExists, openNatsStream } from './nats-stream.js';
+export { journalNames, partitionCount } from './names.js';
+export { natsStreamExists, natsStreamNames, openNatsStream } from './nats-stream.js';
 
 const FIRST_MARK_LOOK_MS = 100;
 const DEFAULT_GIVE_UP_MS = 10_000;
@@ -23,7 +23,9 @@ export interface JetStreamJournalOptions {
   readonly claim: number | Promise<number>;
   /** Bytes of an extent, for a new journal; one that exists keeps its own. */
   readonly extentBytes?: number;
+  /** Memory for what was written lately, and for what was read back. */
   readonly freshBytesMax?: number;
+  readonly cacheBytesMax?: number;
   /** A shortage of space when the stream's own bound leaves less. */
   readonly minFreeBytes?: number;
   /** Without a word from the stream for that long, what waits is reported as lost. */

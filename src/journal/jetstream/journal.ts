@@ -37,6 +37,7 @@ export interface JetStreamJournalParts {
   /** Of a new journal; one that exists keeps its own. */
   readonly extentBytes: number;
   readonly freshBytesMax: number;
+  readonly cacheBytesMax?: number;
   readonly minFreeBytes: number;
   readonly giveUpMs: number;
   readonly takenOver: ReplayParts['takenOver'];

@@ -38,6 +38,12 @@ export function journalNames(prefix: string, partition: number): JournalNames {
   };
 }
 
+/** One more than the highest partition of the cluster whose journal is among these streams. */
+export function partitionCount(prefix: string, streams: readonly string[]): number {
+  const numbers = streams.map((stream) => behind(`${prefix}-journal-`, stream) ?? '');
+  return Math.max(0, ...numbers.filter((text) => /^\d+$/.test(text)).map((text) => Number(text) + 1));
+}
+
 function behind(begin: string, subject: string): string | undefined {
   return subject.startsWith(begin) ? subject.slice(begin.length) : undefined;
 }

@@ -64,6 +64,17 @@ export async function natsStreamExists(nc: NatsConnection, name: string): Promis
   return hasStream(await answered(jetstreamManager(nc, { timeout: REQUEST_TIMEOUT_MS * 2 })), name);
 }
 
+/** All streams of the account. Rejects with `unavailable` when JetStream does not say. */
+export function natsStreamNames(nc: NatsConnection): Promise<readonly string[]> {
+  const list = async (): Promise<readonly string[]> => {
+    const jsm = await jetstreamManager(nc, { timeout: REQUEST_TIMEOUT_MS * 2 });
+    const names: string[] = [];
+    for await (const name of jsm.streams.names()) names.push(name);
+    return names;
+  };
+  return answered(list());
+}
+
 async function hasStream(jsm: JetStreamManager, name: string): Promise<boolean> {
   try {
     await jsm.streams.info(name);

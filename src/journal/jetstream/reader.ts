@@ -12,6 +12,8 @@ const AHEAD = 3;
 /** A fetch that nobody answered is asked for again so often; whoever wants the message tries again later. */
 const TRIES = 5;
 
+type ReaderParts = ReadParts & { readonly cacheBytesMax?: number };
+
 interface Block {
   readonly place: Place;
   readonly bytes: Uint8Array;
@@ -19,7 +21,7 @@ interface Block {
 
 /** Reads the log by position: what is in memory at once, everything else by fetching its message. */
 export class Reader {
-  readonly #p: ReadParts;
+  readonly #p: ReaderParts;
   readonly #recent: RecentBatches;
   readonly #index: ExtentIndex;
   /** By sequence, the one used longest ago first. */
@@ -28,7 +30,7 @@ export class Reader {
   #bytes = 0;
   #last: Block | undefined;
 
-  constructor(parts: ReadParts, recent: RecentBatches, index: ExtentIndex) {
+  constructor(parts: ReaderParts, recent: RecentBatches, index: ExtentIndex) {
     this.#p = parts;
     this.#recent = recent;
     this.#index = index;
@@ -115,7 +117,7 @@ export class Reader {
     this.#blocks.set(block.place.seq, block);
     this.#bytes += block.bytes.byteLength;
     for (const seq of this.#blocks.keys()) {
-      if (this.#bytes <= CACHE_BYTES_MAX) return;
+      if (this.#bytes <= (this.#p.cacheBytesMax ?? CACHE_BYTES_MAX)) return;
       this.#remove(seq);
     }
   }

@@ -1,0 +1,174 @@
+import { BusLivePeers } from '../cluster/live-peers.js';
+import { LocalBus } from '../cluster/local/bus.js';
+import { LocalCoordinator } from '../cluster/local/coordinator.js';
+import type { Address } from '../connectors/kit/connector.js';
+import { openBroker, type OpenBroker } from '../core/broker.js';
+import type { Broker } from '../core/broker-api.js';
+import type { Journal } from '../core/ports/journal.js';
+import type { Tenure } from '../core/ports/tenure.js';
+import { readiness, type Phase } from '../ops/health.js';
+import { coreLimits } from './core-limits.js';
+import type { Instance, InstanceParts, RunningBroker } from './instance.js';
+import { openJournal } from './journal.js';
+import { Lifecycle, type Stage } from './lifecycle.js';
+import { createOwnership, ownershipStage, requirePartitions } from './membership.js';
+import type { Ownership } from './ownership.js';
+import { Serving, type ApiSources } from './serving.js';
+import type { Config } from './settings.js';
+
+/** The composition root where one journal has all channels: on a machine of its own, or in a cluster with one partition. */
+export class Root implements Instance, RunningBroker {
+  readonly config: Config;
+  readonly #parts: InstanceParts;
+  readonly #serving: Serving;
+  readonly #life: Lifecycle;
+  readonly #ownership: Ownership | undefined;
+  #journal: Journal | undefined;
+  #broker: OpenBroker | undefined;
+
+  constructor(parts: InstanceParts) {
+    this.#parts = parts;
+    this.config = parts.config;
+    const serving = new Serving(parts);
+    this.#serving = serving;
+    const isMember = parts.config.store.engine === 'nats' && parts.journal === undefined;
+    const ownership = isMember ? createOwnership(parts, serving) : undefined;
+    this.#ownership = ownership;
+    this.#life = new Lifecycle(
+      [
+        serving.securityStage(),
+        // The broker's stage waits until this node owns what it is to serve.
+        ...(ownership === undefined ? [] : [ownershipStage(ownership)]),
+        this.#storeStage(),
+        this.#brokerStage(),
+        serving.connectorsStage(async () => {
+          await ownership?.takePorts();
+          await serving.startConnectors();
+        }),
+        serving.apiStage(() => this.#apiSources()),
+        ...(ownership === undefined ? [] : [this.#forwardedStage(ownership)]),
+      ],
+      parts.clock,
+      parts.log,
+    );
+  }
+
+  get broker(): Broker {
+    return this.#open();
+  }
+
+  get phase(): Phase {
+    return this.#life.phase;
+  }
+
+  get addresses(): readonly Address[] {
+    return this.#serving.addresses;
+  }
+
+  address(name: string): Address {
+    return this.#serving.address(name);
+  }
+
+  async start(): Promise<RunningBroker> {
+    try {
+      await this.#life.start();
+    } catch (error) {
+      throw this.#ownership?.startFailure(error) ?? error;
+    }
+    return this;
+  }
+
+  get ended(): Promise<string> {
+    return this.#ownership?.ended ?? new Promise<string>(() => undefined);
+  }
+
+  stop(graceMs = this.config.shutdown.graceMs): Promise<void> {
+    this.#ownership?.cancel();
+    return this.#life.stop(this.#ownership?.graceOf(graceMs) ?? graceMs);
+  }
+
+  reload(): void {
+    this.#serving.reload();
+  }
+
+  #open(): OpenBroker {
+    if (this.#broker === undefined) throw new Error('the broker is not open');
+    return this.#broker;
+  }
+
+  /** Opens and locks the store. The broker replays it and closes it at the end, after its last checkpoint. */
+  #storeStage(): Stage {
+    const { config, clock, log } = this.#parts;
+    return {
+      name: 'store',
+      start: async () => {
+        // A member of a cluster has its journal opened by the broker's stage: it may have to begin anew.
+        if (this.#ownership !== undefined) return;
+        this.#journal =
+          this.#parts.journal ??
+          (await openJournal({ config: config.store, clock, log: log.child({ component: 'store' }) }));
+      },
+      stop: async () => {
+        if (this.#broker === undefined) await this.#journal?.close();
+      },
+    };
+  }
+
+  #brokerStage(): Stage {
+    const { config, clock, ids, log } = this.#parts;
+    const own = log.child({ component: 'broker' });
+    const coordinator = new LocalCoordinator({ id: ids.uuid() });
+    const bus = new LocalBus();
+    const peers = new BusLivePeers({ coordinator, bus, log: own });
+    return {
+      name: 'broker',
+      start: async () => {
+        const open = (journal: Journal, tenure?: Tenure): Promise<OpenBroker> => {
+          this.#journal = journal;
+          const limits = { ...coreLimits(config), ...this.#parts.limits };
+          const lastCheckpoint = (): boolean => this.#ownership?.hasFollower !== true;
+          const shared = { clock, ids, log: own, peers, limits, lastCheckpoint };
+          return openBroker({ journal, ...shared, ...(tenure && { tenure }) });
+        };
+        if (this.#ownership !== undefined) this.#broker = await this.#ownership.takeOver(open);
+        else if (this.#journal !== undefined) this.#broker = await open(this.#journal);
+        else throw new Error('the store is not open');
+        // Nodes with more partitions may have joined while this one waited.
+        if (this.#ownership !== undefined)
+          requirePartitions(config, await this.#ownership.cluster.partitionCount());
+        this.#serving.serve(this.#broker);
+        await this.#serving.setAliases();
+      },
+      // Waits end at once; sends that come now get each protocol's retryable answer.
+      drain: async () => this.#broker?.drain(),
+      stop: async () => {
+        await this.#broker?.close();
+        peers.close();
+        await bus.close();
+        await coordinator.close();
+      },
+    };
+  }
+
+  #apiSources(): ApiSources {
+    const [broker, journal, ownership] = [this.#open(), this.#journal, this.#ownership];
+    if (journal === undefined) throw new Error('the store is not open');
+    return {
+      broker,
+      figures: () => broker.figures(),
+      journal,
+      cluster: ownership && (() => ownership.status()),
+      readiness: () => readiness(this.phase, broker.figures().shortage),
+    };
+  }
+
+  /** Last: all doors are open. */
+  #forwardedStage(ownership: Ownership): Stage {
+    return {
+      name: 'forwarded connections',
+      start: async () => ownership.serve(this.#serving.admit),
+      drain: async () => ownership.unserve(),
+      stop: async () => ownership.unserve(),
+    };
+  }
+}

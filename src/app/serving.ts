@@ -1,0 +1,194 @@
+import type { Socket } from 'node:net';
+import type { Address, Connector } from '../connectors/kit/connector.js';
+import type { Gatekeeper } from '../core/access/gatekeeper.js';
+import type { Broker } from '../core/broker-api.js';
+import type { Placement } from '../core/ports/placement.js';
+import { createApiServer } from '../ops/api/server.js';
+import type { Readiness } from '../ops/health.js';
+import { createMetrics, type MetricsSources } from '../ops/metrics.js';
+import { openSecurity, type Security } from '../ops/security/security.js';
+import { setAlias } from '../ops/set-alias.js';
+import { createConnectors } from './connectors.js';
+import { DASHBOARD } from './dashboard.js';
+import type { InstanceParts } from './instance.js';
+import type { Stage } from './lifecycle.js';
+import { VERSION } from './version.js';
+
+/** What the API port tells of the broker behind it. */
+export type ApiSources = Pick<MetricsSources, 'broker' | 'figures' | 'journal' | 'cluster'> & {
+  readonly readiness: () => Readiness;
+};
+
+/** What stands between clients and a broker, whichever that is: certificates and rules, connectors, the API port. */
+export class Serving {
+  /** Every bound listener. */
+  readonly addresses: Address[] = [];
+  readonly connectors: Connector[] = [];
+  readonly #parts: InstanceParts;
+  /** What serves a connection by the listener that it was meant for. */
+  readonly #doors = new Map<string, (socket: Socket) => void>();
+  #security: Security | undefined;
+  #served: { readonly broker: Broker; readonly gate: Gatekeeper; readonly placement?: Placement } | undefined;
+
+  constructor(parts: InstanceParts) {
+    this.#parts = parts;
+  }
+
+  get security(): Security {
+    if (this.#security === undefined) throw new Error('security is not set up');
+    return this.#security;
+  }
+
+  address(name: string): Address {
+    const found = this.addresses.find((address) => address.name === name);
+    if (found === undefined)
+      throw new Error(`no listener ${name}; there are: ${this.addresses.map((a) => a.name).join(', ')}`);
+    return found;
+  }
+
+  reload(): void {
+    this.#security?.reload();
+  }
+
+  /** First, so that a certificate or a policy that is no good stops the start before the store is touched. */
+  securityStage(): Stage {
+    const { config, clock, log } = this.#parts;
+    return {
+      name: 'security',
+      start: async () => {
+        this.#security = await openSecurity({ config, clock, log: log.child({ component: 'security' }) });
+        this.#security.start();
+      },
+      stop: async () => this.#security?.stop(),
+    };
+  }
+
+  /** Says which broker is served, before connectors or the API start. */
+  serve(broker: Broker, placement?: Placement): void {
+    this.#served = { broker, gate: this.security.gateOf(broker), ...(placement && { placement }) };
+  }
+
+  /** The configuration's word is the last one: an alias that is kept as another channel's name moves. */
+  async setAliases(): Promise<void> {
+    for (const { alias, channel } of this.#parts.config.aliases) {
+      await setAlias(this.#serves().broker, { alias, channel, replace: true }).catch((error: unknown) => {
+        throw new Error(`aliases (ALIASES): ${alias} cannot be ${channel}: ${textOf(error)}`, {
+          cause: error,
+        });
+      });
+    }
+  }
+
+  /** Starts the connectors that the configuration turns on, and that are `wanted`. */
+  async startConnectors(wanted: (name: string) => boolean = () => true): Promise<void> {
+    const { config, clock, ids, log } = this.#parts;
+    const { identity, tls } = this.security;
+    const context = {
+      ...this.#serves(),
+      identity,
+      tls,
+      clock,
+      ids,
+      log,
+      host: config.host,
+      version: VERSION,
+    };
+    const connectors = await createConnectors(context, config, wanted);
+    this.connectors.push(...connectors);
+    for (const connector of connectors) {
+      const bound = await connector.start().catch(cannotStart(connector));
+      this.bound(bound);
+      for (const { name } of bound) this.#doors.set(name, (socket) => connector.admit(name, socket));
+    }
+  }
+
+  /** See `Connector.lead`. */
+  async lead(): Promise<void> {
+    for (const connector of this.connectors) await connector.lead?.().catch(cannotStart(connector));
+  }
+
+  /** These listeners are there, instead of any of their names. */
+  bound(addresses: readonly Address[]): void {
+    for (const address of addresses) {
+      const at = this.addresses.findIndex(({ name }) => name === address.name);
+      this.addresses[at < 0 ? this.addresses.length : at] = address;
+    }
+  }
+
+  connectorsStage(start: () => Promise<void>): Stage {
+    return {
+      name: 'connectors',
+      start,
+      drain: async (graceMs) => {
+        await Promise.all(this.connectors.map((connector) => connector.drain(graceMs)));
+      },
+      stop: async () => {
+        await Promise.all(this.connectors.map((connector) => connector.stop()));
+      },
+    };
+  }
+
+  apiStage(sourcesOf: () => ApiSources): Stage {
+    const { config, clock, ids, log } = this.#parts;
+    let close = async (): Promise<void> => undefined;
+    return {
+      name: 'api',
+      start: async () => {
+        const { security } = this;
+        const sources = {
+          ...sourcesOf(),
+          connectors: () => this.connectors,
+          security: () => security.figures(),
+          version: VERSION,
+        };
+        const metrics = createMetrics(sources);
+        const api = createApiServer({
+          host: config.host,
+          port: config.api.port,
+          gate: this.#serves().gate,
+          identity: security.identity,
+          tls: security.tls,
+          clock,
+          ids,
+          metrics,
+          readiness: sources.readiness,
+          addresses: () => this.addresses,
+          cluster: sources.cluster,
+          overview: sources,
+          pages: DASHBOARD,
+          log: log.child({ component: 'api' }),
+          version: VERSION,
+        });
+        close = async () => {
+          metrics.stop();
+          await api.stop();
+        };
+        this.bound([await api.start()]);
+        this.#doors.set('api', (socket) => api.admit(socket));
+      },
+      stop: () => close(),
+    };
+  }
+
+  /** Serves a connection that was accepted elsewhere, on the listener of that name. */
+  readonly admit = (listener: string, socket: Socket): void => {
+    const door = this.#doors.get(listener);
+    if (door === undefined) socket.destroy();
+    else door(socket);
+  };
+
+  #serves(): { readonly broker: Broker; readonly gate: Gatekeeper } {
+    if (this.#served === undefined) throw new Error('the broker is not open');
+    return this.#served;
+  }
+}
+
+function cannotStart({ name }: Connector): (error: unknown) => never {
+  return (error) => {
+    throw new Error(`${name} cannot start: ${textOf(error)}`, { cause: error });
+  };
+}
+
+function textOf(error: unknown): string {
+  return error instanceof Error ? error.message : String(error);
+}

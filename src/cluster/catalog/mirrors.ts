@@ -1,0 +1,139 @@
+import type { Clock } from '../../base/clock.js';
+import { deferred, type Deferred } from '../../base/deferred.js';
+import type { Bus, BusStream, Claim } from '../contract.js';
+import type { Catalog, Fact } from './catalog.js';
+import { CATALOG_SERVICE, factFrames, Frame, frame } from './frames.js';
+
+/** Changes that a mirror has not applied; one that is further behind begins anew. */
+const BEHIND_MAX = 100_000;
+
+export interface MirrorsParts {
+  readonly catalog: Catalog;
+  readonly bus: Bus;
+  readonly claim: Pick<Claim, 'held' | 'leaseLeftMs'>;
+  readonly clock: Clock;
+  readonly monotonicMs: () => number;
+}
+
+/** The other nodes' mirrors, as home serves them. */
+export class Mirrors {
+  readonly #p: MirrorsParts;
+  readonly #all = new Set<Served>();
+  readonly #unserve: () => void;
+
+  constructor(parts: MirrorsParts) {
+    this.#p = parts;
+    this.#unserve = parts.bus.serve(CATALOG_SERVICE, { stream: (_from, stream) => this.#serve(stream) });
+  }
+
+  publish(facts: readonly Fact[]): void {
+    if (this.#all.size === 0) return;
+    const frames = factFrames(facts);
+    for (const served of this.#all) served.publish(frames);
+  }
+
+  /** Resolves when no node answers from a catalog without what was published so far; undefined when none does. */
+  confirmed(): Promise<unknown> | undefined {
+    const waits = [...this.#all].flatMap((served) => served.confirmed() ?? []);
+    return waits.length === 0 ? undefined : Promise.all(waits);
+  }
+
+  /** Resolves when no grant lasts any more: the next owner of home knows nothing of these. */
+  async close(): Promise<void> {
+    this.#unserve();
+    await Promise.all([...this.#all].map((served) => served.end()));
+  }
+
+  async #serve(stream: BusStream): Promise<void> {
+    const served = new Served(stream, this.#p);
+    this.#all.add(served);
+    served.publish(factFrames(this.#p.catalog.facts()));
+    await served.run();
+    this.#all.delete(served);
+  }
+}
+
+/** One mirror. */
+class Served {
+  readonly #stream: BusStream;
+  readonly #p: MirrorsParts;
+  /** What was published and is not applied, oldest first: each resolves when it is, or when the grants in front of it are over. */
+  readonly #unapplied: { readonly done: Deferred<void>; isOpen: boolean }[] = [];
+  readonly #gone = deferred<void>();
+  #grantedUntilMs = -Infinity;
+  #writing = Promise.resolve();
+  #isEnding = false;
+
+  constructor(stream: BusStream, parts: MirrorsParts) {
+    this.#stream = stream;
+    this.#p = parts;
+  }
+
+  /** Resolves when the mirror is gone and its grant over. */
+  async run(): Promise<void> {
+    const stream = this.#stream;
+    try {
+      for (let chunk = await stream.read(); chunk !== undefined; chunk = await stream.read()) {
+        if (chunk[0] === Frame.ask) this.#grant();
+        else this.#unapplied.shift()?.done.resolve();
+      }
+      this.#grantedUntilMs = -Infinity;
+    } catch {
+      // The mirror may not know that the stream broke, and go on by its grant.
+      await new Promise<void>((resolve) => this.#whenGrantIsOver(resolve));
+    }
+    for (const { done } of this.#unapplied.splice(0)) done.resolve();
+    this.#gone.resolve();
+  }
+
+  publish(frames: readonly Uint8Array[]): void {
+    if (this.#unapplied.length >= BEHIND_MAX) this.#stream.abort();
+    const one = { done: deferred<void>(), isOpen: this.#p.monotonicMs() < this.#grantedUntilMs };
+    this.#unapplied.push(one);
+    // Later grants come behind these frames.
+    const cancel = this.#whenGrantIsOver(() => {
+      one.isOpen = false;
+      one.done.resolve();
+    });
+    void one.done.promise.then(cancel);
+    for (const chunk of frames) this.#write(chunk);
+  }
+
+  confirmed(): Promise<void> | undefined {
+    const last = this.#unapplied.at(-1);
+    return last?.isOpen === true ? last.done.promise : undefined;
+  }
+
+  async end(): Promise<void> {
+    this.#isEnding = true;
+    this.#writing = this.#writing.then(() => this.#stream.end());
+    const cancel = this.#whenGrantIsOver(() => {
+      this.#stream.abort();
+      this.#gone.resolve();
+    });
+    await this.#gone.promise;
+    cancel();
+  }
+
+  #grant(): void {
+    if (this.#isEnding) return;
+    const { claim, monotonicMs } = this.#p;
+    const ms = claim.held ? Math.floor(claim.leaseLeftMs) : 0;
+    this.#grantedUntilMs = Math.max(this.#grantedUntilMs, monotonicMs() + ms);
+    this.#write(frame(Frame.grant, String(ms)));
+  }
+
+  /** Of the grants so far. Returns how to call it off. */
+  #whenGrantIsOver(over: () => void): () => void {
+    const timer = this.#p.clock.after(
+      Math.ceil(Math.max(0, this.#grantedUntilMs - this.#p.monotonicMs())),
+      over,
+    );
+    return () => timer.cancel();
+  }
+
+  /** A stream that broke tells its reader. */
+  #write(chunk: Uint8Array): void {
+    this.#writing = this.#writing.then(() => this.#stream.write(chunk)).catch(() => undefined);
+  }
+}

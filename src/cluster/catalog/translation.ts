@@ -1,0 +1,111 @@
+import type { IdSource } from '../../base/ids.js';
+import { channelName, type ChannelName } from '../../core/channel-name.js';
+import { BrokerError } from '../../core/errors.js';
+import { DEFAULT_LOG_SETTINGS, INHERITED_LOG_SETTINGS, type LogSettings } from '../../core/log/types.js';
+import { HOME } from '../../core/ports/neighbours.js';
+import type { Site } from '../../core/ports/placement.js';
+import { DEFAULT_QUEUE_SETTINGS, type QueueSettings } from '../../core/queue/types.js';
+import type { Change } from '../../core/registry/types.js';
+import type { Catalog } from './catalog.js';
+import type { Placing } from './placing.js';
+import { RECORD_KINDS, type ChannelKind, type ChannelRecord } from './records.js';
+
+export type ChannelChange = Extract<Change, { channel: ChannelName }> & { do: `${string}-${ChannelKind}` };
+type Creation = Extract<Change, { do: 'create-queue' | 'create-log' }>;
+
+export function isChannelChange(change: Change): change is ChannelChange {
+  return change.do.endsWith('-queue') || change.do.endsWith('-log');
+}
+
+export function kindOf(change: ChannelChange): ChannelKind {
+  return change.do.endsWith('-queue') ? 'queue' : 'log';
+}
+
+export interface TranslationParts {
+  readonly catalog: Catalog;
+  readonly placing: Placing;
+  /** New channels whose names begin so are at home. */
+  readonly keptAtHome: readonly string[];
+  readonly ids: IdSource;
+}
+
+/**
+ * One batch of changes as home's journal takes it: what is about a channel of another partition becomes a write of that channel's
+ * record, all else stays. It is checked as the core checks: each change against what held before the batch.
+ */
+export class Translation {
+  readonly #p: TranslationParts;
+  /** Partitions of what this batch makes. */
+  readonly #made = { queue: new Map<ChannelName, number>(), log: new Map<ChannelName, number>() };
+
+  constructor(parts: TranslationParts) {
+    this.#p = parts;
+  }
+
+  /** Undefined: there is nothing to write for it. Throws what `Broker.change` rejects with. */
+  of(change: Change): Change | undefined {
+    if (change.do === 'set-alias') this.#checkAlias(change.alias);
+    if (!isChannelChange(change)) return change;
+    const kind = kindOf(change);
+    const name = this.#p.catalog.resolve(change.channel);
+    const known = this.#p.catalog.channels[kind].get(name);
+    if (change.do === 'create-queue' || change.do === 'create-log') {
+      if (known === undefined) return this.#create(change, kind, name);
+      if (change.ifMissing === true) return undefined;
+      throw new BrokerError('already-exists', `'${change.channel}' exists`);
+    }
+    if (known === undefined || known.partition === HOME) return change;
+    const place = { kind: RECORD_KINDS[kind], key: name };
+    if (change.do === 'delete-queue' || change.do === 'delete-log') return { do: 'remove', ...place };
+    return { do: 'put', ...place, value: { ...known, settings: updated(known, change.settings) } };
+  }
+
+  /** The batch is written or refused: the catalog counts what it made. */
+  end(): void {
+    for (const partition of [...this.#made.queue.values(), ...this.#made.log.values()])
+      this.#p.placing.count(partition, -1);
+  }
+
+  #create(change: Creation, kind: ChannelKind, name: ChannelName): Change | undefined {
+    if (this.#made[kind].has(name)) return undefined;
+    const { placing, keptAtHome, ids } = this.#p;
+    const settings = settingsOf(change);
+    // What lives in memory would end with every move of its partition.
+    const isInMemory = 'durable' in settings && !settings.durable;
+    const at = isInMemory || keptAtHome.some((prefix) => name.startsWith(prefix)) ? 'home' : change.at;
+    const partition = at === undefined ? placing.choose(channelName(name)) : this.#partitionOf(at);
+    this.#made[kind].set(channelName(name), partition);
+    placing.count(partition, 1);
+    if (partition === HOME) return change;
+    const value: ChannelRecord = { partition, incarnation: ids.uuid(), settings };
+    return { do: 'put', kind: RECORD_KINDS[kind], key: name, value };
+  }
+
+  #partitionOf(site: Site): number {
+    if (site === 'home') return HOME;
+    const { catalog } = this.#p;
+    const made =
+      'queue' in site
+        ? this.#made.queue.get(catalog.resolve(site.queue))
+        : this.#made.log.get(catalog.resolve(site.log));
+    return made ?? catalog.partitionOf(site);
+  }
+
+  /** The core knows home's own channels only. */
+  #checkAlias(alias: ChannelName): void {
+    const { catalog } = this.#p;
+    if (catalog.baseOf(alias) !== undefined || catalog.channels.log.has(alias))
+      throw new BrokerError('precondition', `'${alias}' is a channel of its own`);
+  }
+}
+
+function settingsOf(change: Creation): QueueSettings | LogSettings {
+  return change.do === 'create-queue'
+    ? { ...DEFAULT_QUEUE_SETTINGS, ...change.settings }
+    : { ...DEFAULT_LOG_SETTINGS, ...(change.settings ?? INHERITED_LOG_SETTINGS) };
+}
+
+function updated({ settings }: ChannelRecord, partial: object): QueueSettings | LogSettings {
+  if ('durable' in settings) return { ...settings, ...partial, durable: settings.durable };
+  return { ...(settings.inherited === true ? DEFAULT_LOG_SETTINGS : settings), ...partial };
+}

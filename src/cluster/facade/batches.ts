@@ -1,0 +1,107 @@
+import { BrokerError } from '../../core/errors.js';
+import type { AppendResult } from '../../core/log/types.js';
+import type { OutgoingMessage } from '../../core/message.js';
+import type { SendOptions, SendOutcome, SettleRequest, SettleResult } from '../../core/queue/types.js';
+import type { Dispatcher, Part, Scope } from './dispatcher.js';
+
+export const QUEUES: Scope = { kind: 'queue', creates: false };
+export const LOGS: Scope = { kind: 'log', creates: false };
+export const MADE_QUEUES: Scope = { kind: 'queue', creates: true };
+export const MADE_LOGS: Scope = { kind: 'log', creates: true };
+
+/** `Broker.send` over partitions. A part that fails while another is stored becomes refusals of its messages. */
+export function send(
+  dispatcher: Dispatcher,
+  messages: readonly OutgoingMessage[],
+  { createMissing = false, ...options }: SendOptions,
+): Promise<readonly SendOutcome[]> {
+  const { together, allOrNothing, acks, append } = options;
+  if (together === true || allOrNothing === true || (acks?.length ?? 0) + (append?.length ?? 0) > 0) {
+    const made = createMissing ? dispatcher.made('queue', messages) : undefined;
+    const whole = (): Promise<readonly SendOutcome[]> => sendWhole(dispatcher, messages, options);
+    return made === undefined ? whole() : made.then(whole);
+  }
+  const scope = createMissing ? MADE_QUEUES : QUEUES;
+  const parts = dispatcher.parts(scope, messages, (partition, items) => partition.send(items, options));
+  return onlyResultOf(parts) ?? gatherOutcomes(parts);
+}
+
+async function gatherOutcomes(
+  parts: readonly Part<OutgoingMessage, readonly SendOutcome[]>[],
+): Promise<readonly SendOutcome[]> {
+  const results = await Promise.allSettled(parts.map(({ result }) => result));
+  const [first] = results;
+  if (first?.status === 'rejected' && results.every(({ status }) => status === 'rejected'))
+    throw first.reason;
+  const outcomes = results.map((result, i): readonly SendOutcome[] => {
+    if (result.status === 'fulfilled') return result.value;
+    const refusal = { ok: false, error: BrokerError.from(result.reason) } as const;
+    return parts[i]?.items.map(() => refusal) ?? [];
+  });
+  return inPlace(parts, outcomes);
+}
+
+/** One entry in one partition. Acks of yet another one follow when that is durable: a crash in between delivers these again. */
+function sendWhole(
+  dispatcher: Dispatcher,
+  messages: readonly OutgoingMessage[],
+  options: SendOptions,
+): Promise<readonly SendOutcome[]> {
+  const { acks = [], append = [] } = options;
+  const [scope, first] =
+    acks.length === 0 && append.length > 0 ? [LOGS, append[0]] : [QUEUES, acks[0] ?? messages[0]];
+  if (first === undefined) return Promise.resolve([]);
+  const source = dispatcher.partitionOf(scope.kind, first.channel);
+  const others = acks.filter(({ channel }) => dispatcher.partitionOf('queue', channel) !== source);
+  const apart = new Set(others);
+  const own = {
+    ...options,
+    together: true,
+    ...(apart.size > 0 && { acks: acks.filter((ack) => !apart.has(ack)) }),
+  };
+  const sent = dispatcher.one(scope, first.channel, (partition) => partition.send(messages, own));
+  if (others.length === 0) return sent;
+  return sent.then(async (outcomes) => {
+    const wasRefused = options.allOrNothing === true && outcomes.some(({ ok }) => !ok);
+    if (!wasRefused) await settle(dispatcher, { tokens: others, settlement: { kind: 'ack' }, durable: true });
+    return outcomes;
+  });
+}
+
+/** `Broker.settle` over partitions. When it rejects, the tokens of other partitions may be settled. */
+export function settle(dispatcher: Dispatcher, request: SettleRequest): Promise<SettleResult> {
+  const parts = dispatcher.parts(QUEUES, request.tokens, (partition, tokens) =>
+    partition.settle(tokens === request.tokens ? request : { ...request, tokens }),
+  );
+  return (
+    onlyResultOf(parts) ??
+    Promise.all(parts.map(({ result }) => result)).then((results) => {
+      const refused = results.flatMap((one, i) => one.refused.map((at) => parts[i]?.places[at] as number));
+      return { refused: refused.sort((a, b) => a - b) };
+    })
+  );
+}
+
+/** `Broker.append` over partitions. When it rejects, the events of other partitions may be stored. */
+export function append(
+  dispatcher: Dispatcher,
+  events: readonly OutgoingMessage[],
+  createMissing: boolean,
+): Promise<readonly AppendResult[]> {
+  const scope = createMissing ? MADE_LOGS : LOGS;
+  const parts = dispatcher.parts(scope, events, (partition, items) => partition.append(items));
+  return (
+    onlyResultOf(parts) ??
+    Promise.all(parts.map(({ result }) => result)).then((results) => inPlace(parts, results))
+  );
+}
+
+function onlyResultOf<Result>(parts: readonly Part<unknown, Result>[]): Promise<Result> | undefined {
+  return parts.length === 1 ? parts[0]?.result : undefined;
+}
+
+function inPlace<T>(parts: readonly Part<unknown, unknown>[], results: readonly (readonly T[])[]): T[] {
+  const all = new Array<T>(parts.reduce((sum, { places }) => sum + places.length, 0));
+  parts.forEach(({ places }, i) => places.forEach((place, at) => (all[place] = results[i]?.[at] as T)));
+  return all;
+}

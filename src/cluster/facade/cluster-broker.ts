@@ -1,0 +1,283 @@
+import type { Clock } from '../../base/clock.js';
+import type { Alias, Broker } from '../../core/broker-api.js';
+import type { ChannelName } from '../../core/channel-name.js';
+import { BrokerError } from '../../core/errors.js';
+import type { LiveTraffic } from '../../core/live/types.js';
+import type * as logs from '../../core/log/types.js';
+import type { OutgoingMessage, Translator } from '../../core/message.js';
+import { HOME } from '../../core/ports/neighbours.js';
+import type * as queues from '../../core/queue/types.js';
+import { OwnedRegistry } from '../../core/registry/owned-registry.js';
+import type { Change, RegistryView } from '../../core/registry/types.js';
+import type { Catalog } from '../catalog/catalog.js';
+import type { CatalogAccess } from '../catalog/catalog-access.js';
+import type { ChannelKind } from '../catalog/records.js';
+import { pause } from '../held-calls.js';
+import type { Extensions } from '../partitions/extensions.js';
+import { LateConsumer, LateSubscription } from '../partitions/late-readers.js';
+import type { OwnPartition } from '../partitions/own-partition.js';
+import { NotHere } from '../partitions/partition.js';
+import { append, LOGS, MADE_LOGS, MADE_QUEUES, QUEUES, send, settle } from './batches.js';
+import { Counts } from './counts.js';
+import { Dispatcher, type Scope } from './dispatcher.js';
+import type { Call, Routes } from './route.js';
+
+/** Pause before a consumer asks again whom its queue's owner could not take. */
+const CONSUME_AGAIN_MS = 100;
+
+/** The partitions that this node serves. */
+export interface OwnPartitions {
+  get(partition: number): OwnPartition | undefined;
+  all(): readonly OwnPartition[];
+}
+
+export interface ClusterBrokerParts {
+  readonly access: CatalogAccess;
+  readonly routes: Routes;
+  readonly own: OwnPartitions;
+  readonly extensions: Extensions;
+  readonly live: LiveTraffic;
+  readonly clock: Clock;
+}
+
+/** The broker of a cluster with several partitions, as the connectors of any node see it: each call goes to the owner of its channel. */
+export class ClusterBroker implements Broker {
+  readonly live: LiveTraffic;
+  readonly registry: RegistryView;
+  readonly #p: ClusterBrokerParts;
+  readonly #access: CatalogAccess;
+  readonly #catalog: Catalog;
+  readonly #dispatcher: Dispatcher;
+  readonly #counts: Counts;
+  #isDraining = false;
+
+  constructor(parts: ClusterBrokerParts) {
+    this.#p = parts;
+    this.live = parts.live;
+    this.#access = parts.access;
+    this.#catalog = parts.access.catalog;
+    this.#dispatcher = new Dispatcher(parts);
+    this.#counts = new Counts({ ...parts, ownerOf: (kind, channel) => this.ownerOf(kind, channel) });
+    // What runs at home alone does not ask whether the catalog is current.
+    this.registry = new OwnedRegistry(this.#catalog.registry, {
+      get held() {
+        return parts.own.get(HOME)?.claim.held ?? true;
+      },
+    });
+    this.#catalog.watchChannels(({ kind, name, was, is }) => {
+      if (kind === 'log' && was !== undefined && is?.incarnation !== was.incarnation)
+        parts.extensions.fanOuts.delete(name);
+    });
+  }
+
+  /** Refuses new messages and changes. */
+  drain(): void {
+    this.#isDraining = true;
+  }
+
+  /** The partition, when this node has the channel as the catalog says. */
+  ownerOf(kind: ChannelKind, channel: ChannelName): OwnPartition | undefined {
+    const record = this.#catalog.find(kind, channel);
+    const own = record === undefined ? undefined : this.#p.own.get(record.partition);
+    if (own === undefined || own.number === HOME) return own;
+    return own.has(kind, kind === 'queue' ? this.baseOf(channel) : this.resolve(channel)) ? own : undefined;
+  }
+
+  // Queues ---------------------------------------------------------------------------------------------------
+
+  send(
+    messages: readonly OutgoingMessage[],
+    options: queues.SendOptions = {},
+  ): Promise<readonly queues.SendOutcome[]> {
+    if (this.#isDraining) return Promise.reject(draining());
+    return this.#access.pass(() => send(this.#dispatcher, messages, options));
+  }
+
+  /** Home's: it is asked by what keeps its channels there. */
+  shortages(): readonly queues.Shortage[] {
+    return this.#p.own.get(HOME)?.broker.shortages() ?? [];
+  }
+
+  receive({ createMissing, ...request }: queues.ReceiveRequest): Promise<readonly queues.Delivery[]> {
+    const scope = createMissing === true ? MADE_QUEUES : QUEUES;
+    return this.#at(scope, request.channel, (partition) => partition.receive(request));
+  }
+
+  consume(request: queues.ConsumeRequest): queues.Consumer {
+    const { channel } = request;
+    const record = this.#catalog.find('queue', channel);
+    if (record === undefined) throw new BrokerError('not-found', `no queue '${channel}'`);
+    const home = record.partition === HOME ? this.#p.own.get(HOME) : undefined;
+    if (home !== undefined) return home.broker.consume(request);
+    let last: BrokerError | undefined;
+    return new LateConsumer(
+      request,
+      async (begin) => {
+        if (last !== undefined && !(last instanceof NotHere)) await pause(this.#p.clock, CONSUME_AGAIN_MS);
+        return this.#at(QUEUES, channel, async (partition) => {
+          // One of its name that was made meanwhile is another queue.
+          if (this.#catalog.find('queue', channel)?.incarnation !== record.incarnation)
+            throw new BrokerError('not-found', `no queue '${channel}'`);
+          begin(partition);
+        });
+      },
+      (reason) => (last = reason).kind === 'unavailable' && !this.#isDraining,
+    );
+  }
+
+  settle(request: queues.SettleRequest): Promise<queues.SettleResult> {
+    return this.#access.pass(() => settle(this.#dispatcher, request));
+  }
+
+  remembers(channel: ChannelName, dedupId: string): boolean {
+    return this.#owning('queue', channel).remembers(channel, dedupId);
+  }
+
+  holds(token: queues.LeaseToken): boolean {
+    return this.#owning('queue', token.channel).holds(token);
+  }
+
+  peek(channel: ChannelName, max: number): Promise<readonly queues.PeekedMessage[]> {
+    return this.#at(QUEUES, channel, (partition) => partition.peek(channel, max));
+  }
+
+  purge(channel: ChannelName, scope: queues.PurgeScope): Promise<queues.PurgeResult> {
+    return this.#at(QUEUES, channel, (partition) => partition.purge(channel, scope));
+  }
+
+  lettersInto(channel: ChannelName): Promise<void> | undefined {
+    const own = this.ownerOf('queue', channel) ?? this.ownerOf('log', channel);
+    return own === undefined
+      ? this.refresh([channel])?.catch(() => undefined)
+      : own.broker.lettersInto(channel);
+  }
+
+  refresh(channels: readonly ChannelName[]): Promise<void> | undefined {
+    return this.#counts.refresh(channels);
+  }
+
+  queueStats(channel: ChannelName): queues.QueueStats | undefined {
+    return this.#counts.queueStats(channel);
+  }
+
+  queues(prefix: string): readonly ChannelName[] {
+    return this.#catalog.names('queue', prefix);
+  }
+
+  // Logs -----------------------------------------------------------------------------------------------------
+
+  append(
+    events: readonly OutgoingMessage[],
+    options?: { readonly createMissing?: boolean },
+  ): Promise<readonly logs.AppendResult[]> {
+    if (this.#isDraining) return Promise.reject(draining());
+    return this.#access.pass(() => append(this.#dispatcher, events, options?.createMissing === true));
+  }
+
+  subscribe({ createMissing = false, ...request }: logs.SubscribeRequest): logs.LogSubscription {
+    const { channel } = request;
+    const own = this.ownerOf('log', channel);
+    if (own !== undefined) return own.subscribe(request);
+    if (!createMissing && this.#catalog.find('log', channel) === undefined)
+      throw new BrokerError('not-found', `no log '${channel}'`);
+    return new LateSubscription((begin) =>
+      this.#at(createMissing ? MADE_LOGS : LOGS, channel, async (partition) =>
+        begin(() => partition.subscribe(request)),
+      ),
+    );
+  }
+
+  readLog(request: logs.LogReadRequest): Promise<readonly logs.LogEvent[]> {
+    return this.#at(LOGS, request.channel, (partition) => partition.readLog(request));
+  }
+
+  sequenceAt(channel: ChannelName, time: number): number {
+    return this.#owning('log', channel).sequenceAt(channel, time);
+  }
+
+  logStats(channel: ChannelName): logs.LogStats | undefined {
+    return this.#counts.logStats(channel);
+  }
+
+  logs(prefix: string): readonly ChannelName[] {
+    return this.#catalog.names('log', prefix);
+  }
+
+  setFanOut(channel: ChannelName, targets: readonly logs.FanOutTarget[]): void {
+    const real = this.resolve(channel);
+    const record = this.#catalog.channels.log.get(real);
+    if (record === undefined) throw new BrokerError('not-found', `no log '${channel}'`);
+    this.#p.extensions.fanOuts.set(real, targets);
+    this.#p.own.get(record.partition)?.setFanOut(real);
+  }
+
+  copiesLeft(queue: ChannelName, log: ChannelName): logs.CopiesLeft {
+    return this.#owning('queue', queue).copiesLeft(queue, log);
+  }
+
+  async rewind(request: logs.RewindRequest): Promise<logs.RewindResult> {
+    return this.#owning('queue', request.queue).rewind(request);
+  }
+
+  // Registry and names ---------------------------------------------------------------------------------------
+
+  change(changes: readonly Change[]): Promise<readonly number[]> {
+    if (this.#isDraining) return Promise.reject(draining());
+    const mustBeEmpty = changes.flatMap((change) =>
+      change.do === 'delete-queue' && change.ifEmpty === true ? change.channel : [],
+    );
+    const elsewhere = mustBeEmpty.filter(
+      (channel) => this.#dispatcher.partitionOf('queue', channel) !== HOME,
+    );
+    if (elsewhere.length === 0) return this.#access.change(changes);
+    return this.#requireEmpty(elsewhere).then(() => this.#access.change(changes));
+  }
+
+  /** Home cannot look at them in the turn in which it deletes them. */
+  async #requireEmpty(channels: readonly ChannelName[]): Promise<void> {
+    await this.refresh(channels);
+    const filled = channels.find((channel) => (this.queueStats(channel)?.ready ?? 0) > 0);
+    if (filled !== undefined) throw new BrokerError('precondition', `queue '${filled}' is not empty`);
+  }
+
+  resolve(name: ChannelName): ChannelName {
+    return this.#catalog.resolve(name);
+  }
+
+  baseOf(name: ChannelName): ChannelName {
+    const real = this.#catalog.resolve(name);
+    return this.#catalog.baseOf(real) ?? real;
+  }
+
+  aliases(): readonly Alias[] {
+    return [...this.#catalog.aliases].map(([alias, channel]) => ({ alias, channel }));
+  }
+
+  // What connectors bring -------------------------------------------------------------------------------------
+
+  registerTranslator(protocol: string, translator: Translator): void {
+    this.#p.extensions.translators.set(protocol, translator);
+    for (const { broker } of this.#p.own.all()) broker.registerTranslator(protocol, translator);
+  }
+
+  registerRouter(scheme: string, router: queues.DeadLetterRouter): void {
+    this.#p.extensions.routers.set(scheme, router);
+    for (const { broker } of this.#p.own.all()) broker.registerRouter(scheme, router);
+  }
+
+  #at<T>(scope: Scope, channel: ChannelName, call: Call<T>): Promise<T> {
+    return this.#access.pass(() => this.#dispatcher.one(scope, channel, call));
+  }
+
+  /** For what only a channel's owner can say. Of one that does not exist, any partition says the same. */
+  #owning(kind: ChannelKind, channel: ChannelName): Broker {
+    const exists = this.#catalog.find(kind, channel) !== undefined;
+    const own = exists ? this.ownerOf(kind, channel) : this.#p.own.all()[0];
+    if (own === undefined) throw new BrokerError('unavailable', `this node does not own '${channel}'`);
+    return own.broker;
+  }
+}
+
+function draining(): BrokerError {
+  return new BrokerError('draining', 'the broker is shutting down');
+}

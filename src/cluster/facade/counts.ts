@@ -1,0 +1,116 @@
+import type { ChannelName } from '../../core/channel-name.js';
+import type { LogStats } from '../../core/log/types.js';
+import type { QueueStats } from '../../core/queue/types.js';
+import type { CatalogAccess } from '../catalog/catalog-access.js';
+import { CHANNEL_KINDS, type ChannelKind } from '../catalog/records.js';
+import type { OwnPartition } from '../partitions/own-partition.js';
+import type { Routes } from './route.js';
+
+/** Sub-channels of other nodes whose counts are kept; the oldest go first. */
+const SUB_CHANNELS_MAX = 50_000;
+
+const EMPTY_QUEUE = {
+  ready: 0,
+  delayed: 0,
+  inFlight: 0,
+  bytes: 0,
+  subChannels: 0,
+  consumers: 0,
+  waiters: 0,
+  firstSequence: 0,
+  lastSequence: 0,
+  sent: 0,
+  delivered: 0,
+  acknowledged: 0,
+  expired: 0,
+  deadLettered: 0,
+} as const;
+const EMPTY_LOG = { firstSequence: 1, lastSequence: 0, events: 0, bytes: 0, subscriptions: 0 } as const;
+
+export interface CountsParts {
+  readonly access: CatalogAccess;
+  readonly routes: Routes;
+  /** The partition, when this node has the channel as the catalog says. */
+  readonly ownerOf: (kind: ChannelKind, channel: ChannelName) => OwnPartition | undefined;
+}
+
+/** Figures of all channels: exact of this node's own, of the others what their owners said when they were last asked. */
+export class Counts {
+  readonly #p: CountsParts;
+  readonly #said = { queue: new Map<ChannelName, QueueStats>(), log: new Map<ChannelName, LogStats>() };
+  readonly #subChannels = new Map<ChannelName, QueueStats>();
+
+  constructor(parts: CountsParts) {
+    this.#p = parts;
+    parts.access.catalog.watchChannels(({ kind, name, was, is }) => {
+      if (is?.incarnation !== was?.incarnation) this.#said[kind].delete(name);
+    });
+  }
+
+  queueStats(name: ChannelName): QueueStats | undefined {
+    const own = this.#p.ownerOf('queue', name);
+    if (own !== undefined) return own.broker.queueStats(name);
+    const { catalog } = this.#p.access;
+    const channel = catalog.resolve(name);
+    const settings = catalog.queueAt(channel)?.settings;
+    if (settings === undefined) return undefined;
+    if (!catalog.channels.queue.has(channel)) return this.#subChannels.get(channel);
+    return { ...(this.#said.queue.get(channel) ?? EMPTY_QUEUE), channel, settings };
+  }
+
+  logStats(name: ChannelName): LogStats | undefined {
+    const own = this.#p.ownerOf('log', name);
+    if (own !== undefined) return own.broker.logStats(name);
+    const { catalog } = this.#p.access;
+    const channel = catalog.resolve(name);
+    const settings = catalog.channels.log.get(channel)?.settings;
+    if (settings === undefined) return undefined;
+    const said = this.#said.log.get(channel);
+    // Inherited bounds are the owner's.
+    if (said !== undefined && settings.inherited === true) return said;
+    return { ...(said ?? EMPTY_LOG), channel, settings };
+  }
+
+  /** See `Broker.refresh`. */
+  refresh(names: readonly ChannelName[]): Promise<void> | undefined {
+    const { access } = this.#p;
+    if (access.isCurrent && this.#elsewhere(names).size === 0) return undefined;
+    return access.pass(async () => {
+      await Promise.all(
+        [...this.#elsewhere(names)].map(([partition, some]) => this.#ask(partition, [...some])),
+      );
+    });
+  }
+
+  /** The real names of those that this node cannot count itself, by partition. */
+  #elsewhere(names: readonly ChannelName[]): ReadonlyMap<number, ReadonlySet<ChannelName>> {
+    const { access, ownerOf } = this.#p;
+    const found = new Map<number, Set<ChannelName>>();
+    for (const name of names) {
+      for (const kind of CHANNEL_KINDS) {
+        const record = access.catalog.find(kind, name);
+        if (record === undefined || ownerOf(kind, name)?.claim.held === true) continue;
+        const some = found.get(record.partition) ?? new Set();
+        found.set(record.partition, some.add(access.catalog.resolve(name)));
+      }
+    }
+    return found;
+  }
+
+  async #ask(partition: number, names: readonly ChannelName[]): Promise<void> {
+    const { queues, logs } = await this.#p.routes.run(partition, (one) => one.stats(names));
+    const { catalog } = this.#p.access;
+    for (const name of names)
+      if (catalog.queueAt(name)?.partition === partition) this.#subChannels.delete(name);
+    for (const stats of queues) {
+      if (catalog.channels.queue.has(stats.channel)) this.#said.queue.set(stats.channel, stats);
+      else this.#subChannels.set(stats.channel, stats);
+    }
+    for (const stats of logs)
+      if (catalog.channels.log.has(stats.channel)) this.#said.log.set(stats.channel, stats);
+    for (const oldest of this.#subChannels.keys()) {
+      if (this.#subChannels.size <= SUB_CHANNELS_MAX) break;
+      this.#subChannels.delete(oldest);
+    }
+  }
+}

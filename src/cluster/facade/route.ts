@@ -1,0 +1,179 @@
+import type { Clock } from '../../base/clock.js';
+import type { Log } from '../../base/log.js';
+import { BrokerError } from '../../core/errors.js';
+import type { Translators } from '../../core/message-codec.js';
+import { HOME } from '../../core/ports/neighbours.js';
+import { fromAnotherNode } from '../catalog/catalog-access.js';
+import type { Coordinator, Member } from '../contract.js';
+import { HeldCalls, pause } from '../held-calls.js';
+import type { OwnPartition } from '../partitions/own-partition.js';
+import { NotHere, type Partition } from '../partitions/partition.js';
+import { reportOf } from '../partitions/reports.js';
+import type { Links } from '../remote/links.js';
+import { attachPartition } from '../remote/remote-partition.js';
+
+/** Pause between two looks for an owner. */
+const LOOK_MS = 20;
+
+export interface RouteParts {
+  readonly own: (partition: number) => OwnPartition | undefined;
+  readonly coordinator: Coordinator;
+  readonly links: Links;
+  readonly translators: Translators;
+  readonly clock: Clock;
+  readonly log: Log;
+}
+
+/** The way to one owner of a partition. */
+interface Way {
+  readonly partition: Partition;
+  /** Undefined: this node. */
+  readonly owner: Member | undefined;
+  /** Calls that were made on it and have no answer yet. */
+  open: number;
+}
+
+export type Call<T> = (partition: Partition, owner: Member | undefined) => Promise<T>;
+
+/** The routes to all partitions. */
+export class Routes {
+  readonly #p: RouteParts;
+  readonly #routes: Route[] = [];
+  #isClosed = false;
+
+  constructor(parts: RouteParts) {
+    this.#p = parts;
+  }
+
+  /**
+   * Makes the call at the partition's owner. Calls keep their order, also when the owner changes: those that it refused without doing
+   * anything are made again at the next. Rejects with `unavailable` when there is none for a few seconds.
+   */
+  run<T>(partition: number, call: Call<T>): Promise<T> {
+    if (this.#isClosed) return Promise.reject(closed());
+    return (this.#routes[partition] ??= new Route(partition, this.#p)).run(call);
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    this.#routes.forEach((route) => route.close());
+  }
+}
+
+class Route {
+  readonly #number: number;
+  readonly #p: RouteParts;
+  /** Calls that came back from an owner that was leaving; they are older than those that never left. */
+  readonly #returned: HeldCalls;
+  readonly #fresh: HeldCalls;
+  #way: Way | undefined;
+  #former: Way | undefined;
+  #isLooking = false;
+  #isClosed = false;
+
+  constructor(number: number, parts: RouteParts) {
+    this.#number = number;
+    this.#p = parts;
+    const why = `no node serves partition ${number} at the moment`;
+    this.#returned = new HeldCalls(parts.clock, why);
+    this.#fresh = new HeldCalls(parts.clock, why);
+  }
+
+  run<T>(call: Call<T>): Promise<T> {
+    const way = this.#way ?? this.#takeOwn();
+    if (way === undefined) return this.#hold(this.#fresh, call);
+    // Home does not move while this node serves.
+    if (this.#number === HOME && way.owner === undefined) return call(way.partition, undefined);
+    const answer = call(way.partition, way.owner);
+    way.open++;
+    return answer.then(
+      (result) => {
+        way.open--;
+        return result;
+      },
+      (error: unknown) => {
+        way.open--;
+        if (!(error instanceof NotHere)) throw fromAnotherNode(error);
+        this.#leave(way);
+        return this.#hold(this.#returned, call);
+      },
+    );
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    this.#returned.refuse(closed());
+    this.#fresh.refuse(closed());
+  }
+
+  /** Who owns a partition is served in the same turn. */
+  #takeOwn(): Way | undefined {
+    const partition = this.#p.own(this.#number);
+    if (partition === undefined || (this.#former?.open ?? 0) > 0) return undefined;
+    return this.#take({ partition, owner: undefined, open: 0 });
+  }
+
+  #take(way: Way): Way {
+    this.#way = way;
+    this.#former = undefined;
+    void way.partition.ended.then(() => this.#leave(way));
+    this.#returned.release();
+    this.#fresh.release();
+    return way;
+  }
+
+  #leave(way: Way): void {
+    if (this.#way !== way) return;
+    this.#way = undefined;
+    this.#former = way;
+  }
+
+  #hold<T>(held: HeldCalls, call: Call<T>): Promise<T> {
+    if (this.#isClosed) return Promise.reject(closed());
+    const answer = held.hold(() => this.run(call));
+    if (!this.#isLooking) void this.#look();
+    return answer;
+  }
+
+  /** For as long as calls wait. Never rejects. */
+  async #look(): Promise<void> {
+    this.#isLooking = true;
+    while (this.#returned.size + this.#fresh.size > 0) {
+      // What is still to come back from the former owner goes in front.
+      if ((this.#former?.open ?? 0) === 0 && this.#takeOwn() === undefined) await this.#attach();
+      if (this.#way === undefined) await pause(this.#p.clock, LOOK_MS);
+    }
+    this.#isLooking = false;
+  }
+
+  async #attach(): Promise<void> {
+    const { links, translators, log } = this.#p;
+    const owner = this.#owner();
+    if (owner === undefined) return;
+    try {
+      const partition = await attachPartition({ links, member: owner, partition: this.#number, translators });
+      if (this.#way === undefined) this.#take({ partition, owner, open: 0 });
+    } catch (error) {
+      log.debug('the owner of a partition cannot be reached', {
+        partition: this.#number,
+        error: String(error),
+      });
+    }
+  }
+
+  /** Of the other members that say they have it, the latest. Whether it still does, it will say. */
+  #owner(): Member | undefined {
+    const { coordinator } = this.#p;
+    let found: { readonly id: string; readonly epoch: number } | undefined;
+    for (const member of coordinator.members()) {
+      const owned = reportOf(member).owns.find(({ partition }) => partition === this.#number);
+      if (owned !== undefined && owned.epoch > (found?.epoch ?? 0))
+        found = { id: member.id, epoch: owned.epoch };
+    }
+    return found === undefined || found.id === coordinator.self.id ? undefined : { id: found.id };
+  }
+}
+
+function closed(): BrokerError {
+  return new BrokerError('draining', 'the broker is shutting down');
+}

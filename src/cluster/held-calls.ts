@@ -1,0 +1,71 @@
+import type { Clock, Timer } from '../base/clock.js';
+import { BrokerError } from '../core/errors.js';
+
+/** How long a call waits for an owner, or for a current catalog, until its client is told to come again. */
+export const HOLD_MS = 3_000;
+/** Calls that wait for one thing. */
+const HELD_CALLS_MAX = 100_000;
+
+interface Held {
+  readonly run: () => void;
+  readonly reject: (error: unknown) => void;
+  readonly timer: Timer;
+}
+
+/** Calls that cannot be made yet. They are made in their order and in one go, so that no later one gets in between. */
+export class HeldCalls {
+  readonly #clock: Clock;
+  readonly #why: string;
+  readonly #held = new Set<Held>();
+
+  /** `why`: what is said to those who waited in vain. */
+  constructor(clock: Clock, why: string) {
+    this.#clock = clock;
+    this.#why = why;
+  }
+
+  get size(): number {
+    return this.#held.size;
+  }
+
+  /** Rejects with `unavailable` when `call` was not made within `HOLD_MS`. */
+  hold<T>(call: () => Promise<T>): Promise<T> {
+    if (this.#held.size >= HELD_CALLS_MAX) return Promise.reject(new BrokerError('unavailable', this.#why));
+    return new Promise((resolve, reject) => {
+      const held: Held = {
+        run: () => resolve(call()),
+        reject,
+        timer: this.#clock.after(HOLD_MS, () => {
+          this.#held.delete(held);
+          reject(new BrokerError('unavailable', this.#why));
+        }),
+      };
+      this.#held.add(held);
+    });
+  }
+
+  release(): void {
+    for (const held of this.#take()) {
+      try {
+        held.run();
+      } catch (error) {
+        held.reject(error);
+      }
+    }
+  }
+
+  refuse(error: unknown): void {
+    for (const { reject } of this.#take()) reject(error);
+  }
+
+  #take(): readonly Held[] {
+    const all = [...this.#held];
+    this.#held.clear();
+    for (const { timer } of all) timer.cancel();
+    return all;
+  }
+}
+
+export function pause(clock: Clock, ms: number): Promise<void> {
+  return new Promise((resolve) => void clock.after(ms, resolve));
+}

@@ -1,0 +1,148 @@
+import { isDeepStrictEqual } from 'node:util';
+import type { Clock, Timer } from '../../base/clock.js';
+import type { Log } from '../../base/log.js';
+import type { OpenBroker } from '../../core/broker.js';
+import type { ChannelName } from '../../core/channel-name.js';
+import type { Change } from '../../core/registry/types.js';
+import type { CatalogAccess } from '../catalog/catalog-access.js';
+import {
+  CHANNEL_KINDS,
+  RECORD_KINDS,
+  type ChannelKind,
+  type ChannelRecord,
+  type MadeRecord,
+} from '../catalog/records.js';
+
+/** Pause before what the journal refused is tried again. */
+const RETRY_MS = 200;
+
+export interface AlignmentParts {
+  readonly partition: number;
+  readonly broker: OpenBroker;
+  readonly access: Pick<CatalogAccess, 'catalog'>;
+  /** A log is here anew. */
+  readonly logMade: (name: ChannelName) => void;
+  /** A round has ended, with why it left something out of line. */
+  readonly aligned: (failure: unknown) => void;
+  readonly clock: Clock;
+  readonly log: Log;
+}
+
+/**
+ * Makes, changes and deletes the channels of a partition after the catalog. It looks at what is, not at what happened: so it does not
+ * matter what an earlier owner got done before it ended.
+ */
+export class Alignment {
+  readonly #p: AlignmentParts;
+  /** Channels that may differ from their record. */
+  readonly #unaligned = { queue: new Set<ChannelName>(), log: new Set<ChannelName>() };
+  readonly #unwatch: () => void;
+  #running: Promise<void> | undefined;
+  #timer: Timer | undefined;
+  #isStopped = false;
+
+  /** The catalog must have caught up since the partition was claimed: a channel that it does not know is deleted. */
+  constructor(parts: AlignmentParts) {
+    this.#p = parts;
+    const { partition, broker, access } = parts;
+    for (const kind of CHANNEL_KINDS) {
+      const own = kind === 'queue' ? broker.queues('') : broker.logs('');
+      for (const name of own) this.#unaligned[kind].add(name);
+      for (const [name, record] of access.catalog.channels[kind])
+        if (record.partition === partition) this.#unaligned[kind].add(name);
+    }
+    this.#unwatch = access.catalog.watchChannels(({ kind, name, was, is }) => {
+      if (was?.partition !== partition && is?.partition !== partition) return;
+      this.#unaligned[kind].add(name);
+      this.#begin();
+    });
+    this.#begin();
+  }
+
+  get isDone(): boolean {
+    return this.#unaligned.queue.size + this.#unaligned.log.size === 0;
+  }
+
+  /** Whether the channel of this real name (no sub-channel) is as the catalog says. */
+  has(kind: ChannelKind, name: ChannelName): boolean {
+    return !this.#unaligned[kind].has(name);
+  }
+
+  /** The last round left something out of line, and the next has not begun. */
+  get isStuck(): boolean {
+    return this.#timer !== undefined;
+  }
+
+  stop(): void {
+    this.#isStopped = true;
+    this.#timer?.cancel();
+    this.#unwatch();
+  }
+
+  #begin(): void {
+    if (this.#running !== undefined || this.#isStopped || this.isDone) return;
+    this.#timer?.cancel();
+    this.#timer = undefined;
+    this.#running = this.#round();
+  }
+
+  /** Never rejects. */
+  async #round(): Promise<void> {
+    // What one change of the catalog brings goes together.
+    await Promise.resolve();
+    const results = await Promise.allSettled(
+      CHANNEL_KINDS.flatMap((kind) => [...this.#unaligned[kind]].map((name) => this.#align(kind, name))),
+    );
+    this.#running = undefined;
+    if (this.#isStopped) return;
+    const failure: unknown = results.find((result) => result.status === 'rejected')?.reason;
+    if (failure === undefined) this.#begin();
+    else {
+      this.#p.log.debug('a channel is not as the catalog says, trying again', { error: failure });
+      this.#timer = this.#p.clock.after(RETRY_MS, () => this.#begin());
+    }
+    this.#p.aligned(failure);
+  }
+
+  async #align(kind: ChannelKind, name: ChannelName): Promise<void> {
+    const { broker, logMade } = this.#p;
+    for (let step = this.#nextStep(kind, name); step !== undefined; step = this.#nextStep(kind, name))
+      await broker.change(step);
+    this.#unaligned[kind].delete(name);
+    if (kind === 'log') logMade(name);
+  }
+
+  /** Undefined: the channel is as it should be. */
+  #nextStep(kind: ChannelKind, channel: ChannelName): readonly Change[] | undefined {
+    const { partition, broker, access } = this.#p;
+    const record = access.catalog.channels[kind].get(channel);
+    const wanted = record?.partition === partition ? record : undefined;
+    const place = { kind: RECORD_KINDS[kind], key: channel };
+    const made = broker.registry.get<MadeRecord>(place.kind, channel)?.value;
+    if (made !== undefined && made.incarnation !== wanted?.incarnation) {
+      return [
+        { do: `delete-${kind}`, channel },
+        { do: 'remove', ...place },
+      ];
+    }
+    if (wanted === undefined) return undefined;
+    const { incarnation, settings } = wanted;
+    if (made === undefined) {
+      return [
+        { do: `create-${kind}`, channel, settings, ifMissing: true },
+        { do: 'put', ...place, value: { incarnation } satisfies MadeRecord },
+      ];
+    }
+    const stats = kind === 'queue' ? broker.queueStats(channel) : broker.logStats(channel);
+    if (stats === undefined) return [{ do: 'remove', ...place }];
+    if (areSame(stats.settings, settings)) return undefined;
+    const cleared = Object.fromEntries(Object.keys(stats.settings).map((key) => [key, undefined]));
+    return [{ do: `update-${kind}`, channel, settings: { ...cleared, ...settings } }];
+  }
+}
+
+/** As stored: without what is `undefined`. Inherited bounds are each broker's own. */
+function areSame(one: ChannelRecord['settings'], wanted: ChannelRecord['settings']): boolean {
+  if ('inherited' in wanted) return true;
+  return isDeepStrictEqual(JSON.parse(JSON.stringify(one)), JSON.parse(JSON.stringify(wanted)));
+}

@@ -1,0 +1,50 @@
+import { HOME } from '../../core/ports/neighbours.js';
+
+/** A member that takes partitions: those below the number that it was configured with. */
+export interface Taker {
+  readonly id: string;
+  readonly partitions: number;
+}
+
+/** How much a name is drawn to a partition: the same everywhere, and unrelated between any two pairs. */
+export function scoreOf(name: string, partition: number): number {
+  // FNV-1a, then the finaliser of MurmurHash3.
+  let hash = 0x811c9dc5;
+  for (let i = 0; i < name.length; i++) hash = Math.imul(hash ^ name.charCodeAt(i), 0x01000193);
+  hash ^= Math.imul(partition, 0x9e3779b1);
+  hash = Math.imul(hash ^ (hash >>> 16), 0x85ebca6b);
+  hash = Math.imul(hash ^ (hash >>> 13), 0xc2b2ae35);
+  return (hash ^ (hash >>> 16)) >>> 0;
+}
+
+/**
+ * Who should own each partition but home: rendezvous hashing with bounded loads. Pairs are served by their score until a member has its
+ * share, so shares differ by one at most, and a member that comes or goes moves few partitions besides its own.
+ */
+export function assign(takers: readonly Taker[]): ReadonlyMap<number, string> {
+  const pairs = takers
+    .flatMap(({ id, partitions }) =>
+      Array.from({ length: partitions }, (_, partition) => ({
+        id,
+        partition,
+        score: scoreOf(id, partition),
+      })),
+    )
+    .filter(({ partition }) => partition !== HOME)
+    .sort((a, b) => b.score - a.score || (a.id < b.id ? -1 : 1));
+  const count = Math.max(1, ...takers.map(({ partitions }) => partitions)) - 1;
+  const share = Math.floor(count / takers.length);
+  let spare = count % takers.length;
+  const owners = new Map<number, string>();
+  const loads = new Map<string, number>();
+  for (const { id, partition } of pairs) {
+    const load = loads.get(id) ?? 0;
+    if (owners.has(partition) || load > share || (load === share && spare === 0)) continue;
+    if (load === share) spare--;
+    owners.set(partition, id);
+    loads.set(id, load + 1);
+  }
+  // While the number is being raised, the new ones have few takers.
+  for (const { id, partition } of pairs) if (!owners.has(partition)) owners.set(partition, id);
+  return owners;
+}

@@ -1,0 +1,205 @@
+import type { Clock } from '../../base/clock.js';
+import { deferred } from '../../base/deferred.js';
+import type { Log } from '../../base/log.js';
+import type { OpenBroker } from '../../core/broker.js';
+import type { ChannelName } from '../../core/channel-name.js';
+import type * as logs from '../../core/log/types.js';
+import type { OutgoingMessage } from '../../core/message.js';
+import type { Journal } from '../../core/ports/journal.js';
+import { HOME } from '../../core/ports/neighbours.js';
+import { notOwner } from '../../core/ports/tenure.js';
+import type * as queues from '../../core/queue/types.js';
+import type { CatalogAccess } from '../catalog/catalog-access.js';
+import type { ChannelKind } from '../catalog/records.js';
+import type { Claim } from '../contract.js';
+import { Alignment } from './alignment.js';
+import { Entrance, type Need } from './entrance.js';
+import type { Extensions } from './extensions.js';
+import { LateConsumer, LateSubscription } from './late-readers.js';
+import { NotHere, type ChannelStats, type Partition } from './partition.js';
+
+/** A partition whose journal has been read to its end, under a claim. */
+export interface Opened {
+  readonly number: number;
+  readonly broker: OpenBroker;
+  readonly journal: Journal;
+  readonly claim: Claim;
+}
+
+export interface OwnPartitionParts {
+  readonly access: CatalogAccess;
+  readonly extensions: Extensions;
+  /** Channels that could not be served can be now. */
+  readonly changed: () => void;
+  readonly clock: Clock;
+  readonly log: Log;
+}
+
+const EVERYTHING: Need = { kind: 'queue', of: [], all: true };
+
+/** A partition that this node owns, as its own facade and other nodes call it. */
+export class OwnPartition implements Partition, Opened {
+  readonly number: number;
+  readonly broker: OpenBroker;
+  readonly journal: Journal;
+  readonly claim: Claim;
+  readonly #p: OwnPartitionParts;
+  readonly #alignment: Alignment | undefined;
+  readonly #entrance: Entrance;
+  /** What tells each consumer that the partition has ended. */
+  readonly #consumers = new Set<() => void>();
+  readonly #ended = deferred<void>();
+  #hasEnded = false;
+
+  constructor(opened: Opened, parts: OwnPartitionParts) {
+    const { number: partition, broker } = opened;
+    this.number = partition;
+    this.broker = broker;
+    this.journal = opened.journal;
+    this.claim = opened.claim;
+    this.#p = parts;
+    for (const name of broker.logs('')) this.setFanOut(name);
+    const logMade = (name: ChannelName): void => this.setFanOut(name);
+    const aligned = (): void => {
+      this.look();
+      parts.changed();
+    };
+    this.#alignment =
+      partition === HOME ? undefined : new Alignment({ ...parts, partition, broker, logMade, aligned });
+    this.#entrance = new Entrance({ ...parts, partition, alignment: this.#alignment });
+  }
+
+  get ended(): Promise<void> {
+    return this.#ended.promise;
+  }
+
+  /** Whether `broker` has the channel of this real name (no sub-channel) as the catalog says. */
+  has(kind: ChannelKind, name: ChannelName): boolean {
+    return this.#alignment?.has(kind, name) ?? true;
+  }
+
+  /** Whether a call on the channel would be made at once. */
+  serves(kind: ChannelKind, channel: ChannelName): boolean {
+    return this.#entrance.isOpen({ kind, of: [{ channel }] });
+  }
+
+  /** The catalog is current again. */
+  look(): void {
+    this.#entrance.look();
+  }
+
+  /** Gives a log the targets that the connectors have for it. */
+  setFanOut(log: ChannelName): void {
+    if (this.broker.logStats(log)?.channel === log)
+      this.broker.setFanOut(log, this.#p.extensions.fanOuts.get(log) ?? []);
+  }
+
+  /** Takes no more calls. Whoever opened the broker closes it. */
+  end(): void {
+    this.#hasEnded = true;
+    this.#alignment?.stop();
+    this.#entrance.close();
+    this.#ended.resolve();
+    for (const cancel of [...this.#consumers]) cancel();
+  }
+
+  send(
+    messages: readonly OutgoingMessage[],
+    options?: queues.SendOptions,
+  ): Promise<readonly queues.SendOutcome[]> {
+    const all = options?.append !== undefined && options.append.length > 0;
+    const need: Need = { kind: 'queue', of: messages, anywhere: options?.together === true, all };
+    return this.#entrance.pass(need, () => this.broker.send(messages, options));
+  }
+
+  receive(request: queues.ReceiveRequest): Promise<readonly queues.Delivery[]> {
+    return this.#entrance.pass({ kind: 'queue', of: [request] }, () => this.broker.receive(request));
+  }
+
+  consume(request: queues.ConsumeRequest): queues.Consumer {
+    const need: Need = { kind: 'queue', of: [request] };
+    if (this.#entrance.isOpen(need)) return this.#consume(request);
+    const source = { consume: (late: queues.ConsumeRequest) => this.#consume(late) };
+    return new LateConsumer(
+      request,
+      (begin) => this.#entrance.pass(need, async () => begin(source)),
+      () => false,
+    );
+  }
+
+  #consume(request: queues.ConsumeRequest): queues.Consumer {
+    const inner = this.broker.consume({
+      ...request,
+      onCancel: (reason) => {
+        this.#consumers.delete(ended);
+        request.onCancel(reason);
+      },
+    });
+    const cancel = (): void => {
+      this.#consumers.delete(ended);
+      inner.cancel();
+    };
+    const ended = (): void => {
+      cancel();
+      request.onCancel(new NotHere());
+    };
+    this.#consumers.add(ended);
+    return {
+      get active() {
+        return inner.active;
+      },
+      grant: (messages, bytes) => inner.grant(messages, bytes),
+      cancel,
+    };
+  }
+
+  /** A token says all by itself, and what it settles makes room: it waits for nothing. */
+  settle(request: queues.SettleRequest): Promise<queues.SettleResult> {
+    return this.#hasEnded ? Promise.reject(new NotHere()) : this.broker.settle(request);
+  }
+
+  peek(channel: ChannelName, max: number): Promise<readonly queues.PeekedMessage[]> {
+    return this.#entrance.pass({ kind: 'queue', of: [{ channel }] }, () => this.broker.peek(channel, max));
+  }
+
+  purge(channel: ChannelName, scope: queues.PurgeScope): Promise<queues.PurgeResult> {
+    return this.#entrance.pass({ kind: 'queue', of: [{ channel }] }, () => this.broker.purge(channel, scope));
+  }
+
+  append(events: readonly OutgoingMessage[]): Promise<readonly logs.AppendResult[]> {
+    return this.#entrance.pass({ kind: 'log', of: events, all: true }, () => this.broker.append(events));
+  }
+
+  subscribe(request: logs.SubscribeRequest): logs.LogSubscription {
+    const need: Need = { kind: 'log', of: [request] };
+    const subscribe = (): logs.LogSubscription => this.broker.subscribe(request);
+    if (this.#entrance.isOpen(need)) return subscribe();
+    return new LateSubscription((begin) => this.#entrance.pass(need, async () => begin(subscribe)));
+  }
+
+  readLog(request: logs.LogReadRequest): Promise<readonly logs.LogEvent[]> {
+    return this.#entrance.pass({ kind: 'log', of: [request] }, () => this.broker.readLog(request));
+  }
+
+  stats(channels: readonly ChannelName[]): Promise<ChannelStats> {
+    const { broker } = this;
+    const read = async (): Promise<ChannelStats> => {
+      await Promise.all(channels.flatMap((name) => broker.lettersInto(name) ?? []));
+      if (!this.claim.held) throw notOwner();
+      return {
+        queues: channels.flatMap((name) => broker.queueStats(name) ?? []),
+        logs: channels.flatMap((name) => broker.logStats(name) ?? []),
+      };
+    };
+    // A channel that cannot be made has nothing to count, and must not keep the others from being counted.
+    const isStuck = this.#alignment?.isStuck === true;
+    return this.#entrance.pass({ ...EVERYTHING, all: !isStuck }, read);
+  }
+
+  acceptLetters(letters: Uint8Array): Promise<void> {
+    // A letter whose queue is not known would be dropped, and its source may have heard of the queue sooner.
+    return this.#p.access
+      .caughtUp()
+      .then(() => this.#entrance.pass(EVERYTHING, () => this.broker.acceptLetters(letters)));
+  }
+}
