@@ -114,10 +114,10 @@ export async function refusal(
 
 /** Short forms of the calls most tests make. */
 export class Queues {
-  readonly #server: AwsServer;
+  readonly #server: Pick<AwsServer, 'sqs'>;
   #names = 0;
 
-  constructor(server: AwsServer) {
+  constructor(server: Pick<AwsServer, 'sqs'>) {
     this.#server = server;
   }
 
