@@ -4,6 +4,7 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { SystemClock } from '../../src/base/clock.js';
 import { runProgram } from '../../src/app/cli/program.js';
 import { startPolymq, type ConfigOverrides, type RunningBroker } from '../../src/app/index.js';
+import type { Site } from '../../src/core/ports/placement.js';
 import { nameOfCluster, startForwarded } from '../support/cluster.js';
 import { temporaryFolder } from '../support/folder.js';
 import { natsMissing, startNats, type NatsServers } from '../support/nats-server.js';
@@ -13,6 +14,7 @@ import type { PortOf } from './carried/contents.js';
 import { GcpCarried } from './carried/gcp.js';
 import { NativeCarried } from './carried/native.js';
 
+const PARTITIONS = 5;
 const on = { enable: true, port: 0 };
 const CONFIG: ConfigOverrides = {
   host: '127.0.0.1',
@@ -65,22 +67,36 @@ describe.skipIf(natsMissing !== undefined)('a store that is carried to a cluster
     it.each(contents)('takes what $name has', (one) => one.fill(portsOf(place)));
   });
 
-  describe('in the cluster, through a node beside the owner', () => {
+  describe('in the cluster, through a node that owns nothing', () => {
+    const flagsOf = (name: string, partitions: number): string[] => [
+      ...['--store-engine', 'nats', '--nats-url', nats.url, '--nats-replicas', '1'],
+      ...['--nats-name', nameOfCluster(path(name)), '--nats-partitions', String(partitions)],
+    ];
     let cluster: string[];
+    let nodes: readonly RunningBroker[];
     beforeAll(async () => {
-      cluster = ['--store-engine', 'nats', '--nats-url', nats.url, '--nats-replicas', '1'];
-      cluster.push('--nats-name', nameOfCluster(path('cluster')));
+      cluster = flagsOf('cluster', PARTITIONS);
       await polymq('store', 'export', path('out'), '--store-path', path('first'));
-      await polymq('store', 'import', path('out'), ...cluster);
-      place = await startForwarded(
-        { config: { ...CONFIG, nats: { replicas: 1 } } },
-        path('cluster'),
-        nats.url,
-      );
+      // By way of a cluster of another size.
+      await polymq('store', 'import', path('out'), ...flagsOf('other', 3));
+      await polymq('store', 'export', path('on'), ...flagsOf('other', 3));
+      await polymq('store', 'import', path('on'), ...cluster);
+      const config = { ...CONFIG, nats: { replicas: 1, partitions: PARTITIONS } };
+      const forwarded = await startForwarded({ config }, path('cluster'), nats.url);
+      place = forwarded;
+      ({ nodes } = forwarded);
     });
     afterAll(async () => {
       await place.stop();
       await polymq('store', 'export', path('back'), ...cluster);
+    });
+    it('has the channels at both owners, each where its connector wants it', () => {
+      const ownerOf = (site: Site): number => nodes.findIndex((node) => node.placement?.owns(site) === true);
+      const ownersOf = (prefix: string): ReadonlySet<number> =>
+        new Set(place.broker.queues(prefix).map((queue) => ownerOf({ queue })));
+      expect(ownersOf('')).toEqual(new Set([1, 2]));
+      expect(ownersOf('amqp.')).toEqual(new Set([ownerOf('home')]));
+      expect(ownersOf('gcp.sub.')).toEqual(new Set(place.broker.logs('gcp.').map((log) => ownerOf({ log }))));
     });
     it.each(contents)('serves what $name had', (one) => one.takeSome(portsOf(place)));
   });
