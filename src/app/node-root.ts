@@ -1,6 +1,6 @@
 import { deferred } from '../base/deferred.js';
 import type { ClusterNode } from '../cluster/node.js';
-import type { Address } from '../connectors/kit/connector.js';
+import type { Address, Connector } from '../connectors/kit/connector.js';
 import type { Broker } from '../core/broker-api.js';
 import type { Journal } from '../core/ports/journal.js';
 import { HOME } from '../core/ports/neighbours.js';
@@ -70,6 +70,10 @@ export class NodeRoot implements Instance, RunningBroker {
   /** Those that this node serves now. */
   get partitions(): readonly number[] {
     return this.#node.own.all().map(({ number }) => number);
+  }
+
+  get connectors(): readonly Connector[] {
+    return this.#serving.connectors;
   }
 
   get phase(): Phase {

@@ -1,10 +1,10 @@
 import type { IntervalHistogram } from 'node:perf_hooks';
-import type { ClusterStatus } from './cluster-status.js';
+import type { ClusterPartition, ClusterStatus } from './cluster-status.js';
 import type { DefineGauge } from './exposition.js';
 
 export function clusterGauges(gauge: DefineGauge, status: () => ClusterStatus): void {
   gauge('cluster_members', 'Members of the cluster by role.', () =>
-    ['owner', 'standby', 'loading', 'draining', 'unknown'].map((role) => ({
+    ['owner', 'standby', 'loading', 'gateway', 'draining', 'unknown'].map((role) => ({
       labels: { role },
       value: status().members.filter((member) => member.role === role).length,
     })),
@@ -27,6 +27,49 @@ export function clusterGauges(gauge: DefineGauge, status: () => ClusterStatus): 
       .members.filter(({ role }) => role === 'standby' || role === 'loading')
       .map(({ id, host, lag }) => ({ labels: { member: id, host }, value: lag })),
   );
+  if (status().partitions !== undefined) partitionGauges(gauge, status);
+}
+
+/** Each node tells of the partitions that it owns or follows, so that nothing counts twice in a sum over all. */
+function partitionGauges(gauge: DefineGauge, status: () => ClusterStatus): void {
+  const owned = (
+    name: string,
+    help: string,
+    read: (partition: ClusterPartition) => number | undefined,
+  ): void =>
+    gauge(name, help, () => {
+      const { node, partitions = [] } = status();
+      return partitions
+        .filter(({ owner }) => owner === node)
+        .map((one) => ({ labels: { partition: String(one.partition) }, value: read(one) ?? 0 }));
+    });
+  owned('partition_epoch', 'Epoch of the claim, of each partition that this node owns.', (one) => one.epoch);
+  owned(
+    'partition_lease_age_seconds',
+    'Time since its claim was renewed.',
+    (one) => (one.leaseAgeMs ?? 0) / 1000,
+  );
+  owned('partition_channels', 'Its queues and logs.', (one) => one.channels);
+  owned(
+    'partition_letters',
+    'Messages that wait in its outboxes for other partitions.',
+    (one) => one.letters,
+  );
+  gauge(
+    'partition_lag_messages',
+    'Messages of a journal that this node follows and has not read yet.',
+    () => {
+      const { node, partitions = [] } = status();
+      return partitions.flatMap(({ partition, followers }) =>
+        followers
+          .filter(({ id }) => id === node)
+          .map(({ lag }) => ({ labels: { partition: String(partition) }, value: lag })),
+      );
+    },
+  );
+  gauge('partitions_unowned', 'Partitions that no node serves, as far as this one knows.', () => [
+    { value: status().partitions?.filter(({ owner }) => owner === undefined).length ?? 0 },
+  ]);
 }
 
 export function processGauges(gauge: DefineGauge, delay: IntervalHistogram, version: string): void {

@@ -3,7 +3,7 @@ import type { ManualClock } from '../../src/base/clock.js';
 import type { OpenBroker } from '../../src/core/broker.js';
 import type { ChannelName } from '../../src/core/channel-name.js';
 import type { OutgoingMessage } from '../../src/core/message.js';
-import type { Delivery, QueueSettings, ReceiveRequest } from '../../src/core/queue/types.js';
+import type { ConsumeRequest, Delivery, QueueSettings, ReceiveRequest } from '../../src/core/queue/types.js';
 import { expect } from 'vitest';
 
 /** A broker over one store, opened as often as a test likes. */
@@ -12,6 +12,8 @@ export interface BrokerHarness {
   open(): Promise<OpenBroker>;
   /** Ends the broker without its goodbye and opens the store again, with everything that was acknowledged as durable. */
   crash(): Promise<OpenBroker>;
+  /** Where calls travel to another node: resolves when those so far are there, and what they caused is back. */
+  arrived?(): Promise<void>;
   dispose(): Promise<void>;
 }
 
@@ -42,6 +44,21 @@ export class Fixture {
       await this.broker.close();
       await this.harness.dispose();
     });
+  }
+
+  /** Goes on in this very turn, unless calls have to travel first. */
+  async onceArrived(next: () => unknown): Promise<void> {
+    if (this.harness.arrived !== undefined) await this.harness.arrived();
+    next();
+  }
+
+  /** Thrown at once, unless the call has to travel: then it comes by `onCancel`. */
+  async expectConsumerRefused(request: ConsumeRequest, why: RegExp): Promise<void> {
+    if (this.harness.arrived === undefined) expect(() => this.broker.consume(request)).toThrow(why);
+    else {
+      const refused = new Promise((_, onCancel) => this.broker.consume({ ...request, onCancel }));
+      await expect(refused).rejects.toThrow(why);
+    }
   }
 
   async create(channel: ChannelName, settings: Partial<QueueSettings> = {}): Promise<void> {

@@ -60,7 +60,8 @@ export function stateContract(f: Fixture): void {
       await append('1', '2', '3');
       const request = { channel: log, start: { from: 'first' }, durable: 'me' } as const;
       const first = f.broker.subscribe(request);
-      expect(() => f.broker.subscribe(request)).toThrow(/already/);
+      if (f.harness.arrived === undefined) expect(() => f.broker.subscribe(request)).toThrow(/already/);
+      else await expect(f.broker.subscribe(request).next(1)).rejects.toThrow(/already/);
       expect((await first.next(2)).map(text)).toEqual(['1', '2']);
       first.advance(2);
       first.close();
@@ -103,10 +104,15 @@ export function stateContract(f: Fixture): void {
       const subscription = f.broker.subscribe({ channel: log, start: { from: 'new' } });
       const reading = subscription.next(1);
       const deleted = f.broker.change([{ do: 'delete-log', channel: log }]);
-      const late = f.broker.append([message('2', { channel: log })]);
-      await expect(reading).rejects.toMatchObject({ kind: 'not-found' });
+      const told = expect(reading).rejects.toMatchObject({ kind: 'not-found' });
+      // A change travels by way of home: an append that does not wait for it may be the first to arrive.
+      if (f.harness.arrived !== undefined) await deleted;
+      const late = f.broker
+        .append([message('2', { channel: log })])
+        .catch((error: unknown) => expect(error).toMatchObject({ kind: 'not-found' }));
+      await told;
       await deleted;
-      await late.catch((error: unknown) => expect(error).toMatchObject({ kind: 'not-found' }));
+      await late;
       expect(f.broker.logs('')).toEqual([]);
       expect(f.broker.figures().liveBytes).toBe(0);
     });

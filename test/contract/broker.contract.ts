@@ -400,9 +400,11 @@ export function brokerContract(name: string, factory: () => Promise<BrokerHarnes
           f.receive({ max: 1, waitMs: 100 }),
           f.receive({ max: 1, waitMs: 1000 }),
         ];
-        expect(f.broker.queueStats(queue)?.waiters).toBe(4);
-        gone.abort();
-        f.harness.clock.advance(200);
+        await f.onceArrived(() => {
+          expect(f.broker.queueStats(queue)?.waiters).toBe(4);
+          gone.abort();
+          f.harness.clock.advance(200);
+        });
         await f.send('1', '2');
         expect((await Promise.all(waits)).map((d) => d.map(text))).toEqual([[], ['1'], [], ['2']]);
       });
@@ -425,11 +427,11 @@ export function brokerContract(name: string, factory: () => Promise<BrokerHarnes
         await f.send('1', '2', '3', '4', '5', '6', '7');
         expect([...got].sort()).toEqual(['a3', 'a5', 'b4', 'b6', 'c1', 'c2'].sort());
         a.grant(1);
-        expect(got).toContain('a7');
+        await f.onceArrived(() => expect(got).toContain('a7'));
         a.cancel();
         a.cancel();
         await f.broker.change([{ do: 'delete-queue', channel: queue }]);
-        expect(got.slice(-2).sort()).toEqual(['b cancelled', 'c cancelled']);
+        await f.onceArrived(() => expect(got.slice(-2).sort()).toEqual(['b cancelled', 'c cancelled']));
       });
 
       it('keeps an exclusive consumer alone', async () => {
@@ -442,10 +444,10 @@ export function brokerContract(name: string, factory: () => Promise<BrokerHarnes
           onCancel: () => undefined,
         };
         const alone = f.broker.consume({ ...request, exclusive: true });
-        expect(() => f.broker.consume(request)).toThrow(/exclusive/);
+        await f.expectConsumerRefused(request, /exclusive/);
         alone.cancel();
         f.broker.consume(request);
-        expect(() => f.broker.consume({ ...request, exclusive: true })).toThrow(/exclusive/);
+        await f.expectConsumerRefused({ ...request, exclusive: true }, /exclusive/);
       });
     });
 
@@ -487,7 +489,7 @@ export function brokerContract(name: string, factory: () => Promise<BrokerHarnes
       const waiting = f.receive({ waitMs: 60_000 });
       const subscription = f.broker.subscribe({ channel: log, start: { from: 'new' }, createMissing: true });
       const reading = subscription.next(1);
-      f.broker.drain();
+      await f.onceArrived(() => f.broker.drain());
       expect(await waiting).toEqual([]);
       expect(await reading).toEqual([]);
       await expect(f.broker.send([message('1')])).rejects.toMatchObject({ kind: 'draining' });

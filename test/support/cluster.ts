@@ -169,7 +169,7 @@ export function partitionsOf(node: RunningBroker): readonly number[] {
 }
 
 /** The first node's broker; what only a channel's owner can say at once is asked of that. */
-function countedAtOwners(nodes: readonly RunningBroker[]): Broker {
+export function countedAtOwners(nodes: readonly Pick<RunningBroker, 'broker' | 'placement'>[]): Broker {
   const { broker } = nodes[0] as RunningBroker;
   const at = (site: Site): Broker => nodes.find(({ placement }) => placement?.owns(site))?.broker ?? broker;
   const local: Partial<Broker> = {

@@ -37,7 +37,7 @@ export class LinkedNode {
     this.id = id;
     const inner = new MemoryBus({ id }, world.net);
     const bus: Bus = {
-      request: (member) => inner.request(member),
+      request: (member, service, body) => inner.request(member, service, body),
       open: async (member, service) => this.#watched(await inner.open(member, service)),
       serve: (service, handlers) =>
         inner.serve(service, {

@@ -87,9 +87,10 @@ export class MemoryStream implements BusStream {
   }
 }
 
-/** Members of one process that call each other: streams only. */
+/** Members of one process that call each other. */
 export class MemoryBus implements Bus {
   readonly #services = new Map<string, BusHandlers>();
+  readonly #streams = new Set<MemoryStream>();
   readonly #self: Member;
   readonly #net: Map<string, MemoryBus>;
 
@@ -99,14 +100,19 @@ export class MemoryBus implements Bus {
     net.set(self.id, this);
   }
 
-  request(member: Member): Promise<Uint8Array> {
-    return Promise.reject(new BrokerError('unavailable', `${member.id} answers no requests`));
+  async request(member: Member, service: string, body: Uint8Array): Promise<Uint8Array> {
+    await Promise.resolve();
+    const answer = this.#net.get(member.id)?.handlersOf(service)?.request?.(this.#self, Buffer.from(body));
+    if (answer === undefined) throw new BrokerError('unavailable', `nobody serves ${service}`);
+    return answer;
   }
 
   async open(member: Member, service: string): Promise<BusStream> {
     const handlers = this.#net.get(member.id)?.handlersOf(service);
     if (handlers?.stream === undefined) throw new BrokerError('unavailable', `nobody serves ${service}`);
     const [near, far] = memoryStreams();
+    this.#streams.add(near);
+    (this.#net.get(member.id) as MemoryBus).#streams.add(far);
     await Promise.resolve();
     handlers.stream(this.#self, far).then(
       () => far.end(),
@@ -118,6 +124,12 @@ export class MemoryBus implements Bus {
   serve(service: string, handlers: BusHandlers): () => void {
     this.#services.set(service, handlers);
     return () => void this.#services.delete(service);
+  }
+
+  /** Breaks all streams that this member has an end of. */
+  cut(): void {
+    for (const stream of this.#streams) stream.abort();
+    this.#streams.clear();
   }
 
   handlersOf(service: string): BusHandlers | undefined {

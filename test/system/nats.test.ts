@@ -123,7 +123,7 @@ async function runCli(args: readonly string[]): Promise<string> {
   return printed;
 }
 
-describe.skipIf(natsMissing !== undefined)('nodes on three NATS servers', () => {
+describe.skipIf(natsMissing !== undefined)('nodes with one partition on three NATS servers', () => {
   let nats: NatsServers;
   const folder = temporaryFolder();
   const nodes: BrokerProcess[] = [];
@@ -144,6 +144,7 @@ describe.skipIf(natsMissing !== undefined)('nodes on three NATS servers', () => 
       environment: {
         STORE_ENGINE: 'nats',
         NATS_URL: nats.url,
+        NATS_PARTITIONS: '1',
         CONNECTORS_AWS_ENABLE: 'true',
         GRPC_ENABLE: 'true',
       },

@@ -32,7 +32,7 @@ describe.skipIf(natsMissing !== undefined || process.platform === 'win32')(
       line: 'ready' | 'standby',
       environment: Readonly<Record<string, string>>,
     ): Promise<BrokerProcess> {
-      const cluster = { STORE_ENGINE: 'nats', NATS_URL: nats.url, NATS_REPLICAS: '1' };
+      const cluster = { STORE_ENGINE: 'nats', NATS_URL: nats.url, NATS_REPLICAS: '1', NATS_PARTITIONS: '1' };
       const connectors = { CONNECTORS_AWS_ENABLE: 'true', GRPC_ENABLE: 'true' };
       const node = await spawnBroker({
         folder: folder.path,

@@ -68,6 +68,13 @@ export interface ClusterStatus {
     readonly epoch: number;
     readonly lag: number;
   }[];
+  readonly partitions?: readonly {
+    readonly partition: number;
+    readonly channels: number;
+    readonly owner?: string;
+    readonly epoch?: number;
+    readonly letters?: number;
+  }[];
 }
 
 /** What the broker answered that is no success. */

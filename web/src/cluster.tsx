@@ -15,6 +15,20 @@ const COLUMNS: readonly Column<Member>[] = [
   { title: 'Behind', show: ({ lag }) => count(lag), by: ({ lag }) => lag },
 ];
 
+type Partition = NonNullable<ClusterStatus['partitions']>[number];
+
+const PARTITION_COLUMNS: readonly Column<Partition>[] = [
+  { title: 'Partition', show: ({ partition }) => count(partition), by: ({ partition }) => partition },
+  { title: 'Owner', show: ({ owner = 'none' }) => owner, by: ({ owner = '' }) => owner },
+  { title: 'Epoch', show: ({ epoch = 0 }) => count(epoch), by: ({ epoch = 0 }) => epoch },
+  { title: 'Channels', show: ({ channels }) => count(channels), by: ({ channels }) => channels },
+  {
+    title: 'For other partitions',
+    show: ({ letters = 0 }) => count(letters),
+    by: ({ letters = 0 }) => letters,
+  },
+];
+
 export function ClusterPage() {
   const { data, error } = usePoll('cluster', (signal) => api<ClusterStatus>('cluster', { signal }), EVERY_MS);
   if (error instanceof Refusal && error.status === 404)
@@ -24,6 +38,14 @@ export function ClusterPage() {
       <Failure error={error} />
       {data === undefined ? null : (
         <Table columns={COLUMNS} rows={data.members} keyOf={({ id }) => id} none="Nobody is there." />
+      )}
+      {data?.partitions === undefined ? null : (
+        <Table
+          columns={PARTITION_COLUMNS}
+          rows={data.partitions}
+          keyOf={({ partition }) => String(partition)}
+          none="There are none."
+        />
       )}
     </section>
   );

@@ -10,13 +10,47 @@ const status = v.object({
   members: v.array(
     v.object({ id: v.string(), host: v.string(), role: v.string(), epoch: v.number(), lag: v.number() }),
   ),
+  partitions: v.optional(
+    v.array(
+      v.object({
+        partition: v.number(),
+        channels: v.number(),
+        owner: v.optional(v.string()),
+        epoch: v.optional(v.number()),
+        leaseAgeMs: v.optional(v.number()),
+        letters: v.optional(v.number()),
+        followers: v.array(v.object({ id: v.string(), lag: v.number() })),
+      }),
+    ),
+  ),
 });
+
+type Partitions = NonNullable<v.InferOutput<typeof status>['partitions']>;
+
+/** Characters of a member's name that tell it from the others. */
+const SHORT_ID = 8;
+
+function partitionsTable(partitions: Partitions): string {
+  return table(partitions, [
+    { heading: 'PARTITION', value: ({ partition }) => partition },
+    { heading: 'OWNER', value: ({ owner }) => owner?.slice(0, SHORT_ID) ?? 'none' },
+    { heading: 'EPOCH', value: ({ epoch }) => epoch ?? 0 },
+    { heading: 'LEASE AGE MS', value: ({ leaseAgeMs }) => leaseAgeMs ?? 0 },
+    { heading: 'CHANNELS', value: ({ channels }) => channels },
+    { heading: 'LETTERS', value: ({ letters }) => letters ?? 0 },
+    {
+      heading: 'FOLLOWERS (LAG)',
+      value: ({ followers }) =>
+        followers.map(({ id, lag }) => `${id.slice(0, SHORT_ID)} (${lag})`).join(', '),
+    },
+  ]);
+}
 
 /** `polymq cluster status`, asked of any node, whether it serves or waits. */
 export function clusterCommand(program: Command, terminal: Terminal): void {
   const group = program.command('cluster').description('the nodes of a cluster');
   const show = addApi(group.command('status'), terminal)
-    .description('who is there, who serves, and how far the others are behind')
+    .description('who is there, who owns which partition, and how far the others are behind')
     .option('--json', 'print JSON')
     .action(async () => {
       const found = await new ApiClient(show).get(status, 'cluster');
@@ -36,5 +70,6 @@ export function clusterCommand(program: Command, terminal: Terminal): void {
       );
       if (leaseLeftMs !== undefined)
         terminal.out(`the lease of * lasts ${leaseLeftMs} ms without a renewal\n`);
+      if (found.partitions !== undefined) terminal.out(`\n${partitionsTable(found.partitions)}`);
     });
 }

@@ -20,11 +20,11 @@ export class LocalCoordinator implements Coordinator {
     return [this.self];
   }
 
-  /** The list never changes here. */
   announce(): void {
     // Nobody else is there.
   }
 
+  /** The list never changes here. */
   watchMembers(): () => void {
     return () => undefined;
   }

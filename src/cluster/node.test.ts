@@ -1,0 +1,277 @@
+import { afterEach, describe, expect, it } from 'vitest';
+import {
+  MemoryCluster,
+  type MemoryClusterOptions,
+  type MemoryNode,
+} from '../../test/support/memory-cluster.js';
+import type { Broker } from '../core/broker-api.js';
+import { channelName, type ChannelName } from '../core/channel-name.js';
+import type { OutgoingMessage } from '../core/message.js';
+import { HOME } from '../core/ports/neighbours.js';
+import type { Delivery } from '../core/queue/types.js';
+import type { Change } from '../core/registry/types.js';
+import { reportOf } from './partitions/reports.js';
+
+const [a, b, c, d] = ['a', 'b', 'c', 'd'].map(channelName) as [
+  ChannelName,
+  ChannelName,
+  ChannelName,
+  ChannelName,
+];
+const ALL = [a, b, c, d];
+const LEASE = { kind: 'lease', leaseMs: 60_000 } as const;
+
+const to = (channel: ChannelName, text: string): OutgoingMessage => ({ channel, body: Buffer.from(text) });
+const textOf = ({ message }: Pick<Delivery, 'message'>): string => Buffer.from(message.body).toString();
+const texts = async (broker: Broker, channel: ChannelName): Promise<string[]> =>
+  (await broker.peek(channel, 10_000)).map(textOf);
+const make = (...channels: ChannelName[]): Change[] =>
+  channels.map((channel) => ({ do: 'create-queue', channel }));
+
+let cluster: MemoryCluster;
+afterEach(() => cluster.stop());
+
+/** Home and another node with two partitions each, and a gateway. */
+async function threeNodes(
+  options: Partial<MemoryClusterOptions> = {},
+): Promise<readonly [MemoryNode, MemoryNode, MemoryNode]> {
+  cluster = new MemoryCluster({ partitions: 5, ...options });
+  return [await cluster.join(), await cluster.join(), await cluster.join('gateway')];
+}
+
+const partitionOf = ({ node }: MemoryNode, queue: ChannelName): number =>
+  node.access.catalog.partitionOf({ queue });
+
+describe('the catalog', () => {
+  it('has a change on every node when it is confirmed, and the watchers there have heard of it', async () => {
+    const nodes = await threeNodes();
+    const heard: string[] = [];
+    for (const { id, broker } of nodes) broker.registry.watch('k', (key) => heard.push(`${id} ${key}`));
+    const [, other] = nodes;
+    expect(await other.broker.change([...make(a), { do: 'put', kind: 'k', key: 'x', value: 1 }])).toEqual([
+      0, 1,
+    ]);
+    expect(heard.sort()).toEqual(['n0 x', 'n1 x', 'n2 x']);
+    for (const { broker } of nodes) expect(broker.queues('')).toEqual([a]);
+  });
+
+  it('lets one of those win who make the same at once, and the others find what it made', async () => {
+    const nodes = await threeNodes();
+    const results = await Promise.all(
+      nodes.map(({ broker }, i) =>
+        broker.change([{ do: 'create-queue', channel: a, settings: { maxLength: i + 1 } }]).then(
+          () => ({ won: i + 1, sees: broker.queueStats(a)?.settings.maxLength }),
+          (error: unknown) => ({ error, sees: broker.queueStats(a)?.settings.maxLength }),
+        ),
+      ),
+    );
+    const winners = results.flatMap((result) => ('won' in result ? result.won : []));
+    expect(winners).toHaveLength(1);
+    for (const result of results) {
+      expect(result.sees).toBe(winners[0]);
+      if ('error' in result) expect(result.error).toMatchObject({ kind: 'already-exists' });
+    }
+  });
+
+  it('spreads channels evenly, but for those that say where they belong', async () => {
+    const [, , gateway] = await threeNodes({ keptAtHome: ['kept.'] });
+    await Promise.all(ALL.map((channel) => gateway.broker.change(make(channel))));
+    expect(ALL.map((queue) => partitionOf(gateway, queue)).sort()).toEqual([1, 2, 3, 4]);
+    const [log, beside, kept, asked, fleeting] = ['log', 'beside', 'kept.x', 'asked', 'fleeting'].map(
+      channelName,
+    );
+    await gateway.broker.change([
+      { do: 'create-log', channel: log! },
+      { do: 'create-queue', channel: beside!, at: { log: log! } },
+      { do: 'create-queue', channel: asked!, at: 'home' },
+      { do: 'create-queue', channel: fleeting!, settings: { durable: false } },
+      ...make(kept!),
+    ]);
+    expect(partitionOf(gateway, beside!)).toBe(gateway.node.access.catalog.partitionOf({ log: log! }));
+    expect(partitionOf(gateway, beside!)).not.toBe(HOME);
+    for (const queue of [kept, asked, fleeting]) expect(partitionOf(gateway, queue!)).toBe(HOME);
+  });
+
+  it('takes a setting away that a change from another node leaves undefined', async () => {
+    const [, , { broker }] = await threeNodes();
+    const deadLetter = { target: { channel: b }, reasons: ['rejected'] } as const;
+    await broker.change([{ do: 'create-queue', channel: a, settings: { deadLetter, orderedDelayMsMax: 5 } }]);
+    await broker.change([{ do: 'update-queue', channel: a, settings: { deadLetter: undefined } }]);
+    await broker.refresh([a]);
+    const settings = cluster.ownerOf({ queue: a }).broker.queueStats(a)?.settings;
+    expect([settings?.deadLetter, settings?.orderedDelayMsMax]).toEqual([undefined, 5]);
+  });
+
+  it('gives a queue that is made again nothing of the old one, also in the same partition', async () => {
+    cluster = new MemoryCluster({ partitions: 2 });
+    const [, { broker }] = [await cluster.join(), await cluster.join('gateway')];
+    await broker.send([to(a, 'old')], { createMissing: true });
+    await Promise.all([broker.change([{ do: 'delete-queue', channel: a }]), broker.change(make(a))]);
+    await broker.send([to(a, 'new')]);
+    expect(await texts(broker, a)).toEqual(['new']);
+  });
+
+  it('refuses an alias that is the name of a channel in another partition', async () => {
+    const [home] = await threeNodes();
+    await home.broker.change(make(a, b));
+    const aliased = home.broker.change([{ do: 'set-alias', alias: a, channel: b }]);
+    await expect(aliased).rejects.toMatchObject({ kind: 'precondition' });
+  });
+
+  it('brings a mirror whose stream broke up to date, and tells its watchers the difference only', async () => {
+    const [home, , gateway] = await threeNodes({ grantMs: 50 });
+    const put = (key: string): Change => ({ do: 'put', kind: 'k', key, value: key });
+    await home.broker.change([put('stays'), put('goes')]);
+    const heard: string[] = [];
+    gateway.broker.registry.watch('k', (key, entry) => heard.push(`${key} ${String(entry?.version)}`));
+    gateway.bus.cut();
+    await home.broker.change([put('comes'), { do: 'remove', kind: 'k', key: 'goes' }]);
+    await gateway.node.placement.current();
+    expect(heard.sort()).toEqual(['comes 1', 'goes undefined']);
+  });
+});
+
+describe('calls', () => {
+  it('of a batch over several partitions have their results at their places', async () => {
+    const [, , { broker }] = await threeNodes();
+    await broker.change(make(...ALL));
+    const batch = [to(a, '1'), to(b, '2'), to(channelName('none'), '3'), to(a, '4'), to(d, '5')];
+    const outcomes = await broker.send(batch);
+    expect(outcomes.map((one) => (one.ok ? `${one.channel}${one.sequence}` : one.error.kind))).toEqual([
+      'a1',
+      'b1',
+      'not-found',
+      'a2',
+      'd1',
+    ]);
+    const taken = await Promise.all(
+      [a, b].map((channel) => broker.receive({ channel, max: 5, waitMs: 0, handOut: LEASE })),
+    );
+    const [one, four, two] = taken.flat() as [Delivery, Delivery, Delivery];
+    const stale = ({ channel, sequence }: Delivery) => ({ channel, sequence, attempt: 9 });
+    const tokens = [one, stale(two), stale(four), two];
+    expect(await broker.settle({ tokens, settlement: { kind: 'ack' } })).toEqual({ refused: [1, 2] });
+  });
+
+  it('keep their order while their queue is being made', async () => {
+    const [, , { broker }] = await threeNodes();
+    const sent: Promise<unknown>[] = [];
+    for (let i = 0; i < 40; i++) {
+      sent.push(broker.send([to(a, String(i))], { createMissing: true }));
+      await (i % 2 === 0 ? Promise.resolve() : new Promise((resolve) => setImmediate(resolve)));
+    }
+    await Promise.all(sent);
+    expect(await texts(broker, a)).toEqual(sent.map((_, i) => String(i)));
+  });
+
+  it('acknowledge in several partitions along with a send, and nothing when that is refused', async () => {
+    const [, , { broker }] = await threeNodes();
+    await broker.send([to(a, '1'), to(b, '2')], { createMissing: true });
+    const taken = await Promise.all(
+      [a, b].map((channel) => broker.receive({ channel, max: 1, waitMs: 0, handOut: LEASE })),
+    );
+    const inFlight = async (): Promise<unknown> => {
+      await broker.refresh([a, b]);
+      return [a, b].map((channel) => broker.queueStats(channel)?.inFlight);
+    };
+    const options = { acks: taken.flat(), allOrNothing: true };
+    expect(await broker.send([to(c, '3')], options)).toMatchObject([{ ok: false }]);
+    expect(await inFlight()).toEqual([1, 1]);
+    await broker.send([to(c, '3')], { ...options, createMissing: true });
+    expect([await inFlight(), await texts(broker, c)]).toEqual([[0, 0], ['3']]);
+  });
+
+  it('do not delete a queue of another partition that must be empty and is not', async () => {
+    const [home] = await threeNodes();
+    await home.broker.send([to(a, '1')], { createMissing: true });
+    const deleted = home.broker.change([{ do: 'delete-queue', channel: a, ifEmpty: true }]);
+    await expect(deleted).rejects.toMatchObject({ kind: 'precondition' });
+  });
+});
+
+describe('when partitions move', () => {
+  it('sends that are under way all succeed, once and in order', async () => {
+    const [, other, { broker }] = await threeNodes();
+    await broker.change(make(...ALL));
+    const sent: Promise<unknown>[] = [];
+    const state = { isOver: false };
+    const moves = (async () => {
+      await cluster.join();
+      await other.stop();
+      state.isOver = true;
+    })();
+    while (!state.isOver) {
+      const text = String(sent.length);
+      sent.push(Promise.all(ALL.map((channel) => broker.send([to(channel, text)]))));
+      await new Promise((resolve) => setTimeout(resolve, 0));
+    }
+    await Promise.all([moves, ...sent]);
+    for (const channel of ALL) expect(await texts(broker, channel)).toEqual(sent.map((_, i) => String(i)));
+  });
+
+  it('a consumer goes on with the credit it has left, and its receipts stay good', async () => {
+    const [, other, { broker }] = await threeNodes();
+    await broker.change(make(...ALL));
+    const channel = ALL.find((queue) => cluster.ownerOf({ queue }) === other) as ChannelName;
+    const got: Delivery[] = [];
+    const cancels: unknown[] = [];
+    const onDeliveries = (deliveries: readonly Delivery[]): void => void got.push(...deliveries);
+    const consumer = broker.consume({
+      channel,
+      credit: 3,
+      handOut: LEASE,
+      onDeliveries,
+      onCancel: (why) => cancels.push(why),
+    });
+    await broker.send([to(channel, '1'), to(channel, '2')]);
+    await other.stop();
+    await broker.send([to(channel, '3'), to(channel, '4')]);
+    await expect.poll(() => got.map(textOf)).toEqual(['1', '2', '3']);
+    await cluster.arrived();
+    expect(got).toHaveLength(3);
+    expect(await broker.settle({ tokens: got, settlement: { kind: 'ack' } })).toEqual({ refused: [] });
+    consumer.grant(1);
+    await expect.poll(() => got.length).toBe(4);
+    expect(cancels).toEqual([]);
+  });
+
+  it('a log has its targets at its next owner', async () => {
+    const nodes = await threeNodes();
+    const [home, other, { broker }] = nodes;
+    await broker.change(
+      ALL.flatMap((channel): Change[] => [
+        { do: 'create-log', channel },
+        { do: 'create-queue', channel, at: { log: channel } },
+      ]),
+    );
+    for (const node of nodes) for (const queue of ALL) node.broker.setFanOut(queue, [{ queue }]);
+    await other.stop();
+    await broker.append(ALL.map((log) => to(log, 'event')));
+    for (const queue of ALL) expect(await texts(home.broker, queue)).toEqual(['event']);
+  });
+
+  it('the next home knows where everything is', async () => {
+    const [home, other, { broker }] = await threeNodes();
+    await broker.send(
+      ALL.map((channel) => to(channel, channel)),
+      { createMissing: true },
+    );
+    await broker.change([{ do: 'set-alias', alias: channelName('also'), channel: a }]);
+    await home.stop();
+    const held = texts(broker, channelName('also'));
+    await other.beHome();
+    expect(await held).toEqual(['a']);
+    for (const channel of ALL) expect(await texts(broker, channel)).toEqual([channel]);
+  });
+
+  it('a large one is followed beforehand by the node that would get it, and no other is', async () => {
+    const [home, other, gateway] = await threeNodes({ largeBytes: 200_000 });
+    await gateway.broker.change(make(...ALL));
+    const large = ALL.find((queue) => cluster.ownerOf({ queue }) === other) as ChannelName;
+    await gateway.broker.send(Array.from({ length: 10_000 }, () => to(large, 'x')));
+    const followed = ({ id, node }: MemoryNode) =>
+      reportOf({ id, about: node.about() }).follows.map((one) => one.partition);
+    await expect.poll(() => followed(home)).toEqual([partitionOf(home, large)]);
+    expect([followed(other), followed(gateway)]).toEqual([[], []]);
+  });
+});

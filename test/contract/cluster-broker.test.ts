@@ -1,0 +1,57 @@
+import { ManualClock } from '../../src/base/clock.js';
+import type { BrokerFigures, OpenBroker } from '../../src/core/broker.js';
+import { countedAtOwners } from '../support/cluster.js';
+import { MemoryCluster } from '../support/memory-cluster.js';
+import type { BrokerHarness } from './broker-fixture.js';
+import { brokerContract } from './broker.contract.js';
+
+/** Two nodes that share the partitions, and the broker of a third that owns none. */
+async function threeNodes(): Promise<BrokerHarness> {
+  let clock = new ManualClock();
+  const clusters: MemoryCluster[] = [];
+  const open = async (): Promise<OpenBroker> => {
+    const journals = clusters.at(-1)?.crash() ?? new Map();
+    const limitsOf = () => ({ checkpointEveryBytes: 64 * 1024 });
+    const cluster = new MemoryCluster({ partitions: 5, clock, journals, limitsOf });
+    clusters.push(cluster);
+    await cluster.join();
+    await cluster.join();
+    await cluster.join('gateway');
+    return asOneBroker(cluster);
+  };
+  return {
+    get clock() {
+      return clock;
+    },
+    open,
+    crash: () => {
+      clock = new ManualClock(clock.now());
+      return open();
+    },
+    arrived: () => clusters.at(-1)?.arrived() ?? Promise.resolve(),
+    dispose: () => Promise.resolve(),
+  };
+}
+
+function asOneBroker(cluster: MemoryCluster): OpenBroker {
+  const nodes = cluster.nodes.toReversed().map(({ node }) => node);
+  const partitions = () => nodes.flatMap((node) => node.own.all()).map(({ broker }) => broker);
+  const sum = (key: 'messages' | 'liveBytes'): number =>
+    partitions().reduce((total, broker) => total + broker.figures()[key], 0);
+  const broker = countedAtOwners(nodes);
+  const life: Partial<OpenBroker> = {
+    figures: () => ({ messages: sum('messages'), liveBytes: sum('liveBytes') }) as BrokerFigures,
+    checkpoint: async () => void (await Promise.all(partitions().map((one) => one.checkpoint()))),
+    drain: () => nodes.forEach((node) => node.drain()),
+    close: () => cluster.stop(),
+    // Connectors bring these on every node.
+    setFanOut: (log, targets) => nodes.forEach((node) => node.broker.setFanOut(log, targets)),
+    registerRouter: (scheme, router) => nodes.forEach((node) => node.broker.registerRouter(scheme, router)),
+    registerTranslator: (name, read) => nodes.forEach((node) => node.broker.registerTranslator(name, read)),
+  };
+  return new Proxy(broker, {
+    get: (target, name) => Reflect.get(life, name) ?? Reflect.get(target, name),
+  }) as OpenBroker;
+}
+
+brokerContract('several partitions, through a node that owns none', threeNodes);
