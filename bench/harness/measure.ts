@@ -70,6 +70,7 @@ function jobOf(request: MeasureRequest, server: Server): LoadJob {
   return {
     load,
     port,
+    ports: server.nodes?.flatMap((node) => node[request.wire] ?? []),
     serverPid: server.pid,
     seconds: options.seconds,
     warmUpSeconds: contender.warmUpSeconds ?? Math.max(WARM_UP_SECONDS_MIN, options.seconds),

@@ -15,7 +15,7 @@ export const HELP = `npm run bench -- [options]
   --only LIST      measures to run, by the beginning of their id: core, core-send, amqp, sqs, sqs-send1, sns, pubsub,
                    native, cluster, memory, latency … (default: all)
   --peers LIST     rabbitmq, fauxqs, fauxqs-sqlite, emulator, nats, nats-r3, nats-r3-raw,
-                   cluster-owner, or none (default: all that are installed)
+                   cluster-owner, one-node, one-partition, or none (default: all that are installed)
   --seconds N      length of a timed phase (default 5)
   --runs N         timed runs; figures are their medians (default 3)
 `;
@@ -27,7 +27,8 @@ export function parseOptions(args: readonly string[]): BenchOptions {
       only: { type: 'string', default: '' },
       peers: {
         type: 'string',
-        default: 'rabbitmq,fauxqs,fauxqs-sqlite,emulator,nats,nats-r3,nats-r3-raw,cluster-owner',
+        default:
+          'rabbitmq,fauxqs,fauxqs-sqlite,emulator,nats,nats-r3,nats-r3-raw,cluster-owner,one-node,one-partition',
       },
       seconds: { type: 'string', default: '5' },
       runs: { type: 'string', default: '3' },

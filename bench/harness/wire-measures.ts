@@ -1,4 +1,13 @@
-import { clusterOther, clusterOwner, natsCluster } from '../server/cluster.js';
+import {
+  clusterOther,
+  clusterOwner,
+  gateway,
+  natsCluster,
+  oneNode,
+  onePartition,
+  soleOwner,
+  twoNodes,
+} from '../server/cluster.js';
 import { emulator } from '../server/emulator.js';
 import { bareSqs, http2Echo, httpEcho } from '../server/echo.js';
 import { fauxqs, fauxqsSqlite } from '../server/fauxqs.js';
@@ -6,6 +15,7 @@ import { nats } from '../server/nats.js';
 import { polymqSigned } from '../server/polymq.js';
 import { rabbitmq } from '../server/rabbitmq.js';
 import type { Contender } from '../server/server.js';
+import { NODE_SHARE } from './share.js';
 
 /** One comparison of a measure: with whom, in which of the load's phases, and how many times its figure we want. */
 interface Against {
@@ -236,7 +246,7 @@ export const WIRE_MEASURES: readonly WireMeasure[] = [
     bound: 200_000,
   },
   {
-    id: 'cluster-both',
+    id: 'cluster-amqp',
     load: 'amqp-both',
     wire: 'amqp',
     ours: clusterOther,
@@ -245,6 +255,30 @@ export const WIRE_MEASURES: readonly WireMeasure[] = [
       { contender: clusterOwner, phase: 0, atLeast: 0.65 },
       { contender: natsCluster, load: 'jetstream-client-both', phase: 0, atLeast: 3 },
       { contender: { ...natsCluster, name: 'nats-r3-raw' }, load: 'nats-both-r3', phase: 0 },
+    ],
+  },
+  {
+    id: 'cluster-native',
+    load: 'native-both',
+    wire: 'native-grpc',
+    ours: gateway,
+    phases: ['cluster, through a node that owns nothing: native upstream and downstream at once'],
+    against: [
+      { contender: soleOwner, phase: 0, atLeast: 0.65 },
+      { contender: natsCluster, load: 'jetstream-client-both', phase: 0, atLeast: 3 },
+    ],
+  },
+  {
+    id: 'cluster-scale',
+    load: 'sqs-spread',
+    wire: 'aws',
+    ours: twoNodes,
+    phases: [
+      `cluster, two nodes of ${NODE_SHARE.toFixed(2)} core each: SQS in tens on 30 queues, through both`,
+    ],
+    against: [
+      { contender: oneNode, phase: 0, atLeast: 1.6 },
+      { contender: onePartition, phase: 0 },
     ],
   },
 ];

@@ -6,6 +6,8 @@ export interface LoadJob {
   /** A name of `load/worker.ts`. */
   readonly load: string;
   readonly port: number;
+  /** Of a cluster: that of each node. */
+  readonly ports?: readonly number[] | undefined;
   /** The server's process, to read its processor time. */
   readonly serverPid: number;
   /** Length of a timed phase. */

@@ -8,6 +8,7 @@ import { nativeBoth, nativeLatency, nativeUpstream, nativeUpstream100 } from './
 import { pubsubDeep, pubsubShallow } from './pubsub-backlog.js';
 import { http2Echo, pubsubLatency, pubsubPublish1, pubsubPublish100 } from './pubsub.js';
 import { snsPublish10, snsRaw10 } from './sns.js';
+import { sqsSpread } from './spread.js';
 import { sqsDeep, sqsShallow } from './sqs-backlog.js';
 import { httpEcho, sqsLatency, sqsSend1, sqsSend10 } from './sqs.js';
 
@@ -42,6 +43,7 @@ const LOADS: Readonly<Record<string, Load>> = {
   'sqs-send1': sqsSend1,
   'sqs-send10': sqsSend10,
   'sqs-shallow': sqsShallow,
+  'sqs-spread': sqsSpread,
 };
 
 /** A run beside busier processes than this is repeated; the quietest ones count. */

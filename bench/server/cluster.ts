@@ -1,11 +1,14 @@
 import { existsSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { setTimeout } from 'node:timers/promises';
 import { PRODUCT_FLAGS, REPOSITORY, workFolder } from '../harness/paths.js';
 import { Child, findProgram, freePort, listening } from '../harness/process.js';
-import type { Contender, Server } from './server.js';
+import { limitToShare, shareAbsent } from '../harness/share.js';
+import type { Contender, Ports, Server } from './server.js';
 
 const MAIN = join(REPOSITORY, 'dist', 'app', 'main.js');
 const SERVERS = 3;
+const SHARE_TRIES_MAX = 600;
 
 /** Three NATS servers with JetStream; nobody is pinned to a core: there are more processes than cores. */
 interface Nats {
@@ -58,23 +61,55 @@ export const natsCluster: Contender = {
   absent,
   start: async () => {
     const nats = await startNats();
-    return { pid: nats.pid, ports: { amqp: nats.ports[0] ?? 0 }, stop: () => nats.stop() };
+    const port = nats.ports[0] ?? 0;
+    return { pid: nats.pid, ports: { amqp: port, 'native-grpc': port }, stop: () => nats.stop() };
   },
 };
 
-/** The owner of a cluster of two nodes. */
-export const clusterOwner: Contender = { name: 'cluster-owner', absent, start: () => startCluster('owner') };
+/** The nodes of a cluster in the order in which they start, so the first is home. */
+interface Shape {
+  readonly nodes: readonly ('owner' | 'gateway')[];
+  /** Those that clients come to. */
+  readonly asked: readonly number[];
+  readonly partitions?: number;
+  /** Each node has `NODE_SHARE` of the processor, as if it had a machine of that size. */
+  readonly isLimited?: boolean;
+}
 
-/** The other node, which forwards to the owner. */
-export const clusterOther: Contender = { name: 'cluster-other', absent, start: () => startCluster('other') };
+function cluster(name: string, shape: Shape): Contender {
+  return {
+    name,
+    absent: () => absent() ?? (shape.isLimited === true ? shareAbsent() : undefined),
+    // The compilers have a share of the share.
+    ...(shape.isLimited === true && { warmUpSeconds: 15 }),
+    start: () => startCluster(shape),
+  };
+}
 
-async function startCluster(asked: 'owner' | 'other'): Promise<Server> {
+/** Home, of a cluster of two nodes. */
+export const clusterOwner = cluster('cluster-owner', { nodes: ['owner', 'owner'], asked: [0] });
+/** The other node, which forwards AMQP's connections to home and follows its journal. */
+export const clusterOther = cluster('cluster-other', { nodes: ['owner', 'owner'], asked: [1] });
+/** The node that owns all partitions, beside a gateway. */
+export const soleOwner = cluster('cluster-owner', { nodes: ['owner', 'gateway'], asked: [0] });
+export const gateway = cluster('cluster-gateway', { nodes: ['owner', 'gateway'], asked: [1] });
+export const oneNode = cluster('one-node', { nodes: ['owner'], asked: [0], isLimited: true });
+export const onePartition = cluster('one-partition', {
+  nodes: ['owner'],
+  asked: [0],
+  partitions: 1,
+  isLimited: true,
+});
+export const twoNodes = cluster('two-nodes', { nodes: ['owner', 'owner'], asked: [0, 1], isLimited: true });
+
+async function startCluster(shape: Shape): Promise<Server> {
   const nats = await startNats();
   const env = {
     POLYMQ_HOST: '127.0.0.1',
     STORE_ENGINE: 'nats',
     NATS_URL: nats.ports.map((port) => `127.0.0.1:${String(port)}`).join(','),
     NATS_REPLICAS: String(SERVERS),
+    ...(shape.partitions !== undefined && { NATS_PARTITIONS: String(shape.partitions) }),
     CONNECTORS_AWS_PORT: '0',
     CONNECTORS_PUB_SUB_PORT: '0',
     CONNECTORS_AMQP_PORT: '0',
@@ -84,24 +119,44 @@ async function startCluster(asked: 'owner' | 'other'): Promise<Server> {
     LOG_FORMAT: 'json',
   };
   const args = [...PRODUCT_FLAGS, MAIN, 'serve', '--all'];
-  const node = (): Child => new Child({ command: process.execPath, args, env, cwd: nats.folder });
-  const owner = node();
-  const [ready] = await owner.says(/^.*"message":"ready".*$/m);
-  const other = node();
-  const [standby] = await other.says(/^.*"message":"standby".*$/m);
-  const served = asked === 'owner' ? owner : other;
+  const nodes: { readonly child: Child; readonly ports: Ports }[] = [];
+  for (const role of shape.nodes) {
+    const own = { ...env, NATS_GATEWAY: String(role === 'gateway') };
+    const child = new Child({ command: process.execPath, args, env: own, cwd: nats.folder });
+    const [ready] = await child.says(/^.*"message":"ready".*$/m);
+    nodes.push({ child, ports: portsIn(ready) });
+  }
+  const asked = shape.asked.map((at) => nodes[at]?.ports ?? {});
+  await shared(asked[0]?.['api'] ?? 0, shape.nodes.filter((role) => role === 'owner').length);
+  const limits = shape.isLimited === true ? nodes.map(({ child }) => limitToShare(child.pid)) : [];
   return {
-    pid: owner.pid,
-    ports: portsIn(served === owner ? ready : standby),
+    pid: nodes[0]?.child.pid ?? 0,
+    ports: asked[0] ?? {},
+    nodes: asked,
     stop: async () => {
-      await other.stop();
-      await owner.stop();
+      await Promise.all(nodes.map(({ child }) => child.stop()));
+      for (const remove of limits) remove();
       await nats.stop();
     },
   };
 }
 
-function portsIn(line: string): Readonly<Record<string, number>> {
+/** Resolves when so many nodes have even shares of the partitions but home. */
+async function shared(apiPort: number, owners: number): Promise<void> {
+  for (let tries = 0; tries < SHARE_TRIES_MAX; tries++) {
+    const answer = await fetch(`http://127.0.0.1:${String(apiPort)}/api/v1/cluster`);
+    const { partitions } = (await answer.json()) as { partitions?: readonly { owner?: string }[] };
+    if (partitions === undefined) return;
+    const all = partitions.slice(1).map(({ owner }) => owner);
+    const shares = [...new Set(all)].map((one) => all.filter((owner) => owner === one).length);
+    const isEven = shares.length === owners && Math.max(...shares) - Math.min(...shares) <= 1;
+    if (isEven && !all.includes(undefined)) return;
+    await setTimeout(100);
+  }
+  throw new Error('the nodes do not share the partitions');
+}
+
+function portsIn(line: string): Ports {
   const { addresses } = JSON.parse(line) as { addresses: Readonly<Record<string, string>> };
   const entries = Object.entries(addresses);
   return Object.fromEntries(

@@ -1,8 +1,12 @@
+/** Port by listener: `aws`, `gcp`, `amqp`, `native-grpc`. */
+export type Ports = Readonly<Record<string, number>>;
+
 /** A server under load. */
 export interface Server {
   readonly pid: number;
-  /** Port by listener: `aws`, `gcp`, `amqp`, `native-grpc`. */
-  readonly ports: Readonly<Record<string, number>>;
+  readonly ports: Ports;
+  /** Of a cluster: all nodes that clients come to. */
+  readonly nodes?: readonly Ports[];
   /** Ends it and removes what it stored. */
   stop(): Promise<void>;
 }
