@@ -38,7 +38,7 @@ import { RestServer } from './rest/rest-server.js';
 import { Snapshots } from './registry/snapshots.js';
 import { DEAD_LETTER_SCHEME } from './registry/subscription-rules.js';
 import type { GcpServices } from './services.js';
-import { GCP_SITES, WAITING_METHODS } from './sites.js';
+import { GCP_ROUTING } from './sites.js';
 import { deadLetterRouter } from './subscriber/dead-letter-router.js';
 import { subscriberOperations } from './subscriber/operations.js';
 import { streamingPull } from './subscriber/streaming-pull.js';
@@ -159,12 +159,7 @@ class GcpConnector implements Connector {
       refusal: statusOf,
       check: requireAccess,
     });
-    const handlers = this.#routed.wrap({
-      definition,
-      handlers: own,
-      sites: GCP_SITES,
-      waiting: WAITING_METHODS,
-    });
+    const handlers = this.#routed.wrap({ definition, handlers: own, ...GCP_ROUTING });
     this.#served.push({ service, definition, handlers });
   }
 

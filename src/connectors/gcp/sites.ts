@@ -1,5 +1,5 @@
 import type { Site } from '../../core/ports/placement.js';
-import type { SiteOf } from '../kit/routed-calls/methods.js';
+import type { RoutedService, SiteOf } from '../kit/routed-calls/methods.js';
 import { parseResourceName, subscriptionChannel } from './resource-names.js';
 
 /** Where a subscription's messages are, and all that is kept in memory of it. */
@@ -14,7 +14,7 @@ const atSubscription = ({ subscription }: { readonly subscription: string }): Si
 const atHome = (): Site => 'home';
 
 /** Where the methods of all services are served in a cluster with several partitions. Reads and Publish: where they arrive. */
-export const GCP_SITES: Readonly<Record<string, SiteOf>> = {
+const SITES: Readonly<Record<string, SiteOf>> = {
   acknowledge: atSubscription,
   createSnapshot: atSubscription,
   detachSubscription: atSubscription,
@@ -40,4 +40,9 @@ export const GCP_SITES: Readonly<Record<string, SiteOf>> = {
   updateTopic: atHome,
 };
 
-export const WAITING_METHODS: ReadonlySet<string> = new Set(['pull']);
+/** All that routing has to know of the methods. A Pull that waits is answered at a drain as on one machine: with no messages. */
+export const GCP_ROUTING: Omit<RoutedService, 'definition' | 'handlers'> = {
+  sites: SITES,
+  waiting: new Set(['pull']),
+  emptyAnswers: { pull: Buffer.alloc(0) },
+};

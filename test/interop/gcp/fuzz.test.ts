@@ -38,8 +38,9 @@ async function start(): Promise<void> {
 
 /** Those that are there stay as they are; the first subscription has messages out. */
 async function makeResources(): Promise<void> {
-  const call = (method: string, resource: string, body: unknown): Promise<Response> =>
-    fetch(`${urlOf(server, 'gcp')}/v1/projects/p/${resource}`, { method, body: JSON.stringify(body) });
+  const lane = new RestLane();
+  const call = (verb: string, resource: string, body: unknown): Promise<{ text: string }> =>
+    lane.call({ verb, path: `/v1/projects/p/${resource}`, body: Buffer.from(JSON.stringify(body)) });
   for (const id of IDS) {
     await call('PUT', `topics/${id}`, {});
     await call('PUT', `subscriptions/${id}`, { topic: `projects/p/topics/${id}` });
@@ -53,7 +54,8 @@ async function makeResources(): Promise<void> {
     maxMessages: 10,
     returnImmediately: true,
   });
-  const { receivedMessages = [] } = (await pulled.json()) as {
+  lane.close();
+  const { receivedMessages = [] } = JSON.parse(pulled.text) as {
     receivedMessages?: readonly { ackId: string }[];
   };
   if (receivedMessages.length > 0) ackIds.ids = receivedMessages.map(({ ackId }) => ackId);
@@ -99,7 +101,11 @@ class RestLane {
   call({ verb, path, body }: RestInput): Promise<{ code: number; text: string }> {
     return new Promise((resolve, reject) => {
       const call = request(`${urlOf(server, 'gcp')}${path}`, { method: verb, agent: this.#agent });
-      call.on('error', reject);
+      call.on('error', (error) => {
+        // By this clock a connection is idle for too long after 375 ms. A request that breaks connections breaks the new one too.
+        if (call.reusedSocket) resolve(this.call({ verb, path, body }));
+        else reject(error);
+      });
       call.on('response', (response) => {
         const read: Buffer[] = [];
         response.on('data', (bytes: Buffer) => read.push(bytes));

@@ -19,13 +19,19 @@ export class RoutedCalls {
   }
 
   /** The handlers to give to the transports in the place of the service's own. */
-  wrap({ definition, handlers, sites, waiting, open }: RoutedService): ServiceHandlers {
+  wrap({ definition, handlers, sites, waiting, emptyAnswers, open }: RoutedService): ServiceHandlers {
     if (this.#options.context.placement === undefined) return handlers;
     return Object.fromEntries(
       Object.entries(handlers).map(([name, handler]) => {
         const method = definition[name];
         if (method === undefined || open?.has(name) === true) return [name, handler];
-        const routed = { ...method, handler, siteOf: sites[name], waits: waiting?.has(name) === true };
+        const routed = {
+          ...method,
+          handler,
+          siteOf: sites[name],
+          waits: waiting?.has(name) === true,
+          emptyAnswer: emptyAnswers?.[name],
+        };
         this.#methods.set(method.path, routed);
         return [name, (call: AnyCall) => this.#take(routed, call)];
       }),

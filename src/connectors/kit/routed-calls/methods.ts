@@ -35,6 +35,8 @@ export interface RoutedService {
   readonly sites: Readonly<Record<string, SiteOf>>;
   /** Unary methods that may wait for long: a drain does not wait for another node's answer to them. */
   readonly waiting?: ReadonlySet<string>;
+  /** By method: what a drain answers those with, as if their wait were over. Else they are refused. */
+  readonly emptyAnswers?: Readonly<Record<string, unknown>>;
   /** Methods that are answered however the cluster is. */
   readonly open?: ReadonlySet<string>;
 }
@@ -43,6 +45,7 @@ export interface RoutedMethod extends MethodDefinition {
   readonly handler: AnyHandler;
   readonly siteOf: SiteOf | undefined;
   readonly waits: boolean;
+  readonly emptyAnswer: unknown;
 }
 
 export const ROUTED_LIMITS = {

@@ -17,7 +17,7 @@ export const Kind = {
   taken: 5,
 } as const;
 
-export const RECORD_HEAD_BYTES = 5;
+const RECORD_HEAD_BYTES = 5;
 export const NO_BYTES: Uint8Array = new Uint8Array(0);
 
 export interface Head {

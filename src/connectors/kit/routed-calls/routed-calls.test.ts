@@ -69,7 +69,7 @@ class ClientCall extends EventEmitter {
 type Served = Unary & Bidi & { readonly node: string; readonly heard: string[] };
 
 /** The nodes `near` and `far`; the site is at `far`. Handlers only note their calls, and what they hear of them. */
-async function twoNodes(identity: Identity = NO_IDENTITY) {
+async function twoNodes(identity: Identity = NO_IDENTITY, emptyAnswers = {}) {
   const sites = new FakeSites('far');
   const served: Served[] = [];
   const state = { exists: true };
@@ -96,6 +96,7 @@ async function twoNodes(identity: Identity = NO_IDENTITY) {
       handlers: { ask: handler, follow: handler, talk: handler },
       sites: { ask: siteOf, follow: siteOf, talk: siteOf },
       waiting: new Set(['ask']),
+      emptyAnswers,
     });
     await routed.start();
     return { routed, handlers };
@@ -150,6 +151,13 @@ describe('a unary call', () => {
     nodes.near.routed.drain();
     expect(waiting.server.heard).toEqual(['cancelled']);
     expect(waiting.client.outcome).toMatchObject(UNAVAILABLE);
+  });
+
+  it('that waits gets its empty answer at a drain, when it has one', async () => {
+    const { call, nodes } = await twoNodes(NO_IDENTITY, { ask: 'nothing' });
+    const { client, server } = await call('ask');
+    nodes.near.routed.drain();
+    expect([client.written, client.outcome, server.heard]).toEqual([['nothing'], 'ok', ['cancelled']]);
   });
 
   it('waits for a current catalog, and is refused when there is none', async () => {

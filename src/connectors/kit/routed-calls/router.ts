@@ -162,6 +162,7 @@ export class Router {
       if (over.signal.aborted) return;
       over.abort();
       if (method.kind !== 'unary') (call as Bidi).cut(this.#reopen);
+      else if (method.emptyAnswer !== undefined) (call as Unary).reply(method.emptyAnswer);
       else call.fail(this.#refusal(new BrokerError('draining', 'the server is shutting down')));
     };
     if (this.#isDraining) {
