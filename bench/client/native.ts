@@ -177,6 +177,12 @@ export class Downstream {
     this.#call.write(this.#request(ACK_ALL).text(10, transactionId).finish());
   }
 
+  /** Is answered, when the acknowledgement is durable. */
+  ackAllConfirmed(transactionId: string): void {
+    const confirm = new ProtoWriter().text(1, 'polymq.confirm').text(2, 'true').finish();
+    this.#call.write(this.#request(ACK_ALL).text(10, transactionId).bytes(12, confirm).finish());
+  }
+
   nackAll(transactionId: string): void {
     this.#call.write(this.#request(NACK_ALL).text(10, transactionId).finish());
   }

@@ -99,6 +99,7 @@ export function sourcesOf(
         return { ...sums(all, COMMITS), commitMsMax: Math.max(0, ...all.map((one) => one.commitMsMax)) };
       },
     },
+    partitionOf: (site) => node.access.catalog.partitionOf(site),
     cluster: (): ClusterStatus => ({
       ...ownership.status(),
       partitions: partitionsOf(node, ownership, config),

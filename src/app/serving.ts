@@ -2,7 +2,7 @@ import type { Socket } from 'node:net';
 import type { Address, Connector } from '../connectors/kit/connector.js';
 import type { Gatekeeper } from '../core/access/gatekeeper.js';
 import type { Broker } from '../core/broker-api.js';
-import type { Placement } from '../core/ports/placement.js';
+import type { Placement, Site } from '../core/ports/placement.js';
 import { createApiServer } from '../ops/api/server.js';
 import type { Readiness } from '../ops/health.js';
 import { createMetrics, type MetricsSources } from '../ops/metrics.js';
@@ -17,6 +17,7 @@ import { VERSION } from './version.js';
 /** What the API port tells of the broker behind it. */
 export type ApiSources = Pick<MetricsSources, 'broker' | 'figures' | 'journal' | 'cluster'> & {
   readonly readiness: () => Readiness;
+  readonly partitionOf?: (site: Site) => number;
 };
 
 /** What stands between clients and a broker, whichever that is: certificates and rules, connectors, the API port. */
@@ -154,6 +155,7 @@ export class Serving {
           readiness: sources.readiness,
           addresses: () => this.addresses,
           cluster: sources.cluster,
+          partitionOf: sources.partitionOf,
           overview: sources,
           pages: DASHBOARD,
           log: log.child({ component: 'api' }),

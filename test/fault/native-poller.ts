@@ -24,13 +24,22 @@ export class NativePoller {
   }
 
   get(channel: string, max: number, waitMs: number): Promise<NativePoll> {
+    return this.#ask(() => this.#downstream.get(channel, max, waitMs));
+  }
+
+  /** Resolves when it is durable. */
+  async ackAllConfirmed({ transactionId }: NativePoll): Promise<void> {
+    await this.#ask(() => this.#downstream.ackAllConfirmed(transactionId));
+  }
+
+  #ask(request: () => void): Promise<NativePoll> {
     return new Promise((resolve, reject) => {
       if (this.#ended !== undefined) {
         reject(new Error(this.#ended));
         return;
       }
       this.#waiting = { resolve, reject };
-      this.#downstream.get(channel, max, waitMs);
+      request();
     });
   }
 

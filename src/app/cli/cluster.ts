@@ -10,6 +10,7 @@ const status = v.object({
   members: v.array(
     v.object({ id: v.string(), host: v.string(), role: v.string(), epoch: v.number(), lag: v.number() }),
   ),
+  channel: v.optional(v.object({ name: v.string(), partition: v.number() })),
   partitions: v.optional(
     v.array(
       v.object({
@@ -51,10 +52,13 @@ export function clusterCommand(program: Command, terminal: Terminal): void {
   const group = program.command('cluster').description('the nodes of a cluster');
   const show = addApi(group.command('status'), terminal)
     .description('who is there, who owns which partition, and how far the others are behind')
+    .option('--channel <name>', 'also say which partition this queue or log is in')
     .option('--json', 'print JSON')
     .action(async () => {
-      const found = await new ApiClient(show).get(status, 'cluster');
-      if (show.opts<{ json?: boolean }>().json === true) {
+      const { json, channel } = show.opts<{ json?: boolean; channel?: string }>();
+      const query = channel === undefined ? '' : `?channel=${encodeURIComponent(channel)}`;
+      const found = await new ApiClient(show).get(status, `cluster${query}`);
+      if (json === true) {
         terminal.out(`${JSON.stringify(found)}\n`);
         return;
       }
@@ -71,5 +75,7 @@ export function clusterCommand(program: Command, terminal: Terminal): void {
       if (leaseLeftMs !== undefined)
         terminal.out(`the lease of * lasts ${leaseLeftMs} ms without a renewal\n`);
       if (found.partitions !== undefined) terminal.out(`\n${partitionsTable(found.partitions)}`);
+      if (found.channel !== undefined)
+        terminal.out(`${found.channel.name} is in partition ${found.channel.partition}\n`);
     });
 }

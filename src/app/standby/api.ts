@@ -64,8 +64,8 @@ export class StandbyApi {
           response.end(this.#metrics.render());
           return;
         case '/api/v1/cluster':
-          // Where clients have to say who they are the owner is asked: it knows them.
-          if (config.authentication.enable) break;
+          // Where clients have to say who they are the owner is asked: it knows them. So it does the channels.
+          if (config.authentication.enable || request.url?.includes('?') === true) break;
           reply(response, 200, status());
           return;
         default:

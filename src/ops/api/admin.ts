@@ -1,6 +1,9 @@
 import { fastify, type FastifyError, type FastifyInstance } from 'fastify';
 import { CHANNEL_NAME_BYTES_MAX } from '../../core/channel-name.js';
+import { channelName } from '../../core/channel-name.js';
 import { BrokerError } from '../../core/errors.js';
+import { HOME } from '../../core/ports/neighbours.js';
+import type { Site } from '../../core/ports/placement.js';
 import type { Clock } from '../../base/clock.js';
 import type { IdSource } from '../../base/ids.js';
 import type { Log } from '../../base/log.js';
@@ -24,6 +27,8 @@ export interface AdminOptions extends ApiAccess {
   readonly ids: IdSource;
   /** Absent: this broker runs alone. */
   readonly cluster?: (() => ClusterStatus) | undefined;
+  /** Absent: there is one. */
+  readonly partitionOf?: ((site: Site) => number) | undefined;
   readonly overview: OverviewSources;
   readonly log: Log;
 }
@@ -58,9 +63,18 @@ export function buildAdmin(options: AdminOptions): AdminApi {
 
   const clients = new ApiClients(app, options);
 
-  app.get('/api/v1/cluster', () => {
+  app.get<{ Querystring: { channel?: unknown } }>('/api/v1/cluster', async (request) => {
     if (options.cluster === undefined) throw new BrokerError('not-found', 'this broker runs alone');
-    return options.cluster();
+    const { channel } = request.query;
+    if (channel === undefined) return options.cluster();
+    if (typeof channel !== 'string') throw new BrokerError('invalid-argument', 'one channel at a time');
+    const [broker, name] = [clients.brokerOf(request), channelName(channel)];
+    await broker.refresh([]);
+    const isQueue = broker.queueStats(broker.baseOf(name)) !== undefined;
+    if (!isQueue && broker.logStats(name) === undefined)
+      throw new BrokerError('not-found', `there is no channel ${name}`);
+    const partition = options.partitionOf?.(isQueue ? { queue: name } : { log: name }) ?? HOME;
+    return { ...options.cluster(), channel: { name: broker.baseOf(name), partition } };
   });
   app.get('/api/v1/overview', async (request) => {
     const broker = clients.brokerOf(request);

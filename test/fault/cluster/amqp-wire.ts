@@ -129,6 +129,7 @@ class AmqpConsumer implements Consumer {
     return Promise.resolve(taken.map(({ sequence }) => sequence));
   }
 
+  /** AMQP's queues have one log, and its connections end with that log's owner. */
   async seal(): Promise<void> {
     await this.#channel?.send(0, 0, SEALS);
   }

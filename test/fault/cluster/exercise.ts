@@ -8,11 +8,14 @@ import { Lane } from './lane.js';
 import { Machines } from './machines.js';
 import { nativeWire } from './native-wire.js';
 import { pubsubWire } from './pubsub-wire.js';
-import { sqsWire } from './sqs-wire.js';
+import { setUpSeals } from './seals.js';
+import { snsWire, sqsWire } from './sqs-wire.js';
 
 export interface ClusterFaultOptions {
   readonly rounds: number;
   readonly seed: number;
+  /** Default: the product's. */
+  readonly partitions?: number | undefined;
   /** Names of the faults, in their order; empty = all, shuffled. */
   readonly faults?: readonly string[];
   /** After so many rounds everything is received, and the queues must be empty. */
@@ -52,17 +55,19 @@ export async function runClusterFaults(options: ClusterFaultOptions): Promise<re
 class Run {
   readonly #o: ClusterFaultOptions;
   readonly #random: SeededIds;
-  readonly #machines = new Machines();
+  readonly #machines: Machines;
   readonly #lanes: readonly Lane[];
   readonly #setUp: () => Promise<void>;
   where = 'at the start';
 
   constructor(options: ClusterFaultOptions) {
     this.#o = options;
+    this.#machines = new Machines(options.partitions);
     this.#random = new SeededIds(options.seed);
     const wires = [
-      sqsWire(false, VISIBILITY_SECONDS),
-      sqsWire(true, VISIBILITY_SECONDS),
+      sqsWire('cluster', VISIBILITY_SECONDS),
+      sqsWire('cluster.fifo', VISIBILITY_SECONDS),
+      snsWire(VISIBILITY_SECONDS),
       pubsubWire,
       amqpWire,
       nativeWire,
@@ -71,7 +76,8 @@ class Run {
     // Each protocol begins at another node.
     this.#lanes = wires.map((wire, i) => new Lane(wire, [...hosts.slice(i % 3), ...hosts.slice(0, i % 3)]));
     this.#setUp = async () => {
-      for (const wire of wires) await patiently((tries) => wire.setUp(hosts[tries % hosts.length] ?? ''));
+      for (const setUp of [...wires.map((wire) => (host: string) => wire.setUp(host)), setUpSeals])
+        await patiently((tries) => setUp(hosts[tries % hosts.length] ?? ''));
     };
   }
 

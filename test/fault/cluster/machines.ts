@@ -21,7 +21,7 @@ const SERVERS = ['n0', 'n1', 'n2'];
 const NODES = ['b0', 'b1', 'b2'];
 const CLIENT_PORT = 4222;
 const ROUTE_PORT = 6222;
-const STREAMS = ['polymq-journal-0', 'polymq-checkpoint-0', 'KV_polymq-cluster'];
+const HOME_JOURNAL = 'polymq-journal-0';
 const POLL_MS = 50;
 const ASK_TIMEOUT_MS = 1_000;
 
@@ -40,7 +40,10 @@ export class Machines {
   readonly #folder = temporaryFolder();
   #nats: NatsConnection | undefined;
 
-  constructor() {
+  readonly #partitions: number | undefined;
+
+  constructor(partitions: number | undefined) {
+    this.#partitions = partitions;
     this.servers = SERVERS.map((name) => this.#server(name));
     this.nodes = NODES.map((name) => this.#node(name));
   }
@@ -64,16 +67,17 @@ export class Machines {
     this.#folder.remove();
   }
 
-  /** Everybody is there: an owner, two that follow, and all replicas of the streams. */
+  /** Everybody is there: an owner of home, two that follow, even shares of the other partitions, and all replicas of the streams. */
   async settled(): Promise<void> {
     await this.#until('a node does not serve', async () => {
       const roles = await Promise.all(this.nodes.map((node) => this.#role(node)));
       return roles.filter((role) => role === 'owner').length === 1 && !roles.includes(undefined);
     });
+    await this.#until('the partitions are not shared evenly', () => this.#areSharesEven());
     await this.#until('a replica does not catch up', () => this.#areReplicasCurrent());
   }
 
-  /** The node that serves. */
+  /** The node that is home. */
   owner(): Promise<Machine> {
     return this.#until('there is no owner', async () => {
       const roles = await Promise.all(this.nodes.map((node) => this.#role(node)));
@@ -86,10 +90,10 @@ export class Machines {
     return this.nodes.find((node) => node !== owner) ?? owner;
   }
 
-  /** The server that leads the journal's stream. */
+  /** The server that leads home's journal. */
   leader(): Promise<Machine> {
     return this.#until('the journal has no leader', async () => {
-      const info = await this.#ask((manager) => manager.streams.info(STREAMS[0] ?? ''));
+      const info = await this.#ask((manager) => manager.streams.info(HOME_JOURNAL));
       return info && this.servers.find(({ name }) => name === info.cluster?.leader);
     });
   }
@@ -130,8 +134,7 @@ export class Machines {
     try {
       const options = { signal: AbortSignal.timeout(ASK_TIMEOUT_MS) };
       const ready = await fetch(`${this.#api(node)}/ready`, options);
-      const answer = await fetch(`${this.#api(node)}/api/v1/cluster`, options);
-      const status = (await answer.json()) as Status;
+      const status = await this.#status(node);
       const own = status.members.find(({ id }) => id === status.node);
       return ready.status === 200 ? own?.role : undefined;
     } catch {
@@ -139,10 +142,24 @@ export class Machines {
     }
   }
 
+  async #areSharesEven(): Promise<boolean> {
+    const status = await this.#status(await this.owner()).catch(() => undefined);
+    if (status === undefined) return false;
+    const owners = status.partitions?.slice(1).map(({ owner }) => owner) ?? [];
+    const shares = status.members.map(({ id }) => owners.filter((owner) => owner === id).length);
+    return !owners.includes(undefined) && Math.max(...shares) - Math.min(...shares) <= 1;
+  }
+
+  async #status(node: Machine): Promise<Status> {
+    const signal = AbortSignal.timeout(ASK_TIMEOUT_MS);
+    return (await (await fetch(`${this.#api(node)}/api/v1/cluster`, { signal })).json()) as Status;
+  }
+
   async #areReplicasCurrent(): Promise<boolean> {
-    const infos = await this.#ask((manager) =>
-      Promise.all(STREAMS.map((name) => manager.streams.info(name))),
-    );
+    const infos = await this.#ask(async (manager) => {
+      const names = await manager.streams.names().next();
+      return Promise.all(names.map((name) => manager.streams.info(name)));
+    });
     return (
       infos?.every(({ cluster }) => {
         const replicas = cluster?.replicas ?? [];
@@ -216,6 +233,7 @@ export class Machines {
       LOG_FORMAT: 'json',
       STORE_ENGINE: 'nats',
       NATS_URL: servers.join(','),
+      ...(this.#partitions !== undefined && { NATS_PARTITIONS: String(this.#partitions) }),
     });
   }
 }
@@ -223,4 +241,5 @@ export class Machines {
 interface Status {
   readonly node: string;
   readonly members: readonly { readonly id: string; readonly role: string }[];
+  readonly partitions?: readonly { readonly owner?: string }[];
 }

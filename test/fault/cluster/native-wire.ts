@@ -7,7 +7,6 @@ import { PORTS } from './machines.js';
 import { grpcFailure, WrongAnswer, type Consumer, type Sender, type Wire } from './wire.js';
 
 const CHANNEL = 'cluster.native';
-const SEALS = 'cluster.seals';
 const BATCH_MAX = 20;
 const TAKE_MS = 1_000;
 
@@ -50,15 +49,19 @@ class NativeConsumer implements Consumer {
     return this.#poll.messages.map(({ id, body }) => ({ id, sequence: readSequence(body, 0) }));
   }
 
-  /** AckAll has no answer; what is asked behind it on the same connection has. */
   async ack(taken: readonly Taken[]): Promise<readonly number[]> {
-    if (this.#poll !== undefined) this.#poller.ackAll(this.#poll);
-    await this.#connection.ping();
+    try {
+      if (this.#poll !== undefined) await this.#poller.ackAllConfirmed(this.#poll);
+    } catch (error) {
+      // A transaction ends with its partition's owner, or the way to it: what it held comes again.
+      throw String(error).includes('invalid ack sequence') ? error : nativeFailure(error);
+    }
     return taken.map(({ sequence }) => sequence);
   }
 
-  async seal(): Promise<void> {
-    await send(this.#connection, SEALS, 0);
+  /** A confirmed acknowledgement is durable. */
+  seal(): Promise<void> {
+    return Promise.resolve();
   }
 
   close(): void {
@@ -74,13 +77,12 @@ async function send(connection: NativeConnection, channel: string, sequence: num
   }
 }
 
+const PASSING =
+  /does not own|does not reach|no node serves|at the moment|owner is changing|another node broke|other node|nearly full|does not keep up|does not answer|stopping|closed|ended|ECONN|EHOST/i;
+
 /** Errors on streams of the native API are texts in answers: these pass. */
 function nativeFailure(error: unknown): Error {
   const text = error instanceof Error ? error.message : String(error);
   if (/status \d+/.test(text)) return grpcFailure(error);
-  return /does not own|nearly full|does not keep up|does not answer|stopping|closed|ended|ECONN|EHOST/i.test(
-    text,
-  )
-    ? new Error(text)
-    : new WrongAnswer(text);
+  return PASSING.test(text) ? new Error(text) : new WrongAnswer(text);
 }

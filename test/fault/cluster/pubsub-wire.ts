@@ -4,13 +4,13 @@ import { ProtoReader, ProtoWriter } from '../../../bench/client/proto.js';
 import { PubSubConnection, pubsubPublishTemplate } from '../../../bench/client/pubsub.js';
 import type { Taken } from './history.js';
 import { PORTS } from './machines.js';
+import { Seal } from './seals.js';
 import { grpcFailure, Pushed, type Consumer, type Sender, type Wire } from './wire.js';
 
 const SUBSCRIBER = '/google.pubsub.v1.Subscriber';
 const TOPIC = 'projects/cluster/topics/cluster';
 const SUBSCRIPTION = 'projects/cluster/subscriptions/cluster';
-const SEAL_TOPIC = 'projects/cluster/topics/seals';
-const SEAL_SUBSCRIPTION = 'projects/cluster/subscriptions/seals';
+const CHANNEL = 'gcp.sub.cluster';
 /** The shortest that the service allows. */
 const ACK_DEADLINE_SECONDS = 10;
 const OUTSTANDING_MAX = 20;
@@ -24,20 +24,21 @@ export const pubsubWire: Wire = {
   order: 'strict',
   deduplicatesMs: 0,
   leaseMs: ACK_DEADLINE_SECONDS * 1000,
-  channel: 'gcp.sub.cluster',
+  channel: CHANNEL,
   setUp: async (host) => {
     const connection = await PubSubConnection.open(PORTS.gcp, host);
     const made = [
       () => connection.createTopic(TOPIC),
       () => connection.createSubscription(SUBSCRIPTION, TOPIC, true),
-      () => connection.createTopic(SEAL_TOPIC),
-      () => connection.createSubscription(SEAL_SUBSCRIPTION, SEAL_TOPIC),
     ];
     for (const make of made) await make().catch(unlessThere);
     connection.close();
   },
   sender: async (host) => new PubSubSender(await PubSubConnection.open(PORTS.gcp, host)),
-  consumer: async (host) => new PubSubConsumer(await PubSubConnection.open(PORTS.gcp, host)),
+  consumer: async (host) => {
+    const seal = await Seal.open(host, CHANNEL);
+    return new PubSubConsumer(await PubSubConnection.open(PORTS.gcp, host), seal);
+  },
 };
 
 class PubSubSender implements Sender {
@@ -60,8 +61,10 @@ class PubSubConsumer implements Consumer {
   readonly #connection: PubSubConnection;
   readonly #pushed = new Pushed<TakenHere>();
   readonly #pull: GrpcCall;
+  readonly #seal: Seal;
 
-  constructor(connection: PubSubConnection) {
+  constructor(connection: PubSubConnection, seal: Seal) {
+    this.#seal = seal;
     this.#connection = connection;
     this.#pull = connection.grpc.open(`${SUBSCRIBER}/StreamingPull`, {
       onMessage: (message) => this.#pushed.add(readMessages(message)),
@@ -86,11 +89,12 @@ class PubSubConsumer implements Consumer {
     return taken.map(({ sequence }) => sequence);
   }
 
-  async seal(): Promise<void> {
-    await publish(this.#connection, SEAL_TOPIC, 0, '');
+  seal(): Promise<void> {
+    return this.#seal.set();
   }
 
   close(): void {
+    this.#seal.close();
     this.#connection.close();
   }
 }

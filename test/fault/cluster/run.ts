@@ -8,6 +8,7 @@ const { values } = parseArgs({
   options: {
     rounds: { type: 'string', default: '28' },
     seed: { type: 'string', default: String(Date.now() % 1_000_000) },
+    partitions: { type: 'string' },
     faults: { type: 'string', default: '' },
   },
 });
@@ -23,6 +24,7 @@ console.log(`seed ${seed}`);
 await runClusterFaults({
   rounds: Number(values.rounds),
   seed,
+  partitions: values.partitions === undefined ? undefined : Number(values.partitions),
   faults: values.faults.split(',').filter((name) => name !== ''),
   log: (line) => console.log(line),
 });

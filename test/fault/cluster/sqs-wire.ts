@@ -1,18 +1,18 @@
 import { bodyText, SEQUENCE_DIGITS } from '../../../bench/client/body.js';
-import { SqsConnection, SqsError, type SqsBatchAnswer, type SqsReceived } from '../../../bench/client/sqs.js';
+import { SqsConnection, type SqsBatchAnswer, type SqsReceived } from '../../../bench/client/sqs.js';
 import type { Taken } from './history.js';
 import { PORTS } from './machines.js';
-import { WrongAnswer, type Consumer, type Sender, type Wire } from './wire.js';
+import { Seal } from './seals.js';
+import { retryable, WrongAnswer, type Consumer, type Sender, type Wire } from './wire.js';
 
 const BATCH_MAX = 10;
 const FILLER = bodyText(300).slice(SEQUENCE_DIGITS);
-const SEAL = 'http://cluster/000000000000/seals';
 
 type TakenHere = Taken & { readonly handle: string };
 
 /** SQS: a standard queue, or a FIFO queue with a message group for each sender. */
-export function sqsWire(isFifo: boolean, visibilitySeconds: number): Wire {
-  const queue = isFifo ? 'cluster.fifo' : 'cluster';
+export function sqsWire(queue: string, visibilitySeconds: number): Wire {
+  const isFifo = queue.endsWith('.fifo');
   const queueUrl = `http://cluster/000000000000/${queue}`;
   return {
     name: isFifo ? 'sqs-fifo' : 'sqs',
@@ -24,12 +24,63 @@ export function sqsWire(isFifo: boolean, visibilitySeconds: number): Wire {
       const connection = await SqsConnection.open(PORTS.aws, host);
       const fifo = isFifo ? { FifoQueue: 'true' } : {};
       await connection.createQueue(queue, { ...fifo, VisibilityTimeout: String(visibilitySeconds) });
-      await connection.createQueue('seals', { MessageRetentionPeriod: '60' });
       connection.close();
     },
     sender: async (host) => new SqsSender(await SqsConnection.open(PORTS.aws, host), queueUrl, isFifo),
-    consumer: async (host) => new SqsConsumer(await SqsConnection.open(PORTS.aws, host), queueUrl),
+    consumer: async (host) => {
+      const seal = await Seal.open(host, `sqs.${queue}`);
+      return new SqsConsumer(await SqsConnection.open(PORTS.aws, host), queueUrl, seal);
+    },
   };
+}
+
+/** SNS: a FIFO topic, which is at home, and a subscribed queue in another partition. */
+export function snsWire(visibilitySeconds: number): Wire {
+  const name = 'copies.fifo';
+  const queue = sqsWire(name, visibilitySeconds);
+  const arnOf = (service: string): string => `arn:aws:${service}:us-east-1:000000000000:${name}`;
+  const only = (key: string): Record<string, string> => ({
+    'Attributes.entry.1.key': key,
+    'Attributes.entry.1.value': 'true',
+  });
+  return {
+    ...queue,
+    name: 'sns-fifo',
+    setUp: async (host) => {
+      await queue.setUp(host);
+      const connection = await SqsConnection.open(PORTS.aws, host);
+      await connection.callSns({ Action: 'CreateTopic', Name: name, ...only('FifoTopic') }, 'TopicArn');
+      const to = { TopicArn: arnOf('sns'), Protocol: 'sqs', Endpoint: arnOf('sqs') };
+      await connection.callSns(
+        { Action: 'Subscribe', ...to, ...only('RawMessageDelivery') },
+        'SubscriptionArn',
+      );
+      connection.close();
+    },
+    sender: async (host) => {
+      const connection = await SqsConnection.open(PORTS.aws, host);
+      return {
+        send: async (sequence, group) => {
+          const input = {
+            Action: 'Publish',
+            TopicArn: arnOf('sns'),
+            Message: bodyOf(sequence),
+            ...fifoOf(sequence, group),
+          };
+          await retryable(connection.callSns(input, 'MessageId'));
+        },
+        close: () => connection.close(),
+      };
+    },
+  };
+}
+
+function bodyOf(sequence: number): string {
+  return String(sequence).padStart(SEQUENCE_DIGITS, '0') + FILLER;
+}
+
+function fifoOf(sequence: number, group: number): Record<string, string> {
+  return { MessageGroupId: `g${group}`, MessageDeduplicationId: String(sequence) };
 }
 
 class SqsSender implements Sender {
@@ -44,9 +95,8 @@ class SqsSender implements Sender {
   }
 
   async send(sequence: number, group: number): Promise<void> {
-    const MessageBody = String(sequence).padStart(SEQUENCE_DIGITS, '0') + FILLER;
-    const fifo = { MessageGroupId: `g${group}`, MessageDeduplicationId: String(sequence) };
-    const input = { QueueUrl: this.#queueUrl, MessageBody, ...(this.#isFifo ? fifo : {}) };
+    const fifo = this.#isFifo ? fifoOf(sequence, group) : {};
+    const input = { QueueUrl: this.#queueUrl, MessageBody: bodyOf(sequence), ...fifo };
     await retryable(this.#connection.call('SendMessage', input));
   }
 
@@ -58,9 +108,11 @@ class SqsSender implements Sender {
 class SqsConsumer implements Consumer {
   readonly #connection: SqsConnection;
   readonly #queueUrl: string;
+  readonly #seal: Seal;
 
-  constructor(connection: SqsConnection, queueUrl: string) {
+  constructor(connection: SqsConnection, queueUrl: string, seal: Seal) {
     this.#connection = connection;
+    this.#seal = seal;
     this.#queueUrl = queueUrl;
   }
 
@@ -88,20 +140,12 @@ class SqsConsumer implements Consumer {
     return Successful.map(({ Id }) => taken[Number(Id)]?.sequence ?? -1);
   }
 
-  async seal(): Promise<void> {
-    await retryable(this.#connection.call('SendMessage', { QueueUrl: SEAL, MessageBody: 'seal' }));
+  seal(): Promise<void> {
+    return this.#seal.set();
   }
 
   close(): void {
+    this.#seal.close();
     this.#connection.close();
-  }
-}
-
-async function retryable<T>(call: Promise<T>): Promise<T> {
-  try {
-    return await call;
-  } catch (error) {
-    if (error instanceof SqsError && error.status !== 503) throw new WrongAnswer(error.message);
-    throw error;
   }
 }

@@ -1,3 +1,4 @@
+import { SqsError } from '../../../bench/client/sqs.js';
 import type { Order, Taken } from './history.js';
 
 /** An answer that clients of the protocol do not try again after. */
@@ -18,10 +19,7 @@ export interface Consumer {
   take(): Promise<readonly Taken[]>;
   /** Acknowledges what `take` gave; resolves with the numbers that the broker has taken out, as far as the protocol tells. */
   ack(taken: readonly Taken[]): Promise<readonly number[]>;
-  /**
-   * A durable send to a queue aside on the same connection. One owner has one log: when it is confirmed, what was acknowledged on this
-   * connection before is in the log too.
-   */
+  /** Resolves when what was acknowledged before is durable. */
   seal(): Promise<void>;
   close(): void;
 }
@@ -88,4 +86,14 @@ const GRPC_RETRYABLE = /status (8|14)\b/;
 export function grpcFailure(error: unknown): Error {
   const text = error instanceof Error ? error.message : String(error);
   return !/status \d+/.test(text) || GRPC_RETRYABLE.test(text) ? new Error(text) : new WrongAnswer(text);
+}
+
+/** What a call of SQS or SNS is to a client. */
+export async function retryable<T>(call: Promise<T>): Promise<T> {
+  try {
+    return await call;
+  } catch (error) {
+    if (error instanceof SqsError && error.status !== 503) throw new WrongAnswer(error.message);
+    throw error;
+  }
 }
