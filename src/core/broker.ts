@@ -111,6 +111,8 @@ export interface OpenBroker extends Broker {
   lettersDelivered(): Promise<void> | undefined;
   /** Every entry of the registry, of all kinds. */
   records(): Iterable<RegistryEntry>;
+  /** The number of a channel, by its real name: one that is made again has another. */
+  idOf(kind: 'queue' | 'log', name: ChannelName): number | undefined;
   /** Refuses new messages and ends waits; what is under way goes on. */
   drain(): void;
   /** Writes a checkpoint now. */
@@ -417,6 +419,10 @@ class LocalBroker implements OpenBroker {
 
   records(): Iterable<RegistryEntry> {
     return this.#registry.all();
+  }
+
+  idOf(kind: 'queue' | 'log', name: ChannelName): number | undefined {
+    return (kind === 'queue' ? this.#core.queues : this.#logs).byName.get(name)?.id;
   }
 
   figures(): BrokerFigures {

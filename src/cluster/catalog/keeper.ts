@@ -150,7 +150,8 @@ export class Keeper {
     const isSubChannel = of === 'queue' && broker.baseOf(key) !== key;
     const stats = of === 'queue' ? broker.queueStats(key) : broker.logStats(key);
     if (stats === undefined || isSubChannel) return { of, key };
-    return { of, key, is: { partition: HOME, incarnation: '', settings: stats.settings } };
+    const incarnation = String(broker.idOf(of, key));
+    return { of, key, is: { partition: HOME, incarnation, settings: stats.settings } };
   }
 
   *#stored(): Generator<Fact> {

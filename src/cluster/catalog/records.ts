@@ -20,7 +20,7 @@ export interface SettingsOf {
 /** Where a channel is, and what it is like. */
 export interface ChannelRecord<K extends ChannelKind = ChannelKind> {
   readonly partition: number;
-  /** Tells it from an earlier channel of its name, whose messages it must not have. Empty at home, where a deletion is at once. */
+  /** Tells it from an earlier channel of its name, whose messages it must not have. At home, its number there. */
   readonly incarnation: string;
   readonly settings: SettingsOf[K];
 }

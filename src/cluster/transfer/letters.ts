@@ -27,12 +27,16 @@ export function hasLetters(state: PartitionState): boolean {
 
 /** Which channel is where, by home's state. */
 export function catalogOf(home: PartitionState, log: Log): Catalog {
-  const here = { partition: HOME, incarnation: '' };
+  const here = (id: number): Omit<ChannelRecord, 'settings'> => ({
+    partition: HOME,
+    incarnation: String(id),
+  });
   const facts: Fact[] = [];
   for (const { base, settings } of familiesOf(home))
-    if (!isInternal(base.name)) facts.push({ of: 'queue', key: base.name, is: { ...here, settings } });
-  for (const { name, settings } of home.logs.byId.values())
-    if (!isInternal(name)) facts.push({ of: 'log', key: name, is: { ...here, settings } });
+    if (!isInternal(base.name))
+      facts.push({ of: 'queue', key: base.name, is: { ...here(base.id), settings } });
+  for (const { id, name, settings } of home.logs.byId.values())
+    if (!isInternal(name)) facts.push({ of: 'log', key: name, is: { ...here(id), settings } });
   for (const [key, is] of home.queues.channels.aliases)
     facts.push({ of: 'alias', key: key as ChannelName, is });
   for (const of of CHANNEL_KINDS) {

@@ -5,7 +5,7 @@ import type { LogService } from '../log/log-service.js';
 import type { OutgoingMessage } from '../message.js';
 import { mintedId } from '../message-codec.js';
 import type { Arrival } from '../partition/records.js';
-import { HOME, type Neighbours } from '../ports/neighbours.js';
+import { HOME, type Neighbours, type Place } from '../ports/neighbours.js';
 import { setExtras } from '../queue/arrival.js';
 import { ArrivalWriter } from '../queue/arrival-writer.js';
 import type { Queue } from '../queue/family.js';
@@ -68,6 +68,14 @@ export class Addresses implements Post {
     return { to: channelName(to), outbox: this.#outboxes.queueFor(partition) };
   }
 
+  /**
+   * What is sent goes by a catalog that is current, and is for that very channel. Dead letters leave whatever the catalog is: one that
+   * named a channel which is gone would be lost.
+   */
+  #addressAt(to: ChannelName, { partition, incarnation }: Place, isSent: boolean): Address {
+    return { ...this.#address(to, partition), incarnation: isSent ? incarnation : undefined };
+  }
+
   /** What is on its way in does not count: the backlog bounds that, and a batch of any size gets in while there is room. */
   #refuseWhenFull(outbox: Queue): void {
     if (outbox.ready >= this.#core.limits.outboxLettersMax)
@@ -91,7 +99,7 @@ export class Addresses implements Post {
     if (place === undefined || this.#isHere(real, place.partition)) return undefined;
     this.#refuseWhenFull(this.#outboxes.queueFor(place.partition));
     try {
-      return { address: this.#address(real, place.partition), settings: place.settings };
+      return { address: this.#addressAt(real, place, true), settings: place.settings };
     } catch (caught) {
       return BrokerError.from(caught);
     }
@@ -106,7 +114,7 @@ export class Addresses implements Post {
     let address: Address | undefined;
     const away = new Map<number, Address>();
     events.forEach(({ channel }, i) => {
-      if (channel !== name) address = this.forEvent(channel);
+      if (channel !== name) address = this.forEvent(channel, refusable);
       name = channel;
       if (address === undefined) return;
       if (refusable) this.#refuseWhenFull(address.outbox);
@@ -131,12 +139,12 @@ export class Addresses implements Post {
     };
   }
 
-  forEvent(log: ChannelName): Address | undefined {
+  forEvent(log: ChannelName, isSent = false): Address | undefined {
     const real = this.#neighbours.resolve(log);
-    const partition = this.#neighbours.logAt(real)?.partition;
-    if (partition === undefined) return undefined;
-    if (partition === this.#neighbours.partition && this.#logs.byName.has(real)) return undefined;
-    return { ...this.#address(real, partition), toLog: true };
+    const place = this.#neighbours.logAt(real);
+    if (place === undefined) return undefined;
+    if (place.partition === this.#neighbours.partition && this.#logs.byName.has(real)) return undefined;
+    return { ...this.#addressAt(real, place, isSent), toLog: true };
   }
 
   forMove(queue: ChannelName, createMissing: boolean): Address | undefined {
@@ -155,16 +163,16 @@ export class Addresses implements Post {
 
   forCopies(queue: ChannelName, refusable: boolean): Address | undefined {
     const real = this.#neighbours.resolve(queue);
-    const partition = this.#neighbours.queueAt(real)?.partition;
-    if (partition === undefined || this.#isHere(real, partition)) return undefined;
-    const address = this.#address(real, partition);
+    const place = this.#neighbours.queueAt(real);
+    if (place === undefined || this.#isHere(real, place.partition)) return undefined;
+    const address = this.#addressAt(real, place, refusable);
     if (refusable) this.#refuseWhenFull(address.outbox);
     return address;
   }
 
   within(address: Address, channel: ChannelName): Address {
     const to = this.#neighbours.resolve(channel);
-    return to === address.to ? address : { outbox: address.outbox, to: channelName(to) };
+    return to === address.to ? address : { ...address, to: channelName(to) };
   }
 
   enter(address: Address, handling: Handling, at: number): Arrival {

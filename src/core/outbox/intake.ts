@@ -72,11 +72,11 @@ export class Intake {
     const { addresses, logs } = this.#parts;
     const to = this.#neighbours.resolve(letter.envelope.to);
     const envelope = { ...letter.envelope, to };
-    const { toLog, createMissing } = envelope;
+    const { toLog, incarnation, createMissing } = envelope;
     const partition = this.#partitionOf(envelope);
     if (partition === undefined) return undefined;
     if (partition !== this.#neighbours.partition) {
-      const onward = { outbox: this.#outboxes.queueFor(partition), to, toLog, createMissing };
+      const onward = { outbox: this.#outboxes.queueFor(partition), to, toLog, incarnation, createMissing };
       return { ...letter, envelope, onward };
     }
     const isMade =
@@ -87,9 +87,10 @@ export class Intake {
     return { ...letter, envelope, onward: undefined };
   }
 
-  #partitionOf({ to, toLog, createMissing }: Envelope): number | undefined {
-    if (toLog === true) return this.#neighbours.logAt(to)?.partition;
-    return this.#neighbours.queueAt(to)?.partition ?? (createMissing === true ? HOME : undefined);
+  #partitionOf({ to, toLog, incarnation, createMissing }: Envelope): number | undefined {
+    const place = toLog === true ? this.#neighbours.logAt(to) : this.#neighbours.queueAt(to);
+    if (place === undefined) return createMissing === true ? HOME : undefined;
+    return incarnation === undefined || incarnation === place.incarnation ? place.partition : undefined;
   }
 
   #write(

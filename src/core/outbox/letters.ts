@@ -28,11 +28,12 @@ export interface Batch {
   readonly letters: readonly Letter[];
 }
 
-export function sealed({ to, toLog, createMissing }: Address, handling: Handling): string {
+export function sealed({ to, toLog, incarnation, createMissing }: Address, handling: Handling): string {
   const { priority, policy, dedupId, expiresAt, reRoutedFrom, refusable } = handling;
   const envelope: Envelope = {
     to,
     toLog,
+    incarnation,
     createMissing,
     priority: priority === 0 ? undefined : priority,
     policy,

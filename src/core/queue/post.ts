@@ -12,6 +12,8 @@ export interface Address {
   /** The real name. */
   readonly to: ChannelName;
   readonly toLog?: true | undefined;
+  /** It is for this channel of that name, and goes with it. Absent: for whichever there is when it arrives. */
+  readonly incarnation?: string | undefined;
   /** The queue is made when it exists nowhere. */
   readonly createMissing?: true | undefined;
 }
