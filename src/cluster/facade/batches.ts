@@ -17,9 +17,8 @@ export function send(
 ): Promise<readonly SendOutcome[]> {
   const { together, allOrNothing, acks, append } = options;
   if (together === true || allOrNothing === true || (acks?.length ?? 0) + (append?.length ?? 0) > 0) {
-    const made = createMissing ? dispatcher.made('queue', messages) : undefined;
     const whole = (): Promise<readonly SendOutcome[]> => sendWhole(dispatcher, messages, options);
-    return made === undefined ? whole() : made.then(whole);
+    return createMissing ? dispatcher.whenMade('queue', messages, whole) : whole();
   }
   const scope = createMissing ? MADE_QUEUES : QUEUES;
   const parts = dispatcher.parts(scope, messages, (partition, items) => partition.send(items, options));

@@ -65,13 +65,16 @@ export class Dispatcher {
     return [...parts].map(([destination, part]) => ({ ...part, result: go(destination, part.items) }));
   }
 
-  /** Resolves when those of these channels are there that were missing; undefined when none was. */
-  made(kind: ChannelKind, of: readonly { readonly channel: ChannelName }[]): Promise<unknown> | undefined {
-    const waits = of.flatMap(({ channel }) => {
-      const destination = this.#destinationOf({ kind, creates: true }, channel);
-      return typeof destination === 'number' ? [] : destination.hold(() => Promise.resolve());
-    });
-    return waits.length === 0 ? undefined : Promise.all(waits);
+  /** Makes the call when those of these channels are there that were missing: in its place among the calls that wait for them. */
+  whenMade<T>(
+    kind: ChannelKind,
+    of: readonly { readonly channel: ChannelName }[],
+    call: () => Promise<T>,
+  ): Promise<T> {
+    const making = of
+      .map(({ channel }) => this.#destinationOf({ kind, creates: true }, channel))
+      .find((destination) => typeof destination !== 'number');
+    return making === undefined ? call() : making.hold(() => this.whenMade(kind, of, call));
   }
 
   partitionOf(kind: ChannelKind, channel: ChannelName | undefined): number {
