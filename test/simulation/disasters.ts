@@ -1,5 +1,6 @@
-import type { NodeProcess } from './node.js';
-import type { World } from './world.js';
+import type { SimulatedStream } from '../support/simulated-stream.js';
+import type { BaseProcess } from './base-process.js';
+import type { BaseWorld } from './base-world.js';
 
 const EVERY_MS = 350;
 /** Farthest a wall clock is from the world's. */
@@ -7,10 +8,10 @@ export const WALL_OFFSET_MS_MAX = 3_000;
 
 /** What goes wrong, when, and for how long: all by the world's dice. */
 export class Disasters {
-  readonly #world: World;
+  readonly #world: BaseWorld;
   #hasEnded = false;
 
-  constructor(world: World) {
+  constructor(world: BaseWorld) {
     this.#world = world;
   }
 
@@ -26,11 +27,11 @@ export class Disasters {
   /** All is well from here on. */
   end(): void {
     this.#hasEnded = true;
-    const { machines, network, servers } = this.#world;
+    const { machines, network } = this.#world;
     network.heal();
     network.lost = 0;
     network.slow = 0;
-    for (const stream of [servers.log, servers.checkpoints]) stream.catchUp();
+    for (const stream of this.#streams()) stream.catchUp();
     machines.forEach(({ process }, i) => {
       if (process === undefined || process.clock.ended) this.#world.start(i);
       else {
@@ -43,10 +44,14 @@ export class Disasters {
     });
   }
 
+  #streams(): readonly SimulatedStream[] {
+    return this.#world.journals.flatMap(({ log, checkpoints }) => [log, checkpoints]);
+  }
+
   #strike(): void {
     const { random, machines } = this.#world;
     // The owner is hit more often than the others: there is most to break.
-    const owner = machines.findIndex(({ process }) => process?.serving !== undefined);
+    const owner = machines.findIndex(({ process }) => process?.isOwner === true);
     const index = owner >= 0 && random.chance(0.6) ? owner : random.below(machines.length);
     const process = machines[index]?.process;
     if (process === undefined || process.clock.ended || process.isPaused) return;
@@ -67,14 +72,14 @@ export class Disasters {
     disasters[random.below(disasters.length)]?.();
   }
 
-  #crash(index: number, process: NodeProcess): void {
+  #crash(index: number, process: BaseProcess): void {
     const { time, random } = this.#world;
     this.#world.tell(`${process.name} crashes`);
     process.kill();
     time.after(50 + random.below(1500), () => this.#again(index, process));
   }
 
-  #stop(index: number, process: NodeProcess): void {
+  #stop(index: number, process: BaseProcess): void {
     const { time, random } = this.#world;
     this.#world.tell(`${process.name} stops`);
     process.stop().catch((error: unknown) => this.#world.fail(error));
@@ -86,11 +91,11 @@ export class Disasters {
     });
   }
 
-  #again(index: number, process: NodeProcess): void {
+  #again(index: number, process: BaseProcess): void {
     if (this.#world.machines[index]?.process === process) this.#world.start(index);
   }
 
-  #pause(process: NodeProcess, ms: number): void {
+  #pause(process: BaseProcess, ms: number): void {
     const { time, random } = this.#world;
     const asleep = random.chance(0.3);
     this.#world.tell(`${process.name} ${asleep ? 'sleeps' : 'is paused'} for ${ms} ms`);
@@ -101,7 +106,7 @@ export class Disasters {
   }
 
   /** Its lease ends while an append is on its way. */
-  #pauseInAppend(process: NodeProcess): void {
+  #pauseInAppend(process: BaseProcess): void {
     const ms = 400 + this.#world.random.below(900);
     process.onAppend = () => {
       process.onAppend = undefined;
@@ -110,7 +115,7 @@ export class Disasters {
   }
 
   /** Likewise while a checkpoint is: what it says is old by the time it goes on. */
-  #pauseInCheckpoint(process: NodeProcess): void {
+  #pauseInCheckpoint(process: BaseProcess): void {
     const ms = 400 + this.#world.random.below(900);
     process.onCheckpoint = () => {
       process.onCheckpoint = undefined;
@@ -118,21 +123,24 @@ export class Disasters {
     };
   }
 
-  #sever(process: NodeProcess): void {
+  #sever(process: BaseProcess): void {
     const { time, random } = this.#world;
     this.#world.tell(`${process.name} is cut off from NATS`);
     process.sever(true);
     time.after(50 + random.below(1200), () => process.sever(false));
   }
 
-  #partition(process: NodeProcess): void {
-    const { time, random, network } = this.#world;
-    network.sever(process.name, `c${random.below(3)}`);
+  #partition(process: BaseProcess): void {
+    const { time, random, network, peerNames } = this.#world;
+    const peer = peerNames[random.below(peerNames.length)] as string;
+    this.#world.tell(`${process.name} is cut off from ${peer}`);
+    network.sever(process.name, peer);
     time.after(100 + random.below(800), () => network.heal());
   }
 
   #lossyNetwork(): void {
     const { time, random, network } = this.#world;
+    this.#world.tell('the network loses and delays');
     network.lost = random.next() * 0.3;
     network.slow = random.next() * 0.3;
     time.after(200 + random.below(1000), () => {
@@ -141,7 +149,7 @@ export class Disasters {
     });
   }
 
-  #lossyServers(process: NodeProcess): void {
+  #lossyServers(process: BaseProcess): void {
     const { time, random } = this.#world;
     this.#world.tell(`answers of NATS to ${process.name} get lost`);
     process.setFaults(random.next() * 0.3, 0);
@@ -150,9 +158,11 @@ export class Disasters {
 
   /** The servers choose a leader: answers to publishers get lost, and whoever answers questions may be behind. */
   #leaderChange(): void {
-    const { time, random, servers, machines } = this.#world;
-    const streams = [servers.log, servers.checkpoints];
-    const changing = random.chance(0.3) ? streams : [streams[random.below(2)] as (typeof streams)[0]];
+    const { time, random, machines } = this.#world;
+    const streams = this.#streams();
+    const changing = random.chance(0.3)
+      ? streams
+      : [streams[random.below(streams.length)] as SimulatedStream];
     const share = 0.2 + random.next() * 0.7;
     this.#world.tell('a leader changes');
     for (const stream of changing) stream.fallBehind(share);
@@ -166,7 +176,7 @@ export class Disasters {
     });
   }
 
-  #slowDisk(process: NodeProcess): void {
+  #slowDisk(process: BaseProcess): void {
     const { time, random } = this.#world;
     process.setFaults(0, 10 + random.below(120));
     time.after(200 + random.below(1000), () => process.setFaults(0, 0));

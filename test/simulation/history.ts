@@ -40,7 +40,8 @@ export class History {
   readonly #atMost = new Map<string, number>();
   readonly #all: Bounds = { atLeast: 0, atMost: 0 };
   #moment = 0;
-  #newestEpoch = 0;
+  /** By partition. */
+  readonly #newestEpochs: number[] = [];
   confirmed = 0;
   delivered = 0;
   acknowledged = 0;
@@ -77,8 +78,8 @@ export class History {
   }
 
   /** A node hands messages out, as the owner of this epoch. */
-  handedOut(ids: readonly string[], epoch: number): void {
-    if (ids.length > 0) this.#answeredFromMemory(epoch, `hands out ${ids.join(', ')}`);
+  handedOut(ids: readonly string[], epoch: number, partition = 0): void {
+    if (ids.length > 0) this.#answeredFromMemory(epoch, `hands out ${ids.join(', ')}`, partition);
     ids.forEach((id, i) => {
       const life = this.#life(id);
       life.deliveries++;
@@ -146,11 +147,11 @@ export class History {
     return `${this.#moment} ${this.lives.size} ${this.confirmed} ${this.delivered} ${this.acknowledged} ${[...this.owners].join()}`;
   }
 
-  #answeredFromMemory(epoch: number, what: string): void {
+  #answeredFromMemory(epoch: number, what: string, partition = 0): void {
     this.owners.add(epoch);
-    if (epoch < this.#newestEpoch)
-      throw new Violation(`owner ${epoch} ${what} although owner ${this.#newestEpoch} serves`);
-    this.#newestEpoch = epoch;
+    const newest = this.#newestEpochs[partition] ?? 0;
+    if (epoch < newest) throw new Violation(`owner ${epoch} ${what} although owner ${newest} serves`);
+    this.#newestEpochs[partition] = epoch;
   }
 
   /** Nothing that was confirmed before this one was even sent may still wait in front of it. */

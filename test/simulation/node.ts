@@ -1,36 +1,21 @@
 import { SeededIds } from '../../src/base/ids.js';
-import { silentLog } from '../../src/base/log.js';
-import { ForwardedConnections } from '../../src/cluster/connections.js';
 import { LocalBus } from '../../src/cluster/local/bus.js';
-import { startCoordinator } from '../../src/cluster/nats/coordinator.js';
 import { openBroker, type OpenBroker } from '../../src/core/broker.js';
 import type { ChannelName } from '../../src/core/channel-name.js';
 import { BrokerError } from '../../src/core/errors.js';
 import { UNCONTESTED } from '../../src/core/ports/tenure.js';
 import type { Delivery, LeaseToken } from '../../src/core/queue/types.js';
-import type { Cluster } from '../../src/app/cluster.js';
-import { CLAIM } from '../../src/app/partition.js';
-import { Ownership, TakeOverFailed } from '../../src/app/ownership.js';
-import { SimulatedBucketClient } from '../support/simulated-bucket.js';
-import { openJetStreamJournal } from '../../src/journal/jetstream/index.js';
-import { ProcessClock, type ClockFaults } from '../support/simulated-time.js';
-import { SimulatedConnection } from '../support/simulated-stream.js';
+import type { Streams } from '../../src/app/cluster.js';
+import type { Ownership } from '../../src/app/ownership.js';
+import type { ClockFaults } from '../support/simulated-time.js';
+import { BaseProcess, LIMITS, START_AGAIN_MS } from './base-process.js';
 import { withBrokerBug, withJournalBug, withStreamBug } from './bugs.js';
 import { Violation } from './history.js';
 import { FIFO, PLAIN } from './queues.js';
 import type { World } from './world.js';
 
-const TIMES = { leaseMs: 500, beatMs: 100 };
-const EXTENT_BYTES = 8192;
-/** Small, so that large entries go in parts, and checkpoints too. */
-const PAYLOAD_BYTES_MAX = 4096;
-const CHECKPOINT_PART_BYTES = 2 * 1024;
-const GIVE_UP_MS = 400;
-const START_AGAIN_MS = 100;
 /** Longer than a world lives: what is tried again is the same message, whenever that is. */
 const DEDUP_MS = 60_000;
-/** Small, so that checkpoints, the cleaner and discards run all the time. */
-const LIMITS = { checkpointEveryBytes: 6000, cleanBelowShare: 0.6, cleanBytesPerRound: 8192 };
 const text = (bytes: Uint8Array): string => Buffer.from(bytes).toString();
 const bytes = (value: unknown): Uint8Array => Buffer.from(JSON.stringify(value));
 
@@ -77,59 +62,28 @@ export interface Serving {
 }
 
 /** One life of a node, from its start to its crash or stop: the product's own parts, on simulated NATS. */
-export class NodeProcess {
-  readonly clock: ProcessClock;
-  readonly name: string;
+export class NodeProcess extends BaseProcess {
   readonly stopped: Promise<void>;
   serving: Serving | undefined;
-  isPaused = false;
   readonly #world: World;
-  readonly #log: SimulatedConnection;
-  readonly #checkpoints: SimulatedConnection;
-  readonly #bucket: SimulatedBucketClient;
   #ownership: Ownership | undefined;
   #stop: () => void = () => undefined;
   #isStopping = false;
-  /** Called with the next append this node publishes. */
-  onAppend: (() => void) | undefined;
-  /** Likewise with the next part of a checkpoint. */
-  onCheckpoint: (() => void) | undefined;
 
   constructor(world: World, name: string, faults: ClockFaults) {
-    const { time, random, servers, network } = world;
+    super(world, name, faults);
     this.#world = world;
-    this.name = name;
-    this.clock = new ProcessClock(time, faults);
-    const parts = { clock: time, own: this.clock, random, payloadBytesMax: PAYLOAD_BYTES_MAX };
-    this.#log = new SimulatedConnection({ ...parts, stream: servers.log });
-    this.#checkpoints = new SimulatedConnection({
-      ...parts,
-      stream: servers.checkpoints,
-      payloadBytesMax: CHECKPOINT_PART_BYTES,
-    });
-    this.#bucket = new SimulatedBucketClient(servers.bucket, { time, own: this.clock, random });
-    const publish = this.#log.publish.bind(this.#log);
-    this.#log.publish = (subject, payload, expected) => {
-      const published = publish(subject, payload, expected);
-      this.onAppend?.();
-      return published;
-    };
-    const publishPart = this.#checkpoints.publish.bind(this.#checkpoints);
-    this.#checkpoints.publish = (subject, payload, expected) => {
-      const published = publishPart(subject, payload, expected);
-      this.onCheckpoint?.();
-      return published;
-    };
-    network.join(name, this.clock).serve('broker', { request: (_from, body) => this.#answer(body) });
+    world.network.join(name, this.clock).serve('broker', { request: (_from, body) => this.#answer(body) });
     this.stopped = this.#run();
     this.stopped.catch((error: unknown) => world.fail(error));
   }
 
-  /** The crash. */
-  kill(): void {
-    this.clock.end();
-    this.#log.cut();
-    this.#checkpoints.cut();
+  get isOwner(): boolean {
+    return this.serving !== undefined;
+  }
+
+  override kill(): void {
+    super.kill();
     this.serving = undefined;
   }
 
@@ -140,33 +94,16 @@ export class NodeProcess {
     return this.stopped;
   }
 
-  pause(): void {
-    this.isPaused = true;
-    this.clock.pause();
-  }
-
-  resume(asleep: boolean): void {
-    this.isPaused = false;
-    this.clock.resume(asleep);
-  }
-
-  /** Cuts it off from NATS, or lets it back. */
-  sever(isSevered: boolean): void {
-    for (const one of [this.#log, this.#checkpoints, this.#bucket]) one.isSevered = isSevered;
-  }
-
-  setFaults(share: number, slowMs: number): void {
-    const faults = { lost: share, ackLost: share, late: share, full: 0, readLost: share };
-    this.#log.faults = faults;
-    this.#checkpoints.faults = faults;
-    this.#bucket.lost = share;
-    this.#log.slowMs = slowMs;
+  protected override streamsOf(partition: number): Streams {
+    const streams = super.streamsOf(partition);
+    return { ...streams, stream: withStreamBug(streams.stream, this.#world.bug) };
   }
 
   async #run(): Promise<void> {
     const stopAsked = new Promise<string>((resolve) => (this.#stop = () => resolve('stopped')));
     while (!this.#stopping()) {
-      const ownership = this.#newOwnership(`${this.name}-${this.#world.nextMember()}`);
+      // Clients of the simulation ask node after node: no connection is carried.
+      const ownership = this.newOwnership({ openBus: () => Promise.resolve(new LocalBus()) });
       this.#ownership = ownership;
       let broker: OpenBroker | undefined;
       try {
@@ -175,10 +112,7 @@ export class NodeProcess {
         this.serving = { broker, ownership, epoch: ownership.claim?.epoch ?? 0 };
         await Promise.race([ownership.ended, stopAsked]);
       } catch (error) {
-        // Servers that do not answer are asked again, by a node that begins anew.
-        const isSilence = error instanceof TakeOverFailed;
-        if (!isSilence && (error instanceof Violation || BrokerError.from(error).kind === 'internal'))
-          this.#suspect(error);
+        this.suspect(error);
       }
       this.serving = undefined;
       await broker?.close().catch(() => undefined);
@@ -190,61 +124,6 @@ export class NodeProcess {
 
   #stopping(): boolean {
     return this.#isStopping;
-  }
-
-  /** An owner must be able to open what is there; servers that do not answer are another matter. */
-  #suspect(error: unknown): void {
-    const cause = error instanceof Error && error.cause instanceof Error ? error.cause : error;
-    if (String(cause).includes('no answer') || String(cause).includes('timeout')) return;
-    throw error;
-  }
-
-  #newOwnership(id: string): Ownership {
-    return new Ownership({
-      id,
-      join: () => this.#join(id),
-      standIn: () =>
-        Promise.resolve({
-          start: () => Promise.resolve([]),
-          drain: () => Promise.resolve(),
-          unbind: () => Promise.resolve(),
-          stop: () => Promise.resolve(),
-        }),
-      minFreeBytes: 0,
-      journal: { extentBytes: EXTENT_BYTES, giveUpMs: GIVE_UP_MS, freshBytesMax: 4096 },
-      isPatient: true,
-      clock: this.clock,
-      monotonicMs: this.clock.monotonicMs,
-      openJournal: openJetStreamJournal,
-      log: this.#world.logOf(this.name),
-    });
-  }
-
-  async #join(id: string): Promise<Cluster> {
-    const coordinator = await startCoordinator(this.#bucket, {
-      id,
-      times: TIMES,
-      clock: this.clock,
-      monotonicMs: this.clock.monotonicMs,
-      log: silentLog,
-    });
-    const { names } = this.#world.servers;
-    const streams = {
-      names,
-      stream: withStreamBug(this.#log, this.#world.bug),
-      checkpoints: this.#checkpoints,
-    };
-    const { clock } = this;
-    // Clients of the simulation ask node after node: no connection is carried.
-    const bus = new LocalBus();
-    return {
-      coordinator,
-      bus,
-      partitionCount: () => Promise.resolve(1),
-      connections: new ForwardedConnections({ coordinator, bus, claim: CLAIM, clock, log: silentLog }),
-      openStreams: () => Promise.resolve(streams),
-      close: () => coordinator.close(),
-    };
   }
 
   async #takeOver(ownership: Ownership): Promise<OpenBroker> {

@@ -1,0 +1,130 @@
+import { silentLog, type Log } from '../../src/base/log.js';
+import { journalNames, type JournalNames } from '../../src/journal/jetstream/names.js';
+import { randomFrom, type Random } from '../support/random.js';
+import { SimulatedBucket } from '../support/simulated-bucket.js';
+import { SimulatedStream } from '../support/simulated-stream.js';
+import { SimulatedTime, type ClockFaults } from '../support/simulated-time.js';
+import type { BaseProcess } from './base-process.js';
+import { Violation } from './history.js';
+
+const NODES = 3;
+const CALL_MS = 5_000;
+
+export interface BaseWorldOptions {
+  readonly seed: number;
+  /** Hears what happens, for somebody who looks into a seed. */
+  readonly tell?: ((line: string) => void) | undefined;
+}
+
+/** A machine: its clocks go their own way, and processes begin and end on it. */
+interface Machine<Process> {
+  readonly faults: ClockFaults;
+  process: Process | undefined;
+}
+
+/** What the servers hold of one partition. */
+interface StoredJournal {
+  readonly names: JournalNames;
+  readonly log: SimulatedStream;
+  readonly checkpoints: SimulatedStream;
+}
+
+/** What carries messages between processes, as disasters see it. */
+interface Network {
+  /** How often a message is lost, and how often it takes long. */
+  lost: number;
+  slow: number;
+  sever(one: string, other: string): void;
+  heal(): void;
+}
+
+/** Machines and NATS in one virtual time. The same seed gives the same history. */
+export abstract class BaseWorld<Process extends BaseProcess = BaseProcess> {
+  readonly seed: number;
+  readonly time = new SimulatedTime();
+  readonly random: Random;
+  readonly bucket = new SimulatedBucket();
+  /** By partition. */
+  readonly journals: readonly StoredJournal[];
+  readonly nodeNames = Array.from({ length: NODES }, (_, i) => `n${i}`);
+  readonly machines: Machine<Process>[];
+  abstract readonly network: Network;
+  /** Whom a node can be cut off from. */
+  abstract readonly peerNames: readonly string[];
+  isEnding = false;
+  readonly #tell: ((line: string) => void) | undefined;
+  #failure: Error | undefined;
+  #members = 0;
+
+  constructor(options: BaseWorldOptions, partitions: number) {
+    this.seed = options.seed;
+    this.#tell = options.tell;
+    this.random = randomFrom(options.seed);
+    this.journals = Array.from({ length: partitions }, (_, partition) => ({
+      names: journalNames('sim', partition),
+      log: new SimulatedStream(),
+      checkpoints: new SimulatedStream(),
+    }));
+    this.machines = this.nodeNames.map(() => ({
+      faults: { wallOffsetMs: this.random.below(2000) - 1000, rate: 0.98 + this.random.next() * 0.04 },
+      process: undefined,
+    }));
+  }
+
+  protected abstract newProcess(name: string, faults: ClockFaults): Process;
+
+  /** After every step. Throws what must not be. */
+  protected abstract check(): void;
+
+  start(index: number): void {
+    const machine = this.machines[index] as Machine<Process>;
+    machine.process = this.newProcess(this.nodeNames[index] as string, machine.faults);
+  }
+
+  /** Names of members are never used again, as in the product. */
+  nextMember(): number {
+    this.#members += 1;
+    return this.#members;
+  }
+
+  fail(error: unknown): void {
+    this.#failure ??= error instanceof Error ? error : new Error(String(error));
+  }
+
+  tell(line: string): void {
+    this.#tell?.(`${this.time.now} ${line}`);
+  }
+
+  logOf(name: string): Log {
+    if (this.#tell === undefined) return silentLog;
+    const say = (message: string, fields?: object): void =>
+      this.tell(`${name}: ${message} ${JSON.stringify(fields ?? {})}`);
+    const child = (fields: object): Log => this.logOf([name, ...Object.entries(fields).flat()].join(' '));
+    return { debug: say, info: say, warn: say, error: say, child };
+  }
+
+  /** Lets the world go on until `work` has its end. */
+  async finish<T>(work: Promise<T>): Promise<T> {
+    const state: { done: boolean } = { done: false };
+    const watched = work.finally(() => (state.done = true));
+    watched.catch(() => undefined);
+    const endsAt = this.time.now + CALL_MS;
+    await this.pass(() => state.done || this.time.now > endsAt);
+    if (!state.done) throw new Violation('an owner does not answer although all is well');
+    return watched;
+  }
+
+  passMs(ms: number): Promise<void> {
+    const endsAt = this.time.now + ms;
+    return this.pass(() => this.time.now >= endsAt);
+  }
+
+  async pass(isOver: () => boolean): Promise<void> {
+    while (!isOver()) {
+      this.time.step(this.time.now + 10);
+      await new Promise((resolve) => setImmediate(resolve));
+      if (this.#failure !== undefined) throw this.#failure;
+      this.check();
+    }
+  }
+}

@@ -1,0 +1,99 @@
+import type { Broker } from '../../../src/core/broker-api.js';
+import { BrokerError, type ErrorKind } from '../../../src/core/errors.js';
+import type { SendOutcome } from '../../../src/core/queue/types.js';
+import { Violation } from '../history.js';
+import type { Member } from './member.js';
+import type { PartitionedWorld } from './world.js';
+
+const LOOK_MS = 30;
+
+interface Open {
+  readonly what: string;
+  readonly member: Member;
+  readonly giveUp: () => void;
+}
+
+/** The calls of all clients. Each has to end, and to fail with nothing but "not now". */
+export class Calls {
+  readonly #world: PartitionedWorld;
+  readonly #open = new Set<Open>();
+  #running = 0;
+
+  constructor(world: PartitionedWorld) {
+    this.#world = world;
+  }
+
+  /** What still waits; undefined when no client does anything. */
+  get waiting(): string | undefined {
+    for (const open of this.#open) if (open.member.process.clock.ended) open.giveUp();
+    const [first] = this.#open;
+    if (first !== undefined) return `${first.what} at ${first.member.name} has no answer`;
+    return this.#running > 0 ? 'a client is not done' : undefined;
+  }
+
+  /** A client goes to work. */
+  supervise(work: Promise<unknown>): void {
+    this.#running++;
+    work.then(
+      () => this.#running--,
+      (error: unknown) => this.#world.fail(error),
+    );
+  }
+
+  /** Any node that answers, as soon as there is one. */
+  async anyMember(): Promise<Member> {
+    for (;;) {
+      const members = this.#world.members.filter(({ answers }) => answers);
+      if (members.length > 0) return members[this.#world.random.below(members.length)] as Member;
+      await this.pause(LOOK_MS);
+    }
+  }
+
+  /** Undefined: it is not known what became of it. Made in this turn. */
+  make<T>(member: Member, what: string, call: (broker: Broker) => Promise<T>): Promise<T | undefined> {
+    const world = this.#world;
+    if (!member.answers) return Promise.resolve(undefined);
+    world.tell(`${member.name} is asked: ${what}`);
+    return new Promise((resolve, reject) => {
+      const end = (answer: T | undefined, how: string): void => {
+        if (!this.#open.delete(open)) return;
+        world.tell(`${member.name} ${how}: ${what}`);
+        resolve(member.process.clock.ended ? undefined : answer);
+      };
+      const open = { what, member, giveUp: () => end(undefined, 'is gone') };
+      this.#open.add(open);
+      call(member.node.broker).then(
+        (answer) => end(answer, 'answers'),
+        (error: unknown) => (isNotNow(error) ? end(undefined, String(error)) : reject(wrong(what, error))),
+      );
+    });
+  }
+
+  pause(ms: number): Promise<void> {
+    return new Promise((resolve) => this.#world.time.after(ms, resolve));
+  }
+}
+
+/** For a call that may be refused so: the refusal is its answer. */
+export function orRefusal<T>(answer: Promise<T>, ...kinds: readonly ErrorKind[]): Promise<T | 'refused'> {
+  return answer.catch((error: unknown) => {
+    if (error instanceof BrokerError && kinds.includes(error.kind)) return 'refused' as const;
+    throw error;
+  });
+}
+
+/** Whether a message for a queue that exists is confirmed. */
+export function isStored(outcome: SendOutcome | undefined, what: string): boolean {
+  if (outcome?.ok === false && !isNotNow(outcome.error)) throw wrong(what, outcome.error);
+  return outcome?.ok === true;
+}
+
+function isNotNow(error: unknown): boolean {
+  return error instanceof BrokerError && (error.kind === 'unavailable' || error.kind === 'draining');
+}
+
+function wrong(what: string, error: unknown): Error {
+  const violation = new Violation(`${what} is answered with ${String(error)}`);
+  violation.cause = error;
+  return violation;
+}

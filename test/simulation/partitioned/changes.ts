@@ -1,0 +1,86 @@
+import type { ChannelName } from '../../../src/core/channel-name.js';
+import { Violation } from '../history.js';
+import { orRefusal, type Calls } from './calls.js';
+import type { Member } from './member.js';
+import type { Traffic } from './traffic.js';
+import type { PartitionedWorld } from './world.js';
+
+const COUNTER = { kind: 'counter', key: 'the one' };
+
+/** What clients do to the catalog, from several nodes at once. */
+export class Changes {
+  readonly #world: PartitionedWorld;
+  readonly #calls: Calls;
+  readonly #traffic: Traffic;
+  /** Versions of the counter that somebody was told he wrote. */
+  readonly #won = new Set<number>();
+  #newest = 0;
+  #names = 0;
+
+  constructor(world: PartitionedWorld, traffic: Traffic) {
+    this.#world = world;
+    this.#calls = world.calls;
+    this.#traffic = traffic;
+  }
+
+  /** After every step. */
+  check({ name, node: { access } }: Member): void {
+    const version = access.catalog.registry.get(COUNTER.kind, COUNTER.key)?.version ?? 0;
+    if (version < this.#newest && access.isCurrent)
+      throw new Violation(`${name} is current with version ${version}, and ${this.#newest} is confirmed`);
+  }
+
+  async count(): Promise<void> {
+    await Promise.all([this.#countOnce(), this.#countOnce()]);
+  }
+
+  /** Two make the same queue; whoever hears that it exists has it used at another node. */
+  async create(): Promise<void> {
+    const channel = this.#newName();
+    const one = async (): Promise<unknown> => {
+      const answer = await this.#calls.make(await this.#calls.anyMember(), `create ${channel}`, (broker) =>
+        orRefusal(broker.change([{ do: 'create-queue', channel }]), 'already-exists'),
+      );
+      if (answer === undefined) return undefined;
+      this.#traffic.newest = channel;
+      await this.#traffic.send(await this.#calls.anyMember(), [channel]);
+      return answer;
+    };
+    const answers = await Promise.all([one(), one()]);
+    if (answers.every((answer) => Array.isArray(answer))) throw new Violation(`${channel} was made twice`);
+    if (answers.every((answer) => answer === 'refused')) throw new Violation(`nobody made ${channel}`);
+  }
+
+  /** Two send to a queue that is not there yet. */
+  async createMissing(): Promise<void> {
+    const channel = this.#newName();
+    const send = (member: Member): Promise<void> =>
+      this.#traffic.send(member, [channel], {
+        createMissing: true,
+        together: this.#world.random.chance(0.3),
+      });
+    await Promise.all([this.#traffic.pipeline(send), this.#traffic.pipeline(send)]);
+  }
+
+  async #countOnce(): Promise<void> {
+    const member = await this.#calls.anyMember();
+    await this.#calls.make(member, 'count', async (broker) => {
+      await member.node.placement.current();
+      const expected = broker.registry.get(COUNTER.kind, COUNTER.key)?.version ?? 0;
+      const change = { do: 'put', ...COUNTER, value: member.name, expected } as const;
+      const answer = await orRefusal(broker.change([change]), 'precondition', 'already-exists');
+      if (answer === 'refused') return;
+      const [version = 0] = answer;
+      if (version !== expected + 1 || this.#won.has(version))
+        throw new Violation(`version ${version} is given to ${member.name}, who expected ${expected}`);
+      this.#won.add(version);
+      this.#newest = Math.max(this.#newest, version);
+    });
+  }
+
+  #newName(): ChannelName {
+    const channel = `made-${this.#names++}` as ChannelName;
+    this.#world.queues.push(channel);
+    return channel;
+  }
+}

@@ -1,0 +1,172 @@
+import type { ChannelName } from '../../../src/core/channel-name.js';
+import { HOME } from '../../../src/core/ports/neighbours.js';
+import { WALL_OFFSET_MS_MAX } from '../disasters.js';
+import { Violation } from '../history.js';
+import { TAP, TOPIC } from './channels.js';
+import { keyOf } from './ledger.js';
+import type { Member } from './member.js';
+import type { PartitionedWorld } from './world.js';
+
+/** How long everything may take to be well again, and how long it has to stay so: a stream that lost something may break late. */
+const CALM_MS = 30_000;
+const STEADY_MS = 200;
+const LOOK_MS = 50;
+/** Leases of clients that are gone are over by then. */
+const LEASES_OVER_MS = 2 * WALL_OFFSET_MS_MAX + 3_000;
+
+/** When the trouble is over: waits until all is well, and looks at everything. */
+export class Ending {
+  readonly #world: PartitionedWorld;
+  /** What came out of all channels. */
+  readonly #left = new Set<string>();
+
+  constructor(world: PartitionedWorld) {
+    this.#world = world;
+  }
+
+  async run(): Promise<void> {
+    await this.#steady();
+    await this.#tap();
+    await this.#until(LEASES_OVER_MS, () => this.#leased() ?? this.#unwell());
+    await this.#empty();
+    await this.#readLog();
+    this.#world.ledger.checkEnd(this.#left);
+  }
+
+  async #steady(): Promise<void> {
+    const { time } = this.#world;
+    let wellAt = Infinity;
+    await this.#until(CALM_MS, () => {
+      const unwell = this.#unwell();
+      wellAt = unwell === undefined ? Math.min(wellAt, time.now) : Infinity;
+      return time.now >= wellAt + STEADY_MS ? undefined : (unwell ?? 'nothing stays well');
+    });
+  }
+
+  /** `wrong` says what is not so yet. */
+  async #until(ms: number, wrong: () => string | undefined): Promise<void> {
+    const world = this.#world;
+    const endsAt = world.time.now + ms;
+    for (let what = wrong(); what !== undefined; what = wrong()) {
+      if (world.time.now > endsAt) throw new Violation(`${what} although all is well`);
+      await world.passMs(LOOK_MS);
+    }
+  }
+
+  #unwell(): string | undefined {
+    const { members, machines, journals, calls } = this.#world;
+    const ready = members.filter(
+      ({ answers, process, node }) => answers && !process.isStopping && node.access.isCurrent,
+    );
+    if (ready.length < machines.length) return 'a node does not serve';
+    const owned = members.flatMap(({ node }) => node.own.all()).filter(({ claim }) => claim.held);
+    if (owned.length < journals.length) return 'a partition has no owner';
+    const shares = members
+      .filter(({ process }) => !process.isGateway)
+      .map(({ node }) => node.own.all().filter(({ number }) => number !== HOME).length);
+    const isShared = shares.reduce((sum, share) => sum + share) === journals.length - 1;
+    if (!isShared || Math.max(...shares) - Math.min(...shares) > 1) return `the shares are ${shares.join()}`;
+    if (owned.some(({ broker }) => broker.letters > 0)) return 'letters wait';
+    return calls.waiting;
+  }
+
+  /** The consumers have followed their queue wherever it went, with the credit they had. */
+  async #tap(): Promise<void> {
+    const { members } = this.#world;
+    const consumers = (): number => this.#ownerOf(TAP)?.node.broker.queueStats(TAP)?.consumers ?? 0;
+    await this.#until(CALM_MS, () =>
+      consumers() === members.length ? undefined : `${TAP} has ${consumers()} consumers`,
+    );
+    const messages = [...members, 'one more'].map(() => ({ channel: TAP, body: Buffer.from(TAP) }));
+    await this.#world.finish(this.#owning(TAP).node.broker.send(messages));
+    await this.#world.passMs(LOOK_MS);
+    const over = members.find(({ tapped }) => tapped > 1);
+    if (over !== undefined)
+      throw new Violation(`${over.name} got ${over.tapped} messages on a credit of one`);
+    await this.#until(CALM_MS, () =>
+      members.every(({ tapped }) => tapped > 0) ? undefined : 'a consumer gets nothing',
+    );
+  }
+
+  #leased(): string | undefined {
+    const isLeased = (queue: ChannelName): boolean =>
+      (this.#ownerOf(queue)?.node.broker.queueStats(queue)?.inFlight ?? 0) > 0;
+    return this.#world.queues.some(isLeased) ? 'a lease does not end' : undefined;
+  }
+
+  /** Every node counts what then comes out. */
+  async #empty(): Promise<void> {
+    const world = this.#world;
+    const queues = world.queues.filter(
+      (queue) => world.members[0]?.node.broker.queueStats(queue) !== undefined,
+    );
+    for (const member of world.members) await this.#refresh(member, queues);
+    const counts = queues.map((queue) =>
+      world.members.map(({ node }) => node.broker.queueStats(queue)?.ready),
+    );
+    const taken = await world.finish(Promise.all(queues.map((queue) => this.#take(queue))));
+    queues.forEach((queue, i) => {
+      if (counts[i]?.some((count) => count !== taken[i]) === true)
+        throw new Violation(`the nodes count ${counts[i].join()} in ${queue}, which had ${taken[i]}`);
+      const stats = this.#owning(queue).node.broker.queueStats(queue);
+      if (stats === undefined || stats.ready + stats.delayed + stats.inFlight + stats.bytes > 0)
+        throw new Violation(`${queue} is empty and counts something`);
+    });
+  }
+
+  /** A link that lost its last words in the trouble breaks with the next. */
+  async #refresh(member: Member, queues: readonly ChannelName[]): Promise<void> {
+    const world = this.#world;
+    const state = { isDone: false };
+    const ask = async (): Promise<void> => {
+      while (!state.isDone) {
+        await world.calls.make(member, 'refresh', async (broker) => {
+          await broker.refresh(queues);
+          state.isDone = true;
+        });
+        await world.calls.pause(1);
+      }
+    };
+    world.calls.supervise(ask());
+    await this.#until(CALM_MS, () => (state.isDone ? undefined : `${member.name} cannot count`));
+  }
+
+  async #take(channel: ChannelName): Promise<number> {
+    const { ledger } = this.#world;
+    const { broker } = this.#owning(channel).node;
+    for (let count = 0; ;) {
+      const handOut = { kind: 'lease', leaseMs: 60_000 } as const;
+      const tokens = await broker.receive({ channel, max: 1000, waitMs: 0, handOut });
+      if (tokens.length === 0) return count;
+      const keys = tokens.map(keyOf);
+      for (const key of keys) this.#left.add(key);
+      count += keys.length;
+      ledger.ackAsked(keys);
+      await broker.settle({ tokens, settlement: { kind: 'ack' }, durable: true });
+      ledger.acked(keys);
+    }
+  }
+
+  async #readLog(): Promise<void> {
+    const world = this.#world;
+    const own = world.members.map(({ node }) => node.broker.ownerOf('log', TOPIC)).find(Boolean);
+    if (own === undefined) throw new Violation(`nobody has ${TOPIC}`);
+    for (let fromSequence = 1; ;) {
+      const events = await world.finish(own.readLog({ channel: TOPIC, fromSequence, max: 1000 }));
+      if (events.length === 0) return;
+      world.ledger.handedOut(events, own.claim.epoch, own.number);
+      for (const event of events) this.#left.add(keyOf(event));
+      fromSequence += events.length;
+    }
+  }
+
+  #ownerOf(queue: ChannelName): Member | undefined {
+    return this.#world.members.find(({ node }) => node.broker.ownerOf('queue', queue) !== undefined);
+  }
+
+  #owning(queue: ChannelName): Member {
+    const owner = this.#ownerOf(queue);
+    if (owner === undefined) throw new Violation(`nobody has ${queue} although all is well`);
+    return owner;
+  }
+}

@@ -1,0 +1,133 @@
+import type { ChannelName } from '../../../src/core/channel-name.js';
+import type { StoredMessage } from '../../../src/core/message.js';
+import { History, Violation } from '../history.js';
+import { idOf } from '../node.js';
+import { baseOf, DEAD, WORK } from './channels.js';
+
+/** A message in one channel: a fan-out makes several of one. */
+export interface Copy {
+  readonly id: string;
+  readonly channel: ChannelName;
+}
+
+/** A delivery, or an event. */
+export interface Seen {
+  readonly channel: ChannelName;
+  readonly sequence: number;
+  readonly message: StoredMessage;
+  readonly reRoutedFrom?: string;
+}
+
+export function keyOf({ message, channel, reRoutedFrom = '' }: Seen): string {
+  return reRoutedFrom === ''
+    ? `${idOf(message)}@${baseOf(channel)}`
+    : movedKeyOf(`${idOf(message)}@${baseOf(reRoutedFrom as ChannelName)}`);
+}
+
+const MOVED = ' moved';
+const movedKeyOf = (key: string): string => key + MOVED;
+const keyOfCopy = ({ id, channel }: Copy): string => `${id}@${baseOf(channel)}`;
+
+/** The history of all copies, and what is promised beyond one partition: each once, in its sender's order, and never in two queues. */
+export class Ledger {
+  readonly history = new History();
+  readonly #sequences = new Map<string, number>();
+  /** Copies that went one way to one channel, in the order of the calls. */
+  readonly #lines = new Map<string, { readonly key: string; readonly call: { isConfirmed: boolean } }[]>();
+  /** Those that may have gone on to another queue, and those that a client may have acknowledged. */
+  readonly #leaving = new Set<string>();
+  readonly #acknowledged = new Set<string>();
+  /** Copies that came to another queue. */
+  moved = 0;
+
+  /**
+   * A batch is asked for: all of it is stored, or nothing. `way`: calls that say the same keep their order. `isDirect`: no outbox is in
+   * between. Returns what to call when this very call is confirmed.
+   */
+  asked(batch: string, copies: readonly Copy[], way: string, isDirect: boolean): () => void {
+    const call = { isConfirmed: false };
+    const lives = copies.map((copy) => {
+      const [key, queue] = [keyOfCopy(copy), baseOf(copy.channel)];
+      const line = this.#lines.get(`${way} ${queue}`) ?? [];
+      this.#lines.set(`${way} ${queue}`, line);
+      line.push({ key, call });
+      return { id: key, queue, group: isDirect && queue !== copy.channel ? copy.channel : '' };
+    });
+    this.history.asked(batch, lives);
+    return () => {
+      call.isConfirmed = true;
+      this.history.stored(batch);
+    };
+  }
+
+  /** The owner of a partition hands them out. */
+  handedOut(deliveries: readonly Seen[], epoch: number, partition: number): void {
+    const keys = deliveries.map(keyOf);
+    this.history.handedOut(keys, epoch, partition);
+    deliveries.forEach(({ channel, sequence }, i) => {
+      const key = keys[i] as string;
+      this.#place(key, sequence);
+      if (channel === WORK) this.mayLeave([key]);
+    });
+  }
+
+  /** The owner has said, or shown, where a copy stands. */
+  placed(copy: Copy, sequence: number): void {
+    this.#place(keyOfCopy(copy), sequence);
+  }
+
+  mayLeave(keys: readonly string[]): void {
+    for (const key of keys) {
+      if (this.#leaving.has(key)) continue;
+      this.#leaving.add(key);
+      const id = movedKeyOf(key);
+      this.history.asked(id, [{ id, queue: DEAD, group: '' }]);
+    }
+    this.history.ackAsked(keys);
+  }
+
+  /** A node says that their move is stored. */
+  left(keys: readonly string[]): void {
+    this.history.acked(keys, true, 0);
+    for (const key of keys) this.history.stored(movedKeyOf(key));
+  }
+
+  ackAsked(keys: readonly string[]): void {
+    for (const key of keys) this.#acknowledged.add(key);
+    this.history.ackAsked(keys);
+  }
+
+  /** A node says that their removal is stored. */
+  acked(keys: readonly string[]): void {
+    this.history.acked(keys, true, 0);
+  }
+
+  /** `left`: what came out of all channels in the end. */
+  checkEnd(left: ReadonlySet<string>): void {
+    this.history.checkEnd(left);
+    for (const key of this.#leaving) {
+      if (!this.#acknowledged.has(key) && !this.#sequences.has(movedKeyOf(key)))
+        throw new Violation(`${key} has left its queue, and never came to the next`);
+    }
+    for (const line of this.#lines.values()) {
+      const keys = line.filter(({ call }) => call.isConfirmed).map(({ key }) => key);
+      keys.forEach((key, i) => {
+        const before = keys[i - 1] ?? '';
+        if ((this.#sequences.get(key) ?? Infinity) < (this.#sequences.get(before) ?? 0))
+          throw new Violation(`${key} overtakes ${before}, which the same node sent before`);
+      });
+    }
+  }
+
+  #place(key: string, sequence: number): void {
+    const known = this.#sequences.get(key);
+    if (known === sequence) return;
+    if (known !== undefined) throw new Violation(`${key} is there twice: as ${known} and as ${sequence}`);
+    this.#sequences.set(key, sequence);
+    // Nothing is shown before it is durable.
+    this.history.stored(this.history.lives.get(key)?.batch ?? '');
+    if (!key.includes(MOVED)) return;
+    this.moved++;
+    this.history.acked([key.slice(0, key.indexOf(MOVED))], true, 0);
+  }
+}

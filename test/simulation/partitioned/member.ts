@@ -1,0 +1,66 @@
+import type { ClusterNode } from '../../../src/cluster/node.js';
+import type { BrokerError } from '../../../src/core/errors.js';
+import type { Consumer } from '../../../src/core/queue/types.js';
+import { Violation } from '../history.js';
+import { FAN_OUT_KIND, SUBSCRIBED, TAP, TOPIC } from './channels.js';
+import type { PartitionedProcess } from './node.js';
+import type { PartitionedWorld } from './world.js';
+
+/** A node with what connectors keep on it for as long as it lives: a log's fan-out, and a consumer that waits. */
+export class Member {
+  readonly name: string;
+  readonly node: ClusterNode;
+  readonly process: PartitionedProcess;
+  /** Clients may call. */
+  isServing = false;
+  /** What its consumer of `TAP` got, on a credit of one. */
+  tapped = 0;
+  readonly #world: PartitionedWorld;
+  #consumer: Consumer | undefined;
+
+  constructor(world: PartitionedWorld, process: PartitionedProcess, node: ClusterNode) {
+    this.#world = world;
+    this.process = process;
+    this.node = node;
+    this.name = `${process.name}.${world.time.now.toFixed()}`;
+  }
+
+  /** A client's call would be made now. */
+  get answers(): boolean {
+    return this.isServing && !this.process.isPaused && !this.process.clock.ended;
+  }
+
+  /** The catalog is current. */
+  begin(): void {
+    const { registry } = this.node.broker;
+    registry.watch(FAN_OUT_KIND, () => this.#setUp());
+    if (this.node.access.catalog.registry.get(FAN_OUT_KIND, TOPIC) !== undefined) this.#setUp();
+    this.isServing = true;
+  }
+
+  end(): void {
+    this.isServing = false;
+    this.#consumer?.cancel();
+  }
+
+  #setUp(): void {
+    const { broker } = this.node;
+    broker.setFanOut(
+      TOPIC,
+      SUBSCRIBED.map((queue) => ({ queue })),
+    );
+    this.#consumer ??= broker.consume({
+      channel: TAP,
+      credit: 1,
+      handOut: { kind: 'auto' },
+      onDeliveries: (deliveries) => (this.tapped += deliveries.length),
+      onCancel: (reason) => this.cancelled(reason),
+    });
+  }
+
+  /** A consumer of a queue that is never deleted ends with its node only. */
+  cancelled(reason: BrokerError): void {
+    if (this.isServing && !this.process.isStopping && !this.node.access.isHome)
+      this.#world.fail(new Violation(`a consumer at ${this.name} is cancelled: ${String(reason)}`));
+  }
+}

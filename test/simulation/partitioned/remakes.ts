@@ -1,0 +1,92 @@
+import type { ChannelName } from '../../../src/core/channel-name.js';
+import type { Change } from '../../../src/core/registry/types.js';
+import { Violation } from '../history.js';
+import { idOf } from '../node.js';
+import { isStored, orRefusal, type Calls } from './calls.js';
+import { SPARE } from './channels.js';
+import type { PartitionedWorld } from './world.js';
+
+const AGAIN = 'again' as ChannelName;
+const PAUSE_MS_MAX = 150;
+
+/** A client who makes a queue, fills it, looks into it, deletes it and makes it again: each call at any node, as soon as the last is over. */
+export class Remakes {
+  readonly #world: PartitionedWorld;
+  readonly #calls: Calls;
+  /** Of the record that goes with each change, so that one which comes late is refused. */
+  #version = 0;
+  #sent = 0;
+  /** What was confirmed for the queues that were deleted. */
+  readonly #old = new Set<string>();
+  /** Queues that were made and deleted. */
+  rounds = 0;
+
+  constructor(world: PartitionedWorld) {
+    this.#world = world;
+    this.#calls = world.calls;
+  }
+
+  async run(): Promise<void> {
+    const { random } = this.#world;
+    while (!this.#world.isEnding) {
+      const at = random.chance(0.2) ? ({ at: 'home' } as const) : {};
+      await this.#change({ do: 'create-queue', channel: AGAIN, ...at });
+      const direct = await this.#send(false);
+      await this.#calls.pause(random.below(PAUSE_MS_MAX));
+      await this.#look(direct);
+      const posted = await this.#send(true);
+      await this.#change({ do: 'delete-queue', channel: AGAIN });
+      for (const id of [direct, posted]) if (id !== undefined) this.#old.add(id);
+      this.rounds++;
+    }
+  }
+
+  async #change(change: Change): Promise<void> {
+    const changes = [
+      { do: 'put', kind: 'round', key: AGAIN, value: 0, expected: this.#version++ } as const,
+      change,
+    ];
+    for (let tries = 0; ; tries++) {
+      const answer = await this.#calls.make(
+        await this.#calls.anyMember(),
+        `${change.do} ${AGAIN}`,
+        (broker) => orRefusal(broker.change(changes), 'precondition', 'already-exists'),
+      );
+      if (answer === 'refused' && tries === 0) throw new Violation(`${change.do} of ${AGAIN} is refused`);
+      if (answer !== undefined) return;
+      await this.#calls.pause(PAUSE_MS_MAX);
+    }
+  }
+
+  /** Its id, when it is confirmed. */
+  async #send(isPosted: boolean): Promise<string | undefined> {
+    const id = `r${this.#sent++}`;
+    const messages = (isPosted ? [SPARE, AGAIN] : [AGAIN]).map((channel) => ({
+      channel,
+      body: Buffer.from(id),
+    }));
+    const what = `send ${id} to ${AGAIN}`;
+    const outcomes = await this.#calls.make(await this.#calls.anyMember(), what, (broker) =>
+      broker.send(messages, { together: isPosted }),
+    );
+    return isStored(outcomes?.at(-1), what) ? id : undefined;
+  }
+
+  async #look(sent: string | undefined): Promise<void> {
+    const found = await this.#calls.make(
+      await this.#calls.anyMember(),
+      `peek into ${AGAIN}`,
+      async (broker) => {
+        const ids = (await broker.peek(AGAIN, 100)).map(({ message }) => idOf(message));
+        await broker.refresh([AGAIN]);
+        return { ids, ready: broker.queueStats(AGAIN)?.ready };
+      },
+    );
+    if (found === undefined) return;
+    const { ids, ready = -1 } = found;
+    const old = ids.find((id) => this.#old.has(id));
+    if (old !== undefined) throw new Violation(`${AGAIN} has ${old} of the queue that was deleted`);
+    if (sent !== undefined && !ids.includes(sent)) throw new Violation(`${sent} was confirmed and is gone`);
+    if (ready < ids.length) throw new Violation(`${AGAIN} counts ${ready} messages and has ${ids.length}`);
+  }
+}

@@ -1,0 +1,140 @@
+import { silentLog } from '../../../src/base/log.js';
+import { openBroker } from '../../../src/core/broker.js';
+import type { ChannelName } from '../../../src/core/channel-name.js';
+import type { Neighbours } from '../../../src/core/ports/neighbours.js';
+import type { Delivery } from '../../../src/core/queue/types.js';
+import { MemoryJournal } from '../../../src/journal/memory/memory-journal.js';
+import { SimulatedSubjects } from '../../support/simulated-subjects.js';
+import { ProcessClock, SimulatedTime, type ClockFaults } from '../../support/simulated-time.js';
+import { BaseWorld, type BaseWorldOptions } from '../base-world.js';
+import { Disasters } from '../disasters.js';
+import { Violation } from '../history.js';
+import { FIFO, PLAIN } from '../queues.js';
+import { Calls } from './calls.js';
+import { Changes } from './changes.js';
+import { AT_HOME, DEAD, SET_UP, TAP, WORK } from './channels.js';
+import { Ending } from './ending.js';
+import { Ledger } from './ledger.js';
+import type { Member } from './member.js';
+import { PartitionedProcess } from './node.js';
+import { Remakes } from './remakes.js';
+import { Traffic } from './traffic.js';
+
+/** How long things go wrong; and the longest time between two clients that begin something. */
+const TROUBLE_MS = 3_000;
+const PAUSE_MS_MAX = 70;
+const SET_UP_MS = 5_000;
+const TRIP_MS_MAX = 4;
+
+/** Three nodes with three or four partitions, and clients at all of them. */
+export class PartitionedWorld extends BaseWorld<PartitionedProcess> {
+  readonly network = new SimulatedSubjects(this.time, this.random, TRIP_MS_MAX);
+  readonly peerNames = this.nodeNames;
+  readonly gateway = this.random.chance(0.25) ? this.nodeNames[0] : undefined;
+  /** In some worlds every partition is large, and followed by its next owner. */
+  readonly largeBytes = this.random.chance(0.3) ? 0 : Infinity;
+  readonly ledger = new Ledger();
+  readonly calls = new Calls(this);
+  /** Those whose messages the ledger knows. */
+  readonly queues: ChannelName[] = [WORK, DEAD, PLAIN, FIFO, AT_HOME];
+  readonly remakes = new Remakes(this);
+  readonly #traffic = new Traffic(this);
+  readonly #changes = new Changes(this, this.#traffic);
+
+  constructor(options: BaseWorldOptions) {
+    super(options, 3 + (options.seed % 2));
+  }
+
+  get members(): readonly Member[] {
+    return this.machines.flatMap(({ process }) => process?.member ?? []);
+  }
+
+  /** Everything at once: trouble, calm, and the end in which everything is looked at. Rejects with what must not be. */
+  async run(): Promise<this> {
+    await loadOutbox();
+    const unhandled = (error: unknown): void => this.fail(new Error('unhandled rejection', { cause: error }));
+    process.on('unhandledRejection', unhandled);
+    try {
+      this.machines.forEach((_, i) => this.start(i));
+      await this.#setUp();
+      const disasters = new Disasters(this);
+      disasters.begin();
+      this.calls.supervise(this.#clients());
+      this.calls.supervise(this.remakes.run());
+      await this.passMs(TROUBLE_MS);
+      this.isEnding = true;
+      this.tell('all is well');
+      disasters.end();
+      await new Ending(this).run();
+      return this;
+    } finally {
+      for (const machine of this.machines) machine.process?.kill();
+      process.off('unhandledRejection', unhandled);
+    }
+  }
+
+  /** Called in a broker's turn, which must not be thrown out of. */
+  handedOut(deliveries: readonly Delivery[], epoch: number, partition: number): void {
+    try {
+      if (deliveries[0]?.channel !== TAP) this.ledger.handedOut(deliveries, epoch, partition);
+    } catch (error) {
+      this.fail(error);
+    }
+  }
+
+  protected newProcess(name: string, faults: ClockFaults): PartitionedProcess {
+    return new PartitionedProcess(this, name, faults);
+  }
+
+  protected check(): void {
+    let held = 0;
+    for (const { process } of this.machines) {
+      const member = process?.isPaused === false ? process.member : undefined;
+      if (member === undefined) continue;
+      this.#changes.check(member);
+      for (let partition = 0; partition < this.journals.length; partition++) {
+        if (member.node.own.get(partition)?.claim.held !== true) continue;
+        if ((held & (1 << partition)) !== 0) throw new Violation(`partition ${partition} has two owners`);
+        held |= 1 << partition;
+      }
+    }
+  }
+
+  /** As soon as one node answers: the others are still joining, and the partitions looking for their owners. */
+  async #setUp(): Promise<void> {
+    await this.pass(() => this.members.some(({ answers }) => answers) || this.time.now > SET_UP_MS);
+    await this.finish(this.calls.anyMember().then(({ node }) => node.broker.change(SET_UP)));
+  }
+
+  /** Nobody waits for another: a node that hangs holds up its own calls only. */
+  async #clients(): Promise<void> {
+    const [traffic, changes] = [this.#traffic, this.#changes];
+    const jobs = [
+      [5, () => traffic.sends()],
+      [2, () => traffic.spreadSends(true)],
+      [1, () => traffic.spreadSends(false)],
+      [2, () => traffic.appends()],
+      [6, () => traffic.receive()],
+      [2, () => traffic.consume()],
+      [2, () => changes.count()],
+      [1, () => (this.random.chance(0.5) ? changes.create() : changes.createMissing())],
+    ] as const;
+    const weighted = jobs.flatMap(([weight, job]) => new Array<typeof job>(weight).fill(job));
+    while (!this.isEnding) {
+      await this.calls.anyMember();
+      this.calls.supervise(weighted[this.random.below(weighted.length)]?.() ?? Promise.resolve());
+      await this.calls.pause(this.random.below(PAUSE_MS_MAX));
+    }
+  }
+}
+
+let loading: Promise<void> | undefined;
+
+/** The first broker with neighbours loads code, in a time that no virtual clock knows of. */
+function loadOutbox(): Promise<void> {
+  return (loading ??= (async () => {
+    const neighbours = { partition: 1, memoryBytes: () => 0 } as Neighbours;
+    const clock = new ProcessClock(new SimulatedTime());
+    await (await openBroker({ journal: new MemoryJournal(), clock, log: silentLog, neighbours })).close();
+  })());
+}
