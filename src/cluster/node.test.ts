@@ -264,6 +264,20 @@ describe('when partitions move', () => {
     for (const channel of ALL) expect(await texts(broker, channel)).toEqual([channel]);
   });
 
+  it('a node that has its claims and does not reach home gives its partitions up, and gets them back', async () => {
+    const [home, other, { broker }] = await threeNodes({ grantMs: 50 });
+    await broker.send(
+      ALL.map((channel) => to(channel, channel)),
+      { createMissing: true },
+    );
+    other.bus.isApart = true;
+    other.bus.cut();
+    await expect.poll(() => home.node.own.all().length, { timeout: 10_000 }).toBe(5);
+    for (const channel of ALL) expect(await texts(broker, channel)).toEqual([channel]);
+    other.bus.isApart = false;
+    await expect.poll(() => other.node.own.all().length, { timeout: 10_000 }).toBe(2);
+  });
+
   it('a large one is followed beforehand by the node that would get it, and no other is', async () => {
     const [home, other, gateway] = await threeNodes({ largeBytes: 200_000 });
     await gateway.broker.change(make(...ALL));

@@ -100,6 +100,7 @@ export class ClusterNode {
       ...shared,
       lookMs: leaseMs / LOOKS_PER_LEASE,
       openBroker: (request) => this.open(request),
+      hasCatalog: () => access.isCurrent,
       caughtUp: () => access.caughtUp(),
       serve: (opened) => this.#serve(opened),
       changed: () => this.#changed(),

@@ -90,6 +90,8 @@ export class MemoryStream implements BusStream {
 /** Members of one process that call each other. */
 export class MemoryBus implements Bus {
   readonly #services = new Map<string, BusHandlers>();
+  /** It can open no stream. */
+  isApart = false;
   readonly #streams = new Set<MemoryStream>();
   readonly #self: Member;
   readonly #net: Map<string, MemoryBus>;
@@ -108,7 +110,7 @@ export class MemoryBus implements Bus {
   }
 
   async open(member: Member, service: string): Promise<BusStream> {
-    const handlers = this.#net.get(member.id)?.handlersOf(service);
+    const handlers = this.isApart ? undefined : this.#net.get(member.id)?.handlersOf(service);
     if (handlers?.stream === undefined) throw new BrokerError('unavailable', `nobody serves ${service}`);
     const [near, far] = memoryStreams();
     this.#streams.add(near);

@@ -11,11 +11,16 @@ import { reportOf, type Report } from './reports.js';
 /** Pause before a partition is tried again that could not be opened. */
 const AGAIN_MS = 500;
 
+/** Looks in a row at which another is home and this node has no catalog, until it counts as cut off: about a lease. */
+const CUT_OFF_LOOKS = 20;
+
 export interface BalancerParts extends CandidacyParts {
   readonly coordinator: Coordinator;
   readonly partitions: number;
   /** Time between two looks at who should own what. */
   readonly lookMs: number;
+  /** Whether this node's catalog is current: without that its partitions serve nobody. */
+  readonly hasCatalog: () => boolean;
   readonly clock: Clock;
 }
 
@@ -41,6 +46,7 @@ export class Balancer {
   readonly #unwatch: (() => void)[] = [];
   #plan: Plan | undefined;
   #takes = false;
+  #looksWithoutCatalog = 0;
   #isClosed = false;
   #timer: Timer | undefined;
 
@@ -68,7 +74,7 @@ export class Balancer {
 
   /** See `Report.takes`. */
   get takes(): number {
-    return this.#takes ? this.#p.partitions : 0;
+    return this.#takes && this.#looksWithoutCatalog < CUT_OFF_LOOKS ? this.#p.partitions : 0;
   }
 
   /** Hands all partitions over while they are served. Resolves when that is done, nobody else takes any, or `graceMs` are over. */
@@ -95,6 +101,17 @@ export class Balancer {
   }
 
   #lookAgainAndAgain(): void {
+    const { coordinator, hasCatalog } = this.#p;
+    // Two servers of NATS may not reach each other while both reach the one that keeps the claims.
+    const isCutOff =
+      !hasCatalog() &&
+      coordinator
+        .members()
+        .some(
+          (one) =>
+            one.id !== coordinator.self.id && reportOf(one).owns.some((owned) => owned.partition === HOME),
+        );
+    this.#looksWithoutCatalog = isCutOff ? this.#looksWithoutCatalog + 1 : 0;
     this.#look();
     this.#timer = this.#p.clock.after(this.#p.lookMs, () => this.#lookAgainAndAgain());
   }
