@@ -1,6 +1,7 @@
 // `npm run test:cluster`: the suites with clients against a cluster on three NATS servers. Every connection comes to the node that
 // owns nothing (`test/support/cluster.ts`). Arguments go to vitest; without any: what runs unchanged there.
-import { spawnSync } from 'node:child_process';
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
 import { join } from 'node:path';
 import { natsMissing, startNats } from '../test/support/nats-server.js';
 
@@ -13,7 +14,8 @@ if (natsMissing !== undefined) {
 }
 const nats = await startNats({ servers: 3 });
 const given = process.argv.slice(2);
-const run = spawnSync(
+// Not synchronously: NATS stands still when nobody reads its log.
+const run = spawn(
   process.execPath,
   [join(root, 'node_modules/vitest/vitest.mjs'), 'run', ...(given.length > 0 ? given : DEFAULT_PATHS)],
   {
@@ -23,5 +25,6 @@ const run = spawnSync(
     env: { ...process.env, POLYMQ_TEST_CLUSTER: nats.url },
   },
 );
+const [code] = (await once(run, 'exit')) as [number | null];
 await nats.stop();
-process.exit(run.status ?? 1);
+process.exit(code ?? 1);
