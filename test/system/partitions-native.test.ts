@@ -1,6 +1,7 @@
 import { once } from 'node:events';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { WebSocket } from 'ws';
+import type { ChannelName } from '../../src/core/channel-name.js';
 import { startForwarded, type ForwardedBroker } from '../support/cluster.js';
 import { temporaryFolder } from '../support/folder.js';
 import { NativeClient } from '../support/native-client.js';
@@ -57,8 +58,14 @@ describe.skipIf(natsMissing !== undefined)('native clients at different nodes of
     folder.remove();
   });
 
-  async function admin<T>(node: Pick<ForwardedBroker, 'address'>, path: string): Promise<T> {
-    return (await (await fetch(`http://${at(node, 'api')}/api/v1/${path}`)).json()) as T;
+  /** With a body: a POST. */
+  async function admin<T>(node: Pick<ForwardedBroker, 'address'>, path: string, body?: object): Promise<T> {
+    const post = {
+      method: 'POST',
+      headers: { 'content-type': 'application/json' },
+      body: JSON.stringify(body),
+    };
+    return (await (await fetch(`http://${at(node, 'api')}/api/v1/${path}`, body && post)).json()) as T;
   }
 
   /** A stream of gRPC says nothing before its first message: so it is asked who listens. */
@@ -147,6 +154,17 @@ describe.skipIf(natsMissing !== undefined)('native clients at different nodes of
     expect(Messages.map(({ Attributes }) => Attributes.ReRoutedFromQueue).sort()).toEqual(queues.sort());
   });
 
+  it('the admin API moves, takes and purges messages of other nodes, by a name that another node gave', async () => {
+    const queues = names('admin').slice(0, 5);
+    await one.sendBatch(queues.map((Channel) => ({ Channel, Body })));
+    await admin(nodes.third, 'aliases', { alias: 'all', channel: 'admin.1' });
+    for (const queue of queues.slice(1))
+      expect(await admin(nodes, `queues/${queue}/move`, { to: 'all' })).toEqual({ moved: 1 });
+    await expect.poll(() => admin(nodes.third, 'queues/all'), SOON).toMatchObject({ ready: 5 });
+    expect(await admin(nodes, 'queues/all/receive', { max: 2 })).toMatchObject({ messages: [{}, {}] });
+    expect(await admin(nodes, 'queues/all/purge', {})).toMatchObject({ ready: 3 });
+  });
+
   it('a stream of events over many stores keeps the order of each', async () => {
     const stream = one.eventsStream();
     const events = upTo(5).flatMap((round) =>
@@ -228,19 +246,13 @@ describe.skipIf(natsMissing !== undefined)('native clients at different nodes of
     const query = 'client_id=c&channel=told&subscribe_type=events';
     const socket = new WebSocket(`ws://${at(nodes, 'native-rest')}/subscribe/events?${query}`);
     await once(socket, 'open');
-    const published = async (channel: string): Promise<unknown> => {
-      const answer = await fetch(`http://${at(nodes.third, 'api')}/api/v1/events/${channel}`, {
-        method: 'POST',
-        headers: { 'content-type': 'application/json' },
-        body: JSON.stringify({ messages: [{ body: 'x' }] }),
-      });
-      return answer.json();
-    };
+    const published = (): Promise<unknown> =>
+      admin(nodes.third, 'events/told', { messages: [{ body: 'x' }] });
     const heard = once(socket, 'message');
-    expect(await published('told')).toEqual({ subscribers: 1 });
+    expect(await published()).toEqual({ subscribers: 1 });
     await heard;
     const stream = await fetch(`http://${at(nodes, 'api')}/api/v1/events/told`);
-    expect(await published('told')).toEqual({ subscribers: 2 });
+    expect(await published()).toEqual({ subscribers: 2 });
     await stream.body?.cancel();
     socket.terminate();
   });
@@ -276,7 +288,14 @@ describe.skipIf(natsMissing !== undefined)('native clients at different nodes of
     const storeAll = () => Promise.all(channels.map((channel) => store(two, `${channel}.log`, 1)));
     await storeAll();
     await Promise.all(subscriptions.map((subscription) => subscription.has(1)));
+    const { placement } = nodes.owner;
+    expect(channels.some((queue) => placement?.owns({ queue: queue as ChannelName }))).toBe(true);
+    const tailed =
+      channels.map((name) => `${name}.log` as ChannelName).findLast((log) => placement?.owns({ log })) ?? '';
+    const tail = admin(nodes, `logs/${tailed}/events?from=2&waitMs=20000`);
+    await listening(tailed, 2);
     await nodes.owner.stop(0);
+    expect(await tail).toEqual({ events: [], next: 2 });
     await expect
       .poll(
         () =>
@@ -296,6 +315,7 @@ describe.skipIf(natsMissing !== undefined)('native clients at different nodes of
       transactions.map(({ TransactionId }) => stream.settle(Downstream.ackAll, TransactionId)),
     );
     stream.cancel();
+    expect(new Set(acks.map(({ IsError }) => IsError)).size).toBe(2);
     // Acknowledged, or refused and there again: nothing between.
     expect(
       acks.filter(({ IsError, Error }) => IsError && !Error.startsWith('invalid ack sequence id')),

@@ -67,6 +67,7 @@ describe('Get', () => {
     const reply = await stream.get('d.auto', { AutoAck: true });
     expect(reply).toMatchObject({ TransactionComplete: true });
     expect(reply.Messages).toHaveLength(2);
+    await server.broker.refresh(['d.auto' as never]);
     expect(stats('d.auto')).toMatchObject({ ready: 0, inFlight: 0 });
     const gone = await stream.settle(Downstream.ackAll, reply.TransactionId);
     expect(gone).toMatchObject({

@@ -5,14 +5,14 @@ import { NATIVE_LIMITS } from '../../../src/connectors/native/limits.js';
 import type { MemoryFaults } from '../../../src/journal/memory/index.js';
 import type { NativeClient } from '../../support/native-client.js';
 import { Downstream } from '../../support/native-shapes.js';
-import { startNativeServer, until, type NativeServer, type NativeServerOptions } from './native-server.js';
+import { startMemoryServer, until, type MemoryServer, type NativeServerOptions } from './native-server.js';
 
 const Body = Buffer.from('x');
 const ClientID = 'c';
-const servers: NativeServer[] = [];
+const servers: MemoryServer[] = [];
 
-async function start(options: NativeServerOptions = {}): Promise<NativeServer> {
-  const server = await startNativeServer(options);
+async function start(options: NativeServerOptions = {}): Promise<MemoryServer> {
+  const server = await startMemoryServer(options);
   servers.push(server);
   return server;
 }

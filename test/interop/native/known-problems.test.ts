@@ -36,7 +36,10 @@ describe('known problems', () => {
     expect((await client.subscribe({ Channel: 'e' }).has(1))[0]!.Tags).toEqual(Tags);
   });
 
-  it('after a restart, acked messages stay away and unacked old ones come first (nats-streaming 72, 374)', async () => {
+  it('after a restart, acked messages stay away and unacked old ones come first (nats-streaming 72, 374)', async ({
+    skip,
+  }) => {
+    if (server.journal === undefined) return skip();
     await client.sendBatch(['1', '2', '3'].map((n) => ({ Channel: 'q', Body: text(n) })));
     const stream = client.downstream();
     const { TransactionId, Messages } = await stream.get('q', { MaxItems: 2 });

@@ -1,4 +1,5 @@
 import * as v from 'valibot';
+import type { NodeRoot } from '../../../src/app/node-root.js';
 import { SystemClock, type Clock, type ManualClock } from '../../../src/base/clock.js';
 import { SystemIds } from '../../../src/base/ids.js';
 import { silentLog } from '../../../src/base/log.js';
@@ -11,15 +12,19 @@ import {
   type RestConfig,
 } from '../../../src/connectors/native/index.js';
 import { openBroker, type OpenBroker } from '../../../src/core/broker.js';
+import type { Broker } from '../../../src/core/broker-api.js';
 import { MemoryJournal, type MemoryJournalOptions } from '../../../src/journal/memory/index.js';
 import { openAccess } from '../../support/access.js';
+import { clusterUrl, type ForwardedBroker } from '../../support/cluster.js';
 import { NativeClient } from '../../support/native-client.js';
+import { startServer } from '../../support/server.js';
 
-/** The native API alone over a broker in memory, and clients of it. */
+/** The native API, and clients of it. */
 export interface NativeServer {
-  readonly broker: OpenBroker;
+  readonly broker: Broker;
   readonly connector: Connector;
-  readonly journal: MemoryJournal;
+  /** Absent in a cluster. */
+  readonly journal?: MemoryJournal;
   readonly port: number;
   readonly address: string;
   /** `http://host:port` of the REST API. */
@@ -29,13 +34,25 @@ export interface NativeServer {
   stop(): Promise<void>;
 }
 
+/** The native API alone over a broker in memory. */
+export interface MemoryServer extends NativeServer {
+  readonly broker: OpenBroker;
+  readonly journal: MemoryJournal;
+}
+
 export interface NativeServerOptions extends MemoryJournalOptions {
   readonly rest?: Partial<RestConfig>;
   readonly identity?: Identity;
   readonly clock?: Clock;
 }
 
-export async function startNativeServer(options: NativeServerOptions = {}): Promise<NativeServer> {
+/** In a cluster when the tests are to run against one, and ask for nothing that only a server in memory has. */
+export function startNativeServer(options: NativeServerOptions = {}): Promise<NativeServer> {
+  const fits = Object.keys(options).every((name) => name === 'clock' || name === 'rest');
+  return clusterUrl !== undefined && fits ? startInCluster(options) : startMemoryServer(options);
+}
+
+export async function startMemoryServer(options: NativeServerOptions = {}): Promise<MemoryServer> {
   const { clock = new SystemClock(), rest = {}, identity, ...journalOptions } = options;
   const journal = new MemoryJournal(journalOptions);
   const broker = await openBroker({ journal, clock, log: silentLog });
@@ -55,16 +72,47 @@ export async function startNativeServer(options: NativeServerOptions = {}): Prom
     v.parse(restConfigSchema, { enable: true, port: 0, ...rest }),
   );
   const [bound, boundRest] = await connector.start();
-  const port = bound?.port ?? 0;
+  const stop = async (): Promise<void> => {
+    await connector.drain(0);
+    await connector.stop();
+    await broker.close();
+  };
+  return { broker, connector, journal, ...reachedAt(bound?.port ?? 0, boundRest?.port ?? 0, stop) };
+}
+
+/** Of a cluster: the node that owns nothing. */
+async function startInCluster({ clock, rest }: NativeServerOptions): Promise<NativeServer> {
+  // Many tests have a server each: with one replica it starts sooner.
+  const config = { rest: { ...rest }, nats: { replicas: 1 } as const };
+  const running = (await startServer({
+    connectors: ['native'],
+    config,
+    ...(clock && { clock }),
+  })) as ForwardedBroker;
+  const [connector] = (running.nodes[0] as NodeRoot).connectors as [Connector];
+  const { port } = running.address('native-grpc');
+  const stop = async (): Promise<void> => {
+    await connector.drain(0);
+    await running.stop(0);
+  };
+  return {
+    broker: running.broker,
+    connector,
+    ...reachedAt(port, running.address('native-rest').port, stop),
+  };
+}
+
+function reachedAt(
+  port: number,
+  restPort: number,
+  stop: () => Promise<void>,
+): Omit<NativeServer, 'broker' | 'connector' | 'journal'> {
   const address = `127.0.0.1:${String(port)}`;
   const clients: NativeClient[] = [];
   return {
-    broker,
-    connector,
-    journal,
     port,
     address,
-    restUrl: `http://127.0.0.1:${String(boundRest?.port ?? 0)}`,
+    restUrl: `http://127.0.0.1:${String(restPort)}`,
     client: (clientId) => {
       const client = new NativeClient(address, clientId);
       clients.push(client);
@@ -72,9 +120,7 @@ export async function startNativeServer(options: NativeServerOptions = {}): Prom
     },
     stop: async () => {
       for (const client of clients) client.close();
-      await connector.drain(0);
-      await connector.stop();
-      await broker.close();
+      await stop();
     },
   };
 }

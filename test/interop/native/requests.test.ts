@@ -243,14 +243,16 @@ describe('channel management', () => {
         { name: channel, type, lastActivity: 0, isActive: false, incoming: figures, outgoing: figures },
       ]);
       // A created channel is there after a restart.
-      const again = await startNativeServer({ image: server.journal.image() });
-      const asked = await again.client().ask({
-        Channel: 'kubemq.cluster.internal.requests',
-        Metadata: 'list-channels',
-        Tags: { channel_type: type },
-      });
-      expect(asked.Body.toString()).toContain(channel);
-      await again.stop();
+      if (server.journal !== undefined) {
+        const again = await startNativeServer({ image: server.journal.image() });
+        const asked = await again.client().ask({
+          Channel: 'kubemq.cluster.internal.requests',
+          Metadata: 'list-channels',
+          Tags: { channel_type: type },
+        });
+        expect(asked.Body.toString()).toContain(channel);
+        await again.stop();
+      }
       for (let i = 0; i < 2; i++) {
         expect(await manage('delete-channel', { channel_type: type, channel })).toMatchObject({
           Executed: true,
@@ -299,6 +301,7 @@ describe('channel management', () => {
     expect((await client.queuesInfo('to')).Queues).toMatchObject([
       { Sent: '2', Delivered: '1', Messages: '1' },
     ]);
+    if (server.journal === undefined) return;
     const again = await startNativeServer({ image: server.journal.image() });
     const [there] = (await again.client().queuesInfo('to')).Queues;
     expect(there).toMatchObject({ Sent: there!.Messages, Delivered: '0' });
