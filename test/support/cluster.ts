@@ -1,5 +1,7 @@
 import { createHash } from 'node:crypto';
 import { setTimeout } from 'node:timers/promises';
+import { jetstreamManager } from '@nats-io/jetstream';
+import { connect } from '@nats-io/transport-node';
 import type { NodeRoot } from '../../src/app/node-root.js';
 import type { Broker } from '../../src/core/broker-api.js';
 import { HOME } from '../../src/core/ports/neighbours.js';
@@ -55,6 +57,19 @@ export interface ForwardedBroker extends RunningBroker {
 /** The name of the cluster that is started for a folder. */
 export function nameOfCluster(folder: string): string {
   return `t${createHash('sha256').update(folder).digest('hex').slice(0, 16)}`;
+}
+
+/** Deletes the streams of a folder's cluster: NATS takes ever longer to make one, the more it has. */
+export async function removeCluster(folder: string, natsUrl: string): Promise<void> {
+  const nc = await connect({ servers: natsUrl.split(',') });
+  try {
+    const { streams } = await jetstreamManager(nc, { timeout: 30_000 });
+    const own: string[] = [];
+    for await (const name of streams.names()) if (name.includes(nameOfCluster(folder))) own.push(name);
+    for (const name of own) await streams.delete(name);
+  } finally {
+    await nc.close();
+  }
 }
 
 /**

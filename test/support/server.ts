@@ -5,7 +5,7 @@ import {
   type RunningBroker,
   type StartOptions,
 } from '../../src/app/index.js';
-import { clusterUrl, startForwarded } from './cluster.js';
+import { clusterUrl, removeCluster, startForwarded } from './cluster.js';
 import { temporaryFolder } from './folder.js';
 
 export type ConnectorName = 'native' | 'aws' | 'gcp' | 'amqp';
@@ -45,13 +45,15 @@ export async function startServer(options: ServerOptions = {}): Promise<RunningB
   try {
     const whole = { ...rest, config: merged(base, config) };
     const store = whole.config.store?.path ?? '';
-    const running =
-      clusterUrl === undefined || alone || rest.journal !== undefined
-        ? await startPolymq(whole)
-        : await startForwarded(whole, store, clusterUrl);
+    const natsUrl = alone || rest.journal !== undefined ? undefined : clusterUrl;
+    const running = await (natsUrl === undefined
+      ? startPolymq(whole)
+      : startForwarded(whole, store, natsUrl));
+    let removing: Promise<void> | undefined;
     const stop = running.stop.bind(running);
     running.stop = async (graceMs) => {
       await stop(graceMs);
+      if (own !== undefined && natsUrl !== undefined) await (removing ??= removeCluster(store, natsUrl));
       own?.remove();
     };
     return running;
@@ -82,11 +84,22 @@ export function urlOf(running: RunningBroker, name: string): string {
   return `http://${host}:${port}`;
 }
 
-/** The metrics of the channels: in a cluster each node has its own, and these are the owner's. */
+/** The metrics of the channels. In a cluster each node has those of its own partitions: these are their sums. */
 export async function metricsOf(
-  running: RunningBroker & { readonly owner?: RunningBroker },
+  running: RunningBroker & { readonly owner?: RunningBroker; readonly nodes?: readonly RunningBroker[] },
 ): Promise<string> {
-  return (await fetch(`${urlOf(running.owner ?? running, 'api')}/metrics`)).text();
+  const { owner = running, nodes = [] } = running;
+  const scrape = async (node: RunningBroker): Promise<string> =>
+    (await fetch(`${urlOf(node, 'api')}/metrics`)).text();
+  if (nodes.length === 0) return scrape(owner);
+  const comments = new Set<string>();
+  const sums = new Map<string, number>();
+  for (const text of await Promise.all(nodes.map(scrape))) {
+    for (const [comment] of text.matchAll(/^#.*\n/gm)) comments.add(comment);
+    for (const [, sample = '', value] of text.matchAll(/^([^#\n].*) (\S+)$/gm))
+      sums.set(sample, (sums.get(sample) ?? 0) + Number(value));
+  }
+  return [...comments, ...[...sums].map(([sample, sum]) => `${sample} ${sum}\n`)].join('');
 }
 
 function merged<T>(below: T, above: T): T {

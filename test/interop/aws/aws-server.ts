@@ -11,22 +11,28 @@ import {
   type SendMessageCommandOutput,
 } from '@aws-sdk/client-sqs';
 import * as v from 'valibot';
+import type { NodeRoot } from '../../../src/app/node-root.js';
 import type { ManualClock } from '../../../src/base/clock.js';
 import { SystemClock, type Clock } from '../../../src/base/clock.js';
 import { SystemIds } from '../../../src/base/ids.js';
 import { silentLog, type Log } from '../../../src/base/log.js';
 import { awsConfigSchema, createAwsConnector } from '../../../src/connectors/aws/index.js';
 import type { AwsConfig } from '../../../src/connectors/aws/index.js';
-import type { Connector } from '../../../src/connectors/kit/connector.js';
+import type { Connector, ConnectorStatus } from '../../../src/connectors/kit/connector.js';
+import type { Broker } from '../../../src/core/broker-api.js';
 import { openBroker, type OpenBroker } from '../../../src/core/broker.js';
 import { openAccess } from '../../support/access.js';
+import { clusterUrl, type ForwardedBroker } from '../../support/cluster.js';
+import { startServer } from '../../support/server.js';
 import { MemoryJournal } from '../../../src/journal/memory/memory-journal.js';
 
-/** The AWS connector alone over a broker in memory, and Amazon's own clients of it. */
+/** The AWS connector over a broker, and Amazon's own clients of it. */
 export interface AwsServer {
-  readonly broker: OpenBroker;
-  readonly journal: MemoryJournal;
-  readonly connector: Connector;
+  readonly broker: Broker & Pick<OpenBroker, 'drain'>;
+  /** Absent in a cluster. */
+  readonly journal?: MemoryJournal;
+  /** In a cluster: the one that clients come to, with the counters of all nodes. */
+  readonly connector: Pick<Connector, 'status' | 'drain'>;
   readonly port: number;
   readonly url: string;
   /** Clients of AWS's JavaScript SDK; only the endpoint differs from what talks to AWS. */
@@ -35,11 +41,41 @@ export interface AwsServer {
   stop(): Promise<void>;
 }
 
+interface AwsServerOptions {
+  readonly clock?: Clock;
+  readonly config?: Partial<AwsConfig>;
+  readonly log?: Log;
+  /** In memory also when the tests are to run against a cluster. */
+  readonly alone?: boolean;
+}
+
+type Served = Pick<AwsServer, 'broker' | 'journal' | 'connector' | 'port' | 'stop'>;
+
 export const CREDENTIALS = { accessKeyId: 'AKIDEXAMPLE', secretAccessKey: 'secret' };
 
-export async function startAwsServer(
-  options: { readonly clock?: Clock; readonly config?: Partial<AwsConfig>; readonly log?: Log } = {},
-): Promise<AwsServer> {
+/** Alone over a broker in memory; with `npm run test:cluster` on a node that owns nothing. */
+export async function startAwsServer(options: AwsServerOptions = {}): Promise<AwsServer> {
+  const served = await (clusterUrl === undefined || options.alone === true
+    ? startAlone(options)
+    : startInCluster(options));
+  const url = `http://127.0.0.1:${served.port}`;
+  const client = { endpoint: url, region: 'us-east-1', credentials: { ...CREDENTIALS }, maxAttempts: 1 };
+  const sqs = new SQSClient(client);
+  const sns = new SNSClient(client);
+  return {
+    ...served,
+    url,
+    sqs,
+    sns,
+    stop: async () => {
+      sqs.destroy();
+      sns.destroy();
+      await served.stop();
+    },
+  };
+}
+
+async function startAlone(options: AwsServerOptions): Promise<Served> {
   const clock = options.clock ?? new SystemClock();
   const journal = new MemoryJournal();
   const broker = await openBroker({ journal, clock, log: silentLog });
@@ -57,26 +93,42 @@ export async function startAwsServer(
     v.parse(awsConfigSchema, { enable: true, port: 0, ...options.config }),
   );
   const [bound] = await connector.start();
-  const port = bound?.port ?? 0;
-  const url = `http://127.0.0.1:${port}`;
-  const client = { endpoint: url, region: 'us-east-1', credentials: { ...CREDENTIALS }, maxAttempts: 1 };
-  const sqs = new SQSClient(client);
-  const sns = new SNSClient(client);
   return {
     broker,
     journal,
     connector,
-    port,
-    url,
-    sqs,
-    sns,
+    port: bound?.port ?? 0,
     stop: async () => {
-      sqs.destroy();
-      sns.destroy();
       await connector.drain(0);
       await connector.stop();
       await broker.close();
     },
+  };
+}
+
+async function startInCluster({ clock, log, config }: AwsServerOptions): Promise<Served> {
+  const running = (await startServer({
+    connectors: ['aws'],
+    config: { connectors: { aws: { ...config } }, nats: { replicas: 1 } },
+    ...(clock !== undefined && { clock }),
+    ...(log !== undefined && { log }),
+  })) as ForwardedBroker;
+  const connectors = running.nodes.flatMap((node) => (node as NodeRoot).connectors);
+  const [first] = connectors as [Connector];
+  const status = (): ConnectorStatus => {
+    const { connections, counters } = first.status();
+    const sum = (name: string): number =>
+      connectors.reduce((all, one) => all + (one.status().counters[name] ?? 0), 0);
+    return {
+      connections,
+      counters: Object.fromEntries(Object.keys(counters).map((name) => [name, sum(name)])),
+    };
+  };
+  return {
+    broker: running.broker as AwsServer['broker'],
+    connector: { status, drain: (graceMs) => first.drain(graceMs) },
+    port: running.address('aws').port,
+    stop: () => running.stop(0),
   };
 }
 

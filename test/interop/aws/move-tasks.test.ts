@@ -12,6 +12,7 @@ import {
 import type { ListMessageMoveTasksResultEntry, StartMessageMoveTaskCommandInput } from '@aws-sdk/client-sqs';
 import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { ManualClock } from '../../../src/base/clock.js';
+import type { MemoryJournal } from '../../../src/journal/memory/memory-journal.js';
 import { temporaryFolder } from '../../support/folder.js';
 import { startServer, urlOf } from '../../support/server.js';
 import { CREDENTIALS, pass, Queues, refusal, startAwsServer, type AwsServer } from './aws-server.js';
@@ -59,6 +60,14 @@ beforeEach(async () => {
 });
 afterEach(() => server.stop());
 
+/** For a test that holds the journal, or counts on steps that take no time. */
+async function alone(): Promise<MemoryJournal> {
+  await server.stop();
+  server = await startAwsServer({ clock, alone: true });
+  sqs = server.sqs;
+  return server.journal as MemoryJournal;
+}
+
 function start(more: Partial<StartMessageMoveTaskCommandInput> = {}) {
   return sqs.send(new StartMessageMoveTaskCommand({ SourceArn: `${ARN}dead`, ...more }));
 }
@@ -74,7 +83,8 @@ async function ended(SourceArn = `${ARN}dead`): Promise<ListMessageMoveTasksResu
 
 describe('message move tasks', () => {
   it('take along dead letters that the disk did not have yet', async () => {
-    const { journal, broker } = server;
+    const journal = await alone();
+    const { broker } = server;
     await deadLetters(sqs, []);
     await sqs.send(new SendMessageCommand({ QueueUrl: 'work', MessageBody: 'late' }));
     journal.faults.holdCommits = true;
@@ -131,6 +141,7 @@ describe('message move tasks', () => {
   });
 
   it('keep to their rate, run alone on their queue, and can be cancelled', async () => {
+    await alone();
     await deadLetters(sqs, ['1', '2', '3', '4', '5', '6']);
     const { TaskHandle } = await start({ MaxNumberOfMessagesPerSecond: 2 });
     expect(await refusal(start())).toMatchObject({

@@ -12,7 +12,11 @@ afterEach(async () => {
 
 async function start(webhookAllow?: string): Promise<{ server: AwsServer; hook: Hook; warned: string[] }> {
   const warned: string[] = [];
-  const log: Log = { ...silentLog, warn: (_, fields) => void warned.push(String(fields?.['setting'])) };
+  const log: Log = {
+    ...silentLog,
+    warn: (_, fields) => void warned.push(String(fields?.['setting'])),
+    child: () => log,
+  };
   const server = await startAwsServer({ config: webhookAllow === undefined ? {} : { webhookAllow }, log });
   const hook = await Hook.start();
   stops.push(
