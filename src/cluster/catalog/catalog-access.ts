@@ -69,7 +69,7 @@ export class CatalogAccess {
 
   /** See `Placement.current`. */
   current(): Promise<void> | undefined {
-    return this.isCurrent ? undefined : this.pass(() => Promise.resolve());
+    return this.#held.size === 0 && this.isCurrent ? undefined : this.pass(() => Promise.resolve());
   }
 
   /** Resolves when the catalog has all that any node can have seen by now, confirmed or not; or at the close. */
