@@ -7,6 +7,7 @@ import type { OutgoingMessage } from '../message.js';
 import { MessageView, mintIdOf } from '../message-codec.js';
 import { EntryWriter } from '../partition/entry-writer.js';
 import { ChannelKind, RecordType, writeOpenChannel } from '../partition/records.js';
+import { readStored } from '../partition/stored-bytes.js';
 import type { EventsAlong } from '../queue/along.js';
 import type { QueueService } from '../queue/queue-service.js';
 import { Appends } from './appends.js';
@@ -245,7 +246,7 @@ export class LogService {
       const storedAt = log.index.storedAt(sequence);
       const position = log.index.position(sequence);
       const payload =
-        this.#core.journal.peek(position, length) ?? (await this.#core.journal.read(position, length));
+        this.#core.journal.peek(position, length) ?? (await readStored(this.#core, position, length));
       out.push({
         channel: log.name,
         sequence,

@@ -1,4 +1,5 @@
 import type { CoreContext } from '../core-context.js';
+import { readStored } from '../partition/stored-bytes.js';
 
 const EMPTY = new Uint8Array(0);
 
@@ -20,7 +21,7 @@ export class Bodies {
 
   async read(slot: number): Promise<Uint8Array> {
     const table = this.#core.queues.table;
-    return this.peek(slot) ?? this.#core.journal.read(table.position(slot), table.length(slot));
+    return this.peek(slot) ?? readStored(this.#core, table.position(slot), table.length(slot));
   }
 
   /** All at once when they are in memory, else undefined. */
@@ -41,7 +42,7 @@ export class Bodies {
     for (const slot of slots) {
       const found = this.peek(slot);
       // The journal itself, not `read`: that would look for it in memory once more.
-      out.push(found ?? (await this.#core.journal.read(table.position(slot), table.length(slot))));
+      out.push(found ?? (await readStored(this.#core, table.position(slot), table.length(slot))));
     }
     return out;
   }

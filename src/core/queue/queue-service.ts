@@ -5,6 +5,7 @@ import { BrokerError } from '../errors.js';
 import type { OutgoingMessage } from '../message.js';
 import { isFarBehind, refuseWhenFarBehind } from '../partition/backlog.js';
 import { PurgeBits } from '../partition/records.js';
+import { readStored } from '../partition/stored-bytes.js';
 import { notOwner } from '../ports/tenure.js';
 import { Admission } from './admission.js';
 import type { AppendAlong } from './along.js';
@@ -242,7 +243,7 @@ export class QueueService {
       return { out, position: body === undefined ? table.position(slot) : -1, length: table.length(slot) };
     });
     for (const { out, position, length } of found) {
-      if (position >= 0) out.fill(await this.#core.journal.read(position, length));
+      if (position >= 0) out.fill(await readStored(this.#core, position, length));
     }
     return found.map(({ out }) => out);
   }
