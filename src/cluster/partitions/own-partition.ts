@@ -153,9 +153,16 @@ export class OwnPartition implements Partition, Opened {
     };
   }
 
-  /** A token says all by itself, and what it settles makes room: it waits for nothing. */
+  /**
+   * A token says all by itself, and what it settles makes room: it waits for nothing. But where a message goes that leaves for another
+   * queue, the catalog says.
+   */
   settle(request: queues.SettleRequest): Promise<queues.SettleResult> {
-    return this.#hasEnded ? Promise.reject(new NotHere()) : this.broker.settle(request);
+    if (this.#hasEnded) return Promise.reject(new NotHere());
+    const { tokens, settlement } = request;
+    if (settlement.kind !== 'move' && settlement.kind !== 'reject') return this.broker.settle(request);
+    const of = settlement.kind === 'move' ? [settlement] : tokens;
+    return this.#entrance.pass({ kind: 'queue', of, anywhere: true }, () => this.broker.settle(request));
   }
 
   peek(channel: ChannelName, max: number): Promise<readonly queues.PeekedMessage[]> {
