@@ -6,13 +6,18 @@ const EVERY_MS = 350;
 /** Farthest a wall clock is from the world's. */
 export const WALL_OFFSET_MS_MAX = 3_000;
 
+export type Disaster = (disasters: Disasters) => void;
+
 /** What goes wrong, when, and for how long: all by the world's dice. */
 export class Disasters {
   readonly #world: BaseWorld;
+  readonly #more: readonly Disaster[];
   #hasEnded = false;
 
-  constructor(world: BaseWorld) {
+  /** `more`: what can go wrong in this kind of world only. */
+  constructor(world: BaseWorld, more: readonly Disaster[] = []) {
     this.#world = world;
+    this.#more = more;
   }
 
   begin(): void {
@@ -44,6 +49,14 @@ export class Disasters {
     });
   }
 
+  /** Ends the process on this machine, by a crash or in order. */
+  remove(index: number): void {
+    const process = this.#world.machines[index]?.process;
+    if (this.#hasEnded || process === undefined || process.clock.ended || process.isPaused) return;
+    if (this.#world.random.chance(0.5)) this.#crash(index, process);
+    else this.#stop(index, process);
+  }
+
   #streams(): readonly SimulatedStream[] {
     return this.#world.journals.flatMap(({ log, checkpoints }) => [log, checkpoints]);
   }
@@ -68,6 +81,7 @@ export class Disasters {
       () => this.#slowDisk(process),
       () => this.#leaderChange(),
       () => this.#moveClock(index),
+      ...this.#more.map((disaster) => () => disaster(this)),
     ];
     disasters[random.below(disasters.length)]?.();
   }

@@ -53,6 +53,12 @@ export class SimulatedSubjects {
     this.#severed.add(`${one} ${other}`).add(`${other} ${one}`);
   }
 
+  /** Nothing is lost from one to the other, and nothing comes for so long. */
+  holdUp(from: Client, to: Client, ms: number): void {
+    for (const { client, lastAt } of this.#subscribers)
+      if (client === to) lastAt.set(from, Math.max(lastAt.get(from) ?? 0, this.#time.now + ms));
+  }
+
   heal(): void {
     this.#severed.clear();
   }

@@ -1,3 +1,4 @@
+import { nextTurn } from '../../../src/base/turn.js';
 import { CatalogAccess } from '../../../src/cluster/catalog/catalog-access.js';
 import { Mirrors } from '../../../src/cluster/catalog/mirrors.js';
 import { ClusterBroker } from '../../../src/cluster/facade/cluster-broker.js';
@@ -8,6 +9,9 @@ import { NotHere } from '../../../src/cluster/partitions/partition.js';
 import { Addresses } from '../../../src/core/outbox/addresses.js';
 import { RecordType } from '../../../src/core/partition/records.js';
 import { ENTRY_HEADER_BYTES } from '../../../src/core/ports/journal.js';
+
+/** The world takes a step in each. */
+const TURNS_LATER = 20;
 
 type Undo = () => void;
 
@@ -23,7 +27,7 @@ function patch<T, K extends keyof T>(
 }
 
 /** Mistakes that are planted from outside, to show that the simulation would find them. Each returns how it is taken out again. */
-export const BUGS: Readonly<Record<string, () => Undo>> = {
+export const BUGS = {
   'a letter is acknowledged before its target has it durably': () =>
     patch(
       OwnPartition,
@@ -82,7 +86,7 @@ export const BUGS: Readonly<Record<string, () => Undo>> = {
     return () => undo.forEach((one) => one());
   },
 
-  'calls that come back from a former owner go behind those that wait': () =>
+  'calls that come back from a former owner are made again a moment later, each by itself': () =>
     patch(
       Routes,
       'run',
@@ -95,7 +99,9 @@ export const BUGS: Readonly<Record<string, () => Undo>> = {
               throw error;
             });
           const answer = await real.call(this, partition, once);
-          return (answer === cameBack ? await real.call(this, partition, call) : answer) as T;
+          if (answer !== cameBack) return answer as T;
+          for (let turns = 0; turns < TURNS_LATER; turns++) await nextTurn();
+          return (await real.call(this, partition, call)) as T;
         },
     ),
 
@@ -118,4 +124,4 @@ export const BUGS: Readonly<Record<string, () => Undo>> = {
           return real.call(this, { ...address, incarnation: undefined }, ...rest);
         },
     ),
-};
+} as const satisfies Record<string, () => Undo>;

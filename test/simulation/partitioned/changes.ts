@@ -1,6 +1,8 @@
 import type { ChannelName } from '../../../src/core/channel-name.js';
+import type { Change } from '../../../src/core/registry/types.js';
 import { Violation } from '../history.js';
 import { orRefusal, type Calls } from './calls.js';
+import { DEAD } from './channels.js';
 import type { Member } from './member.js';
 import type { Traffic } from './traffic.js';
 import type { PartitionedWorld } from './world.js';
@@ -37,18 +39,41 @@ export class Changes {
   /** Two make the same queue; whoever hears that it exists has it used at another node. */
   async create(): Promise<void> {
     const channel = this.#newName();
-    const one = async (): Promise<unknown> => {
-      const answer = await this.#calls.make(await this.#calls.anyMember(), `create ${channel}`, (broker) =>
+    const make = async (): Promise<unknown> =>
+      this.#calls.make(await this.#calls.anyMember(), `create ${channel}`, (broker) =>
         orRefusal(broker.change([{ do: 'create-queue', channel }]), 'already-exists'),
       );
-      if (answer === undefined) return undefined;
-      this.#traffic.newest = channel;
-      await this.#traffic.send(await this.#calls.anyMember(), [channel]);
-      return answer;
-    };
-    const answers = await Promise.all([one(), one()]);
+    const both = [make(), make()];
+    for (const answer of both) {
+      const isMade = answer.then((one) => one !== undefined);
+      this.#calls.supervise(this.#traffic.settleAfter(() => isMade, { kind: 'move', channel }));
+      this.#calls.supervise(
+        isMade.then(async (is) => is && this.#traffic.send(await this.#calls.anyMember(), [channel])),
+      );
+    }
+    const answers = await Promise.all(both);
     if (answers.every((answer) => Array.isArray(answer))) throw new Violation(`${channel} was made twice`);
     if (answers.every((answer) => answer === 'refused')) throw new Violation(`nobody made ${channel}`);
+  }
+
+  /** A queue gets a place for dead letters, and has one at once. */
+  async update(): Promise<void> {
+    const channel = this.#newName();
+    const change = async (one: Change): Promise<boolean> => {
+      const member = await this.#calls.anyMember();
+      return (
+        (await this.#calls.make(member, `${one.do} ${channel}`, (broker) => broker.change([one]))) !==
+        undefined
+      );
+    };
+    if (!(await change({ do: 'create-queue', channel, settings: { expiredLeaseTo: 'origin' } }))) return;
+    await this.#traffic.send(await this.#calls.anyMember(), [channel]);
+    const settings = { deadLetter: { target: { channel: DEAD }, reasons: ['rejected'] } } as const;
+    await this.#traffic.settleAfter(
+      () => change({ do: 'update-queue', channel, settings }),
+      { kind: 'reject' },
+      channel,
+    );
   }
 
   /** Two send to a queue that is not there yet. */

@@ -8,7 +8,7 @@ export const DEAD = 'dead' as ChannelName;
 export const AT_HOME = 'at-home' as ChannelName;
 /** Every node consumes it for as long as it lives; it gets messages in the end only. */
 export const TAP = 'tap' as ChannelName;
-/** Nobody reads it: it is where batches begin that are to go through an outbox. */
+/** Where batches begin that are to go through an outbox. */
 export const SPARE = 'spare' as ChannelName;
 export const TOPIC = 'topic' as ChannelName;
 /** The queues that get a copy of each event of `TOPIC`, once there is a record of this kind. */

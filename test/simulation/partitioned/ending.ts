@@ -1,6 +1,5 @@
 import type { ChannelName } from '../../../src/core/channel-name.js';
 import { HOME } from '../../../src/core/ports/neighbours.js';
-import { WALL_OFFSET_MS_MAX } from '../disasters.js';
 import { Violation } from '../history.js';
 import { TAP, TOPIC } from './channels.js';
 import { keyOf } from './ledger.js';
@@ -9,10 +8,8 @@ import type { PartitionedWorld } from './world.js';
 
 /** How long everything may take to be well again, and how long it has to stay so: a stream that lost something may break late. */
 const CALM_MS = 30_000;
-const STEADY_MS = 200;
+const STEADY_MS = 100;
 const LOOK_MS = 50;
-/** Leases of clients that are gone are over by then. */
-const LEASES_OVER_MS = 2 * WALL_OFFSET_MS_MAX + 3_000;
 
 /** When the trouble is over: waits until all is well, and looks at everything. */
 export class Ending {
@@ -25,19 +22,19 @@ export class Ending {
   }
 
   async run(): Promise<void> {
-    await this.#steady();
+    await this.#steady(() => this.#unwell());
     await this.#tap();
-    await this.#until(LEASES_OVER_MS, () => this.#leased() ?? this.#unwell());
+    await this.#steady(() => this.#leased() ?? this.#unwell());
     await this.#empty();
     await this.#readLog();
     this.#world.ledger.checkEnd(this.#left);
   }
 
-  async #steady(): Promise<void> {
+  async #steady(wrong: () => string | undefined): Promise<void> {
     const { time } = this.#world;
     let wellAt = Infinity;
     await this.#until(CALM_MS, () => {
-      const unwell = this.#unwell();
+      const unwell = wrong();
       wellAt = unwell === undefined ? Math.min(wellAt, time.now) : Infinity;
       return time.now >= wellAt + STEADY_MS ? undefined : (unwell ?? 'nothing stays well');
     });

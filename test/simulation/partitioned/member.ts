@@ -17,6 +17,7 @@ export class Member {
   tapped = 0;
   readonly #world: PartitionedWorld;
   #consumer: Consumer | undefined;
+  #isDraining = false;
 
   constructor(world: PartitionedWorld, process: PartitionedProcess, node: ClusterNode) {
     this.#world = world;
@@ -36,6 +37,11 @@ export class Member {
     registry.watch(FAN_OUT_KIND, () => this.#setUp());
     if (this.node.access.catalog.registry.get(FAN_OUT_KIND, TOPIC) !== undefined) this.#setUp();
     this.isServing = true;
+  }
+
+  drain(): void {
+    this.#isDraining = true;
+    this.node.drain();
   }
 
   end(): void {
@@ -60,7 +66,7 @@ export class Member {
 
   /** A consumer of a queue that is never deleted ends with its node only. */
   cancelled(reason: BrokerError): void {
-    if (this.isServing && !this.process.isStopping && !this.node.access.isHome)
+    if (!this.#isDraining && !this.process.clock.ended)
       this.#world.fail(new Violation(`a consumer at ${this.name} is cancelled: ${String(reason)}`));
   }
 }

@@ -98,7 +98,7 @@ export class PartitionedProcess extends BaseProcess {
     }
     ownership.cancel();
     if (this.member?.isServing === true) await node?.leave(this.#stopping() ? GRACE_MS : 0);
-    node?.drain();
+    this.member?.drain();
     await becomingHome.catch(() => undefined);
     this.member?.end();
     // A journal that does not answer cannot be closed in order.

@@ -15,8 +15,7 @@ export class Remakes {
   readonly #calls: Calls;
   /** Of the record that goes with each change, so that one which comes late is refused. */
   #version = 0;
-  #sent = 0;
-  /** What was confirmed for the queues that were deleted. */
+  /** What was stored for the queues that were deleted. */
   readonly #old = new Set<string>();
   /** Queues that were made and deleted. */
   rounds = 0;
@@ -31,10 +30,10 @@ export class Remakes {
     while (!this.#world.isEnding) {
       const at = random.chance(0.2) ? ({ at: 'home' } as const) : {};
       await this.#change({ do: 'create-queue', channel: AGAIN, ...at });
-      const direct = await this.#send(false);
+      const direct = await this.#send(`r${this.rounds}`, [AGAIN]);
       await this.#calls.pause(random.below(PAUSE_MS_MAX));
       await this.#look(direct);
-      const posted = await this.#send(true);
+      const posted = await this.#post(`p${this.rounds}`);
       await this.#change({ do: 'delete-queue', channel: AGAIN });
       for (const id of [direct, posted]) if (id !== undefined) this.#old.add(id);
       this.rounds++;
@@ -59,17 +58,25 @@ export class Remakes {
   }
 
   /** Its id, when it is confirmed. */
-  async #send(isPosted: boolean): Promise<string | undefined> {
-    const id = `r${this.#sent++}`;
-    const messages = (isPosted ? [SPARE, AGAIN] : [AGAIN]).map((channel) => ({
-      channel,
-      body: Buffer.from(id),
-    }));
-    const what = `send ${id} to ${AGAIN}`;
+  async #send(id: string, channels: readonly ChannelName[]): Promise<string | undefined> {
+    const messages = channels.map((channel) => ({ channel, body: Buffer.from(id) }));
+    const version = this.#version;
+    const what = `send ${id} to ${channels.join()}`;
     const outcomes = await this.#calls.make(await this.#calls.anyMember(), what, (broker) =>
-      broker.send(messages, { together: isPosted }),
+      broker.send(messages, { together: true }),
     );
-    return isStored(outcomes?.at(-1), what) ? id : undefined;
+    // Once the deletion is asked for, any answer is right.
+    return version === this.#version && isStored(outcomes?.at(-1), what) ? id : undefined;
+  }
+
+  /** Through an outbox. Its id, as soon as the other copy shows that the batch is stored: the letter may still be on its way. */
+  async #post(id: string): Promise<string | undefined> {
+    this.#calls.supervise(this.#send(id, [SPARE, AGAIN]));
+    const request = { channel: SPARE, max: 100, waitMs: PAUSE_MS_MAX, handOut: { kind: 'auto' } } as const;
+    const found = await this.#calls.make(await this.#calls.anyMember(), `receive of ${SPARE}`, (broker) =>
+      broker.receive(request),
+    );
+    return found?.map(({ message }) => idOf(message)).find((one) => one === id);
   }
 
   async #look(sent: string | undefined): Promise<void> {

@@ -1,6 +1,12 @@
 import type { ChannelName } from '../../../src/core/channel-name.js';
 import type { OutgoingMessage } from '../../../src/core/message.js';
-import type { Delivery, SendOptions, Settlement } from '../../../src/core/queue/types.js';
+import type {
+  Delivery,
+  LeaseToken,
+  ReceiveRequest,
+  SendOptions,
+  Settlement,
+} from '../../../src/core/queue/types.js';
 import { FIFO, PLAIN } from '../queues.js';
 import { isStored, type Calls } from './calls.js';
 import { AT_HOME, baseOf, DEAD, GROUP_MARK, SUBSCRIBED, TOPIC, WORK } from './channels.js';
@@ -12,6 +18,11 @@ const SENT_TO = [PLAIN, FIFO, WORK, AT_HOME];
 const TAKEN_FROM = [...SENT_TO, WORK, DEAD];
 const LARGE_BYTES = 5000;
 const SEND_TRIES = 3;
+const BURST_SENDS = 4;
+
+const ENDLESS = { kind: 'lease', leaseMs: 0 } as const;
+
+const tokenOf = ({ channel, sequence, attempt }: Delivery): LeaseToken => ({ channel, sequence, attempt });
 
 /** What clients do with messages, each call at any node. */
 export class Traffic {
@@ -19,8 +30,6 @@ export class Traffic {
   readonly #calls: Calls;
   readonly #ledger: Ledger;
   #batches = 0;
-  /** The queue that somebody heard last to be made. */
-  newest = DEAD;
 
   constructor(world: PartitionedWorld) {
     this.#world = world;
@@ -43,6 +52,16 @@ export class Traffic {
     return this.pipeline((member) => this.send(member, this.#channelsOf(queue)));
   }
 
+  /** Sends in close order to a queue of this partition. */
+  async burst(partition: number): Promise<void> {
+    const member = await this.#calls.anyMember();
+    const queue = SENT_TO.find((one) => member.node.access.catalog.queueAt(one)?.partition === partition);
+    for (let i = 0; i < BURST_SENDS && queue !== undefined; i++) {
+      this.#calls.supervise(this.send(member, this.#channelsOf(queue)));
+      await this.#calls.pause(this.#world.random.below(1 + 2 * i));
+    }
+  }
+
   /** One batch for queues of several partitions: one entry, or one in each. */
   spreadSends(together: boolean): Promise<void> {
     const first = this.#anyOf(SENT_TO);
@@ -60,6 +79,7 @@ export class Traffic {
     const copies = channels.map((channel, i) => ({ id: `${name}.${i}`, channel }));
     const isKnown =
       options.createMissing !== true &&
+      options.acks === undefined &&
       SENT_TO.includes(baseOf(channels[0] as ChannelName)) &&
       random.chance(0.3);
     const messages = copies.map((copy) => ({
@@ -67,8 +87,10 @@ export class Traffic {
       ...(isKnown && { dedupId: copy.id }),
     }));
     const queues = [...new Set(channels.map(baseOf))];
-    const isWhole = options.together === true && queues.length > 1;
-    const way = isWhole ? `${member.name} by ${String(queues[0])}` : member.name;
+    const source =
+      options.acks?.[0]?.channel ?? (options.together === true && queues.length > 1 ? queues[0] : undefined);
+    const isWhole = source !== undefined;
+    const way = isWhole ? `${member.name} by ${source}` : member.name;
     const parts = (isWhole ? [undefined] : queues).map((queue) => {
       const batch = `${name} ${queue ?? ''}`;
       const own = copies.filter(({ channel }) => queue === undefined || baseOf(channel) === queue);
@@ -108,11 +130,45 @@ export class Traffic {
   async receive(): Promise<void> {
     const { random } = this.#world;
     const request = { ...this.#terms(), max: 1 + random.below(8), waitMs: random.chance(0.4) ? 200 : 0 };
+    await this.#settle(await this.#receive(request));
+  }
+
+  /** Takes leases without an end, and hands the messages on with their acknowledgement. What it never hears of has to come back by itself. */
+  async hold(): Promise<void> {
+    const { random } = this.#world;
     const member = await this.#calls.anyMember();
-    const found = await this.#calls.make(member, `receive of ${request.channel}`, (broker) =>
+    const request = { channel: this.#anyOf([PLAIN, AT_HOME]), max: 3, waitMs: 200, handOut: ENDLESS };
+    const found = await this.#calls.make(member, `hold of ${request.channel}`, (broker) =>
       broker.receive(request),
     );
-    await this.#settle(found ?? []);
+    if (found === undefined || found.length === 0) return;
+    const [keys, acks] = [found.map(keyOf), found.map(tokenOf)];
+    await this.#calls.pause(random.below(200));
+    this.#ledger.ackAsked(keys);
+    if (member.answers) await this.send(member, [WORK], { acks, together: true });
+    while (member.isServing && !member.process.clock.ended) {
+      const back = { tokens: acks, settlement: { kind: 'nack', to: 'origin' } } as const;
+      if (await this.#calls.make(member, `give-back of ${keys.join()}`, (broker) => broker.settle(back)))
+        return;
+      await this.#calls.pause(100);
+    }
+  }
+
+  /** Takes messages, of any queue unless one is named, and settles them as soon as the change is confirmed that this relies on. */
+  async settleAfter(
+    change: () => Promise<boolean>,
+    settlement: Settlement,
+    from?: ChannelName,
+  ): Promise<void> {
+    const handOut = { kind: 'lease', leaseMs: 1000 } as const;
+    const found = await this.#receive({
+      channel: from ?? this.#anyOf(SENT_TO),
+      max: 2,
+      waitMs: 100,
+      handOut,
+    });
+    const [keys, tokens] = [found.map(keyOf), found.map(tokenOf)];
+    if (keys.length > 0 && (await change())) await this.#settleSo(keys, tokens, settlement);
   }
 
   async consume(): Promise<void> {
@@ -131,19 +187,35 @@ export class Traffic {
     });
   }
 
+  async #receive(request: ReceiveRequest): Promise<readonly Delivery[]> {
+    const member = await this.#calls.anyMember();
+    return (
+      (await this.#calls.make(member, `receive of ${request.channel}`, (broker) =>
+        broker.receive(request),
+      )) ?? []
+    );
+  }
+
   async #settle(deliveries: readonly Delivery[]): Promise<void> {
     const { random } = this.#world;
     // Bodies are not ours to keep.
     const keys = deliveries.map(keyOf);
-    const tokens = deliveries.map(({ channel, sequence, attempt }) => ({ channel, sequence, attempt }));
+    const tokens = deliveries.map(tokenOf);
     if (tokens[0] === undefined || random.chance(0.1)) return;
-    const settlement = this.#settlementFor(tokens[0].channel);
-    const { kind } = settlement;
     await this.#calls.pause(random.below(random.chance(0.3) ? 300 : 5));
+    await this.#settleSo(keys, tokens, this.#settlementFor(tokens[0].channel));
+  }
+
+  async #settleSo(
+    keys: readonly string[],
+    tokens: readonly LeaseToken[],
+    settlement: Settlement,
+  ): Promise<void> {
     const member = await this.#calls.anyMember();
+    const { kind } = settlement;
     if (kind === 'ack') this.#ledger.ackAsked(keys);
-    if (kind === 'move') this.#ledger.mayLeave(keys);
-    const durable = random.chance(0.7);
+    if (kind === 'move' || kind === 'reject') this.#ledger.mayLeave(keys);
+    const durable = this.#world.random.chance(0.7);
     const result = await this.#calls.make(member, `${kind} of ${keys.join()}`, (broker) =>
       broker.settle({ tokens, settlement, durable }),
     );
@@ -156,9 +228,7 @@ export class Traffic {
   #settlementFor(channel: ChannelName): Settlement {
     const { random } = this.#world;
     if (channel !== DEAD && random.chance(0.3))
-      return channel === WORK
-        ? { kind: 'reject' }
-        : { kind: 'move', channel: random.chance(0.5) ? DEAD : this.newest };
+      return channel === WORK ? { kind: 'reject' } : { kind: 'move', channel: DEAD };
     if (random.chance(0.75)) return { kind: 'ack' };
     return random.chance(0.6) ? { kind: 'nack', to: 'origin' } : { kind: 'extend', leaseMs: 300 };
   }

@@ -12,10 +12,11 @@ import { Violation } from '../history.js';
 import { FIFO, PLAIN } from '../queues.js';
 import { Calls } from './calls.js';
 import { Changes } from './changes.js';
-import { AT_HOME, DEAD, SET_UP, TAP, WORK } from './channels.js';
+import { AT_HOME, DEAD, SET_UP, SPARE, TAP, WORK } from './channels.js';
 import { Ending } from './ending.js';
 import { Ledger } from './ledger.js';
 import type { Member } from './member.js';
+import { mishapsOf } from './mishaps.js';
 import { PartitionedProcess } from './node.js';
 import { Remakes } from './remakes.js';
 import { Traffic } from './traffic.js';
@@ -40,6 +41,8 @@ export class PartitionedWorld extends BaseWorld<PartitionedProcess> {
   readonly remakes = new Remakes(this);
   readonly #traffic = new Traffic(this);
   readonly #changes = new Changes(this, this.#traffic);
+  /** A bit for each partition that had an owner after the last step. */
+  #held = 0;
 
   constructor(options: BaseWorldOptions) {
     super(options, 3 + (options.seed % 2));
@@ -57,7 +60,7 @@ export class PartitionedWorld extends BaseWorld<PartitionedProcess> {
     try {
       this.machines.forEach((_, i) => this.start(i));
       await this.#setUp();
-      const disasters = new Disasters(this);
+      const disasters = new Disasters(this, mishapsOf(this, this.#changes));
       disasters.begin();
       this.calls.supervise(this.#clients());
       this.calls.supervise(this.remakes.run());
@@ -76,7 +79,8 @@ export class PartitionedWorld extends BaseWorld<PartitionedProcess> {
   /** Called in a broker's turn, which must not be thrown out of. */
   handedOut(deliveries: readonly Delivery[], epoch: number, partition: number): void {
     try {
-      if (deliveries[0]?.channel !== TAP) this.ledger.handedOut(deliveries, epoch, partition);
+      if (deliveries.every(({ channel }) => channel !== TAP && channel !== SPARE))
+        this.ledger.handedOut(deliveries, epoch, partition);
     } catch (error) {
       this.fail(error);
     }
@@ -98,6 +102,10 @@ export class PartitionedWorld extends BaseWorld<PartitionedProcess> {
         held |= 1 << partition;
       }
     }
+    const lost = this.#held & ~held;
+    this.#held = held;
+    // Calls that cross an owner's end are too rare to be left to chance.
+    if (lost !== 0 && !this.isEnding) this.calls.supervise(this.#traffic.burst(Math.log2(lost & -lost)));
   }
 
   /** As soon as one node answers: the others are still joining, and the partitions looking for their owners. */
@@ -116,7 +124,9 @@ export class PartitionedWorld extends BaseWorld<PartitionedProcess> {
       [2, () => traffic.appends()],
       [6, () => traffic.receive()],
       [2, () => traffic.consume()],
-      [2, () => changes.count()],
+      [1, () => traffic.hold()],
+      [1, () => changes.count()],
+      [1, () => changes.update()],
       [1, () => (this.random.chance(0.5) ? changes.create() : changes.createMissing())],
     ] as const;
     const weighted = jobs.flatMap(([weight, job]) => new Array<typeof job>(weight).fill(job));
