@@ -123,4 +123,32 @@ describe.skipIf(natsMissing !== undefined)('AMQP queues that are aliases of chan
     channel.sendToQueue('stream', Buffer.from('f'));
     await expect.poll(() => [fromTime, fromEnd], SOON).toEqual([['d', 'e', 'f'], ['f']]);
   });
+
+  // Last: the third node goes.
+  it('goes on consuming a queue and a stream when their partitions move', async () => {
+    const [queue, log] = [await elsewhere('moving'), await elsewhere('flowing', 'log')];
+    const channel = await open();
+    await channel.assertQueue('moving');
+    await channel.assertQueue('flowing', { arguments: { 'x-queue-type': 'stream' } });
+    await channel.prefetch(10);
+    const seen = { moving: [] as string[], flowing: [] as string[] };
+    for (const name of ['moving', 'flowing'] as const) {
+      await channel.consume(name, (message) => {
+        seen[name].push(String(message?.content));
+        if (message !== null) channel.ack(message);
+      });
+    }
+    const publish = async (text: string): Promise<void> => {
+      await fill(queue, text);
+      await nodes.broker.append([{ channel: log, body: Buffer.from(text) }]);
+    };
+    await publish('before');
+    await expect.poll(() => nodes.broker.queueStats(queue)?.acknowledged, SOON).toBe(1);
+    await expect.poll(() => seen.flowing, SOON).toEqual(['before']);
+    await nodes.third.instance.stop();
+    await publish('after');
+    await expect
+      .poll(() => seen, SOON)
+      .toEqual({ moving: ['before', 'after'], flowing: ['before', 'after'] });
+  });
 });

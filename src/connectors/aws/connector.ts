@@ -33,13 +33,11 @@ export class AwsConnector implements Connector {
   readonly #listener: HttpListener;
   readonly #endpoint: AwsEndpoint;
   readonly #tokens: TokenSweeper;
-  readonly #placement: Placement | undefined;
   #address: Address | undefined;
   #ending = false;
 
   constructor(context: ConnectorContext, config: AwsConfig) {
-    const { broker, gate, clock, ids, log, host, tls } = context;
-    this.#placement = context.placement;
+    const { broker, placement, gate, clock, ids, log, host, tls } = context;
     const queues = new QueueRegistry(broker);
     const place = (): OwnPlace => ({
       config,
@@ -49,6 +47,7 @@ export class AwsConnector implements Connector {
     const signing = new Signing(broker, clock, ids);
     const services = {
       broker,
+      placement,
       gate,
       clock,
       ids,
@@ -90,8 +89,8 @@ export class AwsConnector implements Connector {
 
   async start(): Promise<readonly Address[]> {
     if (this.#address === undefined) {
-      const placement = this.#placement;
-      this.#services.topics.start();
+      const { placement, topics } = this.#services;
+      topics.start();
       await (placement === undefined ? this.#declare() : this.#join(placement));
       const { host, port } = await this.#listener.start();
       this.#address = { name: NAME, host, port };

@@ -1,5 +1,6 @@
 import type { Client, Gatekeeper } from '../../core/access/gatekeeper.js';
 import type { Broker } from '../../core/broker-api.js';
+import type { Placement } from '../../core/ports/placement.js';
 import type { Clock } from '../../base/clock.js';
 import type { IdSource } from '../../base/ids.js';
 import type { Log } from '../../base/log.js';
@@ -33,6 +34,8 @@ export interface AwsCounters {
 export interface AwsServices {
   /** The client's, for its messages and queues; the connector's own for topics. */
   readonly broker: Broker;
+  /** Undefined: this node has all channels. */
+  readonly placement: Placement | undefined;
   readonly gate: Gatekeeper;
   readonly clock: Clock;
   readonly ids: IdSource;

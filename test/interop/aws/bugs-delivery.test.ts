@@ -211,7 +211,7 @@ const GROUPS: readonly Bug[] = [
       await sqs.receive(queue);
       await pass(clock, 1_500);
       expect(await sqs.receive(queue)).toEqual([]);
-      const [letter] = await sqs.receive(dead, { MessageSystemAttributeNames: ['All'] });
+      const [letter] = await sqs.receive(dead, { MessageSystemAttributeNames: ['All'], WaitTimeSeconds: 20 });
       expect(letter?.['Attributes']).toMatchObject({
         MessageGroupId: 'g',
         MessageDeduplicationId: 'd',
@@ -231,7 +231,10 @@ const GROUPS: readonly Bug[] = [
         expect(bodiesOf(await sqs.receive(queue))).toEqual(['x']);
         await pass(clock, 1_500);
       }
-      expect([await sqs.receive(queue), bodiesOf(await sqs.receive(dead))]).toEqual([[], ['x']]);
+      expect([await sqs.receive(queue), bodiesOf(await sqs.receive(dead, { WaitTimeSeconds: 20 }))]).toEqual([
+        [],
+        ['x'],
+      ]);
     },
   },
   {

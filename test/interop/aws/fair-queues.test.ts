@@ -108,7 +108,7 @@ describe('a message group on a standard queue', () => {
     expect(await queues.receive(url)).toHaveLength(2);
     await pass(clock, 2_000);
     expect(await queues.receive(url)).toEqual([]);
-    const letters = await queues.receive(dead, { VisibilityTimeout: 0 });
+    const letters = await queues.receive(dead, { VisibilityTimeout: 0, WaitTimeSeconds: 20 });
     expect(groups(letters).toSorted()).toEqual(['t1', undefined]);
     for (const { Attributes } of letters) {
       expect(Attributes?.['DeadLetterQueueSourceArn']).toBe(queueArn('source'));

@@ -45,7 +45,7 @@ it.each([{}, { FifoQueue: 'true', ContentBasedDeduplication: 'true' }])(
     await pass(clock, 50_000);
     expect(await queues.receive(url)).toHaveLength(1);
     await pass(clock, 50_000);
-    expect(bodies(await queues.receive(dead, { VisibilityTimeout: 0 }))).toEqual(['x']);
+    expect(bodies(await queues.receive(dead, { VisibilityTimeout: 0, WaitTimeSeconds: 20 }))).toEqual(['x']);
     await pass(clock, 20_000);
     expect(await queues.receive(dead)).toEqual([]);
   },

@@ -36,7 +36,7 @@ describe('dead letters', () => {
       await pass(clock, 1_300);
     }
     expect(await receive(url)).toEqual([]);
-    const [letter] = await receive(dead, { MessageAttributeNames: ['All'] });
+    const [letter] = await receive(dead, { MessageAttributeNames: ['All'], WaitTimeSeconds: 20 });
     expect(letter).toMatchObject({
       Body: 'x',
       MessageId: sent.MessageId,
@@ -231,7 +231,7 @@ describe('FIFO', () => {
     for (const body of ['1', '2', '3']) await send(url, body, group('order/42'));
     await receive(url);
     await pass(clock, 1_300);
-    const letters = await receive(dead);
+    const letters = await receive(dead, { WaitTimeSeconds: 20 });
     expect(bodies(letters)).toEqual(['1', '2', '3']);
     expect(letters[0]?.Attributes).toMatchObject({
       MessageGroupId: 'order/42',

@@ -27,6 +27,15 @@ describe('answers of receives', () => {
     expect(attempts.size).toBe(0);
   });
 
+  it('are forgotten for queues that went to another node', () => {
+    const attempts = new ReceiveAttempts();
+    const kept = received(delivery(1));
+    attempts.remember('q', 'id', kept, 0);
+    attempts.remember('qq', 'id', received(delivery(2)), 0);
+    attempts.keepOnly((queue) => queue === 'q');
+    expect([attempts.recall('q', 'id', 0), attempts.recall('qq', 'id', 0)]).toEqual([kept, undefined]);
+  });
+
   it('are spent with the first message that is settled', () => {
     const attempts = new ReceiveAttempts();
     attempts.remember('q', 'id', received(delivery(1), delivery(2)), 0);

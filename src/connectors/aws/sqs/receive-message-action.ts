@@ -9,6 +9,7 @@ import { AwsFault } from '../wire/fault.js';
 import { flatList, flatMap, scalar, structure } from '../wire/shape.js';
 import { isLegalId } from '../wire/text.js';
 import { readAttributeSelection, readSystemSelection } from './attribute-selection.js';
+import { mayLeavePartition } from './last-delivery.js';
 import { queueOf, RECEIVED_MAX } from './queue-registry.js';
 import type { Queue } from './queue-registry.js';
 import type { Received } from './receive-attempts.js';
@@ -162,7 +163,8 @@ async function receive(
   if (leaseMs === 0 && deliveries.length > 0) {
     // Handed out and counted, yet visible to the next receive.
     const to = queue.fifo ? 'origin' : 'tail';
-    await broker.settle({ tokens: deliveries, settlement: { kind: 'nack', to } });
+    const durable = mayLeavePartition(call.services, queue, deliveries);
+    await broker.settle({ tokens: deliveries, settlement: { kind: 'nack', to }, durable });
   }
   return deliveries;
 }

@@ -3,6 +3,7 @@ import { invalidValue, missingParameter } from '../errors.js';
 import type { Input } from '../input.js';
 import type { Call } from '../operation.js';
 import type { AwsFault } from '../wire/fault.js';
+import { mayLeavePartition } from './last-delivery.js';
 import type { Queue } from './queue-registry.js';
 import { readReceipt } from './receipt.js';
 import type { Receipt } from './receipt.js';
@@ -51,9 +52,11 @@ export async function changeAll(
   }
   for (const [seconds, indexes] of bySeconds) {
     const receipts = indexes.map((i) => changes[i]?.receipt).filter((receipt) => receipt !== undefined);
+    const tokens = receipts.map(({ token }) => token);
     const { refused } = await call.services.broker.settle({
-      tokens: receipts.map(({ token }) => token),
+      tokens,
       settlement: settlementOf(queue, seconds),
+      durable: seconds === 0 && mayLeavePartition(call.services, queue, tokens),
     });
     for (const at of refused) {
       const receipt = receipts[at];
