@@ -7,6 +7,7 @@ export const HOLD_MS = 3_000;
 const HELD_CALLS_MAX = 100_000;
 
 interface Held {
+  readonly rank: number;
   readonly run: () => void;
   readonly reject: (error: unknown) => void;
   readonly timer: Timer;
@@ -28,11 +29,12 @@ export class HeldCalls {
     return this.#held.size;
   }
 
-  /** Rejects with `unavailable` when `call` was not made within `HOLD_MS`. */
-  hold<T>(call: () => Promise<T>): Promise<T> {
+  /** Rejects with `unavailable` when `call` was not made within `HOLD_MS`. Calls of a lower `rank` go in front. */
+  hold<T>(call: () => Promise<T>, rank = 0): Promise<T> {
     if (this.#held.size >= HELD_CALLS_MAX) return Promise.reject(new BrokerError('unavailable', this.#why));
     return new Promise((resolve, reject) => {
       const held: Held = {
+        rank,
         run: () => resolve(call()),
         reject,
         timer: this.#clock.after(HOLD_MS, () => {
@@ -59,7 +61,7 @@ export class HeldCalls {
   }
 
   #take(): readonly Held[] {
-    const all = [...this.#held];
+    const all = [...this.#held].sort((a, b) => a.rank - b.rank);
     this.#held.clear();
     for (const { timer } of all) timer.cancel();
     return all;

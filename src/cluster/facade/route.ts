@@ -63,9 +63,9 @@ export class Routes {
 class Route {
   readonly #number: number;
   readonly #p: RouteParts;
-  /** Calls that came back from an owner that was leaving; they are older than those that never left. */
-  readonly #returned: HeldCalls;
-  readonly #fresh: HeldCalls;
+  /** Ranked by their number: an owner that is leaving does not refuse them in their order. */
+  readonly #held: HeldCalls;
+  #calls = 0;
   #way: Way | undefined;
   #former: Way | undefined;
   #isLooking = false;
@@ -74,14 +74,12 @@ class Route {
   constructor(number: number, parts: RouteParts) {
     this.#number = number;
     this.#p = parts;
-    const why = `no node serves partition ${number} at the moment`;
-    this.#returned = new HeldCalls(parts.clock, why);
-    this.#fresh = new HeldCalls(parts.clock, why);
+    this.#held = new HeldCalls(parts.clock, `no node serves partition ${number} at the moment`);
   }
 
-  run<T>(call: Call<T>): Promise<T> {
+  run<T>(call: Call<T>, rank = ++this.#calls): Promise<T> {
     const way = this.#way ?? this.#takeOwn();
-    if (way === undefined) return this.#hold(this.#fresh, call);
+    if (way === undefined) return this.#hold(call, rank);
     // Home does not move while this node serves.
     if (this.#number === HOME && way.owner === undefined) return call(way.partition, undefined);
     const answer = call(way.partition, way.owner);
@@ -95,15 +93,14 @@ class Route {
         way.open--;
         if (!(error instanceof NotHere)) throw fromAnotherNode(error);
         this.#leave(way);
-        return this.#hold(this.#returned, call);
+        return this.#hold(call, rank);
       },
     );
   }
 
   close(): void {
     this.#isClosed = true;
-    this.#returned.refuse(closed());
-    this.#fresh.refuse(closed());
+    this.#held.refuse(closed());
   }
 
   /** Who owns a partition is served in the same turn. */
@@ -117,8 +114,7 @@ class Route {
     this.#way = way;
     this.#former = undefined;
     void way.partition.ended.then(() => this.#leave(way));
-    this.#returned.release();
-    this.#fresh.release();
+    this.#held.release();
     return way;
   }
 
@@ -128,9 +124,9 @@ class Route {
     this.#former = way;
   }
 
-  #hold<T>(held: HeldCalls, call: Call<T>): Promise<T> {
+  #hold<T>(call: Call<T>, rank: number): Promise<T> {
     if (this.#isClosed) return Promise.reject(closed());
-    const answer = held.hold(() => this.run(call));
+    const answer = this.#held.hold(() => this.run(call, rank), rank);
     if (!this.#isLooking) void this.#look();
     return answer;
   }
@@ -138,7 +134,7 @@ class Route {
   /** For as long as calls wait. Never rejects. */
   async #look(): Promise<void> {
     this.#isLooking = true;
-    while (this.#returned.size + this.#fresh.size > 0) {
+    while (this.#held.size > 0) {
       // What is still to come back from the former owner goes in front.
       if ((this.#former?.open ?? 0) === 0 && this.#takeOwn() === undefined) await this.#attach();
       if (this.#way === undefined) await pause(this.#p.clock, LOOK_MS);

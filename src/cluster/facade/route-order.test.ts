@@ -1,0 +1,39 @@
+import { expect, it } from 'vitest';
+import { ManualClock } from '../../base/clock.js';
+import { deferred } from '../../base/deferred.js';
+import { silentLog } from '../../base/log.js';
+import { nextTurn } from '../../base/turn.js';
+import { LocalCoordinator } from '../local/coordinator.js';
+import type { OwnPartition } from '../partitions/own-partition.js';
+import { NotHere } from '../partitions/partition.js';
+import type { Links } from '../remote/links.js';
+import { Routes } from './route.js';
+
+it('makes calls again in their order, in whichever their former owner refused them', async () => {
+  const partition = (): OwnPartition => ({ ended: deferred<undefined>().promise }) as unknown as OwnPartition;
+  const [former, next] = [partition(), partition()];
+  const now: { owner: OwnPartition | undefined } = { owner: former };
+  const clock = new ManualClock();
+  const routes = new Routes({
+    own: () => now.owner,
+    coordinator: new LocalCoordinator({ id: 'self' }),
+    links: {} as Links,
+    translators: new Map(),
+    clock,
+    log: silentLog,
+  });
+  const refusals = [deferred<undefined>(), deferred<undefined>()];
+  const made: number[] = [];
+  const call = (i: number): Promise<unknown> =>
+    routes.run<unknown>(1, async (at) => (at === former ? refusals[i]?.promise : made.push(i)));
+  const answers = [call(0), call(1)];
+  now.owner = undefined;
+  for (const refusal of refusals.toReversed()) {
+    refusal.reject(new NotHere());
+    await nextTurn();
+  }
+  answers.push(call(2));
+  now.owner = next;
+  await Promise.all([...answers, call(3)]);
+  expect(made).toEqual([0, 1, 2, 3]);
+});
