@@ -8,6 +8,8 @@ import { CATALOG_SERVICE, Frame, frame, jsonOf } from './frames.js';
 
 /** Part of a grant that is not used: no two clocks run at quite the same speed. */
 const SAFETY_SHARE = 0.1;
+/** A wall clock that falls behind the other by more was set back. */
+const JUMP_MS = 50;
 /** Pause between two tries to find home: at first, and after many. */
 const RETRY_MS = 25;
 const RETRY_MS_MAX = 150;
@@ -27,7 +29,7 @@ export interface MirrorParts {
 
 interface Ask {
   readonly monotonicMs: number;
-  readonly wallMs: number;
+  wallMs: number;
   readonly answered: (() => void) | undefined;
 }
 
@@ -39,6 +41,8 @@ export class Mirror {
   readonly #p: MirrorParts;
   #line: { readonly home: Member; readonly stream: BusStream; readonly asks: Ask[] } | undefined;
   #until = { monotonicMs: -Infinity, wallMs: -Infinity };
+  /** Wall clock ahead of the monotonic one, when last looked at. */
+  #offsetMs = -Infinity;
   /** Who waits for a grant to an ask that is not made yet. */
   #unasked: (() => void)[] = [];
   #timer: Timer | undefined;
@@ -50,7 +54,13 @@ export class Mirror {
   }
 
   get isCurrent(): boolean {
-    return this.#p.monotonicMs() < this.#until.monotonicMs && this.#p.clock.now() < this.#until.wallMs;
+    const [monotonicMs, wallMs] = [this.#p.monotonicMs(), this.#p.clock.now()];
+    const wasMs = this.#offsetMs;
+    this.#offsetMs = wallMs - monotonicMs;
+    // Set back, the wall clock would not tell of a sleep: only what is asked for from now on counts.
+    if (this.#offsetMs < wasMs - JUMP_MS)
+      for (const moment of [this.#until, ...(this.#line?.asks ?? [])]) moment.wallMs = -Infinity;
+    return monotonicMs < this.#until.monotonicMs && wallMs < this.#until.wallMs;
   }
 
   /** Whom it follows. */
