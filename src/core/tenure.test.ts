@@ -4,7 +4,7 @@ import { silentLog } from '../base/log.js';
 import { createMemoryJournal } from '../journal/memory/index.js';
 import type { ChannelName } from './channel-name.js';
 import { openBroker, type OpenBroker } from './broker.js';
-import type { BrokerError } from './errors.js';
+import { BrokerError } from './errors.js';
 import type { Delivery, Settlement } from './queue/types.js';
 
 const channel = 'orders' as ChannelName;
@@ -32,6 +32,17 @@ describe('a broker that may not be the owner any more', () => {
   const receive = (waitMs = 0): Promise<readonly Delivery[]> =>
     broker.receive({ channel, max: 1, waitMs, handOut: lease });
   const unavailable = { kind: 'unavailable' };
+
+  it('does not call it damage when a body is gone that its successor may have discarded', async () => {
+    const journal = createMemoryJournal({ peekBytesMax: 0 });
+    broker = await openBroker({ journal, clock, log: silentLog, tenure });
+    await broker.change([{ do: 'create-queue', channel }]);
+    await send('a');
+    journal.faults.failNextRead = new BrokerError('internal', 'no such bytes');
+    const answer = receive();
+    tenure.held = false;
+    await expect(answer).rejects.toMatchObject(unavailable);
+  });
 
   it('confirms nothing and changes nothing', async () => {
     const [held] = await receive();

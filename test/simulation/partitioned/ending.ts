@@ -25,6 +25,7 @@ export class Ending {
     await this.#steady(() => this.#unwell());
     await this.#tap();
     await this.#steady(() => this.#leased() ?? this.#unwell());
+    this.#compareCatalogs();
     await this.#empty();
     await this.#readLog();
     this.#world.ledger.checkEnd(this.#left);
@@ -89,6 +90,26 @@ export class Ending {
     const isLeased = (queue: ChannelName): boolean =>
       (this.#ownerOf(queue)?.node.broker.queueStats(queue)?.inFlight ?? 0) > 0;
     return this.#world.queues.some(isLeased) ? 'a lease does not end' : undefined;
+  }
+
+  /** All nodes know the same, and the partitions have just the queues that it says. */
+  #compareCatalogs(): void {
+    const { members } = this.#world;
+    const catalogs = members.map(({ node }) =>
+      [...node.access.catalog.facts()].map((fact) => JSON.stringify(fact)),
+    );
+    if (new Set(catalogs.map((facts) => facts.sort().join())).size > 1)
+      throw new Violation('the catalogs differ');
+    for (const { node } of members) {
+      for (const { number, broker } of node.own.all()) {
+        const wanted = node.broker
+          .queues('')
+          .filter((queue) => node.access.catalog.partitionOf({ queue }) === number);
+        const made = broker.queues('');
+        if (made.join() !== wanted.join())
+          throw new Violation(`partition ${number} has ${made.join()}, not ${wanted.join()}`);
+      }
+    }
   }
 
   /** Every node counts what then comes out. */

@@ -1,7 +1,10 @@
-import type { Disaster } from '../disasters.js';
+import { WALL_OFFSET_MS_MAX, type Disaster } from '../disasters.js';
 import type { Changes } from './changes.js';
 import type { Member } from './member.js';
 import type { PartitionedWorld } from './world.js';
+
+/** A node has looked at its clocks by then: a sleep that makes up for a jump at once, nobody can notice. */
+const LOOKED_MS = 30;
 
 /** What can go wrong among partitions only, and takes too many coincidences to come by itself. */
 export function mishapsOf(world: PartitionedWorld, changes: Changes): readonly Disaster[] {
@@ -29,8 +32,21 @@ export function mishapsOf(world: PartitionedWorld, changes: Changes): readonly D
     time.after(400 + random.below(300), () => disasters.remove(index));
   };
 
+  /** Neither of its clocks tells then how long it slept. */
+  const setBackAndAsleep: Disaster = () => {
+    const { faults, process } = world.machines[random.below(world.machines.length)] ?? {};
+    if (faults === undefined || process?.isPaused !== false) return;
+    world.tell(`the wall clock of ${process.name} is set back, and it sleeps`);
+    faults.wallOffsetMs = -WALL_OFFSET_MS_MAX;
+    time.after(LOOKED_MS, () => {
+      if (process.isPaused || world.isEnding) return;
+      process.pause();
+      time.after(500 + random.below(1000), () => process.resume(true));
+    });
+  };
+
   /** Any node, where the others mostly hit home. */
   const removal: Disaster = (disasters) => disasters.remove(random.below(world.machines.length));
 
-  return [lateWords, lateWords, staleHeir, staleHeir, removal, removal];
+  return [lateWords, lateWords, staleHeir, staleHeir, setBackAndAsleep, removal, removal];
 }

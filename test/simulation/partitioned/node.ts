@@ -26,7 +26,7 @@ export class PartitionedProcess extends BaseProcess {
   isStopping = false;
   readonly #world: PartitionedWorld;
   readonly #stopped: Promise<void>;
-  readonly #stopAsked = deferred<void>();
+  readonly #stopAsked = deferred<undefined>();
   #ownership: Ownership | undefined;
 
   constructor(world: PartitionedWorld, name: string, faults: ClockFaults) {
@@ -55,7 +55,7 @@ export class PartitionedProcess extends BaseProcess {
   stop(): Promise<void> {
     this.isStopping = true;
     this.#ownership?.cancel();
-    this.#stopAsked.resolve();
+    this.#stopAsked.resolve(undefined);
     return this.#stopped;
   }
 

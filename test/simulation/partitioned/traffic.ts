@@ -57,7 +57,9 @@ export class Traffic {
     const member = await this.#calls.anyMember();
     const queue = SENT_TO.find((one) => member.node.access.catalog.queueAt(one)?.partition === partition);
     for (let i = 0; i < BURST_SENDS && queue !== undefined; i++) {
-      this.#calls.supervise(this.send(member, this.#channelsOf(queue)));
+      // A token that owns nothing is passed over, but the call takes another way through its owner.
+      const options = i === 0 ? { acks: [{ channel: queue, sequence: 0, attempt: 0 }] } : {};
+      this.#calls.supervise(this.send(member, this.#channelsOf(queue), options));
       await this.#calls.pause(this.#world.random.below(1 + 2 * i));
     }
   }
@@ -87,9 +89,8 @@ export class Traffic {
       ...(isKnown && { dedupId: copy.id }),
     }));
     const queues = [...new Set(channels.map(baseOf))];
-    const source =
-      options.acks?.[0]?.channel ?? (options.together === true && queues.length > 1 ? queues[0] : undefined);
-    const isWhole = source !== undefined;
+    const source = options.acks?.[0]?.channel ?? (queues[0] as ChannelName);
+    const isWhole = options.together === true && queues.some((queue) => queue !== source);
     const way = isWhole ? `${member.name} by ${source}` : member.name;
     const parts = (isWhole ? [undefined] : queues).map((queue) => {
       const batch = `${name} ${queue ?? ''}`;
