@@ -34,6 +34,7 @@ export default {
     'ip',
     'systemd-analyze',
     'tc',
+    'mkfifo',
   ],
   // The face of a connector, whole even where the product takes only a part.
   ignoreIssues: { 'src/connectors/*/index.ts': ['exports', 'types'] },

@@ -41,7 +41,9 @@ function asOneBroker(cluster: MemoryCluster): OpenBroker {
   const broker = countedAtOwners(nodes);
   const life: Partial<OpenBroker> = {
     figures: () => ({ messages: sum('messages'), liveBytes: sum('liveBytes') }) as BrokerFigures,
-    checkpoint: async () => void (await Promise.all(partitions().map((one) => one.checkpoint()))),
+    checkpoint: async () => {
+      await Promise.all(partitions().map((one) => one.checkpoint()));
+    },
     drain: () => nodes.forEach((node) => node.drain()),
     close: () => cluster.stop(),
     // Connectors bring these on every node.

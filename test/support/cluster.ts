@@ -2,7 +2,7 @@ import { createHash } from 'node:crypto';
 import { setTimeout } from 'node:timers/promises';
 import { jetstreamManager } from '@nats-io/jetstream';
 import { connect } from '@nats-io/transport-node';
-import type { NodeRoot } from '../../src/app/node-root.js';
+import { NodeRoot } from '../../src/app/node-root.js';
 import type { Broker } from '../../src/core/broker-api.js';
 import { HOME } from '../../src/core/ports/neighbours.js';
 import type { Site } from '../../src/core/ports/placement.js';
@@ -180,7 +180,7 @@ export async function balanced(nodes: readonly RunningBroker[]): Promise<void> {
 }
 
 export function partitionsOf(node: RunningBroker): readonly number[] {
-  return (node as NodeRoot).partitions;
+  return node instanceof NodeRoot ? node.partitions : [];
 }
 
 /** The first node's broker; what only a channel's owner can say at once is asked of that. */

@@ -65,7 +65,7 @@ export class StandbyApi {
           return;
         case '/api/v1/cluster':
           // Where clients have to say who they are the owner is asked: it knows them. So it does the channels.
-          if (config.authentication.enable || request.url?.includes('?') === true) break;
+          if (config.authentication.enable || request.url.includes('?')) break;
           reply(response, 200, status());
           return;
         default:

@@ -59,7 +59,7 @@ class Served {
   readonly #p: MirrorsParts;
   /** What was published and is not applied, oldest first: each resolves when it is, or when the grants in front of it are over. */
   readonly #unapplied: { readonly done: Deferred<void>; isOpen: boolean }[] = [];
-  readonly #gone = deferred<void>();
+  readonly #gone: Deferred<void> = deferred();
   #grantedUntilMs = -Infinity;
   #writing = Promise.resolve();
   #isEnding = false;
@@ -88,7 +88,8 @@ class Served {
 
   publish(frames: readonly Uint8Array[]): void {
     if (this.#unapplied.length >= BEHIND_MAX) this.#stream.abort();
-    const one = { done: deferred<void>(), isOpen: this.#p.monotonicMs() < this.#grantedUntilMs };
+    const done: Deferred<void> = deferred();
+    const one = { done, isOpen: this.#p.monotonicMs() < this.#grantedUntilMs };
     this.#unapplied.push(one);
     // Later grants come behind these frames.
     const cancel = this.#whenGrantIsOver(() => {

@@ -3,10 +3,11 @@ import { ManualClock } from '../../base/clock.js';
 import { deferred } from '../../base/deferred.js';
 import { silentLog } from '../../base/log.js';
 import { nextTurn } from '../../base/turn.js';
+import { LocalBus } from '../local/bus.js';
 import { LocalCoordinator } from '../local/coordinator.js';
 import type { OwnPartition } from '../partitions/own-partition.js';
 import { NotHere } from '../partitions/partition.js';
-import type { Links } from '../remote/links.js';
+import { Links } from '../remote/links.js';
 import { Routes } from './route.js';
 
 it('makes calls again in their order, in whichever their former owner refused them', async () => {
@@ -17,7 +18,7 @@ it('makes calls again in their order, in whichever their former owner refused th
   const routes = new Routes({
     own: () => now.owner,
     coordinator: new LocalCoordinator({ id: 'self' }),
-    links: {} as Links,
+    links: new Links({ bus: new LocalBus(), clock, log: silentLog }),
     translators: new Map(),
     clock,
     log: silentLog,

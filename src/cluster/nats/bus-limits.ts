@@ -22,6 +22,8 @@ export const BUS_LIMITS = {
   probeMs: 1_000,
   /** … and after how many of these times that of a stream which rests. */
   probesAtRest: 5,
+  /** Streams with a member end when nothing came from it for so many of these times. */
+  probesUnheardMax: 8,
   /** How long the parts of a request may take to come. */
   assemblyTimeoutMs: 30_000,
 } as const;

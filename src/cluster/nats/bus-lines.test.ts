@@ -130,6 +130,18 @@ describe('a stream between two nodes', () => {
     await Promise.all(failures);
   });
 
+  it('fails when nothing at all comes from the other node any more, and not while it only rests', async () => {
+    const [here] = await way.open();
+    const failures: unknown[] = [];
+    here.read().catch((error: unknown) => failures.push(error));
+    const silenceMs = BUS_LIMITS.probeMs * (BUS_LIMITS.probesUnheardMax + 1);
+    await way.pass(3 * silenceMs);
+    expect(failures).toEqual([]);
+    way.loses = () => true;
+    await way.pass(silenceMs);
+    expect(failures).toMatchObject([{ kind: 'unavailable', message: 'member b does not answer' }]);
+  });
+
   it('ends in one direction, and goes on in the other', async () => {
     const [here, there] = await way.open();
     await here.write(Buffer.from('one'));

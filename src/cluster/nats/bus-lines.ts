@@ -42,6 +42,8 @@ export class BusLines {
   readonly #lines = new Map<string, Line>();
   readonly #ping: Ping;
   readonly #windows = new Map<string, PeerWindow>();
+  /** Of each member that there are streams with: the times of asking since something came from it. */
+  readonly #silences = new Map<string, number>();
   #probes: Timer | undefined;
   #probed = 0;
 
@@ -111,6 +113,7 @@ export class BusLines {
   }
 
   onOpen(frame: Frame): void {
+    this.#silences.delete(frame.sender);
     const handlers = this.#handlersOf(frame.service);
     if (handlers?.stream === undefined) {
       this.#sender.sendFailure(frame, new BrokerError('unavailable', `nobody serves ${frame.service}`));
@@ -134,6 +137,7 @@ export class BusLines {
   }
 
   onFrame(frame: Frame): void {
+    this.#silences.delete(frame.sender);
     const line = this.#lines.get(keyOf(frame));
     if (line === undefined && frame.kind === FrameKind.probe)
       this.#sender.sendFailure(frame, new BrokerError('unavailable', 'the stream is gone'));
@@ -242,7 +246,20 @@ export class BusLines {
         line.moved = false;
         line.probe();
       }
+      this.#endSilent();
       this.#armProbes();
     });
+  }
+
+  /** The other ends ask, too: so a member that says nothing for long is not reached, though it may be in the list. */
+  #endSilent(): void {
+    const peers = new Set([...this.#lines.values()].map(({ peer }) => peer));
+    for (const peer of this.#silences.keys()) if (!peers.has(peer)) this.#silences.delete(peer);
+    for (const peer of peers) this.#silences.set(peer, (this.#silences.get(peer) ?? 0) + 1);
+    for (const { peer, stream } of [...this.#lines.values()]) {
+      if ((this.#silences.get(peer) ?? 0) <= BUS_LIMITS.probesUnheardMax) continue;
+      stream.fail(new BrokerError('unavailable', `member ${peer} does not answer`));
+    }
+    if (this.#lines.size === 0) this.#silences.clear();
   }
 }

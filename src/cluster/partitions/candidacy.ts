@@ -1,4 +1,4 @@
-import { deferred } from '../../base/deferred.js';
+import { deferred, type Deferred } from '../../base/deferred.js';
 import type { Log } from '../../base/log.js';
 import type { OpenBroker } from '../../core/broker.js';
 import { BrokerError } from '../../core/errors.js';
@@ -48,7 +48,7 @@ export class Candidacy {
   readonly done: Promise<boolean>;
   readonly #p: CandidacyParts;
   readonly #claimed = deferred<number>();
-  readonly #ending = deferred<void>();
+  readonly #ending: Deferred<void> = deferred();
   #isFollowed = false;
   #looks = 0;
 

@@ -1,5 +1,5 @@
 import type { Clock } from '../../base/clock.js';
-import { deferred } from '../../base/deferred.js';
+import { deferred, type Deferred } from '../../base/deferred.js';
 import type { Log } from '../../base/log.js';
 import type { OpenBroker } from '../../core/broker.js';
 import type { ChannelName } from '../../core/channel-name.js';
@@ -48,7 +48,7 @@ export class OwnPartition implements Partition, Opened {
   readonly #entrance: Entrance;
   /** What tells each consumer that the partition has ended. */
   readonly #consumers = new Set<() => void>();
-  readonly #ended = deferred<void>();
+  readonly #ended: Deferred<void> = deferred();
   #hasEnded = false;
 
   constructor(opened: Opened, parts: OwnPartitionParts) {
