@@ -11,6 +11,7 @@ export class AcksAlong {
   readonly #tokens: readonly LeaseToken[];
   /** Nobody else may have these until it is known whether they leave. */
   readonly #leaving = new Map<number, EarlyDelivery>();
+  #hasBegun = false;
 
   constructor(core: CoreContext, tokens: readonly LeaseToken[]) {
     this.#core = core;
@@ -31,6 +32,8 @@ export class AcksAlong {
       const family = byName.get(token.channel)?.family;
       const slot = family?.inFlight.get(token.sequence);
       if (family === undefined || slot === undefined || table.count(slot) !== token.attempt) continue;
+      // After a crash a token may come to own its message again, and the entry that is on its way does not name that.
+      if (this.#hasBegun && !this.#leaving.has(slot)) continue;
       const slots = owned.get(family);
       if (slots === undefined) owned.set(family, new Set([slot]));
       else slots.add(slot);
@@ -57,6 +60,7 @@ export class AcksAlong {
     const { early } = this.#core.queues;
     for (const slots of this.#owned().values())
       for (const slot of slots) this.#leaving.set(slot, early.leave(slot));
+    this.#hasBegun = true;
   }
 
   /** The entry is lost: they stay with their holders. */
