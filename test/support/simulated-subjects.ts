@@ -35,6 +35,8 @@ export class SimulatedSubjects {
   slow = 0;
   /** The most that was on its way to one subscriber: a server cuts off whom too much waits for. */
   pendingBytesMax = 0;
+  /** By then all has come that was published so far. */
+  lastArrivalAt = 0;
   readonly #time: SimulatedTime;
   readonly #random: Random;
   readonly #delayMsMax: number;
@@ -108,6 +110,7 @@ export class SimulatedSubjects {
     if (to === undefined) return false;
     const arrivesAt = Math.max(to.lastAt.get(from) ?? 0, this.#time.now + 1 + delayMs);
     to.lastAt.set(from, arrivesAt);
+    this.lastArrivalAt = Math.max(this.lastArrivalAt, arrivesAt);
     if (random.chance(this.lost)) return true;
     to.pendingBytes += data.length;
     this.pendingBytesMax = Math.max(this.pendingBytesMax, to.pendingBytes);

@@ -22,9 +22,12 @@ export class Ending {
   }
 
   async run(): Promise<void> {
+    // A call that its client has given up may still be on its way.
+    const { network, time } = this.#world;
+    await this.#world.passMs(network.lastArrivalAt - time.now);
     await this.#steady(() => this.#unwell());
     await this.#tap();
-    await this.#steady(() => this.#leased() ?? this.#unwell());
+    await this.#steady(() => this.#unready() ?? this.#unwell());
     this.#compareCatalogs();
     await this.#empty();
     await this.#readLog();
@@ -86,10 +89,13 @@ export class Ending {
     );
   }
 
-  #leased(): string | undefined {
-    const isLeased = (queue: ChannelName): boolean =>
-      (this.#ownerOf(queue)?.node.broker.queueStats(queue)?.inFlight ?? 0) > 0;
-    return this.#world.queues.some(isLeased) ? 'a lease does not end' : undefined;
+  /** Leased, or set aside because a body could not be read. */
+  #unready(): string | undefined {
+    for (const { number, broker } of this.#world.members.flatMap(({ node }) => node.own.all())) {
+      const ready = broker.queues('').reduce((sum, queue) => sum + (broker.queueStats(queue)?.ready ?? 0), 0);
+      if (broker.figures().messages !== ready) return `partition ${number} has messages that nobody gets`;
+    }
+    return undefined;
   }
 
   /** All nodes know the same, and the partitions have just the queues that it says. */

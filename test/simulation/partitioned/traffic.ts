@@ -89,7 +89,7 @@ export class Traffic {
       ...(isKnown && { dedupId: copy.id }),
     }));
     const queues = [...new Set(channels.map(baseOf))];
-    const source = options.acks?.[0]?.channel ?? (queues[0] as ChannelName);
+    const source = options.acks?.[0]?.channel ?? queues[0];
     const isWhole = options.together === true && queues.some((queue) => queue !== source);
     const way = isWhole ? `${member.name} by ${source}` : member.name;
     const parts = (isWhole ? [undefined] : queues).map((queue) => {
