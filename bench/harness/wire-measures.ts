@@ -258,6 +258,17 @@ export const WIRE_MEASURES: readonly WireMeasure[] = [
     ],
   },
   {
+    id: 'cluster-gateway',
+    load: 'amqp-both',
+    wire: 'amqp',
+    ours: gateway,
+    phases: ['cluster, through a node that owns nothing: AMQP publish-confirm + consume-ack at once'],
+    against: [
+      { contender: soleOwner, phase: 0, atLeast: 0.65 },
+      { contender: natsCluster, load: 'jetstream-client-both', phase: 0, atLeast: 3 },
+    ],
+  },
+  {
     id: 'cluster-native',
     load: 'native-both',
     wire: 'native-grpc',

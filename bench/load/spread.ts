@@ -35,6 +35,8 @@ export const sqsSpread: Load = async ({ job, label }) => {
     }),
   );
   const received = Promise.all(receiving);
+  // Heard at the next pause, or at the end.
+  received.catch(() => undefined);
   const pause = (): Promise<unknown> =>
     Promise.race([received, new Promise((resolve) => setTimeout(resolve, 2))]);
   const run = await phase('send, receive and delete at once', job, async () => {

@@ -8,6 +8,8 @@ import type { Contender, Ports, Server } from './server.js';
 
 const MAIN = join(REPOSITORY, 'dist', 'app', 'main.js');
 const SERVERS = 3;
+const NATS_TRIES_MAX = 3;
+const NATS_SECONDS_MAX = 15;
 const SHARE_TRIES_MAX = 600;
 
 /** Three NATS servers with JetStream; nobody is pinned to a core: there are more processes than cores. */
@@ -18,7 +20,8 @@ interface Nats {
   stop(): Promise<void>;
 }
 
-async function startNats(): Promise<Nats> {
+/** Now and then servers of 2.9 that start together drop their routes as duplicates for good: then they start anew. */
+async function startNats(tries = NATS_TRIES_MAX): Promise<Nats> {
   const folder = workFolder('cluster');
   const ports: number[] = [];
   for (let i = 0; i < SERVERS * 2; i++) ports.push(await freePort());
@@ -33,21 +36,27 @@ async function startNats(): Promise<Nats> {
       `cluster { name: bench, listen: "127.0.0.1:${String(ports[SERVERS + i])}", routes: [${routes.join(', ')}] }`,
     ];
     writeFileSync(file, lines.join('\n'));
-    children.push(new Child({ command: findProgram('nats-server') ?? 'nats-server', args: ['-c', file] }));
+    const child = new Child({ command: findProgram('nats-server') ?? 'nats-server', args: ['-c', file] });
+    children.push(child);
   }
-  for (const [i, child] of children.entries()) {
-    await listening(ports[i] ?? 0, child);
-    await child.says(/JetStream cluster new metadata leader|Self is new JetStream cluster metadata leader/);
-  }
-  return {
-    ports: ports.slice(0, SERVERS),
-    pid: children[0]?.pid ?? 0,
-    folder,
-    stop: async () => {
-      await Promise.all(children.map((child) => child.stop()));
-      rmSync(folder, { recursive: true, force: true });
-    },
+  const stop = async (): Promise<void> => {
+    await Promise.all(children.map((child) => child.stop()));
+    rmSync(folder, { recursive: true, force: true });
   };
+  try {
+    for (const [i, child] of children.entries()) {
+      await listening(ports[i] ?? 0, child);
+      await child.says(
+        /JetStream cluster new metadata leader|Self is new JetStream cluster metadata leader/,
+        NATS_SECONDS_MAX,
+      );
+    }
+  } catch (error) {
+    await stop();
+    if (tries > 1) return startNats(tries - 1);
+    throw error;
+  }
+  return { ports: ports.slice(0, SERVERS), pid: children[0]?.pid ?? 0, folder, stop };
 }
 
 function absent(): string | undefined {
@@ -81,7 +90,7 @@ function cluster(name: string, shape: Shape): Contender {
     name,
     absent: () => absent() ?? (shape.isLimited === true ? shareAbsent() : undefined),
     // The compilers have a share of the share.
-    ...(shape.isLimited === true && { warmUpSeconds: 15 }),
+    ...(shape.isLimited === true && { warmUpSeconds: 25 }),
     start: () => startCluster(shape),
   };
 }
