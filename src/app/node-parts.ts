@@ -28,6 +28,9 @@ const PARTITION_SIZES = {
   backlogShare: 1 / 4,
 } as const;
 
+/** Each commit is a message of the stream, which a replay fetches by itself: a thousand take about a third of a second. */
+const CHECKPOINT_EVERY_COMMITS = 1_000;
+
 /** A policy may give an AMQP queue a dead-letter route at any time, and only AMQP's connector resolves that. */
 const KEPT_AT_HOME = ['amqp.'];
 
@@ -56,6 +59,7 @@ export async function createNode(parts: InstanceParts, cluster: Cluster): Promis
     openJournal,
     limitsOf: (partition) => ({
       ...limits,
+      checkpointEveryCommits: CHECKPOINT_EVERY_COMMITS,
       ...(partition !== HOME && { checkpointEveryBytes, backlogBytesMax }),
       ...parts.limits,
     }),

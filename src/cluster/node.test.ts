@@ -1,4 +1,4 @@
-import { afterEach, describe, expect, it } from 'vitest';
+import { afterEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import {
   MemoryCluster,
   type MemoryClusterOptions,
@@ -132,6 +132,20 @@ describe('the catalog', () => {
 });
 
 describe('calls', () => {
+  it('that only look whether the catalog is current leave no rejection behind', async () => {
+    const [, , gateway] = await threeNodes({ grantMs: 50 });
+    gateway.bus.isApart = true;
+    gateway.bus.cut();
+    await cluster.arrived();
+    const unhandled = vi.fn();
+    process.on('unhandledRejection', unhandled);
+    onTestFinished(() => void process.off('unhandledRejection', unhandled));
+    expect(gateway.node.placement.current()).toBeInstanceOf(Promise);
+    await gateway.stop();
+    await cluster.arrived();
+    expect(unhandled).not.toHaveBeenCalled();
+  });
+
   it('of a batch over several partitions have their results at their places', async () => {
     const [, , { broker }] = await threeNodes();
     await broker.change(make(...ALL));

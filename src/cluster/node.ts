@@ -24,8 +24,8 @@ import { servePartitions } from './remote/partition-server.js';
 /** How often in a lease a node looks who should own what, and asks home for a grant. */
 const LOOKS_PER_LEASE = 20;
 const ASKS_PER_LEASE = 8;
-/** State that is loaded from a checkpoint in about half a second. */
-const LARGE_BYTES = 16 << 20;
+/** Above it checkpoints are far apart, and what stands behind one takes too long to read. */
+const LARGE_BYTES = 4 << 20;
 
 export interface NodeParts {
   readonly coordinator: Coordinator;
@@ -68,6 +68,7 @@ export class ClusterNode {
   };
   readonly #extensions: Extensions = { translators: new Map(), routers: new Map(), fanOuts: new Map() };
   readonly #unserve: () => void;
+  readonly #large = new WeakSet<OpenBroker>();
   #home: OwnPartition | undefined;
 
   constructor(parts: NodeParts) {
@@ -223,12 +224,15 @@ export class ClusterNode {
 
   #owned({ number, claim, broker }: OwnPartition): Owned {
     const { largeBytes = LARGE_BYTES } = this.#p;
+    // A size that goes up and down around the bound would have it loaded again and again.
+    if (broker.memoryBytes > largeBytes) this.#large.add(broker);
+    else if (broker.memoryBytes < largeBytes / 2) this.#large.delete(broker);
     return {
       partition: number,
       epoch: claim.epoch,
       leaseAgeMs: Math.round(claim.leaseAgeMs),
       letters: broker.letters,
-      isLarge: broker.memoryBytes > largeBytes,
+      isLarge: this.#large.has(broker),
     };
   }
 

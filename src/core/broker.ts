@@ -249,8 +249,10 @@ class LocalBroker implements OpenBroker {
     const replayed = clock.now();
     const recovery = new Recovery(state);
     let crashed = false as boolean;
+    let entries = 0;
     await journal.replay(from, (position, payload) => {
       crashed = payload[0] !== RecordType.closed;
+      entries++;
       visitRecords(position, payload, recovery);
     });
     recovery.finish();
@@ -266,7 +268,7 @@ class LocalBroker implements OpenBroker {
       });
     }
     journal.start(this.#core.pipeline);
-    const housekeeping = new Housekeeping(state, this.#changes, from);
+    const housekeeping = new Housekeeping(state, this.#changes, { from, entries });
     this.#housekeeping = housekeeping;
     this.#core.pipeline.lacksSpace = () => housekeeping.makeRoom();
     this.#logs.rewinds.housekeepingIdle = () => housekeeping.idle();

@@ -64,6 +64,8 @@ export interface CoreLimits {
   readonly rewindSliceMax: number;
   /** Journal bytes after which a checkpoint is written (or one and a half times the size of the last one, if larger). */
   readonly checkpointEveryBytes: number;
+  /** Likewise commits (or one for every 2 KiB of the last checkpoint, if more): for a journal whose replay takes time for each. */
+  readonly checkpointEveryCommits: number;
   /** The cleaner copies survivors of extents that are live below this share. */
   readonly cleanBelowShare: number;
   /** Bytes the cleaner copies for each checkpoint. */
@@ -86,6 +88,7 @@ export const DEFAULT_CORE_LIMITS: CoreLimits = {
   logRetention: DEFAULT_LOG_SETTINGS,
   rewindSliceMax: 10_000,
   checkpointEveryBytes: 128 * 1024 * 1024,
+  checkpointEveryCommits: Infinity,
   cleanBelowShare: 0.4,
   cleanBytesPerRound: 64 * 1024 * 1024,
 };

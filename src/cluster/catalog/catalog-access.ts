@@ -69,7 +69,11 @@ export class CatalogAccess {
 
   /** See `Placement.current`. */
   current(): Promise<void> | undefined {
-    return this.#held.size === 0 && this.isCurrent ? undefined : this.pass(() => Promise.resolve());
+    if (this.#held.size === 0 && this.isCurrent) return undefined;
+    const again = this.pass(() => Promise.resolve());
+    // Who asks may only want to know whether there is something to wait for.
+    again.catch(() => undefined);
+    return again;
   }
 
   /** Resolves when the catalog has all that any node can have seen by now, confirmed or not; or at the close. */

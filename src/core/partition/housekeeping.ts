@@ -13,6 +13,9 @@ import { blankChunk } from './table-image.js';
 /** Journal bytes between checkpoints, in sizes of the last one: fewer replay faster, more write less. */
 const CHECKPOINT_SPACING = 1.5;
 
+/** Bytes of checkpoints that a commit may cause, where commits are counted. */
+const CHECKPOINT_BYTES_PER_COMMIT = 2048;
+
 /** Bytes of survivors the cleaner puts into one entry. */
 const CLEAN_ENTRY_BYTES = 1024 * 1024;
 
@@ -46,26 +49,35 @@ export class Housekeeping {
   /** Where the journal stood when that one was begun: counted from there, the turns that it took put the next one no further away. */
   #begunAt: number;
   #checkpointBytes = 0;
+  /** Since then. */
+  #commits: number;
   #failedAt = -Infinity;
   #roomAgainAt = -Infinity;
   checkpoints = 0;
   cleanedBytes = 0;
 
-  /** `checkpointAt`: position the state was recovered from. */
-  constructor(state: PartitionState, changes: Changes, checkpointAt: number) {
+  /** `replayed`: the position that the state was recovered from, and the entries behind it, each of which may have been a commit. */
+  constructor(state: PartitionState, changes: Changes, replayed: { from: number; entries: number }) {
     this.#state = state;
     this.#changes = changes;
     this.#sparse = new SparseExtents(state);
-    this.#checkpointAt = checkpointAt;
-    this.#begunAt = checkpointAt;
+    this.#checkpointAt = replayed.from;
+    this.#begunAt = replayed.from;
+    this.#commits = replayed.entries;
   }
 
   /** Called after each committed group: starts a checkpoint when enough was written since the last. */
   look(): void {
     const { journal, limits, clock } = this.#state.core;
+    this.#commits++;
     if (this.#running !== undefined || this.#state.logs.rewinds.active > 0) return;
     const due = Math.max(limits.checkpointEveryBytes, this.#checkpointBytes * CHECKPOINT_SPACING);
-    if (journal.position - this.#begunAt < due || clock.now() < this.#failedAt + RETRY_AFTER_MS) return;
+    const dueCommits = Math.max(
+      limits.checkpointEveryCommits,
+      this.#checkpointBytes / CHECKPOINT_BYTES_PER_COMMIT,
+    );
+    if (journal.position - this.#begunAt < due && this.#commits < dueCommits) return;
+    if (clock.now() < this.#failedAt + RETRY_AFTER_MS) return;
     void this.run();
   }
 
@@ -120,7 +132,7 @@ export class Housekeeping {
 
   async #checkpoint(): Promise<boolean> {
     const { pipeline, journal, queues } = this.#state.core;
-    const begunAt = journal.position;
+    const [begunAt, commits] = [journal.position, this.#commits];
     while (this.#blanks.length + CHUNKS_PER_TURN < queues.table.chunks.length) {
       for (let i = 0; i < CHUNKS_PER_TURN; i++) this.#blanks.push(blankChunk());
       await nextTurn();
@@ -137,6 +149,7 @@ export class Housekeeping {
     await journal.writeCheckpoint(position, parts);
     this.#checkpointAt = position;
     this.#begunAt = begunAt;
+    this.#commits -= commits;
     this.#checkpointBytes = parts.reduce((sum, part) => sum + part.length, 0);
     this.checkpoints++;
     this.#discard();

@@ -1,0 +1,34 @@
+import { expect, it } from 'vitest';
+import { ManualClock } from '../../base/clock.js';
+import { silentLog } from '../../base/log.js';
+import { MemoryJournal } from '../../journal/memory/index.js';
+import { openBroker, type OpenBroker } from '../broker.js';
+import type { ChannelName } from '../channel-name.js';
+
+const QUEUE = 'q' as ChannelName;
+
+function open(journal: MemoryJournal, checkpointEveryCommits: number): Promise<OpenBroker> {
+  const limits = { checkpointEveryCommits };
+  return openBroker({ journal, clock: new ManualClock(), log: silentLog, limits });
+}
+
+async function sendOneByOne(broker: OpenBroker, count: number): Promise<void> {
+  for (let i = 0; i < count; i++)
+    await broker.send([{ channel: QUEUE, body: Buffer.from('x') }], { createMissing: true });
+}
+
+it('a checkpoint is written after so many commits, however few bytes they have', async () => {
+  const broker = await open(new MemoryJournal(), 100);
+  await sendOneByOne(broker, 90);
+  expect(broker.figures().checkpoints).toBe(0);
+  await sendOneByOne(broker, 30);
+  expect(broker.figures().checkpoints).toBe(1);
+});
+
+it('what earlier owners committed since the last one counts', async () => {
+  const journal = new MemoryJournal();
+  await sendOneByOne(await open(journal, 100), 90);
+  const next = await open(new MemoryJournal({ image: journal.crash() }), 100);
+  await sendOneByOne(next, 30);
+  expect(next.figures().checkpoints).toBe(1);
+});
