@@ -150,7 +150,7 @@ export class NodeRoot implements Instance, RunningBroker {
   /** Follows home's journal until it is this node's turn. */
   async #becomeHome(node: ClusterNode): Promise<void> {
     const ownership = this.#ownership;
-    const lastCheckpoint = (): boolean => !ownership.hasFollower;
+    const lastCheckpoint = (): boolean => !ownership.hasFollower && ownership.tenure.held;
     const opened = await ownership.takeOver(async (journal: Journal, tenure) => ({
       journal,
       broker: await node.open({ partition: HOME, journal, tenure, lastCheckpoint }),

@@ -1,6 +1,7 @@
 import { BusLivePeers } from '../cluster/live-peers.js';
 import { LocalBus } from '../cluster/local/bus.js';
 import { LocalCoordinator } from '../cluster/local/coordinator.js';
+import { CHANNEL_KINDS, RECORD_KINDS, type ChannelRecord } from '../cluster/catalog/records.js';
 import type { Address } from '../connectors/kit/connector.js';
 import { openBroker, type OpenBroker } from '../core/broker.js';
 import type { Broker } from '../core/broker-api.js';
@@ -134,8 +135,7 @@ export class Root implements Instance, RunningBroker {
         else if (this.#journal !== undefined) this.#broker = await open(this.#journal);
         else throw new Error('the store is not open');
         // Nodes with more partitions may have joined while this one waited.
-        if (this.#ownership !== undefined)
-          requirePartitions(config, await this.#ownership.cluster.partitionCount());
+        if (this.#ownership !== undefined) requirePartitions(config, partitionsNamedIn(this.#broker));
         this.#serving.serve(this.#broker);
         await this.#serving.setAliases();
       },
@@ -171,4 +171,10 @@ export class Root implements Instance, RunningBroker {
       stop: async () => ownership.unserve(),
     };
   }
+}
+
+/** One more than the highest partition that the catalog has a channel in. */
+function partitionsNamedIn({ registry }: Broker): number {
+  const records = CHANNEL_KINDS.flatMap((kind) => registry.list<ChannelRecord>(RECORD_KINDS[kind]));
+  return records.reduce((count, { value }) => Math.max(count, value.partition + 1), 1);
 }

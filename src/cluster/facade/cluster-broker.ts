@@ -7,7 +7,6 @@ import type * as logs from '../../core/log/types.js';
 import type { OutgoingMessage, Translator } from '../../core/message.js';
 import { HOME } from '../../core/ports/neighbours.js';
 import type * as queues from '../../core/queue/types.js';
-import { OwnedRegistry } from '../../core/registry/owned-registry.js';
 import type { Change, RegistryView } from '../../core/registry/types.js';
 import type { Catalog } from '../catalog/catalog.js';
 import type { CatalogAccess } from '../catalog/catalog-access.js';
@@ -58,12 +57,8 @@ export class ClusterBroker implements Broker {
     this.#catalog = parts.access.catalog;
     this.#dispatcher = new Dispatcher(parts);
     this.#counts = new Counts({ ...parts, ownerOf: (kind, channel) => this.ownerOf(kind, channel) });
-    // What runs at home alone does not ask whether the catalog is current.
-    this.registry = new OwnedRegistry(this.#catalog.registry, {
-      get held() {
-        return parts.own.get(HOME)?.claim.held ?? true;
-      },
-    });
+    // Requests ask whether it is current when they come in. Timers and stops read it whenever they like, and must not fail for that.
+    this.registry = this.#catalog.registry;
     this.#catalog.watchChannels(({ kind, name, was, is }) => {
       if (kind === 'log' && was !== undefined && is?.incarnation !== was.incarnation)
         parts.extensions.fanOuts.delete(name);

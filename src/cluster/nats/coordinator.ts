@@ -1,5 +1,5 @@
-import { jetstream } from '@nats-io/jetstream';
-import { Bucket, Kvm, type KvWatchEntry } from '@nats-io/kv';
+import { jetstream, jetstreamManager } from '@nats-io/jetstream';
+import { Kvm, type KV, type KvWatchEntry } from '@nats-io/kv';
 import type { NatsConnection } from '@nats-io/transport-node';
 import type { Clock, Timer } from '../../base/clock.js';
 import type { Log } from '../../base/log.js';
@@ -55,8 +55,17 @@ export async function openNatsCoordinator(options: NatsCoordinatorOptions): Prom
     allow_direct: false,
   });
   // What members left behind that are long gone. Nobody waits for it: it may take as long as it likes.
-  if (kv instanceof Bucket) kv.purgeDeletes(FORGET_AFTER_MS).catch(() => undefined);
+  forgetLeavers(kv, options).catch(() => undefined);
   return startCoordinator(kv, options);
+}
+
+/** One by one, not by a purge: a replica of NATS 2.9 that restarts would repeat that on all keys, and forget the epochs of claims. */
+async function forgetLeavers(kv: KV, { nc, bucket, clock }: NatsCoordinatorOptions): Promise<void> {
+  const { streams } = await jetstreamManager(nc, { timeout: REQUEST_TIMEOUT_MS, checkAPI: false });
+  for await (const { operation, created, revision } of await kv.history({ key: memberKey('>') })) {
+    if (operation !== 'PUT' && created.getTime() < clock.now() - FORGET_AFTER_MS)
+      await streams.deleteMessage(`KV_${bucket}`, revision, false);
+  }
 }
 
 /** Joins the cluster of a bucket. */

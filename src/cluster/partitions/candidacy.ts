@@ -127,7 +127,7 @@ export class Candidacy {
         return isHeld();
       },
     };
-    const lastCheckpoint = (): boolean => !this.#isFollowed;
+    const lastCheckpoint = (): boolean => !this.#isFollowed && isHeld();
     return { journal, broker: await this.#p.openBroker({ partition, journal, tenure, lastCheckpoint }) };
   }
 

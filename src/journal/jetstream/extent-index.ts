@@ -81,13 +81,16 @@ export class ExtentIndex {
     return { first: extent, last: extent };
   }
 
-  /** Forgets extents [first, last]. */
-  drop(first: number, last: number): void {
+  /** Forgets extents [first, last]; gives the sequences of their messages. */
+  drop(first: number, last: number): readonly number[] {
+    const seqs: (readonly number[])[] = [];
     for (let number = first; number <= last; number++) {
       this.bytes -= this.#extents.get(number)?.bytes ?? 0;
+      seqs.push(this.#extents.get(number)?.seqs ?? []);
       this.#extents.delete(number);
     }
     this.#spans.delete(first);
+    return seqs.flat();
   }
 
   encode(): Uint8Array {

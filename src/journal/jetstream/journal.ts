@@ -292,21 +292,21 @@ export class JetStreamJournal implements Journal {
     const { oldest } = this.#checkpoints;
     this.#discarded = this.#discarded.filter(({ first, last, after }) => {
       if (after > committed || (last + 1) * this.extentBytes > oldest) return true;
-      this.#index.drop(first, last);
+      const seqs = this.#index.drop(first, last);
       this.#reader.forget(first * this.extentBytes, (last + 1) * this.extentBytes);
       for (let extent = first; extent <= last; extent++) this.#givenUp.delete(extent);
       this.#leftovers = this.#leftovers.filter((extent) => extent !== first);
-      this.#purge(first);
+      this.#purge(first, seqs);
       return false;
     });
   }
 
   /** Safe however late it happens: that nothing refers to the extent is in the log, and nothing will. */
-  #purge(extent: number): void {
+  #purge(extent: number, seqs: readonly number[]): void {
     const { stream, names, log } = this.#p;
     this.#purging = this.#purging.then(async () => {
       try {
-        await stream.purge(names.extent(extent));
+        await stream.purge(names.extent(extent), undefined, seqs);
       } catch (error) {
         // Whoever looks for extents to discard finds it again.
         this.#leftovers.push(extent);

@@ -10,6 +10,7 @@ import {
   type JetStreamManager,
   type LastForMsgRequest,
   type NextMsgRequest,
+  type StreamInfo,
 } from '@nats-io/jetstream';
 import type { NatsConnection } from '@nats-io/transport-node';
 import { BrokerError } from '../../core/errors.js';
@@ -18,6 +19,10 @@ import { PublishError, type Expected, type FencedStream, type StoredMessage } fr
 const REQUEST_TIMEOUT_MS = 2_000;
 /** JetStream's codes for: no space in the stream, in the account, on the server. */
 const FULL: ReadonlySet<number> = new Set([10077, 10047, 10023, 10028, 10122]);
+
+/** JetStream's codes for: no such sequence, and a deletion that failed, which is what a replicated stream says to that. */
+const NOT_DELETED: ReadonlySet<number> = new Set([10043, 10057]);
+const DELETES_IN_FLIGHT = 16;
 
 export interface NatsStreamOptions {
   readonly nc: NatsConnection;
@@ -33,9 +38,10 @@ export interface NatsStreamOptions {
 export async function openNatsStream(options: NatsStreamOptions): Promise<FencedStream> {
   const { nc, name, subject, replicas, bytesMax } = options;
   const jsm = await jetstreamManager(nc, { timeout: REQUEST_TIMEOUT_MS * 2 });
-  if (!(await hasStream(jsm, name))) {
+  let info = await infoOf(jsm, name);
+  if (info === undefined) {
     try {
-      await jsm.streams.add({
+      info = await jsm.streams.add({
         name,
         subjects: [subject],
         retention: RetentionPolicy.Limits,
@@ -56,12 +62,22 @@ export async function openNatsStream(options: NatsStreamOptions): Promise<Fenced
       );
     }
   }
-  return new NatsStream(nc, jsm, name);
+  return new NatsStream(nc, jsm, info);
+}
+
+/**
+ * A replica of 2.9.17 or older that restarts repeats a purge without its subject and bound, and so loses everything that was stored before
+ * it (nats-server, issue 4196). Deletions of single messages are repeated as they were.
+ */
+function replaysPurgesRight(version = '0'): boolean {
+  const [major = 0, minor = 0] = version.split('.').map(Number);
+  return major > 2 || (major === 2 && minor >= 10);
 }
 
 /** Whether there is a stream of that name. Rejects with `unavailable` when JetStream does not say. */
 export async function natsStreamExists(nc: NatsConnection, name: string): Promise<boolean> {
-  return hasStream(await answered(jetstreamManager(nc, { timeout: REQUEST_TIMEOUT_MS * 2 })), name);
+  const jsm = await answered(jetstreamManager(nc, { timeout: REQUEST_TIMEOUT_MS * 2 }));
+  return (await infoOf(jsm, name)) !== undefined;
 }
 
 /** All streams of the account. Rejects with `unavailable` when JetStream does not say. */
@@ -75,12 +91,12 @@ export function natsStreamNames(nc: NatsConnection): Promise<readonly string[]> 
   return answered(list());
 }
 
-async function hasStream(jsm: JetStreamManager, name: string): Promise<boolean> {
+async function infoOf(jsm: JetStreamManager, name: string): Promise<StreamInfo | undefined> {
   try {
-    await jsm.streams.info(name);
-    return true;
+    return await jsm.streams.info(name);
   } catch (error) {
-    if (error instanceof JetStreamApiError && error.code === JetStreamApiCodes.StreamNotFound) return false;
+    if (error instanceof JetStreamApiError && error.code === JetStreamApiCodes.StreamNotFound)
+      return undefined;
     throw failed(error);
   }
 }
@@ -89,12 +105,16 @@ class NatsStream implements FencedStream {
   readonly payloadBytesMax: number;
   readonly #jsm: JetStreamManager;
   readonly #js: JetStreamClient;
+  readonly #nc: NatsConnection;
   readonly #name: string;
+  readonly #isReplicated: boolean;
 
-  constructor(nc: NatsConnection, jsm: JetStreamManager, name: string) {
+  constructor(nc: NatsConnection, jsm: JetStreamManager, { config }: StreamInfo) {
+    this.#nc = nc;
+    this.#isReplicated = config.num_replicas > 1;
     this.#jsm = jsm;
     this.#js = jetstream(nc, { timeout: REQUEST_TIMEOUT_MS });
-    this.#name = name;
+    this.#name = config.name;
     this.payloadBytesMax = nc.info?.max_payload ?? 1 << 20;
   }
 
@@ -144,11 +164,35 @@ class NatsStream implements FencedStream {
     return (await answered(this.#jsm.streams.info(this.#name))).state.last_seq;
   }
 
-  async purge(subject: string, below?: number): Promise<void> {
+  async purge(subject: string, below?: number, known: readonly number[] = []): Promise<void> {
     // The server takes 0 and 1 for no bound at all.
     if (below !== undefined && below <= 1) return;
+    if (this.#isReplicated && !replaysPurgesRight(this.#nc.info?.version)) {
+      await this.#deleteEach(subject, below ?? Infinity, known);
+      return;
+    }
     const bound = below === undefined ? {} : { seq: below };
     await answered(this.#jsm.streams.purge(this.#name, { filter: subject, ...bound }));
+  }
+
+  async #deleteEach(subject: string, below: number, known: readonly number[]): Promise<void> {
+    for (let at = 0; at < known.length; at += DELETES_IN_FLIGHT)
+      await Promise.all(known.slice(at, at + DELETES_IN_FLIGHT).map((seq) => this.#delete(seq)));
+    for (let from = 1; ;) {
+      const found = await this.#askLeader({ seq: from, next_by_subj: subject });
+      if (found === undefined || found.seq >= below) return;
+      await this.#delete(found.seq);
+      from = found.seq + 1;
+    }
+  }
+
+  /** One that is gone already is fine. */
+  async #delete(seq: number): Promise<void> {
+    try {
+      await this.#jsm.streams.deleteMessage(this.#name, seq, false);
+    } catch (error) {
+      if (!(error instanceof JetStreamApiError && NOT_DELETED.has(error.code))) throw failed(error);
+    }
   }
 
   async subjects(): Promise<readonly string[]> {

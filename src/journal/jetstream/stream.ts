@@ -47,8 +47,11 @@ export interface FencedStream {
   last(subject: string): Promise<StoredMessage | undefined>;
   /** At least that far does the stream go. */
   lastSeq(): Promise<number>;
-  /** Removes the messages of a subject, which may end in `>`: all, or those in front of sequence `below`. */
-  purge(subject: string, below?: number): Promise<void>;
+  /**
+   * Removes the messages of a subject, which may end in `>`: all, or those in front of sequence `below`. `known`: sequences of some of
+   * them, which need not be looked for where they have to go one by one.
+   */
+  purge(subject: string, below?: number, known?: readonly number[]): Promise<void>;
   /** Subjects that hold messages, as far as the server knows. */
   subjects(): Promise<readonly string[]>;
   /** Bytes the stream may still take; undefined = no bound of its own. */

@@ -7,7 +7,7 @@ import { programArguments } from '../../support/process.js';
 import { Patience, sleep } from '../exercise.js';
 import { Machine } from './machine.js';
 import { Network } from './network.js';
-import { replicasReport } from './replicas.js';
+import { divergences, replicasReport } from './replicas.js';
 
 export const PORTS = {
   api: 8080,
@@ -120,9 +120,12 @@ export class Machines {
 
   /** What the NATS servers hold, likewise. */
   get replicas(): Promise<string> {
-    return replicasReport(
-      SERVERS.map((name) => ({ name, address: `${this.network.address(name, 'nats')}:${CLIENT_PORT}` })),
-    );
+    const servers = SERVERS.map((name) => ({
+      name,
+      address: `${this.network.address(name, 'nats')}:${CLIENT_PORT}`,
+    }));
+    const differing = divergences(servers.map(({ address }) => address)).catch(String);
+    return Promise.all([replicasReport(servers), differing]).then((reports) => reports.join('\n'));
   }
 
   #api(node: Machine): string {

@@ -1,5 +1,6 @@
 import { jetstreamManager } from '@nats-io/jetstream';
 import { connect } from '@nats-io/transport-node';
+import { readGroup } from '../../../src/journal/jetstream/group.js';
 import { journalNames } from '../../../src/journal/jetstream/index.js';
 
 const TIMEOUT_MS = 2_000;
@@ -48,5 +49,39 @@ async function replicaReport(address: string): Promise<string> {
     ].join('\n    ');
   } finally {
     await nc.close();
+  }
+}
+
+/** The newest messages of a journal that are compared. */
+const COMPARED = 400;
+
+/** Where the replicas of a journal hold different messages under one sequence: a fault of NATS, not of a node. */
+export async function divergences(addresses: readonly string[]): Promise<string> {
+  const connections = await Promise.all(
+    addresses.map((servers) => connect({ servers, timeout: TIMEOUT_MS, reconnect: false })),
+  );
+  try {
+    const managers = await Promise.all(
+      connections.map((nc) => jetstreamManager(nc, { timeout: TIMEOUT_MS, checkAPI: false })),
+    );
+    const lines: string[] = [];
+    for (const { config, state, cluster } of (await managers[0]?.streams.list().next()) ?? []) {
+      if (!config.name.includes('-journal-')) continue;
+      let told = 0;
+      for (let seq = Math.max(1, state.last_seq - COMPARED); seq <= state.last_seq && told < 6; seq++) {
+        const found = await Promise.all(
+          managers.map(({ direct }) => direct.getMessage(config.name, { seq })),
+        );
+        const held = found.map((one) => (one === null ? 'none' : JSON.stringify(readGroup(one.data))));
+        if (new Set(held).size === 1) continue;
+        told++;
+        lines.push(
+          `${config.name}, led by ${cluster?.leader ?? 'nobody'}, ${seq} of ${state.last_seq}: ${held.join(' | ')}`,
+        );
+      }
+    }
+    return `--- replicas that differ:\n${lines.join('\n')}`;
+  } finally {
+    await Promise.all(connections.map((nc) => nc.close()));
   }
 }
