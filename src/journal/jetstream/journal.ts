@@ -29,6 +29,7 @@ import { Writer } from './writer.js';
 const PENDING_BYTES_MAX = 64 << 20;
 /** How long a close waits for what is under way. */
 const CLOSE_MS = 3_000;
+const CLOSE_PURGES_MS = 50;
 
 export interface JetStreamJournalParts {
   readonly stream: FencedStream;
@@ -265,7 +266,12 @@ export class JetStreamJournal implements Journal {
     await Promise.race([this.flush().catch(() => undefined), late]);
     this.#committer?.close();
     this.#writer?.closed();
-    await Promise.race([Promise.all([this.#checkpointing, this.#purging]), late]);
+    await Promise.race([this.#checkpointing, late]);
+    // The next owner waits for this, and finds what is left.
+    await Promise.race([
+      this.#purging,
+      new Promise<void>((resolve) => clock.after(CLOSE_PURGES_MS, resolve)),
+    ]);
   }
 
   /** Where a replay begins that is to see the entries from `position` on; all before is stored. */

@@ -22,6 +22,7 @@ const FULL: ReadonlySet<number> = new Set([10077, 10047, 10023, 10028, 10122]);
 
 /** JetStream's codes for: no such sequence, and a deletion that failed, which is what a replicated stream says to that. */
 const NOT_DELETED: ReadonlySet<number> = new Set([10043, 10057]);
+const HEDGE_MS = 300;
 const DELETES_IN_FLIGHT = 16;
 
 export interface NatsStreamOptions {
@@ -151,7 +152,7 @@ class NatsStream implements FencedStream {
   }
 
   async last(subject: string): Promise<StoredMessage | undefined> {
-    return this.#askLeader({ last_by_subj: subject });
+    return hedged(() => this.#askLeader({ last_by_subj: subject }));
   }
 
   async #askLeader(query: NextMsgRequest | LastForMsgRequest): Promise<StoredMessage | undefined> {
@@ -161,7 +162,7 @@ class NatsStream implements FencedStream {
   }
 
   async lastSeq(): Promise<number> {
-    return (await answered(this.#jsm.streams.info(this.#name))).state.last_seq;
+    return (await hedged(() => answered(this.#jsm.streams.info(this.#name)))).state.last_seq;
   }
 
   async purge(subject: string, below?: number, known: readonly number[] = []): Promise<void> {
@@ -176,8 +177,10 @@ class NatsStream implements FencedStream {
   }
 
   async #deleteEach(subject: string, below: number, known: readonly number[]): Promise<void> {
-    for (let at = 0; at < known.length; at += DELETES_IN_FLIGHT)
-      await Promise.all(known.slice(at, at + DELETES_IN_FLIGHT).map((seq) => this.#delete(seq)));
+    // The last goes last: without it 2.9 does not find the last but one by its subject.
+    const ahead = known.slice(0, -1);
+    for (let at = 0; at < ahead.length; at += DELETES_IN_FLIGHT)
+      await Promise.all(ahead.slice(at, at + DELETES_IN_FLIGHT).map((seq) => this.#delete(seq)));
     for (let from = 1; ;) {
       const found = await this.#askLeader({ seq: from, next_by_subj: subject });
       if (found === undefined || found.seq >= below) return;
@@ -204,6 +207,18 @@ class NatsStream implements FencedStream {
     const { config, state } = await answered(this.#jsm.streams.info(this.#name));
     return config.max_bytes > 0 ? Math.max(0, config.max_bytes - state.bytes) : undefined;
   }
+}
+
+/**
+ * Asks a small question again while there is no answer; ends as the first that is answered, or as the first when that fails. What a
+ * stream is asked while it elects its leader is dropped, and its timeout would be waited out though there is one by then.
+ */
+function hedged<T>(ask: () => Promise<T>): Promise<T> {
+  let timer: NodeJS.Timeout | undefined;
+  return new Promise<T>((resolve, reject) => {
+    ask().then(resolve, reject);
+    timer = setInterval(() => void ask().then(resolve, () => undefined), HEDGE_MS).unref();
+  }).finally(() => clearInterval(timer));
 }
 
 async function answered<T>(question: Promise<T>): Promise<T> {
