@@ -2,6 +2,7 @@ import { deferred } from '../base/deferred.js';
 import type { ClusterNode } from '../cluster/node.js';
 import type { Address, Connector } from '../connectors/kit/connector.js';
 import type { Broker } from '../core/broker-api.js';
+import { BrokerError } from '../core/errors.js';
 import type { Journal } from '../core/ports/journal.js';
 import { HOME } from '../core/ports/neighbours.js';
 import type { Placement } from '../core/ports/placement.js';
@@ -100,7 +101,8 @@ export class NodeRoot implements Instance, RunningBroker {
     try {
       await this.#life.start();
     } catch (error) {
-      throw this.#ownership.startFailure(error);
+      // A member whose connectors found no home begins anew, as one does that lost it.
+      throw this.#ownership.startFailure(error, this.#made !== undefined);
     }
     return this;
   }
@@ -201,9 +203,11 @@ export class NodeRoot implements Instance, RunningBroker {
   /** Rejects when this node is stopped meanwhile, or cannot go on. */
   async #until(holds: () => boolean): Promise<void> {
     const { clusterClock: clock = this.#parts.clock } = this.#parts;
-    const failing = Promise.all([this.#becomingHome, this.#ownership.waiting]).then(
-      () => new Promise<never>(() => undefined),
-    );
+    const failing = Promise.all([
+      this.#becomingHome,
+      this.#ownership.waiting,
+      this.#ownership.ended.then(deposed),
+    ]);
     failing.catch(() => undefined);
     while (!holds()) {
       if (this.#stopping !== undefined) throw new Error('stopped while starting');
@@ -221,4 +225,8 @@ export class NodeRoot implements Instance, RunningBroker {
         : 'this node does not reach the owner of the registry';
     return { ...sources, readiness: () => readiness(this.phase, lacks()) };
   }
+}
+
+function deposed(reason: string): never {
+  throw new BrokerError('unavailable', reason);
 }

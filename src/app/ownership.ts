@@ -216,9 +216,9 @@ export class Ownership {
   }
 
   /** What a start really failed of: an owner whose channels were lost while its connectors started may begin anew. */
-  startFailure(error: unknown): unknown {
+  startFailure(error: unknown, mayBeginAnew = this.#claim !== undefined): unknown {
     const cause = unavailability(error);
-    return this.#claim !== undefined && cause !== undefined ? new TakeOverFailed(cause) : error;
+    return mayBeginAnew && cause !== undefined ? new TakeOverFailed(cause) : error;
   }
 
   async #openJournal(): Promise<Journal> {

@@ -132,6 +132,21 @@ describe('the catalog', () => {
 });
 
 describe('calls', () => {
+  it('of other nodes wait until home has its fan-outs', async () => {
+    cluster = new MemoryCluster({ partitions: 2 });
+    const [home, { broker }] = [await cluster.join('starting'), await cluster.join('gateway')];
+    await broker.change([
+      { do: 'create-log', channel: a, at: 'home' },
+      { do: 'create-queue', channel: b, at: 'home' },
+    ]);
+    const appended = broker.append([to(a, 'event')]);
+    await cluster.arrived();
+    home.broker.setFanOut(a, [{ queue: b }]);
+    home.node.takePartitions();
+    await appended;
+    expect(await texts(broker, b)).toEqual(['event']);
+  });
+
   it('that only look whether the catalog is current leave no rejection behind', async () => {
     const [, , gateway] = await threeNodes({ grantMs: 50 });
     gateway.bus.isApart = true;

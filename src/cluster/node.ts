@@ -69,6 +69,7 @@ export class ClusterNode {
   readonly #extensions: Extensions = { translators: new Map(), routers: new Map(), fanOuts: new Map() };
   readonly #unserve: () => void;
   readonly #large = new WeakSet<OpenBroker>();
+  #hasExtensions = false;
   #home: OwnPartition | undefined;
 
   constructor(parts: NodeParts) {
@@ -110,7 +111,10 @@ export class ClusterNode {
     const partitionOf = (partition: number): OwnPartition | undefined => own.get(partition);
     const routes = new Routes({ ...shared, links, own: partitionOf, translators: extensions.translators });
     this.#routes = routes;
-    this.#unserve = servePartitions({ links, partitionOf, log });
+    // Home may be open before: what came to it then would miss its fan-out.
+    const served = (partition: number): OwnPartition | undefined =>
+      this.#hasExtensions ? own.get(partition) : undefined;
+    this.#unserve = servePartitions({ links, partitionOf: served, log });
     const [scheduler, timeouts] = [new Scheduler(parts.clock), new Timeouts()];
     scheduler.add(timeouts);
     const peers = new BusLivePeers({ ...shared, coordinator, bus });
@@ -154,8 +158,9 @@ export class ClusterNode {
     this.placement.changed();
   }
 
-  /** Takes its share of the partitions from now on. The connectors must have brought their routes and fan-outs. */
+  /** Takes its share of the partitions from now on, and the calls of other nodes. The connectors must have brought their routes and fan-outs. */
   takePartitions(): void {
+    this.#hasExtensions = true;
     this.#balancer.start();
   }
 

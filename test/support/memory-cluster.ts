@@ -55,8 +55,11 @@ export class MemoryCluster {
     this.journals = new Map(options.journals);
   }
 
-  /** The first is home. A `gateway` takes no partitions. Resolves when all partitions are where they should be. */
-  async join(role: 'owner' | 'gateway' = 'owner'): Promise<MemoryNode> {
+  /**
+   * The first is home. A `gateway` takes no partitions, nor does one that is `starting` before the test says so. Resolves when all
+   * partitions are where they should be.
+   */
+  async join(role: 'owner' | 'gateway' | 'starting' = 'owner'): Promise<MemoryNode> {
     const id = `n${this.#joined++}`;
     const bus = new MemoryBus({ id }, this.#net);
     const coordinator = this.#coordinatorOf(id);
@@ -145,6 +148,7 @@ export class MemoryCluster {
     const shares = this.nodes
       .filter(({ node }) => !String(node.about()['partitions']).includes('"takes":0'))
       .map(({ node }) => node.own.all().filter(({ number }) => number !== HOME).length);
+    if (shares.length === 0) return true;
     const isEven = Math.max(...shares) - Math.min(...shares) <= 1;
     return isEven && shares.reduce((sum, share) => sum + share, 0) === this.#o.partitions - 1;
   }

@@ -78,11 +78,6 @@ export class OwnPartition implements Partition, Opened {
     return this.#alignment?.has(kind, name) ?? true;
   }
 
-  /** Whether a call on the channel would be made at once. */
-  serves(kind: ChannelKind, channel: ChannelName): boolean {
-    return this.#entrance.isOpen({ kind, of: [{ channel }] });
-  }
-
   /** The catalog is current again. */
   look(): void {
     this.#entrance.look();
