@@ -1,4 +1,5 @@
 import { defineConfig } from 'vitest/config';
+import { BaseSequencer, type TestSpecification } from 'vitest/node';
 
 const shared = {
   pool: 'forks',
@@ -17,10 +18,23 @@ const withTerraform = asked['POLYMQ_TERRAFORM_PROVIDER'] !== undefined;
 const withTerraformMirror = asked['POLYMQ_TERRAFORM_MIRROR'] !== undefined;
 const withOtherSdks = asked['POLYMQ_EXAMPLES'] === 'all';
 
+/** A small file that takes longer than any other with real processes. */
+const LONGEST = 'test/fault/kill.test.ts';
+
+/** In a fresh clone vitest begins with the largest files: that one would come last, and leave a core idle. */
+class LongFirst extends BaseSequencer {
+  override async sort(files: TestSpecification[]): Promise<TestSpecification[]> {
+    const sorted = await super.sort(files);
+    const isLong = ({ moduleId }: TestSpecification): boolean => moduleId.endsWith(LONGEST);
+    return [...sorted.filter(isLong), ...sorted.filter((file) => !isLong(file))];
+  }
+}
+
 export default defineConfig({
   test: {
     // Two cores are the smallest machine the suite is made for; servers under test need a share of them.
     maxWorkers: 2,
+    sequence: { sequencer: LongFirst },
     coverage: {
       provider: 'v8',
       include: ['src/**/*.ts'],

@@ -1,5 +1,6 @@
 // `npm test [filters]`: every suite, in one run. The last line is `N passed, N failed[, N skipped]`.
-import { spawnSync } from 'node:child_process';
+import { spawn, spawnSync } from 'node:child_process';
+import { once } from 'node:events';
 import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -48,6 +49,10 @@ function countsOf(file: string): Counts {
   }
 }
 
+// Tests that start the product as a process start its build, which is up three times sooner than the sources.
+const build = spawn(process.execPath, [join(root, 'scripts/build.js')], { stdio: 'inherit' });
+const built = once(build, 'close');
+
 installForeignTools();
 for (const tool of foreignTools()) {
   console.log(
@@ -57,9 +62,8 @@ for (const tool of foreignTools()) {
   );
 }
 
-// Tests that start the product as a process start its build, which is up three times sooner than the sources.
-const built = spawnSync(process.execPath, [join(root, 'scripts/build.js')], { stdio: 'inherit' });
-if (built.status !== 0) console.log('the build failed: processes under test run from the sources');
+await built;
+if (build.exitCode !== 0) console.log('the build failed: processes under test run from the sources');
 
 const folder = mkdtempSync(join(tmpdir(), 'polymq-test-'));
 const countsFile = join(folder, 'counts.json');
