@@ -34,6 +34,7 @@ describe('a file that is read with its state first', () => {
     expect(await read(await fileOf(letters))).toBe('STabc');
   });
 
+  // Windows has no mkfifo.
   it.skipIf(process.platform === 'win32')('gives those of a pipe as they come', async () => {
     const pipe = join(folder.path, 'pipe');
     execFileSync('mkfifo', [pipe]);

@@ -147,6 +147,17 @@ describe('calls', () => {
     expect(await texts(broker, b)).toEqual(['event']);
   });
 
+  it('for counts are refused by an owner whose lease has ended, before it hears of the loss', async () => {
+    const [home, other] = await threeNodes();
+    await home.broker.change(make(...ALL));
+    const [partition] = other.node.own.all();
+    if (partition === undefined) throw new Error('the second node owns nothing');
+    expect((await partition.stats(ALL)).queues).toHaveLength(1);
+    const held = vi.spyOn(partition.claim, 'held', 'get').mockReturnValue(false);
+    await expect(partition.stats(ALL)).rejects.toMatchObject({ kind: 'unavailable' });
+    held.mockRestore();
+  });
+
   it('that only look whether the catalog is current leave no rejection behind', async () => {
     const [, , gateway] = await threeNodes({ grantMs: 50 });
     gateway.bus.isApart = true;
