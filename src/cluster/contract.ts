@@ -14,7 +14,10 @@ export type MemberAbout = Readonly<Record<string, string | number>>;
 export interface Claim {
   readonly name: string;
   readonly epoch: number;
-  /** False from the moment this node's own clock ends the lease: before `lost` resolves, and whatever the node slept through. */
+  /**
+   * False from the moment this node's own clock ends the lease, whatever the node slept through. Until `lost` resolves it may be true
+   * again: then nobody else had it meanwhile.
+   */
   readonly held: boolean;
   /** What is left of the lease; Infinity where it never ends. */
   readonly leaseLeftMs: number;
@@ -33,7 +36,7 @@ export interface Coordinator {
   announce(): void;
   /** Called at each change of the member list. Returns the un-watch. */
   watchMembers(seen: (members: readonly Member[]) => void): () => void;
-  /** Called when some claim was given back: whoever wants one asks again. Returns the un-watch. */
+  /** Called when some claim was given back, or this member's are held again: whoever wants one asks again. Returns the un-watch. */
   watchClaims(seen: () => void): () => void;
   /** Claims `name`, or undefined while another member owns it. */
   claim(name: string): Promise<Claim | undefined>;

@@ -68,6 +68,7 @@ export class ClusterNode {
   };
   readonly #extensions: Extensions = { translators: new Map(), routers: new Map(), fanOuts: new Map() };
   readonly #unserve: () => void;
+  readonly #unwatch: () => void;
   readonly #large = new WeakSet<OpenBroker>();
   #hasExtensions = false;
   #home: OwnPartition | undefined;
@@ -128,6 +129,10 @@ export class ClusterNode {
     this.#live = { service, peers, scheduler };
     this.broker = new ClusterBroker({ ...shared, access, routes, own, extensions, live: service });
     this.placement = new ClusterPlacement({ ...shared, access, routes, own, links, broker: this.broker });
+    this.#unwatch = coordinator.watchClaims(() => {
+      access.look();
+      this.placement.changed();
+    });
   }
 
   /** Reads a partition's journal, to its end or behind its owner. Closes it when that fails. */
@@ -204,6 +209,7 @@ export class ClusterNode {
       this.#routes.close();
       this.placement.close();
       this.#unserve();
+      this.#unwatch();
       this.#live.peers.close();
       this.#live.scheduler.stop();
       await Promise.all([this.access.close(), this.#links.close()]);

@@ -133,7 +133,7 @@ export abstract class BaseProcess {
 
   async #join(id: string, openBus: Membership['openBus'], about: Membership['about']): Promise<Cluster> {
     const { clock } = this;
-    const coordinator = await startCoordinator(this.#bucket, {
+    const coordinator = await startCoordinator(this.#bucket.access, {
       id,
       times: TIMES,
       ...(about && { about }),

@@ -33,6 +33,7 @@ export class Disasters {
   end(): void {
     this.#hasEnded = true;
     const { machines, network } = this.#world;
+    this.#world.bucket.hasNoLeader = false;
     network.heal();
     network.lost = 0;
     network.slow = 0;
@@ -80,6 +81,7 @@ export class Disasters {
       () => this.#lossyServers(process),
       () => this.#slowDisk(process),
       () => this.#leaderChange(),
+      () => this.#bucketElection(),
       () => this.#moveClock(index),
       ...this.#more.map((disaster) => () => disaster(this)),
     ];
@@ -188,6 +190,14 @@ export class Disasters {
     time.after(100 + random.below(1000), () => {
       for (const stream of changing) stream.catchUp();
     });
+  }
+
+  /** Nobody can renew a lease, and nobody take a claim. */
+  #bucketElection(): void {
+    const { time, random, bucket } = this.#world;
+    this.#world.tell('the bucket has no leader');
+    bucket.hasNoLeader = true;
+    time.after(200 + random.below(1200), () => (bucket.hasNoLeader = false));
   }
 
   #slowDisk(process: BaseProcess): void {

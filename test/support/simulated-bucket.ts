@@ -1,7 +1,8 @@
 import { JetStreamApiCodes, JetStreamApiError } from '@nats-io/jetstream';
 import type { KvEntry, KvWatchEntry } from '@nats-io/kv';
 import type { QueuedIterator } from '@nats-io/transport-node';
-import type { LeaseBucket } from '../../src/cluster/nats/held-claim.js';
+import type { LeaseBucket } from '../../src/cluster/nats/bucket.js';
+import type { BucketAccess } from '../../src/cluster/nats/coordinator.js';
 import type { Random } from './random.js';
 import type { ProcessClock, SimulatedTime } from './simulated-time.js';
 
@@ -19,6 +20,8 @@ const TIMEOUT_MS = 200;
 export class SimulatedBucket {
   readonly kept = new Map<string, Kept>();
   readonly watchers = new Set<(kept: Kept) => void>();
+  /** The servers answer pings, and nothing of the bucket. */
+  hasNoLeader = false;
   #revision = 0;
 
   /** Throws what JetStream answers when `expected` is not the revision; 0 = there is none. */
@@ -60,6 +63,14 @@ export class SimulatedBucketClient implements LeaseBucket {
     this.#random = parts.random;
   }
 
+  /** For a coordinator. */
+  get access(): BucketAccess {
+    return {
+      kv: this,
+      ping: () => (this.isSevered ? Promise.reject(new Error('timeout')) : Promise.resolve()),
+    };
+  }
+
   get(key: string): Promise<KvEntry | null> {
     return this.#ask(() => {
       const kept = this.#bucket.kept.get(key);
@@ -75,12 +86,8 @@ export class SimulatedBucketClient implements LeaseBucket {
     return this.#ask(() => this.#bucket.write(key, value, revision), timeoutMs);
   }
 
-  put(key: string, value: string): Promise<number> {
-    return this.#ask(() => this.#bucket.write(key, value));
-  }
-
-  async delete(key: string): Promise<void> {
-    await this.#ask(() => this.#bucket.write(key, undefined));
+  async delete(key: string, options?: { previousSeq?: number }): Promise<void> {
+    await this.#ask(() => this.#bucket.write(key, undefined, options?.previousSeq));
   }
 
   async watch(): Promise<QueuedIterator<KvWatchEntry>> {
@@ -117,7 +124,7 @@ export class SimulatedBucketClient implements LeaseBucket {
   #ask<T>(act: () => T, timeoutMs = TIMEOUT_MS): Promise<T> {
     return new Promise((resolve, reject) => {
       const timer = this.#own.after(timeoutMs, () => reject(new Error('timeout')));
-      if (this.isSevered || this.#random.chance(this.lost)) return;
+      if (this.isSevered || this.#bucket.hasNoLeader || this.#random.chance(this.lost)) return;
       this.#time.after(this.#random.below(TRIP_MS_MAX), () => {
         let answer: () => void;
         try {

@@ -105,6 +105,8 @@ export class Balancer {
     // Two servers of NATS may not reach each other while both reach the one that keeps the claims.
     const isCutOff =
       !hasCatalog() &&
+      // Without a lease of its own it cannot tell: while NATS chooses a leader, nobody has one.
+      !this.candidacies.some(({ claim }) => claim?.held === false) &&
       coordinator
         .members()
         .some(

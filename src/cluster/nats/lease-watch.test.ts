@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { decodeLease, encodeLease, LeaseWatch } from './leases.js';
+import { LeaseWatch } from './lease-watch.js';
 
 describe('LeaseWatch', () => {
   /** News every 100 ms in [from, to]. */
@@ -56,20 +56,5 @@ describe('LeaseWatch', () => {
     expect(watch.ended('a', 7, 5900)).toBe(false);
     sights(watch, 6000, 6000);
     expect(watch.ended('a', 7, 6000)).toBe(true);
-  });
-});
-
-describe('lease records', () => {
-  it('come back as they were', () => {
-    for (const record of [
-      { owner: 'n1', epoch: 3, beat: 9 },
-      { epoch: 3, beat: 9 },
-    ]) {
-      expect(decodeLease(encodeLease(record))).toEqual(record);
-    }
-  });
-
-  it('are not read out of anything else', () => {
-    for (const text of ['', 'x', '{}', '{"epoch":"1","beat":2}']) expect(decodeLease(text)).toBeUndefined();
   });
 });

@@ -4,6 +4,7 @@ import { randomFrom } from '../../../test/support/random.js';
 import { SimulatedBucket, SimulatedBucketClient } from '../../../test/support/simulated-bucket.js';
 import { ProcessClock, SimulatedTime, type ClockFaults } from '../../../test/support/simulated-time.js';
 import type { Claim, Coordinator } from '../contract.js';
+import { claimKey } from './bucket.js';
 import { startCoordinator } from './coordinator.js';
 
 const times = { leaseMs: 1000, beatMs: 200 };
@@ -19,7 +20,7 @@ class Rig {
     const client = new SimulatedBucketClient(this.bucket, parts);
     const { monotonicMs } = clock;
     const coordinator = await this.finish(
-      startCoordinator(client, { id, times, clock, monotonicMs, log: silentLog }),
+      startCoordinator(client.access, { id, times, clock, monotonicMs, log: silentLog }),
     );
     return { clock, client, coordinator, faults };
   }
@@ -156,6 +157,112 @@ describe('a held claim', () => {
     await rig.pass(20);
     expect(told).toBe(1);
     expect(await rig.claim(two)).toBeDefined();
+  });
+});
+
+describe('the lease of a member', () => {
+  it('is one write a beat, however many claims it has', async () => {
+    const rig = new Rig();
+    const one = await rig.member('one');
+    const claims = await rig.finish(Promise.all([...'abcdefgh'].map((name) => one.coordinator.claim(name))));
+    let writes = 0;
+    rig.bucket.watchers.add(() => writes++);
+    await rig.pass(times.beatMs * 10);
+    expect(writes).toBeLessThanOrEqual(10);
+    expect(claims.map((claim) => claim?.held)).toEqual(Array(8).fill(true));
+  });
+
+  it('outlasts an election of the bucket: in doubt meanwhile, and held again at once, with nobody else to have it', async () => {
+    const rig = new Rig();
+    const [one, two] = [await rig.member('one'), await rig.member('two')];
+    const claim = await rig.claim(one);
+    let told = 0;
+    one.coordinator.watchClaims(() => told++);
+    await rig.pass(500);
+    rig.bucket.hasNoLeader = true;
+    await rig.pass(times.leaseMs * 4.5);
+    expect([claim?.held, told]).toEqual([false, 0]);
+    rig.bucket.hasNoLeader = false;
+    for (let i = 0; i < 10; i++) {
+      await rig.pass(times.beatMs / 2);
+      expect(two.coordinator.members()).toHaveLength(2);
+      expect(await rig.claim(two).catch(() => undefined)).toBeUndefined();
+    }
+    expect([claim?.held, told]).toEqual([true, 1]);
+  });
+
+  it.each([
+    ['no server answers', 3.5, (_: Rig, one: Member) => (one.client.isSevered = true)],
+    ['the bucket stays without a leader', 7, (rig: Rig) => (rig.bucket.hasNoLeader = true)],
+  ])('is given up when %s, and its claims are free once it goes on', async (_when, leases, strike) => {
+    const rig = new Rig();
+    const [one, two] = [await rig.member('one'), await rig.member('two')];
+    const claim = await rig.claim(one);
+    const lost: string[] = [];
+    void claim?.lost.then((reason) => lost.push(reason));
+    two.clock.pause();
+    strike(rig, one);
+    await rig.pass(times.leaseMs * leases);
+    expect(lost).toEqual([expect.stringContaining('ran out')]);
+    one.client.isSevered = rig.bucket.hasNoLeader = false;
+    two.clock.resume(false);
+    await rig.pass(times.leaseMs);
+    expect(await rig.finish(two.coordinator.owner('p'))).toBeUndefined();
+    expect((await rig.claim(two))?.epoch).toBe(2);
+    expect(claim?.held).toBe(false);
+  });
+
+  it('is not renewed by one that was taken for gone, which comes back without its claims', async () => {
+    const rig = new Rig();
+    const [one, two] = [await rig.member('one'), await rig.member('two')];
+    const claim = await rig.claim(one);
+    one.client.isSevered = true;
+    await rig.pass(times.leaseMs * 1.5);
+    expect(two.coordinator.members()).toEqual([{ id: 'two' }]);
+    one.client.isSevered = false;
+    await rig.pass(times.leaseMs);
+    expect(claim?.held).toBe(false);
+    expect(two.coordinator.members()).toHaveLength(2);
+    expect((await rig.claim(two))?.epoch).toBe(2);
+  });
+
+  it('is not ended on the word of a server that is behind, and has not heard of the member', async () => {
+    const rig = new Rig();
+    const one = await rig.member('one');
+    const claim = await rig.claim(one);
+    const two = await rig.member('two');
+    await rig.pass(20);
+    rig.bucket.watchers.clear();
+    await rig.pass(times.beatMs * 3);
+    const get = two.client.get.bind(two.client);
+    two.client.get = (key) => (key === 'members.one' ? Promise.resolve(null) : get(key));
+    expect(await rig.claim(two)).toBeUndefined();
+    expect(claim?.held).toBe(true);
+  });
+
+  it('does not keep a claim whose answer was lost, nor one whose release was', async () => {
+    const rig = new Rig();
+    const [one, two] = [await rig.member('one'), await rig.member('two')];
+    const create = one.client.create.bind(one.client);
+    one.client.create = (key, value) => create(key, value).then(() => Promise.reject(new Error('timeout')));
+    await expect(rig.claim(one)).rejects.toMatchObject({ kind: 'unavailable' });
+    await rig.pass(times.beatMs * 2);
+    const claim = await rig.claim(two);
+    expect(claim?.epoch).toBe(2);
+    await rig.pass(20);
+    two.client.isSevered = true;
+    await rig.finish(claim?.release() ?? Promise.resolve());
+    two.client.isSevered = false;
+    await rig.pass(times.beatMs * 2);
+    expect((await rig.claim(one))?.epoch).toBe(3);
+  });
+
+  it('does not hold a claim that the bucket gives to another, as NATS 2.9 may beside a renewal', async () => {
+    const rig = new Rig();
+    const claim = await rig.claim(await rig.member('one'));
+    rig.bucket.write(claimKey('p'), JSON.stringify({ owner: 'two', term: 1, epoch: 2 }));
+    expect(await rig.finish(claim?.lost ?? Promise.resolve(''))).toBe('the claim belongs to member two');
+    expect(claim?.held).toBe(false);
   });
 });
 

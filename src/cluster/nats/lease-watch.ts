@@ -1,27 +1,3 @@
-/** A claim as the bucket holds it. `owner` is absent after a release; `epoch` outlives owners. */
-export interface LeaseRecord {
-  readonly owner?: string;
-  readonly epoch: number;
-  /** Different in every renewal, so that each is a revision of its own and an owner knows its writes again. */
-  readonly beat: number;
-}
-
-export function encodeLease(record: LeaseRecord): string {
-  return JSON.stringify(record);
-}
-
-/** Undefined: not a lease. */
-export function decodeLease(text: string): LeaseRecord | undefined {
-  try {
-    const value = JSON.parse(text) as Partial<LeaseRecord>;
-    if (typeof value.epoch !== 'number' || typeof value.beat !== 'number') return undefined;
-    const { owner, epoch, beat } = value;
-    return typeof owner === 'string' ? { owner, epoch, beat } : { epoch, beat };
-  } catch {
-    return undefined;
-  }
-}
-
 interface Sighting {
   readonly revision: number;
   readonly seenAt: number;
@@ -65,6 +41,11 @@ export class LeaseWatch {
   forget(name: string): void {
     this.#seen.delete(name);
     this.#older.delete(name);
+  }
+
+  /** Whether `name` was seen at a new revision within the last `ms`. */
+  isFresh(name: string, ms: number, now: number): boolean {
+    return now - (this.#seen.get(name)?.seenAt ?? -Infinity) < ms;
   }
 
   /** Whether the lease that `name` had at `revision` has ended. */

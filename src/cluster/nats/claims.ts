@@ -1,0 +1,165 @@
+import type { KvEntry } from '@nats-io/kv';
+import { deferred } from '../../base/deferred.js';
+import type { Log } from '../../base/log.js';
+import { BrokerError } from '../../core/errors.js';
+import type { Claim } from '../contract.js';
+import {
+  claimKey,
+  claimNameOf,
+  claimRecordOf,
+  isConflict,
+  writeAt,
+  type ClaimRecord,
+  type LeaseBucket,
+} from './bucket.js';
+import type { Members } from './members.js';
+import type { OwnLease } from './own-lease.js';
+
+export interface ClaimsParts {
+  readonly self: string;
+  readonly kv: LeaseBucket;
+  readonly lease: OwnLease;
+  readonly members: Members;
+  readonly log: Log;
+}
+
+/** A claim as it was stored. */
+interface Stored extends ClaimRecord {
+  readonly revision: number;
+}
+
+interface Held {
+  readonly claim: Claim;
+  readonly revision: number;
+  readonly lose: (reason: string) => void;
+}
+
+/** The claims in the bucket. Every write is a compare-and-set on the revision, so of two that want one, one wins. */
+export class Claims {
+  /** Called when a claim was given back. */
+  readonly watchers = new Set<() => void>();
+  readonly #p: ClaimsParts;
+  readonly #held = new Map<string, Held>();
+  readonly #asking = new Set<string>();
+  /** What the bucket says that this member has. */
+  readonly #listed = new Map<string, Stored>();
+
+  constructor(parts: ClaimsParts) {
+    this.#p = parts;
+  }
+
+  /** `Coordinator.claim`. */
+  async take(name: string): Promise<Claim | undefined> {
+    if (this.#held.has(name) || this.#asking.has(name)) return undefined;
+    this.#asking.add(name);
+    try {
+      return await this.#take(name);
+    } catch (error) {
+      if (isConflict(error)) return undefined;
+      throw error;
+    } finally {
+      this.#asking.delete(name);
+    }
+  }
+
+  /** `Coordinator.owner`. */
+  async ownerOf(name: string): Promise<string | undefined> {
+    const { self, members } = this.#p;
+    const { owner, term, revision } = await this.#read(name);
+    if (owner === undefined || owner === self) return owner;
+    return (await members.lasts({ id: owner, term, revision })) ? owner : undefined;
+  }
+
+  /** News of a key of a claim. */
+  hear(entry: KvEntry): void {
+    const name = claimNameOf(entry.key);
+    const stored = { ...claimRecordOf(entry), revision: entry.revision };
+    if (stored.owner === this.#p.self) this.#listed.set(name, stored);
+    else this.#listed.delete(name);
+    // NATS 2.9 may let in a renewal beside the write that ends the lease.
+    const held = this.#held.get(name);
+    if (held !== undefined && stored.revision > held.revision)
+      held.lose(`the claim belongs to ${stored.owner === undefined ? 'nobody' : `member ${stored.owner}`}`);
+    if (stored.owner === undefined) this.tell();
+  }
+
+  tell(): void {
+    for (const seen of [...this.watchers]) seen();
+  }
+
+  /** Claims whose answer was lost, or whose release was, would be this member's for as long as it lives. Never rejects. */
+  async releaseStrays(): Promise<void> {
+    for (const [name, stored] of [...this.#listed]) {
+      if (stored.term !== this.#p.lease.term || this.#held.has(name) || this.#asking.has(name)) continue;
+      await this.#free(name, stored).catch(() => undefined);
+    }
+  }
+
+  loseAll(reason: string): void {
+    for (const { lose } of [...this.#held.values()]) lose(reason);
+  }
+
+  async releaseAll(): Promise<void> {
+    await Promise.all([...this.#held.values()].map(({ claim }) => claim.release()));
+  }
+
+  async #take(name: string): Promise<Claim | undefined> {
+    const { self, kv, lease, members } = this.#p;
+    const { owner, revision, ...before } = await this.#read(name);
+    if (!lease.held) throw new BrokerError('unavailable', 'this node has no lease');
+    const record = { owner: self, term: lease.term, epoch: before.epoch + 1 };
+    const isFree = owner === undefined || owner === self;
+    if (!isFree && !(await members.end({ id: owner, term: before.term, revision }))) return undefined;
+    const stored = { ...record, revision: await writeAt(kv, { key: claimKey(name), revision }, record) };
+    return stored.term === lease.term ? this.#hold(name, stored) : undefined;
+  }
+
+  async #read(name: string): Promise<Stored> {
+    const entry = await this.#p.kv.get(claimKey(name));
+    this.#p.members.sight();
+    return { ...claimRecordOf(entry), revision: entry?.revision ?? 0 };
+  }
+
+  #hold(name: string, stored: Stored): Claim {
+    const { lease, log } = this.#p;
+    const lost = deferred<string>();
+    const state: { isOver: boolean; releasing?: Promise<void> } = { isOver: false };
+    const lose = (reason: string): void => {
+      state.isOver = true;
+      if (this.#held.get(name)?.claim === claim) this.#held.delete(name);
+      lost.resolve(reason);
+    };
+    const release = async (): Promise<void> => {
+      if (state.isOver) return;
+      state.isOver = true;
+      await this.#free(name, stored).catch((error: unknown) =>
+        log.warn('a claim could not be given back at once', { claim: name, error: String(error) }),
+      );
+      lose('released');
+    };
+    const claim: Claim = {
+      name,
+      epoch: stored.epoch,
+      get held() {
+        return !state.isOver && lease.held;
+      },
+      get leaseLeftMs() {
+        return state.isOver ? 0 : lease.leftMs;
+      },
+      get leaseAgeMs() {
+        return lease.ageMs;
+      },
+      lost: lost.promise,
+      release: () => (state.releasing ??= release()),
+    };
+    const held = { claim, revision: stored.revision, lose };
+    // Its own release is heard like anybody's write.
+    this.#held.set(name, { ...held, lose: (reason) => lose(state.isOver ? 'released' : reason) });
+    return claim;
+  }
+
+  async #free(name: string, { epoch, revision }: Stored): Promise<void> {
+    await writeAt(this.#p.kv, { key: claimKey(name), revision }, { term: 0, epoch });
+    if (this.#listed.get(name)?.revision === revision) this.#listed.delete(name);
+  }
+}
