@@ -6,7 +6,7 @@ import { openBroker, type BrokerOptions, type OpenBroker } from '../core/broker.
 import type { CoreLimits } from '../core/core-context.js';
 import { LiveService } from '../core/live/live-service.js';
 import { HOME, type Neighbours } from '../core/ports/neighbours.js';
-import { Catalog } from './catalog/catalog.js';
+import { Catalog, knownBy } from './catalog/catalog.js';
 import { CatalogAccess } from './catalog/catalog-access.js';
 import type { Bus, Coordinator, MemberAbout } from './contract.js';
 import { ClusterBroker, type OwnPartitions } from './facade/cluster-broker.js';
@@ -249,12 +249,9 @@ export class ClusterNode {
 
   #neighboursOf(partition: number): Neighbours {
     const { access } = this;
-    const { catalog } = access;
     return {
       partition,
-      resolve: (name) => catalog.resolve(name),
-      queueAt: (name) => catalog.queueAt(name),
-      logAt: (name) => catalog.channels.log.get(name),
+      ...knownBy(access.catalog),
       deliver: (target, letters) => this.#routes.run(target, (one) => one.acceptLetters(letters)),
       createAtHome: async (queues) => {
         await access.change(

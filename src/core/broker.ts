@@ -186,7 +186,7 @@ class LocalBroker implements OpenBroker {
     this.#core.queues.directory.partition = options.neighbours?.partition ?? 0;
     this.registry = new OwnedRegistry(this.#registry, this.#core.tenure);
     scheduler.add(timeouts);
-    this.#queues = new QueueService(this.#core, new ChannelIds());
+    this.#queues = new QueueService(this.#core, new ChannelIds(options.neighbours));
     this.#logs = new LogService(this.#core, this.#queues);
     this.#changes = new Changes(this.#core, {
       queues: this.#queues,

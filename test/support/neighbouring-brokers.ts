@@ -152,6 +152,7 @@ export class Partitions {
       resolve: (name) => named(name.replace(/^.*?(?=\.g\.|$)/, (base) => this.aliases.get(base) ?? base)),
       queueAt: (name) => this.#queueAt(name),
       logAt: (name) => this.logs.get(name),
+      firstChannelId: () => 1,
       deliver: (to, bytes) => this.link(() => arrive(to, bytes), { to, bytes }),
       createAtHome: async (names) => {
         for (const name of names) if (!this.queues.has(name)) await this.queue(name, HOME);

@@ -2,7 +2,8 @@ import { Readable } from 'node:stream';
 import { ManualClock, SystemClock } from '../../src/base/clock.js';
 import { SystemIds } from '../../src/base/ids.js';
 import { silentLog } from '../../src/base/log.js';
-import type { Catalog } from '../../src/cluster/catalog/catalog.js';
+import { knownBy, type Catalog } from '../../src/cluster/catalog/catalog.js';
+import { FIRST_CHANNEL_ID } from '../../src/cluster/catalog/records.js';
 import {
   exportCluster,
   importCluster,
@@ -94,9 +95,7 @@ export function cutOff(catalog: Catalog, partition: number): Neighbours {
   const away = (): Promise<void> => Promise.reject(new BrokerError('unavailable', 'away'));
   return {
     partition,
-    resolve: (name) => catalog.resolve(name),
-    queueAt: (name) => catalog.queueAt(name),
-    logAt: (name) => catalog.channels.log.get(name),
+    ...knownBy(catalog),
     deliver: away,
     createAtHome: away,
     memoryBytes: () => 0,
@@ -136,7 +135,7 @@ export function contentsOf(state: PartitionState): unknown {
   return {
     queues: Object.fromEntries(families),
     logs: Object.fromEntries(logs),
-    registry: [...state.registry.all()],
+    registry: [...state.registry.all()].filter(({ kind }) => kind !== FIRST_CHANNEL_ID.kind),
     aliases: state.queues.channels.aliases,
     retired: queues.directory.retired,
     liveBytes: queues.live.total,

@@ -1,10 +1,10 @@
 import type { Log } from '../../base/log.js';
 import type { ChannelName } from '../../core/channel-name.js';
-import { HOME } from '../../core/ports/neighbours.js';
+import { HOME, type Neighbours } from '../../core/ports/neighbours.js';
 import type { Site } from '../../core/ports/placement.js';
 import { RegistryStore } from '../../core/registry/registry-store.js';
 import type { RegistryEntry } from '../../core/registry/types.js';
-import { CHANNEL_KINDS, type ChannelKind, type ChannelRecord } from './records.js';
+import { CHANNEL_KINDS, FIRST_CHANNEL_ID, type ChannelKind, type ChannelRecord } from './records.js';
 
 /** One thing that holds from now on; without its last part, that there is no such thing. Plain JSON. */
 export type Fact =
@@ -158,6 +158,19 @@ export class Catalog {
       else this.#marks.delete(mark);
     }
   }
+}
+
+/** What a partition knows of its neighbours by the catalog. */
+export function knownBy(
+  catalog: Catalog,
+): Pick<Neighbours, 'resolve' | 'queueAt' | 'logAt' | 'firstChannelId'> {
+  return {
+    resolve: (name) => catalog.resolve(name),
+    queueAt: (name) => catalog.queueAt(name),
+    logAt: (name) => catalog.channels.log.get(name),
+    firstChannelId: () =>
+      catalog.registry.get<number>(FIRST_CHANNEL_ID.kind, FIRST_CHANNEL_ID.key)?.value ?? 1,
+  };
 }
 
 export function recordFact({ kind, key, value, version }: RegistryEntry): Fact {

@@ -12,6 +12,9 @@ export const CHANNEL_KINDS: readonly ChannelKind[] = ['queue', 'log'];
  */
 export const RECORD_KINDS = { queue: 'cluster.queue', log: 'cluster.log' } as const;
 
+/** Where an import notes `Neighbours.firstChannelId` at home, for partitions that are added after it: they begin with an empty journal. */
+export const FIRST_CHANNEL_ID = { kind: 'cluster.ids', key: 'first' } as const;
+
 export interface SettingsOf {
   readonly queue: QueueSettings;
   readonly log: LogSettings;

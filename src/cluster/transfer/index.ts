@@ -7,9 +7,11 @@ import {
   type PortableFigures,
   type PortableItem,
 } from '../../core/partition/portable.js';
+import { putEntry } from '../../core/partition/state-copy.js';
 import { emptyState, recoveredState, type StoppedParts } from '../../core/partition/stopped-state.js';
 import { HOME } from '../../core/ports/neighbours.js';
 import type { RegistryView } from '../../core/registry/types.js';
+import { FIRST_CHANNEL_ID } from '../catalog/records.js';
 import { catalogOf, deliverLetters, hasLetters, type PrepareForLetters } from './letters.js';
 import { followCatalog, merge } from './merge.js';
 import { spread, type SiteOf } from './spread.js';
@@ -49,6 +51,7 @@ export async function importCluster(
 ): Promise<PortableFigures> {
   const stores = (await openAll(cluster)) as [StoppedParts, ...StoppedParts[]];
   return importStates(stores, items, (whole, allInFirst) => {
+    putEntry(whole, { ...FIRST_CHANNEL_ID, version: 1, value: whole.queues.channels.ids.next });
     if (stores.length === 1) return [whole];
     const states = stores.map(emptyState);
     spread(whole, states, { siteOf: allInFirst ? () => 'home' : sitesBy(whole.registry), ids });

@@ -9,8 +9,8 @@ import type { PartitionState } from '../../core/partition/checkpoint.js';
 import { familiesOf } from '../../core/partition/state-copy.js';
 import { HOME, type Neighbours } from '../../core/ports/neighbours.js';
 import { DEFAULT_QUEUE_SETTINGS } from '../../core/queue/types.js';
-import { Catalog, type Fact } from '../catalog/catalog.js';
-import { CHANNEL_KINDS, RECORD_KINDS, type ChannelRecord } from '../catalog/records.js';
+import { Catalog, knownBy, recordFact, type Fact } from '../catalog/catalog.js';
+import { CHANNEL_KINDS, FIRST_CHANNEL_ID, RECORD_KINDS, type ChannelRecord } from '../catalog/records.js';
 import { Alignment, type AlignmentParts } from '../partitions/alignment.js';
 import type { StoppedCluster } from './stopped-cluster.js';
 
@@ -43,6 +43,7 @@ export function catalogOf(home: PartitionState, log: Log): Catalog {
     for (const { key, value } of home.registry.list<ChannelRecord>(RECORD_KINDS[of]))
       facts.push({ of, key: key as ChannelName, is: value });
   }
+  facts.push(...home.registry.list(FIRST_CHANNEL_ID.kind).map(recordFact));
   const catalog = new Catalog(log);
   catalog.apply(facts);
   return catalog;
@@ -106,12 +107,9 @@ class Post {
   }
 
   neighboursOf(partition: number): Neighbours {
-    const catalog = this.#catalog;
     return {
       partition,
-      resolve: (name) => catalog.resolve(name),
-      queueAt: (name) => catalog.queueAt(name),
-      logAt: (name) => catalog.channels.log.get(name),
+      ...knownBy(this.#catalog),
       deliver: (to, letters) => this.#doing(() => this.#at(to).acceptLetters(letters)),
       createAtHome: (queues) => this.#doing(() => this.#createAtHome(queues)),
       memoryBytes: () => 0,

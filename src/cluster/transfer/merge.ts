@@ -5,6 +5,7 @@ import { HOME } from '../../core/ports/neighbours.js';
 import { DEFAULT_QUEUE_SETTINGS } from '../../core/queue/types.js';
 import type { RegistryView } from '../../core/registry/types.js';
 import {
+  FIRST_CHANNEL_ID,
   RECORD_KINDS,
   type ChannelKind,
   type ChannelRecord,
@@ -13,7 +14,7 @@ import {
 } from '../catalog/records.js';
 
 /** Kinds of the registry that say how a cluster is divided, and nothing to another store. */
-const OWN_KINDS: ReadonlySet<string> = new Set([RECORD_KINDS.queue, RECORD_KINDS.log]);
+const OWN_KINDS: ReadonlySet<string> = new Set([RECORD_KINDS.queue, RECORD_KINDS.log, FIRST_CHANNEL_ID.kind]);
 
 /**
  * Leaves in the states of all partitions, home's first, what the catalog says there is: an owner may have stopped before it followed a

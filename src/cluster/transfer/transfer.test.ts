@@ -6,7 +6,7 @@ import { familiesOf } from '../../core/partition/state-copy.js';
 import { HOME } from '../../core/ports/neighbours.js';
 import { DEFAULT_QUEUE_SETTINGS, type Delivery } from '../../core/queue/types.js';
 import { createMemoryJournal } from '../../journal/memory/index.js';
-import { RECORD_KINDS, type ChannelKind, type ChannelRecord } from '../catalog/records.js';
+import { FIRST_CHANNEL_ID, RECORD_KINDS, type ChannelKind, type ChannelRecord } from '../catalog/records.js';
 import type { SiteOf } from './index.js';
 
 const on = (name: string): ChannelName => name as ChannelName;
@@ -175,6 +175,23 @@ describe('a store that is carried between machines and clusters', () => {
     expect(new Set(ids).size).toBe(ids.length);
   });
 
+  it.each([[[1]], [[2]], [[1, 2]]])(
+    'nor in partitions that are added after imports into %j',
+    async (sizes) => {
+      const sendAt = (store: StoppedJournals, name: string): Promise<string> =>
+        store.serve(3, async (broker) => {
+          await broker.change([{ do: 'create-queue', channel: on(name) }]);
+          return send(broker, name, 'x');
+        });
+      let store = new StoppedJournals(4);
+      const old = await sendAt(store, 'old');
+      for (const size of sizes) store = await new StoppedJournals(size).import(await store.export());
+      const raised = new StoppedJournals(4);
+      raised.journals.push(...store.journals);
+      expect(await sendAt(raised, 'new')).not.toBe(old);
+    },
+  );
+
   it('gives no sequence again that a crash may have taken from the journal', async () => {
     const store = new StoppedJournals(1);
     store.time.advance(HOUR_MS);
@@ -235,7 +252,7 @@ describe('the export of a cluster whose partitions are behind the catalog', () =
       ]);
       expect(broker.logs('')).toEqual(['new', 'plain']);
       expect(broker.logStats(on('new'))?.settings.retentionCount).toBe(5);
-      expect([...broker.records()].map(({ kind }) => kind)).toEqual(['test.things']);
+      expect([...broker.records()].map(({ kind }) => kind)).toEqual(['test.things', FIRST_CHANNEL_ID.kind]);
       expect(broker.figures().messages).toBe(7);
       return Promise.resolve();
     });

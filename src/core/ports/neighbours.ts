@@ -20,6 +20,8 @@ export interface Neighbours {
   /** Where the queue of this real name (or the family of this sub-channel) is; undefined when there is none. */
   queueAt(name: ChannelName): (Place & { readonly settings: QueueSettings }) | undefined;
   logAt(name: ChannelName): Place | undefined;
+  /** No new channel gets a lower id: messages that were imported may have ids that were minted of those. */
+  firstChannelId(): number;
   /** Gives letters to `acceptLetters` of a partition, which may be this one. Rejects when it is not known that they are durable there. */
   deliver(partition: number, letters: Uint8Array): Promise<void>;
   /** Makes those of these queues at home that exist nowhere. */

@@ -4,6 +4,7 @@ import type { CoreContext } from '../core-context.js';
 import { BrokerError } from '../errors.js';
 import { ChannelKind, writeOpenChannel } from '../partition/records.js';
 import { EntryWriter } from '../partition/entry-writer.js';
+import type { Neighbours } from '../ports/neighbours.js';
 import type { Family, Queue } from './family.js';
 import type { Post } from './post.js';
 import type { QueueSettings } from './types.js';
@@ -12,8 +13,14 @@ import { DEFAULT_QUEUE_SETTINGS } from './types.js';
 /** Hands out channel ids; queues and logs share them. */
 export class ChannelIds {
   next = 1;
+  readonly #neighbours: Neighbours | undefined;
+
+  constructor(neighbours?: Neighbours) {
+    this.#neighbours = neighbours;
+  }
 
   take(): number {
+    this.next = Math.max(this.next, this.#neighbours?.firstChannelId() ?? 1);
     return this.next++;
   }
 }
