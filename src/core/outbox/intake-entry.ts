@@ -13,6 +13,7 @@ import type { Queue } from '../queue/family.js';
 import { copyOf } from '../queue/mover.js';
 import type { Address, Handling } from '../queue/post.js';
 import type { QueueService } from '../queue/queue-service.js';
+import type { DeadLetterCopy } from '../queue/types.js';
 import type { Addresses } from './addresses.js';
 import type { Envelope } from './letters.js';
 
@@ -99,7 +100,10 @@ export class IntakeEntry {
       this.#appendEvent(message);
     } else {
       const queue = queues.channels.forArrival(envelope.to, false);
-      if (envelope.refusable === true && isFull(queue, view.bodyBytes)) this.#refuse(queue, view);
+      const isRefused = envelope.refusable === true && isFull(queue, view.bodyBytes);
+      // Its sender has been answered: while nobody can say where it goes instead, the queue takes it beyond its bound.
+      const instead = isRefused ? queues.deadLetters.copiesOfRefused(queue, view) : undefined;
+      if (instead !== undefined) this.#deadLetter(view, instead);
       else if (core.queues.dedupIds.recall(queue.family, envelope.dedupId, at) === undefined)
         this.#enqueue(queue, message, { handling: envelope, at, view });
     }
@@ -129,10 +133,10 @@ export class IntakeEntry {
   }
 
   /** Its dead letters are part of this entry: one of their own would be written again with a batch that comes again. */
-  #refuse(queue: Queue, view: MessageView): void {
+  #deadLetter(view: MessageView, copies: readonly DeadLetterCopy[]): void {
     const { core, queues, addresses } = this.#parts;
     const at = core.clock.now();
-    for (const copy of queues.deadLetters.copiesOfRefused(queue, view)) {
+    for (const copy of copies) {
       const message = copyOf(view, copy, false);
       const handling = { priority: message.priority };
       const toLog = copy.toLog === true;

@@ -118,6 +118,22 @@ describe('a send with messages for another partition', () => {
     const found = await Promise.all(['q', 'strict', 'dead'].map((name) => p.bodies(name)));
     expect(found).toEqual([['a'], ['a'], ['q']]);
   });
+
+  it('has a full queue keep them while nobody can say where its dead letters go', async () => {
+    const p = await Partitions.open();
+    const deadLetter = { target: { route: 'r:' }, reasons: ['overflow'] } as const;
+    await p.queue('q', 2, { maxLength: 1, overflow: 'reject-dead-letter', deadLetter });
+    await p.at(0).send([message('q', 'a'), message('q', 'no router')]);
+    p.at(2).registerRouter('r', () => {
+      throw new Error('not now');
+    });
+    await p.at(0).send([message('q', 'it fails')]);
+    p.at(2).registerRouter('r', () => []);
+    await p.at(0).send([message('q', 'to nowhere')]);
+    await p.pass();
+    expect(await p.bodies('q')).toEqual(['a', 'no router', 'it fails']);
+    expect(p.at(2).queueStats(named('q'))?.deadLettered).toBe(1);
+  });
 });
 
 describe('a partition that is away', () => {

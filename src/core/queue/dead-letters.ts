@@ -194,13 +194,14 @@ export class DeadLetters {
     }
   }
 
-  /** Where a letter goes that a full queue refuses; whoever asks takes it there. */
-  copiesOfRefused(queue: Queue, view: MessageView): readonly DeadLetterCopy[] {
+  /** Where a letter goes that a full queue refuses; whoever asks takes it there. Undefined when nobody can say. */
+  copiesOfRefused(queue: Queue, view: MessageView): readonly DeadLetterCopy[] | undefined {
     const { overflow, deadLetter } = queue.family.settings;
     if (overflow !== 'reject-dead-letter' || deadLetter?.reasons.includes('overflow') !== true) return [];
-    queue.family.deadLettered++;
     const { target } = deadLetter;
-    return 'channel' in target ? [target] : this.#routes.copiesOfRefused(queue, target.route, view);
+    const copies = 'channel' in target ? [target] : this.#routes.copiesOfRefused(queue, target.route, view);
+    if (copies !== undefined) queue.family.deadLettered++;
+    return copies;
   }
 
   /** A message that was refused at the door of a full queue: dead-lettered as it came. */

@@ -84,13 +84,14 @@ export class LetterRoutes {
     return undefined;
   }
 
-  copiesOfRefused(queue: Queue, route: string, view: MessageView): readonly DeadLetterCopy[] {
-    return this.#resolve(route, { queue, reason: 'overflow', view, receiveCount: 0 }) ?? [];
+  /** Undefined when nobody can say. */
+  copiesOfRefused(queue: Queue, route: string, view: MessageView): readonly DeadLetterCopy[] | undefined {
+    return this.#resolve(route, { queue, reason: 'overflow', view, receiveCount: 0 });
   }
 
   /** Sends on what was refused at the door of a queue, as the route says. */
   resend(queue: Queue, route: string, view: MessageView): void {
-    const { toQueues, toLogs } = parted(this.copiesOfRefused(queue, route, view));
+    const { toQueues, toLogs } = parted(this.copiesOfRefused(queue, route, view) ?? []);
     if (toQueues.length > 0) this.#mover.resend(view, toQueues, undefined);
     if (toLogs.length === 0) return;
     this.#forward(view, toLogs, undefined, (written) => {
