@@ -1,5 +1,6 @@
 import type { PrepareForLetters, SiteOf } from '../cluster/transfer/index.js';
 import { PREFIX as AMQP_PREFIX } from '../connectors/amqp/mapping/queue-channel.js';
+import { routeStoredDeadLetters } from '../connectors/amqp/topology/stored.js';
 import { registerAmqpTranslator } from '../connectors/amqp/translator.js';
 import { SNS_PREFIX } from '../connectors/aws/names.js';
 import { sqsNeutralView } from '../connectors/aws/sqs/message-tags.js';
@@ -19,8 +20,12 @@ export function sitesBy(registry: RegistryView): SiteOf {
   };
 }
 
-/** A dead letter for a topic has to reach the topic's subscriptions, whose filters read messages of every protocol. */
+/**
+ * A dead letter for a topic has to reach the topic's subscriptions, whose filters read messages of every protocol; a letter for a full
+ * AMQP queue, its dead-letter exchange.
+ */
 export const prepareForLetters: PrepareForLetters = (brokers) => {
+  routeStoredDeadLetters(brokers[0]);
   const fanOuts = fanOutsOf(brokers[0]);
   for (const broker of brokers) {
     registerAmqpTranslator(broker);
