@@ -31,7 +31,10 @@ const PARTITION_SIZES = {
 /** Each commit is a message of the stream, which a replay fetches by itself: a thousand take about a third of a second. */
 const CHECKPOINT_EVERY_COMMITS = 1_000;
 
-/** A policy may give an AMQP queue a dead-letter route at any time, and only AMQP's connector resolves that. */
+/**
+ * A policy may give an AMQP queue a dead-letter route at any time, and only AMQP's connector resolves that. And only home can delete a
+ * queue on condition that it is empty.
+ */
 const KEPT_AT_HOME = ['amqp.'];
 
 /** A node on the NATS of `cluster`. */

@@ -227,6 +227,18 @@ describe('calls', () => {
     const deleted = home.broker.change([{ do: 'delete-queue', channel: a, ifEmpty: true }]);
     await expect(deleted).rejects.toMatchObject({ kind: 'precondition' });
   });
+
+  it('nor one that gets a message while it is being deleted', async () => {
+    const [home] = await threeNodes();
+    await home.broker.change(make(...ALL));
+    const channel = ALL.find((queue) => home.node.placement.owns({ queue })) as ChannelName;
+    const deleted = home.broker
+      .change([{ do: 'delete-queue', channel, ifEmpty: true }])
+      .catch(() => undefined);
+    const [sent] = await home.broker.send([to(channel, '1')]);
+    await deleted;
+    expect([sent?.ok, home.broker.queueStats(channel)?.ready]).toEqual([true, 1]);
+  });
 });
 
 describe('when partitions move', () => {

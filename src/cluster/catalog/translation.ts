@@ -55,6 +55,9 @@ export class Translation {
       throw new BrokerError('already-exists', `'${change.channel}' exists`);
     }
     if (known === undefined || known.partition === HOME) return change;
+    // Its owner takes messages until it hears of the deletion: a look at it beforehand would lose those.
+    if (change.do === 'delete-queue' && change.ifEmpty === true)
+      throw new BrokerError('precondition', `queue '${change.channel}' is not at home, and may not be empty`);
     const place = { kind: RECORD_KINDS[kind], key: name };
     if (change.do === 'delete-queue' || change.do === 'delete-log') return { do: 'remove', ...place };
     return { do: 'put', ...place, value: { ...known, settings: updated(known, change.settings) } };

@@ -218,21 +218,7 @@ export class ClusterBroker implements Broker {
 
   change(changes: readonly Change[]): Promise<readonly number[]> {
     if (this.#isDraining) return Promise.reject(draining());
-    const mustBeEmpty = changes.flatMap((change) =>
-      change.do === 'delete-queue' && change.ifEmpty === true ? change.channel : [],
-    );
-    const elsewhere = mustBeEmpty.filter(
-      (channel) => this.#dispatcher.partitionOf('queue', channel) !== HOME,
-    );
-    if (elsewhere.length === 0) return this.#access.change(changes);
-    return this.#requireEmpty(elsewhere).then(() => this.#access.change(changes));
-  }
-
-  /** Home cannot look at them in the turn in which it deletes them. */
-  async #requireEmpty(channels: readonly ChannelName[]): Promise<void> {
-    await this.refresh(channels);
-    const filled = channels.find((channel) => (this.queueStats(channel)?.ready ?? 0) > 0);
-    if (filled !== undefined) throw new BrokerError('precondition', `queue '${filled}' is not empty`);
+    return this.#access.change(changes);
   }
 
   resolve(name: ChannelName): ChannelName {

@@ -34,7 +34,7 @@ export type Change =
   | { readonly do: 'update-queue'; readonly channel: ChannelName; readonly settings: Partial<QueueSettings> }
   /**
    * Deletes the queue, its sub-channels and all messages. A missing one is fine. `ifEmpty`: refused (`precondition`) while messages are
-   * ready or on their way in.
+   * ready or on their way in, and always for a queue of another partition than home: who needs it makes the queue `at` home.
    */
   | { readonly do: 'delete-queue'; readonly channel: ChannelName; readonly ifEmpty?: boolean }
   | {
