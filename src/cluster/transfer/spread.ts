@@ -56,6 +56,12 @@ function partitionsOf(whole: PartitionState, count: number, siteOf: SiteOf): Map
     const site = siteOf(...nameOf(channel));
     if (site !== undefined) groups.join(channel, channelAt(whole, site) ?? 'home');
   }
+  for (const [alias, name] of whole.queues.channels.aliases) {
+    const [queue, site] = [channelAt(whole, { queue: name }), siteOf('queue', alias as ChannelName)];
+    // Who is at home reaches the queue of an alias anywhere; a queue is set back to a log in the log's partition only.
+    const beside = site === undefined ? undefined : channelAt(whole, site);
+    if (queue !== undefined && beside !== undefined) groups.join(queue, beside);
+  }
   for (const [family, log] of holdersOfCopies(whole)) groups.join(family, log);
   const ofGroups = new Map([[groups.of('home'), HOME]]);
   const sizes = Array.from({ length: count }, (_, partition) => (partition === HOME ? Infinity : 0));

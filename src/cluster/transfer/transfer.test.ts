@@ -4,6 +4,7 @@ import type { Broker } from '../../core/broker-api.js';
 import type { ChannelName } from '../../core/channel-name.js';
 import { familiesOf } from '../../core/partition/state-copy.js';
 import { HOME } from '../../core/ports/neighbours.js';
+import type { Site } from '../../core/ports/placement.js';
 import { DEFAULT_QUEUE_SETTINGS, type Delivery } from '../../core/queue/types.js';
 import { createMemoryJournal } from '../../journal/memory/index.js';
 import { FIRST_CHANNEL_ID, RECORD_KINDS, type ChannelKind, type ChannelRecord } from '../catalog/records.js';
@@ -142,6 +143,18 @@ describe('a store that is carried between machines and clusters', () => {
       runs: [3, 3],
     });
     expect((await store.state(topic)).core.queues.live.shared.size).toBe(1);
+  });
+
+  it('keeps a queue with the log that an alias of it belongs to', async () => {
+    const placed = async (site: Site): Promise<number[]> => {
+      const store = await cluster(16, (kind, name) =>
+        kind === 'queue' && name === 'other' ? site : undefined,
+      );
+      return [await partitionOf(store, 'queue', 'plain'), await partitionOf(store, 'log', 'topic')];
+    };
+    const [queue, log] = await placed({ log: on('topic') });
+    expect(queue).toBe(log);
+    expect(await placed('home')).not.toContain(HOME);
   });
 
   it('stays at home when the bodies come before the state', async () => {
