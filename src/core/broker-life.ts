@@ -1,0 +1,223 @@
+import { SystemIds } from '../base/ids.js';
+import { Scheduler, Timeouts } from '../base/scheduler.js';
+import type { BrokerFigures, BrokerOptions } from './broker-types.js';
+import { DEFAULT_CORE_LIMITS, type CoreContext } from './core-context.js';
+import { BrokerError } from './errors.js';
+import { LiveService } from './live/live-service.js';
+import { LogService } from './log/log-service.js';
+import type { PostOffice } from './outbox/post-office.js';
+import { readCheckpoint } from './partition/checkpoint.js';
+import { Housekeeping } from './partition/housekeeping.js';
+import { LiveExtents } from './partition/live-extents.js';
+import { Pipeline } from './partition/pipeline.js';
+import { Recovery } from './partition/recovery.js';
+import { RecordType, visitRecords } from './partition/records.js';
+import { NO_PEERS } from './ports/live-peers.js';
+import { notOwner, UNCONTESTED } from './ports/tenure.js';
+import { ChannelIds } from './queue/channels.js';
+import type { Family } from './queue/family.js';
+import { QueueService } from './queue/queue-service.js';
+import { QueueStore } from './queue/queue-store.js';
+import { Changes } from './registry/changes.js';
+import { RegistryStore } from './registry/registry-store.js';
+
+/** What an alias takes in memory. */
+const ALIAS_BYTES = 300;
+
+/** How soon what the journal refused, and must not be lost, is written again. */
+const WRITE_AGAIN_MS = 100;
+
+/** The parts of a broker, and what happens to them as a whole: they are put together, recovered, told of commits, counted and closed. */
+export class BrokerLife {
+  readonly core: CoreContext;
+  readonly queues: QueueService;
+  readonly logs: LogService;
+  readonly registry = new RegistryStore();
+  readonly changes: Changes;
+  readonly live: LiveService;
+  #housekeeping: Housekeeping | undefined;
+  #post: PostOffice | undefined;
+  readonly #lastCheckpoint: () => boolean;
+  #closing: Promise<void> | undefined;
+  #writesAgainSoon = false;
+
+  constructor(options: BrokerOptions) {
+    this.#lastCheckpoint = options.lastCheckpoint ?? (() => true);
+    const scheduler = new Scheduler(options.clock);
+    const timeouts = new Timeouts();
+    this.core = {
+      clock: options.clock,
+      log: options.log,
+      journal: options.journal,
+      tenure: options.tenure ?? UNCONTESTED,
+      neighbours: options.neighbours,
+      pipeline: new Pipeline(options.journal, () => {
+        this.#afterCommit();
+      }),
+      queues: new QueueStore(new LiveExtents(options.journal.extentBytes)),
+      scheduler,
+      timeouts,
+      translators: new Map(),
+      routers: new Map(),
+      limits: { ...DEFAULT_CORE_LIMITS, ...options.limits },
+    };
+    this.core.queues.directory.partition = options.neighbours?.partition ?? 0;
+    scheduler.add(timeouts);
+    this.queues = new QueueService(this.core, new ChannelIds(options.neighbours));
+    this.logs = new LogService(this.core, this.queues);
+    this.changes = new Changes(this.core, {
+      queues: this.queues,
+      logs: this.logs,
+      registry: this.registry,
+    });
+    this.queues.admission.otherBytes = () =>
+      this.registry.memoryBytes +
+      this.queues.channels.aliases.size * ALIAS_BYTES +
+      (this.#post?.memoryBytes ?? 0);
+    this.live = new LiveService({
+      clock: options.clock,
+      log: options.log,
+      ids: options.ids ?? new SystemIds(),
+      scheduler,
+      timeouts,
+      peers: options.peers ?? NO_PEERS,
+      resolve: (name) => this.queues.channels.resolve(name),
+    });
+  }
+
+  /** Known once it has recovered. */
+  get post(): PostOffice | undefined {
+    return this.#post;
+  }
+
+  async recover(Post: typeof PostOffice | undefined): Promise<void> {
+    const { journal, clock, log, neighbours } = this.core;
+    const state = { core: this.core, queues: this.queues, logs: this.logs, registry: this.registry };
+    const began = clock.now();
+    const checkpoint = await journal.checkpoint();
+    const from = checkpoint?.position ?? 0;
+    const { directory } = this.core.queues;
+    directory.begin(began);
+    if (checkpoint !== undefined) readCheckpoint(state, checkpoint.data, journal.givesCheckpointAway);
+    const replayed = clock.now();
+    const recovery = new Recovery(state);
+    let crashed = false as boolean;
+    let entries = 0;
+    await journal.replay(from, (position, payload) => {
+      crashed = payload[0] !== RecordType.closed;
+      entries++;
+      visitRecords(position, payload, recovery);
+    });
+    recovery.finish();
+    if (crashed) directory.passOverLost();
+    if (journal.position > 0) {
+      // Where the time of a slow start went.
+      log.info('the store was read', {
+        messages: this.core.queues.table.used,
+        checkpointBytes: checkpoint?.data.length ?? 0,
+        checkpointMs: replayed - began,
+        replayedBytes: journal.position - from,
+        replayMs: clock.now() - replayed,
+      });
+    }
+    journal.start(this.core.pipeline);
+    const housekeeping = new Housekeeping(state, this.changes, { from, entries });
+    this.#housekeeping = housekeeping;
+    this.core.pipeline.lacksSpace = () => housekeeping.makeRoom();
+    this.logs.rewinds.housekeepingIdle = () => housekeeping.idle();
+    if (Post !== undefined && neighbours !== undefined) this.#post = new Post(this.core, neighbours, state);
+    this.queues.returnEndless();
+    this.#post?.look();
+    for (const log of this.logs.byId.values()) this.logs.retain(log);
+    // In a later turn: what is too much leaves its queue then, and routers of dead letters register once the broker is open.
+    this.core.timeouts.set(this.core.clock.now(), () => {
+      this.queues.handOut.serveDirty();
+    });
+    this.core.scheduler.poke();
+  }
+
+  #afterCommit(): void {
+    this.queues.handOut.serveDirty();
+    this.#post?.look();
+    this.#housekeeping?.look();
+    if (!this.core.pipeline.writesAgain) return;
+    const { pipeline, tenure, journal } = this.core;
+    // Another node may serve by now, or nobody until a restart: no one here may be left waiting for what this broker cannot say.
+    if (!tenure.held) pipeline.refuseWaiters(notOwner(), false);
+    else if (journal.broken)
+      pipeline.refuseWaiters(new BrokerError('unavailable', 'the store failed'), false);
+    this.#writeAgainSoon();
+  }
+
+  /** Somebody may wait for what is to be written again, and nothing else may come that would take it along. */
+  #writeAgainSoon(): void {
+    if (this.#writesAgainSoon) return;
+    this.#writesAgainSoon = true;
+    const { timeouts, clock, pipeline, scheduler } = this.core;
+    timeouts.set(clock.now() + WRITE_AGAIN_MS, () => {
+      this.#writesAgainSoon = false;
+      pipeline.tryAgain();
+    });
+    scheduler.poke();
+  }
+
+  figures(): BrokerFigures {
+    const { queues } = this.core;
+    const families = this.#families();
+    const letters = this.#post?.letters ?? 0;
+    return {
+      queues: families.size - (this.#post?.queues ?? 0),
+      subChannels: queues.byId.size - families.size,
+      logs: this.logs.byId.size - (this.#post?.logs ?? 0),
+      messages: queues.table.used - letters,
+      letters,
+      memoryBytes: this.queues.admission.memoryBytes,
+      liveBytes: queues.live.total,
+      checkpoints: this.#housekeeping?.checkpoints ?? 0,
+      cleanedBytes: this.#housekeeping?.cleanedBytes ?? 0,
+      shortage: this.queues.admission.shortage(),
+    };
+  }
+
+  #families(): Set<Family> {
+    const families = new Set<Family>();
+    for (const queue of this.core.queues.byId.values()) families.add(queue.family);
+    return families;
+  }
+
+  drain(): void {
+    this.queues.admission.draining = true;
+    this.core.pipeline.refuseWaiters(new BrokerError('draining', 'the broker is shutting down'), true);
+    this.queues.handOut.endWaits(this.#families());
+    this.queues.lettersUnderWay.endWaits();
+    this.#post?.stop();
+    this.logs.closeAll();
+    this.live.close();
+  }
+
+  checkpoint(): Promise<void> {
+    return this.#housekeeping?.run() ?? Promise.resolve();
+  }
+
+  close(): Promise<void> {
+    this.#closing ??= this.#close();
+    return this.#closing;
+  }
+
+  async #close(): Promise<void> {
+    this.drain();
+    this.core.scheduler.stop();
+    this.core.pipeline.flushSide();
+    await this.core.journal.flush().catch(() => undefined);
+    const checkpoints = this.#lastCheckpoint();
+    await this.#housekeeping?.close(checkpoints);
+    const { tenure } = this.core;
+    // Who follows reads no checkpoint, and may do so without this node having heard of it yet.
+    if ((!checkpoints || tenure !== UNCONTESTED) && tenure.held) {
+      this.core.pipeline.flushSide();
+      this.core.pipeline.side(1).u8(RecordType.closed);
+    }
+    this.core.pipeline.close();
+    await this.core.journal.close();
+  }
+}

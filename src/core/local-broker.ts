@@ -1,0 +1,248 @@
+import type { Alias } from './broker-api.js';
+import type { BrokerLife } from './broker-life.js';
+import type { BrokerFigures, OpenBroker } from './broker-types.js';
+import type { ChannelName } from './channel-name.js';
+import type { CoreContext } from './core-context.js';
+import { BrokerError } from './errors.js';
+import type { LiveTraffic } from './live/types.js';
+import type { LogService } from './log/log-service.js';
+import type {
+  AppendResult,
+  CopiesLeft,
+  FanOutTarget,
+  LogEvent,
+  LogReadRequest,
+  LogStats,
+  LogSubscription,
+  RewindRequest,
+  RewindResult,
+  SubscribeRequest,
+} from './log/types.js';
+import type { OutgoingMessage, Translator } from './message.js';
+import type { PostOffice } from './outbox/post-office.js';
+import { notOwner } from './ports/tenure.js';
+import type { QueueService } from './queue/queue-service.js';
+import type {
+  Consumer,
+  ConsumeRequest,
+  DeadLetterRouter,
+  Delivery,
+  LeaseToken,
+  PeekedMessage,
+  PurgeResult,
+  PurgeScope,
+  QueueStats,
+  ReceiveRequest,
+  SendOptions,
+  SendOutcome,
+  SettleRequest,
+  SettleResult,
+  Shortage,
+} from './queue/types.js';
+import { OwnedRegistry } from './registry/owned-registry.js';
+import type { Change, RegistryEntry, RegistryView } from './registry/types.js';
+
+/**
+ * The broker over one partition that this process owns. Every method that changes something, or whose answer somebody acts upon, asks
+ * first whether this process still owns it: an owner that was paused beyond its lease must not confirm what its successor does not know.
+ */
+export class LocalBroker implements OpenBroker {
+  readonly registry: RegistryView;
+  readonly live: LiveTraffic;
+  readonly #life: BrokerLife;
+  // Of `#life`, one step nearer: every message passes them.
+  readonly #core: CoreContext;
+  readonly #queues: QueueService;
+  readonly #logs: LogService;
+  readonly #post: PostOffice | undefined;
+
+  /** `life` has recovered. */
+  constructor(life: BrokerLife) {
+    this.registry = new OwnedRegistry(life.registry, life.core.tenure);
+    this.live = life.live;
+    this.#life = life;
+    this.#core = life.core;
+    this.#queues = life.queues;
+    this.#logs = life.logs;
+    this.#post = life.post;
+  }
+
+  send(messages: readonly OutgoingMessage[], options: SendOptions = {}): Promise<readonly SendOutcome[]> {
+    if (!this.#core.tenure.held) return Promise.reject(notOwner());
+    return (this.#post ?? this.#queues).send(messages, options);
+  }
+
+  shortages(): readonly Shortage[] {
+    return this.#queues.admission.shortages();
+  }
+
+  remembers(channel: ChannelName, dedupId: string): boolean {
+    if (!this.#core.tenure.held) throw notOwner();
+    return this.#queues.remembers(channel, dedupId);
+  }
+
+  receive(request: ReceiveRequest): Promise<readonly Delivery[]> {
+    if (!this.#core.tenure.held) return Promise.reject(notOwner());
+    return this.#queues.receive(request);
+  }
+
+  consume(request: ConsumeRequest): Consumer {
+    if (!this.#core.tenure.held) throw notOwner();
+    return this.#queues.consume(request);
+  }
+
+  settle(request: SettleRequest): Promise<SettleResult> {
+    if (!this.#core.tenure.held) return this.#queues.refuseToSettle(request);
+    return (this.#post ?? this.#queues).settle(request);
+  }
+
+  holds(token: LeaseToken): boolean {
+    if (!this.#core.tenure.held) throw notOwner();
+    return this.#queues.holds(token);
+  }
+
+  peek(channel: ChannelName, max: number): Promise<readonly PeekedMessage[]> {
+    if (!this.#core.tenure.held) return Promise.reject(notOwner());
+    return this.#queues.peek(channel, max);
+  }
+
+  purge(channel: ChannelName, scope: PurgeScope): Promise<PurgeResult> {
+    if (!this.#core.tenure.held) return Promise.reject(notOwner());
+    return this.#queues.purge(channel, scope);
+  }
+
+  lettersInto(channel: ChannelName): Promise<void> | undefined {
+    return this.#queues.lettersInto(channel);
+  }
+
+  refresh(): undefined {
+    return undefined;
+  }
+
+  queueStats(channel: ChannelName): QueueStats | undefined {
+    return this.#queues.stats(channel);
+  }
+
+  queues(prefix: string): readonly ChannelName[] {
+    return this.#queues.names(prefix);
+  }
+
+  append(
+    events: readonly OutgoingMessage[],
+    options: { readonly createMissing?: boolean } = {},
+  ): Promise<readonly AppendResult[]> {
+    if (!this.#core.tenure.held) return Promise.reject(notOwner());
+    return (this.#post ?? this.#logs).append(events, options);
+  }
+
+  subscribe(request: SubscribeRequest): LogSubscription {
+    if (!this.#core.tenure.held) throw notOwner();
+    return this.#logs.subscribe(request);
+  }
+
+  readLog(request: LogReadRequest): Promise<readonly LogEvent[]> {
+    if (!this.#core.tenure.held) return Promise.reject(notOwner());
+    return this.#logs.readLog(request);
+  }
+
+  sequenceAt(channel: ChannelName, time: number): number {
+    if (!this.#core.tenure.held) throw notOwner();
+    return this.#logs.sequenceAt(channel, time);
+  }
+
+  logStats(channel: ChannelName): LogStats | undefined {
+    return this.#logs.stats(channel);
+  }
+
+  logs(prefix: string): readonly ChannelName[] {
+    return this.#logs.names(prefix);
+  }
+
+  setFanOut(channel: ChannelName, targets: readonly FanOutTarget[]): void {
+    this.#logs.setFanOut(channel, targets);
+  }
+
+  copiesLeft(queue: ChannelName, log: ChannelName): CopiesLeft {
+    if (!this.#core.tenure.held) throw notOwner();
+    return this.#logs.rewinds.copiesLeft(queue, log);
+  }
+
+  rewind(request: RewindRequest): Promise<RewindResult> {
+    if (!this.#core.tenure.held) return Promise.reject(notOwner());
+    return this.#logs.rewinds.rewind(request);
+  }
+
+  async change(changes: readonly Change[]): Promise<readonly number[]> {
+    if (!this.#core.tenure.held) throw notOwner();
+    const done = await this.#life.changes.change(changes);
+    this.#queues.handOut.serveDirty();
+    return done;
+  }
+
+  resolve(name: ChannelName): ChannelName {
+    return this.#queues.channels.resolve(name);
+  }
+
+  baseOf(name: ChannelName): ChannelName {
+    const real = this.#queues.channels.resolve(name);
+    return this.#core.queues.directory.familyOf(real)?.base.name ?? real;
+  }
+
+  aliases(): readonly Alias[] {
+    return [...this.#queues.channels.aliases].map(([alias, channel]) => ({
+      alias: alias as ChannelName,
+      channel,
+    }));
+  }
+
+  registerTranslator(protocol: string, translator: Translator): void {
+    this.#core.translators.set(protocol, translator);
+  }
+
+  registerRouter(scheme: string, router: DeadLetterRouter): void {
+    this.#core.routers.set(scheme, router);
+  }
+
+  records(): Iterable<RegistryEntry> {
+    return this.#life.registry.all();
+  }
+
+  idOf(kind: 'queue' | 'log', name: ChannelName): number | undefined {
+    return (kind === 'queue' ? this.#core.queues : this.#logs).byName.get(name)?.id;
+  }
+
+  figures(): BrokerFigures {
+    return this.#life.figures();
+  }
+
+  get memoryBytes(): number {
+    return this.#queues.admission.memoryBytes;
+  }
+
+  get letters(): number {
+    return this.#post?.letters ?? 0;
+  }
+
+  acceptLetters(letters: Uint8Array): Promise<void> {
+    return (
+      this.#post?.accept(letters) ??
+      Promise.reject(new BrokerError('precondition', 'this broker has no neighbours'))
+    );
+  }
+
+  lettersDelivered(): Promise<void> | undefined {
+    return this.#post?.delivered();
+  }
+
+  drain(): void {
+    this.#life.drain();
+  }
+
+  checkpoint(): Promise<void> {
+    return this.#life.checkpoint();
+  }
+
+  close(): Promise<void> {
+    return this.#life.close();
+  }
+}
