@@ -28,6 +28,7 @@ class Rig {
   async finish<T>(work: Promise<T>): Promise<T> {
     const state = { isDone: false };
     const watched = work.finally(() => (state.isDone = true));
+    watched.catch(() => undefined);
     while (!state.isDone) await this.pass(1);
     return watched;
   }
