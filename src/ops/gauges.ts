@@ -1,6 +1,16 @@
-import type { IntervalHistogram } from 'node:perf_hooks';
+import { monitorEventLoopDelay, type IntervalHistogram } from 'node:perf_hooks';
 import type { ClusterPartition, ClusterStatus } from './cluster-status.js';
 import type { DefineGauge } from './exposition.js';
+
+/** Each sample wakes a process that rests. The histogram has the time between two, of which this much is no delay. */
+const LOOP_SAMPLE_MS = 40;
+
+/** For `processGauges`; whoever stops disables it. */
+export function watchEventLoop(): IntervalHistogram {
+  const delay = monitorEventLoopDelay({ resolution: LOOP_SAMPLE_MS });
+  delay.enable();
+  return delay;
+}
 
 export function clusterGauges(gauge: DefineGauge, status: () => ClusterStatus): void {
   gauge('cluster_members', 'Members of the cluster by role.', () =>
@@ -73,7 +83,8 @@ function partitionGauges(gauge: DefineGauge, status: () => ClusterStatus): void 
 }
 
 export function processGauges(gauge: DefineGauge, delay: IntervalHistogram, version: string): void {
-  const seconds = (ns: number): number => (Number.isFinite(ns) ? ns / 1e9 : 0);
+  const seconds = (ns: number): number =>
+    Number.isFinite(ns) ? Math.max(0, ns / 1e9 - LOOP_SAMPLE_MS / 1e3) : 0;
   gauge('event_loop_delay_seconds', 'Event-loop delay since the last scrape.', () => [
     { labels: { quantile: '0.5' }, value: seconds(delay.percentile(50)) },
     { labels: { quantile: '0.99' }, value: seconds(delay.percentile(99)) },

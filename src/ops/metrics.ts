@@ -1,11 +1,10 @@
-import { monitorEventLoopDelay } from 'node:perf_hooks';
 import type { BrokerFigures } from '../core/broker.js';
 import type { Broker } from '../core/broker-api.js';
 import type { QueueStats } from '../core/queue/types.js';
 import type { Journal } from '../core/ports/journal.js';
 import type { ClusterStatus } from './cluster-status.js';
 import { Exposition, type DefineGauge } from './exposition.js';
-import { clusterGauges, processGauges } from './gauges.js';
+import { clusterGauges, processGauges, watchEventLoop } from './gauges.js';
 import type { SecurityFigures } from './security/security.js';
 import type { ConnectorStatus } from '../connectors/kit/connector.js';
 
@@ -34,8 +33,7 @@ export interface Metrics {
 /** Defines what there is. Nothing is counted on the message path for it. */
 export function createMetrics(sources: MetricsSources): Metrics {
   const exposition = new Exposition();
-  const delay = monitorEventLoopDelay({ resolution: 10 });
-  delay.enable();
+  const delay = watchEventLoop();
   let queues: readonly QueueStats[] = [];
 
   const { gauge } = exposition;

@@ -1,7 +1,6 @@
-import { monitorEventLoopDelay } from 'node:perf_hooks';
 import type { ClusterStatus } from './cluster-status.js';
 import { Exposition } from './exposition.js';
-import { clusterGauges, processGauges } from './gauges.js';
+import { clusterGauges, processGauges, watchEventLoop } from './gauges.js';
 import type { Metrics } from './metrics.js';
 
 export interface StandbyMetricsSources {
@@ -14,8 +13,7 @@ export interface StandbyMetricsSources {
 /** What a node measures that owns nothing: itself, the cluster, and what it forwards. */
 export function createStandbyMetrics(sources: StandbyMetricsSources): Metrics {
   const exposition = new Exposition();
-  const delay = monitorEventLoopDelay({ resolution: 10 });
-  delay.enable();
+  const delay = watchEventLoop();
   const { gauge } = exposition;
   clusterGauges(gauge, sources.cluster);
   const one = (

@@ -7,6 +7,8 @@ import type { FencedStream, StoredMessage } from './stream.js';
 
 /** How often a node that follows looks for more. */
 const FOLLOW_MS = 100;
+/** Of a log that rests. Little comes meanwhile that a take-over could not read, and the question is a dear one for the servers. */
+const FOLLOW_AT_REST_MS = 500;
 /** How often the newest checkpoint is asked for, when the log does not fit together: the server that answers may not know it yet. */
 const LOOKS = 60;
 const LOOK_MS = 200;
@@ -60,16 +62,19 @@ export class Replay {
 
   async #follow(): Promise<void> {
     const { stream, takenOver, clock, onFollow } = this.#p;
-    const state = { isOver: false };
-    const over = takenOver.then(
-      () => void (state.isOver = true),
-      () => void (state.isOver = true),
-    );
+    // Not a race in each round: a promise keeps all races that it is in, and a node may follow for months.
+    const state = { isOver: false, wake: (): void => undefined };
+    const end = (): void => {
+      state.isOver = true;
+      state.wake();
+    };
+    takenOver.then(end, end);
     // A turn later: one that has taken over already has nobody to follow.
     await Promise.resolve();
-    while (!state.isOver) {
+    for (let rests = 0; !state.isOver;) {
       try {
         const last = await stream.lastSeq();
+        rests = last < this.#next ? rests + 1 : 0;
         onFollow?.(Math.max(0, last + 1 - this.#next));
         this.#next = await readShown(this.#p, { from: this.#next, to: last }, (message) =>
           this.#take(message),
@@ -79,7 +84,11 @@ export class Replay {
         // Silence is waited out; what does not fit together is not.
         if (error instanceof LostWay || isInternal(error)) throw error;
       }
-      await Promise.race([over, new Promise<void>((resolve) => clock.after(FOLLOW_MS, resolve))]);
+      await new Promise<void>((resolve) => {
+        state.wake = resolve;
+        if (state.isOver) resolve();
+        else clock.after(Math.min(FOLLOW_MS * (rests + 1), FOLLOW_AT_REST_MS), resolve);
+      });
     }
   }
 
