@@ -4,6 +4,7 @@ import { ProtoReader, ProtoWriter } from './proto.js';
 
 const SERVICE = '/kubemq.kubemq';
 const GET = 1;
+const CLOSE_BY_SERVER = 11;
 const ACK_ALL = 2;
 const NACK_ALL = 4;
 const EVENTS = 1;
@@ -248,6 +249,7 @@ function readDownstream(message: Uint8Array): NativePoll {
   const messages: NativeReceived[] = [];
   while (answer.next()) {
     if (answer.field === 1) transactionId = answer.text();
+    else if (answer.field === 3 && answer.value === CLOSE_BY_SERVER) error = 'closed by the server';
     else if (answer.field === 7) error = answer.text();
     else if (answer.field === 4) messages.push(readMessage(answer.message()));
   }

@@ -15,6 +15,9 @@ import { CLAIM } from './partition.js';
 
 const clock = new SystemClock();
 
+let nowMs = 0;
+const monotonicMs = (): number => nowMs;
+
 const done = (): Promise<void> => Promise.resolve();
 
 /** A node whose claim nobody contests. */
@@ -49,7 +52,7 @@ function node(log = new SimulatedStream(), coordinator = new LocalCoordinator({ 
     minFreeBytes: 0,
     isPatient: false,
     clock,
-    monotonicMs: () => 0,
+    monotonicMs,
     log: silentLog,
   });
 }
@@ -60,7 +63,7 @@ describe('an owner whose connectors cannot start', () => {
   it('has failed to take over when the channels are lost by then', async () => {
     const ownership = node();
     await ownership.join();
-    await Promise.resolve();
+    await ownership.waiting;
     expect(ownership.startFailure(lost)).toMatchObject({ name: 'TakeOverFailed', cause: lost });
     const told = new Error('aws cannot start: this node does not own the journal', { cause: lost });
     expect(ownership.startFailure(told)).toMatchObject({ name: 'TakeOverFailed', cause: lost });
@@ -79,7 +82,7 @@ describe('an owner that cannot open the journal', () => {
   it('has failed to take over when NATS does not answer', async () => {
     const ownership = node();
     await ownership.join();
-    await Promise.resolve();
+    await ownership.waiting;
     const silence = new BrokerError('unavailable', 'no answer');
     const taken = ownership.takeOver(async (journal) => {
       await journal.close();
@@ -95,7 +98,7 @@ describe('an owner that cannot open the journal', () => {
     log.offer(journalNames('x', 0).mark, markMessage({ extentBytes: 4096, claim: 99, before: 0 }), {});
     const ownership = node(log);
     await ownership.join();
-    await Promise.resolve();
+    await ownership.waiting;
     const taken = ownership.takeOver(() => Promise.resolve());
     await expect(taken).rejects.toBeInstanceOf(TakeOverFailed);
     await expect(taken).rejects.toThrow('the journal belongs to a later owner');
@@ -105,7 +108,7 @@ describe('an owner that cannot open the journal', () => {
   it('says what is wrong with it otherwise', async () => {
     const ownership = node();
     await ownership.join();
-    await Promise.resolve();
+    await ownership.waiting;
     const damaged = new BrokerError('precondition', 'every checkpoint is damaged');
     const taken = ownership.takeOver(async (journal) => {
       await journal.close();
@@ -133,6 +136,28 @@ describe('a node that has not read the journal yet', () => {
       await journal.replay(0, () => undefined);
       await journal.close();
     });
+    expect(ownership.tenure.held).toBe(true);
+    await ownership.release();
+  });
+});
+
+describe('a standby behind another', () => {
+  it('asks for the claim only when that one has had its turn', async () => {
+    const coordinator = new LocalCoordinator({ id: 'one' });
+    const log = new SimulatedStream();
+    log.offer(journalNames('x', 0).mark, markMessage({ extentBytes: 4096, claim: 0, before: 0 }), {});
+    vi.spyOn(coordinator, 'members').mockReturnValue([{ id: 'earlier', about: { role: 'standby', lag: 0 } }]);
+    const [claim, owner] = [vi.spyOn(coordinator, 'claim'), vi.spyOn(coordinator, 'owner')];
+    const ownership = node(log, coordinator);
+    await ownership.join();
+    const taken = ownership.takeOver(async (journal) => {
+      await journal.replay(0, () => undefined);
+      await journal.close();
+    });
+    await vi.waitFor(() => expect(owner.mock.calls.length).toBeGreaterThan(1), { timeout: 10_000 });
+    expect(claim).not.toHaveBeenCalled();
+    nowMs += 1_000;
+    await taken;
     expect(ownership.tenure.held).toBe(true);
     await ownership.release();
   });

@@ -1,7 +1,7 @@
 import type { Clock } from '../base/clock.js';
 import type { Log } from '../base/log.js';
 import { hostname } from 'node:os';
-import type { Claim, Member, MemberAbout } from '../cluster/contract.js';
+import type { Claim, Coordinator, Member, MemberAbout } from '../cluster/contract.js';
 import type { Address } from '../connectors/kit/connector.js';
 import { ForwardedSocket } from '../connectors/kit/forwarded-socket.js';
 import { LEAVING } from '../connectors/kit/tcp-listener.js';
@@ -19,6 +19,8 @@ import type { StandbyOptions, StandbyPhase } from './standby/options.js';
 const ASK_MS = 150;
 /** A standby with less to read than this keeps up. */
 const KEEPS_UP_MAX = 1_000;
+/** What each standby in front of this one is given to take the claim. */
+const TURN_MS = 2 * ASK_MS;
 const REJOIN_MS = 500;
 const JOIN_TRIES = 20;
 /** What an owner with a successor gives its clients to go: nobody is served meanwhile, on any node. */
@@ -90,6 +92,8 @@ export class Ownership {
   readonly #doors = new Doors();
   #unserve = (): void => undefined;
   #cancelled = false;
+  /** Since when nobody is seen to have the claim. */
+  #freeSince: number | undefined;
   #wake = (): void => undefined;
   #end: (reason: string) => void = () => undefined;
   /** Resolves with the reason when this node has to stop serving. */
@@ -138,9 +142,12 @@ export class Ownership {
 
   /** Whether somebody who has followed takes over when this node lets go. */
   get hasFollower(): boolean {
-    return this.status().members.some(
-      ({ id, role, lag }) => id !== this.#p.id && role === 'standby' && lag < KEEPS_UP_MAX,
-    );
+    return this.#followers.length > 0;
+  }
+
+  get #followers(): readonly string[] {
+    const keepsUp = ({ role, lag }: ClusterMember): boolean => role === 'standby' && lag < KEEPS_UP_MAX;
+    return this.status().members.flatMap((one) => (one.id !== this.#p.id && keepsUp(one) ? one.id : []));
   }
 
   /** How much of `graceMs` a stop may take now. */
@@ -271,25 +278,43 @@ export class Ownership {
   async #waitForClaim(cluster: Cluster): Promise<Claim> {
     const { log } = this.#p;
     const { coordinator } = cluster;
-    const unwatch = coordinator.watchClaims(() => this.#wake());
+    let hasNews = false;
+    const unwatch = coordinator.watchClaims(() => {
+      hasNews = true;
+      this.#wake();
+    });
     try {
       for (;;) {
+        hasNews = false;
         if (this.#cancelled) throw new BrokerError('draining', 'stopped while waiting to be the owner');
-        // Everybody would wait for what this node has yet to read.
-        const yields = this.#p.isGateway === true || (this.#role === 'loading' && this.hasFollower);
-        const claim = yields
-          ? undefined
-          : await coordinator.claim(CLAIM).catch((error: unknown) => {
-              log.debug('the claim cannot be asked for', { error: String(error) });
-              return undefined;
-            });
+        const claim = await this.#ask(coordinator).catch((error: unknown) => {
+          log.debug('the claim cannot be asked for', { error: String(error) });
+          return undefined;
+        });
         if (claim !== undefined) return this.#own(claim);
         if (this.#standIn === undefined) await this.#standBy(cluster);
-        await this.#pause();
+        // It may have been given back while the answer was under way.
+        if (!(hasNews as boolean)) await this.#pause();
       }
     } finally {
       unwatch();
     }
+  }
+
+  /** Asks for the claim when it is this node's turn. Standbys go by their names: NATS 2.9 may give it to two that ask at once, and both lose it. */
+  async #ask(coordinator: Coordinator): Promise<Claim | undefined> {
+    const { id, isGateway = false, monotonicMs = () => performance.now() } = this.#p;
+    const followers = this.#followers;
+    // Everybody would wait for what this node has yet to read.
+    if (isGateway || (this.#role === 'loading' && followers.length > 0)) return undefined;
+    const ahead = followers.filter((other) => other < id).length;
+    if (ahead > 0) {
+      const isFree = (await coordinator.owner(CLAIM)) === undefined;
+      this.#freeSince = isFree ? (this.#freeSince ?? monotonicMs()) : undefined;
+      if (this.#freeSince === undefined || monotonicMs() - this.#freeSince < ahead * TURN_MS)
+        return undefined;
+    }
+    return coordinator.claim(CLAIM);
   }
 
   /** Opens the ports: what comes there goes to the owner. */

@@ -111,7 +111,9 @@ export class Claims {
     const isFree = owner === undefined || owner === self;
     if (!isFree && !(await members.end({ id: owner, term: before.term, revision }))) return undefined;
     const stored = { ...record, revision: await writeAt(kv, { key: claimKey(name), revision }, record) };
-    return stored.term === lease.term ? this.#hold(name, stored) : undefined;
+    // NATS 2.9 lets in two that come at the same moment: the earlier had better know before it fences the journal.
+    const isLast = (await this.#read(name)).revision <= stored.revision;
+    return isLast && stored.term === lease.term ? this.#hold(name, stored) : undefined;
   }
 
   async #read(name: string): Promise<Stored> {

@@ -258,6 +258,17 @@ describe('the lease of a member', () => {
     expect((await rig.claim(one))?.epoch).toBe(3);
   });
 
+  it('does not begin a claim behind which NATS 2.9 let in another', async () => {
+    const rig = new Rig();
+    const one = await rig.member('one');
+    const create = one.client.create.bind(one.client);
+    one.client.create = (key, value) =>
+      create(key, value).finally(() =>
+        rig.bucket.write(key, JSON.stringify({ owner: 'two', term: 1, epoch: 1 })),
+      );
+    expect(await rig.claim(one)).toBeUndefined();
+  });
+
   it('does not hold a claim that the bucket gives to another, as NATS 2.9 may beside a renewal', async () => {
     const rig = new Rig();
     const claim = await rig.claim(await rig.member('one'));

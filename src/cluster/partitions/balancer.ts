@@ -46,6 +46,8 @@ export class Balancer {
   readonly #unwatch: (() => void)[] = [];
   #plan: Plan | undefined;
   #takes = false;
+  /** How often the coordinator had news of members or claims. */
+  #news = 0;
   #looksWithoutCatalog = 0;
   #isClosed = false;
   #timer: Timer | undefined;
@@ -58,7 +60,10 @@ export class Balancer {
   start(): void {
     const { coordinator } = this.#p;
     this.#takes = true;
-    const look = (): void => this.#look();
+    const look = (): void => {
+      this.#news++;
+      this.#look();
+    };
     this.#unwatch.push(coordinator.watchMembers(look), coordinator.watchClaims(look));
     coordinator.announce();
     this.#lookAgainAndAgain();
@@ -189,7 +194,13 @@ export class Balancer {
 
   #supervise(partition: number, work: () => Promise<void>): void {
     this.#busy.add(partition);
-    this.#keep(work().finally(() => this.#busy.delete(partition)));
+    const news = this.#news;
+    const ended = (): void => {
+      this.#busy.delete(partition);
+      // The claim may have been given back while the answer was under way.
+      if (this.#news !== news) this.#look();
+    };
+    this.#keep(work().finally(ended));
   }
 
   /** `work` must not reject. */

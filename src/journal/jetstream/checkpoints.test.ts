@@ -32,13 +32,16 @@ class Rig {
     const checkpoints = this.open(connection);
     await this.finish(checkpoints.load());
     await this.finish(checkpoints.takeOver(epoch));
+    await this.finish(checkpoints.tidy());
     return checkpoints;
   }
 
   write(checkpoints: Checkpoints, position: number): Promise<void> {
     const text = Buffer.from(`state at ${position}`);
     return this.finish(
-      checkpoints.write({ position, replay: START, extentBytes: 4096 }, Buffer.alloc(0), [text]),
+      checkpoints
+        .write({ position, replay: START, extentBytes: 4096 }, Buffer.alloc(0), [text])
+        .then(() => checkpoints.tidy()),
     );
   }
 

@@ -76,8 +76,9 @@ export class Checkpoints {
   readonly #complained = new Set<string>();
   /** A head got no answer: it may be there, or come. */
   #isUnsure = false;
-  /** Parts that no head lists may lie about: a write, or a removal, did not come to its end. */
-  #hasLeftovers = false;
+  /** Parts that no head lists may lie about: a write, or a removal, did not come to its end, or an earlier owner's. */
+  #hasLeftovers = true;
+  readonly #unlisted: Manifest[] = [];
   #count = 0;
 
   constructor({ stream, names, clock, log }: CheckpointsParts) {
@@ -146,7 +147,7 @@ export class Checkpoints {
     return new Promise((resolve) => this.#clock.after(RETRY_MS, resolve));
   }
 
-  /** Stores one, then lets go of those beyond the newest two. Rejects with `unavailable` when a newer owner has written one. */
+  /** Stores one; `tidy` lets go of those beyond the newest two. Rejects with `unavailable` when a newer owner has written one. */
   async write(
     state: { readonly position: Position; readonly replay: ReadState; readonly extentBytes: number },
     index: Uint8Array,
@@ -174,14 +175,19 @@ export class Checkpoints {
     const whole = this.#known.filter((one) => !this.#complained.has(one.id));
     const known = [...whole, manifest].slice(-KEPT);
     await this.#writeHead(known);
-    const gone = this.#known.filter((one) => !known.includes(one));
+    this.#unlisted.push(...this.#known.filter((one) => !known.includes(one)));
     this.#known = known;
+    this.#hasLeftovers = hadLeftovers;
+  }
+
+  /** Behind `takeOver` and `write`, never beside one: removes what no head lists. What it cannot goes the next time. */
+  async tidy(): Promise<void> {
     try {
-      for (const one of gone) await this.#stream.purge(this.#names.checkpoint(one.id));
-      if (hadLeftovers) await this.#removeLeftovers();
+      for (const { id } of this.#unlisted.splice(0)) await this.#stream.purge(this.#names.checkpoint(id));
+      if (this.#hasLeftovers) await this.#removeLeftovers();
       this.#hasLeftovers = false;
     } catch {
-      // What is not removed now goes with the next one.
+      this.#hasLeftovers = true;
     }
     await this.#removeOldHeads();
   }
@@ -193,7 +199,7 @@ export class Checkpoints {
 
   /**
    * Fences earlier owners: `writer`, the epoch of this owner's mark, stands in the head from now on. What was written since the loading is
-   * known then; parts that nothing lists, which owners left that ended while they wrote, are removed.
+   * known then.
    */
   async takeOver(writer: number): Promise<void> {
     this.#writer = writer;
@@ -208,8 +214,6 @@ export class Checkpoints {
         await this.#pause();
       }
     }
-    await this.#removeLeftovers();
-    await this.#removeOldHeads();
   }
 
   /**

@@ -71,6 +71,8 @@ export class JetStreamJournal implements Journal {
   readonly #givenUp = new Set<number>();
   #discarded: Discarded[] = [];
   #checkpointing: Promise<void> = Promise.resolve();
+  /** The newest checkpoint, and the removal of what it made needless. */
+  #tidying: Promise<void> = Promise.resolve();
   #purging: Promise<void> = Promise.resolve();
   readonly #space: StreamSpace;
   #closing: Promise<void> | undefined;
@@ -116,7 +118,8 @@ export class JetStreamJournal implements Journal {
     if (reader.passedOver > 0)
       log.info('messages that never became part of the log were passed over', { count: reader.passedOver });
     this.#replayFrom = { position: reader.end, state: { seq: epoch + 1, epoch, end: reader.end } };
-    const subjects = (await stream.subjects()).flatMap((subject) => names.extentOf(subject) ?? []);
+    const [all] = await Promise.all([stream.subjects(), this.#checkpoints.takeOver(epoch)]);
+    const subjects = all.flatMap((subject) => names.extentOf(subject) ?? []);
     const known = this.#index.extents();
     this.#leftovers = subjects.filter((extent) => !known.includes(extent));
     const reached = Math.ceil(Math.max(reader.reached, reader.end) / this.extentBytes);
@@ -133,12 +136,13 @@ export class JetStreamJournal implements Journal {
       logEnd: reader.end,
       clock,
     });
-    await this.#checkpoints.takeOver(epoch);
     // Nobody puts a checkpoint in front any more: what was purged unread shows now.
     if (reader.end < this.#checkpoints.oldest) throw lostWay();
     // Servers may let two in at once, which nobody notices who answers from memory.
     const newest = await stream.last(names.mark);
     if (newest !== undefined && newest.seq > epoch) throw new LaterOwner('the journal belongs');
+    // Clients wait for the replay, and need not for this.
+    this.#tidying = this.#checkpoints.tidy();
   }
 
   start(listener: JournalListener): void {
@@ -197,16 +201,19 @@ export class JetStreamJournal implements Journal {
   }
 
   writeCheckpoint(position: Position, parts: readonly Uint8Array[]): Promise<void> {
-    const write = this.#checkpointing.then(async () => {
+    const write = this.#tidying.then(async () => {
       await this.flush();
       const state = await this.#stateAt(position);
       const { extentBytes } = this;
       await this.#checkpoints.write({ position, replay: state, extentBytes }, this.#index.encode(), parts);
       this.#replayFrom = { position, state };
       this.#freeDiscarded();
-      await this.#removeOldMarks();
     });
     this.#checkpointing = write.catch(() => undefined);
+    this.#tidying = write.then(
+      () => this.#tidy(),
+      () => undefined,
+    );
     return write;
   }
 
@@ -269,7 +276,7 @@ export class JetStreamJournal implements Journal {
     await Promise.race([this.#checkpointing, late]);
     // The next owner waits for this, and finds what is left.
     await Promise.race([
-      this.#purging,
+      Promise.all([this.#purging, this.#tidying]),
       new Promise<void>((resolve) => clock.after(CLOSE_PURGES_MS, resolve)),
     ]);
   }
@@ -287,9 +294,10 @@ export class JetStreamJournal implements Journal {
       : { seq: place.seq, epoch: header.epoch, end: header.prev };
   }
 
-  /** A replay needs the marks of who wrote what it reads; each keeps a whole block of the server's file from going. */
-  async #removeOldMarks(): Promise<void> {
+  async #tidy(): Promise<void> {
     const { stream, names } = this.#p;
+    await this.#checkpoints.tidy();
+    // A replay needs the marks of who wrote what it reads; each keeps a whole block of the server's file from going.
     await stream.purge(names.mark, this.#checkpoints.oldestEpoch).catch(() => undefined);
   }
 

@@ -68,7 +68,7 @@ describe('what the journal in JetStream is short of', () => {
 
   beforeEach(async () => {
     clock = new ManualClock();
-    freeBytes = undefined;
+    freeBytes = 1 << 30;
     journal = await open(1);
   });
 
