@@ -24,7 +24,7 @@ const TURN_MS = 2 * ASK_MS;
 const REJOIN_MS = 500;
 const JOIN_TRIES = 20;
 /** What an owner with a successor gives its clients to go: nobody is served meanwhile, on any node. */
-const HAND_OVER_GRACE_MS = 200;
+const HAND_OVER_GRACE_MS = 100;
 
 /** NATS did not answer, or the channels were lost, while this node, already the owner, began to serve: it may try again from the beginning. */
 export class TakeOverFailed extends Error {

@@ -12,6 +12,7 @@ import type { Bus, Coordinator, MemberAbout } from './contract.js';
 import { ClusterBroker, type OwnPartitions } from './facade/cluster-broker.js';
 import { ClusterPlacement } from './facade/cluster-placement.js';
 import { Routes } from './facade/route.js';
+import { pause } from './held-calls.js';
 import { BusLivePeers } from './live-peers.js';
 import { Balancer } from './partitions/balancer.js';
 import type { CandidacyParts } from './partitions/candidacy.js';
@@ -26,6 +27,8 @@ const LOOKS_PER_LEASE = 20;
 const ASKS_PER_LEASE = 8;
 /** Above it checkpoints are far apart, and what stands behind one takes too long to read. */
 const LARGE_BYTES = 4 << 20;
+/** How long a node that leaves waits for its checkpoints. */
+const CHECKPOINTS_MS_MAX = 1_000;
 
 export interface NodeParts {
   readonly coordinator: Coordinator;
@@ -186,8 +189,18 @@ export class ClusterNode {
   }
 
   /** See `Balancer.leave`. */
-  leave(graceMs: number): Promise<void> {
-    return this.#balancer.leave(graceMs);
+  async leave(graceMs: number): Promise<void> {
+    const { coordinator, clusterClock: clock, monotonicMs } = this.#p;
+    const endsAt = monotonicMs() + graceMs;
+    // Successors read each commit behind the checkpoint by itself, all at once and while they serve. Large partitions are followed already.
+    if (graceMs > 0 && coordinator.members().length > 1) {
+      const small = this.own
+        .all()
+        .filter(({ number, broker }) => number !== HOME && !this.#large.has(broker));
+      const written = Promise.allSettled(small.map(({ broker }) => broker.checkpoint()));
+      await Promise.race([written, pause(clock, Math.min(graceMs / 4, CHECKPOINTS_MS_MAX))]);
+    }
+    await this.#balancer.leave(endsAt - monotonicMs());
   }
 
   /** Refuses new messages and ends waits; what is under way goes on. */

@@ -20,6 +20,8 @@ export interface ClusterFaultOptions {
   readonly faults?: readonly string[];
   /** After so many rounds everything is received, and the queues must be empty. */
   readonly drainEvery?: number;
+  /** Of each sender. With the default two cores are busy all the time, and pauses are the scheduler's as much as the cluster's. */
+  readonly betweenSendsMs?: number | undefined;
   readonly log?: (line: string) => void;
 }
 
@@ -74,7 +76,9 @@ class Run {
     ];
     const { hosts } = this.#machines;
     // Each protocol begins at another node.
-    this.#lanes = wires.map((wire, i) => new Lane(wire, [...hosts.slice(i % 3), ...hosts.slice(0, i % 3)]));
+    this.#lanes = wires.map(
+      (wire, i) => new Lane(wire, [...hosts.slice(i % 3), ...hosts.slice(0, i % 3)], options.betweenSendsMs),
+    );
     this.#setUp = async () => {
       for (const setUp of [...wires.map((wire) => (host: string) => wire.setUp(host)), setUpSeals])
         await patiently((tries) => setUp(hosts[tries % hosts.length] ?? ''));

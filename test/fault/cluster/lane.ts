@@ -29,7 +29,8 @@ export class Lane {
   readonly #wire: Wire;
   readonly #hosts: readonly string[];
   readonly #history: History;
-  readonly #now: () => number;
+  readonly #now = (): number => performance.now();
+  readonly #betweenSendsMs: number;
   #isSending = true;
   #isStopped = false;
   #failure: unknown;
@@ -42,11 +43,11 @@ export class Lane {
   #stalledAt = Number.NEGATIVE_INFINITY;
   #looked = 0;
 
-  constructor(wire: Wire, hosts: readonly string[], now: () => number = () => performance.now()) {
+  constructor(wire: Wire, hosts: readonly string[], betweenSendsMs = BETWEEN_SENDS_MS) {
     this.#wire = wire;
     this.#hosts = hosts;
     this.#history = new History(wire.name, wire.order);
-    this.#now = now;
+    this.#betweenSendsMs = betweenSendsMs;
   }
 
   get name(): string {
@@ -148,7 +149,7 @@ export class Lane {
         again = undefined;
         this.#history.confirm(sequence);
         this.#sent = this.#counted(this.#sent);
-        await sleep(BETWEEN_SENDS_MS);
+        await sleep(this.#betweenSendsMs);
       },
     );
     // What is left in doubt stays so.

@@ -9,6 +9,7 @@ const { values } = parseArgs({
     rounds: { type: 'string', default: '28' },
     seed: { type: 'string', default: String(Date.now() % 1_000_000) },
     partitions: { type: 'string' },
+    'between-sends-ms': { type: 'string' },
     faults: { type: 'string', default: '' },
   },
 });
@@ -19,12 +20,14 @@ if (missing !== undefined) {
 }
 // Namespaces and programs go when this process ends in an orderly way.
 for (const signal of ['SIGINT', 'SIGTERM'] as const) process.once(signal, () => process.exit(1));
+const numberOf = (text?: string): number | undefined => (text === undefined ? undefined : Number(text));
 const seed = Number(values.seed);
 console.log(`seed ${seed}`);
 await runClusterFaults({
   rounds: Number(values.rounds),
   seed,
-  partitions: values.partitions === undefined ? undefined : Number(values.partitions),
+  partitions: numberOf(values.partitions),
+  betweenSendsMs: numberOf(values['between-sends-ms']),
   faults: values.faults.split(',').filter((name) => name !== ''),
   log: (line) => console.log(line),
 });
