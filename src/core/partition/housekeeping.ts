@@ -53,6 +53,7 @@ export class Housekeeping {
   #commits: number;
   #failedAt = -Infinity;
   #roomAgainAt = -Infinity;
+  #cleans = true;
   checkpoints = 0;
   cleanedBytes = 0;
 
@@ -183,7 +184,7 @@ export class Housekeeping {
     const sparse = this.#sparse.choose(Math.floor(this.#checkpointAt / journal.extentBytes));
     if (sparse.size === 0) return;
     const survivors = this.#survivors(sparse);
-    for (let i = 0; i < survivors.length;) i = await this.#copy(survivors, i);
+    for (let i = 0; i < survivors.length && this.#cleans;) i = await this.#copy(survivors, i);
   }
 
   #survivors(extents: ReadonlySet<number>): Survivor[] {
@@ -216,7 +217,7 @@ export class Housekeeping {
     const payloads: Uint8Array[] = [];
     let bytes = 0;
     let next = from;
-    while (next < survivors.length && (bytes === 0 || bytes < CLEAN_ENTRY_BYTES)) {
+    while (next < survivors.length && (bytes === 0 || (bytes < CLEAN_ENTRY_BYTES && this.#cleans))) {
       const { position, length } = survivors[next++] as Survivor;
       payloads.push(journal.peek(position, length) ?? (await journal.read(position, length)));
       bytes += length;
@@ -271,8 +272,9 @@ export class Housekeeping {
     if (moved > 1) live.share(place);
   }
 
-  /** Waits for a running round, then writes a last checkpoint when it is wanted. */
+  /** Waits for a running round, then writes a last checkpoint when it is wanted. If not, the next owner waits, and can clean by itself. */
   async close(lastCheckpoint: boolean): Promise<void> {
+    this.#cleans = lastCheckpoint;
     await this.#running;
     if (lastCheckpoint) await this.run();
   }

@@ -1,6 +1,7 @@
 import { describe, expect, it, vi } from 'vitest';
 import { silentLog } from '../../base/log.js';
 import { ManualClock } from '../../base/clock.js';
+import { nextTurn } from '../../base/turn.js';
 import { createMemoryJournal, type MemoryJournal } from '../../journal/memory/index.js';
 import { openBroker, type OpenBroker } from '../broker.js';
 import type { ChannelName } from '../channel-name.js';
@@ -13,14 +14,18 @@ const QUEUES = Array.from({ length: 20 }, (_, i) => `subscription-${String(i)}` 
 const EXTENT_BYTES = 64 * 1024;
 const BODY_BYTES = 1000;
 
-function open(journal: MemoryJournal): Promise<OpenBroker> {
+function open(journal: MemoryJournal, lastCheckpoint = (): boolean => true): Promise<OpenBroker> {
   const limits = { checkpointEveryBytes: 1e9, cleanBelowShare: 0.4 };
-  return openBroker({ journal, clock: new ManualClock(), log: silentLog, limits });
+  return openBroker({ journal, clock: new ManualClock(), log: silentLog, limits, lastCheckpoint });
 }
 
 /** Events with a copy in each queue, and extents behind them that hold none of these. */
-async function published(journal: MemoryJournal, bodyBytes = BODY_BYTES): Promise<OpenBroker> {
-  const broker = await open(journal);
+async function published(
+  journal: MemoryJournal,
+  bodyBytes = BODY_BYTES,
+  lastCheckpoint?: () => boolean,
+): Promise<OpenBroker> {
+  const broker = await open(journal, lastCheckpoint);
   await broker.change([
     { do: 'create-log', channel: LOG },
     ...QUEUES.map((channel) => ({ do: 'create-queue', channel, settings: {} }) as const),
@@ -71,6 +76,24 @@ describe('an extent with bodies that many subscriptions share', () => {
     expect(broker.figures().cleanedBytes).toBeGreaterThan(2 * BODY_BYTES);
     expect(broker.figures().cleanedBytes).toBeLessThan(3 * BODY_BYTES);
     expect(extentsOf(journal)).not.toContain(0);
+  });
+
+  it('is left to the next owner by a close that writes no checkpoint: clients wait for that', async () => {
+    const journal = createMemoryJournal({ extentBytes: EXTENT_BYTES });
+    const broker = await published(journal, BODY_BYTES, () => false);
+    await takeMost(broker, 10);
+    let closed: Promise<void> | undefined;
+    const read = journal.read.bind(journal);
+    vi.spyOn(journal, 'peek').mockReturnValue(undefined);
+    const reads = vi.spyOn(journal, 'read').mockImplementation(async (...range) => {
+      const bytes = await read(...range);
+      closed ??= broker.close();
+      await nextTurn();
+      return bytes;
+    });
+    await broker.checkpoint();
+    await closed;
+    expect(reads).toHaveBeenCalledTimes(1);
   });
 
   it.each(['running', 'replayed'])('likewise when they were sent as copies: %s', async (how) => {
