@@ -2,6 +2,8 @@ import {
   clusterOther,
   clusterOwner,
   gateway,
+  gatewayApart,
+  ownerApart,
   natsCluster,
   oneNode,
   onePartition,
@@ -266,6 +268,17 @@ export const WIRE_MEASURES: readonly WireMeasure[] = [
     against: [
       { contender: soleOwner, phase: 0, atLeast: 0.65 },
       { contender: natsCluster, load: 'jetstream-client-both', phase: 0, atLeast: 3 },
+    ],
+  },
+  {
+    id: 'cluster-apart',
+    load: 'amqp-both',
+    wire: 'amqp',
+    ours: gatewayApart,
+    phases: ['cluster, likewise with the two nodes connected to two servers of NATS'],
+    against: [
+      { contender: ownerApart, phase: 0 },
+      { contender: natsCluster, load: 'jetstream-client-both', phase: 0 },
     ],
   },
   {

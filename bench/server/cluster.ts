@@ -11,6 +11,9 @@ const SERVERS = 3;
 const NATS_TRIES_MAX = 3;
 const NATS_SECONDS_MAX = 15;
 const SHARE_TRIES_MAX = 600;
+/** Compilers and heaps of five processes get to their size on the cores that the load runs on; those of a limited node on its share. */
+const WARM_UP_SECONDS = 12;
+const LIMITED_WARM_UP_SECONDS = 40;
 
 /** Three NATS servers with JetStream; nobody is pinned to a core: there are more processes than cores. */
 interface Nats {
@@ -68,6 +71,7 @@ function absent(): string | undefined {
 export const natsCluster: Contender = {
   name: 'nats-r3',
   absent,
+  warmUpSeconds: WARM_UP_SECONDS,
   start: async () => {
     const nats = await startNats();
     const port = nats.ports[0] ?? 0;
@@ -78,45 +82,65 @@ export const natsCluster: Contender = {
 /** The nodes of a cluster in the order in which they start, so the first is home. */
 interface Shape {
   readonly nodes: readonly ('owner' | 'gateway')[];
-  /** Those that clients come to. */
-  readonly asked: readonly number[];
   readonly partitions?: number;
   /** Each node has `NODE_SHARE` of the processor, as if it had a machine of that size. */
   readonly isLimited?: boolean;
+  /** Each node is connected to another server of NATS. Else all to the first, as both connections of `nats-r3`'s client are. */
+  readonly isApart?: boolean;
 }
 
-function cluster(name: string, shape: Shape): Contender {
+/** Those that run, and how many contenders use each: two ways into one cluster are compared in the same processes. */
+const running = new Map<Shape, { readonly server: Server; users: number }>();
+
+/** `asked`: the nodes that clients come to. */
+function cluster(name: string, shape: Shape, asked: readonly number[]): Contender {
   return {
     name,
     absent: () => absent() ?? (shape.isLimited === true ? shareAbsent() : undefined),
-    // The compilers have a share of the share.
-    ...(shape.isLimited === true && { warmUpSeconds: 25 }),
-    start: () => startCluster(shape),
+    warmUpSeconds: shape.isLimited === true ? LIMITED_WARM_UP_SECONDS : WARM_UP_SECONDS,
+    start: async () => {
+      const used = running.get(shape) ?? { server: await startCluster(shape), users: 0 };
+      running.set(shape, used);
+      used.users++;
+      const nodes = asked.map((at) => used.server.nodes?.[at] ?? {});
+      const stop = async (): Promise<void> => {
+        if (--used.users > 0) return;
+        running.delete(shape);
+        await used.server.stop();
+      };
+      return { pid: used.server.pid, ports: nodes[0] ?? {}, nodes, stop };
+    },
   };
 }
 
+const TWO_OWNERS: Shape = { nodes: ['owner', 'owner'] };
+const WITH_GATEWAY: Shape = { nodes: ['owner', 'gateway'] };
+const APART: Shape = { ...WITH_GATEWAY, isApart: true };
+
 /** Home, of a cluster of two nodes. */
-export const clusterOwner = cluster('cluster-owner', { nodes: ['owner', 'owner'], asked: [0] });
+export const clusterOwner = cluster('cluster-owner', TWO_OWNERS, [0]);
 /** The other node, which forwards AMQP's connections to home and follows its journal. */
-export const clusterOther = cluster('cluster-other', { nodes: ['owner', 'owner'], asked: [1] });
+export const clusterOther = cluster('cluster-other', TWO_OWNERS, [1]);
 /** The node that owns all partitions, beside a gateway. */
-export const soleOwner = cluster('cluster-owner', { nodes: ['owner', 'gateway'], asked: [0] });
-export const gateway = cluster('cluster-gateway', { nodes: ['owner', 'gateway'], asked: [1] });
-export const oneNode = cluster('one-node', { nodes: ['owner'], asked: [0], isLimited: true });
-export const onePartition = cluster('one-partition', {
-  nodes: ['owner'],
-  asked: [0],
-  partitions: 1,
-  isLimited: true,
-});
-export const twoNodes = cluster('two-nodes', { nodes: ['owner', 'owner'], asked: [0, 1], isLimited: true });
+export const soleOwner = cluster('cluster-owner', WITH_GATEWAY, [0]);
+export const gateway = cluster('cluster-gateway', WITH_GATEWAY, [1]);
+export const ownerApart = cluster('cluster-owner', APART, [0]);
+export const gatewayApart = cluster('cluster-gateway', APART, [1]);
+export const oneNode = cluster('one-node', { nodes: ['owner'], isLimited: true }, [0]);
+export const onePartition = cluster(
+  'one-partition',
+  { nodes: ['owner'], partitions: 1, isLimited: true },
+  [0],
+);
+export const twoNodes = cluster('two-nodes', { ...TWO_OWNERS, isLimited: true }, [0, 1]);
 
 async function startCluster(shape: Shape): Promise<Server> {
   const nats = await startNats();
+  const servers = nats.ports.map((port) => `127.0.0.1:${String(port)}`);
   const env = {
     POLYMQ_HOST: '127.0.0.1',
     STORE_ENGINE: 'nats',
-    NATS_URL: nats.ports.map((port) => `127.0.0.1:${String(port)}`).join(','),
+    NATS_IN_ORDER: 'true',
     NATS_REPLICAS: String(SERVERS),
     ...(shape.partitions !== undefined && { NATS_PARTITIONS: String(shape.partitions) }),
     CONNECTORS_AWS_PORT: '0',
@@ -129,19 +153,21 @@ async function startCluster(shape: Shape): Promise<Server> {
   };
   const args = [...PRODUCT_FLAGS, MAIN, 'serve', '--all'];
   const nodes: { readonly child: Child; readonly ports: Ports }[] = [];
-  for (const role of shape.nodes) {
-    const own = { ...env, NATS_GATEWAY: String(role === 'gateway') };
+  for (const [at, role] of shape.nodes.entries()) {
+    const first = shape.isApart === true ? at : 0;
+    const url = [...servers.slice(first), ...servers.slice(0, first)].join();
+    const own = { ...env, NATS_URL: url, NATS_GATEWAY: String(role === 'gateway') };
     const child = new Child({ command: process.execPath, args, env: own, cwd: nats.folder });
     const [ready] = await child.says(/^.*"message":"ready".*$/m);
     nodes.push({ child, ports: portsIn(ready) });
   }
-  const asked = shape.asked.map((at) => nodes[at]?.ports ?? {});
-  await shared(asked[0]?.['api'] ?? 0, shape.nodes.filter((role) => role === 'owner').length);
+  const ports = nodes.map((node) => node.ports);
+  await shared(ports[0]?.['api'] ?? 0, shape.nodes.filter((role) => role === 'owner').length);
   const limits = shape.isLimited === true ? nodes.map(({ child }) => limitToShare(child.pid)) : [];
   return {
     pid: nodes[0]?.child.pid ?? 0,
-    ports: asked[0] ?? {},
-    nodes: asked,
+    ports: ports[0] ?? {},
+    nodes: ports,
     stop: async () => {
       await Promise.all(nodes.map(({ child }) => child.stop()));
       for (const remove of limits) remove();

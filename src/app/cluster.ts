@@ -44,13 +44,16 @@ export async function joinCluster(parts: {
   readonly about: () => MemberAbout;
   /** Rejects with `not-found`, and makes nothing, when there is no journal of that name. */
   readonly mustExist?: boolean;
+  /** Any server will do: the first may answer, and be cut off from the others. */
+  readonly isRetry?: boolean;
   readonly clock: Clock;
   readonly log: Log;
 }): Promise<Cluster> {
   const { id, about, clock, log } = parts;
   const { nats } = parts.config;
   requireFiles(nats);
-  const nc = await connectNats({ ...natsAccess(parts.config), name: `polymq ${id}`, log });
+  const inOrder = nats.inOrder && parts.isRetry !== true;
+  const nc = await connectNats({ ...natsAccess(parts.config), inOrder, name: `polymq ${id}`, log });
   try {
     if (parts.mustExist === true && !(await natsStreamExists(nc, journalNames(nats.name, HOME).stream)))
       throw new BrokerError('not-found', `NATS_NAME: there is no cluster named ${nats.name}`);

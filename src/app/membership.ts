@@ -22,9 +22,14 @@ export function createOwnership(parts: InstanceParts, serving: Serving, among?: 
   const shared = { config, version: VERSION, clock, log };
   return new Ownership({
     id,
-    join: async (about) => {
+    join: async (about, isRetry) => {
       const { joinCluster } = await import('./cluster.js');
-      const cluster = await joinCluster({ ...shared, id, about: () => ({ ...about(), ...among?.about() }) });
+      const cluster = await joinCluster({
+        ...shared,
+        id,
+        isRetry,
+        about: () => ({ ...about(), ...among?.about() }),
+      });
       try {
         requirePartitions(config, await cluster.partitionCount());
       } catch (error) {

@@ -49,7 +49,7 @@ export type StandInParts = Pick<StandbyOptions, 'connections' | 'doors' | 'statu
 export interface OwnershipParts {
   /** Name of this node among the members. */
   readonly id: string;
-  readonly join: (about: () => MemberAbout) => Promise<Cluster>;
+  readonly join: (about: () => MemberAbout, isRetry: boolean) => Promise<Cluster>;
   readonly standIn: (parts: StandInParts) => Promise<StandIn>;
   /** Starts what answers probes while the cluster does not answer. */
   readonly whileJoining?: () => Promise<{ stop(): Promise<void> }>;
@@ -183,7 +183,7 @@ export class Ownership {
     const { isPatient, clock, log, join } = this.#p;
     for (let tries = 1; ; tries++) {
       try {
-        this.#cluster = await join(() => this.#about());
+        this.#cluster = await join(() => this.#about(), tries > 1);
         this.#streams = await this.#cluster.openStreams();
         return this.#cluster;
       } catch (error) {

@@ -51,6 +51,7 @@ export class SimulatedBucketClient implements LeaseBucket {
   lost = 0;
   /** Nothing comes through, in either direction. */
   isSevered = false;
+  serversLeft = 0;
   readonly #bucket: SimulatedBucket;
   readonly #time: SimulatedTime;
   readonly #own: ProcessClock;
@@ -65,10 +66,9 @@ export class SimulatedBucketClient implements LeaseBucket {
 
   /** For a coordinator. */
   get access(): BucketAccess {
-    return {
-      kv: this,
-      ping: () => (this.isSevered ? Promise.reject(new Error('timeout')) : Promise.resolve()),
-    };
+    const ping = (): Promise<void> =>
+      this.isSevered ? Promise.reject(new Error('timeout')) : Promise.resolve();
+    return { kv: this, server: { ping, leave: () => this.serversLeft++ } };
   }
 
   get(key: string): Promise<KvEntry | null> {

@@ -1,8 +1,12 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { credsAuthenticator, nkeyAuthenticator, nkeys } from '@nats-io/transport-node';
-import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, afterEach, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
+import { joinCluster } from '../../src/app/cluster.js';
 import { startPolymq, type ConfigOverrides, type RunningBroker } from '../../src/app/index.js';
+import { configFrom } from '../../src/app/read-config.js';
+import { SystemClock } from '../../src/base/clock.js';
+import { silentLog } from '../../src/base/log.js';
 import type { ChannelName } from '../../src/core/channel-name.js';
 import { TestAuthority, writePems } from '../support/certificates.js';
 import { temporaryFolder } from '../support/folder.js';
@@ -149,5 +153,20 @@ describe.skipIf(natsMissing !== undefined)('a node and NATS servers that let not
   it('says which file cannot be read', async () => {
     nats = await startNats();
     await expect(start({ credentialsFilename: '/nowhere/x.creds' })).rejects.toThrow(/\/nowhere\/x\.creds/);
+  });
+
+  it('is connected to the first server that answers, when they are to be taken in order', async () => {
+    nats = await startNats();
+    const other = await startNats();
+    onTestFinished(() => other.stop());
+    const url = ['127.0.0.1:1', nats.url, other.url].join();
+    const config = configFrom({ store: { engine: 'nats' }, nats: { url, replicas: 1, inOrder: true } });
+    const parts = { config, about: () => ({}), clock: new SystemClock(), log: silentLog };
+    const clusters = [];
+    for (let i = 0; i < 8; i++) clusters.push(await joinCluster({ ...parts, id: `n${i}` }));
+    // The two servers know nothing of each other.
+    await clusters[0]?.coordinator.claim('p');
+    for (const { coordinator } of clusters) expect(await coordinator.owner('p')).toEqual({ id: 'n0' });
+    await Promise.all(clusters.map((cluster) => cluster.close()));
   });
 });

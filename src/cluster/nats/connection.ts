@@ -25,6 +25,8 @@ export const NATS_CONNECTION_LIMITS = {
 export interface NatsConnectionOptions {
   /** `host:port` or `nats://host:port`, `tls://host:port`; several servers of one cluster. */
   readonly servers: readonly string[];
+  /** The first that answers; else any. */
+  readonly inOrder?: boolean;
   /** Shown by the server's monitoring. */
   readonly name: string;
   readonly user?: string | undefined;
@@ -56,6 +58,7 @@ export async function connectNats(options: NatsConnectionOptions): Promise<NatsC
   try {
     nc = await connect({
       servers: [...servers],
+      noRandomize: options.inOrder === true,
       name: options.name,
       timeout: NATS_CONNECTION_LIMITS.timeoutMs,
       reconnectTimeWait: NATS_CONNECTION_LIMITS.reconnectMs,

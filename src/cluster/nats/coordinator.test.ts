@@ -205,6 +205,7 @@ describe('the lease of a member', () => {
     strike(rig, one);
     await rig.pass(times.leaseMs * leases);
     expect(lost).toEqual([expect.stringContaining('ran out')]);
+    expect(one.client.serversLeft).toBe(rig.bucket.hasNoLeader ? 1 : 0);
     one.client.isSevered = rig.bucket.hasNoLeader = false;
     two.clock.resume(false);
     await rig.pass(times.leaseMs);

@@ -8,7 +8,7 @@ import type { Claim, Coordinator, Member, MemberAbout } from '../contract.js';
 import { CLAIMS, memberKey, MEMBERS, type LeaseBucket } from './bucket.js';
 import { Claims } from './claims.js';
 import { BLIND_AFTER_BEATS, Members } from './members.js';
-import { OwnLease, type CoordinatorTimes } from './own-lease.js';
+import { OwnLease, type CoordinatorTimes, type Server } from './own-lease.js';
 
 const DEFAULT_TIMES: CoordinatorTimes = { leaseMs: 2_000, beatMs: 400 };
 const FORGET_AFTER_MS = 60_000;
@@ -33,10 +33,9 @@ export interface NatsCoordinatorOptions extends CoordinatorOptions {
   readonly replicas: number;
 }
 
-/** A bucket, and whether any server answers, whatever JetStream does. */
 export interface BucketAccess {
   readonly kv: LeaseBucket;
-  readonly ping: () => Promise<unknown>;
+  readonly server: Server;
 }
 
 /** Members and claims in a JetStream KV bucket: one lease for each member, on which all its claims depend (docs/adr/0021). */
@@ -50,7 +49,8 @@ export async function openNatsCoordinator(options: NatsCoordinatorOptions): Prom
   });
   // What members left behind that are long gone. Nobody waits for it: it may take as long as it likes.
   forgetLeavers(kv, options).catch(() => undefined);
-  return startCoordinator({ kv, ping: async () => nc.rtt() }, options);
+  const server = { ping: async () => nc.rtt(), leave: () => void nc.reconnect().catch(() => undefined) };
+  return startCoordinator({ kv, server }, options);
 }
 
 /** One by one, not by a purge: a replica of NATS 2.9 that restarts would repeat that on all keys, and forget the epochs of claims. */

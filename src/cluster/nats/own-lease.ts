@@ -33,13 +33,20 @@ export interface CoordinatorTimes {
   readonly beatMs: number;
 }
 
+/** The server that this node is connected to. */
+export interface Server {
+  /** Resolves when it answers, whatever JetStream does. */
+  ping(): Promise<unknown>;
+  /** Goes on with another one. */
+  leave(): void;
+}
+
 export interface OwnLeaseParts {
   readonly id: string;
   readonly kv: LeaseBucket;
   readonly times: CoordinatorTimes;
   readonly about: () => MemberAbout | undefined;
-  /** Resolves when a server answers, whatever JetStream does. */
-  readonly ping: () => Promise<unknown>;
+  readonly server: Server;
   /** All claims of the term are gone. */
   readonly termEnded: (reason: string) => void;
   /** It is held, after a time in which it was not. */
@@ -186,15 +193,17 @@ export class OwnLease {
   }
 
   #loseIfHopeless(): void {
-    const { ping, times, monotonicMs } = this.#p;
+    const { server, times, monotonicMs } = this.#p;
     const now = monotonicMs();
     const unrenewedMs = now - Math.max(this.#renewed.monotonicMs, this.#termBeganAt);
     const isAlone = now - this.#answeredAt > times.leaseMs * UNANSWERED_LEASES_MAX;
     if (isAlone || unrenewedMs > times.leaseMs * UNRENEWED_LEASES_MAX) {
       this.#endTerm('the lease ran out: NATS did not answer in time');
+      // It answers, and may be cut off from the other servers for good.
+      if (!isAlone) server.leave();
       return;
     }
-    ping().then(
+    server.ping().then(
       () => (this.#answeredAt = monotonicMs()),
       () => undefined,
     );

@@ -23,6 +23,9 @@ export const natsSettings = v.object({
     16,
     'Journals that the channels are spread over, each with one owner; the same on all nodes. It may be raised, never lowered. With 1 one node does all the work.',
   ),
+  inOrder: switchSetting(
+    'Connects to the first server of `NATS_URL` that answers, not to any: the nearest, or one for all nodes, which saves what they forward a hop.',
+  ),
   gateway: switchSetting('This node serves clients and owns no partition. Needs more than one partition.'),
   maxBytes: wholeSetting(
     [0],
