@@ -203,8 +203,8 @@ export interface MessageTemplate {
 }
 
 /** An encoded QueueMessage whose body's number is written in place; `deadLetterTo`: its first return sends it there. */
-export function queueMessageTemplate(channel: string, deadLetterTo = ''): MessageTemplate {
-  const body = Buffer.from(bodyText(), 'latin1');
+export function queueMessageTemplate(channel: string, deadLetterTo = '', text = bodyText()): MessageTemplate {
+  const body = Buffer.from(text, 'latin1');
   const writer = new ProtoWriter().text(2, 'bench').text(3, channel).bytes(5, body);
   if (deadLetterTo !== '') writer.bytes(8, new ProtoWriter().varint(3, 1).text(4, deadLetterTo).finish());
   const message = writer.finish();

@@ -249,7 +249,7 @@ export const WIRE_MEASURES: readonly WireMeasure[] = [
   },
   {
     id: 'cluster-amqp',
-    load: 'amqp-both',
+    load: 'amqp-both-json',
     wire: 'amqp',
     ours: clusterOther,
     phases: ['cluster, through a node beside the owner: AMQP publish-confirm + consume-ack at once'],
@@ -261,7 +261,7 @@ export const WIRE_MEASURES: readonly WireMeasure[] = [
   },
   {
     id: 'cluster-gateway',
-    load: 'amqp-both',
+    load: 'amqp-both-json',
     wire: 'amqp',
     ours: gateway,
     phases: ['cluster, through a node that owns nothing: AMQP publish-confirm + consume-ack at once'],
@@ -271,11 +271,19 @@ export const WIRE_MEASURES: readonly WireMeasure[] = [
     ],
   },
   {
+    id: 'cluster-random',
+    load: 'amqp-both-random',
+    wire: 'amqp',
+    ours: gateway,
+    phases: ['cluster, likewise with bodies that cannot be compressed'],
+    against: [{ contender: natsCluster, load: 'jetstream-client-both', phase: 0 }],
+  },
+  {
     id: 'cluster-apart',
-    load: 'amqp-both',
+    load: 'amqp-both-json',
     wire: 'amqp',
     ours: gatewayApart,
-    phases: ['cluster, likewise with the two nodes connected to two servers of NATS'],
+    phases: ['cluster, likewise with JSON, and the two nodes connected to two servers of NATS'],
     against: [
       { contender: ownerApart, phase: 0 },
       { contender: natsCluster, load: 'jetstream-client-both', phase: 0 },
@@ -283,7 +291,7 @@ export const WIRE_MEASURES: readonly WireMeasure[] = [
   },
   {
     id: 'cluster-native',
-    load: 'native-both',
+    load: 'native-both-json',
     wire: 'native-grpc',
     ours: gateway,
     phases: ['cluster, through a node that owns nothing: native upstream and downstream at once'],

@@ -1,4 +1,5 @@
-import { publishTemplate } from '../client/amqp-frames.js';
+import { publishTemplate, type PublishTemplate } from '../client/amqp-frames.js';
+import { inTurn, type BodyKind } from '../client/bodies.js';
 import { bodyText } from '../client/body.js';
 import { Ledger } from '../client/ledger.js';
 import { Exercise } from './amqp-exercise.js';
@@ -10,14 +11,18 @@ const LATENCY_PER_SECOND = 200;
 interface Transport {
   readonly transient?: boolean;
   readonly confirms?: boolean;
+  /** Default: one text. */
+  readonly bodies?: BodyKind | undefined;
 }
 
 /** A publishing and a consuming connection on one durable queue. */
 function onOneQueue({ job, label }: RunContext, ledger: Ledger, transport: Transport = {}) {
-  const { transient = false, confirms = true } = transport;
+  const { transient = false, confirms = true, bodies } = transport;
   const queue = `bench-${label}`;
-  const template = publishTemplate(queue, bodyText(), { transient });
-  return Exercise.open({ port: job.port, ledger, queues: [queue], confirms, template: () => template });
+  const templateOf = (body: string): PublishTemplate => publishTemplate(queue, body, { transient });
+  const same = templateOf(bodyText());
+  const template = bodies === undefined ? () => same : inTurn(bodies, templateOf);
+  return Exercise.open({ port: job.port, ledger, queues: [queue], confirms, template });
 }
 
 /** Publishes until the time or the messages are over, then drains with one ack a message. */
@@ -48,10 +53,10 @@ export const amqpTransient: Load = async (context) => {
 };
 
 /** Publishing with confirms and consuming with acks at once, on two connections. */
-export const amqpBoth: Load = async (context) => {
+export async function amqpBoth(context: RunContext, bodies?: BodyKind): Promise<Run> {
   const { job } = context;
   const ledger = new Ledger();
-  const exercise = await onOneQueue(context, ledger);
+  const exercise = await onOneQueue(context, ledger, { bodies });
   await exercise.consume();
   const both = await phase('publish confirm + consume ack', job, async () => {
     await exercise.publishFor(job.seconds, Number.POSITIVE_INFINITY);
@@ -59,7 +64,7 @@ export const amqpBoth: Load = async (context) => {
     return ledger.received;
   });
   return { phases: [both], ...(await exercise.finish()) };
-};
+}
 
 /** 200 persistent publishes a second: the way from publish to delivery. */
 export const amqpLatency: Load = async (context) => {

@@ -1,9 +1,8 @@
-import { bodyText, readSequence, writeSequence } from '../client/body.js';
+import { inTurn } from '../client/bodies.js';
+import { readSequence, writeSequence } from '../client/body.js';
 import { Ledger } from '../client/ledger.js';
 import { phase, waitUntil, type Load } from './job.js';
 import { PENDING_MAX, PUBLISHES_OPEN } from './nats.js';
-
-const BODY = Buffer.from(bodyText());
 
 /** A work queue with three replicas as an application has it: NATS's own client publishes, and consumes with an acknowledgement of each. */
 export const jetStreamClientBoth: Load = async ({ job, label }) => {
@@ -36,11 +35,12 @@ export const jetStreamClientBoth: Load = async ({ job, label }) => {
     },
   });
   const client = jetstream(sender);
+  const bodyOf = inTurn('json', (body) => Buffer.from(body));
   const run = await phase('publish and consume at once', job, async () => {
     const end = performance.now() + job.seconds * 1000;
     const publish = async (): Promise<void> => {
       while (performance.now() < end) {
-        const [body, sequence] = [Buffer.from(BODY), ledger.send()];
+        const [body, sequence] = [Buffer.from(bodyOf(ledger.sent)), ledger.send()];
         writeSequence(body, 0, sequence);
         await client.publish(name, body);
         ledger.confirm(sequence);

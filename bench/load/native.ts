@@ -1,3 +1,4 @@
+import { inTurn, type BodyKind } from '../client/bodies.js';
 import { BODY_BYTES, readSequence, writeSequence } from '../client/body.js';
 import type { GrpcCall } from '../client/http2.js';
 import { Ledger } from '../client/ledger.js';
@@ -6,6 +7,7 @@ import {
   queueMessageTemplate,
   upstreamRequest,
   type Downstream,
+  type MessageTemplate,
 } from '../client/native.js';
 import {
   expect,
@@ -31,6 +33,8 @@ const LATENCY_PER_SECOND = 200;
 interface Upstream {
   readonly batch: number;
   readonly open: number;
+  /** By the number of a message. Default: one text. */
+  readonly templates?: ((sequence: number) => MessageTemplate) | undefined;
 }
 
 /** Upstream requests of ten messages with 64 open, then one downstream drains with AckAll. */
@@ -60,14 +64,18 @@ async function sendThenDrain({ job, label }: RunContext, name: string, how: Upst
 }
 
 /** Upstream in hundreds and downstream with AckAll at once, a connection each. */
-export const nativeBoth: Load = async ({ job, label }) => {
+export async function nativeBoth({ job, label }: RunContext, bodies?: BodyKind): Promise<Run> {
   const ledger = new Ledger();
   const channel = `bench.${label}`;
   const sender = await NativeConnection.open(job.port);
   const receiver = await NativeConnection.open(job.port);
   const poller = new Poller(receiver, channel, ledger);
+  const templates = bodies && inTurn(bodies, (body) => queueMessageTemplate(channel, '', body));
   const run = await phase('upstream and downstream at once', job, async () => {
-    await upstream({ connection: sender, channel, job, ledger }, { batch: 100, open: HUNDREDS_OPEN });
+    await upstream(
+      { connection: sender, channel, job, ledger },
+      { batch: 100, open: HUNDREDS_OPEN, templates },
+    );
     await waitUntil(
       () => poller.failure !== undefined || ledger.received >= ledger.confirmed,
       job.drainSecondsMax,
@@ -78,7 +86,7 @@ export const nativeBoth: Load = async ({ job, label }) => {
   sender.close();
   receiver.close();
   return { phases: [run], counts: ledger.counts(), drained: ledger.received >= ledger.confirmed };
-};
+}
 
 /** 200 SendQueueMessage a second, one downstream that always waits: the way from send to delivery. */
 export const nativeLatency: Load = async ({ job, label }) => {
@@ -123,9 +131,9 @@ interface UpstreamTo {
 
 async function upstream(
   { connection, channel, job, ledger }: UpstreamTo,
-  { batch, open: openMax }: Upstream,
+  { batch, open: openMax, templates }: Upstream,
 ): Promise<number> {
-  const template = queueMessageTemplate(channel);
+  const same = queueMessageTemplate(channel);
   const end = performance.now() + job.seconds * 1000;
   const starts = new Map<string, number>();
   let failure: Error | undefined;
@@ -135,6 +143,7 @@ async function upstream(
     const id = String(++requests);
     starts.set(id, ledger.sent);
     const messages = Array.from({ length: batch }, () => {
+      const template = templates?.(ledger.sent) ?? same;
       const message = Buffer.from(template.message);
       writeSequence(message, template.sequenceOffset, ledger.send());
       return message;

@@ -14,6 +14,8 @@ import { httpEcho, sqsLatency, sqsSend1, sqsSend10 } from './sqs.js';
 
 const LOADS: Readonly<Record<string, Load>> = {
   'amqp-both': amqpBoth,
+  'amqp-both-json': (context) => amqpBoth(context, 'json'),
+  'amqp-both-random': (context) => amqpBoth(context, 'random'),
   'amqp-fanout': amqpFanOut,
   'amqp-latency': amqpLatency,
   'amqp-publish': amqpPublishThenConsume,
@@ -23,6 +25,7 @@ const LOADS: Readonly<Record<string, Load>> = {
   'http2-echo': http2Echo,
   'jetstream-client-both': jetStreamClientBoth,
   'native-both': nativeBoth,
+  'native-both-json': (context) => nativeBoth(context, 'json'),
   'native-events': nativeEvents,
   'native-latency': nativeLatency,
   'native-requests': nativeRequests,

@@ -141,6 +141,8 @@ async function startCluster(shape: Shape): Promise<Server> {
     POLYMQ_HOST: '127.0.0.1',
     STORE_ENGINE: 'nats',
     NATS_IN_ORDER: 'true',
+    // Their load sends one text over and over.
+    ...(shape.isLimited === true && { NATS_COMPRESSION: 'false' }),
     NATS_REPLICAS: String(SERVERS),
     ...(shape.partitions !== undefined && { NATS_PARTITIONS: String(shape.partitions) }),
     CONNECTORS_AWS_PORT: '0',

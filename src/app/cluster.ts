@@ -76,11 +76,17 @@ export async function joinCluster(parts: {
       partitionCount: async () => partitionCount(nats.name, await natsStreamNames(nc)),
       openStreams: async (partition = HOME) => {
         const names = journalNames(nats.name, partition);
-        const { replicas, maxBytes } = nats;
+        const { replicas, maxBytes, compression: compresses } = nats;
         const bytesMax = maxBytes > 0 ? maxBytes : undefined;
         const [stream, checkpoints] = await Promise.all([
-          openNatsStream({ nc, name: names.stream, subject: names.all, replicas, bytesMax }),
-          openNatsStream({ nc, name: names.checkpoints, subject: names.allCheckpoints, replicas }),
+          openNatsStream({ nc, name: names.stream, subject: names.all, replicas, bytesMax, compresses }),
+          openNatsStream({
+            nc,
+            name: names.checkpoints,
+            subject: names.allCheckpoints,
+            replicas,
+            compresses,
+          }),
         ]);
         return { names, stream, checkpoints };
       },

@@ -14,6 +14,7 @@ import {
 } from '@nats-io/jetstream';
 import type { NatsConnection } from '@nats-io/transport-node';
 import { BrokerError } from '../../core/errors.js';
+import { withCompression } from './compression.js';
 import { PublishError, type Expected, type FencedStream, type StoredMessage } from './stream.js';
 
 const REQUEST_TIMEOUT_MS = 2_000;
@@ -33,6 +34,8 @@ export interface NatsStreamOptions {
   readonly replicas: number;
   /** Bytes the stream may hold; undefined = whatever the servers have. */
   readonly bytesMax?: number | undefined;
+  /** Large messages are stored compressed. */
+  readonly compresses?: boolean;
 }
 
 /** Opens a stream, making it when there is none. Rejects with `precondition` when it cannot be as asked. */
@@ -63,7 +66,7 @@ export async function openNatsStream(options: NatsStreamOptions): Promise<Fenced
       );
     }
   }
-  return new NatsStream(nc, jsm, info);
+  return withCompression(new NatsStream(nc, jsm, info), options.compresses === true);
 }
 
 /**

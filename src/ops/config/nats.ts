@@ -27,6 +27,10 @@ export const natsSettings = v.object({
     'Connects to the first server of `NATS_URL` that answers, not to any: the nearest, or one for all nodes, which saves what they forward a hop.',
   ),
   gateway: switchSetting('This node serves clients and owns no partition. Needs more than one partition.'),
+  compression: switchSetting(
+    'Commits of 32 KiB or more and checkpoints are stored compressed, by another thread. Nodes read both kinds.',
+    true,
+  ),
   maxBytes: wholeSetting(
     [0],
     0,
