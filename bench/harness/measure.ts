@@ -75,6 +75,7 @@ function jobOf(request: MeasureRequest, server: Server): LoadJob {
     seconds: options.seconds,
     warmUpSeconds: contender.warmUpSeconds ?? Math.max(WARM_UP_SECONDS_MIN, options.seconds),
     runs: options.runs,
+    isCluster: contender.isCluster,
     messagesMax: request.messagesMax ?? MESSAGES_MAX,
     drainSecondsMax: request.drainSecondsMax ?? DRAIN_SECONDS_MAX,
   };

@@ -14,6 +14,8 @@ export interface LoadJob {
   readonly seconds: number;
   /** Length of the untimed run before the timed ones. */
   readonly warmUpSeconds: number;
+  /** See `Contender.isCluster`. */
+  readonly isCluster?: boolean | undefined;
   /** Timed runs. */
   readonly runs: number;
   /** A send phase also ends here. */

@@ -76,7 +76,8 @@ async function* turnsOf(job: LoadJob): AsyncGenerator<undefined, JobResult> {
   const id = `${String(process.pid)}-${Date.now().toString(36)}`;
   const warmUp = await load({ job: { ...job, seconds: job.warmUpSeconds }, label: `${id}-warm` });
   const runs: Run[] = [];
-  const quiet = () => runs.filter((run) => otherCores(run) <= OTHER_CORES_MAX).length;
+  const quiet = () =>
+    runs.filter((run) => job.isCluster === true || otherCores(run) <= OTHER_CORES_MAX).length;
   while (runs.length < job.runs || (quiet() < job.runs && runs.length < job.runs * TRIES_MAX)) {
     yield;
     runs.push(await load({ job, label: `${id}-${String(runs.length)}` }));

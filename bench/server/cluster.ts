@@ -71,6 +71,7 @@ function absent(): string | undefined {
 export const natsCluster: Contender = {
   name: 'nats-r3',
   absent,
+  isCluster: true,
   warmUpSeconds: WARM_UP_SECONDS,
   start: async () => {
     const nats = await startNats();
@@ -97,6 +98,7 @@ function cluster(name: string, shape: Shape, asked: readonly number[]): Contende
   return {
     name,
     absent: () => absent() ?? (shape.isLimited === true ? shareAbsent() : undefined),
+    isCluster: true,
     warmUpSeconds: shape.isLimited === true ? LIMITED_WARM_UP_SECONDS : WARM_UP_SECONDS,
     start: async () => {
       const used = running.get(shape) ?? { server: await startCluster(shape), users: 0 };

@@ -19,5 +19,7 @@ export interface Contender {
   absent(): string | undefined;
   /** Untimed run before the others, when more than the usual is needed until it is at speed. */
   readonly warmUpSeconds?: number;
+  /** Of several processes: that others than its first are busy is no disturbance. */
+  readonly isCluster?: boolean;
   start(): Promise<Server>;
 }
