@@ -32,7 +32,9 @@ export class Wire {
   readonly #full: ByteWriter[] = [];
   readonly #spares: ByteWriter[] = [];
   #waitingBytes = 0;
-  #isFlushDue = false;
+  #framesOfTurn = 0;
+  /** The last turn that wrote anything wrote several frames. */
+  #isBusy = false;
   #isWriting = false;
   #isOver = false;
   #roomWaiters: (() => void)[] = [];
@@ -90,9 +92,9 @@ export class Wire {
     this.#whole = w.length;
     this.#waitingBytes += bytes;
     if (this.#whole >= CHUNK_BYTES) this.#seal();
-    if (this.#isFlushDue) return;
-    this.#isFlushDue = true;
-    queueMicrotask(this.#afterMicrotasks);
+    if (this.#framesOfTurn++ > 0) return;
+    if (this.#isBusy) setImmediate(this.#flushRest);
+    else queueMicrotask(this.#afterMicrotasks);
   }
 
   /** Calls once, when the wire is not congested any more. */
@@ -130,7 +132,8 @@ export class Wire {
 
   /*
    * What the first event of a turn causes goes as soon as its promises have run, and the rest of the turn in one chunk at its end. So a
-   * lone call waits for nothing, and a virtual clock, which may leap between two turns, does not leap over it.
+   * lone call waits for nothing, and a virtual clock, which may leap between two turns, does not leap over it. While turns are busy all
+   * goes at their end: a message of NATS costs as much as several calls.
    */
   readonly #afterMicrotasks = (): void => process.nextTick(this.#flushFirst);
 
@@ -140,7 +143,8 @@ export class Wire {
   };
 
   readonly #flushRest = (): void => {
-    this.#isFlushDue = false;
+    this.#isBusy = this.#framesOfTurn > 1;
+    this.#framesOfTurn = 0;
     this.#flush();
   };
 
