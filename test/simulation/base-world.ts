@@ -6,6 +6,7 @@ import { SimulatedStream } from '../support/simulated-stream.js';
 import { SimulatedTime, type ClockFaults } from '../support/simulated-time.js';
 import type { BaseProcess } from './base-process.js';
 import { Violation } from './history.js';
+import { Turns } from './turns.js';
 
 const NODES = 3;
 const CALL_MS = 5_000;
@@ -120,11 +121,16 @@ export abstract class BaseWorld<Process extends BaseProcess = BaseProcess> {
   }
 
   async pass(isOver: () => boolean): Promise<void> {
-    while (!isOver()) {
-      this.time.step(this.time.now + 10);
-      await new Promise((resolve) => setImmediate(resolve));
-      if (this.#failure !== undefined) throw this.#failure;
-      this.check();
+    const turns = new Turns();
+    try {
+      while (!isOver()) {
+        this.time.step(this.time.now + 10);
+        await turns.next();
+        if (this.#failure !== undefined) throw this.#failure;
+        this.check();
+      }
+    } finally {
+      turns.end();
     }
   }
 }

@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { BUGS } from './bugs.js';
+import { withoutStacks } from './stacks.js';
 import { World } from './world.js';
 
 /** Seeds in which a planted mistake has to show: the rarest does in one of two hundred. */
@@ -16,6 +17,7 @@ describe('the simulation of a cluster', () => {
   });
 
   it.each(BUGS)('finds a planted mistake: %s', { timeout: 120_000 }, async (bug) => {
+    withoutStacks();
     for (let seed = 1; seed <= SEEDS_OF_A_BUG; seed++) {
       try {
         await new World({ seed, bug }).run();

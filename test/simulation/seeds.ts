@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { withoutStacks } from './stacks.js';
 import { World } from './world.js';
 
 const SEEDS = Number(process.env['POLYMQ_SIMULATION_SEEDS'] ?? 100);
@@ -10,6 +11,7 @@ export function simulationOfSeeds(half: 0 | 1): void {
 
   describe.skipIf(seeds.length === 0)('a cluster in which everything goes wrong', () => {
     it(`keeps its promises, ${seeds.length} seeds`, { timeout: 60_000 + seeds.length * 2_000 }, async () => {
+      if (SEEDS > 1) withoutStacks();
       const total = { confirmed: 0, delivered: 0, owners: 0 };
       for (const seed of seeds) {
         try {

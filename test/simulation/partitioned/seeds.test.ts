@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { withoutStacks } from '../stacks.js';
 import { PartitionedWorld } from './world.js';
 
 /** A seed takes as long as several with one partition: so it gets a share of their number, unless it is given one of its own. */
@@ -14,6 +15,7 @@ const tell = SEEDS === 1 ? (line: string): void => void process.stdout.write(`${
 
 describe('a cluster with several partitions in which everything goes wrong', () => {
   it(`keeps its promises, ${SEEDS} seeds`, { timeout: 60_000 + SEEDS * 5_000 }, async () => {
+    if (SEEDS > 1) withoutStacks();
     const total = { confirmed: 0, acknowledged: 0, moved: 0, remade: 0 };
     for (let seed = FIRST_SEED; seed < FIRST_SEED + SEEDS; seed++) {
       try {
