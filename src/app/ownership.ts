@@ -1,7 +1,7 @@
 import type { Clock } from '../base/clock.js';
 import type { Log } from '../base/log.js';
 import { hostname } from 'node:os';
-import type { Claim, Coordinator, Member, MemberAbout } from '../cluster/contract.js';
+import type { Claim, Member, MemberAbout } from '../cluster/contract.js';
 import type { Address } from '../connectors/kit/connector.js';
 import { ForwardedSocket } from '../connectors/kit/forwarded-socket.js';
 import { LEAVING } from '../connectors/kit/tcp-listener.js';
@@ -14,13 +14,12 @@ import type { Cluster, Streams } from './cluster.js';
 import { CLAIM } from './partition.js';
 import { Doors, type Admit } from './standby/doors.js';
 import type { StandbyOptions, StandbyPhase } from './standby/options.js';
+import { Succession } from './succession.js';
 
 /** How often a node that waits asks for the claim, when it hears nothing. */
 const ASK_MS = 150;
 /** A standby with less to read than this keeps up. */
 const KEEPS_UP_MAX = 1_000;
-/** What each standby in front of this one is given to take the claim. */
-const TURN_MS = 2 * ASK_MS;
 const REJOIN_MS = 500;
 const JOIN_TRIES = 20;
 /** What an owner with a successor gives its clients to go: nobody is served meanwhile, on any node. */
@@ -92,8 +91,6 @@ export class Ownership {
   readonly #doors = new Doors();
   #unserve = (): void => undefined;
   #cancelled = false;
-  /** Since when nobody is seen to have the claim. */
-  #freeSince: number | undefined;
   #wake = (): void => undefined;
   #end: (reason: string) => void = () => undefined;
   /** Resolves with the reason when this node has to stop serving. */
@@ -276,8 +273,9 @@ export class Ownership {
   }
 
   async #waitForClaim(cluster: Cluster): Promise<Claim> {
-    const { log } = this.#p;
+    const { log, isGateway = false, monotonicMs = () => performance.now() } = this.#p;
     const { coordinator } = cluster;
+    const succession = new Succession(coordinator, monotonicMs);
     let hasNews = false;
     const unwatch = coordinator.watchClaims(() => {
       hasNews = true;
@@ -287,7 +285,8 @@ export class Ownership {
       for (;;) {
         hasNews = false;
         if (this.#cancelled) throw new BrokerError('draining', 'stopped while waiting to be the owner');
-        const claim = await this.#ask(coordinator).catch((error: unknown) => {
+        const asked = isGateway ? undefined : succession.ask(this.#followers, this.#role === 'standby');
+        const claim = await asked?.catch((error: unknown) => {
           log.debug('the claim cannot be asked for', { error: String(error) });
           return undefined;
         });
@@ -299,22 +298,6 @@ export class Ownership {
     } finally {
       unwatch();
     }
-  }
-
-  /** Asks for the claim when it is this node's turn. Standbys go by their names: NATS 2.9 may give it to two that ask at once, and both lose it. */
-  async #ask(coordinator: Coordinator): Promise<Claim | undefined> {
-    const { id, isGateway = false, monotonicMs = () => performance.now() } = this.#p;
-    const followers = this.#followers;
-    // Everybody would wait for what this node has yet to read.
-    if (isGateway || (this.#role === 'loading' && followers.length > 0)) return undefined;
-    const ahead = followers.filter((other) => other < id).length;
-    if (ahead > 0) {
-      const isFree = (await coordinator.owner(CLAIM)) === undefined;
-      this.#freeSince = isFree ? (this.#freeSince ?? monotonicMs()) : undefined;
-      if (this.#freeSince === undefined || monotonicMs() - this.#freeSince < ahead * TURN_MS)
-        return undefined;
-    }
-    return coordinator.claim(CLAIM);
   }
 
   /** Opens the ports: what comes there goes to the owner. */

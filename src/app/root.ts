@@ -158,7 +158,11 @@ export class Root implements Instance, RunningBroker {
       figures: () => broker.figures(),
       journal,
       cluster: ownership && (() => ownership.status()),
-      readiness: () => readiness(this.phase, broker.figures().shortage),
+      readiness: () =>
+        readiness(
+          this.phase,
+          ownership?.tenure.held === false ? 'this node has no lease' : broker.figures().shortage,
+        ),
     };
   }
 

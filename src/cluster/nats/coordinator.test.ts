@@ -297,4 +297,17 @@ describe('a member that sees nothing of the others', () => {
     await rig.pass(times.leaseMs * 3);
     expect(ids()).toEqual(['other']);
   });
+
+  it('forgets one of whom nothing is left in the bucket by then', async () => {
+    const rig = new Rig();
+    const [one, other] = [await rig.member('one'), await rig.member('other')];
+    await rig.pass(times.leaseMs);
+    one.clock.end();
+    other.client.isSevered = true;
+    rig.bucket.kept.delete('members.one');
+    await rig.pass(times.leaseMs * 2);
+    other.client.isSevered = false;
+    await rig.pass(times.leaseMs * 4);
+    expect(other.coordinator.members()).toEqual([{ id: 'other' }]);
+  });
 });

@@ -67,8 +67,13 @@ export class Members {
   /** Ends the leases that have run out. A member that lives after all comes back with a new term. Never rejects. */
   async buryTheSilent(): Promise<void> {
     for (const [id, { revision }] of [...this.#signs]) {
-      if (this.#watch.ended(id, revision, this.#p.monotonicMs()))
-        await this.#bury(id, revision).catch(() => undefined);
+      if (!this.#watch.ended(id, revision, this.#p.monotonicMs())) continue;
+      try {
+        // No news will come of one that left, and was forgotten, while this member saw nothing.
+        if (!(await this.#bury(id, revision)) && signOf(await this.#read(id)) === undefined) this.#forget(id);
+      } catch {
+        // Tried again with the next beat.
+      }
     }
   }
 

@@ -176,7 +176,10 @@ export class OwnLease {
     this.#renewed = askedAt;
     // Nobody else had anything until then: whatever was in doubt is settled, unless the clocks cannot say how long ago that was.
     if (this.#setBacks === setBacks) this.#isDoubted = false;
-    if (this.held && !wasHeld) heldAgain();
+    if (wasHeld || !this.held) return;
+    // What this sign said is of the time in doubt.
+    this.#hasNews = true;
+    heldAgain();
   }
 
   /** The revision is another one: somebody ended the lease, or an earlier renewal arrived whose answer did not. */
