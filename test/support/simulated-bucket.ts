@@ -66,8 +66,7 @@ export class SimulatedBucketClient implements LeaseBucket {
 
   /** For a coordinator. */
   get access(): BucketAccess {
-    const ping = (): Promise<void> =>
-      this.isSevered ? Promise.reject(new Error('timeout')) : Promise.resolve();
+    const ping = (): Promise<void> => (this.isSevered ? new Promise(() => undefined) : Promise.resolve());
     return { kv: this, server: { ping, leave: () => this.serversLeft++ } };
   }
 

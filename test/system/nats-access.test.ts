@@ -7,6 +7,7 @@ import { startPolymq, type ConfigOverrides, type RunningBroker } from '../../src
 import { configFrom } from '../../src/app/read-config.js';
 import { SystemClock } from '../../src/base/clock.js';
 import { silentLog } from '../../src/base/log.js';
+import { connectNats } from '../../src/cluster/nats/connection.js';
 import type { ChannelName } from '../../src/core/channel-name.js';
 import { TestAuthority, writePems } from '../support/certificates.js';
 import { temporaryFolder } from '../support/folder.js';
@@ -168,5 +169,22 @@ describe.skipIf(natsMissing !== undefined)('a node and NATS servers that let not
     await clusters[0]?.coordinator.claim('p');
     for (const { coordinator } of clusters) expect(await coordinator.owner('p')).toEqual({ id: 'n0' });
     await Promise.all(clusters.map((cluster) => cluster.close()));
+  });
+
+  it('goes on with another server when its connection ends: the same one may be silent', async () => {
+    nats = await startNats();
+    const other = await startNats();
+    onTestFinished(() => other.stop());
+    const nc = await connectNats({
+      servers: [nats.url, other.url],
+      inOrder: true,
+      name: 'n',
+      log: silentLog,
+    });
+    const news = nc.status();
+    await nc.reconnect();
+    for await (const { type } of news) if (type === 'reconnect') break;
+    expect(nc.getServer()).toBe(other.url);
+    await nc.close();
   });
 });

@@ -189,7 +189,7 @@ describe('the lease of a member', () => {
       expect(two.coordinator.members()).toHaveLength(2);
       expect(await rig.claim(two).catch(() => undefined)).toBeUndefined();
     }
-    expect([claim?.held, told]).toEqual([true, 1]);
+    expect([claim?.held, told, one.client.serversLeft]).toEqual([true, 1, 0]);
   });
 
   it.each([
@@ -205,13 +205,27 @@ describe('the lease of a member', () => {
     strike(rig, one);
     await rig.pass(times.leaseMs * leases);
     expect(lost).toEqual([expect.stringContaining('ran out')]);
-    expect(one.client.serversLeft).toBe(rig.bucket.hasNoLeader ? 1 : 0);
+    if (rig.bucket.hasNoLeader) expect(one.client.serversLeft).toBe(1);
     one.client.isSevered = rig.bucket.hasNoLeader = false;
     two.clock.resume(false);
     await rig.pass(times.leaseMs);
     expect(await rig.finish(two.coordinator.owner('p'))).toBeUndefined();
     expect((await rig.claim(two))?.epoch).toBe(2);
     expect(claim?.held).toBe(false);
+  });
+
+  it('is kept by leaving a server that has fallen silent, before the others end it', async () => {
+    const rig = new Rig();
+    const [one, two] = [await rig.member('one'), await rig.member('two')];
+    const claim = await rig.claim(one);
+    await rig.pass(500);
+    one.client.isSevered = true;
+    for (let ms = 0; ms < times.leaseMs * 2; ms += 10) {
+      await rig.pass(10);
+      if (one.client.serversLeft > 0) one.client.isSevered = false;
+    }
+    expect([claim?.held, one.client.serversLeft]).toEqual([true, 1]);
+    expect(await rig.claim(two)).toBeUndefined();
   });
 
   it('is not renewed by one that was taken for gone, which comes back without its claims', async () => {

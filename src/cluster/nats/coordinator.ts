@@ -49,7 +49,10 @@ export async function openNatsCoordinator(options: NatsCoordinatorOptions): Prom
   });
   // What members left behind that are long gone. Nobody waits for it: it may take as long as it likes.
   forgetLeavers(kv, options).catch(() => undefined);
-  const server = { ping: async () => nc.rtt(), leave: () => void nc.reconnect().catch(() => undefined) };
+  const leave = (): void => {
+    if (nc.getServers().length > 1) nc.reconnect().catch(() => undefined);
+  };
+  const server = { ping: async () => nc.rtt(), leave };
   return startCoordinator({ kv, server }, options);
 }
 

@@ -1,4 +1,5 @@
 import type { Clock, Timer } from '../../base/clock.js';
+import { deferred } from '../../base/deferred.js';
 import type { MemberAbout } from '../contract.js';
 import { isConflict, memberKey, signOf, writeAt, type LeaseBucket } from './bucket.js';
 
@@ -13,7 +14,7 @@ const JUMP_MS = 50;
 const TRIES_PER_BEAT = 8;
 /**
  * In leases, how long a term is kept without a renewal. While the bucket has no leader nobody else can take anything, and NATS takes up to
- * nine seconds to choose one. Without any server it is given up sooner, though not before a silent one has been left for another.
+ * nine seconds to choose one. Without any server it is given up sooner, when the others have had time to answer.
  */
 const UNRENEWED_LEASES_MAX = 6;
 const UNANSWERED_LEASES_MAX = 2.5;
@@ -37,7 +38,7 @@ export interface CoordinatorTimes {
 export interface Server {
   /** Resolves when it answers, whatever JetStream does. */
   ping(): Promise<unknown>;
-  /** Goes on with another one. */
+  /** Goes on with another one, if there is any. */
   leave(): void;
 }
 
@@ -77,6 +78,7 @@ export class OwnLease {
   #quietUntil = -Infinity;
   #timer: Timer | undefined;
   #beating: Promise<void> | undefined;
+  #pinging: Promise<void> | undefined;
   #hasNews = false;
   #isStopped = false;
 
@@ -206,10 +208,24 @@ export class OwnLease {
       if (!isAlone) server.leave();
       return;
     }
-    server.ping().then(
-      () => (this.#answeredAt = monotonicMs()),
-      () => undefined,
-    );
+    this.#pinging ??= this.#ping().finally(() => (this.#pinging = undefined));
+  }
+
+  /** The client takes seconds to give up a server whose machine has died, and the lease would not last that long. Never rejects. */
+  async #ping(): Promise<void> {
+    const { server, times, clock, monotonicMs } = this.#p;
+    const silent = deferred<'silent'>();
+    // A second timer, so that an answer is read that came while this process was busy.
+    const timer = clock.after(times.beatMs, () => clock.after(1, () => silent.resolve('silent')));
+    try {
+      if ((await Promise.race([server.ping(), silent.promise])) !== 'silent')
+        this.#answeredAt = monotonicMs();
+      else if (!this.#isStopped && monotonicMs() - this.#answeredAt > times.beatMs) server.leave();
+    } catch {
+      // There is no connection, and the client looks for another.
+    } finally {
+      timer.cancel();
+    }
   }
 
   #endTerm(reason: string): void {
