@@ -1,5 +1,6 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { setTimeout } from 'node:timers/promises';
 import { credsAuthenticator, nkeyAuthenticator, nkeys } from '@nats-io/transport-node';
 import { afterAll, afterEach, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { joinCluster } from '../../src/app/cluster.js';
@@ -7,7 +8,7 @@ import { startPolymq, type ConfigOverrides, type RunningBroker } from '../../src
 import { configFrom } from '../../src/app/read-config.js';
 import { SystemClock } from '../../src/base/clock.js';
 import { silentLog } from '../../src/base/log.js';
-import { connectNats } from '../../src/cluster/nats/connection.js';
+import { connectNats, NATS_CONNECTION_LIMITS } from '../../src/cluster/nats/connection.js';
 import type { ChannelName } from '../../src/core/channel-name.js';
 import { TestAuthority, writePems } from '../support/certificates.js';
 import { temporaryFolder } from '../support/folder.js';
@@ -181,6 +182,8 @@ describe.skipIf(natsMissing !== undefined)('a node and NATS servers that let not
       name: 'n',
       log: silentLog,
     });
+    // Any sooner the client passes over it by itself.
+    await setTimeout(NATS_CONNECTION_LIMITS.reconnectMs + 1);
     const news = nc.status();
     await nc.reconnect();
     for await (const { type } of news) if (type === 'reconnect') break;
