@@ -63,7 +63,7 @@ export async function connectNats(options: NatsConnectionOptions): Promise<NatsC
       timeout: NATS_CONNECTION_LIMITS.timeoutMs,
       reconnectTimeWait: NATS_CONNECTION_LIMITS.reconnectMs,
       maxReconnectAttempts: -1,
-      // The one that was tried longest ago. By itself the client begins with the one it has just lost, and waits for it if that is silent.
+      // The one that was tried longest ago. By itself the client may begin with the one it has just lost, and waits for it if that is silent.
       reconnectToServer: (pool) => pool.toSorted((a, b) => a.lastConnect - b.lastConnect)[0] ?? null,
       pingInterval: NATS_CONNECTION_LIMITS.pingIntervalMs,
       maxPingOut: NATS_CONNECTION_LIMITS.pingsUnanswered,

@@ -165,7 +165,9 @@ describe('the lease of a member', () => {
   it('is one write a beat, however many claims it has', async () => {
     const rig = new Rig();
     const one = await rig.member('one');
-    const claims = await rig.finish(Promise.all([...'abcdefgh'].map((name) => one.coordinator.claim(name))));
+    const claims = await rig.finish(
+      Promise.all(Array.from({ length: 8 }, (_, i) => one.coordinator.claim(`p${i}`))),
+    );
     let writes = 0;
     rig.bucket.watchers.add(() => writes++);
     await rig.pass(times.beatMs * 10);

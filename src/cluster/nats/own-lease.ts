@@ -174,11 +174,12 @@ export class OwnLease {
     const place = { key: memberKey(id), revision: this.#revision, timeoutMs: Math.ceil(times.beatMs * 2) };
     this.#revision = await writeAt(kv, place, { term: this.term, about: about() });
     this.#answeredAt = monotonicMs();
-    const wasHeld = this.held;
+    this.#look();
+    const wasDoubted = this.#isDoubted;
     this.#renewed = askedAt;
     // Nobody else had anything until then: whatever was in doubt is settled, unless the clocks cannot say how long ago that was.
     if (this.#setBacks === setBacks) this.#isDoubted = false;
-    if (wasHeld || !this.held) return;
+    if (!wasDoubted || !this.held) return;
     // What this sign said is of the time in doubt.
     this.#hasNews = true;
     heldAgain();
