@@ -182,10 +182,8 @@ describe.skipIf(natsMissing !== undefined)('a node and NATS servers that let not
       name: 'n',
       log: silentLog,
     });
-    // Any sooner the client passes over it by itself.
-    await setTimeout(NATS_CONNECTION_LIMITS.reconnectMs + 1);
-    // As when the client shuffles its list, at news of the servers.
-    nc.setServers([nats.url, other.url]);
+    // Any sooner the client passes over it by itself: its pause has a jitter, too.
+    await setTimeout(NATS_CONNECTION_LIMITS.reconnectMs * 2);
     const news = nc.status();
     await nc.reconnect();
     for await (const { type } of news) if (type === 'reconnect') break;
