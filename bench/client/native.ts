@@ -22,6 +22,8 @@ export interface NativePoll {
   readonly transactionId: string;
   readonly messages: readonly NativeReceived[];
   readonly error: string;
+  /** The server says that it goes, and answers nothing with it. */
+  readonly isGoodbye: boolean;
 }
 
 /** Outcome of an upstream request: its own id and each message's error ('' = stored). */
@@ -246,14 +248,15 @@ function readDownstream(message: Uint8Array): NativePoll {
   const answer = new ProtoReader(message);
   let transactionId = '';
   let error = '';
+  let isGoodbye = false;
   const messages: NativeReceived[] = [];
   while (answer.next()) {
     if (answer.field === 1) transactionId = answer.text();
-    else if (answer.field === 3 && answer.value === CLOSE_BY_SERVER) error = 'closed by the server';
+    else if (answer.field === 3) isGoodbye = answer.value === CLOSE_BY_SERVER;
     else if (answer.field === 7) error = answer.text();
     else if (answer.field === 4) messages.push(readMessage(answer.message()));
   }
-  return { transactionId, messages, error };
+  return { transactionId, messages, error, isGoodbye };
 }
 
 function readMessage(message: ProtoReader): NativeReceived {

@@ -29,7 +29,8 @@ export class NativePoller {
 
   /** Resolves when it is durable. */
   async ackAllConfirmed({ transactionId }: NativePoll): Promise<void> {
-    await this.#ask(() => this.#downstream.ackAllConfirmed(transactionId));
+    const { isGoodbye } = await this.#ask(() => this.#downstream.ackAllConfirmed(transactionId));
+    if (isGoodbye) throw new Error('closed by the server');
   }
 
   #ask(request: () => void): Promise<NativePoll> {

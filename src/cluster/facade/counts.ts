@@ -76,9 +76,14 @@ export class Counts {
     const { access } = this.#p;
     if (access.isCurrent && this.#elsewhere(names).size === 0) return undefined;
     return access.pass(async () => {
-      await Promise.all(
-        [...this.#elsewhere(names)].map(([partition, some]) => this.#ask(partition, [...some])),
-      );
+      const asked = new Set<number>();
+      // A partition that this node could count itself may be another's by the time the answers have come.
+      for (;;) {
+        const left = [...this.#elsewhere(names)].filter(([partition]) => !asked.has(partition));
+        if (left.length === 0) return;
+        for (const [partition] of left) asked.add(partition);
+        await Promise.all(left.map(([partition, some]) => this.#ask(partition, [...some])));
+      }
     });
   }
 

@@ -124,10 +124,12 @@ export class Ending {
     const queues = world.queues.filter(
       (queue) => world.members[0]?.node.broker.queueStats(queue) !== undefined,
     );
-    for (const member of world.members) await this.#refresh(member, queues);
-    const counts = queues.map((queue) =>
-      world.members.map(({ node }) => node.broker.queueStats(queue)?.ready),
-    );
+    const counts = queues.map((): (number | undefined)[] => []);
+    for (const member of world.members) {
+      // Read at once, as a connector does: a partition may be handed over while the next node asks.
+      await this.#refresh(member, queues);
+      queues.forEach((queue, i) => counts[i]?.push(member.node.broker.queueStats(queue)?.ready));
+    }
     const taken = await world.finish(Promise.all(queues.map((queue) => this.#take(queue))));
     queues.forEach((queue, i) => {
       if (counts[i]?.some((count) => count !== taken[i]) === true)
