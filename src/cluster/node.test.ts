@@ -4,6 +4,7 @@ import {
   type MemoryClusterOptions,
   type MemoryNode,
 } from '../../test/support/memory-cluster.js';
+import { deferred } from '../base/deferred.js';
 import type { Broker } from '../core/broker-api.js';
 import { channelName, type ChannelName } from '../core/channel-name.js';
 import type { OutgoingMessage } from '../core/message.js';
@@ -300,6 +301,31 @@ describe('when partitions move', () => {
     await other.stop();
     await broker.append(ALL.map((log) => to(log, 'event')));
     for (const queue of ALL) expect(await texts(home.broker, queue)).toEqual(['event']);
+  });
+
+  it('a node counts one that it hands over while it waits for the counts of others', async () => {
+    const [home, other] = await threeNodes();
+    await home.broker.change(make(...ALL));
+    await home.broker.send(ALL.map((channel) => to(channel, 'x')));
+    const answer = deferred<undefined>();
+    for (const partition of home.node.own.all()) {
+      const stats = partition.stats.bind(partition);
+      vi.spyOn(partition, 'stats').mockImplementation((names) => answer.promise.then(() => stats(names)));
+    }
+    const refreshed = other.broker.refresh(ALL);
+    await other.node.leave(60_000);
+    expect(other.node.own.all()).toEqual([]);
+    answer.resolve(undefined);
+    await refreshed;
+    expect(ALL.map((channel) => other.broker.queueStats(channel)?.ready)).toEqual([1, 1, 1, 1]);
+  });
+
+  it('a node that leaves has written checkpoints before it lets go', async () => {
+    const [home, other] = await threeNodes();
+    await home.broker.change(make(...ALL));
+    const brokers = other.node.own.all().map(({ broker }) => broker);
+    await other.node.leave(60_000);
+    expect(brokers.map((broker) => broker.figures().checkpoints)).toEqual([1, 1]);
   });
 
   it('the next home knows where everything is', async () => {

@@ -132,10 +132,8 @@ export class ClusterNode {
     this.#live = { service, peers, scheduler };
     this.broker = new ClusterBroker({ ...shared, access, routes, own, extensions, live: service });
     this.placement = new ClusterPlacement({ ...shared, access, routes, own, links, broker: this.broker });
-    this.#unwatch = coordinator.watchClaims(() => {
-      access.look();
-      this.placement.changed();
-    });
+    // Among that news is this node's lease being held again: its sites are here again then.
+    this.#unwatch = coordinator.watchClaims(() => this.placement.changed());
   }
 
   /** Reads a partition's journal, to its end or behind its owner. Closes it when that fails. */

@@ -41,7 +41,7 @@ export class CatalogAccess {
     this.#p = parts;
     this.catalog = parts.catalog;
     this.#held = new HeldCalls(parts.clock, NO_HOME);
-    this.#mirror = new Mirror({ ...parts, granted: () => this.look() });
+    this.#mirror = new Mirror({ ...parts, granted: () => this.#look() });
     this.#following = this.#mirror.run();
   }
 
@@ -56,7 +56,7 @@ export class CatalogAccess {
     if (this.#home !== undefined && !this.#isClosed)
       this.#timer ??= this.#p.clock.after(LOOK_MS, () => {
         this.#timer = undefined;
-        this.look();
+        this.#look();
       });
     return false;
   }
@@ -115,7 +115,7 @@ export class CatalogAccess {
     );
     this.#home = { keeper, claim, unserve };
     this.#wasMissed = true;
-    this.look();
+    this.#look();
   }
 
   /** At home: when its partition is closed, and before its claim is given back. */
@@ -132,8 +132,7 @@ export class CatalogAccess {
     return !this.#isClosed && (this.#home === undefined ? this.#mirror.isCurrent : this.#home.claim.held);
   }
 
-  /** To be called when it may be current again. */
-  look(): void {
+  #look(): void {
     if (!this.isCurrent) return;
     this.#held.release();
     if (!this.#wasMissed) return;

@@ -36,7 +36,7 @@ interface Held {
 
 /** The claims in the bucket. Every write is a compare-and-set on the revision, so of two that want one, one wins. */
 export class Claims {
-  /** Called when a claim was given back. */
+  /** See `Coordinator.watchClaims`. */
   readonly watchers = new Set<() => void>();
   readonly #p: ClaimsParts;
   readonly #held = new Map<string, Held>();
@@ -127,9 +127,10 @@ export class Claims {
     const lost = deferred<string>();
     const state: { isOver: boolean; releasing?: Promise<void> } = { isOver: false };
     const lose = (reason: string): void => {
+      // Its own release is heard like anybody's write.
+      lost.resolve(state.isOver ? 'released' : reason);
       state.isOver = true;
       if (this.#held.get(name)?.claim === claim) this.#held.delete(name);
-      lost.resolve(reason);
     };
     const release = async (): Promise<void> => {
       if (state.isOver) return;
@@ -154,9 +155,7 @@ export class Claims {
       lost: lost.promise,
       release: () => (state.releasing ??= release()),
     };
-    const held = { claim, revision: stored.revision, lose };
-    // Its own release is heard like anybody's write.
-    this.#held.set(name, { ...held, lose: (reason) => lose(state.isOver ? 'released' : reason) });
+    this.#held.set(name, { claim, revision: stored.revision, lose });
     return claim;
   }
 

@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { silentLog } from '../../base/log.js';
 import { randomFrom } from '../../../test/support/random.js';
 import { SimulatedBucket, SimulatedBucketClient } from '../../../test/support/simulated-bucket.js';
@@ -242,6 +242,20 @@ describe('the lease of a member', () => {
     expect(claim?.held).toBe(false);
     expect(two.coordinator.members()).toHaveLength(2);
     expect((await rig.claim(two))?.epoch).toBe(2);
+  });
+
+  it('that is given up early frees its claims no sooner than it would have run out: grants under it may last', async () => {
+    const rig = new Rig();
+    const [one, two] = [await rig.member('one'), await rig.member('two')];
+    const claim = await rig.claim(one);
+    await rig.pass(500);
+    const promisedUntil = rig.time.now + (claim?.leaseLeftMs ?? 0);
+    // A renewal whose answer was lost, and then a server that is behind.
+    rig.bucket.write('members.one', JSON.stringify({ term: 1 }));
+    vi.spyOn(one.client, 'get').mockResolvedValueOnce(null);
+    await rig.claimInTime(two);
+    expect(claim?.held).toBe(false);
+    expect(rig.time.now).toBeGreaterThan(promisedUntil);
   });
 
   it('is not ended on the word of a server that is behind, and has not heard of the member', async () => {

@@ -161,7 +161,7 @@ export class OwnLease {
       return true;
     } catch (error) {
       if (isConflict(error)) await this.#findOut();
-      this.#loseIfHopeless();
+      this.#afterFailure();
       return false;
     }
   }
@@ -198,7 +198,8 @@ export class OwnLease {
     }
   }
 
-  #loseIfHopeless(): void {
+  /** Gives the term up when there is no hope, or else finds out whether the server is there. */
+  #afterFailure(): void {
     const { server, times, monotonicMs } = this.#p;
     const now = monotonicMs();
     const unrenewedMs = now - Math.max(this.#renewed.monotonicMs, this.#termBeganAt);

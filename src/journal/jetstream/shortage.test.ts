@@ -68,7 +68,7 @@ describe('what the journal in JetStream is short of', () => {
 
   beforeEach(async () => {
     clock = new ManualClock();
-    freeBytes = 1 << 30;
+    freeBytes = undefined;
     journal = await open(1);
   });
 

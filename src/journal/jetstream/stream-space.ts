@@ -2,8 +2,6 @@ import type { Clock, Timer } from '../../base/clock.js';
 import type { FencedStream } from './stream.js';
 
 const POLL_MS = 5_000;
-/** A stream without a bound is only asked whether an operator has given it one. */
-const UNBOUNDED_POLL_MS = 60_000;
 
 interface StreamSpaceParts {
   readonly stream: FencedStream;
@@ -52,16 +50,14 @@ export class StreamSpace {
 
   async #ask(lacksSpace: () => void): Promise<void> {
     const writtenBytes = this.#written.bytes - this.#written.pendingBytes;
-    let againMs = POLL_MS;
     try {
-      const freeBytes = await this.#p.stream.freeBytes();
-      if (freeBytes === undefined) againMs = UNBOUNDED_POLL_MS;
-      this.#answer = { freeBytes: freeBytes ?? Number.MAX_SAFE_INTEGER, writtenBytes };
+      const freeBytes = (await this.#p.stream.freeBytes()) ?? Number.MAX_SAFE_INTEGER;
+      this.#answer = { freeBytes, writtenBytes };
     } catch {
       // Asked again with the next poll.
     }
     if (this.#isStopped) return;
-    this.#timer = this.#p.clock.after(againMs, () => void this.#ask(lacksSpace));
+    this.#timer = this.#p.clock.after(POLL_MS, () => void this.#ask(lacksSpace));
     if (this.isLow) lacksSpace();
   }
 }
