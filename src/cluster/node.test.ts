@@ -356,6 +356,18 @@ describe('when partitions move', () => {
     await expect.poll(() => other.node.own.all().length, { timeout: 10_000 }).toBe(2);
   });
 
+  it('a node whose own lease is in doubt as well keeps them: NATS may be choosing a leader', async () => {
+    const [, { node, bus }] = await threeNodes({ grantMs: 50 });
+    for (const { claim } of node.own.all()) vi.spyOn(claim, 'held', 'get').mockReturnValue(false);
+    bus.isApart = true;
+    bus.cut();
+    await expect.poll(() => node.access.isCurrent).toBe(false);
+    const looks = vi.spyOn(node.access, 'isCurrent', 'get');
+    await expect.poll(() => looks.mock.calls.length, { timeout: 10_000 }).toBeGreaterThan(100);
+    expect(reportOf({ id: '', about: node.about() })).toMatchObject({ takes: 5, owns: [{}, {}] });
+    bus.isApart = false;
+  });
+
   it('a large one is followed beforehand by the node that would get it, and no other is', async () => {
     const [home, other, gateway] = await threeNodes({ largeBytes: 200_000 });
     await gateway.broker.change(make(...ALL));

@@ -1,0 +1,218 @@
+import type { KvEntry } from '@nats-io/kv';
+import { describe, expect, it, vi } from 'vitest';
+import { Rig, times, type Member } from '../../../test/support/coordinator-rig.js';
+import { SimulatedBucketClient } from '../../../test/support/simulated-bucket.js';
+import type { Claim } from '../contract.js';
+import { claimKey } from './bucket.js';
+
+describe('the lease of a member', () => {
+  it('is one write a beat, however many claims it has', async () => {
+    const rig = new Rig();
+    const one = await rig.member('one');
+    const claims = await rig.finish(
+      Promise.all(Array.from({ length: 8 }, (_, i) => one.coordinator.claim(`p${i}`))),
+    );
+    let writes = 0;
+    rig.bucket.watchers.add(() => writes++);
+    await rig.pass(times.beatMs * 10);
+    expect(writes).toBeLessThanOrEqual(10);
+    expect(claims.map((claim) => claim?.held)).toEqual(Array(8).fill(true));
+  });
+
+  it('outlasts an election of the bucket: in doubt meanwhile, and held again at once, with nobody else to have it', async () => {
+    const rig = new Rig();
+    const [one, two] = [await rig.member('one'), await rig.member('two')];
+    const claim = await rig.claim(one);
+    let told = 0;
+    one.coordinator.watchClaims(() => told++);
+    await rig.pass(500);
+    rig.bucket.hasNoLeader = true;
+    await rig.pass(times.leaseMs * 4.5);
+    expect([claim?.held, told]).toEqual([false, 0]);
+    rig.bucket.hasNoLeader = false;
+    for (let i = 0; i < 10; i++) {
+      await rig.pass(times.beatMs / 2);
+      expect(two.coordinator.members()).toHaveLength(2);
+      expect(await rig.claim(two).catch(() => undefined)).toBeUndefined();
+    }
+    expect([claim?.held, told, one.client.serversLeft]).toEqual([true, 1, 0]);
+  });
+
+  it.each([
+    ['no server answers', 3.5, (_: Rig, one: Member) => (one.client.isSevered = true)],
+    ['the bucket stays without a leader', 7, (rig: Rig) => (rig.bucket.hasNoLeader = true)],
+  ])('is given up when %s, and its claims are free once it goes on', async (_when, leases, strike) => {
+    const rig = new Rig();
+    const [one, two] = [await rig.member('one'), await rig.member('two')];
+    const claim = await rig.claim(one);
+    const lost: string[] = [];
+    void claim?.lost.then((reason) => lost.push(reason));
+    two.clock.pause();
+    strike(rig, one);
+    await rig.pass(times.leaseMs * leases);
+    expect(lost).toEqual([expect.stringContaining('ran out')]);
+    if (rig.bucket.hasNoLeader) expect(one.client.serversLeft).toBe(1);
+    one.client.isSevered = rig.bucket.hasNoLeader = false;
+    two.clock.resume(false);
+    await rig.pass(times.leaseMs);
+    expect(await rig.finish(two.coordinator.owner('p'))).toBeUndefined();
+    expect((await rig.claim(two))?.epoch).toBe(2);
+    expect(claim?.held).toBe(false);
+  });
+
+  it('is kept by leaving a server that has fallen silent, before the others end it', async () => {
+    const rig = new Rig();
+    const [one, two] = [await rig.member('one'), await rig.member('two')];
+    const claim = await rig.claim(one);
+    await rig.pass(500);
+    one.client.isSevered = true;
+    for (let ms = 0; ms < times.leaseMs * 2; ms += 10) {
+      await rig.pass(10);
+      if (one.client.serversLeft > 0) one.client.isSevered = false;
+    }
+    expect([claim?.held, one.client.serversLeft]).toEqual([true, 1]);
+    expect(await rig.claim(two)).toBeUndefined();
+  });
+
+  it('is not renewed by one that was taken for gone, which comes back without its claims', async () => {
+    const rig = new Rig();
+    const [one, two] = [await rig.member('one'), await rig.member('two')];
+    const claim = await rig.claim(one);
+    one.client.isSevered = true;
+    await rig.pass(times.leaseMs * 1.5);
+    expect(two.coordinator.members()).toEqual([{ id: 'two' }]);
+    one.client.isSevered = false;
+    await rig.pass(times.leaseMs);
+    expect(claim?.held).toBe(false);
+    expect(two.coordinator.members()).toHaveLength(2);
+    expect((await rig.claim(two))?.epoch).toBe(2);
+  });
+
+  it('that is given up early frees its claims no sooner than it would have run out: grants under it may last', async () => {
+    const rig = new Rig();
+    const [one, two] = [await rig.member('one'), await rig.member('two')];
+    const claim = await rig.claim(one);
+    await rig.pass(500);
+    const promisedUntil = rig.time.now + (claim?.leaseLeftMs ?? 0);
+    // A renewal whose answer was lost, and then a server that is behind.
+    rig.bucket.write('members.one', JSON.stringify({ term: 1 }));
+    vi.spyOn(one.client, 'get').mockResolvedValueOnce(null);
+    await rig.claimInTime(two);
+    expect(claim?.held).toBe(false);
+    expect(rig.time.now).toBeGreaterThan(promisedUntil);
+  });
+
+  it('is not ended on the word of a server that is behind, and has not heard of the member', async () => {
+    const rig = new Rig();
+    const one = await rig.member('one');
+    const claim = await rig.claim(one);
+    const two = await rig.member('two');
+    await rig.pass(20);
+    rig.bucket.watchers.clear();
+    await rig.pass(times.beatMs * 3);
+    const get = two.client.get.bind(two.client);
+    two.client.get = (key) => (key === 'members.one' ? Promise.resolve(null) : get(key));
+    expect(await rig.claim(two)).toBeUndefined();
+    expect(claim?.held).toBe(true);
+  });
+
+  it('does not keep a claim whose answer was lost, nor one whose release was', async () => {
+    const rig = new Rig();
+    const [one, two] = [await rig.member('one'), await rig.member('two')];
+    const create = one.client.create.bind(one.client);
+    one.client.create = (key, value) => create(key, value).then(() => Promise.reject(new Error('timeout')));
+    await expect(rig.claim(one)).rejects.toMatchObject({ kind: 'unavailable' });
+    await rig.pass(times.beatMs * 2);
+    const claim = await rig.claim(two);
+    expect(claim?.epoch).toBe(2);
+    await rig.pass(20);
+    two.client.isSevered = true;
+    await rig.finish(claim?.release() ?? Promise.resolve());
+    two.client.isSevered = false;
+    await rig.pass(times.beatMs * 2);
+    expect((await rig.claim(one))?.epoch).toBe(3);
+  });
+
+  it('does not begin a claim behind which NATS 2.9 let in another', async () => {
+    const rig = new Rig();
+    const one = await rig.member('one');
+    const create = one.client.create.bind(one.client);
+    one.client.create = (key, value) =>
+      create(key, value).finally(() =>
+        rig.bucket.write(key, JSON.stringify({ owner: 'two', term: 1, epoch: 1 })),
+      );
+    expect(await rig.claim(one)).toBeUndefined();
+  });
+
+  it('does not hold a claim that the bucket gives to another, as NATS 2.9 may beside a renewal', async () => {
+    const rig = new Rig();
+    const claim = await rig.claim(await rig.member('one'));
+    rig.bucket.write(claimKey('p'), JSON.stringify({ owner: 'two', term: 1, epoch: 2 }));
+    expect(await rig.finish(claim?.lost ?? Promise.resolve(''))).toBe('the claim belongs to member two');
+    expect(claim?.held).toBe(false);
+  });
+
+  it('stays in doubt when the wall clock is set back while a renewal is under way', async () => {
+    const rig = new Rig();
+    const one = await rig.member('one');
+    const claim = await rig.claim(one);
+    await rig.pass(500);
+    const update = one.client.update.bind(one.client);
+    const updates = vi.spyOn(one.client, 'update').mockRejectedValue(new Error('timeout'));
+    updates.mockImplementationOnce((...call) =>
+      update(...call).finally(() => (one.faults.wallOffsetMs -= 5000)),
+    );
+    await rig.pass(times.beatMs * 2);
+    expect(claim?.held).toBe(false);
+  });
+
+  it('begins no claim that was asked for in a term that has ended since', async () => {
+    const rig = new Rig();
+    const one = await rig.member('one');
+    const create = one.client.create.bind(one.client);
+    vi.spyOn(one.client, 'create').mockImplementationOnce(async (key, value) => {
+      const revision = await create(key, value);
+      rig.bucket.write('members.one', undefined);
+      await new Promise<void>((resolve) => one.clock.after(times.leaseMs * 2, resolve));
+      return revision;
+    });
+    expect(await rig.claim(one)).toBeUndefined();
+  });
+});
+
+describe('a member without news of the bucket, who goes by answers alone', () => {
+  async function deaf(): Promise<{ rig: Rig; one: Member; two: Member; claim: Claim | undefined }> {
+    const rig = new Rig();
+    vi.spyOn(SimulatedBucketClient.prototype, 'watch').mockRejectedValue(new Error('timeout'));
+    const [one, two] = [await rig.member('one'), await rig.member('two')];
+    return { rig, one, two, claim: await rig.claim(one) };
+  }
+
+  it('ends the lease of a silent owner before it takes its claim', async () => {
+    const { rig, one, two, claim } = await deaf();
+    one.clock.pause();
+    await rig.claimInTime(two);
+    one.clock.resume(false);
+    await rig.pass(times.leaseMs);
+    expect(claim?.held).toBe(false);
+  });
+
+  it.each([
+    ['an old sign', (sign: KvEntry) => sign],
+    [
+      'the end of an earlier term',
+      (sign: KvEntry) => ({ ...sign, operation: 'DEL', revision: 1 }) as KvEntry,
+    ],
+  ])('takes nothing from a living owner of whom a server shows %s for ever', async (_what, shown) => {
+    const { rig, two, claim } = await deaf();
+    await rig.pass(times.beatMs * 2);
+    const get = two.client.get.bind(two.client);
+    const old = shown((await rig.finish(get('members.one')))!);
+    two.client.get = (key) => (key === 'members.one' ? Promise.resolve(old) : get(key));
+    for (let ms = 0; ms < times.leaseMs * 3; ms += 50) {
+      await rig.pass(50);
+      expect(await rig.claim(two)).toBeUndefined();
+    }
+    expect(claim?.held).toBe(true);
+  });
+});
