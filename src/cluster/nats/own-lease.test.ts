@@ -199,7 +199,7 @@ describe('a member without news of the bucket, who goes by answers alone', () =>
 
   it.each([
     ['an old sign', (sign: KvEntry) => sign],
-    ['the end of an earlier term', (sign: KvEntry) => ({ ...sign, operation: 'DEL', revision: 1 })],
+    ['the end of an earlier term', (sign: KvEntry): KvEntry => ({ ...sign, operation: 'DEL', revision: 1 })],
   ])('takes nothing from a living owner of whom a server shows %s for ever', async (_what, shown) => {
     const { rig, two, claim } = await deaf();
     await rig.pass(times.beatMs * 2);
