@@ -5,6 +5,7 @@ import type { Bus, Coordinator, MemberAbout } from '../cluster/contract.js';
 import { openNatsBus } from '../cluster/nats/bus.js';
 import { connectNats } from '../cluster/nats/connection.js';
 import { openNatsCoordinator } from '../cluster/nats/coordinator.js';
+import { connectSubjects } from '../cluster/nats/subjects/connection.js';
 import { BrokerError } from '../core/errors.js';
 import { HOME } from '../core/ports/neighbours.js';
 import {
@@ -57,6 +58,8 @@ export async function joinCluster(parts: {
   try {
     if (parts.mustExist === true && !(await natsStreamExists(nc, journalNames(nats.name, HOME).stream)))
       throw new BrokerError('not-found', `NATS_NAME: there is no cluster named ${nats.name}`);
+    const identity = { ...natsAccess(parts.config), name: `polymq ${id} bus` };
+    const subjects = await connectSubjects({ beside: nc, identity, clock, log });
     const coordinator = await openNatsCoordinator({
       nc,
       id,
@@ -68,7 +71,12 @@ export async function joinCluster(parts: {
       monotonicMs: () => performance.now(),
       log,
     });
-    const bus = await openNatsBus({ nc, coordinator, prefix: nats.name, clock, log });
+    const bus = await openNatsBus({ subjects, coordinator, prefix: nats.name, clock, log }).catch(
+      async (error: unknown) => {
+        await coordinator.close();
+        throw error;
+      },
+    );
     return {
       coordinator,
       bus,

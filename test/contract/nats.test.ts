@@ -7,6 +7,7 @@ import { openNatsBus } from '../../src/cluster/nats/bus.js';
 import { connectNats } from '../../src/cluster/nats/connection.js';
 import { decodeFrame, encodeFrame, FrameKind, type Frame } from '../../src/cluster/nats/frames.js';
 import { openNatsCoordinator } from '../../src/cluster/nats/coordinator.js';
+import { connectSubjects } from '../../src/cluster/nats/subjects/connection.js';
 import { journalNames, openJetStreamJournal, openNatsStream } from '../../src/journal/jetstream/index.js';
 import { PublishError, type Expected, type FencedStream } from '../../src/journal/jetstream/stream.js';
 import { natsMissing, startNats, type NatsServers } from '../support/nats-server.js';
@@ -45,6 +46,13 @@ describe.skipIf(natsMissing !== undefined)('NATS', () => {
     clusterOf.set(coordinator, cluster);
     connections.set(coordinator, nc);
     return coordinator;
+  }
+
+  async function busOf(coordinator: Coordinator): Promise<Bus> {
+    const parts = { clock: new SystemClock(), log: silentLog };
+    const beside = connections.get(coordinator)!;
+    const subjects = await connectSubjects({ ...parts, beside, identity: { name: 'test' } });
+    return openNatsBus({ ...parts, subjects, coordinator, prefix: clusterOf.get(coordinator)! });
   }
 
   coordinatorContract({
@@ -142,13 +150,7 @@ describe.skipIf(natsMissing !== undefined)('NATS', () => {
       const cluster = `cluster-${fresh++}`;
       const coordinator = await member(cluster);
       const nc = connections.get(coordinator)!;
-      const bus = await openNatsBus({
-        nc,
-        coordinator,
-        prefix: cluster,
-        clock: new SystemClock(),
-        log: silentLog,
-      });
+      const bus = await busOf(coordinator);
       const served: Uint8Array[] = [];
       bus.serve(service, { request: (_from, body) => Promise.resolve(served.push(body)).then(() => body) });
       const answers = nc.subscribe(`${cluster}.bus.m.>`, { max: 1 });
@@ -160,7 +162,7 @@ describe.skipIf(natsMissing !== undefined)('NATS', () => {
         );
       }
       for await (const { data } of answers)
-        expect(decodeFrame(data)).toMatchObject({ kind: FrameKind.fail, call: 1 });
+        expect(decodeFrame(Buffer.from(data))).toMatchObject({ kind: FrameKind.fail, call: 1 });
       expect(served).toEqual([]);
       await bus.close();
       await coordinator.close();
@@ -170,18 +172,12 @@ describe.skipIf(natsMissing !== undefined)('NATS', () => {
       const cluster = `cluster-${fresh++}`;
       const coordinator = await member(cluster);
       const nc = connections.get(coordinator)!;
-      const bus = await openNatsBus({
-        nc,
-        coordinator,
-        prefix: cluster,
-        clock: new SystemClock(),
-        log: silentLog,
-      });
+      const bus = await busOf(coordinator);
       const self = coordinator.self.id;
       // A peer by hand: answers with the second part of two only.
       nc.subscribe(`${cluster}.bus.m.>`, {
         callback: (_error, { data }) => {
-          const { kind, call, caller } = decodeFrame(data)!;
+          const { kind, call, caller } = decodeFrame(Buffer.from(data))!;
           const say = (frame: Partial<Frame>): void => {
             const whole = {
               call,
@@ -218,16 +214,9 @@ describe.skipIf(natsMissing !== undefined)('NATS', () => {
     const cluster = `cluster-${fresh++}`;
     const end = async (): Promise<{ coordinator: Coordinator; bus: Bus }> => {
       const coordinator = await member(cluster);
-      const nc = connections.get(coordinator)!;
       return {
         coordinator,
-        bus: await openNatsBus({
-          nc,
-          coordinator,
-          prefix: cluster,
-          clock: new SystemClock(),
-          log: silentLog,
-        }),
+        bus: await busOf(coordinator),
       };
     };
     const ends = [await end(), await end()] as const;

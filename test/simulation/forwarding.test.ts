@@ -62,7 +62,7 @@ class Forwarding {
     const coordinator = new LocalCoordinator({ id });
     coordinator.owner = () => Promise.resolve({ id: 'owner' });
     const parts = { coordinator, clock: new ProcessClock(this.time), log: silentLog };
-    const bus = await openNatsBus({ ...parts, nc: this.nats.connect(), prefix: 'sim' });
+    const bus = await openNatsBus({ ...parts, subjects: this.nats.connect(), prefix: 'sim' });
     return new ForwardedConnections({ ...parts, bus, claim: 'all' });
   }
 
@@ -147,7 +147,7 @@ it("last words within a stream's credit are taken at once behind a full window, 
   const nats = new SimulatedSubjects(time, randomFrom(1), 50);
   const parts = { clock: new ProcessClock(time), log: silentLog, prefix: 'sim' };
   const bus = (id: string) =>
-    openNatsBus({ ...parts, coordinator: new LocalCoordinator({ id }), nc: nats.connect() });
+    openNatsBus({ ...parts, coordinator: new LocalCoordinator({ id }), subjects: nats.connect() });
   const heard: string[] = [];
   const waitedMs = (async () => {
     const [near, far] = [await bus('near'), await bus('far')];

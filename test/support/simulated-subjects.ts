@@ -1,15 +1,10 @@
-import type { NatsConnection } from '@nats-io/transport-node';
+import type { SubjectListener, Subjects } from '../../src/cluster/nats/subjects/contract.js';
 import type { Random } from './random.js';
 import { ProcessClock, type SimulatedTime } from './simulated-time.js';
 
 const SLOW_MS_MAX = 300;
-const NO_RESPONDERS = { code: 503 };
-
-interface Message {
-  readonly subject: string;
-  readonly data: Uint8Array;
-  readonly headers?: typeof NO_RESPONDERS;
-}
+/** What a listener finds who has kept bytes that were only lent. */
+const OVERWRITTEN = 0xdd;
 
 /** The process at one end of a connection. */
 export interface Client {
@@ -22,7 +17,7 @@ export interface Client {
 interface Subscriber {
   readonly prefix: string;
   readonly client: Client;
-  readonly listener: (error: null, message: Message) => void;
+  readonly listener: SubjectListener;
   pendingBytes: number;
   /** When the last message of each publisher comes. */
   readonly lastAt: Map<Client, number>;
@@ -40,7 +35,7 @@ export class SimulatedSubjects {
   readonly #time: SimulatedTime;
   readonly #random: Random;
   readonly #delayMsMax: number;
-  readonly #subscribers: Subscriber[] = [];
+  #subscribers: Subscriber[] = [];
   readonly #severed = new Set<string>();
   readonly #disconnects = new Map<Client, () => void>();
 
@@ -70,39 +65,33 @@ export class SimulatedSubjects {
     client.clock.input(() => this.#disconnects.get(client)?.());
   }
 
-  /** As much of a connection as the bus uses; subjects that are subscribed to end in `>`. */
-  connect(
-    client: Client = { name: '', clock: new ProcessClock(this.#time), isSevered: false },
-  ): NatsConnection {
-    const disconnects = this.#disconnects;
-    const connection = {
-      info: { max_payload: 64 * 1024 },
-      subscribe: (subject: string, { callback }: { readonly callback: Subscriber['listener'] }) => {
-        const prefix = subject.slice(0, -1);
-        const subscriber = { prefix, client, listener: callback, pendingBytes: 0, lastAt: new Map() };
+  /** Subjects that are listened to end in `>`. */
+  connect(client: Client = { name: '', clock: new ProcessClock(this.#time), isSevered: false }): Subjects {
+    let subscriber: Subscriber | undefined;
+    return {
+      payloadBytesMax: 64 * 1024,
+      listen: (subject, listener) => {
+        subscriber = { prefix: subject.slice(0, -1), client, listener, pendingBytes: 0, lastAt: new Map() };
         this.#subscribers.push(subscriber);
-        return { unsubscribe: () => this.#subscribers.splice(this.#subscribers.indexOf(subscriber), 1) };
+        this.#disconnects.set(client, () => listener.broke());
       },
-      publish: (subject: string, data: Uint8Array, { reply }: { readonly reply?: string } = {}) => {
+      publish: (subject, head, payload, reply) => {
         if (client.isSevered || client.clock.ended) return;
-        if (this.#carry(client, { subject, data }) || reply === undefined) return;
-        this.#carry(client, { subject: reply, data: new Uint8Array(0), headers: NO_RESPONDERS });
+        if (this.#carry(client, subject, Buffer.concat([head, payload])) || reply === undefined) return;
+        this.#carry(client, reply, undefined);
       },
       flush: () => new Promise<void>((resolve) => client.clock.after(1, resolve)),
-      async *status() {
-        for (;;) {
-          await new Promise<void>((resolve) => disconnects.set(client, resolve));
-          yield { type: 'disconnect' };
-        }
+      close: () => {
+        this.#subscribers = this.#subscribers.filter((one) => one !== subscriber);
+        return Promise.resolve();
       },
     };
-    return connection as unknown as NatsConnection;
   }
 
-  /** False: nobody listens. */
-  #carry(from: Client, message: Message): boolean {
+  /** False: nobody listens. Without `data` it is the server's word that nobody listened to another. */
+  #carry(from: Client, subject: string, data: Buffer | undefined): boolean {
     const random = this.#random;
-    const { subject, data } = message;
+    const bytes = data?.length ?? 0;
     const delayMs = random.below(this.slow > 0 && random.chance(this.slow) ? SLOW_MS_MAX : this.#delayMsMax);
     const to = this.#subscribers.find(
       ({ prefix, client }) => subject.startsWith(prefix) && !client.clock.ended,
@@ -112,14 +101,18 @@ export class SimulatedSubjects {
     to.lastAt.set(from, arrivesAt);
     this.lastArrivalAt = Math.max(this.lastArrivalAt, arrivesAt);
     if (random.chance(this.lost)) return true;
-    to.pendingBytes += data.length;
+    to.pendingBytes += bytes;
     this.pendingBytesMax = Math.max(this.pendingBytesMax, to.pendingBytes);
     this.#time.at(arrivesAt, () => {
       const { client } = to;
-      to.pendingBytes -= data.length;
+      to.pendingBytes -= bytes;
       if (client.isSevered || (this.#severed.size > 0 && this.#severed.has(`${from.name} ${client.name}`)))
         return;
-      client.clock.input(() => to.listener(null, message));
+      client.clock.input(() => {
+        if (data === undefined) to.listener.unheard(subject);
+        else to.listener.message(data);
+        data?.fill(OVERWRITTEN);
+      });
     });
     return true;
   }

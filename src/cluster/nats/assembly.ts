@@ -1,3 +1,4 @@
+import { ByteWriter } from '../../base/bytes.js';
 import type { Clock, Timer } from '../../base/clock.js';
 import { BrokerError } from '../../core/errors.js';
 import type { Frame } from './frames.js';
@@ -7,6 +8,28 @@ export function partLost(): BrokerError {
   return new BrokerError('unavailable', 'a part was lost on the way');
 }
 
+/** Buffers that are kept for the next chunks, how large they begin and how large they may be. */
+const SPARES_MAX = 4;
+const FIRST_BYTES = 64 << 10;
+const SPARE_BYTES_MAX = 1 << 20;
+
+/** Where the parts of streams' chunks wait for their last. Used again: a chunk is then one allocation, however many parts it has. */
+export class Gatherers {
+  readonly #spares: ByteWriter[] = [];
+
+  take(): ByteWriter {
+    return this.#spares.pop() ?? new ByteWriter(FIRST_BYTES);
+  }
+
+  /** The chunk, the caller's to keep; `parts` is given back. */
+  finish(parts: ByteWriter, last: Uint8Array): Buffer {
+    const chunk = Buffer.concat([parts.buffer.subarray(0, parts.length), last]);
+    parts.length = 0;
+    if (this.#spares.length < SPARES_MAX && parts.buffer.length <= SPARE_BYTES_MAX) this.#spares.push(parts);
+    return chunk;
+  }
+}
+
 /** One request or reply that comes in parts. */
 export class Assembly {
   readonly #parts: Uint8Array[] = [];
@@ -14,10 +37,10 @@ export class Assembly {
   /** Gives it up when its parts do not come. */
   timer: Timer | undefined;
 
-  /** False: not the part that is due. */
+  /** Copies its payload. False: not the part that is due. */
   add({ part, payload }: Frame): boolean {
     if (part !== this.#parts.length) return false;
-    this.#parts.push(payload);
+    this.#parts.push(Buffer.from(payload));
     this.bytes += payload.byteLength;
     return true;
   }

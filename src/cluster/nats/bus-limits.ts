@@ -1,7 +1,10 @@
 /** Bounds of the bus on one node. */
 export const BUS_LIMITS = {
-  /** Payload of one NATS message; less when the server takes less. */
-  frameBytesMax: 256 << 10,
+  /**
+   * Payload of one NATS message; less when the server takes less. A server reads 64 KiB at a time and allocates anew for a message that
+   * is not whole then, twice over for a large one: its collector was half of what forwarding cost it.
+   */
+  frameBytesMax: 16 << 10,
   /** One request or reply. */
   bodyBytesMax: 128 << 20,
   /** Parts of requests and replies that are not complete. */

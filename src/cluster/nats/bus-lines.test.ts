@@ -1,4 +1,3 @@
-import type { NatsConnection } from '@nats-io/transport-node';
 import { beforeEach, describe, expect, it } from 'vitest';
 import { ManualClock } from '../../base/clock.js';
 import { BrokerError } from '../../core/errors.js';
@@ -8,6 +7,7 @@ import { BusLines } from './bus-lines.js';
 import { STREAM_WINDOW_BYTES } from './bus-stream.js';
 import { FrameSender } from './frame-sender.js';
 import { decodeFrame, FrameKind, type Frame } from './frames.js';
+import type { Subjects } from './subjects/contract.js';
 
 /** Two nodes and what is between them: frames arrive in order, unless they are lost. */
 class Way {
@@ -21,8 +21,8 @@ class Way {
   readonly #ends: (() => void)[] = [];
 
   #node(self: string, peer: () => BusLines): BusLines {
-    const publish = (_subject: string, bytes: Uint8Array): void => {
-      const frame = decodeFrame(bytes);
+    const publish = (_subject: string, head: Uint8Array, payload: Uint8Array): void => {
+      const frame = decodeFrame(Buffer.concat([head, payload]));
       if (frame === undefined) throw new Error('no frame');
       this.sent.push(frame);
       if (this.loses(frame)) return;
@@ -31,13 +31,13 @@ class Way {
         else peer().onFrame(frame);
       });
     };
-    const nc = { publish, info: { max_payload: 1 << 20 } } as unknown as NatsConnection;
+    const subjects = { publish, payloadBytesMax: 1 << 20 } as Subjects;
     const stream = async (_from: unknown, served: BusStream): Promise<void> => {
       this.served.push(served);
       await new Promise<void>((resolve) => this.#ends.push(resolve));
     };
     return new BusLines(
-      new FrameSender(nc, self, 'p'),
+      new FrameSender(subjects, self, 'p'),
       () => ({ stream }),
       this.clock,
       () => Promise.resolve(),

@@ -2,10 +2,10 @@ import type { Clock, Timer } from '../../base/clock.js';
 import { deferred } from '../../base/deferred.js';
 import { BrokerError } from '../../core/errors.js';
 import type { BusStream, Member } from '../contract.js';
-import { partLost } from './assembly.js';
+import { Gatherers, partLost } from './assembly.js';
 import { keyOf, type HandlersOf } from './bus-calls.js';
 import { BUS_LIMITS } from './bus-limits.js';
-import { NatsBusStream } from './bus-stream.js';
+import { NatsBusStream, type StreamWire } from './bus-stream.js';
 import type { CallName, FrameSender } from './frame-sender.js';
 import { decodeFailure, encodeFailure, FrameKind, type Frame } from './frames.js';
 import { LineOutbox } from './line-outbox.js';
@@ -41,6 +41,7 @@ export class BusLines {
   readonly #clock: Clock;
   readonly #lines = new Map<string, Line>();
   readonly #ping: Ping;
+  readonly #gatherers = new Gatherers();
   readonly #windows = new Map<string, PeerWindow>();
   /** Of each member that there are streams with: the times of asking since something came from it. */
   readonly #silences = new Map<string, number>();
@@ -187,7 +188,7 @@ export class BusLines {
       window: this.#windowOf(peer),
       failed: (error) => stream.fail(error),
     });
-    const stream = new NatsBusStream({
+    const wire: StreamWire = {
       data: (chunk) => {
         line.moved = true;
         return outbox.data(chunk);
@@ -214,7 +215,8 @@ export class BusLines {
         line.opening = undefined;
         say(FrameKind.fail, encodeFailure(error));
       },
-    });
+    };
+    const stream = new NatsBusStream(wire, this.#gatherers);
     const probe = (): void =>
       outbox.probe(() => {
         const payload = Buffer.alloc(8);

@@ -1,6 +1,8 @@
+import type { ByteWriter } from '../../base/bytes.js';
 import { deferred, type Deferred } from '../../base/deferred.js';
 import { BrokerError } from '../../core/errors.js';
 import type { BusStream } from '../contract.js';
+import type { Gatherers } from './assembly.js';
 
 /** Bytes a side may send before the other took something. */
 export const STREAM_WINDOW_BYTES = 1 << 20;
@@ -24,9 +26,11 @@ export interface StreamWire {
  */
 export class NatsBusStream implements BusStream {
   readonly #wire: StreamWire;
+  readonly #gatherers: Gatherers;
   #room = STREAM_WINDOW_BYTES;
   readonly #chunks: Uint8Array[] = [];
-  #parts: Uint8Array[] = [];
+  /** The parts of a chunk that is not whole. */
+  #parts: ByteWriter | undefined;
   #held = 0;
   /** Read, and not given back as room yet. */
   #owed = 0;
@@ -36,7 +40,8 @@ export class NatsBusStream implements BusStream {
   #endedThere = false;
   #failure: BrokerError | undefined;
 
-  constructor(wire: StreamWire) {
+  constructor(wire: StreamWire, gatherers: Gatherers) {
+    this.#gatherers = gatherers;
     this.#wire = wire;
   }
 
@@ -81,7 +86,7 @@ export class NatsBusStream implements BusStream {
     this.fail(new BrokerError('unavailable', 'the stream was given up'));
   }
 
-  /** A part of a chunk came. */
+  /** A part of a chunk came; it is copied. */
   arrived(part: Uint8Array, last: boolean): void {
     if (this.#failure !== undefined) return;
     this.#held += part.byteLength;
@@ -89,11 +94,14 @@ export class NatsBusStream implements BusStream {
       this.fail(new BrokerError('limit', 'the peer sends more than it has credit for'));
       return;
     }
-    this.#parts.push(part);
-    if (!last) return;
-    const chunk = this.#parts.length === 1 ? part : Buffer.concat(this.#parts);
-    this.#parts = [];
-    this.#chunks.push(chunk);
+    if (!last) {
+      (this.#parts ??= this.#gatherers.take()).bytes(part);
+      return;
+    }
+    this.#chunks.push(
+      this.#parts === undefined ? Buffer.from(part) : this.#gatherers.finish(this.#parts, part),
+    );
+    this.#parts = undefined;
     if (this.#reader === undefined) return;
     const reader = this.#reader;
     this.#reader = undefined;

@@ -1,4 +1,3 @@
-import type { Msg, NatsConnection, Subscription } from '@nats-io/transport-node';
 import type { Clock } from '../../base/clock.js';
 import type { Log } from '../../base/log.js';
 import { BrokerError } from '../../core/errors.js';
@@ -8,14 +7,15 @@ import { BUS_LIMITS } from './bus-limits.js';
 import { BusLines } from './bus-lines.js';
 import { FrameSender } from './frame-sender.js';
 import { decodeFailure, decodeFrame, FrameKind } from './frames.js';
+import type { Subjects } from './subjects/contract.js';
 
-const NO_RESPONDERS = 503;
 /** A node that does not know this service refuses it, which says as much. */
 const PING = 'bus.ping';
 const NOTHING = new Uint8Array(0);
 
 export interface NatsBusOptions {
-  readonly nc: NatsConnection;
+  /** The bus closes them. */
+  readonly subjects: Subjects;
   /** Says who this node is and who is there: streams with a member that left fail. */
   readonly coordinator: Coordinator;
   /** Subjects begin so; one a cluster. */
@@ -27,7 +27,12 @@ export interface NatsBusOptions {
 /** Resolves when other nodes reach this one. */
 export async function openNatsBus(options: NatsBusOptions): Promise<Bus> {
   const bus = new NatsBus(options);
-  await options.nc.flush();
+  try {
+    await options.subjects.flush();
+  } catch (error) {
+    await bus.close();
+    throw error;
+  }
   return bus;
 }
 
@@ -41,28 +46,26 @@ class NatsBus implements Bus {
   readonly #calls: BusCalls;
   readonly #lines: BusLines;
   readonly #unwatch: () => void;
-  readonly #subscription: Subscription;
   readonly #services = new Map<string, BusHandlers>();
   #lastCall = 0;
 
   constructor(options: NatsBusOptions) {
     this.#o = options;
-    const { nc, coordinator, prefix, clock } = options;
+    const { subjects, coordinator, prefix, clock } = options;
     const { id } = coordinator.self;
-    this.#sender = new FrameSender(nc, id, prefix);
+    this.#sender = new FrameSender(subjects, id, prefix);
     const handlersOf = (service: string): BusHandlers | undefined => this.#services.get(service);
     this.#calls = new BusCalls(this.#sender, handlersOf, clock);
     this.#lines = new BusLines(this.#sender, handlersOf, clock, (peer) =>
       this.request({ id: peer }, PING, NOTHING, BUS_LIMITS.pingTimeoutMs),
     );
     this.serve(PING, { request: () => Promise.resolve(NOTHING) });
-    this.#subscription = nc.subscribe(`${this.#sender.subjectOf(id)}.>`, {
-      callback: (error, message) => {
-        if (error === null) this.#receive(message);
-      },
+    subjects.listen(`${this.#sender.subjectOf(id)}.>`, {
+      message: (bytes) => this.#receive(bytes),
+      unheard: (reply) => this.#unheard(reply),
+      broke: () => this.#broke(),
     });
     this.#unwatch = coordinator.watchMembers((members) => this.#lines.keepOnly(members));
-    void this.#followConnection();
   }
 
   async request(member: Member, service: string, body: Uint8Array, timeoutMs: number): Promise<Uint8Array> {
@@ -93,7 +96,7 @@ class NatsBus implements Bus {
     this.#lines.failAll(closed);
     this.#lines.close();
     this.#services.clear();
-    this.#subscription.unsubscribe();
+    await this.#o.subjects.close();
   }
 
   /** Calls and streams share the numbers. Throws when the bus is closed. */
@@ -104,24 +107,24 @@ class NatsBus implements Bus {
   }
 
   /** What was under way when the connection broke may be gone, so nothing that needs all of it goes on. */
-  async #followConnection(): Promise<void> {
-    for await (const status of this.#o.nc.status()) {
-      if (status.type !== 'disconnect' || this.#sender.closed) continue;
-      this.#lines.failAll(new BrokerError('unavailable', 'the connection to NATS broke'));
-      this.#calls.forgetParts();
-    }
+  #broke(): void {
+    this.#lines.failAll(new BrokerError('unavailable', 'the connection to NATS broke'));
+    this.#calls.forgetParts();
   }
 
-  #receive(message: Msg): void {
+  #unheard(reply: string): void {
+    const call = Number(reply.slice(reply.lastIndexOf('.') + 1));
+    const error = new BrokerError('unavailable', 'the member is not there');
+    this.#calls.fail(call, error);
+    this.#lines.fail(call, error);
+  }
+
+  /** The frame's payload is lent: who keeps it copies it. */
+  #receive(bytes: Buffer): void {
     if (this.#sender.closed) return;
-    if (message.headers?.code === NO_RESPONDERS) {
-      const call = Number(message.subject.slice(message.subject.lastIndexOf('.') + 1));
-      this.#fail(call, new BrokerError('unavailable', 'the member is not there'));
-      return;
-    }
-    const frame = decodeFrame(message.data);
+    const frame = decodeFrame(bytes);
     if (frame === undefined) {
-      this.#o.log.warn('a message on the bus cannot be read', { subject: message.subject });
+      this.#o.log.warn('a message on the bus cannot be read', { bytes: bytes.length });
       return;
     }
     switch (frame.kind) {
@@ -141,10 +144,5 @@ class NatsBus implements Bus {
       default:
         this.#lines.onFrame(frame);
     }
-  }
-
-  #fail(call: number, error: BrokerError): void {
-    this.#calls.fail(call, error);
-    this.#lines.fail(call, error);
   }
 }

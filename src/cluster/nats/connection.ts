@@ -22,11 +22,8 @@ export const NATS_CONNECTION_LIMITS = {
   payloadBytesMin: 4096,
 } as const;
 
-export interface NatsConnectionOptions {
-  /** `host:port` or `nats://host:port`, `tls://host:port`; several servers of one cluster. */
-  readonly servers: readonly string[];
-  /** The first that answers; else any. */
-  readonly inOrder?: boolean;
+/** Who a client is, and whom it trusts. */
+export interface NatsIdentity {
   /** Shown by the server's monitoring. */
   readonly name: string;
   readonly user?: string | undefined;
@@ -43,6 +40,13 @@ export interface NatsConnectionOptions {
         readonly keyFile?: string | undefined;
       }
     | undefined;
+}
+
+export interface NatsConnectionOptions extends NatsIdentity {
+  /** `host:port` or `nats://host:port`, `tls://host:port`; several servers of one cluster. */
+  readonly servers: readonly string[];
+  /** The first that answers; else any. */
+  readonly inOrder?: boolean;
   readonly log: Log;
 }
 
@@ -109,7 +113,13 @@ async function report(nc: NatsConnection, log: Log): Promise<void> {
   }
 }
 
-function authenticatorOf({ credentialsFile, nkeyFile }: NatsConnectionOptions): Authenticator | undefined {
+/** The fields of `CONNECT` that say who a client is; `nonce` is the server's, to be signed. Throws when a file cannot be used. */
+export function credentialsOf(identity: NatsIdentity, nonce: string | undefined): object {
+  const { user, password: pass, token } = identity;
+  return { ...authenticatorOf(identity)?.(nonce), user, pass, auth_token: token };
+}
+
+function authenticatorOf({ credentialsFile, nkeyFile }: NatsIdentity): Authenticator | undefined {
   if (credentialsFile !== undefined) return credsAuthenticator(readFileSync(credentialsFile));
   if (nkeyFile === undefined) return undefined;
   return nkeyAuthenticator(Buffer.from(readFileSync(nkeyFile, 'utf8').trim()));

@@ -1,7 +1,7 @@
-import type { NatsConnection } from '@nats-io/transport-node';
-import { BrokerError } from '../../core/errors.js';
+import type { BrokerError } from '../../core/errors.js';
 import { BUS_LIMITS } from './bus-limits.js';
-import { encodeFailure, encodeFrame, FrameKind, type Frame } from './frames.js';
+import { encodeFailure, encodeFrame, FrameKind, renumberFrame, type Frame } from './frames.js';
+import type { Subjects } from './subjects/contract.js';
 
 /** Of NATS's own headers and ours, beside a payload. */
 const HEAD_BYTES = 1024;
@@ -13,7 +13,7 @@ export type CallName = Pick<Frame, 'call' | 'caller' | 'service'>;
 /** Sends frames of one node: each body in as many as it takes. */
 export class FrameSender {
   readonly self: string;
-  readonly #nc: NatsConnection;
+  readonly #subjects: Subjects;
   readonly #prefix: string;
   readonly #frameBytes: number;
   #unflushed = 0;
@@ -21,11 +21,11 @@ export class FrameSender {
   /** Nothing is said any more. */
   closed = false;
 
-  constructor(nc: NatsConnection, self: string, prefix: string) {
-    this.#nc = nc;
+  constructor(subjects: Subjects, self: string, prefix: string) {
+    this.#subjects = subjects;
     this.self = self;
     this.#prefix = prefix;
-    this.#frameBytes = Math.min(BUS_LIMITS.frameBytesMax, (nc.info?.max_payload ?? 1 << 20) - HEAD_BYTES);
+    this.#frameBytes = Math.min(BUS_LIMITS.frameBytesMax, subjects.payloadBytesMax - HEAD_BYTES);
   }
 
   subjectOf(id: string): string {
@@ -44,28 +44,17 @@ export class FrameSender {
   ): Promise<number> {
     const { kind, call, caller, service } = head;
     const subject = `${this.subjectOf(to)}.${call}`;
-    const reply = `${this.subjectOf(this.self)}.${call}`;
+    // Only a call's first frame asks to be told when nobody listens: one answer is enough.
+    const asks = kind === FrameKind.request || kind === FrameKind.open;
+    const reply = asks ? `${this.subjectOf(this.self)}.${call}` : undefined;
+    const sender = this.self;
+    const front = encodeFrame({ kind, call, caller, service, sender, part, last: true, payload: NOTHING });
     for (let at = 0, next = part; ; at += this.#frameBytes) {
       const payload = body.subarray(at, at + this.#frameBytes);
       const last = at + this.#frameBytes >= body.byteLength;
-      const bytes = encodeFrame({
-        kind,
-        call,
-        caller,
-        service,
-        part: next++,
-        last,
-        sender: this.self,
-        payload,
-      });
-      // Only a call's first frame asks to be told when nobody listens: one answer is enough.
-      const asks = at === 0 && (kind === FrameKind.request || kind === FrameKind.open);
-      try {
-        this.#nc.publish(subject, bytes, asks ? { reply } : {});
-      } catch (error) {
-        throw new BrokerError('unavailable', 'the connection to NATS is closed', { cause: error });
-      }
-      this.#unflushed += bytes.length;
+      renumberFrame(front, next++, last);
+      this.#subjects.publish(subject, front, payload, at === 0 ? reply : undefined);
+      this.#unflushed += front.length + payload.length;
       if (this.#unflushed >= BUS_LIMITS.unflushedBytesMax) await this.#flush();
       if (last) return next;
     }
@@ -81,15 +70,10 @@ export class FrameSender {
 
   /** Waits until the server has taken what was published. */
   #flush(): Promise<void> {
-    this.#flushing ??= this.#nc
-      .flush()
-      .catch((error: unknown) => {
-        throw new BrokerError('unavailable', 'the connection to NATS broke', { cause: error });
-      })
-      .finally(() => {
-        this.#unflushed = 0;
-        this.#flushing = undefined;
-      });
+    this.#flushing ??= this.#subjects.flush().finally(() => {
+      this.#unflushed = 0;
+      this.#flushing = undefined;
+    });
     return this.#flushing;
   }
 }

@@ -50,9 +50,8 @@ export function encodeFrame(frame: Frame): Buffer {
   const namesBytes = names.reduce((sum, name) => sum + name.length, 0);
   const bytes = Buffer.allocUnsafe(FIXED_BYTES + namesBytes + frame.payload.byteLength);
   bytes[0] = frame.kind;
-  bytes[1] = frame.last ? 1 : 0;
   bytes.writeUInt32LE(frame.call, 2);
-  bytes.writeUInt32LE(frame.part, 6);
+  renumberFrame(bytes, frame.part, frame.last);
   let at = NAMES_AT;
   for (const name of names) {
     bytes[at++] = name.length;
@@ -62,9 +61,14 @@ export function encodeFrame(frame: Frame): Buffer {
   return bytes;
 }
 
+/** Makes an encoded frame that of another part. */
+export function renumberFrame(bytes: Buffer, part: number, last: boolean): void {
+  bytes[1] = last ? 1 : 0;
+  bytes.writeUInt32LE(part, 6);
+}
+
 /** Undefined: not a frame. The payload is a view. */
-export function decodeFrame(data: Uint8Array): Frame | undefined {
-  const bytes = Buffer.from(data.buffer, data.byteOffset, data.byteLength);
+export function decodeFrame(bytes: Buffer): Frame | undefined {
   if (bytes.length < FIXED_BYTES || (bytes[0] as number) > FrameKind.probe) return undefined;
   const names: string[] = [];
   let at = NAMES_AT;

@@ -80,7 +80,7 @@ export class PartitionedProcess extends BaseProcess {
       isGateway,
       about: () => node?.about() ?? {},
       openBus: (coordinator) =>
-        openNatsBus({ nc: this.#world.network.connect(this), coordinator, prefix: 'sim', clock, log }),
+        openNatsBus({ subjects: this.#world.network.connect(this), coordinator, prefix: 'sim', clock, log }),
     });
     this.#ownership = ownership;
     let becomingHome = Promise.resolve();
