@@ -291,13 +291,24 @@ export const WIRE_MEASURES: readonly WireMeasure[] = [
   },
   {
     id: 'cluster-native',
-    load: 'native-both-json',
+    load: 'native-both-json-even',
     wire: 'native-grpc',
     ours: gateway,
     phases: ['cluster, through a node that owns nothing: native upstream and downstream at once'],
     against: [
       { contender: soleOwner, phase: 0, atLeast: 0.65 },
       { contender: natsCluster, load: 'jetstream-client-both', phase: 0, atLeast: 3 },
+    ],
+  },
+  {
+    id: 'cluster-lagging',
+    load: 'native-both-json',
+    wire: 'native-grpc',
+    ours: gateway,
+    phases: ['cluster, likewise with one downstream of 256, which falls behind and is served from NATS'],
+    against: [
+      { contender: soleOwner, phase: 0 },
+      { contender: natsCluster, load: 'jetstream-client-both', phase: 0 },
     ],
   },
   {

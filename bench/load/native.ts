@@ -63,26 +63,42 @@ async function sendThenDrain({ job, label }: RunContext, name: string, how: Upst
   return { phases: [send, drain], counts: ledger.counts(), drained: ledger.received >= ledger.confirmed };
 }
 
+/** How many messages may be unconfirmed, and how many unacknowledged, on so many downstreams. */
+interface Windows {
+  readonly sent: number;
+  readonly received: number;
+  readonly downstreams: number;
+}
+
+const OWN_WINDOWS: Windows = { sent: HUNDREDS_OPEN * 100, received: POLL_MESSAGES, downstreams: 1 };
+
 /** Upstream in hundreds and downstream with AckAll at once, a connection each. */
-export async function nativeBoth({ job, label }: RunContext, bodies?: BodyKind): Promise<Run> {
+export async function nativeBoth(
+  { job, label }: RunContext,
+  bodies?: BodyKind,
+  windows = OWN_WINDOWS,
+): Promise<Run> {
   const ledger = new Ledger();
   const channel = `bench.${label}`;
   const sender = await NativeConnection.open(job.port);
   const receiver = await NativeConnection.open(job.port);
-  const poller = new Poller(receiver, channel, ledger);
+  const pollers = Array.from(
+    { length: windows.downstreams },
+    () => new Poller(receiver, channel, ledger, windows.received / windows.downstreams),
+  );
   const templates = bodies && inTurn(bodies, (body) => queueMessageTemplate(channel, '', body));
   const run = await phase('upstream and downstream at once', job, async () => {
     await upstream(
       { connection: sender, channel, job, ledger },
-      { batch: 100, open: HUNDREDS_OPEN, templates },
+      { batch: 100, open: windows.sent / 100, templates },
     );
     await waitUntil(
-      () => poller.failure !== undefined || ledger.received >= ledger.confirmed,
+      () => pollers.some(({ failure }) => failure !== undefined) || ledger.received >= ledger.confirmed,
       job.drainSecondsMax,
     );
     return ledger.received;
   });
-  await poller.stop();
+  for (const poller of pollers) await poller.stop();
   sender.close();
   receiver.close();
   return { phases: [run], counts: ledger.counts(), drained: ledger.received >= ledger.confirmed };
@@ -185,7 +201,7 @@ class Poller {
   failure: unknown;
   #stopped = false;
 
-  constructor(connection: NativeConnection, channel: string, ledger: Ledger) {
+  constructor(connection: NativeConnection, channel: string, ledger: Ledger, messagesMax = POLL_MESSAGES) {
     const downstream: Downstream = connection.openDownstream(
       ({ transactionId, messages, error }) => {
         if (error !== '') this.failure ??= new Error(`downstream: ${error}`);
@@ -194,8 +210,7 @@ class Poller {
           ledger.receive(readSequence(body, 0));
         }
         if (messages.length > 0) downstream.ackAll(transactionId);
-        if (!this.#stopped && this.failure === undefined)
-          downstream.get(channel, POLL_MESSAGES, POLL_WAIT_MS);
+        if (!this.#stopped && this.failure === undefined) downstream.get(channel, messagesMax, POLL_WAIT_MS);
       },
       (end) => {
         if (!this.#stopped)
@@ -203,7 +218,7 @@ class Poller {
       },
     );
     this.#downstream = downstream;
-    downstream.get(channel, POLL_MESSAGES, POLL_WAIT_MS);
+    downstream.get(channel, messagesMax, POLL_WAIT_MS);
   }
 
   async stop(): Promise<void> {

@@ -2,7 +2,7 @@ import { amqpBoth, amqpLatency, amqpPublishThenConsume, amqpTransient } from './
 import { amqpFanOut, amqpTopic } from './amqp-routes.js';
 import { jetStreamClientBoth } from './jetstream-client.js';
 import { failed, type JobResult, type Load, type LoadJob, type Run } from './job.js';
-import { natsBoth, natsBothR3, natsPublish } from './nats.js';
+import { natsBoth, natsBothR3, natsPublish, PENDING_MAX, PUBLISHES_OPEN } from './nats.js';
 import { nativeEvents, nativeRequests } from './native-live.js';
 import { nativeBoth, nativeLatency, nativeUpstream, nativeUpstream100 } from './native.js';
 import { pubsubDeep, pubsubShallow } from './pubsub-backlog.js';
@@ -11,6 +11,9 @@ import { snsPublish10, snsRaw10 } from './sns.js';
 import { sqsSpread } from './spread.js';
 import { sqsDeep, sqsShallow } from './sqs-backlog.js';
 import { httpEcho, sqsLatency, sqsSend1, sqsSend10 } from './sqs.js';
+
+/** Those of the loads on AMQP and on JetStream; two downstreams, as those consumers are not idle while they acknowledge. */
+const PEERS_WINDOWS = { sent: PUBLISHES_OPEN, received: PENDING_MAX, downstreams: 2 };
 
 const LOADS: Readonly<Record<string, Load>> = {
   'amqp-both': amqpBoth,
@@ -26,6 +29,7 @@ const LOADS: Readonly<Record<string, Load>> = {
   'jetstream-client-both': jetStreamClientBoth,
   'native-both': nativeBoth,
   'native-both-json': (context) => nativeBoth(context, 'json'),
+  'native-both-json-even': (context) => nativeBoth(context, 'json', PEERS_WINDOWS),
   'native-events': nativeEvents,
   'native-latency': nativeLatency,
   'native-requests': nativeRequests,

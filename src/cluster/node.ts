@@ -260,6 +260,7 @@ export class ClusterNode {
 
   #neighboursOf(partition: number): Neighbours {
     const { access } = this;
+    let othersBytes: number | undefined;
     return {
       partition,
       ...knownBy(access.catalog),
@@ -270,11 +271,17 @@ export class ClusterNode {
         );
       },
       memoryBytes: () => {
-        let bytes = 0;
-        for (let other = HOME; other < this.#p.partitions; other++)
-          if (other !== partition) bytes += this.own.get(other)?.broker.memoryBytes ?? 0;
-        return bytes;
+        // Asked for every message, of which one event brings hundreds.
+        if (othersBytes === undefined) queueMicrotask(() => (othersBytes = undefined));
+        return (othersBytes ??= this.#memoryBytesBut(partition));
       },
     };
+  }
+
+  #memoryBytesBut(partition: number): number {
+    let bytes = 0;
+    for (let other = HOME; other < this.#p.partitions; other++)
+      if (other !== partition) bytes += this.own.get(other)?.broker.memoryBytes ?? 0;
+    return bytes;
   }
 }

@@ -2,9 +2,9 @@ import { createHash } from 'node:crypto';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { EntryWriter } from '../../core/partition/entry-writer.js';
-import { Arenas } from './arenas.js';
+import { Arenas } from '../recent/arenas.js';
 import { Batch } from './batch.js';
-import { RecentBytes } from './recent.js';
+import { RecentBytes } from '../recent/recent-bytes.js';
 import type { Segment } from './segments.js';
 
 const ARENA_BYTES = 1 << 20;

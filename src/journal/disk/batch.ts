@@ -1,5 +1,5 @@
 import type { Position } from '../../core/ports/journal.js';
-import type { RecentBytes } from './recent.js';
+import type { RecentBytes } from '../recent/recent-bytes.js';
 import type { Segment } from './segments.js';
 
 /** Entries that follow each other in one segment and are written together. */

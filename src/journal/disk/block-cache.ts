@@ -1,6 +1,6 @@
 import type { Position } from '../../core/ports/journal.js';
 import type { Segment, SegmentStore } from './segments.js';
-import { copyOf, isCopied } from './views.js';
+import { copyOf, isCopied } from '../recent/views.js';
 
 /** Memory of blocks that were given up, kept for the next ones, as a share of the blocks: so many may be on their way at once. */
 const SPARE_SHARE = 1 / 8;

@@ -10,11 +10,11 @@ import type {
   Position,
 } from '../../core/ports/journal.js';
 import { checkEntry } from '../../core/ports/journal.js';
-import { Arenas } from './arenas.js';
+import { Arenas } from '../recent/arenas.js';
 import { Checkpoints } from './checkpoints.js';
 import type { DirectoryLock, FileLayer } from './file-layer.js';
 import { Reader } from './reader.js';
-import { RecentBytes } from './recent.js';
+import { RecentBytes } from '../recent/recent-bytes.js';
 import { damageError, scanLog, settleLog } from './recovery.js';
 import { keepReserve } from './reserve.js';
 import type { FoundSegment } from './scan.js';

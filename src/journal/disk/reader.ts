@@ -2,7 +2,7 @@ import { BrokerError } from '../../core/errors.js';
 import type { Position } from '../../core/ports/journal.js';
 import { BlockCache, view } from './block-cache.js';
 import type { Block } from './block-cache.js';
-import type { RecentBytes } from './recent.js';
+import type { RecentBytes } from '../recent/recent-bytes.js';
 import type { Segment, SegmentStore } from './segments.js';
 
 /** What one read brings into memory when a reader walks forward. Extents are whole numbers of these, or smaller than one. */

@@ -1,6 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import { ManualClock, SystemClock } from '../../base/clock.js';
 import { silentLog } from '../../base/log.js';
+import { Arenas } from '../recent/arenas.js';
+import { RecentBytes } from '../recent/recent-bytes.js';
 import { Batch } from './batch.js';
 import { Committer } from './committer.js';
 import { GroupKind } from './group.js';
@@ -11,6 +13,15 @@ import { PublishError, type FencedStream, type StoredMessage } from './stream.js
 
 const EXTENT_BYTES = 1 << 20;
 const names = journalNames('x', 0);
+
+/** Of a hundred bytes. */
+function batchOf(start: number, kind: GroupKind): Batch {
+  const recent = new RecentBytes(0, new Arenas());
+  recent.add(start, new Uint8Array(100));
+  const batch = new Batch({ start, prev: start, subject: 0, kind }, recent);
+  batch.end += 100;
+  return batch;
+}
 
 /** Stores what is published, answers nothing, and then holds the mark of another writer. */
 function silentStream(): FencedStream {
@@ -53,9 +64,7 @@ function deposed(committed: (heard: string[], below: number) => void): Promise<r
       resumed: () => undefined,
       deposed: () => heard.push('deposed'),
     });
-    const batch = new Batch({ start: 0, prev: 0, subject: 0, kind: GroupKind.entries });
-    batch.add(new Uint8Array(100));
-    committer.send(batch);
+    committer.send(batchOf(0, GroupKind.entries));
   });
 }
 
@@ -117,9 +126,7 @@ describe('a large entry whose first part is stored twice', () => {
       deposed: () => undefined,
     });
     const send = (start: number, kind: GroupKind): void => {
-      const part = new Batch({ start, prev: start, subject: 0, kind });
-      part.add(new Uint8Array(100));
-      committer.send(part);
+      committer.send(batchOf(start, kind));
     };
     send(0, GroupKind.first);
     send(100, GroupKind.middle);

@@ -99,7 +99,7 @@ export class Committer {
     const { stream, names, extentBytes, claim } = this.#p;
     batch.seq = seq;
     batch.state = 'sent';
-    const message = batch.seal();
+    const message = batch.message();
     stampGroup(message, {
       kind: batch.kind,
       extentBytes,

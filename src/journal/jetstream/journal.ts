@@ -10,7 +10,8 @@ import type {
   Position,
 } from '../../core/ports/journal.js';
 import { checkEntry } from '../../core/ports/journal.js';
-import { RecentBatches } from './batch.js';
+import { Arenas } from '../recent/arenas.js';
+import { RecentBytes } from '../recent/recent-bytes.js';
 import { Checkpoints, type LoadedCheckpoint } from './checkpoints.js';
 import { Committer } from './committer.js';
 import { ExtentIndex } from './extent-index.js';
@@ -30,6 +31,8 @@ const PENDING_BYTES_MAX = 64 << 20;
 /** How long a close waits for what is under way. */
 const CLOSE_MS = 3_000;
 const CLOSE_PURGES_MS = 50;
+/** Few: a node has a journal for each of its partitions. */
+const SPARE_ARENAS_MAX = 2;
 
 export interface JetStreamJournalParts {
   readonly stream: FencedStream;
@@ -57,7 +60,8 @@ export class JetStreamJournal implements Journal {
   readonly extentBytes: number;
   readonly #p: JetStreamJournalParts;
   readonly #checkpoints: Checkpoints;
-  readonly #recent: RecentBatches;
+  readonly #arenas = new Arenas(SPARE_ARENAS_MAX);
+  readonly #recent: RecentBytes;
   readonly #index: ExtentIndex;
   readonly #reader: Reader;
   #loaded: LoadedCheckpoint | undefined;
@@ -81,7 +85,7 @@ export class JetStreamJournal implements Journal {
     this.#p = parts;
     this.extentBytes = parts.extentBytes;
     this.#checkpoints = new Checkpoints({ ...parts, stream: parts.checkpoints });
-    this.#recent = new RecentBatches(parts.freshBytesMax);
+    this.#recent = new RecentBytes(parts.freshBytesMax, this.#arenas);
     this.#index = new ExtentIndex(this.extentBytes);
     this.#reader = new Reader(parts, this.#recent, this.#index);
     this.#space = new StreamSpace(parts);
@@ -125,6 +129,7 @@ export class JetStreamJournal implements Journal {
     const reached = Math.ceil(Math.max(reader.reached, reader.end) / this.extentBytes);
     this.#writer = new Writer({
       recent: this.#recent,
+      arenas: this.#arenas,
       extentBytes: this.extentBytes,
       payloadBytesMax: stream.payloadBytesMax,
       // Never one that was used, by whatever became of it.
@@ -179,6 +184,10 @@ export class JetStreamJournal implements Journal {
     };
     writer.start({ committed: (below) => listener.committed(below), lost }, committer);
     this.#space.start(writer, () => listener.lacksSpace?.());
+  }
+
+  arena(bytes: number, former: Buffer): Buffer {
+    return this.#arenas.take(bytes, former);
   }
 
   append(entry: Uint8Array, forced: boolean): Position {

@@ -1,6 +1,6 @@
 import { BrokerError } from '../../core/errors.js';
 import type { Position } from '../../core/ports/journal.js';
-import type { RecentBatches } from './batch.js';
+import type { RecentBytes } from '../recent/recent-bytes.js';
 import type { ExtentIndex, Place } from './extent-index.js';
 import { GROUP_HEADER_BYTES, readGroup } from './group.js';
 import { readMessage, type ReadParts } from './range.js';
@@ -22,7 +22,7 @@ interface Block {
 /** Reads the log by position: what is in memory at once, everything else by fetching its message. */
 export class Reader {
   readonly #p: ReaderParts;
-  readonly #recent: RecentBatches;
+  readonly #recent: RecentBytes;
   readonly #index: ExtentIndex;
   /** By sequence, the one used longest ago first. */
   readonly #blocks = new Map<number, Block>();
@@ -30,7 +30,7 @@ export class Reader {
   #bytes = 0;
   #last: Block | undefined;
 
-  constructor(parts: ReaderParts, recent: RecentBatches, index: ExtentIndex) {
+  constructor(parts: ReaderParts, recent: RecentBytes, index: ExtentIndex) {
     this.#p = parts;
     this.#recent = recent;
     this.#index = index;
@@ -53,7 +53,8 @@ export class Reader {
     if (found !== undefined) return found;
     const parts: Uint8Array[] = [];
     for (let at = position; at < position + length;) {
-      const recent = this.#recent.some(at, position + length - at);
+      const kept = Math.min(position + length - at, this.#recent.bytesFrom(at));
+      const recent = kept > 0 ? this.#recent.view(at, kept) : undefined;
       if (recent !== undefined) {
         parts.push(recent);
         at += recent.byteLength;
@@ -87,7 +88,7 @@ export class Reader {
     let { end } = block.place;
     for (let i = 0; i < AHEAD; i++) {
       const next = this.#index.find(end);
-      if (next === undefined || this.#recent.view(next.start, 1) !== undefined) return;
+      if (next === undefined || this.#recent.bytesFrom(next.start) > 0) return;
       // Whoever needs it asks again, and then sees the error.
       if (!this.#blocks.has(next.seq)) this.#load(next).catch(() => undefined);
       end = next.end;

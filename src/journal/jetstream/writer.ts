@@ -2,7 +2,9 @@ import type { Clock, Timer } from '../../base/clock.js';
 import { BrokerError } from '../../core/errors.js';
 import { ENTRY_HEADER_BYTES } from '../../core/ports/journal.js';
 import type { JournalListener, Position } from '../../core/ports/journal.js';
-import { Batch, type RecentBatches } from './batch.js';
+import type { Arenas } from '../recent/arenas.js';
+import type { RecentBytes } from '../recent/recent-bytes.js';
+import { Batch } from './batch.js';
 import type { Committer } from './committer.js';
 import { GROUP_HEADER_BYTES, GroupKind } from './group.js';
 
@@ -16,7 +18,8 @@ const UNFORCED_DELAY_MS = 10;
 const WIRE_BYTES = 1024;
 
 export interface WriterParts {
-  readonly recent: RecentBatches;
+  readonly recent: RecentBytes;
+  readonly arenas: Arenas;
   readonly extentBytes: number;
   readonly payloadBytesMax: number;
   readonly nextExtent: number;
@@ -87,12 +90,13 @@ export class Writer {
       throw new BrokerError('unavailable', 'the journal is not open for writing');
     const length = entry.byteLength;
     // An entry behind one that was refused and not yet reported would be reported with it.
-    if (this.refuses) return this.#refuse(length);
+    if (this.refuses) return this.#refuse(entry);
     if (this.#next + length > this.#limit) this.#roll(length);
     const position = this.#next;
     stampEntry(entry);
-    if (length > this.#batchBytes) this.#addLarge(entry);
-    else this.#add(entry, length);
+    this.#p.recent.add(position, entry);
+    if (length > this.#batchBytes) this.#addLarge(length);
+    else this.#add(length);
     this.entries += 1;
     this.bytes += length;
     this.#pendingBytes += length;
@@ -117,7 +121,7 @@ export class Writer {
 
   committed(below: Position): void {
     this.#pendingBytes = Math.max(0, this.#logEnd - below);
-    this.#p.recent.trim();
+    this.#p.recent.trim(below);
     this.#listener?.committed(below);
     const due = this.#waiters;
     if (due.length > 0) {
@@ -172,29 +176,29 @@ export class Writer {
       waiter.reject(new BrokerError('unavailable', 'the journal is closed'));
   }
 
-  #add(entry: Uint8Array, length: number): void {
+  #add(length: number): void {
     let batch = this.#open;
     if (batch !== undefined && batch.bytes + length > this.#batchBytes) {
       this.#closeBatch();
       batch = undefined;
     }
     batch ??= this.#begin(GroupKind.entries, Math.floor(this.#next / this.#p.extentBytes));
-    batch.add(entry);
+    batch.end += length;
     batch.entries += 1;
     this.#next = batch.end;
   }
 
   /** An entry that no message takes goes in parts. */
-  #addLarge(entry: Uint8Array): void {
+  #addLarge(length: number): void {
     this.#closeBatch();
     const subject = Math.floor(this.#next / this.#p.extentBytes);
-    for (let at = 0; at < entry.byteLength; at += this.#batchBytes) {
-      const isLast = at + this.#batchBytes >= entry.byteLength;
+    for (let at = 0; at < length; at += this.#batchBytes) {
+      const isLast = at + this.#batchBytes >= length;
       const batch = this.#begin(
         at === 0 ? GroupKind.first : isLast ? GroupKind.last : GroupKind.middle,
         subject,
       );
-      batch.add(entry.subarray(at, at + this.#batchBytes));
+      batch.end += Math.min(this.#batchBytes, length - at);
       if (isLast) batch.entries = 1;
       this.#next = batch.end;
       this.#logEnd = batch.end;
@@ -203,9 +207,8 @@ export class Writer {
   }
 
   #begin(kind: GroupKind, subject: number): Batch {
-    const batch = new Batch({ start: this.#next, prev: this.#logEnd, subject, kind });
+    const batch = new Batch({ start: this.#next, prev: this.#logEnd, subject, kind }, this.#p.recent);
     this.#open = batch;
-    this.#p.recent.add(batch);
     return batch;
   }
 
@@ -264,7 +267,10 @@ export class Writer {
   }
 
   /** Gives an entry that will not be written a position of its own all the same. */
-  #refuse(length: number): Position {
+  #refuse(entry: Uint8Array): Position {
+    const length = entry.byteLength;
+    // Never released: whoever hears that it is lost may want to read it once more.
+    this.#p.arenas.hold(entry.buffer);
     if (this.#next + length > this.#limit) this.#roll(length);
     const position = this.#next;
     this.#next += length;

@@ -22,6 +22,11 @@ export interface ArenaUse {
 export class Arenas {
   readonly #uses = new WeakMap<ArrayBufferLike, ArenaUse>();
   readonly #spares: Buffer[] = [];
+  readonly #sparesMax: number;
+
+  constructor(sparesMax = SPARES_MAX) {
+    this.#sparesMax = sparesMax;
+  }
 
   /** An arena of `bytes`; nothing is laid into `former` any more. */
   take(bytes: number, former: Buffer): Buffer {
@@ -56,6 +61,6 @@ export class Arenas {
   #reuse({ arena, runs, open, shared }: ArenaUse): void {
     if (runs > 0 || open || shared) return;
     this.#uses.delete(arena.buffer);
-    if (this.#spares.length < SPARES_MAX) this.#spares.push(arena);
+    if (this.#spares.length < this.#sparesMax) this.#spares.push(arena);
   }
 }

@@ -100,6 +100,12 @@ export class RecentBytes {
     return Buffer.from(run.memory, offset, length);
   }
 
+  /** How many bytes from `position` on lie in one run; 0: it is not kept. */
+  bytesFrom(position: Position): number {
+    if (position < (this.#runs[this.#first]?.start ?? Infinity)) return 0;
+    return Math.max(0, endOf(this.#runs[this.#search(position)] as Run) - position);
+  }
+
   /** Index of the last run that starts at or below `position`. */
   #search(position: Position): number {
     let low = this.#first;
