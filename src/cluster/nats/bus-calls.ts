@@ -1,4 +1,5 @@
 import type { Clock, Timer } from '../../base/clock.js';
+import { NumberMap } from '../../base/number-map.js';
 import { BrokerError } from '../../core/errors.js';
 import type { BusHandlers, Member } from '../contract.js';
 import { Assemblies, Assembly, partLost } from './assembly.js';
@@ -20,7 +21,7 @@ export class BusCalls {
   readonly #sender: FrameSender;
   readonly #handlersOf: HandlersOf;
   readonly #clock: Clock;
-  readonly #calls = new Map<number, Call>();
+  readonly #calls = new NumberMap<Call>();
   readonly #incoming: Assemblies;
 
   constructor(sender: FrameSender, handlersOf: HandlersOf, clock: Clock) {
@@ -69,7 +70,7 @@ export class BusCalls {
   }
 
   failAll(error: BrokerError): void {
-    for (const call of [...this.#calls.values()]) call.failed(error);
+    for (const call of this.#calls.values()) call.failed(error);
     this.forgetParts();
   }
 

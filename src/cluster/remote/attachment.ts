@@ -1,6 +1,7 @@
 import type { ByteReader, ByteWriter } from '../../base/bytes.js';
 import { deferred, type Deferred } from '../../base/deferred.js';
 import type { Log } from '../../base/log.js';
+import { NumberMap } from '../../base/number-map.js';
 import { BrokerError } from '../../core/errors.js';
 import type { Translators } from '../../core/message-codec.js';
 import type { HandOut, LeaseToken, Settlement } from '../../core/queue/types.js';
@@ -43,7 +44,7 @@ export class Attachment implements SessionListener, Reading {
   readonly attached = deferred<undefined>();
   readonly ended = deferred<undefined>();
   readonly #log: Log;
-  readonly #calls = new Map<number, Call>();
+  readonly #calls = new NumberMap<Call>();
   #lastId = UNANSWERED;
   #isEnded = false;
 

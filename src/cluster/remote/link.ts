@@ -1,5 +1,6 @@
 import type { ByteReader, ByteWriter } from '../../base/bytes.js';
 import type { Log } from '../../base/log.js';
+import { NumberMap } from '../../base/number-map.js';
 import { BrokerError } from '../../core/errors.js';
 import type { BusStream } from '../contract.js';
 import { NotHere } from '../partitions/partition.js';
@@ -84,7 +85,7 @@ export class Link {
   readonly wire: Wire;
   readonly limits: LinkLimits;
   readonly #p: LinkParts;
-  readonly #sessions = new Map<number, SessionListener>();
+  readonly #sessions = new NumberMap<SessionListener>();
   #lastSession = 0;
   /** The last session that the other node may have seen. */
   #seenUpTo = 0;
@@ -123,14 +124,16 @@ export class Link {
   }
 
   closeSession(id: number, error: BrokerError | undefined): void {
-    if (this.#sessions.delete(id)) this.#writeClose(id, error);
+    if (!this.#sessions.has(id)) return;
+    this.#sessions.delete(id);
+    this.#writeClose(id, error);
   }
 
   /** Resolves when all is written and the link is ended. */
   async leave(): Promise<void> {
     if (this.#p.handlerOf !== undefined) {
       this.#isLeaving = true;
-      for (const listener of [...this.#sessions.values()]) listener.leaving?.();
+      for (const listener of this.#sessions.values()) listener.leaving?.();
       this.begin(Frame.farewell, this.#lastSession);
       this.wire.end();
     }

@@ -3,6 +3,7 @@ import type { Clock } from '../../base/clock.js';
 import type { Log } from '../../base/log.js';
 import { nextTurn } from '../../base/turn.js';
 import type { ChannelName } from '../../core/channel-name.js';
+import { NumberMap } from '../../base/number-map.js';
 import { BrokerError } from '../../core/errors.js';
 import type { LogReadRequest, SubscribeRequest } from '../../core/log/types.js';
 import type { Delivery, LeaseToken, PurgeScope, SendOutcome } from '../../core/queue/types.js';
@@ -38,7 +39,7 @@ export class ServedPartition implements SessionListener, ConsumerHost {
   readonly log: Log;
   readonly #gone: () => void;
   readonly #names = new NamesIn();
-  readonly #waits = new Map<number, AbortController>();
+  readonly #waits = new NumberMap<AbortController>();
   readonly #subscriptions: ServedSubscriptions;
   #lastCall = UNANSWERED;
   /** Calls that have not come to their end. */
@@ -235,7 +236,7 @@ export class ServedPartition implements SessionListener, ConsumerHost {
   }
 
   #done(id: number): void {
-    if (this.#waits.size > 0) this.#waits.delete(id);
+    this.#waits.delete(id);
     this.#running--;
     this.#returnLeases();
   }

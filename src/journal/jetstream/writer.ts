@@ -11,7 +11,7 @@ import { GROUP_HEADER_BYTES, GroupKind } from './group.js';
 /** Bytes of entries in one message, when the server takes that much. */
 const BATCH_BYTES_MAX = 512 * 1024;
 /** Beside others that are under way only a batch of this size goes out: small ones gather. */
-const BESIDE_BYTES_MIN = 64 * 1024;
+const BESIDE_BYTES_MIN = 256 * 1024;
 /** An unforced entry waits this long for a forced one to ride with: a message of its own is work for every server. */
 const UNFORCED_DELAY_MS = 10;
 /** Room for NATS's own headers beside the payload. */
