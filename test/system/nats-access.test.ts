@@ -70,6 +70,24 @@ describe.skipIf(natsMissing !== undefined)('a node and NATS servers that let not
     broker = await start(good);
     const [found] = await broker.broker.peek(channel, 1);
     expect(Buffer.from(found?.message.body ?? []).toString()).toBe('kept');
+    await checkBus(good);
+  }
+
+  /** The bus has a connection of its own, with a handshake of its own. */
+  async function checkBus(access: NatsAccess): Promise<void> {
+    const config = configFrom({
+      store: { engine: 'nats' },
+      nats: { url: nats?.url ?? '', replicas: 1, ...access },
+    });
+    const parts = { config, about: () => ({}), clock: new SystemClock(), log: silentLog };
+    const cluster = await joinCluster({ ...parts, id: 'guest' });
+    try {
+      cluster.bus.serve('echo', { request: (_from, body) => Promise.resolve(body) });
+      const body = Buffer.alloc(3 << 20, 'a few words');
+      expect(body.equals(await cluster.bus.request({ id: 'guest' }, 'echo', body, 10_000))).toBe(true);
+    } finally {
+      await cluster.close();
+    }
   }
 
   it('says so when they take messages of a few bytes only', async () => {

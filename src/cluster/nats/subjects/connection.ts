@@ -8,7 +8,7 @@ import type { SubjectListener, Subjects } from './contract.js';
 import { Session, type ServerAddress } from './session.js';
 
 /** After so many attempts in a row the other connection leaves its server, too: a node that keeps its lease must be reachable. */
-export const DIALS_MAX = 5;
+const DIALS_MAX = 5;
 /** How long a close waits for the server to take what was published. */
 const CLOSE_MS = 1_000;
 const PAYLOAD_BYTES_DEFAULT = 1 << 20;
