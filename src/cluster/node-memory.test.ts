@@ -1,22 +1,22 @@
 import { expect, it, onTestFinished } from 'vitest';
 import { MemoryCluster } from '../../test/support/memory-cluster.js';
-import type { ChannelName } from '../core/channel-name.js';
+import { channelName, type ChannelName } from '../core/channel-name.js';
 
 it('the watermark of memory is for all partitions of a node together, going up and coming down', async () => {
-  const cluster = new MemoryCluster({ partitions: 3, limitsOf: () => ({ memoryBytesMax: 1 << 20 }) });
+  const cluster = new MemoryCluster({ partitions: 3, limitsOf: () => ({ memoryBytesMax: 100_000 }) });
   onTestFinished(() => cluster.stop());
   const { broker, node } = await cluster.join();
-  const [large, small] = ['large', 'small'] as [ChannelName, ChannelName];
+  const [large, small] = [channelName('large'), channelName('small')];
   await broker.change([large, small].map((channel) => ({ do: 'create-queue', channel })));
   const { catalog } = node.access;
   expect(catalog.partitionOf({ queue: large })).not.toBe(catalog.partitionOf({ queue: small }));
-  const takes = (channel: ChannelName, bytes: number): Promise<boolean | undefined> =>
-    broker.send([{ channel, body: Buffer.alloc(bytes), transient: true }]).then(
+  const takes = (channel: ChannelName, count: number): Promise<boolean | undefined> =>
+    broker.send(Array.from({ length: count }, () => ({ channel, body: Buffer.from('x') }))).then(
       ([outcome]) => outcome?.ok,
       () => false,
     );
   expect(await takes(small, 1)).toBe(true);
-  for (let i = 0; i < 20; i++) await takes(large, 100_000);
+  for (let i = 0; i < 20; i++) await takes(large, 500);
   expect(await takes(small, 1)).toBe(false);
   await broker.purge(large);
   expect(await takes(small, 1)).toBe(true);
