@@ -18,6 +18,6 @@ it('the watermark of memory is for all partitions of a node together, going up a
   expect(await takes(small, 1)).toBe(true);
   for (let i = 0; i < 20; i++) await takes(large, 500);
   expect(await takes(small, 1)).toBe(false);
-  await broker.purge(large);
+  await broker.purge(large, { ready: true, delayed: true, inFlight: true });
   expect(await takes(small, 1)).toBe(true);
 });

@@ -209,8 +209,12 @@ export class Session {
 /** Each attempt begins with another address of a name: a server that is frozen still accepts connections. */
 function lookupFrom(attempt: number): LookupFunction {
   return (hostname, options, done) =>
-    lookup(hostname, { ...options, all: true }, (error, all = []) => {
+    lookup(hostname, { ...options, all: true }, (error, all) => {
+      if (error !== null) {
+        done(error, []);
+        return;
+      }
       const first = attempt % all.length;
-      done(error, [...all.slice(first), ...all.slice(0, first)]);
+      done(null, [...all.slice(first), ...all.slice(0, first)]);
     });
 }
