@@ -200,6 +200,8 @@ describe.skipIf(natsMissing !== undefined)('NATS', () => {
           say({ kind: FrameKind.data, part: 2 });
         },
       });
+      // The bus has another connection, and could be ahead of the subscription.
+      await nc.flush();
       const peer = { id: 'm' };
       await expect(bus.request(peer, service, Buffer.from('x'), 5000)).rejects.toThrow('lost');
       const stream = await bus.open(peer, service);
