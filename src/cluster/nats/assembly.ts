@@ -1,4 +1,3 @@
-import { ByteWriter } from '../../base/bytes.js';
 import type { Clock, Timer } from '../../base/clock.js';
 import { BrokerError } from '../../core/errors.js';
 import type { Frame } from './frames.js';
@@ -6,28 +5,6 @@ import type { Frame } from './frames.js';
 /** A part did not come: the connection of one of the two nodes broke on the way. */
 export function partLost(): BrokerError {
   return new BrokerError('unavailable', 'a part was lost on the way');
-}
-
-/** Buffers that are kept for the next chunks, how large they begin and how large they may be. */
-const SPARES_MAX = 4;
-const FIRST_BYTES = 64 << 10;
-const SPARE_BYTES_MAX = 1 << 20;
-
-/** Where the parts of streams' chunks wait for their last. Used again: a chunk is then one allocation, however many parts it has. */
-export class Gatherers {
-  readonly #spares: ByteWriter[] = [];
-
-  take(): ByteWriter {
-    return this.#spares.pop() ?? new ByteWriter(FIRST_BYTES);
-  }
-
-  /** The chunk, the caller's to keep; `parts` is given back. */
-  finish(parts: ByteWriter, last: Uint8Array): Buffer {
-    const chunk = Buffer.concat([parts.buffer.subarray(0, parts.length), last]);
-    parts.length = 0;
-    if (this.#spares.length < SPARES_MAX && parts.buffer.length <= SPARE_BYTES_MAX) this.#spares.push(parts);
-    return chunk;
-  }
 }
 
 /** One request or reply that comes in parts. */

@@ -1,8 +1,9 @@
 import type { Clock, Timer } from '../../base/clock.js';
 import { deferred } from '../../base/deferred.js';
+import { WriterPool } from '../../base/writer-pool.js';
 import { BrokerError } from '../../core/errors.js';
 import type { BusStream, Member } from '../contract.js';
-import { Gatherers, partLost } from './assembly.js';
+import { partLost } from './assembly.js';
 import { keyOf, type HandlersOf } from './bus-calls.js';
 import { BUS_LIMITS } from './bus-limits.js';
 import { NatsBusStream, type StreamWire } from './bus-stream.js';
@@ -10,6 +11,10 @@ import type { CallName, FrameSender } from './frame-sender.js';
 import { decodeFailure, encodeFailure, FrameKind, type Frame } from './frames.js';
 import { LineOutbox } from './line-outbox.js';
 import { PeerWindow } from './peer-window.js';
+
+/** Room for the parts of a chunk at first, and the most of it that is kept for the next. */
+const GATHERER_BYTES = 64 << 10;
+const GATHERER_BYTES_MAX = 1 << 20;
 
 type Ping = (peer: string) => Promise<unknown>;
 
@@ -41,7 +46,7 @@ export class BusLines {
   readonly #clock: Clock;
   readonly #lines = new Map<string, Line>();
   readonly #ping: Ping;
-  readonly #gatherers = new Gatherers();
+  readonly #gatherers = new WriterPool(GATHERER_BYTES, GATHERER_BYTES_MAX);
   readonly #windows = new Map<string, PeerWindow>();
   /** Of each member that there are streams with: the times of asking since something came from it. */
   readonly #silences = new Map<string, number>();

@@ -1,8 +1,8 @@
 import type { ByteWriter } from '../../base/bytes.js';
 import { deferred, type Deferred } from '../../base/deferred.js';
+import type { WriterPool } from '../../base/writer-pool.js';
 import { BrokerError } from '../../core/errors.js';
 import type { BusStream } from '../contract.js';
-import type { Gatherers } from './assembly.js';
 
 /** Bytes a side may send before the other took something. */
 export const STREAM_WINDOW_BYTES = 1 << 20;
@@ -26,7 +26,7 @@ export interface StreamWire {
  */
 export class NatsBusStream implements BusStream {
   readonly #wire: StreamWire;
-  readonly #gatherers: Gatherers;
+  readonly #gatherers: WriterPool;
   #room = STREAM_WINDOW_BYTES;
   readonly #chunks: Uint8Array[] = [];
   /** The parts of a chunk that is not whole. */
@@ -40,7 +40,8 @@ export class NatsBusStream implements BusStream {
   #endedThere = false;
   #failure: BrokerError | undefined;
 
-  constructor(wire: StreamWire, gatherers: Gatherers) {
+  /** `gatherers`: where parts wait for their last, so that a chunk is one allocation however many it has. */
+  constructor(wire: StreamWire, gatherers: WriterPool) {
     this.#gatherers = gatherers;
     this.#wire = wire;
   }
@@ -98,14 +99,20 @@ export class NatsBusStream implements BusStream {
       (this.#parts ??= this.#gatherers.take()).bytes(part);
       return;
     }
-    this.#chunks.push(
-      this.#parts === undefined ? Buffer.from(part) : this.#gatherers.finish(this.#parts, part),
-    );
-    this.#parts = undefined;
+    this.#chunks.push(this.#chunkWith(part));
     if (this.#reader === undefined) return;
     const reader = this.#reader;
     this.#reader = undefined;
     this.read().then(reader.resolve, reader.reject);
+  }
+
+  #chunkWith(last: Uint8Array): Buffer {
+    const parts = this.#parts;
+    if (parts === undefined) return Buffer.from(last);
+    const chunk = Buffer.concat([parts.buffer.subarray(0, parts.length), last]);
+    this.#parts = undefined;
+    this.#gatherers.giveBack(parts);
+    return chunk;
   }
 
   credited(bytes: number): void {

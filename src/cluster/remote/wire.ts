@@ -1,5 +1,6 @@
-import { ByteReader, ByteWriter } from '../../base/bytes.js';
+import { ByteReader, type ByteWriter } from '../../base/bytes.js';
 import { deferred, type Deferred } from '../../base/deferred.js';
+import { WriterPool } from '../../base/writer-pool.js';
 import { BrokerError } from '../../core/errors.js';
 import type { BusStream } from '../contract.js';
 import type { LinkLimits } from './limits.js';
@@ -10,8 +11,7 @@ const CHUNK_BYTES = 192 << 10;
 const PART_BYTES = 4 << 20;
 const LENGTH_BYTES = 4;
 const FIRST_BUFFER_BYTES = 16 << 10;
-/** Buffers that are kept for the next chunks, and how large they may be. */
-const SPARES_MAX = 4;
+/** How large a buffer may be that is kept for the next chunks. */
 const SPARE_BYTES_MAX = 2 << 20;
 
 interface WireListener {
@@ -26,11 +26,11 @@ export class Wire {
   readonly #listener: WireListener;
   readonly #limits: LinkLimits;
   #stream: BusStream | undefined;
-  #writer = new ByteWriter(FIRST_BUFFER_BYTES);
+  readonly #writers = new WriterPool(FIRST_BUFFER_BYTES, SPARE_BYTES_MAX);
+  #writer = this.#writers.take();
   /** Where the last whole frame ends in the writer. */
   #whole = 0;
   readonly #full: ByteWriter[] = [];
-  readonly #spares: ByteWriter[] = [];
   #waitingBytes = 0;
   #framesOfTurn = 0;
   /** The last turn that wrote anything wrote several frames. */
@@ -158,7 +158,7 @@ export class Wire {
   #seal(): void {
     this.#writer.length = this.#whole;
     this.#full.push(this.#writer);
-    this.#writer = this.#spares.pop() ?? new ByteWriter(FIRST_BUFFER_BYTES);
+    this.#writer = this.#writers.take();
     this.#whole = 0;
   }
 
@@ -173,7 +173,7 @@ export class Wire {
           await stream.write(part);
           this.#waitingBytes -= part.length;
         }
-        if (this.#spares.length < SPARES_MAX && w.buffer.length <= SPARE_BYTES_MAX) this.#spares.push(w);
+        this.#writers.giveBack(w);
         this.#wakeWaiters();
       }
     } catch (caught) {

@@ -2,9 +2,10 @@ import { lookup } from 'node:dns';
 import { readFileSync } from 'node:fs';
 import { connect, type LookupFunction, type Socket } from 'node:net';
 import { connect as connectTls } from 'node:tls';
-import { ByteWriter } from '../../../base/bytes.js';
+import type { ByteWriter } from '../../../base/bytes.js';
 import type { Clock, Timer } from '../../../base/clock.js';
 import { deferred, type Deferred } from '../../../base/deferred.js';
+import { WriterPool } from '../../../base/writer-pool.js';
 import { BrokerError } from '../../../core/errors.js';
 import { credentialsOf, NATS_CONNECTION_LIMITS, type NatsIdentity } from '../connection.js';
 import type { SubjectListener } from './contract.js';
@@ -13,8 +14,7 @@ import { ProtocolReader, writeLine, writePublish } from './protocol.js';
 /** The most that is read at once, and the largest message: a busy node takes all that has come in one call. */
 const READ_BYTES = 1 << 20;
 const FIRST_WRITER_BYTES = 16 << 10;
-/** Buffers that are kept for the next writes, and how large they may be. */
-const SPARES_MAX = 4;
+/** How large a buffer may be that is kept for the next writes. */
 const SPARE_BYTES_MAX = 1 << 20;
 
 export interface ServerAddress {
@@ -46,8 +46,8 @@ export class Session {
   readonly #p: SessionParts;
   readonly #reader: ProtocolReader;
   #socket: Socket;
-  #writer = new ByteWriter(FIRST_WRITER_BYTES);
-  readonly #spares: ByteWriter[] = [];
+  readonly #writers = new WriterPool(FIRST_WRITER_BYTES, SPARE_BYTES_MAX);
+  #writer = this.#writers.take();
   /** Who waits for each `PONG`, in order. */
   readonly #pongs: Deferred<void>[] = [];
   readonly #opened = deferred<undefined>();
@@ -197,12 +197,9 @@ export class Session {
 
   readonly #write = (): void => {
     const w = this.#writer;
-    this.#writer = this.#spares.pop() ?? new ByteWriter(FIRST_WRITER_BYTES);
+    this.#writer = this.#writers.take();
     if (this.#state === 'ended') return;
-    this.#socket.write(w.buffer.subarray(0, w.length), () => {
-      w.length = 0;
-      if (this.#spares.length < SPARES_MAX && w.buffer.length <= SPARE_BYTES_MAX) this.#spares.push(w);
-    });
+    this.#socket.write(w.buffer.subarray(0, w.length), () => this.#writers.giveBack(w));
   };
 }
 

@@ -1,0 +1,15 @@
+import { expect, it } from 'vitest';
+import { WriterPool } from './writer-pool.js';
+
+it('a pool hands out again, empty, a few of the writers that stayed small', () => {
+  const pool = new WriterPool(8, 16);
+  const take = () => Array.from({ length: 10 }, () => pool.take());
+  const first = take();
+  for (const [i, w] of first.entries()) {
+    w.bytes(new Uint8Array(i === 0 ? 17 : 16));
+    pool.giveBack(w);
+  }
+  const second = take();
+  expect(second.map((w) => first.indexOf(w)).filter((at) => at >= 0)).toEqual([4, 3, 2, 1]);
+  expect(second.every((w) => w.length === 0)).toBe(true);
+});
