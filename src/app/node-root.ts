@@ -1,4 +1,5 @@
 import { deferred } from '../base/deferred.js';
+import { within } from '../base/within.js';
 import type { ClusterNode } from '../cluster/node.js';
 import type { Address, Connector } from '../connectors/kit/connector.js';
 import type { Broker } from '../core/broker-api.js';
@@ -117,7 +118,16 @@ export class NodeRoot implements Instance, RunningBroker {
     this.#ownership.cancel();
     if (this.#life.phase === 'serving') await this.#node.leave(graceMs);
     if (this.#isTakingOver) await this.#becomingHome.catch(() => undefined);
+    if (this.#life.phase === 'serving' && this.#ownership.handsOver) await this.#prepareHandOver(graceMs);
     await this.#life.stop(this.#ownership.graceOf(graceMs));
+  }
+
+  /** All that can be done while home still serves the other nodes: AMQP's clients alone have to go in the pause. */
+  async #prepareHandOver(graceMs: number): Promise<void> {
+    const { clock, clusterClock = clock, log } = this.#parts;
+    await within(clusterClock, graceMs, this.#node.restHome());
+    const drained = this.#serving.drainConnectors(this.#ownership.graceOf(graceMs), (name) => name !== AT_HOME);
+    await within(clusterClock, graceMs, drained).catch((error: unknown) => log.warn('drain failed', { error }));
   }
 
   get #node(): ClusterNode {

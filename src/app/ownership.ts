@@ -147,9 +147,14 @@ export class Ownership {
     return this.status().members.flatMap((one) => (one.id !== this.#p.id && keepsUp(one) ? one.id : []));
   }
 
+  /** Whether a stop now is a hand-over of home. */
+  get handsOver(): boolean {
+    return this.#claim !== undefined && this.hasFollower;
+  }
+
   /** How much of `graceMs` a stop may take now. */
   graceOf(graceMs: number): number {
-    return this.#claim !== undefined && this.hasFollower ? Math.min(graceMs, HAND_OVER_GRACE_MS) : graceMs;
+    return this.handsOver ? Math.min(graceMs, HAND_OVER_GRACE_MS) : graceMs;
   }
 
   get #phase(): StandbyPhase {

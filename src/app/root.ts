@@ -1,3 +1,4 @@
+import { within } from '../base/within.js';
 import { BusLivePeers } from '../cluster/live-peers.js';
 import { LocalBus } from '../cluster/local/bus.js';
 import { LocalCoordinator } from '../cluster/local/coordinator.js';
@@ -26,6 +27,7 @@ export class Root implements Instance, RunningBroker {
   readonly #ownership: Ownership | undefined;
   #journal: Journal | undefined;
   #broker: OpenBroker | undefined;
+  #stopping: Promise<void> | undefined;
 
   constructor(parts: InstanceParts) {
     this.#parts = parts;
@@ -59,7 +61,7 @@ export class Root implements Instance, RunningBroker {
   }
 
   get phase(): Phase {
-    return this.#life.phase;
+    return this.#stopping !== undefined && this.#life.phase !== 'stopped' ? 'draining' : this.#life.phase;
   }
 
   get addresses(): readonly Address[] {
@@ -84,8 +86,16 @@ export class Root implements Instance, RunningBroker {
   }
 
   stop(graceMs = this.config.shutdown.graceMs): Promise<void> {
-    this.#ownership?.cancel();
-    return this.#life.stop(this.#ownership?.graceOf(graceMs) ?? graceMs);
+    this.#stopping ??= this.#stop(graceMs);
+    return this.#stopping;
+  }
+
+  async #stop(graceMs: number): Promise<void> {
+    const [ownership, broker] = [this.#ownership, this.#broker];
+    const { clock, clusterClock = clock } = this.#parts;
+    ownership?.cancel();
+    if (ownership?.handsOver === true && broker !== undefined) await within(clusterClock, graceMs, broker.rest());
+    await this.#life.stop(ownership?.graceOf(graceMs) ?? graceMs);
   }
 
   reload(): void {

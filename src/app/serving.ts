@@ -28,6 +28,7 @@ export class Serving {
   readonly #parts: InstanceParts;
   /** What serves a connection by the listener that it was meant for. */
   readonly #doors = new Map<string, (socket: Socket) => void>();
+  readonly #drained = new Set<Connector>();
   #security: Security | undefined;
   #served: { readonly broker: Broker; readonly gate: Gatekeeper; readonly placement?: Placement } | undefined;
 
@@ -116,13 +117,18 @@ export class Serving {
     }
   }
 
+  /** Drains those that are `wanted`, and were not before. */
+  async drainConnectors(graceMs: number, wanted: (name: string) => boolean = () => true): Promise<void> {
+    const due = this.connectors.filter((one) => wanted(one.name) && !this.#drained.has(one));
+    for (const connector of due) this.#drained.add(connector);
+    await Promise.all(due.map((connector) => connector.drain(graceMs)));
+  }
+
   connectorsStage(start: () => Promise<void>): Stage {
     return {
       name: 'connectors',
       start,
-      drain: async (graceMs) => {
-        await Promise.all(this.connectors.map((connector) => connector.drain(graceMs)));
-      },
+      drain: (graceMs) => this.drainConnectors(graceMs),
       stop: async () => {
         await Promise.all(this.connectors.map((connector) => connector.stop()));
       },

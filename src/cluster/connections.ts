@@ -2,6 +2,7 @@ import type { Clock } from '../base/clock.js';
 import type { Log } from '../base/log.js';
 import { BrokerError } from '../core/errors.js';
 import type { Bus, BusStream, Coordinator, Member } from './contract.js';
+import { pause } from './held-calls.js';
 
 /** A client's connection as the node sees it that accepted it. */
 export interface ConnectionHead {
@@ -36,7 +37,10 @@ export interface ConnectionsOptions {
 const SERVICE = 'connection';
 const LEAVE_TIMEOUT_MS = 1_000;
 const NOTHING = new Uint8Array(0);
-const RETRY_MS = 50;
+/** Pause between two tries to find the owner: while a hand-over may last, and then. */
+const RETRY_MS = 15;
+const RETRY_MS_MAX = 50;
+const QUICK_TRIES = 20;
 /** For how long the owner is not asked for again. */
 const OWNER_FRESH_MS = 500;
 
@@ -86,7 +90,7 @@ export class ForwardedConnections {
   async open(head: ConnectionHead, waitMs: number): Promise<BusStream | 'here'> {
     const { coordinator, bus, clock, log } = this.#o;
     const until = clock.now() + waitMs;
-    for (;;) {
+    for (let tries = 1; ; tries++) {
       try {
         const owner = await this.#ownerOf();
         if (owner?.id === coordinator.self.id) return 'here';
@@ -99,7 +103,7 @@ export class ForwardedConnections {
         if (clock.now() >= until) throw BrokerError.from(error);
         log.debug('the owner cannot be reached, trying again', { error: String(error) });
       }
-      await new Promise<void>((resolve) => clock.after(RETRY_MS, resolve));
+      await pause(clock, tries <= QUICK_TRIES ? RETRY_MS : RETRY_MS_MAX);
     }
   }
 

@@ -2,6 +2,7 @@ import type { Clock } from '../base/clock.js';
 import type { IdSource } from '../base/ids.js';
 import type { Log } from '../base/log.js';
 import { Scheduler, Timeouts } from '../base/scheduler.js';
+import { within } from '../base/within.js';
 import { openBroker, type BrokerOptions, type OpenBroker } from '../core/broker.js';
 import type { CoreLimits } from '../core/core-context.js';
 import { LiveService } from '../core/live/live-service.js';
@@ -12,7 +13,6 @@ import type { Bus, Coordinator, MemberAbout } from './contract.js';
 import { ClusterBroker, type OwnPartitions } from './facade/cluster-broker.js';
 import { ClusterPlacement } from './facade/cluster-placement.js';
 import { Routes } from './facade/route.js';
-import { pause } from './held-calls.js';
 import { BusLivePeers } from './live-peers.js';
 import { Balancer } from './partitions/balancer.js';
 import type { CandidacyParts } from './partitions/candidacy.js';
@@ -196,9 +196,17 @@ export class ClusterNode {
         .all()
         .filter(({ number, broker }) => number !== HOME && !this.#large.has(broker));
       const written = Promise.allSettled(small.map(({ broker }) => broker.checkpoint()));
-      await Promise.race([written, pause(clock, Math.min(graceMs / 4, CHECKPOINTS_MS_MAX))]);
+      await within(clock, Math.min(graceMs / 4, CHECKPOINTS_MS_MAX), written);
     }
     await this.#balancer.leave(endsAt - monotonicMs());
+  }
+
+  /**
+   * Before home is handed over. Resolves when its close will not take long, and the partitions that left have their new owners: those
+   * need the catalog to begin, so that their pause and home's would be one.
+   */
+  async restHome(): Promise<void> {
+    await Promise.allSettled([this.#home?.broker.rest(), this.reachAll()]);
   }
 
   /** Refuses new messages and ends waits; what is under way goes on. */

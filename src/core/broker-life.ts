@@ -199,6 +199,10 @@ export class BrokerLife {
     return this.#housekeeping?.run() ?? Promise.resolve();
   }
 
+  rest(): Promise<void> {
+    return this.#housekeeping?.rest() ?? Promise.resolve();
+  }
+
   close(): Promise<void> {
     this.#closing ??= this.#close();
     return this.#closing;

@@ -64,6 +64,11 @@ export interface OpenBroker extends Broker {
   drain(): void;
   /** Writes a checkpoint now. */
   checkpoint(): Promise<void>;
+  /**
+   * Before a hand-over, while all is still served: begins no more checkpoints by itself, and resolves when the one under way is written.
+   * `close` would wait for that one, and the next owner with it.
+   */
+  rest(): Promise<void>;
   /** Drains, commits, writes a last checkpoint and closes the journal. Idempotent. */
   close(): Promise<void>;
 }

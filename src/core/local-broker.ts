@@ -242,6 +242,10 @@ export class LocalBroker implements OpenBroker {
     return this.#life.checkpoint();
   }
 
+  rest(): Promise<void> {
+    return this.#life.rest();
+  }
+
   close(): Promise<void> {
     return this.#life.close();
   }

@@ -136,7 +136,7 @@ export class Balancer {
       if (candidacy?.isEnding === true || this.#busy.has(partition)) continue;
       if (candidacy?.claim !== undefined) {
         const follows = owner === undefined || owner === self ? [] : (reports.get(owner)?.follows ?? []);
-        if (follows.some((one) => one.partition === partition && one.keepsUp)) candidacy.end(true);
+        if (follows.some((one) => one.partition === partition && one.keepsUp)) candidacy.handOver();
       } else if (owner === self) this.#supervise(partition, () => this.#claim(partition));
       else if (!inherits.has(partition)) candidacy?.end();
       else if (candidacy === undefined) this.#begin(partition, undefined);

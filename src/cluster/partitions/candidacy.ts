@@ -49,6 +49,7 @@ export class Candidacy {
   readonly #p: CandidacyParts;
   readonly #claimed = deferred<number>();
   readonly #ending: Deferred<void> = deferred();
+  readonly #handingOver: Deferred<void> = deferred();
   #isFollowed = false;
   #looks = 0;
 
@@ -65,6 +66,12 @@ export class Candidacy {
     this.claim = claim;
     this.#claimed.resolve(claim.epoch);
     void claim.lost.then((reason) => this.#lose(reason));
+  }
+
+  /** Ends for a successor that has the state already, as soon as that takes no time. */
+  handOver(): void {
+    if (this.serving === undefined) this.end(true);
+    else this.#handingOver.resolve();
   }
 
   /** `isFollowed`: somebody has the state already, and needs no checkpoint. */
@@ -100,7 +107,8 @@ export class Candidacy {
         log.info('this node owns a partition', { partition, epoch: this.claim.epoch });
         changed();
       }
-      await this.#ending.promise;
+      await Promise.race([this.#ending.promise, this.#handingOver.promise.then(() => opened.broker.rest())]);
+      this.end(true);
     } catch (error) {
       failed = !this.isEnding;
       if (failed) log.warn('a partition could not be opened', { partition, error: String(error) });

@@ -16,6 +16,9 @@ const CHECKPOINT_SPACING = 1.5;
 /** Bytes of checkpoints that a commit may cause, where commits are counted. */
 const CHECKPOINT_BYTES_PER_COMMIT = 2048;
 
+/** Of the commits between two checkpoints, how many may be those of earlier owners. */
+const INHERITED_SHARE_MAX = 0.75;
+
 /** Bytes of survivors the cleaner puts into one entry. */
 const CLEAN_ENTRY_BYTES = 1024 * 1024;
 
@@ -54,6 +57,7 @@ export class Housekeeping {
   #failedAt = -Infinity;
   #roomAgainAt = -Infinity;
   #cleans = true;
+  #rests = false;
   checkpoints = 0;
   cleanedBytes = 0;
 
@@ -64,14 +68,15 @@ export class Housekeeping {
     this.#sparse = new SparseExtents(state);
     this.#checkpointAt = replayed.from;
     this.#begunAt = replayed.from;
-    this.#commits = replayed.entries;
+    // Not at once: a new owner has all clients of the old one to take.
+    this.#commits = Math.min(replayed.entries, state.core.limits.checkpointEveryCommits * INHERITED_SHARE_MAX);
   }
 
   /** Called after each committed group: starts a checkpoint when enough was written since the last. */
   look(): void {
     const { journal, limits, clock } = this.#state.core;
     this.#commits++;
-    if (this.#running !== undefined || this.#state.logs.rewinds.active > 0) return;
+    if (!this.#mayBegin) return;
     const due = Math.max(limits.checkpointEveryBytes, this.#checkpointBytes * CHECKPOINT_SPACING);
     const dueCommits = Math.max(
       limits.checkpointEveryCommits,
@@ -88,13 +93,16 @@ export class Housekeeping {
    */
   makeRoom(): void {
     const { clock } = this.#state.core;
-    if (this.#running !== undefined || this.#state.logs.rewinds.active > 0) return;
-    if (clock.now() < this.#roomAgainAt || !this.#hasRoomToMake()) return;
+    if (!this.#mayBegin || clock.now() < this.#roomAgainAt || !this.#hasRoomToMake()) return;
     const began = clock.now();
     void this.run().then(() => {
       const now = clock.now();
       this.#roomAgainAt = now + Math.max(RETRY_AFTER_MS, (now - began) * ROOM_PAUSE);
     });
+  }
+
+  get #mayBegin(): boolean {
+    return !this.#rests && this.#running === undefined && this.#state.logs.rewinds.active === 0;
   }
 
   /** Whether there is an extent behind the newest that is worth copying, or empty. */
@@ -108,6 +116,13 @@ export class Housekeeping {
   /** Resolves when nothing of it is at work. */
   async idle(): Promise<void> {
     await this.#running;
+  }
+
+  /** See `OpenBroker.rest`. */
+  rest(): Promise<void> {
+    this.#rests = true;
+    this.#cleans = false;
+    return this.idle();
   }
 
   /** Writes a checkpoint and cleans; resolves when done, whatever came of it. One at a time. */

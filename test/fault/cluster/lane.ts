@@ -157,25 +157,36 @@ export class Lane {
   }
 
   async #consume(): Promise<void> {
+    let former: Consumer | undefined;
+    let owed: readonly Taken[] = [];
     const open = async (host: string): Promise<Consumer> => {
-      const consumer = await this.#wire.consumer(host);
+      // As the SDKs do, through the next node: else an ordering key or a group would wait for the end of their leases.
+      owed = former?.untaken === undefined ? [] : [...owed, ...this.#delivered(former.untaken())];
+      former = await this.#wire.consumer(host);
       this.#history.connected();
-      return consumer;
+      return former;
     };
     await this.#overAndOver<Consumer>(
       SENDERS,
       open,
       () => !this.#isStopped,
       async (consumer) => {
+        // Their leases may be lost or over: whatever is answered proves nothing.
+        if (owed.length > 0) await withTimeout(consumer.ack(owed), ANSWER_MS).catch(unlessRefused);
+        owed = [];
         const askedAt = this.#now();
-        const taken = await withTimeout(consumer.take(), ANSWER_MS);
-        if (taken.length === 0) return;
-        for (const one of taken) this.#history.deliver(one);
-        this.#received = this.#counted(this.#received);
-        for (const { sequence } of taken) this.#history.acking(sequence);
-        await this.#acknowledge(consumer, taken, askedAt);
+        owed = this.#delivered(await withTimeout(consumer.take(), ANSWER_MS));
+        if (owed.length > 0) await this.#acknowledge(consumer, owed, askedAt);
+        owed = [];
       },
     );
+  }
+
+  #delivered(taken: readonly Taken[]): readonly Taken[] {
+    for (const one of taken) this.#history.deliver(one);
+    if (taken.length > 0) this.#received = this.#counted(this.#received);
+    for (const { sequence } of taken) this.#history.acking(sequence);
+    return taken;
   }
 
   async #acknowledge(consumer: Consumer, taken: readonly Taken[], askedAt: number): Promise<void> {
@@ -217,10 +228,10 @@ export class Lane {
           throw new Violation(`${this.name}: ${error.message}`, { cause: error });
         const text = String(error).replaceAll(/\d+\.\d+\.\d+\.\d+(:\d+)?/g, 'a node');
         this.retried.set(text, (this.retried.get(text) ?? 0) + 1);
-        await sleep(AFTER_FAILURE_MS);
       } finally {
         connection?.close();
       }
+      if (isWanted()) await sleep(AFTER_FAILURE_MS);
     }
   }
 
@@ -242,6 +253,10 @@ export class Lane {
   #fail(error: unknown): void {
     this.#failure ??= error;
   }
+}
+
+function unlessRefused(error: unknown): void {
+  if (!(error instanceof WrongAnswer)) throw error;
 }
 
 /** One that opens after all, when nobody waits for it any more, is closed. */

@@ -78,6 +78,10 @@ class PubSubConsumer implements Consumer {
     return this.#pushed.take(OUTSTANDING_MAX, TAKE_MS);
   }
 
+  untaken(): readonly TakenHere[] {
+    return this.#pushed.rest();
+  }
+
   async ack(taken: readonly TakenHere[]): Promise<readonly number[]> {
     const request = new ProtoWriter().text(1, SUBSCRIPTION);
     for (const { ackId } of taken) request.text(2, ackId);

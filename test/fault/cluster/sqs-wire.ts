@@ -127,6 +127,10 @@ class SqsConsumer implements Consumer {
     }));
   }
 
+  untaken(): readonly TakenHere[] {
+    return [];
+  }
+
   async ack(taken: readonly TakenHere[]): Promise<readonly number[]> {
     const Entries = taken.map(({ handle }, index) => ({ Id: String(index), ReceiptHandle: handle }));
     const call = this.#connection.call<SqsBatchAnswer<{ Id: string }>>('DeleteMessageBatch', {

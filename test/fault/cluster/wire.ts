@@ -21,6 +21,8 @@ export interface Consumer {
   ack(taken: readonly Taken[]): Promise<readonly number[]>;
   /** Resolves when what was acknowledged before is durable. */
   seal(): Promise<void>;
+  /** Where any node takes the acknowledgement: what has come, and `take` has not given. */
+  untaken?(): readonly Taken[];
   close(): void;
 }
 
@@ -62,6 +64,11 @@ export class Pushed<T> {
   fail(reason: Error): void {
     this.#failure ??= reason;
     this.#wake();
+  }
+
+  /** Also after a failure. */
+  rest(): readonly T[] {
+    return this.#items.splice(0);
   }
 
   /** All there are, at most `max`, waiting `ms` for the first. */

@@ -1,4 +1,4 @@
-import type { Timer } from '../../../base/clock.js';
+import { within } from '../../../base/within.js';
 import type { Placement } from '../../../core/ports/placement.js';
 import type { HttpExchange } from '../../kit/http-listener.js';
 import type { Service } from '../errors.js';
@@ -58,12 +58,7 @@ export class Carrier {
 
   /** Waits for the requests of other nodes that run now, `graceMs` at the latest. */
   async drain(graceMs: number): Promise<void> {
-    let timer: Timer | undefined;
-    const late = new Promise<void>((resolve) => {
-      timer = this.#services.clock.after(graceMs, resolve);
-    });
-    await Promise.race([Promise.allSettled(this.#running), late]);
-    timer?.cancel();
+    await within(this.#services.clock, graceMs, Promise.allSettled(this.#running));
   }
 
   stop(): void {

@@ -1,5 +1,5 @@
 import { isIP } from 'node:net';
-import type { Timer } from '../../../base/clock.js';
+import { within } from '../../../base/within.js';
 import type { Log } from '../../../base/log.js';
 import type { ChannelName } from '../../../core/channel-name.js';
 import type { OutgoingMessage } from '../../../core/message.js';
@@ -96,12 +96,7 @@ export class Webhooks {
   /** Begins nothing more and waits for what is under way, `graceMs` at the latest. */
   async drain(graceMs: number): Promise<void> {
     const drained = Promise.all([...this.#all().map((lane) => lane.drain()), ...this.#ending]);
-    let timer: Timer | undefined;
-    const late = new Promise<void>((resolve) => {
-      timer = this.#services.clock.after(graceMs, resolve);
-    });
-    await Promise.race([drained, late]);
-    timer?.cancel();
+    await within(this.#services.clock, graceMs, drained);
   }
 
   /** Ends what is under way; it goes on at the next start. */

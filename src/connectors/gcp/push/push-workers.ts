@@ -1,4 +1,5 @@
 import type { Log } from '../../../base/log.js';
+import { within } from '../../../base/within.js';
 import { parseAllowList } from '../../kit/outgoing/allow-list.js';
 import { OutgoingHttp } from '../../kit/outgoing/http-client.js';
 import type { SubscriptionInfo } from '../registry/records.js';
@@ -69,17 +70,7 @@ export class PushWorkers {
   async drain(graceMs: number): Promise<void> {
     this.#isRunning = false;
     const pumps = [...this.#pumps.values()].map(({ pump }) => pump.drain());
-    const drained = Promise.all([...pumps, ...this.#endings]);
-    await new Promise<void>((resolve, reject) => {
-      const timer = this.#services.clock.after(graceMs, resolve);
-      drained.then(
-        () => {
-          timer.cancel();
-          resolve();
-        },
-        (error: unknown) => reject(error instanceof Error ? error : new Error(String(error))),
-      );
-    });
+    await within(this.#services.clock, graceMs, Promise.all([...pumps, ...this.#endings]));
   }
 
   /** Ends everything at once. Idempotent. */
