@@ -126,8 +126,13 @@ export class NodeRoot implements Instance, RunningBroker {
   async #prepareHandOver(graceMs: number): Promise<void> {
     const { clock, clusterClock = clock, log } = this.#parts;
     await within(clusterClock, graceMs, this.#node.restHome());
-    const drained = this.#serving.drainConnectors(this.#ownership.graceOf(graceMs), (name) => name !== AT_HOME);
-    await within(clusterClock, graceMs, drained).catch((error: unknown) => log.warn('drain failed', { error }));
+    const drained = this.#serving.drainConnectors(
+      this.#ownership.graceOf(graceMs),
+      (name) => name !== AT_HOME,
+    );
+    await within(clusterClock, graceMs, drained).catch((error: unknown) =>
+      log.warn('drain failed', { error }),
+    );
   }
 
   get #node(): ClusterNode {

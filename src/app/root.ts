@@ -94,7 +94,8 @@ export class Root implements Instance, RunningBroker {
     const [ownership, broker] = [this.#ownership, this.#broker];
     const { clock, clusterClock = clock } = this.#parts;
     ownership?.cancel();
-    if (ownership?.handsOver === true && broker !== undefined) await within(clusterClock, graceMs, broker.rest());
+    if (ownership?.handsOver === true && broker !== undefined)
+      await within(clusterClock, graceMs, broker.rest());
     await this.#life.stop(ownership?.graceOf(graceMs) ?? graceMs);
   }
 

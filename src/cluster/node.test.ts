@@ -328,6 +328,26 @@ describe('when partitions move', () => {
     expect(brokers.map((broker) => broker.figures().checkpoints)).toEqual([1, 1]);
   });
 
+  it('one that writes a checkpoint is served until that is written', async () => {
+    cluster = new MemoryCluster({ partitions: 2 });
+    const [home, other] = [await cluster.join('starting'), await cluster.join()];
+    await home.broker.change(make(a));
+    const written = deferred<undefined>();
+    const [own] = other.node.own.all();
+    vi.spyOn(own!.journal, 'writeCheckpoint').mockReturnValue(written.promise);
+    const rest = vi.spyOn(own!.broker, 'rest');
+    void own!.broker.checkpoint();
+    home.node.takePartitions();
+    const left = other.node.leave(400);
+    await expect.poll(() => rest).toHaveBeenCalled();
+    await home.broker.send([to(a, 'meanwhile')]);
+    expect(cluster.ownerOf({ queue: a })).toBe(other);
+    written.resolve(undefined);
+    await left;
+    await expect.poll(() => home.node.placement.owns({ queue: a })).toBe(true);
+    expect(await texts(home.broker, a)).toEqual(['meanwhile']);
+  });
+
   it('the next home knows where everything is', async () => {
     const [home, other, { broker }] = await threeNodes();
     await broker.send(

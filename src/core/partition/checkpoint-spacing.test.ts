@@ -29,6 +29,16 @@ it('what earlier owners committed since the last one counts', async () => {
   const journal = new MemoryJournal();
   await sendOneByOne(await open(journal, 100), 90);
   const next = await open(new MemoryJournal({ image: journal.crash() }), 100);
-  await sendOneByOne(next, 30);
+  await sendOneByOne(next, 20);
+  // Not while the clients of the earlier one come back.
+  expect(next.figures().checkpoints).toBe(0);
+  await sendOneByOne(next, 10);
   expect(next.figures().checkpoints).toBe(1);
+});
+
+it('none is begun by a broker that rests', async () => {
+  const broker = await open(new MemoryJournal(), 100);
+  await broker.rest();
+  await sendOneByOne(broker, 120);
+  expect(broker.figures().checkpoints).toBe(0);
 });

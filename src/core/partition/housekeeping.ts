@@ -69,7 +69,10 @@ export class Housekeeping {
     this.#checkpointAt = replayed.from;
     this.#begunAt = replayed.from;
     // Not at once: a new owner has all clients of the old one to take.
-    this.#commits = Math.min(replayed.entries, state.core.limits.checkpointEveryCommits * INHERITED_SHARE_MAX);
+    this.#commits = Math.min(
+      replayed.entries,
+      state.core.limits.checkpointEveryCommits * INHERITED_SHARE_MAX,
+    );
   }
 
   /** Called after each committed group: starts a checkpoint when enough was written since the last. */

@@ -115,6 +115,11 @@ const slowNetwork = ofNetwork('slow-network', (machines) => {
   });
 });
 
+/** To compare with: the pauses that a busy machine makes by itself. */
+const nothing = ofNetwork('nothing', () =>
+  Promise.resolve({ strike: () => undefined, heal: () => undefined }),
+);
+
 /** Two at once: whom they hit is chosen before either strikes. */
 function together(one: Fault, other: Fault): Fault {
   return {
@@ -195,7 +200,7 @@ function byName(wanted: string): Fault {
 }
 
 function single(wanted: string): Fault {
-  const found = SINGLE.find(({ name }) => name === wanted);
+  const found = [...SINGLE, nothing].find(({ name }) => name === wanted);
   if (found !== undefined) return found;
   throw new Error(`no fault ${wanted}; there are ${SINGLE.map(({ name }) => name).join(', ')}`);
 }

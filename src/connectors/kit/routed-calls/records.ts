@@ -15,6 +15,8 @@ export const Kind = {
   status: 4,
   /** So many more of the peer's messages were taken: by the handler, or by the client's connection. */
   taken: 5,
+  /** To the server: the client's node drains. The server ends the stream, behind what it has sent. */
+  leaving: 6,
 } as const;
 
 const RECORD_HEAD_BYTES = 5;

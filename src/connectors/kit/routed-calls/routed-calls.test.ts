@@ -238,6 +238,15 @@ describe('a stream', () => {
     expect([server.heard, nodes.sites.streamsServed]).toEqual([['first', 'cancelled', 'close'], 0]);
   });
 
+  it('gives its client what is on the way when that one’s node drains', async () => {
+    const { call, nodes } = await twoNodes();
+    const { client, server } = await call('talk');
+    nodes.near.routed.drain();
+    server.write('leased');
+    await turns();
+    expect([client.written, client.outcome]).toMatchObject([['leased'], UNAVAILABLE]);
+  });
+
   it('of the serving node’s own client ends when its site moves, but not for that when its channel is deleted', async () => {
     const { call, sites, state } = await twoNodes();
     const { client } = await call('follow', {}, 'far');

@@ -26,7 +26,7 @@ export class Router {
   readonly #server: SiteServer;
   readonly #reopen: GrpcStatus;
   readonly #fields: readonly string[];
-  /** What ends each call that a drain does not wait for. */
+  /** What ends each call that would outlast a drain. */
   readonly #lasting = new Set<() => void>();
   #isDraining = false;
 
@@ -142,18 +142,22 @@ export class Router {
   /** False: the site has come here. */
   async #open(passage: Passage<Subscription | HeldCall>, site: Site): Promise<boolean> {
     const { method, call, over } = passage;
-    const isServed = await this.#untilDrain(passage, async () => {
-      const stream = await this.#placement.open(this.#options.name, site);
-      if (stream === 'here') return false;
-      const records = new RecordStream(stream);
-      if (over.signal.aborted) records.abort();
-      else {
-        records.send(Kind.head, this.#head(passage, site));
-        await forwardStream({ method, call, records, broken: this.#reopen });
-      }
+    const stream = await this.#untilDrain(passage, () => this.#placement.open(this.#options.name, site));
+    if (stream === 'here') return false;
+    if (stream === undefined) return true;
+    const records = new RecordStream(stream);
+    if (over.signal.aborted) {
+      records.abort();
       return true;
-    });
-    return isServed ?? true;
+    }
+    records.send(Kind.head, this.#head(passage, site));
+    const forwarded = forwardStream({ method, call, records, broken: this.#reopen });
+    // Cut here, it would leave messages on the way that are leased and that nobody has.
+    const leave = (): void => records.send(Kind.leaving);
+    if (this.#isDraining) leave();
+    this.#lasting.add(leave);
+    await forwarded.finally(() => this.#lasting.delete(leave));
+    return true;
   }
 
   /** Does the work, and ends the call when this node drains meanwhile. Undefined: it drains already. */

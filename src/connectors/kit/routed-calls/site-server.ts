@@ -3,7 +3,7 @@ import type { NodeStream, Placement, Site } from '../../../core/ports/placement.
 import type { GrpcStatus } from '../grpc-status.js';
 import type { Bidi, RoutedMethod, RoutingOptions, Subscription } from './methods.js';
 import { RecordStream } from './record-stream.js';
-import { decodeHead, metadataOf, RecordReader, type CallRecord, type Head } from './records.js';
+import { decodeHead, Kind, metadataOf, RecordReader, type CallRecord, type Head } from './records.js';
 import { ServedStream, ServedUnary, type ServedParts } from './served-calls.js';
 
 export interface SiteServerOptions {
@@ -99,7 +99,8 @@ export class SiteServer {
     try {
       await this.#options.placement.current();
       await records.read((record) => {
-        if (call !== undefined) call.take(record);
+        if (record.kind === Kind.leaving) call?.cut(this.#options.reopen);
+        else if (call !== undefined) call.take(record);
         else if (head === undefined) head = decodeHead(record.bytes);
         else {
           const parts = this.#partsOf(head, record);
