@@ -52,6 +52,8 @@ export default defineConfig({
             '{src,web}/**/*.test.ts',
             'test/{contract,property,wire,simulation,repository}/**/*.test.ts',
           ],
+          // The simulations make much that is soon forgotten.
+          execArgv: ['--min-semi-space-size=64', '--max-semi-space-size=64'],
           testTimeout: 20_000,
           hookTimeout: 20_000,
           sequence: { groupOrder: 0 },

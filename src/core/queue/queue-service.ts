@@ -48,6 +48,9 @@ import type {
   SettleResult,
 } from './types.js';
 
+/** Looking at so many members of a family is quicker than making an object with a getter. */
+const EAGER_MEMBERS_MAX = 32;
+
 /** Most messages one peek looks at. */
 const PEEK_MAX = 10_000;
 
@@ -346,8 +349,8 @@ export class QueueService {
     if (queue === undefined) return undefined;
     const { family } = queue;
     const one = queue.isSubChannel;
-    const firstOf = this.#firstSequence.bind(this);
-    return {
+    const isSmall = family.members.size <= EAGER_MEMBERS_MAX;
+    const stats = {
       channel: queue.name,
       settings: family.settings,
       ready: one ? queue.ready : family.ready,
@@ -357,10 +360,7 @@ export class QueueService {
       subChannels: family.members.size - 1,
       consumers: family.consumers.length,
       waiters: family.waiters.size,
-      // Takes a look at every member: for who asks for it only.
-      get firstSequence() {
-        return firstOf(family);
-      },
+      firstSequence: isSmall ? this.#firstSequence(family) : 0,
       lastSequence: family.nextSequence - 1,
       sent: family.sent,
       delivered: family.delivered,
@@ -368,6 +368,10 @@ export class QueueService {
       expired: family.expired,
       deadLettered: family.deadLettered,
     };
+    // It takes a look at every member: of many, for who asks for it only.
+    return isSmall
+      ? stats
+      : Object.defineProperty(stats, 'firstSequence', { get: () => this.#firstSequence(family) });
   }
 
   /** Of the first ready message; 0 = none. */

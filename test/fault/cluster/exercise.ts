@@ -128,6 +128,7 @@ class Run {
     const stalls = new StallWatch();
     for (const lane of this.#lanes) lane.mark();
     const strike = await fault.aim(this.#machines);
+    const struckAt = performance.now();
     const undo = await strike();
     await sleep(ms);
     await undo();
@@ -135,12 +136,14 @@ class Run {
     const pauses = this.#lanes.map(({ name, pauses: { sends, receives } }) => {
       return `${name} ${sends.toFixed(0)}/${receives.toFixed(0)}`;
     });
+    const electedMs = Math.max(...this.#machines.servers.map(({ electedAt }) => electedAt)) - struckAt;
+    const elected = electedMs > 0 ? `; NATS chose its last leader after ${electedMs.toFixed(0)} ms` : '';
     await this.#machines.settled();
     for (const lane of this.#lanes) lane.check();
     const { totalMs } = stalls;
     stalls.stop();
     const stalled = totalMs === 0 ? '' : `; this process stood still for ${totalMs.toFixed(0)} ms`;
-    return `${fault.name} for ${ms} ms${stalled}; longest pause of sends/receives in ms: ${pauses.join(', ')}`;
+    return `${fault.name} for ${ms} ms${stalled}${elected}; longest pause of sends/receives in ms: ${pauses.join(', ')}`;
   }
 
   async #flow(): Promise<void> {

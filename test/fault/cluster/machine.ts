@@ -2,6 +2,7 @@ import { spawn, type ChildProcessByStdio } from 'node:child_process';
 import type { Readable } from 'node:stream';
 
 const OUTPUT_LINES_MAX = 400;
+const ELECTED = /new stream leader for .*(-journal-|KV_)/;
 
 const living = new Set<ChildProcessByStdio<null, Readable, Readable>>();
 process.on('exit', () => {
@@ -17,6 +18,8 @@ export class Machine {
   #exited: Promise<void> = Promise.resolve();
   /** The newest lines that it wrote, over all its lives. */
   readonly output: string[] = [];
+  /** Of a NATS server: when it last became the leader of a journal or of the leases. */
+  electedAt = -Infinity;
   /** An end that nobody asked for. */
   crashed: string | undefined;
 
@@ -67,6 +70,7 @@ export class Machine {
     stream.setEncoding('utf8').on('data', (text: string) => {
       const parts = (rest + text).split('\n');
       rest = parts.pop() ?? '';
+      if (parts.some((line) => ELECTED.test(line))) this.electedAt = performance.now();
       this.output.push(...parts);
       if (this.output.length > OUTPUT_LINES_MAX) this.output.splice(0, this.output.length - OUTPUT_LINES_MAX);
     });
