@@ -18,6 +18,13 @@ const withTerraform = asked['POLYMQ_TERRAFORM_PROVIDER'] !== undefined;
 const withTerraformMirror = asked['POLYMQ_TERRAFORM_MIRROR'] !== undefined;
 const withOtherSdks = asked['POLYMQ_EXAMPLES'] === 'all';
 
+/** Unit tests that replace a module, or set what V8 does: each needs a process of its own. */
+const ALONE = [
+  'src/base/hash/crc32.test.ts',
+  'src/cluster/nats/subjects/session.test.ts',
+  'src/core/partition/backlog.test.ts',
+];
+
 /** A small file that takes longer than any other with real processes. */
 const LONGEST = 'test/fault/kill.test.ts';
 
@@ -48,14 +55,26 @@ export default defineConfig({
         test: {
           ...shared,
           name: 'unit',
-          include: [
-            '{src,web}/**/*.test.ts',
-            'test/{contract,property,wire,simulation,repository}/**/*.test.ts',
-          ],
-          // The simulations make much that is soon forgotten.
-          execArgv: ['--min-semi-space-size=64', '--max-semi-space-size=64'],
+          include: ['{src,web}/**/*.test.ts', 'test/{contract,property,wire,repository}/**/*.test.ts'],
+          exclude: ALONE,
+          // Loading the product anew for each file takes as long as half of these tests.
+          isolate: false,
           testTimeout: 20_000,
           hookTimeout: 20_000,
+          sequence: { groupOrder: 0 },
+        },
+      },
+      {
+        test: { ...shared, name: 'alone', include: ALONE, testTimeout: 20_000, sequence: { groupOrder: 0 } },
+      },
+      {
+        test: {
+          ...shared,
+          name: 'simulation',
+          include: ['test/simulation/**/*.test.ts'],
+          // They make much that is soon forgotten.
+          execArgv: ['--min-semi-space-size=64', '--max-semi-space-size=64'],
+          testTimeout: 20_000,
           sequence: { groupOrder: 0 },
         },
       },

@@ -18,6 +18,7 @@ import {
   type RunningBroker,
   type StartOptions,
 } from '../../src/app/start.js';
+import { startLoadBalancer, type LoadBalancer } from './load-balancer.js';
 
 /** Where NATS listens when the tests are to run against a cluster; see CONTRIBUTING.md. */
 
@@ -25,6 +26,9 @@ export const clusterUrl: string | undefined = process.env['POLYMQ_TEST_CLUSTER']
 
 /** Of the clusters that tests start, unless they say otherwise: home, and two for each node that takes any. */
 const PARTITIONS = Number(process.env['POLYMQ_TEST_PARTITIONS'] ?? 5);
+
+/** Clients come through a load balancer, each connection to the next node, instead of all to the one that owns nothing. */
+const IS_BALANCED = process.env['POLYMQ_TEST_BALANCED'] !== undefined;
 
 /** Ports from the system, whatever the configuration says. */
 const FREE_PORTS: ConfigOverrides = {
@@ -127,7 +131,9 @@ async function startSpread(
 ): Promise<ForwardedBroker> {
   const { config } = options;
   const started: RunningBroker[] = [];
+  const balancers: LoadBalancer[] = [];
   const stop = async (graceMs?: number): Promise<void> => {
+    for (const balancer of balancers) balancer.close();
     await Promise.all(started.map((node) => node.stop(graceMs)));
   };
   const start = async (own: ConfigOverrides): Promise<RunningBroker> => {
@@ -141,6 +147,15 @@ async function startSpread(
     const gateway = await start({ ...config, nats: { ...config.nats, gateway: true } });
     await balanced([owner, third]);
     const nodes = [gateway, owner, third];
+    const addresses: Address[] = [];
+    for (const address of gateway.addresses) {
+      // Health and metrics are each node's own.
+      const ports =
+        IS_BALANCED && address.name !== 'api' && nodes.map((node) => node.address(address.name).port);
+      const balancer = ports === false ? undefined : await startLoadBalancer(ports);
+      if (balancer !== undefined) balancers.push(balancer);
+      addresses.push({ ...address, port: balancer?.port ?? address.port });
+    }
     return {
       owner,
       nodes,
@@ -149,8 +164,8 @@ async function startSpread(
       get phase() {
         return gateway.phase;
       },
-      addresses: gateway.addresses,
-      address: (listener) => gateway.address(listener),
+      addresses,
+      address: (listener) => addresses.find(({ name }) => name === listener) ?? gateway.address(listener),
       third: {
         instance: third,
         running: third,

@@ -37,15 +37,19 @@ describe.skipIf(natsMissing !== undefined)('AMQP queues that are aliases of chan
     return (await connection.createConfirmChannel()).on('error', () => undefined);
   }
 
-  /** A channel that home does not own, behind the name of a queue that is not declared yet. */
-  async function elsewhere(queue: string, kind: 'queue' | 'log' = 'queue'): Promise<ChannelName> {
-    const { broker } = nodes.owner;
+  /** A channel of another partition than home, behind the name of a queue that is not declared yet. */
+  async function elsewhere(
+    queue: string,
+    kind: 'queue' | 'log' = 'queue',
+    node: 'same' | 'other' = 'other',
+  ): Promise<ChannelName> {
+    const { broker, placement } = nodes.owner;
     for (;;) {
       const channel = channelName(`far.${++made}`);
       await broker.change([{ do: `create-${kind}`, channel }]);
-      const counting = broker.refresh([channel]);
-      if (counting === undefined) continue;
-      await counting;
+      if (placement?.owns(kind === 'log' ? { log: channel } : { queue: channel }) !== (node === 'same'))
+        continue;
+      await broker.refresh([channel]);
       await broker.change([{ do: 'set-alias', alias: channelName(`amqp.default.${queue}`), channel }]);
       return channel;
     }
@@ -69,16 +73,20 @@ describe.skipIf(natsMissing !== undefined)('AMQP queues that are aliases of chan
     await expect(channel.deleteQueue('counted', { ifEmpty: true })).rejects.toThrow(/406.*not empty/);
   });
 
-  it('refuses a consumer beside an exclusive one instead of consume-ok', async () => {
-    const far = await elsewhere('locked');
-    const [first, second] = [await open(), await open()];
-    await first.assertQueue('locked');
-    const seen: string[] = [];
-    await first.consume('locked', (message) => seen.push(String(message?.content)), { exclusive: true });
-    await expect(second.consume('locked', () => undefined)).rejects.toThrow(/403.*in exclusive use/);
-    await fill(far, 'a');
-    await expect.poll(() => seen, SOON).toEqual(['a']);
-  });
+  it.each(['other', 'same'] as const)(
+    'refuses a consumer beside an exclusive one instead of consume-ok, on the %s node',
+    async (node) => {
+      const locked = `locked-${node}`;
+      const far = await elsewhere(locked, 'queue', node);
+      const [first, second] = [await open(), await open()];
+      await first.assertQueue(locked);
+      const seen: string[] = [];
+      await first.consume(locked, (message) => seen.push(String(message?.content)), { exclusive: true });
+      await expect(second.consume(locked, () => undefined)).rejects.toThrow(/403.*in exclusive use/);
+      await fill(far, 'a');
+      await expect.poll(() => seen, SOON).toEqual(['a']);
+    },
+  );
 
   it('lets one expire only when no other protocol waits at it', async () => {
     const far = await elsewhere('idle');

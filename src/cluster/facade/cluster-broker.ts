@@ -105,7 +105,8 @@ export class ClusterBroker implements Broker {
     const home = record.partition === HOME ? this.#p.own.get(HOME) : undefined;
     if (home !== undefined) return home.broker.consume(request);
     let last: BrokerError | undefined;
-    return new LateConsumer(
+    let refusal = undefined as BrokerError | undefined;
+    const consumer = new LateConsumer(
       request,
       async (begin) => {
         if (last !== undefined && !(last instanceof NotHere)) await pause(this.#p.clock, CONSUME_AGAIN_MS);
@@ -113,11 +114,19 @@ export class ClusterBroker implements Broker {
           // One of its name that was made meanwhile is another queue.
           if (this.#catalog.find('queue', channel)?.incarnation !== record.incarnation)
             throw new BrokerError('not-found', `no queue '${channel}'`);
-          begin(partition);
+          try {
+            begin(partition);
+          } catch (error) {
+            throw (refusal = BrokerError.from(error));
+          }
         });
       },
       (reason) => (last = reason).kind === 'unavailable' && !this.#isDraining,
     );
+    // A partition of this node has answered by now, and its refusal is thrown as on one machine.
+    if (refusal === undefined || refusal.kind === 'unavailable') return consumer;
+    consumer.cancel();
+    throw refusal;
   }
 
   settle(request: queues.SettleRequest): Promise<queues.SettleResult> {

@@ -204,7 +204,7 @@ export class Session {
 }
 
 /** Each attempt begins with another address of a name: a server that is frozen still accepts connections. */
-function lookupFrom(attempt: number): LookupFunction {
+export function lookupFrom(attempt: number): LookupFunction {
   return (hostname, options, done) =>
     lookup(hostname, { ...options, all: true }, (error, all) => {
       if (error !== null) {
