@@ -18,24 +18,47 @@ const withTerraform = asked['POLYMQ_TERRAFORM_PROVIDER'] !== undefined;
 const withTerraformMirror = asked['POLYMQ_TERRAFORM_MIRROR'] !== undefined;
 const withOtherSdks = asked['POLYMQ_EXAMPLES'] === 'all';
 
-/** Unit tests that replace a module, or set what V8 does: each needs a process of its own. */
+/** Tests that replace a module, or look at V8 and its heap: each needs a process of its own. */
 const ALONE = [
   'src/base/hash/crc32.test.ts',
   'src/cluster/nats/subjects/session.test.ts',
   'src/core/partition/backlog.test.ts',
+  'test/interop/aws/fuzz.test.ts',
 ];
 
-/** A small file that takes longer than any other with real processes. */
-const LONGEST = 'test/fault/kill.test.ts';
+/** Take SDKs that the machine's package manager does not bring along: by hand, see CONTRIBUTING.md. */
+const BY_HAND = [
+  ...(withOtherSdks ? [] : ['test/interop/aws/other-sdks.test.ts']),
+  ...(withPythonSdk ? [] : ['test/interop/native/python-sdk.test.ts']),
+  ...(withGoogleClients ? [] : ['test/interop/gcp/google-clients.test.ts']),
+  ...(withTerraformMirror ? [] : ['test/interop/aws/terraform.test.ts']),
+  ...(withTerraform ? [] : ['test/interop/gcp/terraform.test.ts']),
+];
 
-/** In a fresh clone vitest begins with the largest files: that one would come last, and leave a core idle. */
+/** Small files that take long, the longest first. */
+const LONG = [
+  'simulation/seeds-first-half',
+  'simulation/seeds-second-half',
+  'simulation/partitioned/seeds',
+  'fault/kill',
+  'interop/amqp/rabbitmq',
+  'system/through-another-node',
+  'system/node-life',
+  'fault/cluster/cluster',
+].map((name) => `test/${name}.test.ts`);
+
+/** In a fresh clone vitest begins with the largest files: those would come last, and leave a core idle. */
 class LongFirst extends BaseSequencer {
   override async sort(files: TestSpecification[]): Promise<TestSpecification[]> {
     const sorted = await super.sort(files);
-    const isLong = ({ moduleId }: TestSpecification): boolean => moduleId.endsWith(LONGEST);
-    return [...sorted.filter(isLong), ...sorted.filter((file) => !isLong(file))];
+    const long = LONG.flatMap((path) => sorted.filter(({ moduleId }) => moduleId.endsWith(path)));
+    return [...long, ...sorted.filter((file) => !long.includes(file))];
   }
 }
+
+/** First what is quick and deterministic, then what has real clients and real processes. */
+const quick = { ...shared, testTimeout: 20_000, hookTimeout: 20_000, sequence: { groupOrder: 0 } };
+const real = { ...shared, testTimeout: 120_000, hookTimeout: 60_000, sequence: { groupOrder: 1 } };
 
 export default defineConfig({
   test: {
@@ -49,52 +72,41 @@ export default defineConfig({
       // Branches: reads of typed arrays need a fallback that the types ask for and nothing reaches.
       thresholds: { 'src/{base,core}/**/*.ts': { lines: 95, branches: 85 } },
     },
+    // Where files are not isolated they share a process, for loading the product and the SDKs takes as long as most of them.
     projects: [
       {
-        // Fast and deterministic; also most of what runs on every supported Node (`npm run test:nodes`).
+        // Also most of what runs on every supported Node (`npm run test:nodes`).
         test: {
-          ...shared,
+          ...quick,
           name: 'unit',
           include: ['{src,web}/**/*.test.ts', 'test/{contract,property,wire,repository}/**/*.test.ts'],
           exclude: ALONE,
-          // Loading the product anew for each file takes as long as half of these tests.
           isolate: false,
-          testTimeout: 20_000,
-          hookTimeout: 20_000,
-          sequence: { groupOrder: 0 },
         },
       },
       {
-        test: { ...shared, name: 'alone', include: ALONE, testTimeout: 20_000, sequence: { groupOrder: 0 } },
-      },
-      {
         test: {
-          ...shared,
+          ...quick,
           name: 'simulation',
           include: ['test/simulation/**/*.test.ts'],
           // They make much that is soon forgotten.
           execArgv: ['--min-semi-space-size=64', '--max-semi-space-size=64'],
-          testTimeout: 20_000,
-          sequence: { groupOrder: 0 },
         },
       },
       {
-        // Real clients, real processes.
         test: {
-          ...shared,
+          ...real,
+          name: 'clients',
+          include: ['test/{interop,cross}/**/*.test.ts'],
+          exclude: [...ALONE, ...BY_HAND],
+          isolate: false,
+        },
+      },
+      {
+        test: {
+          ...real,
           name: 'system',
-          include: ['test/{interop,cross,fault,system}/**/*.test.ts', 'bench/**/*.test.ts'],
-          // Take SDKs that the machine's package manager does not bring along: by hand, see CONTRIBUTING.md.
-          exclude: [
-            ...(withOtherSdks ? [] : ['test/interop/aws/other-sdks.test.ts']),
-            ...(withPythonSdk ? [] : ['test/interop/native/python-sdk.test.ts']),
-            ...(withGoogleClients ? [] : ['test/interop/gcp/google-clients.test.ts']),
-            ...(withTerraformMirror ? [] : ['test/interop/aws/terraform.test.ts']),
-            ...(withTerraform ? [] : ['test/interop/gcp/terraform.test.ts']),
-          ],
-          testTimeout: 120_000,
-          hookTimeout: 60_000,
-          sequence: { groupOrder: 1 },
+          include: ['test/{fault,system}/**/*.test.ts', 'bench/**/*.test.ts', ...ALONE],
         },
       },
     ],

@@ -51,7 +51,8 @@ interface AwsServerOptions {
 
 type Served = Pick<AwsServer, 'broker' | 'journal' | 'connector' | 'port' | 'stop'>;
 
-export const CREDENTIALS = { accessKeyId: 'AKIDEXAMPLE', secretAccessKey: 'secret' };
+/** Give Amazon's clients a copy: they write into it. */
+export const CREDENTIALS = Object.freeze({ accessKeyId: 'AKIDEXAMPLE', secretAccessKey: 'secret' });
 
 /** Alone over a broker in memory; with `npm run test:cluster` on a node that owns nothing. */
 export async function startAwsServer(options: AwsServerOptions = {}): Promise<AwsServer> {

@@ -251,7 +251,7 @@ describe('after a restart', () => {
       const client = new SQSClient({
         endpoint: urlOf(running, 'aws'),
         region: 'us-east-1',
-        credentials: CREDENTIALS,
+        credentials: { ...CREDENTIALS },
       });
       const stop = async (): Promise<void> => {
         client.destroy();

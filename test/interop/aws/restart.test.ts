@@ -25,7 +25,7 @@ let clients: { destroy(): void }[] = [];
 
 async function start(): Promise<{ sqs: SQSClient; sns: SNSClient }> {
   running = await startServer({ connectors: ['aws'], folder: folder.path });
-  const options = { endpoint: urlOf(running, 'aws'), region: 'us-east-1', credentials: CREDENTIALS };
+  const options = { endpoint: urlOf(running, 'aws'), region: 'us-east-1', credentials: { ...CREDENTIALS } };
   const sqs = new SQSClient(options);
   const sns = new SNSClient(options);
   clients.push(sqs, sns);

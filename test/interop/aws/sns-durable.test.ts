@@ -24,7 +24,7 @@ async function start(): Promise<{ sns: SNSClient; sqs: SQSClient; topics: Topics
     environment: { CONNECTORS_AWS_ENABLE: 'true', SHUTDOWN_GRACE_MS: '300' },
   });
   const endpoint = `http://127.0.0.1:${broker.port('aws')}`;
-  const options = { endpoint, region: 'us-east-1', credentials: CREDENTIALS };
+  const options = { endpoint, region: 'us-east-1', credentials: { ...CREDENTIALS } };
   const sns = new SNSClient(options);
   const sqs = new SQSClient(options);
   clients.push(sns, sqs);

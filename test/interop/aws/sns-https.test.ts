@@ -49,7 +49,7 @@ it('https endpoints get confirmations and notifications when their certificate i
   });
   ends.push(() => broker.kill());
   const endpoint = `http://127.0.0.1:${broker.port('aws')}`;
-  const sns = new SNSClient({ endpoint, region: 'r', credentials: CREDENTIALS });
+  const sns = new SNSClient({ endpoint, region: 'r', credentials: { ...CREDENTIALS } });
   ends.push(() => sns.destroy());
   const topics = new Topics({ sns });
   const topic = await topics.create();

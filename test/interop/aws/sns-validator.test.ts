@@ -32,7 +32,7 @@ beforeAll(async () => {
   sns = new SNSClient({
     endpoint: `https://localhost:${running.address('aws').port}`,
     region: 'us-east-1',
-    credentials: CREDENTIALS,
+    credentials: { ...CREDENTIALS },
     requestHandler: { httpsAgent: new Agent({ ca: authority.certificate }) },
   });
   topics = new Topics({ sns });
