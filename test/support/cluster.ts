@@ -4,6 +4,7 @@ import { jetstreamManager } from '@nats-io/jetstream';
 import { connect } from '@nats-io/transport-node';
 import { NodeRoot } from '../../src/app/node-root.js';
 import type { Broker } from '../../src/core/broker-api.js';
+import type { LiveFigures } from '../../src/core/live/types.js';
 import { HOME } from '../../src/core/ports/neighbours.js';
 import type { Site } from '../../src/core/ports/placement.js';
 import { SystemClock } from '../../src/base/clock.js';
@@ -28,7 +29,7 @@ export const clusterUrl: string | undefined = process.env['POLYMQ_TEST_CLUSTER']
 const PARTITIONS = Number(process.env['POLYMQ_TEST_PARTITIONS'] ?? 5);
 
 /** Clients come through a load balancer, each connection to the next node, instead of all to the one that owns nothing. */
-const IS_BALANCED = process.env['POLYMQ_TEST_BALANCED'] !== undefined;
+export const isBalanced = process.env['POLYMQ_TEST_BALANCED'] !== undefined;
 
 /** Ports from the system, whatever the configuration says. */
 const FREE_PORTS: ConfigOverrides = {
@@ -151,7 +152,7 @@ async function startSpread(
     for (const address of gateway.addresses) {
       // Health and metrics are each node's own.
       const ports =
-        IS_BALANCED && address.name !== 'api' && nodes.map((node) => node.address(address.name).port);
+        isBalanced && address.name !== 'api' && nodes.map((node) => node.address(address.name).port);
       const balancer = ports === false ? undefined : await startLoadBalancer(ports);
       if (balancer !== undefined) balancers.push(balancer);
       addresses.push({ ...address, port: balancer?.port ?? address.port });
@@ -210,8 +211,27 @@ export function countedAtOwners(nodes: readonly Pick<RunningBroker, 'broker' | '
     sequenceAt: (log, time) => at({ log }).sequenceAt(log, time),
     copiesLeft: (queue, log) => at({ queue }).copiesLeft(queue, log),
     shortages: () => at('home').shortages(),
+    ...(isBalanced && { live: overlaid(broker.live, { figures: () => liveFigures(nodes) }) }),
   };
-  return new Proxy(broker, {
+  return overlaid(broker, local);
+}
+
+/** Of all nodes. Subscribers are not a number while some node has not heard of all. */
+function liveFigures(nodes: readonly Pick<RunningBroker, 'broker'>[]): LiveFigures {
+  const all = nodes.map(({ broker }) => broker.live.figures());
+  const sum = (key: keyof LiveFigures): number => all.reduce((total, one) => total + one[key], 0);
+  const isKnown = all.every((one) => one.subscribers + one.subscribersElsewhere === sum('subscribers'));
+  const subscribers = isKnown ? sum('subscribers') : NaN;
+  return {
+    ...(all[0] as LiveFigures),
+    subscribers,
+    pendingRequests: sum('pendingRequests'),
+    published: sum('published'),
+  };
+}
+
+function overlaid<T extends object>(base: T, local: Partial<T>): T {
+  return new Proxy(base, {
     get: (target, name) => {
       const value: unknown = Reflect.get(local, name) ?? Reflect.get(target, name);
       return typeof value === 'function' ? value.bind(target) : value;

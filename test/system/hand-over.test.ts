@@ -1,9 +1,10 @@
 import { connect } from 'amqplib';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
-import type { NodeRoot } from '../../src/app/node-root.js';
+import { NodeRoot } from '../../src/app/node-root.js';
 import { deferred } from '../../src/base/deferred.js';
+import { HOME } from '../../src/core/ports/neighbours.js';
 import { JetStreamJournal } from '../../src/journal/jetstream/journal.js';
-import { startForwarded, type ForwardedBroker } from '../support/cluster.js';
+import { partitionsOf, startForwarded, type ForwardedBroker } from '../support/cluster.js';
 import { temporaryFolder } from '../support/folder.js';
 import { natsMissing, startNats, type NatsServers } from '../support/nats-server.js';
 
@@ -57,8 +58,8 @@ describe.skipIf(natsMissing !== undefined)('home that is asked to stop serves th
     expect(write).toHaveBeenCalledOnce();
     const stopped = nodes.owner.stop(GRACE_MS);
     await expect
-      .poll(() => (nodes.owner as Partial<NodeRoot>).partitions ?? [0], { timeout: 30_000 })
-      .toEqual([0]);
+      .poll(() => partitionsOf(nodes.owner).filter((one) => one !== HOME), { timeout: 30_000 })
+      .toEqual([]);
     await publish(100);
     expect(nodes.owner.phase).toBe('draining');
     over.current.resolve(undefined);
@@ -67,7 +68,8 @@ describe.skipIf(natsMissing !== undefined)('home that is asked to stop serves th
 
   it('until its own clients of the other protocols are gone', async () => {
     await start(3);
-    const aws = (nodes.owner as NodeRoot).connectors.find(({ name }) => name === 'aws');
+    const { owner } = nodes;
+    const aws = (owner instanceof NodeRoot ? owner.connectors : []).find(({ name }) => name === 'aws');
     const drain = vi.spyOn(aws!, 'drain').mockReturnValue(over.current.promise);
     const stopped = nodes.owner.stop(GRACE_MS);
     await expect.poll(() => drain, { timeout: 30_000 }).toHaveBeenCalled();

@@ -16,18 +16,21 @@ const SUITES = [
   'test/interop/native/stream-queue-message.test.ts',
 ];
 
+/** Those in which several connections work together. */
+const BALANCED_SUITES = ['test/cross/any-to-any.test.ts', 'test/interop/native/live-events.test.ts'];
+
 interface Run {
   readonly code: number | null;
   readonly output: string;
 }
 
-/** Runs test files against a cluster whose clients come to the node that owns nothing. */
-function run(natsUrl: string, paths: readonly string[]): Promise<Run> {
+/** Runs test files against a cluster. */
+function run(natsUrl: string, paths: readonly string[], more: NodeJS.ProcessEnv): Promise<Run> {
   const vitest = join(root, 'node_modules/vitest/vitest.mjs');
   const child = spawn(process.execPath, [vitest, 'run', '--maxWorkers=1', '--reporter=json', ...paths], {
     cwd: root,
     stdio: ['ignore', 'pipe', 'pipe'],
-    env: { ...process.env, POLYMQ_TEST_CLUSTER: natsUrl },
+    env: { ...process.env, ...more, POLYMQ_TEST_CLUSTER: natsUrl },
   });
   let output = '';
   child.stdout.setEncoding('utf8').on('data', (text: string) => (output += text));
@@ -46,21 +49,27 @@ interface Report {
   }[];
 }
 
-describe.skipIf(natsMissing !== undefined)('through a node that owns nothing', () => {
-  it('clients of every protocol find what they find on one machine', { timeout: 300_000 }, async () => {
-    const nats = await startNats({ servers: 3 });
-    try {
-      const { code, output } = await run(nats.url, SUITES);
-      const report = JSON.parse(output.slice(output.indexOf('{'))) as Report;
-      const failed = report.testResults
-        .flatMap(({ assertionResults }) => assertionResults)
-        .filter(({ status }) => status === 'failed')
-        .map(({ fullName, failureMessages }) => `${fullName}: ${failureMessages[0] ?? ''}`);
-      expect(failed).toEqual([]);
-      expect(code).toBe(0);
-      expect(report.numPassedTests).toBeGreaterThan(100);
-    } finally {
-      await nats.stop();
-    }
-  });
-});
+describe.skipIf(natsMissing !== undefined)(
+  'clients of every protocol find what they find on one machine',
+  () => {
+    it.each([
+      { way: 'a node that owns nothing', suites: SUITES, more: {}, testsMin: 100 },
+      { way: 'a load balancer', suites: BALANCED_SUITES, more: { POLYMQ_TEST_BALANCED: '1' }, testsMin: 20 },
+    ])('through $way', { timeout: 300_000 }, async ({ suites, more, testsMin }) => {
+      const nats = await startNats({ servers: 3 });
+      try {
+        const { code, output } = await run(nats.url, suites, more);
+        const report = JSON.parse(output.slice(output.indexOf('{'))) as Report;
+        const failed = report.testResults
+          .flatMap(({ assertionResults }) => assertionResults)
+          .filter(({ status }) => status === 'failed')
+          .map(({ fullName, failureMessages }) => `${fullName}: ${failureMessages[0] ?? ''}`);
+        expect(failed).toEqual([]);
+        expect(code).toBe(0);
+        expect(report.numPassedTests).toBeGreaterThan(testsMin);
+      } finally {
+        await nats.stop();
+      }
+    });
+  },
+);

@@ -112,6 +112,7 @@ export class LiveService implements LiveTraffic {
   figures(): LiveFigures {
     return {
       subscribers: this.#router.subscribers,
+      subscribersElsewhere: this.#router.subscribersElsewhere,
       pendingRequests: this.#requests.pending,
       published: this.#router.published,
       delivered: this.#router.deliveredCount,

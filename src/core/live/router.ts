@@ -185,6 +185,12 @@ export class LiveRouter implements SubscriberHost<Message> {
     }
   }
 
+  get subscribersElsewhere(): number {
+    let count = 0;
+    for (const { elsewhere } of this.#interests.values()) count += elsewhere;
+    return count;
+  }
+
   /** Everything that is listened to here. */
   *localInterests(): Iterable<Interest<Message>> {
     for (const interest of this.#interests.values()) if (interest.locals.length > 0) yield interest;

@@ -116,6 +116,8 @@ export interface LiveActivity {
 /** Figures of all live traffic of this node. */
 export interface LiveFigures {
   readonly subscribers: number;
+  /** Those at other nodes that this one has heard of. */
+  readonly subscribersElsewhere: number;
   readonly pendingRequests: number;
   readonly published: number;
   readonly delivered: number;

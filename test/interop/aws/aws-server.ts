@@ -22,7 +22,7 @@ import type { Connector, ConnectorStatus } from '../../../src/connectors/kit/con
 import type { Broker } from '../../../src/core/broker-api.js';
 import { openBroker, type OpenBroker } from '../../../src/core/broker.js';
 import { openAccess } from '../../support/access.js';
-import { clusterUrl, type ForwardedBroker } from '../../support/cluster.js';
+import { clusterUrl, isBalanced, type ForwardedBroker } from '../../support/cluster.js';
 import { startServer } from '../../support/server.js';
 import { MemoryJournal } from '../../../src/journal/memory/memory-journal.js';
 
@@ -125,9 +125,12 @@ async function startInCluster({ clock, log, config }: AwsServerOptions): Promise
       counters: Object.fromEntries(Object.keys(counters).map((name) => [name, sum(name)])),
     };
   };
+  const drain = async (graceMs: number): Promise<void> => {
+    await Promise.all((isBalanced ? connectors : [first]).map((one) => one.drain(graceMs)));
+  };
   return {
     broker: running.broker as AwsServer['broker'],
-    connector: { status, drain: (graceMs) => first.drain(graceMs) },
+    connector: { status, drain },
     port: running.address('aws').port,
     stop: () => running.stop(0),
   };

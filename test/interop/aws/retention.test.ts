@@ -1,5 +1,6 @@
 import { GetQueueAttributesCommand } from '@aws-sdk/client-sqs';
 import { afterAll, beforeAll, expect, it, vi } from 'vitest';
+import { isBalanced } from '../../support/cluster.js';
 import { ManualClock } from '../../../src/base/clock.js';
 import { bodies, pass, Queues, startAwsServer, type AwsServer } from './aws-server.js';
 import { queueArn, Topics } from './sns-rig.js';
@@ -51,7 +52,8 @@ it.each([{}, { FifoQueue: 'true', ContentBasedDeduplication: 'true' }])(
   },
 );
 
-it('a publish stores its copies for all queues in one step', async () => {
+// It watches the broker of one node.
+it.skipIf(isBalanced)('a publish stores its copies for all queues in one step', async () => {
   const topics = new Topics(server);
   const topic = await topics.create();
   const urls: string[] = [];

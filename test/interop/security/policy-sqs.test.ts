@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { SQS_OPERATIONS } from '../../../src/connectors/aws/sqs/operations.js';
 import { STS_OPERATIONS } from '../../../src/connectors/aws/sts/operations.js';
+import { channelName } from '../../../src/core/channel-name.js';
 import { arnOf, callSqs, on, queueArn, says, type Fields } from './aws-calls.js';
 import { testCases, testComplete, useRuledServer, type PolicyCase, type Right } from './policy-cases.js';
 
@@ -162,11 +163,16 @@ const SQS: readonly PolicyCase[] = [
       await sqs('DeleteQueue', { QueueUrl: 'Started' }).catch(() => undefined);
       await deadLetters('Started');
     },
-    run: () =>
-      sqs('StartMessageMoveTask', {
+    run: async () => {
+      await sqs('StartMessageMoveTask', {
         SourceArn: queueArn('Started'),
         DestinationArn: queueArn('Started-elsewhere'),
-      }),
+      });
+      // The next case must find everything at rest.
+      const { broker } = server().running;
+      const left = () => broker.queueStats(channelName('sqs.Started'));
+      await expect.poll(left, { timeout: 10_000 }).toMatchObject({ ready: 0, inFlight: 0 });
+    },
   },
   sqsRow('TagQueue', 'Write', { Tags: { a: 'b' } }),
   sqsRow('UntagQueue', 'Write', { TagKeys: ['a'] }),

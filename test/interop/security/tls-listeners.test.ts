@@ -5,6 +5,7 @@ import { connect as tlsConnect } from 'node:tls';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { ConfigOverrides, RunningBroker } from '../../../src/app/index.js';
 import { TestAuthority, writePems, type Certificate } from '../../support/certificates.js';
+import { isBalanced } from '../../support/cluster.js';
 import { temporaryFolder } from '../../support/folder.js';
 import { startServer } from '../../support/server.js';
 import { offeredMechanisms, Refused, shownSerial, TLS_ROWS, type TlsClient } from './tls-rows.js';
@@ -252,7 +253,8 @@ describe('when files are replaced', () => {
     });
     const [session] = (await once(socket, 'session')) as [Buffer];
     socket.destroy();
-    expect(await isResumed(port, session)).toBe(true);
+    // Only the node that gave a ticket takes it.
+    if (!isBalanced) expect(await isResumed(port, session)).toBe(true);
     return session;
   }
 
