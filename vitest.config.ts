@@ -99,6 +99,9 @@ export default defineConfig({
           name: 'clients',
           include: ['test/{interop,cross}/**/*.test.ts'],
           exclude: [...ALONE, ...BY_HAND],
+          // They wait a third of their time, and start few processes. In a cluster each has three nodes.
+          maxWorkers: asked['POLYMQ_TEST_CLUSTER'] === undefined ? 3 : 2,
+          sequence: { groupOrder: 2 },
           isolate: false,
         },
       },

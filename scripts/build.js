@@ -15,7 +15,8 @@ function run(command) {
 /** Whether everything was built; what is wrong has been printed. */
 export function build() {
   return (
-    run(['node_modules/typescript/bin/tsc', '-p', 'tsconfig.build.json']) &&
+    // Types are for `npm run check`: they would double the time of a first start.
+    run(['node_modules/typescript/bin/tsc', '-p', 'tsconfig.build.json', '--noCheck']) &&
     run(['node_modules/vite/bin/vite.js', 'build', 'web'])
   );
 }

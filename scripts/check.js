@@ -1,4 +1,4 @@
-// `npm run check`: format, lint, types, layer rules, dead code. Lint takes as long as the others together, and runs beside them.
+// `npm run check`: format, lint, types, layer rules, dead code. In two lanes of about the same length.
 import { spawn } from 'node:child_process';
 
 /** @param {string[]} scripts of package.json; each runs, whatever became of the one before */
@@ -12,4 +12,7 @@ async function inTurn(scripts) {
   }
 }
 
-await Promise.all([inTurn(['lint']), inTurn(['format:check', 'types', 'layers', 'unused'])]);
+await Promise.all([
+  inTurn(['lint -- --ignore-pattern test/', 'layers', 'unused']),
+  inTurn(['format:check', 'types', 'lint:test']),
+]);

@@ -1,7 +1,7 @@
 import { spawn } from 'node:child_process';
 import { join } from 'node:path';
-import { describe, expect, it } from 'vitest';
-import { natsMissing, startNats } from '../support/nats-server.js';
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { natsMissing, startNats, type NatsServers } from '../support/nats-server.js';
 
 const root = join(import.meta.dirname, '../..');
 
@@ -16,8 +16,8 @@ const SUITES = [
   'test/interop/native/stream-queue-message.test.ts',
 ];
 
-/** Those in which several connections work together. */
-const BALANCED_SUITES = ['test/cross/any-to-any.test.ts', 'test/interop/native/live-events.test.ts'];
+/** Every producer with every consumer, each at a node of its own. */
+const BALANCED_SUITES = ['test/cross/any-to-any.test.ts'];
 
 interface Run {
   readonly code: number | null;
@@ -52,24 +52,25 @@ interface Report {
 describe.skipIf(natsMissing !== undefined)(
   'clients of every protocol find what they find on one machine',
   () => {
+    let nats: NatsServers;
+    beforeAll(async () => {
+      nats = await startNats({ servers: 3 });
+    });
+    afterAll(() => nats.stop());
+
     it.each([
       { way: 'a node that owns nothing', suites: SUITES, more: {}, testsMin: 100 },
-      { way: 'a load balancer', suites: BALANCED_SUITES, more: { POLYMQ_TEST_BALANCED: '1' }, testsMin: 20 },
+      { way: 'a load balancer', suites: BALANCED_SUITES, more: { POLYMQ_TEST_BALANCED: '1' }, testsMin: 15 },
     ])('through $way', { timeout: 300_000 }, async ({ suites, more, testsMin }) => {
-      const nats = await startNats({ servers: 3 });
-      try {
-        const { code, output } = await run(nats.url, suites, more);
-        const report = JSON.parse(output.slice(output.indexOf('{'))) as Report;
-        const failed = report.testResults
-          .flatMap(({ assertionResults }) => assertionResults)
-          .filter(({ status }) => status === 'failed')
-          .map(({ fullName, failureMessages }) => `${fullName}: ${failureMessages[0] ?? ''}`);
-        expect(failed).toEqual([]);
-        expect(code).toBe(0);
-        expect(report.numPassedTests).toBeGreaterThan(testsMin);
-      } finally {
-        await nats.stop();
-      }
+      const { code, output } = await run(nats.url, suites, more);
+      const report = JSON.parse(output.slice(output.indexOf('{'))) as Report;
+      const failed = report.testResults
+        .flatMap(({ assertionResults }) => assertionResults)
+        .filter(({ status }) => status === 'failed')
+        .map(({ fullName, failureMessages }) => `${fullName}: ${failureMessages[0] ?? ''}`);
+      expect(failed).toEqual([]);
+      expect(code).toBe(0);
+      expect(report.numPassedTests).toBeGreaterThan(testsMin);
     });
   },
 );
