@@ -205,9 +205,12 @@ export class GrpcConnection {
       case CONTINUATION:
         this.#headerBlock(type, flags, id, payload);
         return;
-      case RST_STREAM:
-        this.#end(id, { status: 13, message: `stream reset, code ${String(payload.readUInt32BE(0))}` });
+      case RST_STREAM: {
+        const code = payload.readUInt32BE(0);
+        // As gRPC over HTTP/2 has it: REFUSED_STREAM is UNAVAILABLE.
+        this.#end(id, { status: code === 7 ? 14 : 13, message: `stream reset, code ${String(code)}` });
         return;
+      }
       case SETTINGS:
         if ((flags & ACK) === 0) this.#settings(payload);
         return;
