@@ -1,3 +1,4 @@
+import type { Log } from '../../base/log.js';
 import { BrokerError } from '../../core/errors.js';
 import type { Position } from '../../core/ports/journal.js';
 import type { RecentBytes } from '../recent/recent-bytes.js';
@@ -11,8 +12,10 @@ const CACHE_BYTES_MAX = 64 << 20;
 const AHEAD = 3;
 /** A fetch that nobody answered is asked for again so often; whoever wants the message tries again later. */
 const TRIES = 5;
+/** Answers that must be wrong before a message counts as gone: replicas of NATS 2.9 may differ after a change of their leader. */
+const ASKS = 12;
 
-type ReaderParts = ReadParts & { readonly cacheBytesMax?: number };
+type ReaderParts = ReadParts & { readonly cacheBytesMax?: number; readonly log: Log };
 
 interface Block {
   readonly place: Place;
@@ -106,12 +109,23 @@ export class Reader {
   }
 
   async #fetch(place: Place): Promise<Block> {
-    const message = await readMessage(this.#p, place.seq, TRIES);
-    if (message === undefined || readGroup(message.payload)?.start !== place.start)
-      throw missing(place.start, place.end - place.start);
-    const block = { place, bytes: message.payload.subarray(GROUP_HEADER_BYTES) };
-    this.#keep(block);
-    return block;
+    const { stream, log } = this.#p;
+    for (let asks = 0; asks < ASKS; asks++) {
+      // The leader in between: any replica answers the other question, and it may be the same each time.
+      const message = await (asks % 2 === 0
+        ? readMessage(this.#p, place.seq, TRIES)
+        : stream.next(place.seq).catch(() => undefined));
+      const start = message === undefined ? undefined : readGroup(message.payload)?.start;
+      if (message === undefined || start !== place.start) {
+        const shown = { seq: message?.seq, start };
+        if (asks === 0) log.warn('a NATS server does not show a message as it was stored', { place, shown });
+        continue;
+      }
+      const block = { place, bytes: message.payload.subarray(GROUP_HEADER_BYTES) };
+      this.#keep(block);
+      return block;
+    }
+    throw missing(place.start, place.end - place.start);
   }
 
   #keep(block: Block): void {
