@@ -60,7 +60,7 @@ describe.skipIf(natsMissing !== undefined)(
 
     it.each([
       { way: 'a node that owns nothing', suites: SUITES, more: {}, testsMin: 100 },
-      { way: 'a load balancer', suites: BALANCED_SUITES, more: { POLYMQ_TEST_BALANCED: '1' }, testsMin: 15 },
+      { way: 'a load balancer', suites: BALANCED_SUITES, more: { POLYMQ_TEST_BALANCED: '1' }, testsMin: 50 },
     ])('through $way', { timeout: 300_000 }, async ({ suites, more, testsMin }) => {
       const { code, output } = await run(nats.url, suites, more);
       const report = JSON.parse(output.slice(output.indexOf('{'))) as Report;

@@ -1,5 +1,5 @@
 import type { Clock, Timer } from '../../base/clock.js';
-import { deferred } from '../../base/deferred.js';
+import { within } from '../../base/within.js';
 import { WriterPool } from '../../base/writer-pool.js';
 import { BrokerError } from '../../core/errors.js';
 import type { BusStream, Member } from '../contract.js';
@@ -102,10 +102,11 @@ export class BusLines {
   async endAll(): Promise<void> {
     const lines = [...this.#lines.values()];
     for (const { stream } of lines) stream.end();
-    const late = deferred<undefined>();
-    const timer = this.#clock.after(BUS_LIMITS.closeTimeoutMs, () => late.resolve(undefined));
-    await Promise.race([late.promise, Promise.all(lines.map(({ outbox }) => outbox.flushed))]);
-    timer.cancel();
+    await within(
+      this.#clock,
+      BUS_LIMITS.closeTimeoutMs,
+      Promise.all(lines.map(({ outbox }) => outbox.flushed)),
+    );
   }
 
   /** Streams with a member that is not among these fail. */

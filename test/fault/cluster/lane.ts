@@ -171,7 +171,7 @@ export class Lane {
       open,
       () => !this.#isStopped,
       async (consumer) => {
-        // Their leases may be lost or over: whatever is answered proves nothing.
+        // Their leases may be lost or over: a refusal proves nothing.
         if (owed.length > 0) await withTimeout(consumer.ack(owed), ANSWER_MS).catch(unlessRefused);
         owed = [];
         const askedAt = this.#now();
@@ -255,8 +255,9 @@ export class Lane {
   }
 }
 
+/** An old receipt may be refused; an error of the server's stays one. */
 function unlessRefused(error: unknown): void {
-  if (!(error instanceof WrongAnswer)) throw error;
+  if (!(error instanceof WrongAnswer) || /HTTP 5\d\d|status (2|13|15)\b/.test(error.message)) throw error;
 }
 
 /** One that opens after all, when nobody waits for it any more, is closed. */
