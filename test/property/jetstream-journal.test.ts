@@ -101,10 +101,11 @@ async function finish<T>(clock: ManualClock, work: Promise<T>): Promise<T> {
 }
 
 /** Owners one after the other on a bad network; the one before may go on as if nothing were. */
-async function run(seed: number): Promise<void> {
+async function run(seed: number, comparesLastSeq: boolean): Promise<void> {
   const random = randomFrom(seed);
   const clock = new ManualClock();
   const stream = new SimulatedStream();
+  stream.comparesLastSeq = comparesLastSeq;
   const connect = (): SimulatedConnection =>
     new SimulatedConnection({ stream, clock, random, payloadBytesMax: PAYLOAD_BYTES_MAX });
   const owners: Owner[] = [];
@@ -156,11 +157,14 @@ function check(owners: readonly Owner[], last: Owner): void {
   });
 }
 
-describe('the journal on a stream with lost, late and doubled messages', () => {
+describe.each([
+  ['refuses a message that expects another sequence', true],
+  ['stores a message whatever it expects', false],
+])('the journal with lost, late and doubled messages, on a stream that %s', (_how, comparesLastSeq) => {
   it(`keeps what it confirmed and fences who it must, ${SEEDS} seeds`, { timeout: TIMEOUT_MS }, async () => {
     for (let seed = FIRST_SEED; seed < FIRST_SEED + SEEDS; seed++) {
       try {
-        await run(seed);
+        await run(seed, comparesLastSeq);
       } catch (error) {
         throw new Error(`seed ${seed} (POLYMQ_SEED=${seed} POLYMQ_SEEDS=1 runs it alone)`, { cause: error });
       }

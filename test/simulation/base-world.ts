@@ -66,6 +66,7 @@ export abstract class BaseWorld<Process extends BaseProcess = BaseProcess> {
       log: new SimulatedStream(),
       checkpoints: new SimulatedStream(),
     }));
+    for (const { log } of this.journals) log.comparesLastSeq = options.seed % 2 === 0;
     this.machines = this.nodeNames.map(() => ({
       faults: { wallOffsetMs: this.random.below(2000) - 1000, rate: 0.98 + this.random.next() * 0.04 },
       process: undefined,

@@ -5,7 +5,7 @@ import type { SendOutcome } from '../../src/core/queue/types.js';
 
 /** Mistakes that a simulation can be told to make, to show that it would find them. None of them is in the product. */
 export const BUGS = [
-  /** The stream takes what a deposed owner writes. */
+  /** The stream takes what a deposed owner writes, and he does not look where it was stored. */
   'no-fencing',
   /** The stream of checkpoints does. */
   'no-fencing-of-checkpoints',
@@ -58,6 +58,14 @@ export function withBrokerBug(broker: OpenBroker, bug: Bug | undefined): OpenBro
 }
 
 export function withStreamBug(stream: FencedStream, bug: Bug | undefined): FencedStream {
+  if (bug === 'no-fencing') {
+    return replaced(stream, {
+      publish: async (subject, payload, expected) => {
+        const seq = await stream.publish(subject, payload, expected);
+        return expected.lastSeq === undefined ? seq : expected.lastSeq + 1;
+      },
+    });
+  }
   if (bug !== 'absence-believed') return stream;
   return replaced(stream, {
     next: async (seq) => {

@@ -52,6 +52,8 @@ export class SimulatedBucketClient implements LeaseBucket {
   /** Nothing comes through, in either direction. */
   isSevered = false;
   serversLeft = 0;
+  /** News come from a replica that has stored so many messages more than the leader, or fewer. */
+  newsShift = 0;
   readonly #bucket: SimulatedBucket;
   readonly #time: SimulatedTime;
   readonly #own: ProcessClock;
@@ -91,7 +93,9 @@ export class SimulatedBucketClient implements LeaseBucket {
 
   async watch(): Promise<QueuedIterator<KvWatchEntry>> {
     const found = await this.#ask(() => [...this.#bucket.kept.values()]);
-    const waiting = found.map(entryOf);
+    const newsOf = (kept: Kept): KvWatchEntry =>
+      entryOf({ ...kept, revision: kept.revision + this.newsShift });
+    const waiting = found.map(newsOf);
     let wake = (): void => undefined;
     let isStopped = false;
     const hear = (kept: Kept): void => {
@@ -99,7 +103,7 @@ export class SimulatedBucketClient implements LeaseBucket {
       if (this.#own.ended) this.#bucket.watchers.delete(hear);
       if (this.#own.ended || this.isSevered) return;
       this.#trip(() => {
-        waiting.push(entryOf(kept));
+        waiting.push(newsOf(kept));
         wake();
       });
     };

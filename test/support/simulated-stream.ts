@@ -40,6 +40,8 @@ export class SimulatedStream {
   /** How often the server that fell behind is the one that answers a question, while there is one. */
   behindShare = 0;
   #behind: Replica | undefined;
+  /** False: as the journal has it before NATS 2.12, a message is stored whatever last sequence it expects. */
+  comparesLastSeq = true;
   /** A planted fault: takes whatever comes, whatever it expects. */
   isUnfenced = false;
   #lastSeq = 0;
@@ -59,8 +61,8 @@ export class SimulatedStream {
 
   /** Stores a message unless it expects something else; its sequence, or undefined. */
   offer(subject: string, payload: Uint8Array, expected: Expected): number | undefined {
-    if (!this.isUnfenced && expected.lastSeq !== undefined && expected.lastSeq !== this.#lastSeq)
-      return undefined;
+    const compares = this.comparesLastSeq && !this.isUnfenced;
+    if (compares && expected.lastSeq !== undefined && expected.lastSeq !== this.#lastSeq) return undefined;
     if (!this.admits(subject, expected)) return undefined;
     this.#lastSeq += 1;
     // As on a wire: what the publisher does to its buffer later changes nothing here.

@@ -1,6 +1,7 @@
+import { JetStreamApiError } from '@nats-io/jetstream';
 import type { KvEntry } from '@nats-io/kv';
 import { describe, expect, it } from 'vitest';
-import { claimKey, claimNameOf, claimRecordOf, signOf } from './bucket.js';
+import { claimKey, claimNameOf, claimRecordOf, isConflict, signOf } from './bucket.js';
 
 const entry = (text: string, operation = 'PUT'): KvEntry => ({ operation, string: () => text }) as KvEntry;
 
@@ -30,4 +31,12 @@ describe('what the bucket holds', () => {
     }
     expect([signOf(null), signOf(entry('{"term":1}', 'DEL'))]).toEqual([undefined, undefined]);
   });
+});
+
+it.each([
+  [10071, true],
+  [10164, true],
+  [10077, false],
+])("JetStream's error %i is a lost compare-and-set: %s", (code, expected) => {
+  expect(isConflict(new JetStreamApiError({ code: 400, err_code: code, description: '' }))).toBe(expected);
 });

@@ -72,7 +72,9 @@ export function writeAt(
   return revision === 0 ? kv.create(key, text) : kv.update(key, text, revision, timeoutMs);
 }
 
-/** A compare-and-set found another revision than it was told. */
+/** A compare-and-set found another revision than it was told, or (since NATS 2.11) another write of its key under way. */
 export function isConflict(error: unknown): boolean {
-  return error instanceof JetStreamApiError && error.code === JetStreamApiCodes.StreamWrongLastSequence;
+  if (!(error instanceof JetStreamApiError)) return false;
+  const { StreamWrongLastSequence, StreamWrongLastSequenceUnknown } = JetStreamApiCodes;
+  return error.code === StreamWrongLastSequence || error.code === StreamWrongLastSequenceUnknown;
 }

@@ -78,7 +78,9 @@ export class Claims {
     else this.#listed.delete(name);
     // NATS 2.9 may let in a renewal beside the write that ends the lease.
     const held = this.#held.get(name);
-    if (held !== undefined && stored.revision > held.revision)
+    // Its own is known by what it says: the replica that tells of it may count revisions differently (docs/adr/0024).
+    const isOwn = stored.owner === this.#p.self && stored.epoch === held?.claim.epoch;
+    if (held !== undefined && !isOwn && stored.revision > held.revision)
       held.lose(`the claim belongs to ${stored.owner === undefined ? 'nobody' : `member ${stored.owner}`}`);
     if (stored.owner === undefined) this.tell();
   }
@@ -89,9 +91,15 @@ export class Claims {
 
   /** Claims whose answer was lost, or whose release was, would be this member's for as long as it lives. Never rejects. */
   async releaseStrays(): Promise<void> {
-    for (const [name, stored] of [...this.#listed]) {
-      if (stored.term !== this.#p.lease.term || this.#held.has(name) || this.#asking.has(name)) continue;
-      await this.#free(name, stored).catch(() => undefined);
+    for (const [name, listed] of [...this.#listed]) {
+      if (!this.#isStray(name, listed)) continue;
+      try {
+        // By the leader's revision, not that of the replica which told of it.
+        const stored = await this.#read(name);
+        if (this.#isStray(name, stored)) await this.#free(name, stored);
+      } catch {
+        // Tried again with the next beat.
+      }
     }
   }
 
@@ -101,6 +109,11 @@ export class Claims {
 
   async releaseAll(): Promise<void> {
     await Promise.all([...this.#held.values()].map(({ claim }) => claim.release()));
+  }
+
+  #isStray(name: string, { owner, term }: Stored): boolean {
+    const { self, lease } = this.#p;
+    return owner === self && term === lease.term && !this.#held.has(name) && !this.#asking.has(name);
   }
 
   async #take(name: string): Promise<Claim | undefined> {

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { Rig, times } from '../../../test/support/coordinator-rig.js';
+import { Rig, times, type Member } from '../../../test/support/coordinator-rig.js';
 
 describe('a held claim', () => {
   it('is renewed for as long as NATS answers', async () => {
@@ -134,3 +134,50 @@ describe('a member that sees nothing of the others', () => {
     expect(other.coordinator.members()).toEqual([{ id: 'other' }]);
   });
 });
+
+describe.each([2, -2])(
+  'a member whose news come from a replica with revisions that are off by %i',
+  (shift) => {
+    async function shifted(rig: Rig): Promise<Member> {
+      const member = await rig.member('shifted');
+      member.client.newsShift = shift;
+      await rig.pass(times.leaseMs);
+      return member;
+    }
+
+    it('keeps what it has claimed', async () => {
+      const rig = new Rig();
+      const member = await shifted(rig);
+      const claim = await rig.claim(member);
+      // It watches anew then, and hears of its own claim.
+      member.client.isSevered = true;
+      await rig.pass(times.leaseMs);
+      member.client.isSevered = false;
+      await rig.pass(times.leaseMs);
+      expect(claim?.held).toBe(true);
+    });
+
+    it('finds out that another is gone', async () => {
+      const rig = new Rig();
+      const other = await rig.member('other');
+      const { coordinator } = await shifted(rig);
+      expect(coordinator.members()).toHaveLength(2);
+      other.client.isSevered = true;
+      await rig.pass(times.leaseMs * 3);
+      expect(coordinator.members()).toEqual([{ id: 'shifted' }]);
+    });
+
+    it('gives back a claim whose release was lost', async () => {
+      const rig = new Rig();
+      const [other, member] = [await rig.member('other'), await shifted(rig)];
+      const claim = await rig.claim(member);
+      await rig.pass(times.beatMs);
+      member.client.lost = 1;
+      const released = claim?.release() ?? Promise.resolve();
+      member.client.lost = 0;
+      await rig.finish(released);
+      await rig.pass(times.leaseMs);
+      expect(await rig.claim(other)).toBeDefined();
+    });
+  },
+);

@@ -69,8 +69,13 @@ export class Members {
     for (const [id, { revision }] of [...this.#signs]) {
       if (!this.#watch.ended(id, revision, this.#p.monotonicMs())) continue;
       try {
-        // No news will come of one that left, and was forgotten, while this member saw nothing.
-        if (!(await this.#bury(id, revision)) && signOf(await this.#read(id)) === undefined) this.#forget(id);
+        if (await this.#bury(id, revision)) continue;
+        // No news will come of one that left, and was forgotten, while this member saw nothing; nor of the revision
+        // that the leader has of its last sign, where the replica that told of it counts differently (docs/adr/0024).
+        const entry = await this.#read(id);
+        if (this.#signs.get(id)?.revision !== revision) continue;
+        if (entry === null) this.#forget(id);
+        else this.hear(entry);
       } catch {
         // Tried again with the next beat.
       }

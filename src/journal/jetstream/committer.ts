@@ -29,7 +29,7 @@ export class Committer {
   #storedSeq: number;
   /** Expected of the next message. */
   #nextSeq: number;
-  /** Where the first one under way was stored, with messages in front of it that no server has shown yet. */
+  /** The newest place where one under way was stored with messages in front of it that no server has shown yet. */
   #unshownSeq = 0;
   #inFlight: Batch[] = [];
   readonly #window = new CongestionWindow(WINDOW_BYTES_MIN, WINDOW_BYTES_MAX);
@@ -110,10 +110,18 @@ export class Committer {
     });
     try {
       batch.seq = await stream.publish(names.extent(batch.subject), message, { lastSeq: seq - 1 });
-      batch.state = 'stored';
+      if (batch.seq === seq) batch.state = 'stored';
+      // The fence of a stream that does not refuse: what came in between may be the mark of another writer.
+      else this.#awaitShown(batch);
     } catch (error) {
       batch.state = error instanceof PublishError ? error.fault : 'unknown';
     }
+  }
+
+  /** It is stored, and counts when a server has shown what is in front of it. */
+  #awaitShown(batch: Batch): void {
+    this.#unshownSeq = Math.max(this.#unshownSeq, batch.seq);
+    batch.state = 'unknown';
   }
 
   /** Something was answered. */
@@ -159,8 +167,8 @@ export class Committer {
   }
 
   /**
-   * Brings what is under way into the stream, one after the other, or gives it up. A message may only be published again where it was
-   * expected before, or behind something that makes its earlier copies void.
+   * Brings what is under way into the stream, one after the other, or gives it up. Of several copies of a message the first one counts
+   * that continues the log, here as for every reader.
    */
   async #settle(): Promise<void> {
     const patience = { isOver: false };
@@ -211,8 +219,7 @@ export class Committer {
     await this.#attempt(first, lastSeq + 1);
     if (this.#gone() || (first.state as string) !== 'stored') return false;
     if (first.seq > this.#storedSeq + 1) {
-      this.#unshownSeq = first.seq;
-      first.state = 'unknown';
+      this.#awaitShown(first);
       return false;
     }
     this.#inFlight.shift();

@@ -16,6 +16,7 @@ import type { NatsConnection } from '@nats-io/transport-node';
 import { BrokerError } from '../../core/errors.js';
 import { withCompression } from './compression.js';
 import { PublishError, type Expected, type FencedStream, type StoredMessage } from './stream.js';
+import { withoutRefusals } from './without-refusals.js';
 
 const REQUEST_TIMEOUT_MS = 2_000;
 /** JetStream's codes for: no space in the stream, in the account, on the server. */
@@ -25,6 +26,19 @@ const FULL: ReadonlySet<number> = new Set([10077, 10047, 10023, 10028, 10122]);
 const NOT_DELETED: ReadonlySet<number> = new Set([10043, 10057]);
 const HEDGE_MS = 300;
 const DELETES_IN_FLIGHT = 16;
+
+interface Version {
+  readonly major: number;
+  readonly minor: number;
+}
+
+/**
+ * A replica of 2.9.17 or older that restarts repeats a purge without its subject and bound, and so loses everything that was stored before
+ * it (nats-server, issue 4196). Deletions of single messages are repeated as they were.
+ */
+const REPLAYS_PURGES_RIGHT: Version = { major: 2, minor: 10 };
+/** Since then the leader refuses a message before the replicas hear of it; see `withoutRefusals`. */
+const REFUSES_SAFELY: Version = { major: 2, minor: 12 };
 
 export interface NatsStreamOptions {
   readonly nc: NatsConnection;
@@ -66,16 +80,17 @@ export async function openNatsStream(options: NatsStreamOptions): Promise<Fenced
       );
     }
   }
-  return withCompression(new NatsStream(nc, jsm, info), options.compresses === true);
+  const stream = new NatsStream(nc, jsm, info);
+  const { num_replicas: replicasMade, max_bytes: bytesMaxMade } = info.config;
+  const refusesSafely = replicasMade === 1 || isAtLeast(nc, REFUSES_SAFELY);
+  const fenced = refusesSafely ? stream : withoutRefusals(stream, bytesMaxMade > 0);
+  return withCompression(fenced, options.compresses === true);
 }
 
-/**
- * A replica of 2.9.17 or older that restarts repeats a purge without its subject and bound, and so loses everything that was stored before
- * it (nats-server, issue 4196). Deletions of single messages are repeated as they were.
- */
-function replaysPurgesRight(version = '0'): boolean {
-  const [major = 0, minor = 0] = version.split('.').map(Number);
-  return major > 2 || (major === 2 && minor >= 10);
+/** Of the server that this node is connected to. */
+function isAtLeast(nc: NatsConnection, since: Version): boolean {
+  const [major = 0, minor = 0] = (nc.info?.version ?? '0').split('.').map(Number);
+  return major > since.major || (major === since.major && minor >= since.minor);
 }
 
 /** Whether there is a stream of that name. Rejects with `unavailable` when JetStream does not say. */
@@ -171,7 +186,7 @@ class NatsStream implements FencedStream {
   async purge(subject: string, below?: number, known: readonly number[] = []): Promise<void> {
     // The server takes 0 and 1 for no bound at all.
     if (below !== undefined && below <= 1) return;
-    if (this.#isReplicated && !replaysPurgesRight(this.#nc.info?.version)) {
+    if (this.#isReplicated && !isAtLeast(this.#nc, REPLAYS_PURGES_RIGHT)) {
       await this.#deleteEach(subject, below ?? Infinity, known);
       return;
     }

@@ -7,7 +7,7 @@ export interface StoredMessage {
 
 /**
  * Why a message was not acknowledged. `conflict` and `full`: it was refused and is not stored. `unknown`: it may be stored, now or
- * later, as long as what it expects is so.
+ * later.
  */
 export type PublishFault = 'conflict' | 'full' | 'unknown';
 
@@ -21,9 +21,10 @@ export class PublishError extends Error {
   }
 }
 
-/** What must hold for a message to be stored: the last sequence of the stream, or of the message's own subject (0 = none). */
 export interface Expected {
+  /** The last sequence of the stream. Where it is another one the message is refused, or else stored all the same: then its sequence tells. */
   readonly lastSeq?: number;
+  /** The last sequence of the message's own subject, 0 = none. Where it is another one the message is refused. */
   readonly lastSubjectSeq?: number;
 }
 

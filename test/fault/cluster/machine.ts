@@ -3,6 +3,7 @@ import type { Readable } from 'node:stream';
 
 const OUTPUT_LINES_MAX = 400;
 const ELECTED = /new stream leader for .*(-journal-|KV_)/;
+const RESET = /Resetting stream cluster state/;
 
 const living = new Set<ChildProcessByStdio<null, Readable, Readable>>();
 process.on('exit', () => {
@@ -20,6 +21,8 @@ export class Machine {
   readonly output: string[] = [];
   /** Of a NATS server: when it last became the leader of a journal or of the leases. */
   electedAt = -Infinity;
+  /** Of a NATS server: when it last threw away the Raft state of a stream, as it did not fit the messages. */
+  resetAt = -Infinity;
   /** An end that nobody asked for. */
   crashed: string | undefined;
 
@@ -71,6 +74,7 @@ export class Machine {
       const parts = (rest + text).split('\n');
       rest = parts.pop() ?? '';
       if (parts.some((line) => ELECTED.test(line))) this.electedAt = performance.now();
+      if (parts.some((line) => RESET.test(line))) this.resetAt = performance.now();
       this.output.push(...parts);
       if (this.output.length > OUTPUT_LINES_MAX) this.output.splice(0, this.output.length - OUTPUT_LINES_MAX);
     });

@@ -120,12 +120,24 @@ export class Machines {
 
   /** What the NATS servers hold, likewise. */
   get replicas(): Promise<string> {
-    const servers = SERVERS.map((name) => ({
-      name,
-      address: `${this.network.address(name, 'nats')}:${CLIENT_PORT}`,
-    }));
-    const differing = divergences(servers.map(({ address }) => address)).catch(String);
+    const servers = SERVERS.map((name) => ({ name, address: this.#natsAddress(name) }));
+    const differing = divergences(servers.map(({ address }) => address)).then(
+      (lines) => ['--- replicas that differ:', ...lines].join('\n'),
+      String,
+    );
     return Promise.all([replicasReport(servers), differing]).then((reports) => reports.join('\n'));
+  }
+
+  /** Where replicas hold different messages: a loss that shows only when the wrong one is asked. */
+  divergences(): Promise<readonly string[]> {
+    const addresses = SERVERS.map((name) => this.#natsAddress(name));
+    return this.#until('the replicas cannot be compared', () =>
+      divergences(addresses).catch(() => undefined),
+    );
+  }
+
+  #natsAddress(server: string): string {
+    return `${this.network.address(server, 'nats')}:${CLIENT_PORT}`;
   }
 
   #api(node: Machine): string {
@@ -178,7 +190,7 @@ export class Machines {
   ): Promise<T | undefined> {
     try {
       this.#nats ??= await connect({
-        servers: SERVERS.map((name) => `${this.network.address(name, 'nats')}:${CLIENT_PORT}`),
+        servers: SERVERS.map((name) => this.#natsAddress(name)),
         timeout: ASK_TIMEOUT_MS,
         reconnect: false,
       });
@@ -223,7 +235,7 @@ export class Machines {
 
   #node(name: string): Machine {
     const command = [...this.network.on(name), process.execPath, ...programArguments(), 'serve', '--all'];
-    const servers = SERVERS.map((server) => `${this.network.address(server, 'nats')}:${CLIENT_PORT}`);
+    const servers = SERVERS.map((server) => this.#natsAddress(server));
     return new Machine(name, command, {
       ...process.env,
       POLYMQ_HOST: this.network.address(name, 'clients'),

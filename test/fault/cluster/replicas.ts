@@ -1,4 +1,4 @@
-import { jetstreamManager } from '@nats-io/jetstream';
+import { jetstreamManager, type JetStreamManager } from '@nats-io/jetstream';
 import { connect } from '@nats-io/transport-node';
 import { readGroup } from '../../../src/journal/jetstream/group.js';
 import { journalNames } from '../../../src/journal/jetstream/index.js';
@@ -52,11 +52,12 @@ async function replicaReport(address: string): Promise<string> {
   }
 }
 
-/** The newest messages of a journal that are compared. */
-const COMPARED = 400;
+/** The newest messages of a stream that are compared, and how many differences are told of each. */
+const COMPARED = 100;
+const TOLD_MAX = 6;
 
-/** Where the replicas of a journal hold different messages under one sequence: a fault of NATS, not of a node. */
-export async function divergences(addresses: readonly string[]): Promise<string> {
+/** Where the replicas of a journal or of its checkpoints hold different messages under one sequence. */
+export async function divergences(addresses: readonly string[]): Promise<readonly string[]> {
   const connections = await Promise.all(
     addresses.map((servers) => connect({ servers, timeout: TIMEOUT_MS, reconnect: false })),
   );
@@ -65,23 +66,29 @@ export async function divergences(addresses: readonly string[]): Promise<string>
       connections.map((nc) => jetstreamManager(nc, { timeout: TIMEOUT_MS, checkAPI: false })),
     );
     const lines: string[] = [];
-    for (const { config, state, cluster } of (await managers[0]?.streams.list().next()) ?? []) {
-      if (!config.name.includes('-journal-')) continue;
-      let told = 0;
-      for (let seq = Math.max(1, state.last_seq - COMPARED); seq <= state.last_seq && told < 6; seq++) {
-        const found = await Promise.all(
-          managers.map(({ direct }) => direct.getMessage(config.name, { seq })),
-        );
-        const held = found.map((one) => (one === null ? 'none' : JSON.stringify(readGroup(one.data))));
-        if (new Set(held).size === 1) continue;
-        told++;
-        lines.push(
-          `${config.name}, led by ${cluster?.leader ?? 'nobody'}, ${seq} of ${state.last_seq}: ${held.join(' | ')}`,
-        );
-      }
+    for (const { config, state } of (await managers[0]?.streams.list().next()) ?? []) {
+      if (!config.allow_direct) continue;
+      const seqs = Array.from({ length: Math.min(COMPARED, state.last_seq) }, (_, i) => state.last_seq - i);
+      const found = await Promise.all(seqs.map((seq) => difference(managers, config.name, seq)));
+      lines.push(...found.flat().slice(-TOLD_MAX));
     }
-    return `--- replicas that differ:\n${lines.join('\n')}`;
+    return lines;
   } finally {
     await Promise.all(connections.map((nc) => nc.close()));
   }
+}
+
+/** One that a replica does not show is none: it may be on its way, or being removed. */
+async function difference(
+  managers: readonly JetStreamManager[],
+  name: string,
+  seq: number,
+): Promise<string[]> {
+  const found = await Promise.all(managers.map(({ direct }) => direct.getMessage(name, { seq })));
+  const held = found.flatMap((one) => one ?? []);
+  if (new Set(held.map(({ timestamp }) => timestamp)).size <= 1) return [];
+  const told = held.map(
+    ({ timestamp, data }) => `${timestamp} ${JSON.stringify(readGroup(data) ?? data.length)}`,
+  );
+  return [`${name} ${seq}: ${told.join(' | ')}`];
 }
