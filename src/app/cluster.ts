@@ -85,16 +85,11 @@ export async function joinCluster(parts: {
       openStreams: async (partition = HOME) => {
         const names = journalNames(nats.name, partition);
         const { replicas, maxBytes, compression: compresses } = nats;
+        const shared = { nc, clock, replicas, compresses };
         const bytesMax = maxBytes > 0 ? maxBytes : undefined;
         const [stream, checkpoints] = await Promise.all([
-          openNatsStream({ nc, name: names.stream, subject: names.all, replicas, bytesMax, compresses }),
-          openNatsStream({
-            nc,
-            name: names.checkpoints,
-            subject: names.allCheckpoints,
-            replicas,
-            compresses,
-          }),
+          openNatsStream({ ...shared, name: names.stream, subject: names.all, bytesMax }),
+          openNatsStream({ ...shared, name: names.checkpoints, subject: names.allCheckpoints }),
         ]);
         return { names, stream, checkpoints };
       },

@@ -87,7 +87,8 @@ async function disk(): Promise<BrokerHarness> {
 
 async function jetStream(nc: NatsConnection, partition: number): Promise<BrokerHarness> {
   const names = journalNames('contract', partition);
-  const streamOf = (name: string, subject: string) => openNatsStream({ nc, name, subject, replicas: 1 });
+  const streamOf = (name: string, subject: string) =>
+    openNatsStream({ nc, clock: new SystemClock(), name, subject, replicas: 1 });
   const stream = await streamOf(names.stream, names.all);
   const checkpoints = await streamOf(names.checkpoints, names.allCheckpoints);
   const options = { ...JOURNAL, names, stream, checkpoints, monotonicMs: () => performance.now() };

@@ -67,7 +67,7 @@ describe.skipIf(natsMissing !== undefined)('NATS', () => {
     const names = journalNames(`journal-${fresh++}`, 0);
     const nc = await connectNats({ servers: nats.url.split(','), name: 'test', log: silentLog });
     const open = (name: string, subject: string): Promise<FencedStream> =>
-      openNatsStream({ nc, name, subject, replicas: 1 });
+      openNatsStream({ nc, clock: new SystemClock(), name, subject, replicas: 1 });
     const log = await open(names.stream, names.all);
     const checkpoints = await open(names.checkpoints, names.allCheckpoints);
     let claim = 0;
@@ -109,7 +109,13 @@ describe.skipIf(natsMissing !== undefined)('NATS', () => {
   it('a stream loses the messages of a subject in front of a sequence, and no others', async () => {
     const nc = await connectNats({ servers: nats.url.split(','), name: 'test', log: silentLog });
     const name = `purged-${fresh++}`;
-    const stream = await openNatsStream({ nc, name, subject: `${name}.>`, replicas: 1 });
+    const stream = await openNatsStream({
+      nc,
+      clock: new SystemClock(),
+      name,
+      subject: `${name}.>`,
+      replicas: 1,
+    });
     const seqs = async (): Promise<readonly number[]> => {
       const found: number[] = [];
       for (let seq = 1; ; seq = (found.at(-1) ?? 0) + 1) {

@@ -1,8 +1,10 @@
 import { describe, expect, it } from 'vitest';
 import { ManualClock } from '../../src/base/clock.js';
 import { silentLog } from '../../src/base/log.js';
+import { BrokerError } from '../../src/core/errors.js';
 import { ENTRY_HEADER_BYTES, type Journal, type Position } from '../../src/core/ports/journal.js';
 import { journalNames, openJetStreamJournal } from '../../src/journal/jetstream/index.js';
+import { finish, turn } from '../support/finish.js';
 import { randomFrom, type Random } from '../support/random.js';
 import { NO_FAULTS, SimulatedConnection, SimulatedStream } from '../support/simulated-stream.js';
 
@@ -15,7 +17,10 @@ const EXTENT_BYTES = 8192;
 const GIVE_UP_MS = 120;
 /** Small, so that large entries go in parts. */
 const PAYLOAD_BYTES_MAX = 4096;
+const OPEN_TRIES = 30;
 const names = journalNames('sim', 0);
+
+type Servers = 'sound' | 'old' | 'differing';
 
 /** One owner, and what it was told. */
 class Owner {
@@ -43,7 +48,26 @@ class Owner {
     this.#clock = clock;
   }
 
+  /** As a node does, it begins anew when what servers show does not fit together, or another's mark is behind its own. */
   async open(claim: number): Promise<void> {
+    for (let tries = 1; ; tries++) {
+      this.replayed = [];
+      try {
+        await this.#open(claim);
+        return;
+      } catch (error) {
+        if (tries >= OPEN_TRIES || !(error instanceof BrokerError && error.kind === 'unavailable'))
+          throw error;
+      }
+    }
+  }
+
+  async readAll(): Promise<void> {
+    for (const [position, text] of this.replayed)
+      expect(Buffer.from((await this.journal?.read(position, text.length)) ?? []).toString()).toBe(text);
+  }
+
+  async #open(claim: number): Promise<void> {
     const journal = await openJetStreamJournal({
       stream: this.connection,
       checkpoints: this.#checkpoints,
@@ -86,26 +110,13 @@ class Owner {
   }
 }
 
-async function turn(clock: ManualClock): Promise<void> {
-  clock.advance(1);
-  await new Promise((resolve) => setImmediate(resolve));
-}
-
-/** Lets `work` come to its end in simulated time. */
-async function finish<T>(clock: ManualClock, work: Promise<T>): Promise<T> {
-  const state = { isDone: false };
-  const watched = work.finally(() => (state.isDone = true));
-  watched.catch(() => undefined);
-  for (let i = 0; i < 20_000 && !state.isDone; i++) await turn(clock);
-  return watched;
-}
-
 /** Owners one after the other on a bad network; the one before may go on as if nothing were. */
-async function run(seed: number, comparesLastSeq: boolean): Promise<void> {
+async function run(seed: number, servers: Servers): Promise<void> {
   const random = randomFrom(seed);
   const clock = new ManualClock();
   const stream = new SimulatedStream();
-  stream.comparesLastSeq = comparesLastSeq;
+  stream.isOld = servers !== 'sound';
+  stream.wrongShare = servers === 'differing' ? 0.1 : 0;
   const connect = (): SimulatedConnection =>
     new SimulatedConnection({ stream, clock, random, payloadBytesMax: PAYLOAD_BYTES_MAX });
   const owners: Owner[] = [];
@@ -116,6 +127,7 @@ async function run(seed: number, comparesLastSeq: boolean): Promise<void> {
     // A bucket that lost its newest revision gives the same claim to two.
     if (round === 0 || random.chance(0.6)) claim += 1;
     await finish(clock, owner.open(claim));
+    stream.wrongOneLeads = random.chance(1 / 3);
     owners.push(owner);
     owner.connection.faults = {
       lost: random.next() * 0.2,
@@ -137,6 +149,7 @@ async function run(seed: number, comparesLastSeq: boolean): Promise<void> {
   const last = new Owner('last', connect(), clock);
   await finish(clock, last.open(claim + random.below(2)));
   check(owners, last);
+  await finish(clock, last.readAll());
 }
 
 function check(owners: readonly Owner[], last: Owner): void {
@@ -157,14 +170,15 @@ function check(owners: readonly Owner[], last: Owner): void {
   });
 }
 
-describe.each([
-  ['refuses a message that expects another sequence', true],
-  ['stores a message whatever it expects', false],
-])('the journal with lost, late and doubled messages, on a stream that %s', (_how, comparesLastSeq) => {
+describe.each<[string, Servers]>([
+  ['refuses a message that expects another sequence', 'sound'],
+  ['stores a message whatever it expects', 'old'],
+  ['has a replica with lost messages in the place of stored ones', 'differing'],
+])('the journal with lost, late and doubled messages, on a stream that %s', (_how, servers) => {
   it(`keeps what it confirmed and fences who it must, ${SEEDS} seeds`, { timeout: TIMEOUT_MS }, async () => {
     for (let seed = FIRST_SEED; seed < FIRST_SEED + SEEDS; seed++) {
       try {
-        await run(seed, comparesLastSeq);
+        await run(seed, servers);
       } catch (error) {
         throw new Error(`seed ${seed} (POLYMQ_SEED=${seed} POLYMQ_SEEDS=1 runs it alone)`, { cause: error });
       }

@@ -11,6 +11,9 @@ import { Turns } from './turns.js';
 const NODES = 3;
 const CALL_MS = 5_000;
 
+/** Of the messages that are lost, in every fourth seed: so many are shown by one replica in the place of others. */
+const WRONG_SHARE = 0.2;
+
 export interface BaseWorldOptions {
   readonly seed: number;
   /** Hears what happens, for somebody who looks into a seed. */
@@ -66,7 +69,11 @@ export abstract class BaseWorld<Process extends BaseProcess = BaseProcess> {
       log: new SimulatedStream(),
       checkpoints: new SimulatedStream(),
     }));
-    for (const { log } of this.journals) log.comparesLastSeq = options.seed % 2 === 0;
+    for (const { log, checkpoints } of this.journals) {
+      log.isOld = checkpoints.isOld = options.seed % 2 === 1;
+      log.wrongShare = options.seed % 4 === 3 ? WRONG_SHARE : 0;
+      log.wrongOneLeads = options.seed % 8 === 7;
+    }
     this.machines = this.nodeNames.map(() => ({
       faults: { wallOffsetMs: this.random.below(2000) - 1000, rate: 0.98 + this.random.next() * 0.04 },
       process: undefined,

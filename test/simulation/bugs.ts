@@ -17,8 +17,8 @@ export const BUGS = [
   'tail-not-replayed',
   /** A batch goes out in several entries. */
   'torn-batch',
-  /** That a message is not there is believed of a server, and what is behind it of another one. */
-  'absence-believed',
+  /** Whatever one replica shows is taken for what was stored. */
+  'replica-believed',
   /** A send that is tried again is another message. */
   'tried-again-is-new',
 ] as const;
@@ -66,13 +66,7 @@ export function withStreamBug(stream: FencedStream, bug: Bug | undefined): Fence
       },
     });
   }
-  if (bug !== 'absence-believed') return stream;
-  return replaced(stream, {
-    next: async (seq) => {
-      const lastSeq = await stream.lastSeq();
-      return (await stream.get(seq)) ?? (lastSeq > seq ? stream.next(seq + 1) : undefined);
-    },
-  });
+  return bug === 'replica-believed' ? replaced(stream, { mayDiffer: false }) : stream;
 }
 
 export function withJournalBug(journal: Journal, bug: Bug | undefined): Journal {

@@ -1,4 +1,5 @@
 import type { ChannelName } from '../../src/core/channel-name.js';
+import { BrokerError } from '../../src/core/errors.js';
 import { SimulatedNetwork } from '../support/simulated-bus.js';
 import { ProcessClock, type ClockFaults } from '../support/simulated-time.js';
 import { BaseWorld, type BaseWorldOptions } from './base-world.js';
@@ -6,7 +7,7 @@ import type { Bug } from './bugs.js';
 import { SimulatedClient } from './client.js';
 import { Disasters, WALL_OFFSET_MS_MAX } from './disasters.js';
 import { History, Violation } from './history.js';
-import { FIFO, PLAIN } from './queues.js';
+import { FIFO, LAST, PLAIN } from './queues.js';
 import { idOf, NodeProcess, type Serving } from './node.js';
 
 const CLIENTS = 3;
@@ -50,9 +51,28 @@ export class World extends BaseWorld<NodeProcess> {
     disasters.end();
     const wellAt = this.time.now;
     await this.passMs(SETTLING_MS);
-    await this.pass(() => this.#owner() !== undefined || this.time.now > wellAt + CALM_MS);
+    await this.#ownerBy(wellAt + CALM_MS);
+    if (!(await this.#ownerWrites())) await this.#ownerBy(this.time.now + CALM_MS);
     await this.#empty();
     return this.history;
+  }
+
+  #ownerBy(time: number): Promise<void> {
+    return this.pass(() => this.#owner() !== undefined || this.time.now > time);
+  }
+
+  /** One that has had nothing to write does not know yet of a mark that came late. False: it has just been deposed by one. */
+  async #ownerWrites(): Promise<boolean> {
+    const serving = this.#owner();
+    if (serving === undefined) return true;
+    try {
+      await this.finish(serving.broker.change([{ do: 'create-queue', channel: LAST, settings: {} }]));
+      return true;
+    } catch (error) {
+      if (!(error instanceof BrokerError) || error.kind !== 'unavailable') throw error;
+      await this.pass(() => this.#owner() !== serving);
+      return false;
+    }
   }
 
   protected newProcess(name: string, faults: ClockFaults): NodeProcess {

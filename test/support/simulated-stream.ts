@@ -34,14 +34,22 @@ interface Replica {
   readonly lastSeq: number;
 }
 
+/** Who answers a question; `certain`: the leader, and its answer is not lost. */
+type Asked = 'any' | 'leader' | 'certain';
+
 /** What servers hold: shared by all who are connected. */
 export class SimulatedStream {
   messages: StoredMessage[] = [];
   /** How often the server that fell behind is the one that answers a question, while there is one. */
   behindShare = 0;
   #behind: Replica | undefined;
-  /** False: as the journal has it before NATS 2.12, a message is stored whatever last sequence it expects. */
-  comparesLastSeq = true;
+  /** As the journal has it before NATS 2.12: a message is stored whatever last sequence it expects, and replicas may differ. */
+  isOld = false;
+  /** What one replica of three shows in the place of what was stored, by sequence; and whether that one leads. */
+  readonly wrong = new Map<number, StoredMessage>();
+  wrongOneLeads = false;
+  /** How often a message that is lost has reached that one. */
+  wrongShare = 0;
   /** A planted fault: takes whatever comes, whatever it expects. */
   isUnfenced = false;
   #lastSeq = 0;
@@ -55,19 +63,28 @@ export class SimulatedStream {
   /** Whether a message's subject is as it expects. */
   admits(subject: string, { lastSubjectSeq }: Expected): boolean {
     if (this.isUnfenced || lastSubjectSeq === undefined) return true;
-    const last = this.messages.findLast((message) => message.subject === subject)?.seq ?? 0;
+    const last =
+      this.#replica(this.wrongOneLeads).messages.findLast((message) => message.subject === subject)?.seq ?? 0;
     return last === lastSubjectSeq;
   }
 
   /** Stores a message unless it expects something else; its sequence, or undefined. */
   offer(subject: string, payload: Uint8Array, expected: Expected): number | undefined {
-    const compares = this.comparesLastSeq && !this.isUnfenced;
+    const compares = !this.isOld && !this.isUnfenced;
     if (compares && expected.lastSeq !== undefined && expected.lastSeq !== this.#lastSeq) return undefined;
     if (!this.admits(subject, expected)) return undefined;
     this.#lastSeq += 1;
     // As on a wire: what the publisher does to its buffer later changes nothing here.
     this.messages.push({ seq: this.#lastSeq, subject, payload: Buffer.from(payload) });
     return this.#lastSeq;
+  }
+
+  /** A message that only a leader got who was cut off: he will show it under the next sequence, whatever is stored there. */
+  lose(subject: string, payload: Uint8Array, random: Random): void {
+    if (this.wrongShare === 0 || !random.chance(this.wrongShare)) return;
+    let seq = this.#lastSeq + 1;
+    while (this.wrong.has(seq)) seq++;
+    this.wrong.set(seq, { seq, subject, payload });
   }
 
   /** Runs what was let in `delayMs` later, behind what was let in before: a leader proposes and stores in one order. */
@@ -91,8 +108,16 @@ export class SimulatedStream {
   }
 
   /** Whoever answers the next question. */
-  answerer(random: Random): Replica {
-    return this.#behind !== undefined && random.chance(this.behindShare) ? this.#behind : this;
+  answerer(random: Random, asked: Asked): Replica {
+    if (this.#behind !== undefined && random.chance(this.behindShare)) return this.#behind;
+    return this.#replica(
+      this.wrong.size > 0 && (asked === 'any' ? random.chance(1 / 3) : this.wrongOneLeads),
+    );
+  }
+
+  #replica(isWrong: boolean): Replica {
+    if (!isWrong) return this;
+    return { messages: this.messages.map((one) => this.wrong.get(one.seq) ?? one), lastSeq: this.#lastSeq };
   }
 
   purge(subject: string, below = Infinity): void {
@@ -135,6 +160,10 @@ export class SimulatedConnection implements FencedStream {
     this.payloadBytesMax = payloadBytesMax;
   }
 
+  get mayDiffer(): boolean {
+    return this.#stream.isOld;
+  }
+
   /** The process is gone: what it sent may still arrive, nothing comes back. */
   cut(): void {
     this.#isCut = true;
@@ -159,7 +188,10 @@ export class SimulatedConnection implements FencedStream {
       const timer = this.#own.after(TIMEOUT_MS, () =>
         answer(() => reject(new PublishError('unknown', 'timeout'))),
       );
-      if (random.chance(lost) || this.isSevered) return;
+      if (random.chance(lost) || this.isSevered) {
+        this.#stream.lose(subject, message, random);
+        return;
+      }
       const isFull = this.failNext || random.chance(full);
       this.failNext = false;
       const delayMs = random.chance(late)
@@ -188,7 +220,7 @@ export class SimulatedConnection implements FencedStream {
   }
 
   get(seq: number): Promise<StoredMessage | undefined> {
-    return this.#ask(({ messages }) => messages.find((message) => message.seq === seq));
+    return this.#ask(({ messages }) => messages.find((message) => message.seq === seq), 'any');
   }
 
   next(seq: number): Promise<StoredMessage | undefined> {
@@ -216,13 +248,13 @@ export class SimulatedConnection implements FencedStream {
     return undefined;
   }
 
-  #ask<T>(look: (replica: Replica) => T, kind: 'question' | 'certain' = 'question'): Promise<T> {
-    const isLost = this.isSevered || (kind === 'question' && this.#random.chance(this.faults.readLost));
+  #ask<T>(look: (replica: Replica) => T, asked: Asked = 'leader'): Promise<T> {
+    const isLost = this.isSevered || (asked !== 'certain' && this.#random.chance(this.faults.readLost));
     return new Promise((resolve, reject) => {
       if (this.#isCut) return;
       this.#clock.after(this.#random.below(TRIP_MS_MAX), () => {
         // What was asked is looked at when it gets there.
-        const found = isLost ? undefined : { answer: look(this.#stream.answerer(this.#random)) };
+        const found = isLost ? undefined : { answer: look(this.#stream.answerer(this.#random, asked)) };
         this.#own.input(() => {
           if (this.#isCut) return;
           // As the real one, which has tried often by then.

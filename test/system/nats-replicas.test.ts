@@ -2,6 +2,7 @@
 import { jetstreamManager, type JetStreamManager } from '@nats-io/jetstream';
 import { connect, type NatsConnection } from '@nats-io/transport-node';
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
+import { SystemClock } from '../../src/base/clock.js';
 import { openNatsStream } from '../../src/journal/jetstream/index.js';
 import type { Expected, FencedStream } from '../../src/journal/jetstream/stream.js';
 import { natsMissing, startNats, type NatsServers } from '../support/nats-server.js';
@@ -27,7 +28,14 @@ class Replicated {
   }
 
   static async open(nc: NatsConnection, name: string, bytesMax?: number): Promise<Replicated> {
-    const stream = await openNatsStream({ nc, name, subject: `${name}.>`, replicas: 3, bytesMax });
+    const stream = await openNatsStream({
+      nc,
+      clock: new SystemClock(),
+      name,
+      subject: `${name}.>`,
+      replicas: 3,
+      bytesMax,
+    });
     return new Replicated(nc, await jetstreamManager(nc), name, stream);
   }
 

@@ -2,6 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { ManualClock } from '../../base/clock.js';
 import { deferred } from '../../base/deferred.js';
 import { silentLog } from '../../base/log.js';
+import { finish, turn } from '../../../test/support/finish.js';
 import { randomFrom, type Random } from '../../../test/support/random.js';
 import { SimulatedConnection, SimulatedStream } from '../../../test/support/simulated-stream.js';
 import { Checkpoints } from './checkpoints.js';
@@ -50,21 +51,28 @@ class Rig {
     return loaded === undefined ? undefined : Buffer.from(loaded.data).toString();
   }
 
-  async finish<T>(work: Promise<T>): Promise<T> {
-    const state = { isDone: false };
-    const watched = work.finally(() => (state.isDone = true));
-    watched.catch(() => undefined);
-    for (let i = 0; i < 20_000 && !state.isDone; i++) await this.pass();
-    return watched;
+  finish<T>(work: Promise<T>): Promise<T> {
+    return finish(this.clock, work);
   }
 
-  async pass(): Promise<void> {
-    this.clock.advance(1);
-    await new Promise((resolve) => setImmediate(resolve));
+  pass(): Promise<void> {
+    return turn(this.clock);
   }
 }
 
 describe('checkpoints in a stream', () => {
+  it('are not taken for none when the leader alone lacks their head', async () => {
+    const rig = new Rig();
+    rig.stream.isOld = true;
+    await rig.write(await rig.owner(1), 100);
+    const seq = rig.stream.lastSeq;
+    rig.stream.wrong.set(seq, { seq, subject: names.checkpoint('lost'), payload: Buffer.alloc(4) });
+    rig.stream.wrongOneLeads = true;
+    await expect(rig.newest()).rejects.toThrow(/leader of the stream sim-checkpoint-0 lacks messages/);
+    rig.stream.wrongOneLeads = false;
+    expect(await rig.newest()).toBe('state at 100');
+  });
+
   it('keep what a head lists whose answer was lost, and go on behind it', async () => {
     const rig = new Rig();
     const connection = rig.connect();

@@ -7,7 +7,7 @@ import { LaterOwner } from './later-owner.js';
 import type { ReadState } from './log-reader.js';
 import type { JournalNames } from './names.js';
 import { readRange } from './range.js';
-import { PublishError, type FencedStream } from './stream.js';
+import { PublishError, type FencedStream, type StoredMessage } from './stream.js';
 
 /** The newest one, and one to fall back to when it is damaged. */
 const KEPT = 2;
@@ -253,11 +253,23 @@ export class Checkpoints {
 
   /** The writer of the head that is there; 0 = nobody. */
   async #readHead(): Promise<number> {
-    const head = await this.#stream.last(this.#names.head);
+    const head = (await this.#stream.last(this.#names.head)) ?? (await this.#headOfAnyOwner());
     this.#headSeq = head?.seq ?? 0;
     const read = head === undefined ? undefined : (JSON.parse(Buffer.from(head.payload).toString()) as Head);
     this.#known = read?.known ?? [];
     return read?.writer ?? 0;
+  }
+
+  /** Every owner begins with a head: where there is anything and no head, the leader's replica differs, and "no checkpoint" would be wrong. */
+  async #headOfAnyOwner(): Promise<StoredMessage | undefined> {
+    if (this.#stream.mayDiffer !== true || (await this.#stream.lastSeq()) === 0) return undefined;
+    const head = await this.#stream.last(this.#names.head);
+    if (head !== undefined) return head;
+    const { checkpoints } = this.#names;
+    throw new BrokerError(
+      'unavailable',
+      `the leader of the stream ${checkpoints} lacks messages: have it step down`,
+    );
   }
 
   /** What became of a head that got no answer. */

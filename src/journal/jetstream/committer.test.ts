@@ -1,9 +1,12 @@
 import { describe, expect, it } from 'vitest';
+import { finish } from '../../../test/support/finish.js';
 import { ManualClock, SystemClock } from '../../base/clock.js';
+import { deferred } from '../../base/deferred.js';
 import { silentLog } from '../../base/log.js';
 import { Arenas } from '../recent/arenas.js';
 import { RecentBytes } from '../recent/recent-bytes.js';
 import { Batch } from './batch.js';
+import type { CommitterParts } from './committer-parts.js';
 import { Committer } from './committer.js';
 import { GroupKind } from './group.js';
 import { LogReader } from './log-reader.js';
@@ -21,6 +24,25 @@ function batchOf(start: number, kind: GroupKind): Batch {
   const batch = new Batch({ start, prev: start, subject: 0, kind }, recent);
   batch.end += 100;
   return batch;
+}
+
+/** Of the first owner of an empty log. */
+function committerOf(stream: FencedStream, parts: Partial<CommitterParts>): Committer {
+  const { clock = new SystemClock() } = parts;
+  const unheard = (): void => undefined;
+  return new Committer({
+    ...{ stream, names, extentBytes: EXTENT_BYTES, claim: 1, giveUpMs: 10_000, epoch: 1, logEnd: 0 },
+    ...{ clock, monotonicMs: () => clock.now(), log: silentLog },
+    ...{
+      stored: unheard,
+      committed: unheard,
+      failed: unheard,
+      roomCame: unheard,
+      resumed: unheard,
+      deposed: unheard,
+    },
+    ...parts,
+  });
 }
 
 /** Stores what is published, answers nothing, and then holds the mark of another writer. */
@@ -43,16 +65,7 @@ function silentStream(): FencedStream {
 function deposed(committed: (heard: string[], below: number) => void): Promise<readonly string[]> {
   const heard: string[] = [];
   return new Promise((resolve) => {
-    const committer = new Committer({
-      stream: silentStream(),
-      names,
-      extentBytes: EXTENT_BYTES,
-      claim: 1,
-      giveUpMs: 1000,
-      epoch: 1,
-      logEnd: 0,
-      clock: new SystemClock(),
-      monotonicMs: () => performance.now(),
+    const committer = committerOf(silentStream(), {
       log: { ...silentLog, error: (message) => heard.push(message) },
       stored: () => heard.push('stored'),
       committed: (below) => committed(heard, below),
@@ -60,8 +73,6 @@ function deposed(committed: (heard: string[], below: number) => void): Promise<r
         heard.push('failed');
         setImmediate(resolve, heard);
       },
-      roomCame: () => undefined,
-      resumed: () => undefined,
       deposed: () => heard.push('deposed'),
     });
     committer.send(batchOf(0, GroupKind.entries));
@@ -107,24 +118,7 @@ describe('a large entry whose first part is stored twice', () => {
     const mark = markMessage({ extentBytes: EXTENT_BYTES, claim: 1, before: 0 });
     const stored: StoredMessage[] = [{ seq: 1, subject: names.mark, payload: mark }];
     let committed = 0;
-    const committer = new Committer({
-      stream: hidingStream(stored),
-      names,
-      extentBytes: EXTENT_BYTES,
-      claim: 1,
-      giveUpMs: 10_000,
-      epoch: 1,
-      logEnd: 0,
-      clock,
-      monotonicMs: () => clock.now(),
-      log: silentLog,
-      stored: () => undefined,
-      committed: (below) => (committed = below),
-      failed: () => undefined,
-      roomCame: () => undefined,
-      resumed: () => undefined,
-      deposed: () => undefined,
-    });
+    const committer = committerOf(hidingStream(stored), { clock, committed: (below) => (committed = below) });
     const send = (start: number, kind: GroupKind): void => {
       committer.send(batchOf(start, kind));
     };
@@ -142,5 +136,20 @@ describe('a large entry whose first part is stored twice', () => {
     for (const message of stored) reader.take(message);
     expect(stored).toHaveLength(5);
     expect(reader.end).toBe(300);
+  });
+});
+
+describe('an owner whose mark the leader lacks', () => {
+  it('makes way for a new one when it has to write another', async () => {
+    const clock = new ManualClock();
+    const stream: Partial<FencedStream> = {
+      publish: (subject) =>
+        Promise.reject(new PublishError(subject === names.mark ? 'conflict' : 'full', '')),
+      last: () => Promise.resolve(undefined),
+    };
+    const reason = deferred<string>();
+    const committer = committerOf(stream as FencedStream, { clock, deposed: reason.resolve });
+    committer.send(batchOf(0, GroupKind.entries));
+    expect(await finish(clock, reason.promise)).toMatch(/does not have this writer's mark/);
   });
 });

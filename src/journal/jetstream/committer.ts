@@ -7,6 +7,7 @@ import { readGroup, stampGroup } from './group.js';
 import { IN_FLIGHT_MAX } from './log-reader.js';
 import { renewMark } from './marks.js';
 import { PublishError, type StoredMessage } from './stream.js';
+import { byVote } from './vote.js';
 
 /** Pause before something is asked again that got no answer. */
 const RETRY_MS = 100;
@@ -14,6 +15,8 @@ const RETRY_MS = 100;
 const OVERDUE_MS = 2_000;
 /** How often what is in front of a message is looked for before the message is stored, to see it then. */
 const LOOKS_BEFORE = 3;
+/** How often a leader may refuse this writer's mark for one that it lacks: one that is behind has caught up by then. */
+const UNSEEN_MAX = 50;
 /** Bytes under way: the renewal of the lease shares their connection, and waits behind them. */
 const WINDOW_BYTES_MIN = 256 << 10;
 const WINDOW_BYTES_MAX = 4 << 20;
@@ -96,7 +99,7 @@ export class Committer {
   }
 
   async #attempt(batch: Batch, seq: number): Promise<void> {
-    const { stream, names, extentBytes, claim } = this.#p;
+    const { stream, names, extentBytes } = this.#p;
     batch.seq = seq;
     batch.state = 'sent';
     const message = batch.message();
@@ -106,7 +109,7 @@ export class Committer {
       epoch: this.#epoch,
       start: batch.start,
       prev: batch.prev,
-      claim,
+      confirmed: this.#committed,
     });
     try {
       batch.seq = await stream.publish(names.extent(batch.subject), message, { lastSeq: seq - 1 });
@@ -240,7 +243,7 @@ export class Committer {
     const lastSeq = Math.max(last?.answer ?? 0, this.#unshownSeq);
     while (this.#storedSeq < lastSeq) {
       // By one answer: that there is nothing in front of a message only whoever shows that message knows.
-      const message = (await this.#asked(() => stream.next(this.#storedSeq + 1)))?.answer;
+      const message = (await this.#asked(() => this.#shownNext()))?.answer;
       if (message === undefined || this.#gone()) break;
       if (message.subject === names.mark) {
         this.#depose(`message ${message.seq} of the stream is the mark of another writer`);
@@ -250,6 +253,11 @@ export class Committer {
       this.#find(message);
     }
     return Math.max(lastSeq, this.#storedSeq);
+  }
+
+  async #shownNext(): Promise<StoredMessage | undefined> {
+    const shown = await this.#p.stream.next(this.#storedSeq + 1);
+    return shown === undefined ? undefined : byVote(this.#p, shown);
   }
 
   /** The first one under way is stored when this message is it. */
@@ -305,13 +313,24 @@ export class Committer {
   }
 
   async #markAgain(): Promise<void> {
-    const { stream, names, extentBytes, claim } = this.#p;
-    while (!this.#gone()) {
+    const { extentBytes, claim } = this.#p;
+    for (let unseen = 0; !this.#gone();) {
       await this.#pause();
       if (this.#gone()) return;
-      const mark = { extentBytes, claim, prev: this.#committed, before: this.#epoch };
-      const renewed = await renewMark(stream, names, mark);
+      const mark = {
+        extentBytes,
+        claim,
+        prev: this.#committed,
+        before: this.#epoch,
+        storedSeq: this.#storedSeq,
+      };
+      const renewed = await renewMark(this.#p, mark);
       if (renewed === undefined || this.#gone()) continue;
+      if (renewed === 'unseen') {
+        // An owner that begins gets in, whatever the leader has.
+        if (++unseen >= UNSEEN_MAX) this.#depose("the stream's leader does not have this writer's mark");
+        continue;
+      }
       if (!renewed.isOwn) {
         this.#depose(`message ${renewed.seq} of the stream is the mark of another writer`);
         return;

@@ -23,6 +23,7 @@ export function withCompression(stream: FencedStream, writes: boolean): FencedSt
   const publisher = writes ? new Publisher(stream) : stream;
   return {
     payloadBytesMax: stream.payloadBytesMax,
+    mayDiffer: stream.mayDiffer === true,
     publish: (subject, payload, expected) => publisher.publish(subject, payload, expected),
     get: (seq) => stream.get(seq).then(unpacked),
     next: (seq) => stream.next(seq).then(unpacked),

@@ -3,6 +3,7 @@ import { ManualClock } from '../../base/clock.js';
 import { deferred } from '../../base/deferred.js';
 import { silentLog } from '../../base/log.js';
 import { ENTRY_HEADER_BYTES, type Journal } from '../../core/ports/journal.js';
+import { finish, turn } from '../../../test/support/finish.js';
 import { randomFrom } from '../../../test/support/random.js';
 import { SimulatedConnection, SimulatedStream } from '../../../test/support/simulated-stream.js';
 import { openJetStreamJournal, type JetStreamJournalOptions } from './index.js';
@@ -47,19 +48,12 @@ class Rig {
     return { journal, sever: (isSevered) => (stream.isSevered = checkpoints.isSevered = isSevered) };
   }
 
-  async finish<T>(work: Promise<T>): Promise<T> {
-    const state = { isDone: false };
-    const watched = work.finally(() => (state.isDone = true));
-    watched.catch(() => undefined);
-    for (let i = 0; i < 20_000 && !state.isDone; i++) await this.pass(1);
-    return watched;
+  finish<T>(work: Promise<T>): Promise<T> {
+    return finish(this.clock, work);
   }
 
   async pass(ms: number): Promise<void> {
-    for (let i = 0; i < ms; i++) {
-      this.clock.advance(1);
-      await new Promise((resolve) => setImmediate(resolve));
-    }
+    for (let i = 0; i < ms; i++) await turn(this.clock);
   }
 
   /** Opens it for an owner; what is replayed. */

@@ -14,7 +14,7 @@ import type { Position } from '../../core/ports/journal.js';
  * | 16 | 8 | epoch: sequence of the writer's mark; of a mark: of the mark before it, 0 = none, or not said |
  * | 24 | 8 | position of the first byte behind the header |
  * | 32 | 8 | where the log ended before it |
- * | 40 | 8 | mark: epoch of the writer's claim |
+ * | 40 | 8 | mark: epoch of the writer's claim; else: below which position the writer had confirmed the log |
  */
 export const GROUP_HEADER_BYTES = 48;
 
@@ -39,7 +39,10 @@ export interface GroupHeader {
   readonly epoch: number;
   readonly start: Position;
   readonly prev: Position;
-  readonly claim: number;
+  /** Of a mark. */
+  readonly claim?: number;
+  /** Of all others. */
+  readonly confirmed?: Position;
 }
 
 const MAGIC = 0x314a4d50;
@@ -53,7 +56,7 @@ export function stampGroup(message: Buffer, header: GroupHeader): void {
   message.writeBigUInt64LE(BigInt(header.epoch), 16);
   message.writeBigUInt64LE(BigInt(header.start), 24);
   message.writeBigUInt64LE(BigInt(header.prev), 32);
-  message.writeBigUInt64LE(BigInt(header.claim), 40);
+  message.writeBigUInt64LE(BigInt(header.claim ?? header.confirmed ?? 0), 40);
   message.writeUInt32LE(crc32(message), 4);
 }
 
@@ -72,6 +75,6 @@ export function readGroup(payload: Uint8Array): GroupHeader | undefined {
     epoch: Number(message.readBigUInt64LE(16)),
     start: Number(message.readBigUInt64LE(24)),
     prev: Number(message.readBigUInt64LE(32)),
-    claim: Number(message.readBigUInt64LE(40)),
+    [kind === GroupKind.mark ? 'claim' : 'confirmed']: Number(message.readBigUInt64LE(40)),
   };
 }

@@ -15,12 +15,11 @@ import { RecentBytes } from '../recent/recent-bytes.js';
 import { Checkpoints, type LoadedCheckpoint } from './checkpoints.js';
 import { Committer } from './committer.js';
 import { ExtentIndex } from './extent-index.js';
-import { GROUP_HEADER_BYTES, readGroup } from './group.js';
+import { GROUP_HEADER_BYTES } from './group.js';
 import { LogReader, visitEntries, type ReadState } from './log-reader.js';
 import { LaterOwner } from './later-owner.js';
 import type { JournalNames } from './names.js';
-import { readMessage } from './range.js';
-import { Reader } from './reader.js';
+import { Reader, readPlace } from './reader.js';
 import { lostWay, Replay, type Mark, type ReplayParts } from './replay.js';
 import { StreamSpace } from './stream-space.js';
 import type { FencedStream } from './stream.js';
@@ -294,10 +293,10 @@ export class JetStreamJournal implements Journal {
   async #stateAt(position: Position): Promise<ReadState> {
     if (position === this.#replayFrom.position) return this.#replayFrom.state;
     const place = this.#index.find(position - 1);
-    const message = place === undefined ? undefined : await readMessage(this.#p, place.seq);
-    const header = message === undefined ? undefined : readGroup(message.payload);
-    if (place === undefined || header === undefined)
+    const found = place === undefined ? undefined : await readPlace(this.#p, place).catch(() => undefined);
+    if (place === undefined || found === undefined)
       throw new BrokerError('unavailable', 'the stream does not show the message a checkpoint begins at');
+    const { header } = found;
     return place.end === position
       ? { seq: place.seq + 1, epoch: header.epoch, end: position }
       : { seq: place.seq, epoch: header.epoch, end: header.prev };

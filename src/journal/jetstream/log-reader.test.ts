@@ -30,9 +30,9 @@ class Stream {
     return this;
   }
 
-  group(start: number, prev = start): this {
+  group(start: number, prev = start, confirmed = 0): this {
     const message = Buffer.alloc(GROUP_HEADER_BYTES + 100);
-    const head = { kind: GroupKind.entries, extentBytes: EXTENT_BYTES, epoch: this.#epoch, claim: 0 };
+    const head = { kind: GroupKind.entries, extentBytes: EXTENT_BYTES, epoch: this.#epoch, confirmed };
     stampGroup(message, { ...head, start, prev });
     this.#take(names.extent(0), message);
     return this;
@@ -52,6 +52,12 @@ describe('a reader of the log', () => {
     expect(reader.end).toBe(400);
   });
 
+  it('lets no deposed writer take back what his successor wrote', () => {
+    const { reader, accepted } = new Stream().mark().group(0).mark().group(100).mark(100, 1);
+    reader.finish();
+    expect(accepted).toEqual([0, 100]);
+  });
+
   it('goes on behind the mark of another writer, wherever the log ends', () => {
     const { reader, accepted } = new Stream().mark().group(0).mark().group(100);
     reader.finish();
@@ -64,8 +70,28 @@ describe('a reader of the log', () => {
   });
 
   it('refuses a mark in front of which another one is missing, though the log seems to end there', () => {
-    const stream = new Stream().mark().group(0).missedMark().group(100);
-    expect(() => stream.mark()).toThrow(/lacks messages in front of message 5/);
+    const stream = new Stream().mark().group(0).missedMark();
+    expect(() => stream.mark()).toThrow(/lacks messages in front of message 4/);
+  });
+
+  it('refuses a message of a writer whose mark it has not seen', () => {
+    const stream = new Stream().mark().group(0).missedMark();
+    expect(() => stream.group(100)).toThrow(/lacks messages in front of message 4/);
+  });
+
+  it('passes over a message behind a lost one, but not behind one that its writer had confirmed', () => {
+    const stream = new Stream().mark().group(0).group(200, 200, 100);
+    expect(() => stream.group(300, 300, 200)).toThrow(/lacks messages in front of message 4/);
+  });
+
+  it('refuses a writer who began without a message that it has taken', () => {
+    const stream = new Stream().mark().group(0).group(100).mark();
+    expect(() => stream.group(1000, 100, 100)).toThrow(/lacks messages in front of message 5/);
+  });
+
+  it('knows which messages at the end no later one vouches for', () => {
+    const { reader } = new Stream().mark().group(0).group(100, 100, 100).group(200, 200, 100).mark();
+    expect(reader.unconfirmed.map(({ header }) => header.start)).toEqual([100, 200]);
   });
 
   it('takes two marks that both name the same one before them: servers may let two owners in at once', () => {

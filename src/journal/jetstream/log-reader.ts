@@ -34,6 +34,10 @@ export interface LoggedGroup {
 export class LogReader {
   #epoch: number;
   #end: Position;
+  /** Where the log ended at the newest mark that was read. */
+  #endAtMark: Position = 0;
+  /** Below this, messages of the log say that their writer had it confirmed. */
+  #confirmed: Position = 0;
   /** Parts of an entry that is not whole yet. */
   #parts: LoggedGroup[] = [];
   /** Whole ones that a mark may still take back. */
@@ -52,44 +56,52 @@ export class LogReader {
     this.#visit = visit;
   }
 
+  /** Sequence of the newest mark. */
+  get epoch(): number {
+    return this.#epoch;
+  }
+
   get end(): Position {
     return this.#end;
   }
 
+  /** The last messages of the log, of which no later one says that they were stored. */
+  get unconfirmed(): readonly LoggedGroup[] {
+    const groups = this.#held.flat().filter((group) => endOf(group) > this.#confirmed);
+    return groups.slice(-IN_FLIGHT_MAX);
+  }
+
   /** Throws `internal` for a damaged message, and when messages are missing in front of it. */
   take(message: StoredMessage): void {
+    if (this.takeIfNext(message)) return;
+    const { seq } = message;
     const header = readGroup(message.payload);
     if (header === undefined)
-      throw new BrokerError('internal', `message ${message.seq} of the journal's stream is damaged`);
+      throw new BrokerError('internal', `message ${seq} of the journal's stream is damaged`);
     if (header.kind === GroupKind.mark) {
-      this.#mark(message.seq, header);
+      this.#mark(seq, header);
       return;
     }
-    const { seq, subject, payload } = message;
+    // Of a writer whose mark was not read.
+    if (header.epoch > this.#epoch) throw lacking(seq);
+    this.reached = Math.max(this.reached, endOf({ ...message, header }));
+    this.passedOver += 1;
+    if (header.epoch === this.#epoch) this.#stray(seq, header);
+  }
+
+  /** Takes it if it continues the log. False: it is a mark, or is to be passed over, and nothing has changed. */
+  takeIfNext({ seq, subject, payload }: StoredMessage): boolean {
+    const header = readGroup(payload);
+    if (header === undefined || !this.#isNext(header)) return false;
     const group = { seq, subject, header, payload };
     const end = endOf(group);
     this.reached = Math.max(this.reached, end);
-    if (header.epoch !== this.#epoch) {
-      this.passedOver += 1;
-      return;
-    }
-    const last = this.#parts.at(-1);
-    if (header.kind === GroupKind.middle || header.kind === GroupKind.last) {
-      if (last === undefined || endOf(last) !== header.start) this.#stray(message.seq);
-      else {
-        this.#parts.push(group);
-        this.strays = 0;
-        if (header.kind === GroupKind.last) this.#accept(this.#parts, end);
-      }
-      return;
-    }
-    // A copy of the first part does not begin anew: what continues the entry may stand between the two.
-    if (header.prev !== this.#end || this.#parts[0]?.header.start === header.start) {
-      this.#stray(message.seq);
-      return;
-    }
-    this.#parts = [group];
-    if (header.kind === GroupKind.entries) this.#accept(this.#parts, end);
+    this.#confirmed = Math.max(this.#confirmed, header.confirmed ?? 0);
+    this.strays = 0;
+    if (header.kind === GroupKind.entries || header.kind === GroupKind.first) this.#parts = [];
+    this.#parts.push(group);
+    if (header.kind === GroupKind.entries || header.kind === GroupKind.last) this.#accept(this.#parts, end);
+    return true;
   }
 
   /** Nothing follows. */
@@ -97,9 +109,17 @@ export class LogReader {
     for (const groups of this.#held.splice(0)) this.#visit(groups);
   }
 
+  #isNext({ kind, epoch, start, prev }: GroupHeader): boolean {
+    if (kind === GroupKind.mark || epoch !== this.#epoch) return false;
+    const last = this.#parts.at(-1);
+    if (kind === GroupKind.middle || kind === GroupKind.last)
+      return last !== undefined && endOf(last) === start;
+    // A copy of the first part does not begin anew: what continues the entry may stand between the two.
+    return prev === this.#end && this.#parts[0]?.header.start !== start;
+  }
+
   #accept(groups: readonly LoggedGroup[], end: Position): void {
     this.#parts = [];
-    this.strays = 0;
     this.#end = end;
     this.#held.push(groups);
     if (this.#held.length <= IN_FLIGHT_MAX) return;
@@ -107,23 +127,27 @@ export class LogReader {
     if (oldest !== undefined) this.#visit(oldest);
   }
 
-  #stray(seq: number): void {
-    this.passedOver += 1;
+  /** Throws `internal` when its writer knew another log than this one: a longer one, or a shorter one when he began. */
+  #stray(seq: number, { prev, confirmed = 0 }: GroupHeader): void {
     this.strays += 1;
-    if (this.strays > STRAYS_MAX) throw lacking(seq);
+    if (this.strays > STRAYS_MAX || confirmed > this.#end || prev < this.#endAtMark) throw lacking(seq);
   }
 
   /** Throws `internal` when the log ends behind what was read, or a mark is missing: what its writer wrote was passed over. */
   #mark(seq: number, header: GroupHeader): void {
     // Two that were written at once name the same one: NATS 2.9 looks at a subject's last message before what is under way is stored.
     if (header.epoch > this.#epoch) throw lacking(seq);
-    if (header.prev !== ANYWHERE && header.prev > this.#end) throw lacking(seq);
+    // Who did not know of the mark in front of his own takes nothing back: he finds it, and writes no more.
+    const endsLog = header.prev !== ANYWHERE && header.epoch === this.#epoch;
+    if (endsLog && header.prev > this.#end) throw lacking(seq);
     this.#epoch = seq;
     this.strays = 0;
     this.#parts = [];
-    if (header.prev === ANYWHERE) return;
-    this.#held = this.#held.filter(([first]) => (first?.header.start ?? 0) < header.prev);
-    this.#end = header.prev;
+    if (endsLog) {
+      this.#held = this.#held.filter(([first]) => (first?.header.start ?? 0) < header.prev);
+      this.#end = header.prev;
+    }
+    this.#endAtMark = this.#end;
   }
 }
 

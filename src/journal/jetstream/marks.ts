@@ -1,11 +1,13 @@
 import type { Clock } from '../../base/clock.js';
+import type { Log } from '../../base/log.js';
 import { BrokerError } from '../../core/errors.js';
 import type { Position } from '../../core/ports/journal.js';
-import { ANYWHERE, GROUP_HEADER_BYTES, GroupKind, readGroup, stampGroup } from './group.js';
+import { ANYWHERE, GROUP_HEADER_BYTES, GroupKind, readGroup, stampGroup, type GroupHeader } from './group.js';
 import { LaterOwner } from './later-owner.js';
 import type { JournalNames } from './names.js';
 import type { Mark } from './replay.js';
-import { PublishError, type FencedStream } from './stream.js';
+import { PublishError, type Expected, type FencedStream } from './stream.js';
+import { byVote } from './vote.js';
 
 const DEFAULT_EXTENT_BYTES = 32 << 20;
 /** How often a mark is tried while others write theirs or nobody answers. */
@@ -17,6 +19,7 @@ export interface MarkOptions {
   readonly names: JournalNames;
   readonly extentBytes?: number;
   readonly clock: Clock;
+  readonly log: Log;
 }
 
 /** A mark; `before`: sequence of the one before it, 0 = there is none; `prev` ANYWHERE leaves the end of the log to what is stored. */
@@ -41,15 +44,12 @@ export async function writeMark(
   const { stream, names, clock } = options;
   for (let tries = 1; ; tries++) {
     try {
-      const before = await stream.last(names.mark);
+      const { expected, before, header } = await lastMark(options);
       if (life.isOver) throw closedWhileFollowing();
-      const header = before === undefined ? undefined : readGroup(before.payload);
-      if (header !== undefined && header.claim > claim) throw new LaterOwner('the journal belongs');
+      if ((header?.claim ?? 0) > claim) throw new LaterOwner('the journal belongs');
       const extentBytes = header?.extentBytes ?? options.extentBytes ?? DEFAULT_EXTENT_BYTES;
-      const beforeSeq = before?.seq ?? 0;
-      const mark = markMessage({ extentBytes, claim, before: beforeSeq });
-      const epoch = await stream.publish(names.mark, mark, { lastSubjectSeq: beforeSeq });
-      return { claim, epoch, extentBytes };
+      const payload = markMessage({ extentBytes, claim, before });
+      return { claim, epoch: await stream.publish(names.mark, payload, expected), payload, extentBytes };
     } catch (error) {
       if (error instanceof LaterOwner || (error instanceof BrokerError && error.kind === 'draining'))
         throw error;
@@ -60,6 +60,31 @@ export async function writeMark(
   }
 }
 
+interface LastMark {
+  /** What the leader lets the next one in with. */
+  readonly expected: Expected;
+  /** Its sequence; 0 = there is none, or it is not known. */
+  readonly before: number;
+  /** Its own, or else that of any message of the journal. */
+  readonly header: GroupHeader | undefined;
+}
+
+/** A leader whose replica differs may have a mark that the others have not, or lack the only one. */
+async function lastMark(options: MarkOptions): Promise<LastMark> {
+  const { stream, names } = options;
+  const last = await stream.last(names.mark);
+  if (last !== undefined) {
+    const { subject, payload } = await byVote(options, last);
+    const before = subject === names.mark ? last.seq : 0;
+    return { expected: { lastSubjectSeq: last.seq }, before, header: readGroup(payload) };
+  }
+  const any = stream.mayDiffer === true ? await stream.next(1) : undefined;
+  if (any === undefined || any.subject === names.mark)
+    return { expected: { lastSubjectSeq: 0 }, before: 0, header: undefined };
+  // That there is none each replica would compare for itself, and the others refuse what the leader acknowledges.
+  return { expected: {}, before: 0, header: readGroup(any.payload) };
+}
+
 export interface RenewedMark {
   readonly extentBytes: number;
   readonly claim: number;
@@ -67,24 +92,48 @@ export interface RenewedMark {
   readonly prev: Position;
   /** Sequence of this writer's mark before. */
   readonly before: number;
+  /** Up to here it knows that there is no other. */
+  readonly storedSeq: number;
 }
 
-/** Another mark of the same owner, once; whose mark is there now. Undefined: not known. */
-export async function renewMark(
-  stream: FencedStream,
-  names: JournalNames,
-  mark: RenewedMark,
-): Promise<{ readonly seq: number; readonly isOwn: boolean } | undefined> {
+/** Whose mark it is that counts. Undefined: not known. `unseen`: the leader does not show this writer's last one. */
+type Renewal = { readonly seq: number; readonly isOwn: boolean } | 'unseen' | undefined;
+
+/** Another mark of the same owner, tried once. */
+export async function renewMark(options: MarkOptions, mark: RenewedMark): Promise<Renewal> {
   const message = markMessage(mark);
   try {
-    return { seq: await stream.publish(names.mark, message, { lastSubjectSeq: mark.before }), isOwn: true };
-  } catch (error) {
-    if (!(error instanceof PublishError) || error.fault !== 'conflict') return undefined;
+    const seq = await storeOrFind(options, message, mark.before);
+    if (seq === undefined) return 'unseen';
+    // A leader lets it in behind another's mark that he has not stored yet, or has not at all. Readers know that by the one it names.
+    for (let at = mark.storedSeq + 1; at <= seq;) {
+      const shown = await options.stream.next(at);
+      if (shown === undefined) return undefined;
+      const { subject, payload } = await byVote(options, shown);
+      // This writer's own, whose answer was lost, says the same.
+      const isOwn = Buffer.compare(payload, message) === 0;
+      if (shown.seq >= seq || (subject === options.names.mark && !isOwn)) return { seq: shown.seq, isOwn };
+      at = shown.seq + 1;
+    }
+    return 'unseen';
+  } catch {
+    return undefined;
   }
-  const found = await stream.last(names.mark).catch(() => undefined);
-  if (found === undefined || found.seq <= mark.before) return undefined;
-  // This writer's own, whose answer was lost, says the same. There is one at most: it expects the one before.
-  return { seq: found.seq, isOwn: Buffer.compare(found.payload, message) === 0 };
+}
+
+/** Where it is stored, or where the mark is that kept it out. Undefined: the leader shows none behind `before`. */
+async function storeOrFind(
+  { stream, names }: MarkOptions,
+  message: Buffer,
+  before: number,
+): Promise<number | undefined> {
+  try {
+    return await stream.publish(names.mark, message, { lastSubjectSeq: before });
+  } catch (error) {
+    if (!(error instanceof PublishError) || error.fault !== 'conflict') throw error;
+  }
+  const found = await stream.last(names.mark);
+  return found !== undefined && found.seq > before ? found.seq : undefined;
 }
 
 export function closedWhileFollowing(): BrokerError {

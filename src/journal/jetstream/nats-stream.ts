@@ -13,9 +13,11 @@ import {
   type StreamInfo,
 } from '@nats-io/jetstream';
 import type { NatsConnection } from '@nats-io/transport-node';
+import type { Clock } from '../../base/clock.js';
 import { BrokerError } from '../../core/errors.js';
 import { withCompression } from './compression.js';
 import { PublishError, type Expected, type FencedStream, type StoredMessage } from './stream.js';
+import { byVote } from './vote.js';
 import { withoutRefusals } from './without-refusals.js';
 
 const REQUEST_TIMEOUT_MS = 2_000;
@@ -26,6 +28,8 @@ const FULL: ReadonlySet<number> = new Set([10077, 10047, 10023, 10028, 10122]);
 const NOT_DELETED: ReadonlySet<number> = new Set([10043, 10057]);
 const HEDGE_MS = 300;
 const DELETES_IN_FLIGHT = 16;
+/** A larger message, part of a checkpoint as a rule, is not read eight times more before it is deleted. */
+const VOTED_BYTES_MAX = 64 << 10;
 
 interface Version {
   readonly major: number;
@@ -37,11 +41,12 @@ interface Version {
  * it (nats-server, issue 4196). Deletions of single messages are repeated as they were.
  */
 const REPLAYS_PURGES_RIGHT: Version = { major: 2, minor: 10 };
-/** Since then the leader refuses a message before the replicas hear of it; see `withoutRefusals`. */
-const REFUSES_SAFELY: Version = { major: 2, minor: 12 };
+/** Before that replicas come to differ: see `withoutRefusals` and `byVote`. */
+const KEEPS_REPLICAS_ALIKE: Version = { major: 2, minor: 12 };
 
 export interface NatsStreamOptions {
   readonly nc: NatsConnection;
+  readonly clock: Clock;
   readonly name: string;
   /** What the stream takes, may end in `>`. */
   readonly subject: string;
@@ -80,10 +85,8 @@ export async function openNatsStream(options: NatsStreamOptions): Promise<Fenced
       );
     }
   }
-  const stream = new NatsStream(nc, jsm, info);
-  const { num_replicas: replicasMade, max_bytes: bytesMaxMade } = info.config;
-  const refusesSafely = replicasMade === 1 || isAtLeast(nc, REFUSES_SAFELY);
-  const fenced = refusesSafely ? stream : withoutRefusals(stream, bytesMaxMade > 0);
+  const stream = new NatsStream(options, jsm, info);
+  const fenced = stream.mayDiffer ? withoutRefusals(stream, info.config.max_bytes > 0) : stream;
   return withCompression(fenced, options.compresses === true);
 }
 
@@ -122,15 +125,19 @@ async function infoOf(jsm: JetStreamManager, name: string): Promise<StreamInfo |
 
 class NatsStream implements FencedStream {
   readonly payloadBytesMax: number;
+  readonly mayDiffer: boolean;
+  readonly #clock: Clock;
   readonly #jsm: JetStreamManager;
   readonly #js: JetStreamClient;
   readonly #nc: NatsConnection;
   readonly #name: string;
   readonly #isReplicated: boolean;
 
-  constructor(nc: NatsConnection, jsm: JetStreamManager, { config }: StreamInfo) {
+  constructor({ nc, clock }: NatsStreamOptions, jsm: JetStreamManager, { config }: StreamInfo) {
     this.#nc = nc;
+    this.#clock = clock;
     this.#isReplicated = config.num_replicas > 1;
+    this.mayDiffer = this.#isReplicated && !isAtLeast(nc, KEEPS_REPLICAS_ALIKE);
     this.#jsm = jsm;
     this.#js = jetstream(nc, { timeout: REQUEST_TIMEOUT_MS });
     this.#name = config.name;
@@ -202,7 +209,10 @@ class NatsStream implements FencedStream {
     for (let from = 1; ;) {
       const found = await this.#askLeader({ seq: from, next_by_subj: subject });
       if (found === undefined || found.seq >= below) return;
-      await this.#delete(found.seq);
+      // What the leader alone has there would take another message from all others.
+      const isSure = known.includes(found.seq) || found.payload.byteLength > VOTED_BYTES_MAX;
+      if (isSure || (await byVote({ stream: this, clock: this.#clock }, found)).subject === found.subject)
+        await this.#delete(found.seq);
       from = found.seq + 1;
     }
   }

@@ -19,12 +19,11 @@ export interface Range {
   readonly to: number;
 }
 
+/** The next message waits for what this returns. */
+type Visit = (message: StoredMessage) => Promise<void> | void;
+
 /** Visits the messages of a range in order, all of them. Rejects with `unavailable` when no server shows what there is. */
-export async function readRange(
-  parts: ReadParts,
-  { from, to }: Range,
-  visit: (message: StoredMessage) => void,
-): Promise<void> {
+export async function readRange(parts: ReadParts, { from, to }: Range, visit: Visit): Promise<void> {
   for (let at = from; ;) {
     at = await readShown(parts, { from: at, to }, visit);
     if (at > to) return;
@@ -38,7 +37,7 @@ export async function readRange(
 export async function readShown(
   { stream, clock }: ReadParts,
   { from, to }: Range,
-  visit: (message: StoredMessage) => void,
+  visit: Visit,
 ): Promise<number> {
   const asked: Promise<StoredMessage | undefined>[] = [];
   const window = new CongestionWindow(1, READS_IN_FLIGHT);
@@ -52,7 +51,7 @@ export async function readShown(
     for (; asked.length < window.size && ahead <= to; ahead++) asked.push(ask(ahead));
     const message = (await asked.shift()) ?? (await orNothing(stream.next(at)));
     if (message === undefined) return at;
-    if (message.seq <= to) visit(message);
+    if (message.seq <= to) await visit(message);
     // What was asked for in between is not there.
     void asked.splice(0, message.seq - at);
     at = message.seq + 1;

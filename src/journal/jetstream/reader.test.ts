@@ -1,4 +1,4 @@
-import { expect, it } from 'vitest';
+import { describe, expect, it } from 'vitest';
 import { ManualClock } from '../../base/clock.js';
 import { silentLog } from '../../base/log.js';
 import type { RecentBytes } from '../recent/recent-bytes.js';
@@ -18,7 +18,6 @@ function stored(seq: number, start: number, text: string): StoredMessage {
     epoch: 1,
     start,
     prev: start,
-    claim: 1,
   });
   return { seq, subject: 'extent', payload };
 }
@@ -26,10 +25,13 @@ function stored(seq: number, start: number, text: string): StoredMessage {
 const [RIGHT, ANOTHER, LATER] = [stored(2, 0, 'right'), stored(2, 5, 'wrong'), stored(3, 5, 'later')];
 
 /** Reads the bytes of message 2. Replicas and the leader give these answers, and the last one ever after. */
-async function read(replicas: (StoredMessage | undefined)[], leader: StoredMessage[]): Promise<string> {
+function read(replicas: (StoredMessage | undefined)[], leader: StoredMessage[]): Promise<string> {
   const inTurn = (answers: (StoredMessage | undefined)[]) => () =>
     Promise.resolve(answers.length > 1 ? answers.shift() : answers[0]);
-  const stream = { get: inTurn(replicas), next: inTurn(leader) } as unknown as FencedStream;
+  return readFrom({ get: inTurn(replicas), next: inTurn(leader) } as unknown as FencedStream);
+}
+
+async function readFrom(stream: FencedStream): Promise<string> {
   const index = new ExtentIndex(EXTENT_BYTES);
   index.add({ seq: 2, start: 0, end: 5 }, 0);
   const reader = new Reader({ stream, clock: new ManualClock(), log: silentLog }, NOTHING_RECENT, index);
@@ -46,4 +48,25 @@ it('asks other replicas when the leader passes over a message', async () => {
 
 it('calls it damage when no server has it', async () => {
   await expect(read([ANOTHER], [LATER])).rejects.toMatchObject({ kind: 'internal' });
+});
+
+it('takes no message of another length for the one of that position', async () => {
+  expect(await read([stored(2, 0, 'of another owner')], [RIGHT])).toBe('right');
+});
+
+describe('where replicas may differ', () => {
+  /** The other two hold `agreed` from sequence 2 on; the first answer is `first`. */
+  async function readAmong(first: StoredMessage, agreed: readonly StoredMessage[]): Promise<string> {
+    const answers = [first];
+    const get = (seq: number) => Promise.resolve(answers.shift() ?? agreed[seq - 2]);
+    return readFrom({ get, next: get, mayDiffer: true } as unknown as FencedStream);
+  }
+
+  it('is not misled by the first message of an owner who began at the same position', async () => {
+    expect(await readAmong(stored(2, 0, 'other'), [RIGHT])).toBe('right');
+  });
+
+  it('finds the copy that was published next', async () => {
+    expect(await readAmong(ANOTHER, [ANOTHER, LATER, stored(4, 0, 'right')])).toBe('right');
+  });
 });

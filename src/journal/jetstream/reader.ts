@@ -3,8 +3,10 @@ import { BrokerError } from '../../core/errors.js';
 import type { Position } from '../../core/ports/journal.js';
 import type { RecentBytes } from '../recent/recent-bytes.js';
 import type { ExtentIndex, Place } from './extent-index.js';
-import { GROUP_HEADER_BYTES, readGroup } from './group.js';
+import { GROUP_HEADER_BYTES, readGroup, type GroupHeader } from './group.js';
 import { readMessage, type ReadParts } from './range.js';
+import type { StoredMessage } from './stream.js';
+import { byVote } from './vote.js';
 
 /** Bytes of messages that were fetched, kept in memory. */
 const CACHE_BYTES_MAX = 64 << 20;
@@ -14,6 +16,8 @@ const AHEAD = 3;
 const TRIES = 5;
 /** Answers that must be wrong before a message counts as gone: replicas of NATS 2.9 may differ after a change of their leader. */
 const ASKS = 12;
+/** Sequences within which a message that was not stored is published again. */
+const COPY_WITHIN = 32;
 
 type ReaderParts = ReadParts & { readonly cacheBytesMax?: number; readonly log: Log };
 
@@ -109,23 +113,10 @@ export class Reader {
   }
 
   async #fetch(place: Place): Promise<Block> {
-    const { stream, log } = this.#p;
-    for (let asks = 0; asks < ASKS; asks++) {
-      // The leader in between: any replica answers the other question, and it may be the same each time.
-      const message = await (asks % 2 === 0
-        ? readMessage(this.#p, place.seq, TRIES)
-        : stream.next(place.seq).catch(() => undefined));
-      const start = message === undefined ? undefined : readGroup(message.payload)?.start;
-      if (message === undefined || start !== place.start) {
-        const shown = { seq: message?.seq, start };
-        if (asks === 0) log.warn('a NATS server does not show a message as it was stored', { place, shown });
-        continue;
-      }
-      const block = { place, bytes: message.payload.subarray(GROUP_HEADER_BYTES) };
-      this.#keep(block);
-      return block;
-    }
-    throw missing(place.start, place.end - place.start);
+    const { payload } = await readPlace(this.#p, place, TRIES);
+    const block = { place, bytes: payload.subarray(GROUP_HEADER_BYTES) };
+    this.#keep(block);
+    return block;
   }
 
   #keep(block: Block): void {
@@ -141,6 +132,48 @@ export class Reader {
     this.#bytes -= this.#blocks.get(seq)?.bytes.byteLength ?? 0;
     this.#blocks.delete(seq);
   }
+}
+
+/** The message of a place in the log. Rejects with `unavailable` when no server answers within `tries`, with `internal` when all show another. */
+export async function readPlace(
+  parts: ReadParts & { readonly log: Log },
+  place: Place,
+  tries?: number,
+): Promise<{ readonly header: GroupHeader; readonly payload: Uint8Array }> {
+  const { stream, log } = parts;
+  for (let asks = 0; asks < ASKS; asks++) {
+    // The leader in between: any replica answers the other question, and it may be the same each time.
+    const shown = await (asks % 2 === 0
+      ? readMessage(parts, place.seq, tries)
+      : stream.next(place.seq).catch(() => undefined));
+    let header = headerAt(place, shown);
+    let message = shown;
+    // Two owners may have begun at one position, of whom the first was stored by one replica alone.
+    if (shown !== undefined && header !== undefined && header.start % header.extentBytes === 0) {
+      message = await byVote(parts, shown);
+      if (message !== shown) header = headerAt(place, message);
+    }
+    if (message !== undefined && header !== undefined) return { header, payload: message.payload };
+    if (asks === 0)
+      log.warn('a NATS server does not show a message as it was stored', { place, shown: shown?.seq });
+  }
+  // The replay had it from a replica that alone has it there: the others have the copy that was published next.
+  for (let { seq } = place; stream.mayDiffer === true && seq < place.seq + COPY_WITHIN;) {
+    const shown = await stream.next(seq + 1);
+    if (shown === undefined) break;
+    const { payload } = await byVote(parts, shown);
+    const header = headerAt(place, { ...shown, payload });
+    if (header !== undefined) return { header, payload };
+    ({ seq } = shown);
+  }
+  throw missing(place.start, place.end - place.start);
+}
+
+/** Undefined: it is not the message of that place. */
+function headerAt({ start, end }: Place, message: StoredMessage | undefined): GroupHeader | undefined {
+  const header =
+    message?.payload.byteLength === GROUP_HEADER_BYTES + end - start ? readGroup(message.payload) : undefined;
+  return header?.start === start ? header : undefined;
 }
 
 function view(block: Block, position: Position, length: number): Uint8Array | undefined {

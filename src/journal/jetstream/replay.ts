@@ -1,9 +1,12 @@
 import type { Clock } from '../../base/clock.js';
+import type { Log } from '../../base/log.js';
 import { BrokerError } from '../../core/errors.js';
 import type { Position } from '../../core/ports/journal.js';
+import { GroupKind, readGroup } from './group.js';
 import type { LogReader } from './log-reader.js';
 import { readRange, readShown } from './range.js';
 import type { FencedStream, StoredMessage } from './stream.js';
+import { byVote } from './vote.js';
 
 /** How often a node that follows looks for more. */
 const FOLLOW_MS = 100;
@@ -13,10 +16,11 @@ const FOLLOW_AT_REST_MS = 500;
 const LOOKS = 60;
 const LOOK_MS = 200;
 
-/** An owner's beginning: the epoch of its claim, and the sequence of the mark that was written for it. */
+/** An owner's beginning: the epoch of its claim, and the mark that was written for it with its sequence. */
 export interface Mark {
   readonly claim: number;
   readonly epoch: number;
+  readonly payload: Uint8Array;
 }
 
 export interface ReplayParts {
@@ -26,6 +30,7 @@ export interface ReplayParts {
   /** Entries below this position are needed by no checkpoint, nor marks below this sequence, as the stream says now. */
   readonly oldestCheckpoint: () => Promise<{ readonly position: Position; readonly seq: number }>;
   readonly clock: Clock;
+  readonly log: Log;
   /** While this one follows: how many messages of the stream it had not read yet. */
   readonly onFollow: ((lag: number) => void) | undefined;
 }
@@ -36,6 +41,7 @@ export class Replay {
   readonly #reader: LogReader;
   readonly #from: number;
   #next: number;
+  #own: Mark | undefined;
 
   /** `from`: the sequence it begins with. */
   constructor(parts: ReplayParts, reader: LogReader, from: number) {
@@ -49,11 +55,18 @@ export class Replay {
     try {
       await this.#follow();
       const mark = await this.#p.takenOver;
+      this.#own = mark;
       // Its own mark is there, so everything in front of it can be shown.
       await readRange(this.#p, { from: this.#next, to: mark.epoch }, (message) => this.#take(message));
+      await this.#checkEnd(mark);
       this.#reader.finish();
       return mark;
     } catch (error) {
+      // Other replicas answer the next time.
+      if (isInternal(error) && this.#p.stream.mayDiffer === true)
+        throw new BrokerError('unavailable', `as the NATS servers show it, ${error.message}`, {
+          cause: error,
+        });
       // What was purged unread looks like damage.
       if (isInternal(error) && (await this.#isBehindByNow())) throw lostWay();
       throw error;
@@ -92,9 +105,23 @@ export class Replay {
     }
   }
 
-  #take(message: StoredMessage): void {
-    this.#reader.take(message);
+  /** What a replica shows in the place of a message seldom continues the log; if it does, what follows does not fit. */
+  async #take(message: StoredMessage): Promise<void> {
+    if (message.seq === this.#own?.epoch) this.#reader.take({ ...message, payload: this.#own.payload });
+    else if (!this.#reader.takeIfNext(message)) this.#reader.take(await byVote(this.#p, message));
     this.#next = message.seq + 1;
+  }
+
+  /** Nothing follows that would show a wrong message here, and this owner's entries are to continue the log that everybody finds. */
+  async #checkEnd({ epoch }: Mark): Promise<void> {
+    if (this.#reader.epoch < epoch) throw notAsStored(epoch);
+    for (const group of this.#reader.unconfirmed) {
+      const stored = await byVote(this.#p, group);
+      const header = stored === group ? group.header : readGroup(stored.payload);
+      if (header?.start !== group.header.start || header.epoch !== group.header.epoch)
+        throw notAsStored(group.seq);
+      if (header.kind === GroupKind.mark) throw notAsStored(group.seq);
+    }
   }
 
   async #isBehind(): Promise<boolean> {
@@ -116,7 +143,11 @@ export class Replay {
   }
 }
 
-function isInternal(error: unknown): boolean {
+function notAsStored(seq: number): BrokerError {
+  return new BrokerError('internal', `message ${seq} of the journal's stream is not the one that was stored`);
+}
+
+function isInternal(error: unknown): error is BrokerError {
   return error instanceof BrokerError && error.kind === 'internal';
 }
 

@@ -38,6 +38,11 @@ export interface Expected {
 export interface FencedStream {
   /** Bytes of one message. */
   readonly payloadBytesMax: number;
+  /**
+   * A server that led and was cut off may show, under a few sequences, what it was sent then in the place of what was stored: ask `byVote`
+   * before anything depends on it.
+   */
+  readonly mayDiffer?: boolean;
   /** Resolves with the sequence once the message is stored as safely as the stream can. Rejects with PublishError only. */
   publish(subject: string, payload: Uint8Array, expected: Expected): Promise<number>;
   /** The message at `seq`. Undefined says nothing. */

@@ -15,6 +15,7 @@ export function withoutRefusals(stream: FencedStream, isBounded: boolean): Fence
   const publisher = new Publisher(stream, isBounded);
   return {
     payloadBytesMax: stream.payloadBytesMax,
+    mayDiffer: stream.mayDiffer === true,
     publish: (subject, payload, expected) => publisher.publish(subject, payload, expected),
     get: (seq) => stream.get(seq),
     next: (seq) => stream.next(seq),

@@ -140,15 +140,11 @@ class Run {
     const elected = electedMs > 0 ? `; NATS chose its last leader after ${electedMs.toFixed(0)} ms` : '';
     await this.#machines.settled();
     for (const lane of this.#lanes) lane.check();
-    const [differing] = await this.#machines.divergences();
-    if (differing !== undefined) throw new Violation(`replicas differ: ${differing}`);
-    const reset = this.#machines.servers.some(({ resetAt }) => resetAt > struckAt)
-      ? '; NATS reset a stream'
-      : '';
+    const noted = this.#machines.notedSince(struckAt).map((note) => `; ${note}`);
     const { totalMs } = stalls;
     stalls.stop();
     const stalled = totalMs === 0 ? '' : `; this process stood still for ${totalMs.toFixed(0)} ms`;
-    return `${fault.name} for ${ms} ms${stalled}${elected}${reset}; longest pause of sends/receives in ms: ${pauses.join(', ')}`;
+    return `${fault.name} for ${ms} ms${stalled}${elected}${noted.join('')}; longest pause of sends/receives in ms: ${pauses.join(', ')}`;
   }
 
   async #flow(): Promise<void> {

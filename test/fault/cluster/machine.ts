@@ -3,7 +3,11 @@ import type { Readable } from 'node:stream';
 
 const OUTPUT_LINES_MAX = 400;
 const ELECTED = /new stream leader for .*(-journal-|KV_)/;
-const RESET = /Resetting stream cluster state/;
+/** What is worth a word in a round's line, by what a machine writes then. */
+const NOTES = [
+  ['Resetting stream cluster state', 'NATS reset a stream'],
+  ['does not show a message as it was stored', 'a node met replicas that differ'],
+] as const;
 
 const living = new Set<ChildProcessByStdio<null, Readable, Readable>>();
 process.on('exit', () => {
@@ -21,8 +25,8 @@ export class Machine {
   readonly output: string[] = [];
   /** Of a NATS server: when it last became the leader of a journal or of the leases. */
   electedAt = -Infinity;
-  /** Of a NATS server: when it last threw away the Raft state of a stream, as it did not fit the messages. */
-  resetAt = -Infinity;
+  /** When it last gave cause for a note. */
+  readonly notedAt = new Map<string, number>();
   /** An end that nobody asked for. */
   crashed: string | undefined;
 
@@ -74,7 +78,8 @@ export class Machine {
       const parts = (rest + text).split('\n');
       rest = parts.pop() ?? '';
       if (parts.some((line) => ELECTED.test(line))) this.electedAt = performance.now();
-      if (parts.some((line) => RESET.test(line))) this.resetAt = performance.now();
+      for (const [said, note] of NOTES)
+        if (parts.some((line) => line.includes(said))) this.notedAt.set(note, performance.now());
       this.output.push(...parts);
       if (this.output.length > OUTPUT_LINES_MAX) this.output.splice(0, this.output.length - OUTPUT_LINES_MAX);
     });

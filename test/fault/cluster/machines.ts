@@ -128,12 +128,10 @@ export class Machines {
     return Promise.all([replicasReport(servers), differing]).then((reports) => reports.join('\n'));
   }
 
-  /** Where replicas hold different messages: a loss that shows only when the wrong one is asked. */
-  divergences(): Promise<readonly string[]> {
-    const addresses = SERVERS.map((name) => this.#natsAddress(name));
-    return this.#until('the replicas cannot be compared', () =>
-      divergences(addresses).catch(() => undefined),
-    );
+  /** What any machine has said since that time of NATS's replicas. */
+  notedSince(time: number): readonly string[] {
+    const notes = [...this.nodes, ...this.servers].flatMap(({ notedAt }) => [...notedAt]);
+    return [...new Set(notes.filter(([, at]) => at > time).map(([note]) => note))];
   }
 
   #natsAddress(server: string): string {

@@ -1,0 +1,72 @@
+import type { Clock, Timer } from '../../base/clock.js';
+import type { Log } from '../../base/log.js';
+import { BrokerError } from '../../core/errors.js';
+import type { FencedStream, StoredMessage } from './stream.js';
+
+/** Answers that settle it when they are all the same: that one wrong replica of three gave them all happens once in 6 561. */
+const UNANIMOUS = 8;
+/** By so many one must lead where they differ: the wrong one gets that far once in 65 536. */
+const LEAD = 16;
+const ANSWERS_MAX = 400;
+/** Questions at once: so many, and for so many bytes. */
+const ROUND_MAX = 8;
+const ROUND_BYTES_MAX = 1 << 20;
+/** How long a round waits for another answer: a server that is cut off gives none. */
+const STRAGGLER_MS = 100;
+const EMPTY_ROUNDS_MAX = 4;
+const RETRY_MS = 100;
+
+interface VoteParts {
+  readonly stream: Pick<FencedStream, 'get' | 'mayDiffer'>;
+  readonly clock: Clock;
+  readonly log?: Log;
+}
+
+interface Variant {
+  readonly message: StoredMessage;
+  count: number;
+}
+
+/**
+ * The message that most replicas hold under the sequence of `shown`, which is `shown` itself unless they differ (docs/adr/0024). No question can be
+ * sent to a replica of one's choice, so this is a sample. Rejects with `unavailable` when they do not show it, or there is no majority.
+ */
+export async function byVote(parts: VoteParts, shown: StoredMessage): Promise<StoredMessage> {
+  if (parts.stream.mayDiffer !== true) return shown;
+  const variants: Variant[] = [{ message: shown, count: 0 }];
+  for (let answers = 0, emptyRounds = 0; answers < ANSWERS_MAX && emptyRounds < EMPTY_ROUNDS_MAX;) {
+    const found = await round(parts, shown);
+    answers += found.length;
+    for (const message of found) {
+      const known = variants.find((one) => Buffer.compare(one.message.payload, message.payload) === 0);
+      if (known === undefined) variants.push({ message, count: 1 });
+      else known.count += 1;
+    }
+    const [first, second] = variants.sort((a, b) => b.count - a.count) as [Variant, Variant?];
+    if (second === undefined && first.count >= UNANIMOUS) return first.message;
+    if (second !== undefined && first.count >= second.count + LEAD) {
+      const { seq, subject } = first.message;
+      parts.log?.warn('a NATS server does not show a message as it was stored', { seq, subject });
+      return first.message;
+    }
+    emptyRounds = found.length === 0 ? emptyRounds + 1 : 0;
+    if (emptyRounds > 0) await new Promise<void>((resolve) => parts.clock.after(RETRY_MS, resolve));
+  }
+  throw new BrokerError('unavailable', `the NATS servers do not agree on message ${shown.seq} of a stream`);
+}
+
+/** Waits for all that answer, not for the first few: the nearest server may be the wrong one. */
+function round({ stream, clock }: VoteParts, { seq, payload }: StoredMessage): Promise<StoredMessage[]> {
+  const size = Math.max(2, Math.min(ROUND_MAX, Math.floor(ROUND_BYTES_MAX / payload.byteLength)));
+  return new Promise((resolve) => {
+    const answers: (StoredMessage | undefined)[] = [];
+    let timer: Timer | undefined;
+    const end = (): void => resolve(answers.flatMap((one) => one ?? []));
+    const hear = (answer: StoredMessage | undefined): void => {
+      timer?.cancel();
+      if (answers.push(answer) === size) end();
+      else timer = clock.after(STRAGGLER_MS, end);
+    };
+    for (let i = 0; i < size; i++) stream.get(seq).then(hear, () => hear(undefined));
+  });
+}
