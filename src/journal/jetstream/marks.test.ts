@@ -7,7 +7,7 @@ import { silentLog } from '../../base/log.js';
 import { GROUP_HEADER_BYTES, GroupKind, readGroup, stampGroup } from './group.js';
 import { markMessage, renewMark, writeMark, type MarkOptions } from './marks.js';
 import { journalNames } from './names.js';
-import type { Expected } from './stream.js';
+import type { Expected, StoredMessage } from './stream.js';
 
 const EXTENT_BYTES = 4096;
 const names = journalNames('x', 0);
@@ -23,7 +23,7 @@ function entries() {
   return { subject: names.extent(0), payload };
 }
 
-type Message = ReturnType<typeof entries>;
+type Message = Omit<StoredMessage, 'seq'>;
 
 /** A stream whose leader alone has `wrong` in the place of the last message. */
 function ledByWrongOne(stored: readonly Message[], wrong: Message) {

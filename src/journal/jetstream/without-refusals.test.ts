@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import type { Expected, FencedStream } from './stream.js';
+import type { Expected, FencedStream, PublishError } from './stream.js';
 import { withoutRefusals } from './without-refusals.js';
 
 const KIB = 1024;
@@ -28,7 +28,9 @@ class Server {
 
   /** Its place among what was heard, or the fault. */
   publish(bytes: number, expected: Expected = {}): Promise<unknown> {
-    return this.stream.publish('s', new Uint8Array(bytes), expected).catch(({ fault }) => fault as unknown);
+    return this.stream
+      .publish('s', new Uint8Array(bytes), expected)
+      .catch((error: unknown) => (error as PublishError).fault);
   }
 }
 
