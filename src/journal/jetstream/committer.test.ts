@@ -139,6 +139,22 @@ describe('a large entry whose first part is stored twice', () => {
   });
 });
 
+describe('an owner that was paused for long', () => {
+  it("does not count its message behind a gap, where its successor's mark has been removed", async () => {
+    const clock = new ManualClock();
+    let stored: StoredMessage | undefined;
+    const stream: Partial<FencedStream> = {
+      publish: (subject, payload) => Promise.resolve((stored = { seq: 3, subject, payload }).seq),
+      lastSeq: () => Promise.resolve(3),
+      next: () => Promise.resolve(stored),
+    };
+    const end = deferred<string>();
+    const heard = { stored: () => end.resolve('stored'), deposed: () => end.resolve('deposed') };
+    committerOf(stream as FencedStream, { clock, ...heard }).send(batchOf(0, GroupKind.entries));
+    expect(await finish(clock, end.promise)).toBe('deposed');
+  });
+});
+
 describe('an owner whose mark the leader lacks', () => {
   it('makes way for a new one when it has to write another', async () => {
     const clock = new ManualClock();

@@ -249,6 +249,10 @@ export class Committer {
         this.#depose(`message ${message.seq} of the stream is the mark of another writer`);
         break;
       }
+      if (message.seq > this.#storedSeq + 1) {
+        this.#depose(`what was in front of message ${message.seq} is removed, and may have been a mark`);
+        break;
+      }
       this.#storedSeq = message.seq;
       this.#find(message);
     }
