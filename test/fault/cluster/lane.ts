@@ -34,7 +34,8 @@ export class Lane {
   #isSending = true;
   #isStopped = false;
   #failure: unknown;
-  #tasks: readonly Promise<void>[] = [];
+  #senders: readonly Promise<void>[] = [];
+  #others: readonly Promise<void>[] | undefined;
   /** Refusals and breaks that the clients tried again after, by their text. */
   readonly retried = new Map<string, number>();
   #sent: Count = { at: 0, pause: 0, count: 0 };
@@ -62,9 +63,9 @@ export class Lane {
   start(): void {
     this.mark();
     this.#isSending = true;
-    const senders = Array.from({ length: SENDERS }, (_, group) => this.#send(group));
-    const all = [...senders, ...(this.#tasks.length === 0 ? [this.#consume(), this.#watchForStalls()] : [])];
-    this.#tasks = [...this.#tasks, ...all.map((task) => task.catch((error: unknown) => this.#fail(error)))];
+    const watched = (task: Promise<void>): Promise<void> => task.catch((error: unknown) => this.#fail(error));
+    this.#senders = Array.from({ length: SENDERS }, (_, group) => watched(this.#send(group)));
+    this.#others ??= [this.#consume(), this.#watchForStalls()].map(watched);
   }
 
   /** From here on pauses are counted anew. */
@@ -100,6 +101,8 @@ export class Lane {
   /** No more sends; everything that was confirmed comes. */
   async drain(): Promise<void> {
     this.#isSending = false;
+    // One that slept through this would go on beside the next sender of its group.
+    await Promise.all(this.#senders);
     const patience = new Patience();
     for (;;) {
       this.check();
@@ -117,7 +120,7 @@ export class Lane {
   async stop(): Promise<void> {
     this.#isSending = false;
     this.#isStopped = true;
-    await Promise.all(this.#tasks);
+    await Promise.all([...this.#senders, ...(this.#others ?? [])]);
   }
 
   get channel(): string {
