@@ -9,6 +9,9 @@ import type { Opened, OwnPartition } from './own-partition.js';
 
 /** A follower with fewer messages of the stream to read than this keeps up. */
 const KEEPS_UP_MAX = 1_000;
+/** What is left then is read while nobody serves: so in its first looks, while it still gains on the owner, it has to be this near. */
+const NEAR_MAX = 32;
+const GAINING_LOOKS = 6;
 
 /** How a journal is opened: with the epoch of a claim, or, to follow its owner until then, with the promise of one. */
 export interface JournalRequest {
@@ -143,7 +146,9 @@ export class Candidacy {
   #followed(lag: number): void {
     this.lag = lag;
     this.#looks++;
-    const keepsUp = lag < KEEPS_UP_MAX && (this.#looks > 1 || lag === 0);
+    const isAsNearAsItGets =
+      this.keepsUp || this.#looks > GAINING_LOOKS || lag <= (this.#looks > 1 ? NEAR_MAX : 0);
+    const keepsUp = lag < KEEPS_UP_MAX && isAsNearAsItGets;
     if (keepsUp === this.keepsUp) return;
     this.keepsUp = keepsUp;
     this.#p.changed();
