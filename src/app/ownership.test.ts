@@ -1,6 +1,7 @@
 import { describe, expect, it, vi } from 'vitest';
-import { SystemClock } from '../base/clock.js';
+import { ManualClock, SystemClock } from '../base/clock.js';
 import { silentLog } from '../base/log.js';
+import { nextTurn } from '../base/turn.js';
 import { ForwardedConnections } from '../cluster/connections.js';
 import { LocalBus } from '../cluster/local/bus.js';
 import { LocalCoordinator } from '../cluster/local/coordinator.js';
@@ -56,6 +57,26 @@ function node(log = new SimulatedStream(), coordinator = new LocalCoordinator({ 
     log: silentLog,
   });
 }
+
+describe('a node that starts while NATS has no leader', () => {
+  it('tries for a minute, and then says why it cannot', async () => {
+    const manual = new ManualClock();
+    const ownership = new Ownership({
+      id: 'one',
+      join: () => Promise.reject(new Error('JetStream system temporarily unavailable')),
+      standIn: () => Promise.reject(new Error('no member')),
+      minFreeBytes: 0,
+      isPatient: false,
+      clock: manual,
+      log: silentLog,
+    });
+    const ended = ownership.join().catch(String);
+    const beganAt = manual.now();
+    while ((await Promise.race([ended, nextTurn()])) === undefined) manual.advance(500);
+    expect(await ended).toContain('temporarily unavailable');
+    expect(manual.now() - beganAt).toBeGreaterThan(59_000);
+  });
+});
 
 describe('an owner whose connectors cannot start', () => {
   const lost = new BrokerError('unavailable', 'this node does not own the journal at the moment');

@@ -21,7 +21,8 @@ const ASK_MS = 150;
 /** A standby with less to read than this keeps up. */
 const KEEPS_UP_MAX = 1_000;
 const REJOIN_MS = 500;
-const JOIN_TRIES = 20;
+/** A minute: servers whose leader was cut off, and is back, may take most of that to choose one. */
+const JOIN_TRIES = 120;
 /** What an owner with a successor gives its clients to go: nobody is served meanwhile, on any node. */
 const HAND_OVER_GRACE_MS = 100;
 
