@@ -101,6 +101,11 @@ describe.skipIf(natsMissing !== undefined)('a journal on three NATS servers', ()
     await nats.stop();
   });
 
+  it('is not believed by one replica before NATS 2.12', async () => {
+    const { stream } = await Replicated.open(nc, 'believed');
+    expect(stream.mayDiffer).toBe(Number(nc.info?.version.split('.')[1]) < 12);
+  });
+
   it('loses no message to a leader that is chosen again, after a deposed owner wrote', async () => {
     const one = await Replicated.open(nc, 'again');
     const first = await one.leader();

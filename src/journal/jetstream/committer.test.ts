@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { finish } from '../../../test/support/finish.js';
+import { finish, turn } from '../../../test/support/finish.js';
 import { ManualClock, SystemClock } from '../../base/clock.js';
 import { deferred } from '../../base/deferred.js';
 import { silentLog } from '../../base/log.js';
@@ -8,7 +8,7 @@ import { RecentBytes } from '../recent/recent-bytes.js';
 import { Batch } from './batch.js';
 import type { CommitterParts } from './committer-parts.js';
 import { Committer } from './committer.js';
-import { GroupKind } from './group.js';
+import { GroupKind, readGroup } from './group.js';
 import { LogReader } from './log-reader.js';
 import { markMessage } from './marks.js';
 import { journalNames } from './names.js';
@@ -136,6 +136,41 @@ describe('a large entry whose first part is stored twice', () => {
     for (const message of stored) reader.take(message);
     expect(stored).toHaveLength(5);
     expect(reader.end).toBe(300);
+  });
+});
+
+describe('an owner', () => {
+  it('says with each message how far it has confirmed the log', async () => {
+    const clock = new ManualClock();
+    const said: unknown[] = [];
+    const stream: Partial<FencedStream> = {
+      publish: (_subject, payload) => Promise.resolve(1 + said.push(readGroup(payload)?.confirmed)),
+    };
+    const committer = committerOf(stream as FencedStream, { clock });
+    for (const start of [0, 100]) committer.send(batchOf(start, GroupKind.entries));
+    await turn(clock);
+    committer.send(batchOf(200, GroupKind.entries));
+    expect(said).toEqual([0, 0, 200]);
+  });
+
+  it("does not count a message that the leader alone has, in the place of its successor's mark", async () => {
+    const clock = new ManualClock();
+    const mark = markMessage({ extentBytes: EXTENT_BYTES, claim: 2, before: 1 });
+    let sent: StoredMessage | undefined;
+    const stream: Partial<FencedStream> = {
+      mayDiffer: true,
+      publish: (subject, payload) => {
+        sent = { seq: 2, subject, payload };
+        return Promise.reject(new PublishError('unknown', 'no answer'));
+      },
+      lastSeq: () => Promise.resolve(2),
+      next: () => Promise.resolve(sent),
+      get: () => Promise.resolve({ seq: 2, subject: names.mark, payload: mark }),
+    };
+    const end = deferred<string>();
+    const heard = { stored: () => end.resolve('stored'), deposed: () => end.resolve('deposed') };
+    committerOf(stream as FencedStream, { clock, ...heard }).send(batchOf(0, GroupKind.entries));
+    expect(await finish(clock, end.promise)).toBe('deposed');
   });
 });
 

@@ -1,6 +1,6 @@
 import { promisify } from 'node:util';
 import { brotliCompress, brotliDecompress, constants } from 'node:zlib';
-import type { Expected, FencedStream, StoredMessage } from './stream.js';
+import { decorated, type Expected, type FencedStream, type StoredMessage } from './stream.js';
 
 /** A compressed message: the magic `PMZ1`, the bytes of what it holds (4, little endian), then Brotli (RFC 7932). No other begins so. */
 const MAGIC = 0x315a4d50;
@@ -21,18 +21,12 @@ const [compress, decompress] = [promisify(brotliCompress), promisify(brotliDecom
  */
 export function withCompression(stream: FencedStream, writes: boolean): FencedStream {
   const publisher = writes ? new Publisher(stream) : stream;
-  return {
-    payloadBytesMax: stream.payloadBytesMax,
-    mayDiffer: stream.mayDiffer === true,
+  return decorated(stream, {
     publish: (subject, payload, expected) => publisher.publish(subject, payload, expected),
     get: (seq) => stream.get(seq).then(unpacked),
     next: (seq) => stream.next(seq).then(unpacked),
     last: (subject) => stream.last(subject).then(unpacked),
-    lastSeq: () => stream.lastSeq(),
-    purge: (subject, below, known) => stream.purge(subject, below, known),
-    subjects: () => stream.subjects(),
-    freeBytes: () => stream.freeBytes(),
-  };
+  });
 }
 
 /** Publishes in the order of the calls: each message of a journal expects the one before it. */

@@ -16,8 +16,8 @@ import type { NatsConnection } from '@nats-io/transport-node';
 import type { Clock } from '../../base/clock.js';
 import { BrokerError } from '../../core/errors.js';
 import { withCompression } from './compression.js';
+import { deleteEach, type DeleteParts } from './delete-each.js';
 import { PublishError, type Expected, type FencedStream, type StoredMessage } from './stream.js';
-import { byVote } from './vote.js';
 import { withoutRefusals } from './without-refusals.js';
 
 const REQUEST_TIMEOUT_MS = 2_000;
@@ -27,9 +27,6 @@ const FULL: ReadonlySet<number> = new Set([10077, 10047, 10023, 10028, 10122]);
 /** JetStream's codes for: no such sequence, and a deletion that failed, which is what a replicated stream says to that. */
 const NOT_DELETED: ReadonlySet<number> = new Set([10043, 10057]);
 const HEDGE_MS = 300;
-const DELETES_IN_FLIGHT = 16;
-/** A larger message, part of a checkpoint as a rule, is not read eight times more before it is deleted. */
-const VOTED_BYTES_MAX = 64 << 10;
 
 interface Version {
   readonly major: number;
@@ -194,27 +191,17 @@ class NatsStream implements FencedStream {
     // The server takes 0 and 1 for no bound at all.
     if (below !== undefined && below <= 1) return;
     if (this.#isReplicated && !isAtLeast(this.#nc, REPLAYS_PURGES_RIGHT)) {
-      await this.#deleteEach(subject, below ?? Infinity, known);
+      const parts: DeleteParts = {
+        stream: this,
+        clock: this.#clock,
+        find: (seq) => this.#askLeader({ seq, next_by_subj: subject }),
+        remove: (seq) => this.#delete(seq),
+      };
+      await deleteEach(parts, below ?? Infinity, known);
       return;
     }
     const bound = below === undefined ? {} : { seq: below };
     await answered(this.#jsm.streams.purge(this.#name, { filter: subject, ...bound }));
-  }
-
-  async #deleteEach(subject: string, below: number, known: readonly number[]): Promise<void> {
-    // The last goes last: without it 2.9 does not find the last but one by its subject.
-    const ahead = known.slice(0, -1);
-    for (let at = 0; at < ahead.length; at += DELETES_IN_FLIGHT)
-      await Promise.all(ahead.slice(at, at + DELETES_IN_FLIGHT).map((seq) => this.#delete(seq)));
-    for (let from = 1; ;) {
-      const found = await this.#askLeader({ seq: from, next_by_subj: subject });
-      if (found === undefined || found.seq >= below) return;
-      // What the leader alone has there would take another message from all others.
-      const isSure = known.includes(found.seq) || found.payload.byteLength > VOTED_BYTES_MAX;
-      if (isSure || (await byVote({ stream: this, clock: this.#clock }, found)).subject === found.subject)
-        await this.#delete(found.seq);
-      from = found.seq + 1;
-    }
   }
 
   /** One that is gone already is fine. */

@@ -63,3 +63,20 @@ export interface FencedStream {
   /** Bytes the stream may still take; undefined = no bound of its own. */
   freeBytes(): Promise<number | undefined>;
 }
+
+/** A stream that is `stream` in all but `changed`. */
+export function decorated(stream: FencedStream, changed: Partial<FencedStream>): FencedStream {
+  return {
+    payloadBytesMax: stream.payloadBytesMax,
+    mayDiffer: stream.mayDiffer === true,
+    publish: (subject, payload, expected) => stream.publish(subject, payload, expected),
+    get: (seq) => stream.get(seq),
+    next: (seq) => stream.next(seq),
+    last: (subject) => stream.last(subject),
+    lastSeq: () => stream.lastSeq(),
+    purge: (subject, below, known) => stream.purge(subject, below, known),
+    subjects: () => stream.subjects(),
+    freeBytes: () => stream.freeBytes(),
+    ...changed,
+  };
+}

@@ -16,7 +16,7 @@ const STRAGGLER_MS = 100;
 const EMPTY_ROUNDS_MAX = 4;
 const RETRY_MS = 100;
 
-interface VoteParts {
+export interface VoteParts {
   readonly stream: Pick<FencedStream, 'get' | 'mayDiffer'>;
   readonly clock: Clock;
   readonly log?: Log;

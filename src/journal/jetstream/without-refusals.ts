@@ -1,4 +1,4 @@
-import { PublishError, type Expected, type FencedStream } from './stream.js';
+import { decorated, PublishError, type Expected, type FencedStream } from './stream.js';
 
 /** What a server stores beside a payload, at most: subject, headers, sequence, time and check. */
 const BESIDE_PAYLOAD_BYTES = 512;
@@ -13,18 +13,10 @@ const BESIDE_PAYLOAD_BYTES = 512;
  */
 export function withoutRefusals(stream: FencedStream, isBounded: boolean): FencedStream {
   const publisher = new Publisher(stream, isBounded);
-  return {
-    payloadBytesMax: stream.payloadBytesMax,
-    mayDiffer: stream.mayDiffer === true,
+  return decorated(stream, {
     publish: (subject, payload, expected) => publisher.publish(subject, payload, expected),
-    get: (seq) => stream.get(seq),
-    next: (seq) => stream.next(seq),
-    last: (subject) => stream.last(subject),
-    lastSeq: () => stream.lastSeq(),
-    purge: (subject, below, known) => stream.purge(subject, below, known),
-    subjects: () => stream.subjects(),
     freeBytes: () => publisher.freeBytes(),
-  };
+  });
 }
 
 class Publisher {

@@ -1,0 +1,20 @@
+import { expect, it } from 'vitest';
+import { ManualClock } from '../../base/clock.js';
+import { deleteEach } from './delete-each.js';
+import type { StoredMessage } from './stream.js';
+
+const messages = (subjects: readonly string[]): readonly StoredMessage[] =>
+  subjects.map((subject, i) => ({ seq: i + 1, subject, payload: Buffer.from(subject) }));
+
+it('deletes no message in whose place the leader alone has one of the subject', async () => {
+  const [leader, others] = [messages(['goes', 'goes', 'goes']), messages(['goes', 'stays', 'goes'])];
+  const removed: number[] = [];
+  const parts = {
+    stream: { mayDiffer: true, get: (seq: number) => Promise.resolve(others[seq - 1]) },
+    clock: new ManualClock(),
+    find: (seq: number) => Promise.resolve(leader[seq - 1]),
+    remove: (seq: number) => Promise.resolve(void removed.push(seq)),
+  };
+  await deleteEach(parts, Infinity, []);
+  expect(removed).toEqual([1, 3]);
+});
