@@ -1,4 +1,13 @@
-import { closeSync, openSync, readdirSync, readFileSync, readSync, statSync, writeSync } from 'node:fs';
+import {
+  closeSync,
+  cpSync,
+  openSync,
+  readdirSync,
+  readFileSync,
+  readSync,
+  statSync,
+  writeSync,
+} from 'node:fs';
 import { join } from 'node:path';
 import { Readable } from 'node:stream';
 import { afterEach, describe, expect, it } from 'vitest';
@@ -72,7 +81,7 @@ describe('polymq store', () => {
     const { code, out } = await polymq('store', 'verify', directory);
     expect(code).toBe(0);
     expect(out).toContain('closed cleanly');
-    expect(out).toContain('whole: nothing that was confirmed is missing');
+    expect(out).toContain('no damage found: nothing that was confirmed is missing');
     expect(image(directory)).toEqual(before);
   });
 
@@ -82,6 +91,27 @@ describe('polymq store', () => {
       out: 'nothing to repair\n',
       error: '',
     });
+  });
+
+  it('says that a store is in use, and still verifies a copy of it', async () => {
+    const directory = await store();
+    const copy = temporaryFolder();
+    folders.push(copy);
+    const server = await startServer({ connectors: [], folder: directory });
+    try {
+      for (const command of [['verify'], ['repair'], ['repair', '--apply']]) {
+        expect(await polymq('store', ...command, directory)).toEqual({
+          code: 1,
+          out: '',
+          error: expect.stringContaining(`is in use by process ${process.pid}. Stop the broker first`),
+        });
+      }
+      cpSync(directory, copy.path, { recursive: true, filter: (path) => !/\.(socket|tmp)$/.test(path) });
+      expect(await polymq('store', 'verify', copy.path)).toMatchObject({ code: 0, error: '' });
+    } finally {
+      await server.stop();
+    }
+    expect((await polymq('store', 'verify', directory)).code).toBe(0);
   });
 
   it('says so when there is no store', async () => {

@@ -5,6 +5,7 @@ import { silentLog } from '../../base/log.js';
 import { BrokerError } from '../../core/errors.js';
 import type { PortableFigures } from '../../core/partition/portable.js';
 import { repairStore, verifyStore, type RepairStep, type StoreReport } from '../../journal/disk/index.js';
+import { processUsingStore } from '../../journal/disk/lock.js';
 import { requireStoreFile } from '../store-file.js';
 import { exportStore, importStore, type StoppedStoreParts } from '../stopped-store.js';
 import { addSettings, configOf } from './options.js';
@@ -13,23 +14,25 @@ import { size } from './table.js';
 
 /** `polymq store verify|repair <directory>` and `polymq store export|import <file>`. All want the broker to be stopped. */
 export function storeCommand(program: Command, terminal: Terminal): void {
-  const group = program.command('store').description('look at a store, repair it, or carry it elsewhere');
+  const group = program
+    .command('store')
+    .description('verify, repair, export or import the store of a stopped broker');
   group
     .command('verify <directory>')
-    .description('read all of a store and say what is wrong with it; changes nothing')
+    .description('read the whole store and report any damage; changes nothing')
     .action(async (directory: string) => {
       await verify(directory, terminal);
     });
   group
     .command('repair <directory>')
-    .description('say exactly what would be dropped to make a damaged store open again')
-    .option('--apply', 'and do it; what is dropped is kept aside in files named torn-*')
+    .description('list the damaged data that must be dropped for the store to open again')
+    .option('--apply', 'drop that data, after saving a copy in files named torn-*')
     .action(async (directory: string, options: { apply?: boolean }) => {
       await repair(directory, options.apply === true, terminal);
     });
   const exporting = group
     .command('export <file>')
-    .description('write everything the configured store holds into a new file');
+    .description('write the whole contents of the configured store to a new file');
   addSettings(exporting).action(async (file: string) => {
     await carry(exporting, terminal, {
       done: 'exported',
@@ -39,7 +42,7 @@ export function storeCommand(program: Command, terminal: Terminal): void {
   });
   const importing = group
     .command('import <file>')
-    .description('fill the configured store, which must be empty, from such a file');
+    .description('load an exported file into the configured store, which must be empty');
   addSettings(importing).action(async (file: string) => {
     // Before the store is opened, which makes it.
     await orFailure(() => requireStoreFile(file));
@@ -69,7 +72,7 @@ async function carry(
 }
 
 async function verify(directory: string, terminal: Terminal): Promise<void> {
-  const report = await orFailure(() => verifyStore(directory));
+  const report = await whileUnused(directory, () => verifyStore(directory));
   if (report.format === undefined)
     throw new CommandFailure(EXIT.failed, [`there is no store in ${directory}`]);
   terminal.out(linesOf(report));
@@ -93,32 +96,46 @@ function linesOf(report: StoreReport): string {
     `segments     ${segments.length} with ${total((s) => s.entries)} entries, ${total((s) => s.bytes)} bytes`,
     `checkpoints  ${checkpoints.length}${bad.length === 0 ? '' : `, damaged: ${bad.map((c) => c.path).join(', ')}`}`,
     `next start   replays ${report.entriesToReplay} entries from position ${report.replayFrom}`,
-    `last end     ${report.closed ? 'closed cleanly' : 'cut off (a crash; no damage by itself)'}`,
+    `last stop    ${report.closed ? 'closed cleanly' : 'not closed (a crash, which by itself is not damage)'}`,
     ...(torn === undefined
       ? []
       : [
-          `torn end     ${torn.bytes} bytes at position ${torn.position}, never confirmed; the next start sets them aside`,
+          `torn end     ${torn.bytes} bytes at position ${torn.position}, never confirmed; the next start moves them to a torn-* file`,
         ]),
     ...damages.map((damage) => `DAMAGE       ${damage.path} at offset ${damage.offset}: ${damage.what}`),
-    ...(isWhole(report) ? ['whole: nothing that was confirmed is missing'] : []),
+    ...(isWhole(report) ? ['no damage found: nothing that was confirmed is missing'] : []),
   ];
   return `${lines.join('\n')}\n`;
 }
 
 async function repair(directory: string, apply: boolean, terminal: Terminal): Promise<void> {
-  const { steps, entriesToReplay } = await orFailure(() => repairStore(directory, { apply }));
+  const { steps, entriesToReplay } = await whileUnused(directory, () => repairStore(directory, { apply }));
   if (steps.length === 0) {
     terminal.out('nothing to repair\n');
     return;
   }
   terminal.out(`${steps.map((step) => lineOf(step, apply)).join('\n')}\n`);
-  terminal.out(`${entriesToReplay} whole entries are replayed by the next start\n`);
+  terminal.out(`the next start replays ${entriesToReplay} intact entries\n`);
   if (!apply) terminal.out('nothing was changed; add --apply to do this\n');
 }
 
 function lineOf(step: RepairStep, applied: boolean): string {
   const kept = step.keptIn === undefined ? '' : `, ${applied ? 'kept' : 'to be kept'} in ${step.keptIn}`;
   return `${applied ? 'dropped' : 'would drop'} ${step.bytes} bytes of ${step.path} from offset ${step.offset}: ${step.what}${kept}`;
+}
+
+/** Reading a store that a broker is writing would report damage where there is none. */
+async function whileUnused<T>(directory: string, act: () => Promise<T>): Promise<T> {
+  const refuseIfUsed = async (): Promise<void> => {
+    const pid = await orFailure(() => processUsingStore(directory));
+    if (pid === undefined) return;
+    throw new CommandFailure(EXIT.failed, [
+      `the store in ${directory} is in use by process ${pid}. Stop the broker first, then run this command again`,
+    ]);
+  };
+  await refuseIfUsed();
+  // A broker may have started meanwhile.
+  return orFailure(act).finally(refuseIfUsed);
 }
 
 async function orFailure<T>(act: () => Promise<T>, refused: 'read' | 'written' = 'read'): Promise<T> {

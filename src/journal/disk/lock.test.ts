@@ -1,8 +1,8 @@
 import { spawn } from 'node:child_process';
-import { mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises';
+import fs, { mkdir, mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { lockDirectory } from './lock.js';
 
 let directory = '';
@@ -104,5 +104,40 @@ describe('the lock of a store directory', () => {
   it('leaves no old files behind', async () => {
     for (let i = 0; i < 4; i++) await (await lockDirectory(directory)).release();
     expect(await readdir(directory)).toEqual(['lock-00000004']);
+  });
+});
+
+describe('the lock on a system without /proc, such as macOS', () => {
+  beforeEach(() => {
+    const missing = Object.assign(new Error('no such file'), { code: 'ENOENT' });
+    for (const name of ['readFile', 'readlink'] as const) {
+      const real = fs[name] as (...args: unknown[]) => Promise<never>;
+      vi.spyOn(fs, name).mockImplementation((...args: unknown[]) =>
+        String(args[0]).startsWith('/proc/') ? Promise.reject(missing) : real(...args),
+      );
+    }
+  });
+
+  it('is refused while its holder lives', async () => {
+    const lock = await lockDirectory(directory);
+    expect(JSON.parse(await readFile(await newestLock(), 'utf8'))).toMatchObject({ started: '', boot: '' });
+    await expect(lockDirectory(directory)).rejects.toMatchObject({ kind: 'precondition' });
+    await lock.release();
+  });
+
+  it.each([
+    ['short', 'store'],
+    ['longer than a socket path may be', 'store'.repeat(30)],
+  ])("is not kept by a process that reuses the dead holder's id, when the path is %s", async (_, name) => {
+    const store = join(directory, name);
+    await mkdir(store);
+    const first = await lockDirectory(store);
+    const written = await readFile(join(store, 'lock-00000001'), 'utf8');
+    await expect(lockDirectory(store)).rejects.toMatchObject({ kind: 'precondition' });
+    await first.release();
+    // This is what a crash leaves behind, and the id in it belongs to a running process.
+    await writeFile(join(store, 'lock-00000001'), written);
+    await (await lockDirectory(store)).release();
+    expect(await readdir(store)).toEqual(['lock-00000002']);
   });
 });

@@ -1,5 +1,6 @@
 import fs from 'node:fs';
 import { dirname } from 'node:path';
+import { retryWhileBusy, syncDirectory } from './platform.js';
 import { lockDirectory } from './lock.js';
 import type { DirectoryLock, DiskSpace, Done, FileLayer, StoreFile } from './file-layer.js';
 
@@ -13,8 +14,8 @@ export const nodeFiles: FileLayer = {
   makeDirectory,
   list: (directory) => fs.promises.readdir(directory),
   open,
-  rename: (from, to) => fs.promises.rename(from, to),
-  remove: (path) => fs.promises.unlink(path),
+  rename: (from, to) => retryWhileBusy(() => fs.promises.rename(from, to)),
+  remove: (path) => retryWhileBusy(() => fs.promises.unlink(path)),
   syncDirectory,
   space,
   lock: (directory): Promise<DirectoryLock> => lockDirectory(directory),
@@ -165,15 +166,6 @@ async function refusalToMake(path: string): Promise<NodeJS.ErrnoException | unde
       () => false,
     );
     return isThere ? undefined : (error as NodeJS.ErrnoException);
-  }
-}
-
-async function syncDirectory(directory: string): Promise<void> {
-  const handle = await fs.promises.open(directory, 'r');
-  try {
-    await handle.sync();
-  } finally {
-    await handle.close();
   }
 }
 

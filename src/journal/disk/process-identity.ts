@@ -1,46 +1,53 @@
-import { readFile, readlink } from 'node:fs/promises';
+import fs from 'node:fs/promises';
 
-/** What is unknown is the same everywhere: then only the process id tells two processes apart. */
+/** Stands for a value that the system does not tell. macOS and Windows have no /proc, and Linux may hide other users' processes. */
 const UNKNOWN = '';
 
-/** When a process started, in the kernel's own ticks: tells it from a later one with the same id. */
-export async function startTime(pid: number): Promise<string> {
-  try {
-    const stat = await readFile(`/proc/${pid}/stat`, 'utf8');
-    // The name, second and in brackets, may hold spaces; the state follows it, the start time is the 22nd field.
-    const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ');
-    // A zombie is only waiting for its parent to look.
-    return fields[0] === 'Z' ? UNKNOWN : (fields[19] ?? UNKNOWN);
-  } catch {
-    return UNKNOWN;
-  }
+/** What tells a process from every other one that had, or will have, its id. */
+export interface ProcessIdentity {
+  readonly pid: number;
+  /** Start time, in the kernel's ticks. */
+  readonly started: string;
+  /** Changes each time the machine starts. */
+  readonly boot: string;
+  /** The PID namespace: each container has its own. */
+  readonly namespace: string;
 }
 
-/** Names this run of the machine. */
-export async function bootId(): Promise<string> {
-  try {
-    return (await readFile('/proc/sys/kernel/random/boot_id', 'utf8')).trim();
-  } catch {
-    return UNKNOWN;
-  }
+export async function ownIdentity(): Promise<ProcessIdentity> {
+  const [{ started }, boot, namespace] = await Promise.all([
+    statusOf(process.pid),
+    fs.readFile('/proc/sys/kernel/random/boot_id', 'utf8').catch(() => UNKNOWN),
+    fs.readlink('/proc/self/ns/pid').catch(() => UNKNOWN),
+  ]);
+  return { pid: process.pid, started, boot: boot.trim(), namespace };
 }
 
-/** Names the set of processes that process ids here belong to: another one in each container. */
-export async function pidNamespace(): Promise<string> {
-  try {
-    return await readlink('/proc/self/ns/pid');
-  } catch {
-    return UNKNOWN;
-  }
+/** Whether a process still runs. `unknown`: it is in another container, or some process has its id and may be a later one. */
+export async function stateOf(other: ProcessIdentity): Promise<'running' | 'ended' | 'unknown'> {
+  const self = await ownIdentity();
+  if (other.boot !== self.boot) return 'ended';
+  if (other.namespace !== self.namespace) return 'unknown';
+  if (!exists(other.pid)) return 'ended';
+  const { started, isZombie } = await statusOf(other.pid);
+  if (isZombie) return 'ended';
+  if (started === UNKNOWN || other.started === UNKNOWN) return 'unknown';
+  return started === other.started ? 'running' : 'ended';
 }
 
-/** Whether the process of this id is there and is the one that started then. */
-export async function isSameProcess(pid: number, started: string): Promise<boolean> {
+function exists(pid: number): boolean {
   try {
     process.kill(pid, 0);
+    return true;
   } catch (error) {
-    // EPERM: it is there and belongs to someone else.
-    if ((error as NodeJS.ErrnoException).code !== 'EPERM') return false;
+    // EPERM: it exists and belongs to another user.
+    return (error as NodeJS.ErrnoException).code === 'EPERM';
   }
-  return (await startTime(pid)) === started;
+}
+
+async function statusOf(pid: number): Promise<{ started: string; isZombie: boolean }> {
+  const stat = await fs.readFile(`/proc/${pid}/stat`, 'utf8').catch(() => UNKNOWN);
+  // The second field is the name in parentheses, which may hold spaces. The state follows it, and the start time is the 22nd field.
+  const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ');
+  return { started: fields[19] ?? UNKNOWN, isZombie: fields[0] === 'Z' };
 }

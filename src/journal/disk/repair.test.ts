@@ -154,7 +154,7 @@ describe('repairStore', () => {
     expect(steps.map((step) => step.what)).toEqual([
       'damaged entries are dropped',
       'damaged entries are dropped',
-      'the start of a segment is made anew',
+      'the segment header is rewritten',
     ]);
     expect(await digits()).toBe('235678');
   });
@@ -220,7 +220,7 @@ describe('repairStore', () => {
     const refuse = (): Promise<never> => Promise.reject(denied);
     const refusal = {
       kind: 'precondition',
-      message: `the store directory ${store.directory} cannot be written to: denied (EACCES)`,
+      message: `Cannot write to the store directory ${store.directory}: denied (EACCES). Make it writable or use another directory`,
     };
     const closed = { ...nodeFiles, lock: refuse };
     await expect(repairStore(store.directory, { apply: true, files: closed })).rejects.toMatchObject(refusal);

@@ -86,7 +86,7 @@ async function planRepair(files: FileLayer, directory: string, extentBytes: numb
     if (steps.length >= STEPS_MAX) {
       throw new BrokerError(
         'limit',
-        `more than ${STEPS_MAX} damaged places: restore the store from a backup`,
+        `The store is damaged in more than ${STEPS_MAX} places. Restore it from a backup`,
       );
     }
     const fix = await fixFor(view, segments, scan, scan.damage);
@@ -159,13 +159,13 @@ async function rebuildBegin(files: FileLayer, segment: FoundSegment, logEnd: Pos
   const what =
     next > after
       ? 'damaged entries at the start of a segment are dropped'
-      : 'the start of a segment is made anew';
+      : 'the segment header is rewritten';
   return { step: dropped(segment, segment.start, next, what), patches };
 }
 
 /** What a segment should follow is not there: it is made to follow what is. */
 function bridge(segment: FoundSegment, from: Position, to: Position): Fix {
-  const what = `the segments between positions ${to} and ${from} are missing; what they held is given up`;
+  const what = `the segments between positions ${to} and ${from} are missing; the messages in them are lost`;
   return {
     step: { path: segment.path, offset: 0, bytes: 0, what, keptIn: undefined },
     patches: [beginPatch(segment, to)],
