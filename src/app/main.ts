@@ -1,4 +1,4 @@
-#!/usr/bin/env -S node --max-semi-space-size=16
+#!/usr/bin/env node
 import { SystemClock } from '../base/clock.js';
 import { setCompilers } from './v8-settings.js';
 
