@@ -78,7 +78,7 @@ describe('bytes', () => {
     r.skipBlock();
     expect(r.u8()).toBe(7);
     expect(() => new ByteReader(write([{ as: 'varint', value: 1000 }])).skipBlock()).toThrow(RangeError);
-    expect(() => new ByteReader(new Uint8Array(12).fill(0xff)).varint()).toThrow('varint too long');
+    expect(() => new ByteReader(new Uint8Array(12).fill(0xff)).varint()).toThrow('Varint is too long');
   });
 
   it('read within their bounds only', () => {

@@ -126,7 +126,7 @@ export class ByteReader {
   #take(count: number): number {
     const at = this.at;
     const next = at + count;
-    if (next > this.end) throw new RangeError('read past the end');
+    if (next > this.end) throw new RangeError('Cannot read past the end of the buffer');
     this.at = next;
     return at;
   }
@@ -166,7 +166,7 @@ export class ByteReader {
       if (byte < 0x80) return value;
       scale *= 128;
     }
-    throw new RangeError('varint too long');
+    throw new RangeError('Varint is too long');
   }
 
   /** A view of the next `count` bytes, not a copy. */

@@ -6,6 +6,7 @@ import { BrokerError } from './errors.js';
 import { LiveService } from './live/live-service.js';
 import { LogService } from './log/log-service.js';
 import type { PostOffice } from './outbox/post-office.js';
+import { isFarBehind } from './partition/backlog.js';
 import { readCheckpoint } from './partition/checkpoint.js';
 import { Housekeeping } from './partition/housekeeping.js';
 import { LiveExtents } from './partition/live-extents.js';
@@ -112,7 +113,7 @@ export class BrokerLife {
     if (crashed) directory.passOverLost();
     if (journal.position > 0) {
       // Where the time of a slow start went.
-      log.info('the store was read', {
+      log.info('Loaded the store', {
         messages: this.core.queues.table.used,
         checkpointBytes: checkpoint?.data.length ?? 0,
         checkpointMs: replayed - began,
@@ -145,7 +146,13 @@ export class BrokerLife {
     // Another node may serve by now, or nobody until a restart: no one here may be left waiting for what this broker cannot say.
     if (!tenure.held) pipeline.refuseWaiters(notOwner(), false);
     else if (journal.broken)
-      pipeline.refuseWaiters(new BrokerError('unavailable', 'the store failed'), false);
+      pipeline.refuseWaiters(
+        new BrokerError(
+          'unavailable',
+          "The store has failed and accepts no more writes. See the broker's log for the cause",
+        ),
+        false,
+      );
     this.#writeAgainSoon();
   }
 
@@ -176,7 +183,13 @@ export class BrokerLife {
       checkpoints: this.#housekeeping?.checkpoints ?? 0,
       cleanedBytes: this.#housekeeping?.cleanedBytes ?? 0,
       shortage: this.queues.admission.shortage(),
+      outage: this.#outage(),
     };
+  }
+
+  #outage(): string | undefined {
+    if (this.core.journal.broken) return 'the store has failed and accepts no more writes';
+    return isFarBehind(this.core) ? 'the store is not responding, so deliveries are paused' : undefined;
   }
 
   #families(): Set<Family> {
@@ -187,7 +200,7 @@ export class BrokerLife {
 
   drain(): void {
     this.queues.admission.draining = true;
-    this.core.pipeline.refuseWaiters(new BrokerError('draining', 'the broker is shutting down'), true);
+    this.core.pipeline.refuseWaiters(new BrokerError('draining', 'The broker is shutting down'), true);
     this.queues.handOut.endWaits(this.#families());
     this.queues.lettersUnderWay.endWaits();
     this.#post?.stop();

@@ -83,7 +83,7 @@ describe('bounds of the core', () => {
       onCancel: () => undefined,
     };
     broker.consume(consume);
-    expect(() => broker.consume(consume)).toThrow('too many consumers');
+    expect(() => broker.consume(consume)).toThrow('Too many consumers');
     faults.lowSpace = true;
     expect(broker.figures().shortage).toMatch(/disk/);
     expect(await kindOf(broker.send([message('x')]))).toBe('unavailable');

@@ -43,6 +43,6 @@ describe('broker error', () => {
     const error = new BrokerError('limit', 'too many');
     expect(BrokerError.from(error)).toBe(error);
     const cause = new Error('secret');
-    expect(BrokerError.from(cause)).toMatchObject({ kind: 'internal', message: 'internal error', cause });
+    expect(BrokerError.from(cause)).toMatchObject({ kind: 'internal', message: 'Internal error', cause });
   });
 });

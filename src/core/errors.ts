@@ -31,6 +31,6 @@ export class BrokerError extends Error {
   /** Whatever was caught, as a BrokerError; the original stays as `cause` for logs and never reaches a wire. */
   static from(caught: unknown): BrokerError {
     if (caught instanceof BrokerError) return caught;
-    return new BrokerError('internal', 'internal error', { cause: caught });
+    return new BrokerError('internal', 'Internal error', { cause: caught });
   }
 }

@@ -226,7 +226,9 @@ export class LocalBroker implements OpenBroker {
   acceptLetters(letters: Uint8Array): Promise<void> {
     return (
       this.#post?.accept(letters) ??
-      Promise.reject(new BrokerError('precondition', 'this broker has no neighbours'))
+      Promise.reject(
+        new BrokerError('precondition', 'Cannot accept outbox messages: this broker has no peer partitions'),
+      )
     );
   }
 

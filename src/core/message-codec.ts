@@ -192,7 +192,7 @@ export class MessageView implements StoredMessage {
       return flags;
     }
     const r = new ByteReader(this.payload, 1);
-    if (this.payload.length === 0) throw new RangeError('an empty message');
+    if (this.payload.length === 0) throw new RangeError('Cannot decode a stored message: it is empty');
     if ((flags & HAS_ID) !== 0) r.skipBlock();
     else r.skip(MINTED_BODY_AT - 1);
     if ((flags & ~HAS_ID) !== 0) this.#parts = readParts(r, flags);

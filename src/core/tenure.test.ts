@@ -63,11 +63,11 @@ describe('a broker that may not be the owner any more', () => {
       broker.change([{ do: 'delete-queue', channel }]),
     ])
       await expect(refused).rejects.toMatchObject(unavailable);
-    expect(() => broker.holds(held as Delivery)).toThrow(/own/);
-    expect(() => broker.remembers(channel, 'x')).toThrow(/own/);
-    expect(() => broker.subscribe({ channel: log, start: { from: 'first' } })).toThrow(/own/);
-    expect(() => broker.registry.get('kind', 'key')).toThrow(/own/);
-    expect(() => broker.registry.list('kind')).toThrow(/own/);
+    expect(() => broker.holds(held as Delivery)).toThrow(/not the leader/);
+    expect(() => broker.remembers(channel, 'x')).toThrow(/not the leader/);
+    expect(() => broker.subscribe({ channel: log, start: { from: 'first' } })).toThrow(/not the leader/);
+    expect(() => broker.registry.get('kind', 'key')).toThrow(/not the leader/);
+    expect(() => broker.registry.list('kind')).toThrow(/not the leader/);
     tenure.held = true;
     expect(broker.queueStats(channel)).toMatchObject({ ready: 1, inFlight: 1, acknowledged: 0 });
     expect(await broker.settle({ tokens, settlement: ACK })).toEqual({ refused: [] });

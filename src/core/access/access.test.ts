@@ -324,9 +324,9 @@ describe('a client behind a policy', () => {
   it('what is for connectors is refused', async () => {
     const { client } = await gate();
     const { broker } = client('owner');
-    expect(() => broker.setFanOut(name('jobs'), [])).toThrow('for connectors');
-    expect(() => broker.registerTranslator('x', () => ({ tags: NO_TAGS }))).toThrow('for connectors');
-    expect(() => broker.registerRouter('x', () => [])).toThrow('for connectors');
+    expect(() => broker.setFanOut(name('jobs'), [])).toThrow('only to connectors');
+    expect(() => broker.registerTranslator('x', () => ({ tags: NO_TAGS }))).toThrow('only to connectors');
+    expect(() => broker.registerRouter('x', () => [])).toThrow('only to connectors');
   });
 });
 

@@ -306,5 +306,8 @@ export class AuthorizedBroker implements Broker {
 }
 
 function notForClients(): BrokerError {
-  return new BrokerError('internal', 'this is for connectors, not for their clients');
+  return new BrokerError(
+    'internal',
+    'This broker operation is available only to connectors, not to their clients',
+  );
 }

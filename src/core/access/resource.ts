@@ -23,7 +23,7 @@ export class AccessDenied extends BrokerError {
 
   constructor(clientId: string, requirement: Requirement) {
     const { kind, access, channel } = requirement;
-    super('forbidden', `access denied: ${clientId} may not ${access} ${kind} ${channel}`);
+    super('forbidden', `Access denied: ${clientId} may not ${access} ${kind} ${channel}`);
     this.name = 'AccessDenied';
     this.clientId = clientId;
     this.requirement = requirement;

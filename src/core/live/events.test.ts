@@ -120,7 +120,7 @@ describe('events', () => {
   it('refuse names and patterns that are none', () => {
     const { live } = service();
     expect(() => live.publish(event('a.*'))).toThrow(/wild|contain/);
-    expect(() => listen(live, 'a.>.b')).toThrow(/wildcards/);
+    expect(() => listen(live, 'a.>.b')).toThrow(/a wildcard must be/);
   });
 
   it('leave figures also of a channel that was forgotten and is used again', () => {

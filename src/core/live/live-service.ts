@@ -76,8 +76,9 @@ export class LiveService implements LiveTraffic {
   }
 
   request(request: NewRequest): PendingReply {
-    if (this.#isClosed) throw new BrokerError('draining', 'the broker shuts down');
-    if (!(request.timeoutMs > 0)) throw new BrokerError('invalid-argument', 'a request needs a timeout');
+    if (this.#isClosed) throw new BrokerError('draining', 'The broker is shutting down');
+    if (!(request.timeoutMs > 0))
+      throw new BrokerError('invalid-argument', 'A request needs a timeout greater than 0');
     return this.#requests.request({ ...request, channel: this.#channel(request.channel) });
   }
 

@@ -151,7 +151,7 @@ export class PeerLink implements RouterLink {
   /** At most once: what does not arrive is lost, like a message nobody listens to. */
   #send(member: string, told: PeerMessage): void {
     this.#peers.send(member, encodePeerMessage(told)).catch((error: unknown) => {
-      this.#log.debug('live message did not reach its node', { member, error });
+      this.#log.debug('Failed to send a live message to another node', { member, error });
     });
   }
 
@@ -193,7 +193,7 @@ export class PeerLink implements RouterLink {
     try {
       told = decodePeerMessage(bytes);
     } catch (error) {
-      this.#log.warn('a node sent a live message that is none', { member: from, error });
+      this.#log.warn('Ignored a malformed live message from another node', { member: from, error });
       return;
     }
     switch (told.type) {

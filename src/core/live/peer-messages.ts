@@ -122,7 +122,7 @@ export function decodePeerMessage(bytes: Uint8Array): PeerMessage {
     case TYPES.forget:
       return { type: 'forget', kind: readKind(r), channel: r.text() };
     default:
-      throw new RangeError('unknown peer message');
+      throw new RangeError('Unknown type of peer message');
   }
 }
 
@@ -230,6 +230,6 @@ function listOf<T>(r: ByteReader, read: () => T): T[] {
 
 function readKind(r: ByteReader): LiveKind {
   const kind = KINDS[r.u8()];
-  if (kind === undefined) throw new RangeError('unknown kind');
+  if (kind === undefined) throw new RangeError('Unknown channel kind in a peer message');
   return kind;
 }

@@ -148,7 +148,7 @@ describe('requests', () => {
     await Promise.resolve();
     live.close();
     expect(await asked.reply).toBeUndefined();
-    expect(() => live.request(request('q'))).toThrow('shuts down');
+    expect(() => live.request(request('q'))).toThrow('is shutting down');
   });
 
   it('need a time, and addresses of answers may be anything', () => {

@@ -50,7 +50,10 @@ export class Requests {
     const cached = this.#cached(asked);
     if (cached !== undefined) return { reply: Promise.resolve(cached), cancel: () => undefined };
     if (this.#pending.size >= LIVE_LIMITS.pendingRequestsMax) {
-      throw new BrokerError('limit', 'too many requests wait for their answers');
+      throw new BrokerError(
+        'limit',
+        `Too many requests are waiting for a response (limit ${LIVE_LIMITS.pendingRequestsMax}). Try again later`,
+      );
     }
     const { clock, ids, scheduler, timeouts, router } = this.#options;
     const now = clock.now();

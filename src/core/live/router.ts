@@ -73,12 +73,15 @@ export class LiveRouter implements SubscriberHost<Message> {
 
   dropped(message: Message, isFirst: boolean): void {
     this.droppedCount++;
-    if (isFirst) this.#log.warn('slow subscriber: messages are dropped', { channel: message.channel });
+    if (isFirst)
+      this.#log.warn('Dropping messages for a subscriber that reads too slowly', {
+        channel: message.channel,
+      });
   }
 
   subscribe({ kind, pattern, group, sink }: SubscribeParts): LiveSubscription {
     if (this.subscribers >= LIVE_LIMITS.subscribersMax)
-      throw new BrokerError('limit', 'too many subscribers');
+      throw new BrokerError('limit', `Too many subscribers (limit ${LIVE_LIMITS.subscribersMax})`);
     const interest = this.#interestOf(kind, pattern, group);
     // What is sent under a kind's names is of that kind.
     const subscriber = new Subscriber<Message>(sink, this);

@@ -103,7 +103,8 @@ export function patternFault(pattern: string): string | undefined {
   const tokens = pattern.split('.');
   for (const [place, token] of tokens.entries()) {
     const isWhole = token === ONE || (token === REST && place === tokens.length - 1);
-    if (!isWhole && isWild(token)) return 'wildcards must be whole tokens, and ">" the last one';
+    if (!isWhole && isWild(token))
+      return 'a wildcard must be a whole dot-separated token, and ">" must be the last token';
   }
   return channelNameFault(pattern.replace(/[*>]/g, 'x'));
 }

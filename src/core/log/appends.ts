@@ -272,7 +272,7 @@ export class Appends {
     }
     operation.ended?.(true);
     if (gone === undefined) operation.resolve?.(operation.results);
-    else operation.reject?.(new BrokerError('not-found', `log '${gone.name}' was deleted`));
+    else operation.reject?.(new BrokerError('not-found', `Log '${gone.name}' was deleted`));
   }
 
   #leave({ queue, slot }: Sender): void {

@@ -74,7 +74,11 @@ export class LogService {
   create(name: ChannelName, settings: LogSettings): EventLog {
     const fault = channelNameFault(name);
     if (fault !== undefined) throw new BrokerError('invalid-argument', fault);
-    if (this.byId.size >= this.#core.limits.queuesMax) throw new BrokerError('limit', 'too many logs');
+    if (this.byId.size >= this.#core.limits.queuesMax)
+      throw new BrokerError(
+        'limit',
+        `Cannot create log '${name}': too many logs (limit ${this.#core.limits.queuesMax})`,
+      );
     return this.adopt(new EventLog(this.#queues.channels.ids.take(), name, settings));
   }
 
@@ -136,7 +140,7 @@ export class LogService {
   forAppend(name: ChannelName, createMissing: boolean): EventLog {
     const log = this.find(name);
     if (log !== undefined) return log;
-    if (!createMissing) throw new BrokerError('not-found', `no log '${name}'`);
+    if (!createMissing) throw new BrokerError('not-found', `Log '${name}' does not exist`);
     return this.open(this.#queues.channels.resolve(name), INHERITED_LOG_SETTINGS);
   }
 
@@ -185,7 +189,10 @@ export class LogService {
     if (durable !== undefined) {
       for (const other of log.subscriptions) {
         if (other.durable === durable) {
-          throw new BrokerError('already-exists', `'${durable}' is already subscribed to '${log.name}'`);
+          throw new BrokerError(
+            'already-exists',
+            `Durable subscriber '${durable}' is already subscribed to '${log.name}'`,
+          );
         }
       }
     }
@@ -267,7 +274,7 @@ export class LogService {
 
   #require(name: ChannelName): EventLog {
     const log = this.find(name);
-    if (log === undefined) throw new BrokerError('not-found', `no log '${name}'`);
+    if (log === undefined) throw new BrokerError('not-found', `Log '${name}' does not exist`);
     return log;
   }
 

@@ -142,8 +142,8 @@ export class RewindWork {
 
   #checkAlive(): void {
     const { family, log } = this.#scope;
-    if (family.base.deleted) throw new BrokerError('not-found', `queue '${family.base.name}' was deleted`);
-    if (log?.deleted === true) throw new BrokerError('not-found', `log '${log.name}' was deleted`);
+    if (family.base.deleted) throw new BrokerError('not-found', `Queue '${family.base.name}' was deleted`);
+    if (log?.deleted === true) throw new BrokerError('not-found', `Log '${log.name}' was deleted`);
   }
 
   // Staging ----------------------------------------------------------------------------------------------------

@@ -52,7 +52,7 @@ export class Rewinds {
     const family = this.#family(request.queue);
     const log = request.log === undefined ? undefined : this.#log(request.log);
     if (!family.settings.durable)
-      throw new BrokerError('precondition', `queue '${family.base.name}' is in memory only`);
+      throw new BrokerError('precondition', `Cannot rewind queue '${family.base.name}': it is not durable`);
     refuseWhenFarBehind(this.#core);
     family.paused++;
     this.active++;
@@ -97,13 +97,14 @@ export class Rewinds {
 
   #family(name: ChannelName): Family {
     const queue = this.#queues.channels.find(name);
-    if (queue === undefined || queue.isSubChannel) throw new BrokerError('not-found', `no queue '${name}'`);
+    if (queue === undefined || queue.isSubChannel)
+      throw new BrokerError('not-found', `Queue '${name}' does not exist`);
     return queue.family;
   }
 
   #log(name: ChannelName): EventLog {
     const log = this.#host.find(name);
-    if (log === undefined) throw new BrokerError('not-found', `no log '${name}'`);
+    if (log === undefined) throw new BrokerError('not-found', `Log '${name}' does not exist`);
     return log;
   }
 }

@@ -33,10 +33,13 @@ export class Subscription implements LogSubscription {
 
   async next(max: number): Promise<readonly LogEvent[]> {
     if (this.#wake !== undefined)
-      throw new BrokerError('precondition', 'a subscription is read by one reader at a time');
+      throw new BrokerError(
+        'precondition',
+        'The subscription is already being read; it allows one reader at a time',
+      );
     for (;;) {
       await this.#untilReadable();
-      if (this.#log.deleted) throw new BrokerError('not-found', `log '${this.#log.name}' was deleted`);
+      if (this.#log.deleted) throw new BrokerError('not-found', `Log '${this.#log.name}' was deleted`);
       if (this.#closed) return [];
       // What retention took meanwhile is passed over.
       const from = Math.max(this.#next, this.#log.index.first);

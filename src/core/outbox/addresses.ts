@@ -50,7 +50,10 @@ export class Addresses implements Post {
       log === undefined ? undefined : neighbours.logAt(neighbours.resolve(log)),
     ];
     if (places.some((place) => place !== undefined && place.partition !== neighbours.partition))
-      throw new BrokerError('precondition', `queue '${queue}' and its log are not in one partition`);
+      throw new BrokerError(
+        'precondition',
+        `Cannot rewind queue '${queue}': the queue and its log must be on the same partition`,
+      );
   }
 
   /** Whether the queue of a real name, or its family, is made here. */
@@ -79,7 +82,10 @@ export class Addresses implements Post {
   /** What is on its way in does not count: the backlog bounds that, and a batch of any size gets in while there is room. */
   #refuseWhenFull(outbox: Queue): void {
     if (outbox.ready >= this.#core.limits.outboxLettersMax)
-      throw new BrokerError('unavailable', 'too much waits for another partition');
+      throw new BrokerError(
+        'unavailable',
+        'Too many messages are waiting to be forwarded to another partition. Try again later',
+      );
   }
 
   sortMessages(messages: readonly OutgoingMessage[], outcomes: SendOutcome[]): void {
@@ -151,7 +157,7 @@ export class Addresses implements Post {
     const real = this.#neighbours.resolve(queue);
     const partition = this.#neighbours.queueAt(real)?.partition;
     if (partition === undefined) {
-      if (!createMissing) throw new BrokerError('not-found', `no queue '${queue}'`);
+      if (!createMissing) throw new BrokerError('not-found', `Queue '${queue}' does not exist`);
       return { ...this.#address(real, HOME), createMissing };
     }
     if (partition !== this.#neighbours.partition) return this.#address(real, partition);

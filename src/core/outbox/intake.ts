@@ -83,7 +83,8 @@ export class Intake {
       toLog === true
         ? logs.byName.has(to)
         : addresses.isMade(to) && this.#neighbours.queueAt(to) !== undefined;
-    if (!isMade) throw new BrokerError('unavailable', `channel '${to}' is not made yet`);
+    if (!isMade)
+      throw new BrokerError('unavailable', `Channel '${to}' has not been created on its partition yet`);
     return { ...letter, envelope, onward: undefined };
   }
 

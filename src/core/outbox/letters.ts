@@ -77,18 +77,19 @@ export function encodeBatch({ source, letters }: Batch): Uint8Array {
 export function decodeBatch(bytes: Uint8Array): Batch {
   try {
     const r = new ByteReader(bytes);
-    if (r.u8() !== FORMAT) throw new RangeError('an unknown format');
+    if (r.u8() !== FORMAT) throw new RangeError('Unknown format of an outbox batch');
     const source = r.varint();
     const letters: Letter[] = [];
     for (let left = r.varint(); left > 0; left--) {
       const head = { number: r.u64(), at: r.u64(), envelope: r.text() };
       const same = r.varint();
       const content = same === 0 ? r.block() : letters[same - 1]?.content;
-      if (content === undefined) throw new RangeError('the content of a later letter');
+      if (content === undefined)
+        throw new RangeError('An outbox message refers to the content of a later message');
       letters.push({ ...head, content });
     }
     return { source, letters };
   } catch (caught) {
-    throw new BrokerError('invalid-argument', 'not a batch of letters', { cause: caught });
+    throw new BrokerError('invalid-argument', 'Malformed batch of outbox messages', { cause: caught });
   }
 }

@@ -89,7 +89,7 @@ export class Outbox {
     this.#pauseMs = Math.min(Math.max(before * 2, FIRST_PAUSE_MS), LONGEST_PAUSE_MS);
     // Once, and not for the moment in which a partition moves or makes a queue.
     if (before < LONGEST_PAUSE_MS && this.#pauseMs === LONGEST_PAUSE_MS)
-      log.warn('letters do not reach their partition; they are tried again', {
+      log.warn('Failed to forward outbox messages to their partition; retrying', {
         partition: this.#parts.target,
         error: String(caught),
       });

@@ -82,8 +82,8 @@ describe('a disk that hangs', () => {
       const messages = (): OutgoingMessage[] =>
         Array.from({ length: each }, () => ({ channel: QUEUE, body: BODY }));
       const { calls, error } = await untilRefused(() => broker.send(messages()));
-      expect(error).toMatchObject({ kind: 'unavailable', message: 'the store does not keep up' });
-      expect(broker.figures().shortage).toBe('the store does not keep up');
+      expect(error).toMatchObject({ kind: 'unavailable', message: 'the store cannot keep up with writes' });
+      expect(broker.figures().shortage).toBe('the store cannot keep up with writes');
       expect(heapNow() - before).toBeLessThan(32 * MiB);
       wake(world);
       const outcomes = (await Promise.allSettled(calls)).filter((call) => call.status === 'fulfilled');
@@ -139,7 +139,10 @@ describe('a disk that hangs', () => {
       const deliveries = await receive(broker);
       await broker.settle({ tokens: deliveries, settlement: { kind: 'nack', to: 'origin' } });
     });
-    expect(loop.error).toMatchObject({ kind: 'unavailable', message: 'the store does not keep up' });
+    expect(loop.error).toMatchObject({
+      kind: 'unavailable',
+      message: 'the store cannot keep up with writes',
+    });
     const taken: Delivery[] = [];
     broker.consume({
       channel: QUEUE,
@@ -199,7 +202,10 @@ describe('what stays in memory', () => {
     for (const call of fill) {
       const { broker } = await open({ memoryBytesMax: 64 * 1024 });
       const { error } = await untilRefused((n) => call(broker, n), 2000);
-      expect(error).toMatchObject({ kind: 'unavailable', message: 'memory is nearly full' });
+      expect(error).toMatchObject({
+        kind: 'unavailable',
+        message: 'memory is nearly full (see STORE_MEMORY_MAX_BYTES)',
+      });
       // What takes away is never refused.
       await broker.change([{ do: 'delete-queue', channel: QUEUE }]);
     }
@@ -212,7 +218,10 @@ describe('what stays in memory', () => {
       await send(broker, { dedupId: `id${n}` });
       await receive(broker, auto);
     }, 2000);
-    expect(error).toMatchObject({ kind: 'unavailable', message: 'memory is nearly full' });
+    expect(error).toMatchObject({
+      kind: 'unavailable',
+      message: 'memory is nearly full (see STORE_MEMORY_MAX_BYTES)',
+    });
     clock.advance(30_000);
     expect(broker.figures().memoryBytes).toBeGreaterThan(60_000);
     clock.advance(31_000);
@@ -236,11 +245,11 @@ describe('what stays in memory', () => {
     const consume = (channel: ChannelName) => broker.consume({ channel, ...holder });
     const first = consume(on('q1'));
     consume(on('q2'));
-    expect(() => consume(on('q3'))).toThrow('too many consumers');
+    expect(() => consume(on('q3'))).toThrow('Too many consumers');
     first.cancel();
     first.cancel();
     consume(on('q3'));
-    expect(() => consume(on('q1'))).toThrow('too many consumers');
+    expect(() => consume(on('q1'))).toThrow('Too many consumers');
     await Promise.allSettled([broker.change([{ do: 'delete-queue', channel: on('q3') }]), last]);
     consume(on('q1'));
   });

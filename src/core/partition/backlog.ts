@@ -6,7 +6,7 @@ type Bounded = Pick<CoreContext, 'pipeline' | 'limits'>;
 /** How many times the bound of what is taken in the bound of everything else is: settling is never refused before taking in is. */
 const RESERVE = 2;
 
-export const BEHIND = 'the store does not keep up';
+export const BEHIND = 'the store cannot keep up with writes';
 
 /** So much waits for the journal that nothing more is taken in: no message, no change. What is there goes on leaving. */
 export function isBehind({ pipeline, limits }: Bounded): boolean {

@@ -194,12 +194,13 @@ function readRetired(r: ByteReader, { queues }: CoreContext): void {
 /** Rebuilds an empty state from a checkpoint's bytes. Throws `internal` when they are none. `owned`: they may be kept and changed. */
 export function readCheckpoint(state: PartitionState, data: Uint8Array, owned = false): void {
   const head = new ByteReader(data, 0, HEAD_BYTES);
-  if (head.u32() !== MAGIC) throw new BrokerError('internal', 'not a checkpoint');
+  if (head.u32() !== MAGIC)
+    throw new BrokerError('internal', 'Cannot read the checkpoint: its header is invalid');
   const version = head.u32();
   if (version !== VERSION && version !== 1) {
     throw new BrokerError(
       'internal',
-      `checkpoint format ${String(version)} is not format ${String(VERSION)}`,
+      `Cannot read checkpoint format ${String(version)}: this version of Polymq supports formats up to ${String(VERSION)}`,
     );
   }
   const isFormat1 = version === 1;

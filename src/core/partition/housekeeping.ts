@@ -143,7 +143,7 @@ export class Housekeeping {
     } catch (caught) {
       // Nothing is lost without it: the journal stays as it is and the next start replays more.
       this.#failedAt = clock.now();
-      log.warn('a checkpoint could not be written; it is tried again later', {
+      log.warn('Failed to write a checkpoint; retrying later', {
         error: BrokerError.from(caught).message,
       });
     }

@@ -208,6 +208,6 @@ describe('pipeline', () => {
     pipeline.side(1).bytes(Buffer.from('x'));
     pipeline.forceSide(operation(said, 'x'));
     pipeline.flushSide();
-    expect(said).toEqual(['x lost: the broker is shutting down']);
+    expect(said).toEqual(['x lost: The broker is shutting down']);
   });
 });

@@ -357,7 +357,7 @@ export class Pipeline implements JournalListener {
   /** Ends it: what the side entry gathers from now on is refused. */
   close(): void {
     this.flushSide();
-    const error = new BrokerError('draining', 'the broker is shutting down');
+    const error = new BrokerError('draining', 'The broker is shutting down');
     this.#closed = error;
     this.#lost.refuse(error);
   }

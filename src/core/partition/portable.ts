@@ -121,7 +121,8 @@ export async function importStates(
 export async function mustBeEmpty(journal: Journal): Promise<void> {
   let entries = (await journal.checkpoint()) === undefined ? 0 : 1;
   if (entries === 0) await journal.replay(0, () => entries++);
-  if (entries > 0) throw new BrokerError('precondition', 'the store is not empty');
+  if (entries > 0)
+    throw new BrokerError('precondition', 'The store is not empty. Import into a new, empty store');
 }
 
 /** What one store gets of an import. */
@@ -138,7 +139,7 @@ async function place({ state, bodies, writer }: Share): Promise<void> {
   for (const position of bodies.lengths.keys()) {
     const written = writer.places.get(position);
     if (written === undefined)
-      throw new BrokerError('invalid-argument', 'a message is there without its body');
+      throw new BrokerError('invalid-argument', 'The export is incomplete: the body of a message is missing');
     carried.relocate(position, written);
   }
   // Said anew: the file tells it by the extents of the journal it came from.

@@ -334,6 +334,6 @@ describe('records', () => {
         if (length < w.length) expect(() => told(w.buffer.subarray(0, length), 0)).toThrow(RangeError);
       }),
     );
-    expect(() => told(Uint8Array.from([200]), 0)).toThrow('unknown record type 200');
+    expect(() => told(Uint8Array.from([200]), 0)).toThrow('Unknown journal record type 200');
   });
 });

@@ -372,6 +372,6 @@ function visitRareRecord(type: number, position: number, r: ByteReader, v: Recor
       return;
     }
     default:
-      throw new RangeError(`unknown record type ${String(type)}`);
+      throw new RangeError(`Unknown journal record type ${String(type)}`);
   }
 }

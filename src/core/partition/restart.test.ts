@@ -37,7 +37,7 @@ describe('the log line of a start', () => {
     expect(log.lines).toEqual([
       {
         level: 'info',
-        message: 'the store was read',
+        message: 'Loaded the store',
         fields: {
           messages: 2,
           checkpointBytes: at.data.length,

@@ -12,7 +12,7 @@ export const ENTRY_HEADER_BYTES = 24;
 /** Throws when an entry has no room for its header: at the end of the log it would never be committed. */
 export function checkEntry(entry: Uint8Array): void {
   if (entry.length < ENTRY_HEADER_BYTES)
-    throw new BrokerError('invalid-argument', 'an entry must leave room for its header');
+    throw new BrokerError('invalid-argument', 'A journal entry must leave room for its header');
 }
 
 export interface JournalListener {

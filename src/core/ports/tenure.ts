@@ -13,5 +13,5 @@ export interface Tenure {
 export const UNCONTESTED: Tenure = { held: true };
 
 export function notOwner(): BrokerError {
-  return new BrokerError('unavailable', 'this node does not own the journal at the moment');
+  return new BrokerError('unavailable', 'This node is not the leader at the moment. Try again');
 }

@@ -58,13 +58,13 @@ export class Admission {
   }
 
   #ownShortage(): string | undefined {
-    if (this.#lacksMemory()) return 'memory is nearly full';
+    if (this.#lacksMemory()) return 'memory is nearly full (see STORE_MEMORY_MAX_BYTES)';
     return isBehind(this.#core) ? BEHIND : undefined;
   }
 
   /** Whether a change of the registry or of channels may be made; `adds` when it does not only take away. A disk that is nearly full has room for it. */
   checkChange(adds: boolean): void {
-    if (this.draining) throw new BrokerError('draining', 'the broker is shutting down');
+    if (this.draining) throw new BrokerError('draining', 'The broker is shutting down');
     const shortage = adds ? this.#ownShortage() : isBehind(this.#core) ? BEHIND : undefined;
     if (shortage !== undefined) throw new BrokerError('unavailable', shortage);
   }
@@ -72,9 +72,9 @@ export class Admission {
   /** Checks a batch; returns about how many bytes it takes, shared content counted once. Throws `limit`, `unavailable`, `draining`. */
   check(messages: readonly OutgoingMessage[]): number {
     const { limits } = this.#core;
-    if (this.draining) throw new BrokerError('draining', 'the broker is shutting down');
+    if (this.draining) throw new BrokerError('draining', 'The broker is shutting down');
     if (messages.length > limits.batchMax) {
-      throw new BrokerError('limit', `at most ${String(limits.batchMax)} messages a batch`);
+      throw new BrokerError('limit', `A batch may contain at most ${String(limits.batchMax)} messages`);
     }
     const shortage = this.shortage();
     if (shortage !== undefined) throw new BrokerError('unavailable', shortage);
@@ -84,14 +84,20 @@ export class Admission {
     for (const message of messages) {
       const size = messageBytes(message);
       if (size > limits.messageBytesMax) {
-        throw new BrokerError('limit', `a message is at most ${String(limits.messageBytesMax)} bytes`);
+        throw new BrokerError(
+          'limit',
+          `Message is too large: the limit is ${String(limits.messageBytesMax)} bytes`,
+        );
       }
       bytes += size;
       if (sharesContent(message, previous)) sharedBytes += size;
       previous = message;
     }
     if (bytes > limits.batchBytesMax) {
-      throw new BrokerError('limit', `a batch is at most ${String(limits.batchBytesMax)} bytes`);
+      throw new BrokerError(
+        'limit',
+        `Batch is too large: the limit is ${String(limits.batchBytesMax)} bytes`,
+      );
     }
     return bytes - sharedBytes;
   }

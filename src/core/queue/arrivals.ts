@@ -242,7 +242,7 @@ export class Arrivals {
       return;
     }
     if (settings.overflow === 'reject-dead-letter') this.#deadLetters.refuse(queue, message);
-    throw new BrokerError('limit', `queue '${queue.name}' is full`);
+    throw new BrokerError('limit', `Queue '${queue.name}' is full`);
   }
 
   /** Writes the entry and takes slots; their positions are offsets until the entry has its own. */

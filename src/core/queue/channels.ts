@@ -76,7 +76,7 @@ export class Channels {
     const real = this.resolve(name);
     const family = this.#core.queues.directory.familyOf(real);
     if (family !== undefined) return this.#openSubChannel(real, family);
-    if (!createMissing) throw new BrokerError('not-found', `no queue '${name}'`);
+    if (!createMissing) throw new BrokerError('not-found', `Queue '${name}' does not exist`);
     return this.open(real, DEFAULT_QUEUE_SETTINGS);
   }
 
@@ -88,7 +88,7 @@ export class Channels {
     const real = this.resolve(name);
     const family = this.#core.queues.directory.familyOf(real);
     if (family !== undefined) return { family, only: real };
-    if (!createMissing) throw new BrokerError('not-found', `no queue '${name}'`);
+    if (!createMissing) throw new BrokerError('not-found', `Queue '${name}' does not exist`);
     return { family: this.open(real, DEFAULT_QUEUE_SETTINGS).family, only: undefined };
   }
 
@@ -111,7 +111,10 @@ export class Channels {
     const fault = channelNameFault(name);
     if (fault !== undefined) throw new BrokerError('invalid-argument', fault);
     if (this.#core.queues.byId.size >= this.#core.limits.queuesMax + this.#core.limits.subChannelsMax) {
-      throw new BrokerError('limit', 'too many channels');
+      throw new BrokerError(
+        'limit',
+        `Cannot create queue '${name}': the broker has reached its limit of channels`,
+      );
     }
     return this.#core.queues.createQueue(this.ids.take(), name, settings);
   }
@@ -121,7 +124,10 @@ export class Channels {
     const fault = channelNameFault(name);
     if (fault !== undefined) throw new BrokerError('invalid-argument', fault);
     if (queues.byId.size - queues.directory.families >= limits.subChannelsMax) {
-      throw new BrokerError('limit', `too many sub-channels of '${family.base.name}'`);
+      throw new BrokerError(
+        'limit',
+        `Cannot add a message group to queue '${family.base.name}': too many groups across all queues (limit ${limits.subChannelsMax})`,
+      );
     }
     const free = queues.directory.freeIds.pop();
     // The removals that emptied the id's former channel must stand before its new use.

@@ -44,9 +44,10 @@ export class Consumers {
     const { family, only } = place;
     const taken = family.consumers.some((c) => c.request.exclusive === true);
     if (taken || (request.exclusive === true && family.consumers.length > 0)) {
-      throw new BrokerError('forbidden', `queue '${family.base.name}' is in exclusive use`);
+      throw new BrokerError('forbidden', `Queue '${family.base.name}' is in exclusive use`);
     }
-    if (this.#count >= this.#core.limits.consumersMax) throw new BrokerError('limit', 'too many consumers');
+    if (this.#count >= this.#core.limits.consumersMax)
+      throw new BrokerError('limit', `Too many consumers (limit ${this.#core.limits.consumersMax})`);
     const consumer: ConsumerState = {
       only,
       request,
@@ -207,7 +208,7 @@ export class Consumers {
     try {
       consumer.request.onDeliveries(deliveries);
     } catch (caught) {
-      this.#core.log.error('a consumer failed to take its deliveries', { error: String(caught) });
+      this.#core.log.error('Failed to dispatch messages to a consumer', { error: String(caught) });
     }
   }
 }

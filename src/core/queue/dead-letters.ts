@@ -122,7 +122,7 @@ export class DeadLetters {
     return reading.then(
       (read) => this.#routes.send({ queue, slot }, { route, reason, body: read }),
       (caught: unknown) => {
-        this.#core.log.error('a dead letter could not be read; it is tried again', {
+        this.#core.log.error('Failed to read a message for dead-lettering; retrying', {
           channel: queue.name,
           error: String(caught),
         });
@@ -150,7 +150,7 @@ export class DeadLetters {
       return this.#mover.move(queue, slot, order);
     } catch (caught) {
       // Only a bound of the core refuses a move that makes its own target. The message is kept and tried again.
-      this.#core.log.error('a dead letter could not be moved; it is tried again', {
+      this.#core.log.error('Failed to move a message to its dead-letter target; retrying', {
         target,
         error: String(caught),
       });

@@ -140,7 +140,9 @@ export class HandOut {
     const slots = this.#picker.pick(family, limitsOf(family, request, only));
     if (slots.length === 0 && request.waitMs <= 0) return Promise.resolve([]);
     if (slots.length === 0 && this.#waits.full) {
-      return Promise.reject(new BrokerError('limit', 'too many waiting receives'));
+      return Promise.reject(
+        new BrokerError('limit', 'Too many receive calls are waiting for messages. Try again later'),
+      );
     }
     const bodies = slots.length > 0 ? this.#bodies.peekAll(slots) : undefined;
     if (bodies !== undefined) {
@@ -166,7 +168,7 @@ export class HandOut {
 
   /** The family goes away: waiting receives end empty-handed, consumers are told. */
   cancelAll(family: Family): void {
-    const error = new BrokerError('not-found', `queue '${family.base.name}' was deleted`);
+    const error = new BrokerError('not-found', `Queue '${family.base.name}' was deleted`);
     this.#waits.endAll(family, error);
     family.active = undefined;
     for (const consumer of [...family.consumers]) {

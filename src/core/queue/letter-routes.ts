@@ -95,7 +95,7 @@ export class LetterRoutes {
     if (toQueues.length > 0) this.#mover.resend(view, toQueues, undefined);
     if (toLogs.length === 0) return;
     this.#forward(view, toLogs, undefined, (written) => {
-      if (!written) this.#core.log.error('a dead letter was not stored', { channel: queue.name });
+      if (!written) this.#core.log.error('Failed to store a dead letter', { channel: queue.name });
     });
   }
 
@@ -126,7 +126,9 @@ export class LetterRoutes {
       move();
       return true;
     } catch (caught) {
-      this.#core.log.error('a dead letter could not be moved; it is tried again', { error: String(caught) });
+      this.#core.log.error('Failed to move a message to its dead-letter target; retrying', {
+        error: String(caught),
+      });
       this.#keep(from);
       return false;
     }
@@ -173,7 +175,10 @@ export class LetterRoutes {
     const router = this.#core.routers.get(route.slice(0, colon));
     if (router === undefined) {
       // At a start, its connector may still be on its way.
-      this.#core.log.warn('no router for a dead-letter route; the message is kept', { route });
+      this.#core.log.warn(
+        'No connector is registered for a dead-letter route; the message stays in its queue',
+        { route },
+      );
       return undefined;
     }
     try {
@@ -186,7 +191,7 @@ export class LetterRoutes {
       });
       return copies.filter((copy) => this.#exists(copy));
     } catch (caught) {
-      this.#core.log.error('a dead-letter router failed; the message is kept', {
+      this.#core.log.error('Failed to route a dead letter; the message stays in its queue', {
         route,
         error: BrokerError.from(caught).message,
       });

@@ -80,7 +80,7 @@ export class Mover {
         else this.#carry({ queue, slot, target, order, body: read });
       },
       (caught: unknown) => {
-        this.#core.log.error('a message could not be read and stays in its queue', {
+        this.#core.log.error('Failed to read a message in order to move it; it stays in its queue', {
           error: String(caught),
         });
         this.#return(queue, slot);

@@ -176,7 +176,11 @@ export class QueueService {
 
   receive(request: ReceiveRequest): Promise<readonly Delivery[]> {
     try {
-      if (request.max < 1) throw new BrokerError('invalid-argument', 'max must be at least 1');
+      if (request.max < 1)
+        throw new BrokerError(
+          'invalid-argument',
+          'The maximum number of messages to receive must be at least 1',
+        );
       const place = this.channels.forConsumer(request.channel, request.createMissing === true);
       return this.handOut.receive(place, request);
     } catch (caught) {
@@ -256,7 +260,7 @@ export class QueueService {
     refuseWhenFarBehind(this.#core);
     // What a rewind brings back is purged like all else.
     while (family.rewinding !== undefined) await family.rewinding;
-    if (family.base.deleted) throw new BrokerError('not-found', `no queue '${name}'`);
+    if (family.base.deleted) throw new BrokerError('not-found', `Queue '${name}' does not exist`);
     const bits =
       (scope.ready ? PurgeBits.ready : 0) |
       (scope.delayed ? PurgeBits.delayed : 0) |

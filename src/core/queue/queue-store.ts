@@ -124,7 +124,7 @@ export class QueueStore {
   /** The queue that a message is in. */
   queueOf(slot: number): Queue {
     const queue = this.byId.get(this.table.queue(slot));
-    if (queue === undefined) throw new BrokerError('internal', 'a message without a queue');
+    if (queue === undefined) throw new BrokerError('internal', 'A stored message belongs to no queue');
     return queue;
   }
 

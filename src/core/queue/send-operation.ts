@@ -10,7 +10,7 @@ import type { EarlyDelivery } from './early-deliveries.js';
 import type { Queue } from './family.js';
 import type { SendOutcome, SendResult } from './types.js';
 
-const QUEUE_GONE = new BrokerError('not-found', 'the queue was deleted');
+const QUEUE_GONE = new BrokerError('not-found', 'The queue was deleted');
 
 /** A message that was taken, and the result its sender gets. */
 export class Acceptance implements SendResult {

@@ -52,7 +52,9 @@ export class UnansweredSettlements {
     this.#decided.clear();
     for (const { token, settlement } of decided) {
       this.#parts.settle({ tokens: [token], settlement }).catch((caught: unknown) => {
-        this.#core.log.error('a delivery could not be settled later', { error: String(caught) });
+        this.#core.log.error('Failed to apply a deferred acknowledgement or release of a message', {
+          error: String(caught),
+        });
       });
     }
   }

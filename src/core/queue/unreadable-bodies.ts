@@ -21,7 +21,7 @@ export class UnreadableBodies {
 
   /** They are kept, and tried again later; soon when the disk only did not answer. */
   setAside(family: Family, slots: readonly number[], caught: unknown): void {
-    this.#core.log.error('messages could not be read; they are tried again later', { error: String(caught) });
+    this.#core.log.error('Failed to read messages from the store; retrying later', { error: String(caught) });
     const store = this.#core.queues;
     const isSilence = caught instanceof BrokerError && caught.kind === 'unavailable';
     const until = this.#core.clock.now() + (isSilence ? UNANSWERED_RETRY_MS : UNREADABLE_RETRY_MS);

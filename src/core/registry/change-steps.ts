@@ -67,7 +67,10 @@ export class ChangeSteps {
         if (change.expected !== undefined && change.expected !== version) {
           const kind =
             change.expected === 0 ? 'already-exists' : version === 0 ? 'not-found' : 'precondition';
-          throw new BrokerError(kind, `${change.kind} '${change.key}' is at version ${String(version)}`);
+          throw new BrokerError(
+            kind,
+            `Version conflict: ${change.kind} '${change.key}' is at version ${String(version)}, expected ${String(change.expected)}`,
+          );
         }
         return;
       }
@@ -103,13 +106,14 @@ export class ChangeSteps {
     const family = this.#parts.queues.channels.find(name)?.family;
     if (family === undefined) return;
     for (const { ready, arriving } of family.members)
-      if (ready + arriving > 0) throw new BrokerError('precondition', `queue '${name}' is not empty`);
+      if (ready + arriving > 0) throw new BrokerError('precondition', `Queue '${name}' is not empty`);
   }
 
   #checkNew(name: ChannelName, ifMissing: boolean, found: unknown): void {
     const fault = channelNameFault(name);
     if (fault !== undefined) throw new BrokerError('invalid-argument', fault);
-    if (found !== undefined && !ifMissing) throw new BrokerError('already-exists', `'${name}' exists`);
+    if (found !== undefined && !ifMissing)
+      throw new BrokerError('already-exists', `Channel '${name}' already exists`);
   }
 
   #checkAlias(alias: ChannelName, channel: ChannelName): void {
@@ -120,25 +124,36 @@ export class ChangeSteps {
       familyOf: this.#core.queues.directory.familyOf(alias),
     };
     if (byName.has(alias) || this.#parts.logs.byName.has(alias) || familyOf !== undefined) {
-      throw new BrokerError('precondition', `'${alias}' is a channel of its own`);
+      throw new BrokerError(
+        'precondition',
+        `Cannot create alias '${alias}': a channel already uses that name`,
+      );
     }
     if (alias === channel || this.#parts.queues.channels.aliases.has(channel)) {
-      throw new BrokerError('invalid-argument', `'${channel}' is an alias itself`);
+      throw new BrokerError(
+        'invalid-argument',
+        `Cannot create an alias for '${channel}': it is itself an alias`,
+      );
     }
     for (const target of this.#parts.queues.channels.aliases.values()) {
-      if (target === alias) throw new BrokerError('invalid-argument', `'${alias}' has aliases of its own`);
+      if (target === alias)
+        throw new BrokerError(
+          'invalid-argument',
+          `Cannot create alias '${alias}': other aliases point to that name`,
+        );
     }
   }
 
   #family(name: ChannelName): Family {
     const queue = this.#parts.queues.channels.find(name);
-    if (queue === undefined || queue.isSubChannel) throw new BrokerError('not-found', `no queue '${name}'`);
+    if (queue === undefined || queue.isSubChannel)
+      throw new BrokerError('not-found', `Queue '${name}' does not exist`);
     return queue.family;
   }
 
   #log(name: ChannelName): EventLog {
     const log = this.#parts.logs.find(name);
-    if (log === undefined) throw new BrokerError('not-found', `no log '${name}'`);
+    if (log === undefined) throw new BrokerError('not-found', `Log '${name}' does not exist`);
     return log;
   }
 
@@ -174,7 +189,10 @@ export class ChangeSteps {
     const { kind, key } = change;
     const json = JSON.stringify(change.value);
     if (json.length > REGISTRY_VALUE_BYTES_MAX)
-      throw new BrokerError('limit', `${kind} '${key}' is too large`);
+      throw new BrokerError(
+        'limit',
+        `The definition of ${kind} '${key}' is too large: the limit is ${REGISTRY_VALUE_BYTES_MAX} bytes`,
+      );
     const version = (this.#parts.registry.get(kind, key)?.version ?? 0) + 1;
     return {
       version,

@@ -83,7 +83,7 @@ export class Changes {
     let steps: readonly Step[];
     try {
       if (this.#parts.queues.admission.draining) {
-        throw new BrokerError('draining', 'the broker is shutting down');
+        throw new BrokerError('draining', 'The broker is shutting down');
       }
       steps = this.#steps.of(batch.changes);
     } catch (caught) {
@@ -137,7 +137,7 @@ export class Changes {
 
   #notify(kind: string, key: string): void {
     this.#parts.registry.notify(kind, key, (caught) => {
-      this.#core.log.error('a registry watcher failed', { kind, key, error: String(caught) });
+      this.#core.log.error('Internal error in a registry watcher', { kind, key, error: String(caught) });
     });
   }
 }
