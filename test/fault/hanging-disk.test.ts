@@ -80,7 +80,7 @@ describe('a disk that hangs under tiny messages', () => {
     const { refusal, answers } = await untilRefused(() =>
       native.send({ Channel: 'q', Body: Buffer.from(BODY) }),
     );
-    expect(refusal).toMatchObject({ code: 14, details: 'the store does not keep up' });
+    expect(refusal).toMatchObject({ code: 14, details: 'the store cannot keep up with writes' });
     const stored = await taken(answers);
     expect(running.broker.queueStats('q' as never)?.ready).toBe(stored + 1);
   });
@@ -133,7 +133,7 @@ describe('a disk that hangs under tiny messages', () => {
       await new Promise((resolve) => void setTimeout(resolve, 1));
     }
     await first;
-    expect(answer).toBe('connection.blocked the store does not keep up');
+    expect(answer).toBe('connection.blocked the store cannot keep up with writes');
     wake();
     const answers: string[] = [];
     while (!answers.includes('connection.unblocked')) answers.push(await raw.answer());

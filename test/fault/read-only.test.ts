@@ -51,7 +51,7 @@ async function expectRefusal(store: string): Promise<void> {
     (error: unknown) => String(error),
   );
   expect(message).toContain(store);
-  expect(message).toMatch(/cannot be (written to|opened)|not a directory|read-only/i);
+  expect(message).toMatch(/cannot write to|cannot be opened|not a directory|read-only/i);
   // A sentence for people, not a stack.
   expect(message).not.toMatch(/\n\s+at .*\(.*:\d+:\d+\)/);
 }

@@ -60,7 +60,7 @@ export class Checkpoints {
       }
       const data = await readCheckpoint(this.#files, path, position);
       if (data === undefined) {
-        this.#log.error('a checkpoint is damaged, trying an older one', { path });
+        this.#log.error('A checkpoint is damaged; trying an older one', { path });
         continue;
       }
       found = { position, data };

@@ -15,7 +15,7 @@ export async function writable<T>(directory: string, act: () => Promise<T>): Pro
     return await act();
   } catch (error) {
     if (error instanceof BrokerError) throw error;
-    const why = `the store directory ${directory} cannot be written to: ${reasonOf(error)}`;
+    const why = `Cannot write to the store directory ${directory}: ${reasonOf(error)}. Make it writable or use another directory`;
     throw new BrokerError('precondition', why, { cause: error });
   }
 }

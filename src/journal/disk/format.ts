@@ -24,13 +24,13 @@ export async function readFormat(files: FileLayer, directory: string): Promise<S
   if (fields === undefined) {
     throw new BrokerError(
       'precondition',
-      `${path} is damaged; restore it from a backup or see docs/storage.md`,
+      `${path} is damaged. Restore it from a backup or see docs/storage.md`,
     );
   }
   if (fields.format > FORMAT) {
     throw new BrokerError(
       'precondition',
-      `the store in ${directory} has format ${fields.format}; this version of polymq knows formats up to ${FORMAT}. ` +
+      `The store in ${directory} has format ${fields.format}, but this version of Polymq supports formats up to ${FORMAT}. ` +
         'Use the version that wrote it, or a newer one',
     );
   }

@@ -106,7 +106,7 @@ async function refuseForeign(files: FileLayer, directory: string): Promise<void>
   if (segment === undefined) return;
   throw new BrokerError(
     'precondition',
-    `${directory} holds ${segment} but no format file; restore it from a backup or see docs/storage.md`,
+    `${directory} contains ${segment} but no format file. Restore it from a backup or see docs/storage.md`,
   );
 }
 

@@ -43,7 +43,7 @@ describe('a full disk', () => {
       await open.put('before');
       files.failWrites(code);
       expect(await open.put('lost')).toBeUndefined();
-      expect(open.journal.shortage).toBe('the disk is nearly full');
+      expect(open.journal.shortage).toBe('the disk is nearly full (see STORE_MIN_FREE_BYTES)');
       for (let i = 0; i < 5; i++) {
         expect(await open.put('refused at once')).toBeUndefined();
         await afterPause(open);
@@ -152,7 +152,7 @@ describe('a full disk', () => {
     expect(open.journal.shortage).toBeUndefined();
     files.freeBytes = 999;
     open.clock.advance(1000);
-    await expect.poll(() => open.journal.shortage).toBe('the disk is nearly full');
+    await expect.poll(() => open.journal.shortage).toBe('the disk is nearly full (see STORE_MIN_FREE_BYTES)');
     await expect.poll(() => store.names('spare-').length).toBe(0);
     expect(await open.put('settling goes on')).toBeDefined();
     await expect
@@ -179,7 +179,7 @@ describe('a disk that is nearly full', () => {
     await open.journal.writeCheckpoint(open.journal.position, []);
     files.freeBytes = 999;
     open.clock.advance(1000);
-    await expect.poll(() => open.journal.shortage).toBe('the disk is nearly full');
+    await expect.poll(() => open.journal.shortage).toBe('the disk is nearly full (see STORE_MIN_FREE_BYTES)');
     const before = store.names('').length;
     open.journal.discard(open.journal.extents().slice(0, 3));
     await expect.poll(() => store.names('').length).toBe(before - 3);
@@ -248,10 +248,10 @@ describe('a disk that fails', () => {
       expect(await open.put('lost too')).toBeUndefined();
       await expect(open.journal.flush()).rejects.toMatchObject({ kind: 'unavailable' });
       await expect(open.journal.writeCheckpoint(open.journal.position, [])).rejects.toThrow();
-      expect(open.journal.shortage).toBe('the disk fails');
-      expect(log.lines.some((line) => line.level === 'error' && line.message.includes('opened again'))).toBe(
-        true,
-      );
+      expect(open.journal.shortage).toBe('the store has failed after a disk error');
+      expect(
+        log.lines.some((line) => line.level === 'error' && line.message.includes('restart the broker')),
+      ).toBe(true);
       await open.journal.close();
       const again = await store.open();
       expect(again.replayed.map((entry) => entry.text).slice(0, 3)).toEqual(['before', 'loose', 'looser']);
@@ -275,14 +275,14 @@ describe('a store directory', () => {
     await expect(store.open()).rejects.toMatchObject({
       kind: 'precondition',
       message: expect.stringMatching(
-        /the store directory .*store cannot be written to: not a directory \(ENOTDIR\)/,
+        /Cannot write to the store directory .*store: not a directory \(ENOTDIR\)/,
       ) as string,
     });
   });
 
   it('is left locked by no failed opening', async () => {
     files.failCreates('EROFS');
-    await expect(store.open()).rejects.toThrow(/cannot be written to: .*\(EROFS\)/);
+    await expect(store.open()).rejects.toThrow(/Cannot write to the store directory .*\(EROFS\)/);
     files.heal();
     await store.open();
   });

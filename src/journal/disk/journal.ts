@@ -99,7 +99,7 @@ export class DiskJournal implements Journal {
     const settles = clock.now();
     await settleLog(files, directory, scan, log);
     await keepReserve(files, directory);
-    log.debug('the log was read', {
+    log.debug('Replayed the journal', {
       entries: scan.entries,
       readMs: settles - began,
       rewrittenBytes: scan.logEnd - scan.syncedBelow,
@@ -133,7 +133,7 @@ export class DiskJournal implements Journal {
 
   start(listener: JournalListener): void {
     if (this.#writer === undefined)
-      throw new BrokerError('internal', 'the journal must be replayed before it starts');
+      throw new BrokerError('internal', 'The journal must be replayed before it starts');
     this.#writer.start({
       committed: (below) => {
         listener.committed(below);
@@ -153,7 +153,7 @@ export class DiskJournal implements Journal {
 
   append(entry: Uint8Array, forced: boolean): Position {
     if (this.#writer === undefined)
-      throw new BrokerError('unavailable', 'the journal is not open for writing');
+      throw new BrokerError('unavailable', 'The journal is not open for writing');
     checkEntry(entry);
     return this.#writer.append(entry, forced);
   }
@@ -210,9 +210,11 @@ export class DiskJournal implements Journal {
   }
 
   get shortage(): string | undefined {
-    if (this.broken) return 'the disk fails';
-    if (this.#space.low) return 'the disk is nearly full';
-    return (this.#writer?.pendingBytes ?? 0) > PENDING_BYTES_MAX ? 'the disk does not keep up' : undefined;
+    if (this.broken) return 'the store has failed after a disk error';
+    if (this.#space.low) return 'the disk is nearly full (see STORE_MIN_FREE_BYTES)';
+    return (this.#writer?.pendingBytes ?? 0) > PENDING_BYTES_MAX
+      ? 'the disk cannot keep up with writes'
+      : undefined;
   }
 
   stats(): JournalStats {

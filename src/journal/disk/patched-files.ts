@@ -68,5 +68,5 @@ function readOnly(below: FileLayer): FileLayer {
 }
 
 function refusal(): BrokerError {
-  return new BrokerError('internal', 'this view of the store is read-only');
+  return new BrokerError('internal', 'This view of the store is read-only');
 }

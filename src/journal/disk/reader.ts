@@ -61,7 +61,10 @@ export class Reader {
     if (found !== undefined) return found;
     const segment = this.#segments.at(position);
     if (segment === undefined || position + length > segment.end) {
-      throw new BrokerError('internal', `the store holds no ${length} bytes at position ${position}`);
+      throw new BrokerError(
+        'internal',
+        `Cannot read ${length} bytes at position ${position}: the store does not contain that range`,
+      );
     }
     const chunk = this.#chunks.numberOf(position);
     const stream = this.#streams.numberOf(position);

@@ -75,7 +75,7 @@ describe('a damaged entry with durable entries behind it', () => {
     await journal.close();
     const [first] = store.names('segment-');
     store.flip(first!, 32 + 24 + 1500 + 24 + 700);
-    await expect(store.open()).rejects.toThrow(new RegExp(`${first} at offset 1556: a damaged entry`));
+    await expect(store.open()).rejects.toThrow(new RegExp(`${first} at offset 1556: an entry is damaged`));
   });
 
   it('stops the opening when a segment is missing', async () => {
@@ -84,7 +84,7 @@ describe('a damaged entry with durable entries behind it', () => {
     await journal.close();
     const [, second] = store.names('segment-');
     rmSync(join(store.directory, second!));
-    await expect(store.open()).rejects.toThrow(/the store is damaged/);
+    await expect(store.open()).rejects.toThrow(/The store is damaged/);
   });
 
   it('stops the opening when the first segment is missing and no checkpoint covers it', async () => {
@@ -232,7 +232,7 @@ describe('checkpoints', () => {
       expect(again.replayed.map((entry) => entry.text)).toEqual(['two', 'three']);
       expect(log.lines[0]).toMatchObject({
         level: 'error',
-        message: 'a checkpoint is damaged, trying an older one',
+        message: 'A checkpoint is damaged; trying an older one',
       });
       await again.journal.close();
       store.write(newest, good);
@@ -272,7 +272,9 @@ describe('what is no store of ours', () => {
     store.write('format', Buffer.from('{"format":2,"extentBytes":4096,"epoch":3}'));
     await expect(store.open()).rejects.toMatchObject({
       kind: 'precondition',
-      message: expect.stringMatching(/has format 2; this version of polymq knows formats up to 1/) as string,
+      message: expect.stringMatching(
+        /has format 2, but this version of Polymq supports formats up to 1/,
+      ) as string,
     });
   });
 

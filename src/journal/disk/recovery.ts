@@ -145,7 +145,7 @@ class Scan {
     }
     const offset = hole - segment.start;
     if (knownBelow > hole) {
-      const what = offset === 0 ? 'its first entry is damaged' : 'a damaged entry';
+      const what = offset === 0 ? 'its first entry is damaged' : 'an entry is damaged';
       this.#damage = { path: segment.path, offset, position: hole, end, what };
     } else if (broken || entries > 0) {
       const position = offset === 0 ? this.#logEnd : hole;
@@ -203,7 +203,7 @@ function chainOf(
   }
   const first = chain[0]?.segment;
   if (first === undefined || end === undefined || end <= from) return { chain, missing: undefined };
-  const what = `the segment before it, which ends at position ${end}, is missing`;
+  const what = `the previous segment, which ends at position ${end}, is missing`;
   const damage = { path: first.path, offset: 0, position: first.start, end: undefined, what };
   return { chain, missing: damage };
 }
@@ -212,8 +212,8 @@ function chainOf(
 export function damageError(directory: string, damage: Damage): BrokerError {
   return new BrokerError(
     'precondition',
-    `the store is damaged: ${damage.path} at offset ${damage.offset}: ${damage.what}. Nothing was changed. ` +
-      `Restore it from a backup, or see what can be kept with: polymq store repair ${directory}`,
+    `The store is damaged: ${damage.path} at offset ${damage.offset}: ${damage.what}. Nothing was changed. ` +
+      `Restore it from a backup, or see what can be recovered with: polymq store repair ${directory}`,
   );
 }
 
@@ -223,13 +223,13 @@ export async function settleLog(files: FileLayer, directory: string, scan: LogSc
     const { torn } = scan;
     const { segment } = torn;
     const isKept = segment === undefined || (await setAside(files, directory, torn.position, segment));
-    log.warn('the last writes before the end were not whole and have been cut off', {
+    log.warn('Truncated incomplete writes at the end of the journal', {
       ...(segment === undefined
         ? {}
         : { file: basename(segment.path), offset: torn.position - segment.start }),
       position: torn.position,
       wholeEntriesBehind: torn.entries,
-      keptIn: isKept ? tornName(torn.position) : 'nothing: the disk is full',
+      keptIn: isKept ? tornName(torn.position) : 'not saved: the disk is full',
     });
   }
   for (const segment of scan.empty) {

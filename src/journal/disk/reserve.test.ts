@@ -39,7 +39,7 @@ describe('a store on a disk that something has filled', () => {
     disk.capacityBytes = disk.usedBytes;
     const log = new RecordingLog();
     expect((await open(disk, log))[1]).toEqual(['kept']);
-    expect(log.lines.map(({ fields }) => fields['keptIn'])).toContain('nothing: the disk is full');
+    expect(log.lines.map(({ fields }) => fields['keptIn'])).toContain('not saved: the disk is full');
     expect(disk.paths().filter((path) => path.endsWith('.tmp'))).toEqual([]);
     expect((await open(disk))[1]).toEqual(['kept']);
   });

@@ -167,7 +167,7 @@ export class SegmentStore {
       const count = await file.read(target, offset);
       if (count === target.byteLength) return;
     } catch (error) {
-      throw new BrokerError('internal', `cannot read ${this.path(segment)} at offset ${offset}`, {
+      throw new BrokerError('internal', `Cannot read ${this.path(segment)} at offset ${offset}`, {
         cause: error,
       });
     } finally {
@@ -302,7 +302,7 @@ export class SegmentStore {
 
   #later(task: () => Promise<void>): void {
     this.#housekeeping = this.#housekeeping.then(task).catch((error: unknown) => {
-      this.#options.log.warn('a store file could not be tidied up', { error: String(error) });
+      this.#options.log.warn('Failed to clean up a store file', { error: String(error) });
     });
   }
 }

@@ -60,7 +60,7 @@ export class SpaceWatch {
       this.#set(freeBytes < this.#o.minFreeBytes);
       if (this.low && !this.#stopped) this.#o.onLow();
     } catch (error) {
-      this.#o.log.warn('the free space of the store is unknown', { error: String(error) });
+      this.#o.log.warn("Failed to check the store's free disk space", { error: String(error) });
     }
   }
 
@@ -68,8 +68,12 @@ export class SpaceWatch {
     if (this.low === low || this.#stopped) return;
     this.low = low;
     const fields = { freeBytes: this.freeBytes, minFreeBytes: this.#o.minFreeBytes };
-    if (low) this.#o.log.warn('the store is low on disk space', fields);
-    else this.#o.log.info('the store has disk space again', fields);
+    if (low)
+      this.#o.log.warn(
+        'The store is low on disk space; sends are refused until free space reaches STORE_MIN_FREE_BYTES',
+        fields,
+      );
+    else this.#o.log.info('The store has enough disk space again', fields);
     this.#o.onChange(low);
   }
 

@@ -64,7 +64,7 @@ export class Writer implements BatchSource {
 
   /** Why nothing is written at the moment. */
   #stall: BrokerError | undefined;
-  #refusal = new BrokerError('unavailable', 'the store cannot be written to');
+  #refusal = new BrokerError('unavailable', 'Cannot write to the store');
   /** The first entry that was refused and not yet reported as lost. */
   #refusedFrom: Position | undefined;
 
@@ -123,7 +123,7 @@ export class Writer implements BatchSource {
 
   append(entry: Uint8Array, forced: boolean): Position {
     if (this.#state !== 'running' && this.#state !== 'failed') {
-      throw new BrokerError('unavailable', 'the journal is not open for writing');
+      throw new BrokerError('unavailable', 'The journal is not open for writing');
     }
     // An entry behind one that was refused and not yet reported would be reported with it.
     if (this.refuses) return this.#refuse(entry);
@@ -139,7 +139,7 @@ export class Writer implements BatchSource {
   async flush(): Promise<void> {
     if (this.refuses) throw this.#refusal;
     if (this.#state === 'idle') return;
-    if (this.#state === 'closed') throw new BrokerError('unavailable', 'the journal is closed');
+    if (this.#state === 'closed') throw new BrokerError('unavailable', 'The journal is closed');
     this.#batches.hurry();
     try {
       await this.#committer.flush(this.#logEnd);
@@ -160,7 +160,9 @@ export class Writer implements BatchSource {
           await this.flush();
         }
       } catch (error) {
-        this.#o.log.error('the last entries could not be written', { error: String(error) });
+        this.#o.log.error('Failed to write the last journal entries while closing the store', {
+          error: String(error),
+        });
       }
     }
     this.#reportRefused();
@@ -204,11 +206,14 @@ export class Writer implements BatchSource {
     this.#o.onFailed();
     if (fatal) {
       this.#state = 'failed';
-      this.#o.log.error('the store failed; nothing more is written until it is opened again', {
-        error: String(error),
-      });
+      this.#o.log.error(
+        'The store has failed and accepts no more writes. Check the disk, then restart the broker',
+        {
+          error: String(error),
+        },
+      );
     } else {
-      this.#o.log.warn('the store cannot be written to, trying again', {
+      this.#o.log.warn('Failed to write to the store; retrying', {
         error: String(error),
         afterMs: RETRY_DELAY_MS,
       });
@@ -324,5 +329,5 @@ export class Writer implements BatchSource {
 function asUnavailable(error: unknown): BrokerError {
   if (error instanceof BrokerError) return error;
   const code = (error as NodeJS.ErrnoException).code ?? 'unknown error';
-  return new BrokerError('unavailable', `the store cannot be written to (${code})`, { cause: error });
+  return new BrokerError('unavailable', `Cannot write to the store (${code})`, { cause: error });
 }

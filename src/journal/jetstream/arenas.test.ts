@@ -109,7 +109,7 @@ describe('arenas of the journal in JetStream', () => {
     await scene.fill(3);
     scene.stream.isSevered = true;
     const lost = Array.from({ length: 4 }, () => scene.append(400_000));
-    await scene.until(() => scene.journal.shortage === 'NATS does not answer');
+    await scene.until(() => scene.journal.shortage === 'NATS is not responding');
     const refused = Array.from({ length: 8 }, () => scene.append(400_000));
     scene.stream.isSevered = false;
     await scene.until(() => scene.journal.shortage === undefined);

@@ -68,7 +68,7 @@ describe('checkpoints in a stream', () => {
     const seq = rig.stream.lastSeq;
     rig.stream.wrong.set(seq, { seq, subject: names.checkpoint('lost'), payload: Buffer.alloc(4) });
     rig.stream.wrongOneLeads = true;
-    await expect(rig.newest()).rejects.toThrow(/leader of the stream sim-checkpoint-0 lacks messages/);
+    await expect(rig.newest()).rejects.toThrow(/leads stream sim-checkpoint-0 is missing messages/);
     rig.stream.wrongOneLeads = false;
     expect(await rig.newest()).toBe('state at 100');
   });

@@ -116,7 +116,8 @@ export class Checkpoints {
       const loaded = await this.#loadKnown();
       if (loaded !== undefined) return loaded;
       // Newer ones may have taken their place, or the server that was asked has not everything: another one may answer next.
-      if (tries >= LOADS) throw new BrokerError('internal', 'every checkpoint of the journal is damaged');
+      if (tries >= LOADS)
+        throw new BrokerError('internal', 'Every checkpoint of the journal in NATS is damaged');
       await this.#pause();
     }
   }
@@ -127,7 +128,7 @@ export class Checkpoints {
       if (bytes === undefined) {
         const { id, position } = manifest;
         if (!this.#complained.has(id))
-          this.#log.error('a checkpoint is not whole, trying an older one', { position });
+          this.#log.error('A checkpoint is incomplete or damaged; trying an older one', { position });
         this.#complained.add(id);
         continue;
       }
@@ -206,7 +207,7 @@ export class Checkpoints {
     for (let tries = 1; ; tries++) {
       try {
         const before = await this.#readHead();
-        if (before > writer) throw new LaterOwner('the checkpoints belong');
+        if (before > writer) throw new LaterOwner('the checkpoints');
         await this.#fence(this.#headSeq);
         break;
       } catch (error) {
@@ -233,7 +234,7 @@ export class Checkpoints {
       if (head.writer !== this.#writer) others = head;
     });
     if (others === undefined) return;
-    if (others.writer > this.#writer) throw new LaterOwner('the checkpoints belong');
+    if (others.writer > this.#writer) throw new LaterOwner('the checkpoints');
     this.#known = others.known;
     await this.#writeHead(this.#known);
   }
@@ -268,7 +269,7 @@ export class Checkpoints {
     const { checkpoints } = this.#names;
     throw new BrokerError(
       'unavailable',
-      `the leader of the stream ${checkpoints} lacks messages: have it step down`,
+      `The NATS server that leads stream ${checkpoints} is missing messages. Elect another with: nats stream cluster step-down ${checkpoints}`,
     );
   }
 
@@ -299,7 +300,7 @@ export class Checkpoints {
     } catch (error) {
       // No head lists them.
       await this.#stream.purge(subject).catch(() => undefined);
-      throw new BrokerError('unavailable', 'the checkpoint cannot be written', { cause: error });
+      throw new BrokerError('unavailable', 'Failed to write the checkpoint to NATS', { cause: error });
     }
   }
 
@@ -318,7 +319,7 @@ export class Checkpoints {
         break;
       } catch (error) {
         const found = await this.#stream.last(this.#names.head).catch((silence: unknown) => {
-          throw new BrokerError('unavailable', 'the checkpoint cannot be written', { cause: silence });
+          throw new BrokerError('unavailable', 'Failed to write the checkpoint to NATS', { cause: silence });
         });
         if (found !== undefined && Buffer.compare(found.payload, payload) === 0) {
           this.#headSeq = found.seq;
@@ -327,7 +328,7 @@ export class Checkpoints {
         // An older one only says that the server is behind.
         if ((found?.seq ?? 0) > this.#headSeq) throw deposed(error);
         if (tries >= TRIES)
-          throw new BrokerError('unavailable', 'the checkpoint cannot be written', { cause: error });
+          throw new BrokerError('unavailable', 'Failed to write the checkpoint to NATS', { cause: error });
         await this.#pause();
       }
     }
@@ -375,5 +376,5 @@ async function tried(publish: () => Promise<number>): Promise<number> {
 }
 
 function deposed(cause?: unknown): BrokerError {
-  return new BrokerError('unavailable', 'another owner has written a newer checkpoint', { cause });
+  return new BrokerError('unavailable', 'Another leader has written a newer checkpoint', { cause });
 }

@@ -89,7 +89,7 @@ describe('an owner that is deposed before it had its answer', () => {
     const heard = await deposed(() => {
       throw new Error('of the program');
     });
-    const told = 'settling commits ended in an error of the program';
+    const told = 'Internal error while resolving unconfirmed journal commits';
     expect(heard).toEqual(['stored', 'deposed', 'failed', told]);
   });
 });
@@ -201,6 +201,6 @@ describe('an owner whose mark the leader lacks', () => {
     const reason = deferred<string>();
     const committer = committerOf(stream as FencedStream, { clock, deposed: reason.resolve });
     committer.send(batchOf(0, GroupKind.entries));
-    expect(await finish(clock, reason.promise)).toMatch(/does not have this writer's mark/);
+    expect(await finish(clock, reason.promise)).toMatch(/does not have this node's fencing record/);
   });
 });

@@ -94,7 +94,8 @@ export class Committer {
   #publish(batch: Batch, seq: number): void {
     this.#attempt(batch, seq).then(
       () => this.#look(),
-      (error: unknown) => this.#p.log.error('a commit ended in an error of the program', { error }),
+      (error: unknown) =>
+        this.#p.log.error('Internal error while committing a batch to the journal', { error }),
     );
   }
 
@@ -140,7 +141,8 @@ export class Committer {
         this.#settling = false;
         if (this.#state === 'running') this.#p.committed(this.#committed);
       },
-      (error: unknown) => this.#p.log.error('settling commits ended in an error of the program', { error }),
+      (error: unknown) =>
+        this.#p.log.error('Internal error while resolving unconfirmed journal commits', { error }),
     );
   }
 
@@ -194,7 +196,9 @@ export class Committer {
         return;
       }
       if (first.state === 'full' && !mayBeThere) {
-        this.#giveUp(new BrokerError('unavailable', 'the stream of the journal is full'));
+        this.#giveUp(
+          new BrokerError('unavailable', "the journal's NATS stream is full (see NATS_MAX_BYTES)"),
+        );
         return;
       }
       const lastSeq = await this.#catchUp();
@@ -207,7 +211,7 @@ export class Committer {
         if (first.state === 'unknown') mayBeThere = true;
       }
       if (patience.isOver) {
-        this.#giveUp(new BrokerError('unavailable', 'NATS does not answer'));
+        this.#giveUp(new BrokerError('unavailable', 'NATS is not responding'));
         return;
       }
       if (first.state !== 'full' || mayBeThere) await this.#pause();
@@ -246,11 +250,13 @@ export class Committer {
       const message = (await this.#asked(() => this.#shownNext()))?.answer;
       if (message === undefined || this.#gone()) break;
       if (message.subject === names.mark) {
-        this.#depose(`message ${message.seq} of the stream is the mark of another writer`);
+        this.#depose(`message ${message.seq} of the stream is another leader's fencing record`);
         break;
       }
       if (message.seq > this.#storedSeq + 1) {
-        this.#depose(`what was in front of message ${message.seq} is removed, and may have been a mark`);
+        this.#depose(
+          `the messages before message ${message.seq} were removed and may have included a fencing record`,
+        );
         break;
       }
       this.#storedSeq = message.seq;
@@ -300,7 +306,7 @@ export class Committer {
     } finally {
       // Whatever comes of that, this node has to stop.
       this.#p.deposed(reason);
-      this.#p.failed(new BrokerError('unavailable', 'this node does not own the journal any more'));
+      this.#p.failed(new BrokerError('unavailable', 'this node is no longer the leader'));
     }
   }
 
@@ -312,7 +318,8 @@ export class Committer {
     this.#p.failed(error);
     this.#markAgain().then(
       () => undefined,
-      (caught: unknown) => this.#p.log.error('a mark ended in an error of the program', { error: caught }),
+      (caught: unknown) =>
+        this.#p.log.error("Internal error while writing the journal's fencing record", { error: caught }),
     );
   }
 
@@ -332,11 +339,12 @@ export class Committer {
       if (renewed === undefined || this.#gone()) continue;
       if (renewed === 'unseen') {
         // An owner that begins gets in, whatever the leader has.
-        if (++unseen >= UNSEEN_MAX) this.#depose("the stream's leader does not have this writer's mark");
+        if (++unseen >= UNSEEN_MAX)
+          this.#depose("the NATS server that leads the stream does not have this node's fencing record");
         continue;
       }
       if (!renewed.isOwn) {
-        this.#depose(`message ${renewed.seq} of the stream is the mark of another writer`);
+        this.#depose(`message ${renewed.seq} of the stream is another leader's fencing record`);
         return;
       }
       this.#epoch = renewed.seq;

@@ -123,7 +123,7 @@ describe('two owners with one claim, of a bucket that lost its newest revision',
     expect(second.texts).toEqual(numbered(0, 5));
     await expect(rig.append(first.journal, ['late'])).rejects.toMatchObject({ kind: 'unavailable' });
     await expect(rig.checkpoint(first.journal, [])).rejects.toMatchObject({ kind: 'unavailable' });
-    expect(rig.deposed).toEqual([expect.stringContaining('the mark of another writer')]);
+    expect(rig.deposed).toEqual([expect.stringContaining("another leader's fencing record")]);
     await rig.append(second.journal, numbered(5, 8));
     await rig.checkpoint(second.journal, numbered(0, 8));
     expect((await rig.own(7)).texts).toEqual(numbered(0, 8));

@@ -119,7 +119,9 @@ export class JetStreamJournal implements Journal {
     this.#mark = await new Replay({ ...this.#p, oldestCheckpoint }, reader, state.seq).run();
     const { epoch } = this.#mark;
     if (reader.passedOver > 0)
-      log.info('messages that never became part of the log were passed over', { count: reader.passedOver });
+      log.info('Skipped stream messages that were never committed to the journal', {
+        count: reader.passedOver,
+      });
     this.#replayFrom = { position: reader.end, state: { seq: epoch + 1, epoch, end: reader.end } };
     const [all] = await Promise.all([stream.subjects(), this.#checkpoints.takeOver(epoch)]);
     const subjects = all.flatMap((subject) => names.extentOf(subject) ?? []);
@@ -144,7 +146,7 @@ export class JetStreamJournal implements Journal {
     if (reader.end < this.#checkpoints.oldest) throw lostWay();
     // Servers may let two in at once, which nobody notices who answers from memory.
     const newest = await stream.last(names.mark);
-    if (newest !== undefined && newest.seq > epoch) throw new LaterOwner('the journal belongs');
+    if (newest !== undefined && newest.seq > epoch) throw new LaterOwner('the journal');
     // Clients wait for the replay, and need not for this.
     this.#tidying = this.#checkpoints.tidy();
   }
@@ -153,7 +155,7 @@ export class JetStreamJournal implements Journal {
     const writer = this.#writer;
     const mark = this.#mark;
     if (writer === undefined || mark === undefined)
-      throw new BrokerError('internal', 'the journal must be replayed before it starts');
+      throw new BrokerError('internal', 'The journal must be replayed before it starts');
     const { stream, names, giveUpMs, clock, monotonicMs, log, onDeposed } = this.#p;
     const committer = new Committer({
       stream,
@@ -191,7 +193,7 @@ export class JetStreamJournal implements Journal {
 
   append(entry: Uint8Array, forced: boolean): Position {
     if (this.#writer === undefined)
-      throw new BrokerError('unavailable', 'the journal is not open for writing');
+      throw new BrokerError('unavailable', 'The journal is not open for writing');
     checkEntry(entry);
     return this.#writer.append(entry, forced);
   }
@@ -257,9 +259,9 @@ export class JetStreamJournal implements Journal {
   get shortage(): string | undefined {
     const refusal = this.#writer?.refusal;
     if (refusal !== undefined) return refusal;
-    if (this.#space.isLow) return 'the stream of the journal is nearly full';
+    if (this.#space.isLow) return "the journal's NATS stream is nearly full (see NATS_MAX_BYTES)";
     const isSlow = this.#committer?.overdue === true || (this.#writer?.pendingBytes ?? 0) > PENDING_BYTES_MAX;
-    return isSlow ? 'NATS does not keep up' : undefined;
+    return isSlow ? 'NATS cannot keep up with writes' : undefined;
   }
 
   stats(): JournalStats {
@@ -295,7 +297,7 @@ export class JetStreamJournal implements Journal {
     const place = this.#index.find(position - 1);
     const found = place === undefined ? undefined : await readPlace(this.#p, place).catch(() => undefined);
     if (place === undefined || found === undefined)
-      throw new BrokerError('unavailable', 'the stream does not show the message a checkpoint begins at');
+      throw new BrokerError('unavailable', 'Cannot read the stream message at which the checkpoint begins');
     const { header } = found;
     return place.end === position
       ? { seq: place.seq + 1, epoch: header.epoch, end: position }
@@ -332,7 +334,7 @@ export class JetStreamJournal implements Journal {
       } catch (error) {
         // Whoever looks for extents to discard finds it again.
         this.#leftovers.push(extent);
-        log.debug('an extent could not be removed, it is tried again later', {
+        log.debug('Failed to remove a journal extent; retrying later', {
           extent,
           error: String(error),
         });

@@ -66,27 +66,27 @@ describe('a reader of the log', () => {
 
   it('refuses a mark that says the log ends behind what it has read', () => {
     const stream = new Stream().mark().group(0);
-    expect(() => stream.mark(200)).toThrow(/lacks messages in front of message 3/);
+    expect(() => stream.mark(200)).toThrow(/is missing messages before message 3/);
   });
 
   it('refuses a mark in front of which another one is missing, though the log seems to end there', () => {
     const stream = new Stream().mark().group(0).missedMark();
-    expect(() => stream.mark()).toThrow(/lacks messages in front of message 4/);
+    expect(() => stream.mark()).toThrow(/is missing messages before message 4/);
   });
 
   it('refuses a message of a writer whose mark it has not seen', () => {
     const stream = new Stream().mark().group(0).missedMark();
-    expect(() => stream.group(100)).toThrow(/lacks messages in front of message 4/);
+    expect(() => stream.group(100)).toThrow(/is missing messages before message 4/);
   });
 
   it('passes over a message behind a lost one, but not behind one that its writer had confirmed', () => {
     const stream = new Stream().mark().group(0).group(200, 200, 100);
-    expect(() => stream.group(300, 300, 200)).toThrow(/lacks messages in front of message 4/);
+    expect(() => stream.group(300, 300, 200)).toThrow(/is missing messages before message 4/);
   });
 
   it('refuses a writer who began without a message that it has taken', () => {
     const stream = new Stream().mark().group(0).group(100).mark();
-    expect(() => stream.group(1000, 100, 100)).toThrow(/lacks messages in front of message 5/);
+    expect(() => stream.group(1000, 100, 100)).toThrow(/is missing messages before message 5/);
   });
 
   it('knows which messages at the end no later one vouches for', () => {
@@ -115,6 +115,6 @@ describe('a reader of the log', () => {
     const stream = new Stream().mark().group(0);
     expect(() => {
       for (let start = 1000; ; start += 100) stream.group(start);
-    }).toThrow(/lacks messages in front of message 131/);
+    }).toThrow(/is missing messages before message 131/);
   });
 });

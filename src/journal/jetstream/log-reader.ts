@@ -77,7 +77,7 @@ export class LogReader {
     const { seq } = message;
     const header = readGroup(message.payload);
     if (header === undefined)
-      throw new BrokerError('internal', `message ${seq} of the journal's stream is damaged`);
+      throw new BrokerError('internal', `Message ${seq} of the journal's stream is damaged`);
     if (header.kind === GroupKind.mark) {
       this.#mark(seq, header);
       return;
@@ -152,7 +152,7 @@ export class LogReader {
 }
 
 function lacking(seq: number): BrokerError {
-  return new BrokerError('internal', `the journal's stream lacks messages in front of message ${seq}`);
+  return new BrokerError('internal', `The journal's stream is missing messages before message ${seq}`);
 }
 
 function endOf(group: LoggedGroup): Position {
@@ -175,7 +175,7 @@ export function visitEntries(
     const length = view.readUInt32LE(at);
     const payloadAt = at + ENTRY_HEADER_BYTES;
     if (payloadAt + length > view.length)
-      throw new BrokerError('internal', `the entry at position ${start + at} of the journal is damaged`);
+      throw new BrokerError('internal', `The entry at position ${start + at} of the journal is damaged`);
     if (start + at >= from) visit(start + payloadAt, view.subarray(payloadAt, payloadAt + length));
     at = payloadAt + length;
   }

@@ -46,7 +46,7 @@ export async function writeMark(
     try {
       const { expected, before, header } = await lastMark(options);
       if (life.isOver) throw closedWhileFollowing();
-      if ((header?.claim ?? 0) > claim) throw new LaterOwner('the journal belongs');
+      if ((header?.claim ?? 0) > claim) throw new LaterOwner('the journal');
       const extentBytes = header?.extentBytes ?? options.extentBytes ?? DEFAULT_EXTENT_BYTES;
       const payload = markMessage({ extentBytes, claim, before });
       return { claim, epoch: await stream.publish(names.mark, payload, expected), payload, extentBytes };
@@ -54,7 +54,11 @@ export async function writeMark(
       if (error instanceof LaterOwner || (error instanceof BrokerError && error.kind === 'draining'))
         throw error;
       if (tries >= TRIES || (error instanceof PublishError && error.fault === 'full'))
-        throw new BrokerError('unavailable', 'the journal cannot be taken over', { cause: error });
+        throw new BrokerError(
+          'unavailable',
+          'Cannot take over the journal: failed to write the fencing record to NATS',
+          { cause: error },
+        );
       await new Promise<void>((resolve) => clock.after(RETRY_MS, resolve));
     }
   }
@@ -137,5 +141,5 @@ async function storeOrFind(
 }
 
 export function closedWhileFollowing(): BrokerError {
-  return new BrokerError('draining', 'the journal was closed while it followed');
+  return new BrokerError('draining', 'The journal was closed while this node was following it');
 }

@@ -75,7 +75,7 @@ export async function openNatsStream(options: NatsStreamOptions): Promise<Fenced
       const why = refused instanceof Error ? refused.message : String(refused);
       throw new BrokerError(
         'precondition',
-        `the stream ${name} cannot be made with ${replicas} replicas: ${why}`,
+        `Cannot create the NATS stream ${name} with ${replicas} replicas: ${why}. Check NATS_REPLICAS, NATS_MAX_BYTES and the JetStream limits`,
         {
           cause: refused,
         },
@@ -246,5 +246,5 @@ async function answered<T>(question: Promise<T>): Promise<T> {
 
 function failed(error: unknown): BrokerError {
   const why = error instanceof Error ? error.message : String(error);
-  return new BrokerError('unavailable', `JetStream does not answer: ${why}`, { cause: error });
+  return new BrokerError('unavailable', `JetStream request failed: ${why}`, { cause: error });
 }

@@ -93,6 +93,7 @@ async function patiently<T>(
     if (tries >= triesMax) break;
     await new Promise<void>((resolve) => clock.after(RETRY_MS, resolve));
   }
-  const why = cause === undefined ? 'no server shows what was stored' : 'NATS does not answer';
+  const why =
+    cause === undefined ? 'No NATS server returned the stored journal messages' : 'NATS is not responding';
   throw new BrokerError('unavailable', why, { cause });
 }

@@ -155,7 +155,10 @@ export async function readPlace(
     }
     if (message !== undefined && header !== undefined) return { header, payload: message.payload };
     if (asks === 0)
-      log.warn('a NATS server does not show a message as it was stored', { place, shown: shown?.seq });
+      log.warn('A NATS server returned a missing or different copy of a stored message', {
+        place,
+        shown: shown?.seq,
+      });
   }
   // The replay had it from a replica that alone has it there: the others have the copy that was published next.
   for (let { seq } = place; stream.mayDiffer === true && seq < place.seq + COPY_WITHIN;) {
@@ -183,5 +186,8 @@ function view(block: Block, position: Position, length: number): Uint8Array | un
 }
 
 function missing(position: Position, length: number): BrokerError {
-  return new BrokerError('internal', `the journal holds no ${length} bytes at position ${position}`);
+  return new BrokerError(
+    'internal',
+    `Cannot read ${length} bytes at position ${position}: the journal does not contain that range`,
+  );
 }

@@ -58,7 +58,7 @@ async function endOf(
 describe('a replay that is shown one wrong message', () => {
   const anew = {
     kind: 'unavailable',
-    message: expect.stringContaining('not the one that was stored') as string,
+    message: expect.stringContaining('differs from the one that was stored') as string,
   };
 
   it('finds the entries in whose place it was shown a mark', async () => {

@@ -64,9 +64,13 @@ export class Replay {
     } catch (error) {
       // Other replicas answer the next time.
       if (isInternal(error) && this.#p.stream.mayDiffer === true)
-        throw new BrokerError('unavailable', `as the NATS servers show it, ${error.message}`, {
-          cause: error,
-        });
+        throw new BrokerError(
+          'unavailable',
+          `The NATS servers returned an inconsistent journal: ${error.message}`,
+          {
+            cause: error,
+          },
+        );
       // What was purged unread looks like damage.
       if (isInternal(error) && (await this.#isBehindByNow())) throw lostWay();
       throw error;
@@ -144,7 +148,10 @@ export class Replay {
 }
 
 function notAsStored(seq: number): BrokerError {
-  return new BrokerError('internal', `message ${seq} of the journal's stream is not the one that was stored`);
+  return new BrokerError(
+    'internal',
+    `Message ${seq} of the journal's stream differs from the one that was stored`,
+  );
 }
 
 function isInternal(error: unknown): error is BrokerError {
@@ -155,5 +162,8 @@ function isInternal(error: unknown): error is BrokerError {
 class LostWay extends BrokerError {}
 
 export function lostWay(): BrokerError {
-  return new LostWay('unavailable', 'this node fell behind what the journal still holds');
+  return new LostWay(
+    'unavailable',
+    'This node fell too far behind: journal entries that it had not read were removed',
+  );
 }

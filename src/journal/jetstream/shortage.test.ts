@@ -82,7 +82,7 @@ describe('what the journal in JetStream is short of', () => {
     stream.isSevered = true;
     append();
     await pass(GIVE_UP_MS * 2);
-    expect(journal.shortage).toBe('NATS does not answer');
+    expect(journal.shortage).toBe('NATS is not responding');
     stream.isSevered = false;
     await pass(1000);
     expect(journal.shortage).toBeUndefined();
@@ -92,17 +92,17 @@ describe('what the journal in JetStream is short of', () => {
     stream.isSevered = true;
     const entry = Buffer.alloc(1 << 20);
     for (let i = 0; i <= 64; i++) journal.append(entry, true);
-    expect(journal.shortage).toBe('NATS does not keep up');
+    expect(journal.shortage).toBe('NATS cannot keep up with writes');
   });
 
   it('is space, before the bound of the stream and at it', async () => {
     freeBytes = MIN_FREE_BYTES - 1;
     await pass(SPACE_MS);
-    expect(journal.shortage).toBe('the stream of the journal is nearly full');
+    expect(journal.shortage).toBe("the journal's NATS stream is nearly full (see NATS_MAX_BYTES)");
     stream.failNext = true;
     append();
     await pass(20);
-    expect(journal.shortage).toBe('the stream of the journal is full');
+    expect(journal.shortage).toBe("the journal's NATS stream is full (see NATS_MAX_BYTES)");
     freeBytes = MIN_FREE_BYTES;
     await pass(SPACE_MS);
     expect(journal.shortage).toBeUndefined();
@@ -114,14 +114,14 @@ describe('what the journal in JetStream is short of', () => {
     expect(journal.shortage).toBeUndefined();
     for (let i = 0; i < 5; i++) append();
     await finish(journal.flush());
-    expect(journal.shortage).toBe('the stream of the journal is nearly full');
+    expect(journal.shortage).toBe("the journal's NATS stream is nearly full (see NATS_MAX_BYTES)");
   });
 
   it('is space from the beginning, and who can give something up is told', async () => {
     freeBytes = MIN_FREE_BYTES - 1;
     journal = await open(1);
     await pass(1);
-    expect(journal.shortage).toBe('the stream of the journal is nearly full');
+    expect(journal.shortage).toBe("the journal's NATS stream is nearly full (see NATS_MAX_BYTES)");
     const before = told;
     await pass(SPACE_MS);
     expect(told).toBeGreaterThan(before);
@@ -134,6 +134,6 @@ describe('what the journal in JetStream is short of', () => {
     append();
     await pass(GIVE_UP_MS);
     expect(before).not.toBe(stream);
-    expect(first.shortage).toBe('this node does not own the journal any more');
+    expect(first.shortage).toBe('this node is no longer the leader');
   });
 });

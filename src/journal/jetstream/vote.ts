@@ -46,13 +46,19 @@ export async function byVote(parts: VoteParts, shown: StoredMessage): Promise<St
     if (second === undefined && first.count >= UNANIMOUS) return first.message;
     if (second !== undefined && first.count >= second.count + LEAD) {
       const { seq, subject } = first.message;
-      parts.log?.warn('a NATS server does not show a message as it was stored', { seq, subject });
+      parts.log?.warn('A NATS server returned a missing or different copy of a stored message', {
+        seq,
+        subject,
+      });
       return first.message;
     }
     emptyRounds = found.length === 0 ? emptyRounds + 1 : 0;
     if (emptyRounds > 0) await new Promise<void>((resolve) => parts.clock.after(RETRY_MS, resolve));
   }
-  throw new BrokerError('unavailable', `the NATS servers do not agree on message ${shown.seq} of a stream`);
+  throw new BrokerError(
+    'unavailable',
+    `The NATS servers disagree on the content of stream message ${shown.seq}`,
+  );
 }
 
 /** Waits for all that answer, not for the first few: the nearest server may be the wrong one. */

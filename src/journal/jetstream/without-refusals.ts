@@ -38,7 +38,7 @@ class Publisher {
     // A writer begins: others may have written since the stream was asked.
     if (lastSubjectSeq !== undefined && this.#sentBytesMax < Infinity) this.#sentBytesMax = 0;
     if (this.#asking !== undefined || !this.#fits(bytes)) await (this.#asking ??= this.#ask());
-    if (!this.#fits(bytes)) throw new PublishError('full', 'the stream has no room for the message');
+    if (!this.#fits(bytes)) throw new PublishError('full', 'The NATS stream has no room for the message');
     this.#sentBytes += bytes;
     try {
       // The leader compares this one before it asks the replicas.
@@ -67,7 +67,9 @@ class Publisher {
     try {
       await this.freeBytes();
     } catch (error) {
-      throw new PublishError('unknown', 'the stream does not say whether it has room', { cause: error });
+      throw new PublishError('unknown', 'Failed to check the free space of the NATS stream', {
+        cause: error,
+      });
     } finally {
       this.#asking = undefined;
     }

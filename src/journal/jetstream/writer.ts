@@ -49,7 +49,7 @@ export class Writer {
   #timer: Timer | undefined;
   /** Why nothing is taken at the moment. */
   #stall: BrokerError | undefined;
-  #refusal = new BrokerError('unavailable', 'the journal cannot be written to');
+  #refusal = new BrokerError('unavailable', 'Cannot write to the journal');
   #refusedFrom: Position | undefined;
   #waiters: { below: Position; resolve: () => void; reject: (error: Error) => void }[] = [];
 
@@ -87,7 +87,7 @@ export class Writer {
 
   append(entry: Uint8Array, forced: boolean): Position {
     if (this.#state !== 'running')
-      throw new BrokerError('unavailable', 'the journal is not open for writing');
+      throw new BrokerError('unavailable', 'The journal is not open for writing');
     const length = entry.byteLength;
     // An entry behind one that was refused and not yet reported would be reported with it.
     if (this.refuses) return this.#refuse(entry);
@@ -111,7 +111,7 @@ export class Writer {
   /** Resolves when everything appended before is stored. */
   async flush(): Promise<void> {
     if (this.#stall !== undefined) throw this.#stall;
-    if (this.#state === 'closed') throw new BrokerError('unavailable', 'the journal is closed');
+    if (this.#state === 'closed') throw new BrokerError('unavailable', 'The journal is closed');
     const below = this.#logEnd;
     if (this.#committer === undefined || this.#committer.committed >= below) return;
     this.#due = this.#open !== undefined;
@@ -173,7 +173,7 @@ export class Writer {
     this.#timer?.cancel();
     this.#listener = undefined;
     for (const waiter of this.#waiters.splice(0))
-      waiter.reject(new BrokerError('unavailable', 'the journal is closed'));
+      waiter.reject(new BrokerError('unavailable', 'The journal is closed'));
   }
 
   #add(length: number): void {

@@ -109,7 +109,7 @@ export class MemoryJournal implements Journal {
 
   append(bytes: Uint8Array, forced: boolean): Position {
     if (this.#state !== 'running')
-      throw new BrokerError('unavailable', 'the journal is not open for writing');
+      throw new BrokerError('unavailable', 'The journal is not open for writing');
     checkEntry(bytes);
     const used = this.#next % this.extentBytes;
     if (used > 0 && used + bytes.byteLength > this.extentBytes) this.#next += this.extentBytes - used;
@@ -139,7 +139,10 @@ export class MemoryJournal implements Journal {
     }
     const found = this.#entries.bytes(position, length) ?? bytesOf(this.#pending, position, length);
     if (found === undefined) {
-      throw new BrokerError('internal', `the journal has no ${length} bytes at position ${position}`);
+      throw new BrokerError(
+        'internal',
+        `Cannot read ${length} bytes at position ${position}: the journal does not contain that range`,
+      );
     }
     return found;
   }
@@ -164,7 +167,8 @@ export class MemoryJournal implements Journal {
       this.faults.failNextCheckpoint = undefined;
       throw fault;
     }
-    if (this.#state === 'crashed') throw new BrokerError('unavailable', 'the journal is gone');
+    if (this.#state === 'crashed')
+      throw new BrokerError('unavailable', 'The in-memory journal is no longer available');
     this.#checkpoints = [{ position, data }];
     this.#freeExtents();
   }
@@ -183,7 +187,7 @@ export class MemoryJournal implements Journal {
   }
 
   get shortage(): string | undefined {
-    return this.faults.lowSpace === true ? 'the disk is nearly full' : undefined;
+    return this.faults.lowSpace === true ? 'the disk is nearly full (see STORE_MIN_FREE_BYTES)' : undefined;
   }
 
   /** Says that space is short, as the one on disk does every second while it is. */
