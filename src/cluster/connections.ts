@@ -67,8 +67,9 @@ export class ForwardedConnections {
       stream: async (from, stream) => {
         const first = await stream.read();
         const head = first === undefined ? undefined : decodeHead(first);
-        if (head === undefined) throw new BrokerError('invalid-argument', 'a connection without a head');
-        this.#o.log.debug('a forwarded connection', { from: from.id, listener: head.listener });
+        if (head === undefined)
+          throw new BrokerError('invalid-argument', 'A forwarded connection has no valid header');
+        this.#o.log.debug('Accepted a forwarded connection', { from: from.id, listener: head.listener });
         const leaving = new AbortController();
         accepters.set(leaving, from.id);
         await server(head, stream, leaving.signal).finally(() => accepters.delete(leaving));
@@ -79,7 +80,7 @@ export class ForwardedConnections {
   /** Has the owner end this node's connections in the words of their protocols, which it alone speaks. Rejects when it does not answer. */
   async leave(): Promise<void> {
     const owner = await this.#ownerOf();
-    if (owner === undefined) throw new BrokerError('unavailable', 'nobody owns the channels');
+    if (owner === undefined) throw new BrokerError('unavailable', 'The cluster has no leader at the moment');
     await this.#o.bus.request(owner, SERVICE, NOTHING, LEAVE_TIMEOUT_MS);
   }
 
@@ -94,14 +95,15 @@ export class ForwardedConnections {
       try {
         const owner = await this.#ownerOf();
         if (owner?.id === coordinator.self.id) return 'here';
-        if (owner === undefined) throw new BrokerError('unavailable', 'nobody owns the channels');
+        if (owner === undefined)
+          throw new BrokerError('unavailable', 'The cluster has no leader at the moment');
         const stream = await bus.open(owner, SERVICE);
         await stream.write(encodeHead(head));
         return stream;
       } catch (error) {
         this.#owner = undefined;
         if (clock.now() >= until) throw BrokerError.from(error);
-        log.debug('the owner cannot be reached, trying again', { error: String(error) });
+        log.debug('Cannot reach the leader; retrying', { error: String(error) });
       }
       await pause(clock, tries <= QUICK_TRIES ? RETRY_MS : RETRY_MS_MAX);
     }

@@ -60,7 +60,8 @@ export class BusLivePeers implements LivePeers {
 
   send(member: string, message: Uint8Array): Promise<void> {
     const line = this.#lines.get(member);
-    if (line === undefined) return Promise.reject(new BrokerError('unavailable', `no member ${member}`));
+    if (line === undefined)
+      return Promise.reject(new BrokerError('unavailable', `Node ${member} is not a member of the cluster`));
     return line.send(message);
   }
 
@@ -83,7 +84,7 @@ export class BusLivePeers implements LivePeers {
     }
     for (const [id, member] of present) {
       if (this.#lines.has(id)) continue;
-      this.#log.debug('live traffic with a node begins', { member: id });
+      this.#log.debug('Started exchanging live messages with a node', { member: id });
       this.#lines.set(id, new Line(this.#bus, member));
       handlers.joined(id);
     }
@@ -106,7 +107,9 @@ class Line {
   send(message: Uint8Array): Promise<void> {
     const isFull = this.#waitingBytes + message.byteLength > LIVE_PEER_LIMITS.waitingBytesMax;
     if (isFull && this.#waiting.length > 0) {
-      return Promise.reject(new BrokerError('limit', `too much waits for member ${this.#member.id}`));
+      return Promise.reject(
+        new BrokerError('limit', `Too many live messages are waiting to be sent to node ${this.#member.id}`),
+      );
     }
     return new Promise((arrived, lost) => {
       this.#waiting.push({ message, arrived, lost });
@@ -119,7 +122,7 @@ class Line {
   }
 
   close(): void {
-    const gone = new BrokerError('unavailable', `member ${this.#member.id} is gone`);
+    const gone = new BrokerError('unavailable', `Node ${this.#member.id} has left the cluster`);
     for (const { lost } of this.#take()) lost(gone);
   }
 

@@ -95,7 +95,7 @@ describe.skipIf(natsMissing !== undefined)("the bus's own connection to NATS", (
     await from.subjects.close();
     await vi.waitFor(() => expect(to.heard).toEqual(['last words']), PATIENTLY);
     expect(from.clock.pending).toBe(0);
-    expect(() => from.subjects.publish('a', NOTHING, NOTHING)).toThrow('no connection');
+    expect(() => from.subjects.publish('a', NOTHING, NOTHING)).toThrow('Not connected to NATS');
   });
 
   it('says why when it is not let in', async () => {
@@ -104,7 +104,7 @@ describe.skipIf(natsMissing !== undefined)("the bus's own connection to NATS", (
     way.next = 'is refused';
     await expect(
       connectSubjects({ beside, identity: { name: 'bus' }, clock, log: silentLog }),
-    ).rejects.toThrow(/takes no second connection.*maximum connections/);
+    ).rejects.toThrow(/Cannot open a second connection.*maximum connections/);
     expect(clock.pending).toBe(0);
   });
 
@@ -118,7 +118,7 @@ describe.skipIf(natsMissing !== undefined)("the bus's own connection to NATS", (
     const { subjects, heard, echoes } = await node(way.url);
     way.ends[1]?.destroy();
     await expect(subjects.flush()).rejects.toMatchObject({ kind: 'unavailable' });
-    expect(() => subjects.publish('a', NOTHING, NOTHING)).toThrow('no connection');
+    expect(() => subjects.publish('a', NOTHING, NOTHING)).toThrow('Not connected to NATS');
     await echoes('again');
     expect(heard).toEqual(['broke', 'again']);
   });

@@ -13,7 +13,7 @@ import { Mirror, type MirrorParts } from './mirror.js';
 
 /** How often home looks whether its claim is beyond doubt again, while calls wait for that. */
 const LOOK_MS = 50;
-const NO_HOME = 'this node does not reach the owner of the registry';
+const NO_HOME = 'This node cannot reach the leader of the controller partition. Try again';
 
 export interface CatalogAccessParts extends Omit<MirrorParts, 'granted'> {
   readonly links: Links;
@@ -142,11 +142,13 @@ export class CatalogAccess {
 }
 
 function closed(): BrokerError {
-  return new BrokerError('draining', 'the broker is shutting down');
+  return new BrokerError('draining', 'The broker is shutting down');
 }
 
 /** That another node shuts down is no reason for a client to leave this one. */
 export function fromAnotherNode(error: unknown): unknown {
   const isLeaving = error instanceof BrokerError && error.kind === 'draining';
-  return isLeaving ? new BrokerError('unavailable', 'the owner is changing', { cause: error }) : error;
+  return isLeaving
+    ? new BrokerError('unavailable', 'Leadership is moving to another node. Try again', { cause: error })
+    : error;
 }

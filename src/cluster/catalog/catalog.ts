@@ -110,7 +110,7 @@ export class Catalog {
       if (fact.of !== 'record') continue;
       const { kind, key } = fact;
       this.registry.notify(kind, key, (caught) => {
-        this.#log.error('a registry watcher failed', { kind, key, error: String(caught) });
+        this.#log.error('Internal error in a registry watcher', { kind, key, error: String(caught) });
       });
     }
     if (facts.some(({ of }) => of === 'alias')) this.aliasesChanged();

@@ -54,7 +54,9 @@ export class Keeper {
   /** `Broker.change`. A refusal waits for the mirrors, too: who hears that something exists looks for it next. */
   change(changes: readonly Change[]): Promise<readonly number[]> {
     if (this.#waiting.length >= WAITING_MAX)
-      return Promise.reject(new BrokerError('unavailable', 'too many changes wait'));
+      return Promise.reject(
+        new BrokerError('unavailable', 'Too many catalog changes are waiting to be written. Try again later'),
+      );
     const written = new Promise<readonly number[]>((resolve) => this.#waiting.push({ changes, resolve }));
     this.#begin();
     return written.finally(() => this.confirmed());

@@ -82,7 +82,7 @@ export class Mirror {
         const home = await coordinator.owner(claimOf(HOME));
         if (home !== undefined && home.id !== coordinator.self.id && (await this.#follow(home))) tries = 0;
       } catch (error) {
-        log.debug('the catalog cannot be followed, trying again', { error: String(error) });
+        log.debug('Failed to follow the catalog leader; retrying', { error: String(error) });
       }
       if (this.#stopped()) return;
       await new Promise<void>((resolve) => {

@@ -52,12 +52,15 @@ export class Translation {
     if (change.do === 'create-queue' || change.do === 'create-log') {
       if (known === undefined) return this.#create(change, kind, name);
       if (change.ifMissing === true) return undefined;
-      throw new BrokerError('already-exists', `'${change.channel}' exists`);
+      throw new BrokerError('already-exists', `Channel '${change.channel}' already exists`);
     }
     if (known === undefined || known.partition === HOME) return change;
     // Its owner takes messages until it hears of the deletion: a look at it beforehand would lose those.
     if (change.do === 'delete-queue' && change.ifEmpty === true)
-      throw new BrokerError('precondition', `queue '${change.channel}' is not at home, and may not be empty`);
+      throw new BrokerError(
+        'precondition',
+        `Cannot delete queue '${change.channel}' with if-empty: it is on another partition, where emptiness cannot be checked atomically`,
+      );
     const place = { kind: RECORD_KINDS[kind], key: name };
     if (change.do === 'delete-queue' || change.do === 'delete-log') return { do: 'remove', ...place };
     return { do: 'put', ...place, value: { ...known, settings: updated(known, change.settings) } };
@@ -98,7 +101,10 @@ export class Translation {
   #checkAlias(alias: ChannelName): void {
     const { catalog } = this.#p;
     if (catalog.baseOf(alias) !== undefined || catalog.channels.log.has(alias))
-      throw new BrokerError('precondition', `'${alias}' is a channel of its own`);
+      throw new BrokerError(
+        'precondition',
+        `Cannot create alias '${alias}': a channel already uses that name`,
+      );
   }
 }
 

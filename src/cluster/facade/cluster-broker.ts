@@ -101,7 +101,7 @@ export class ClusterBroker implements Broker {
   consume(request: queues.ConsumeRequest): queues.Consumer {
     const { channel } = request;
     const record = this.#catalog.find('queue', channel);
-    if (record === undefined) throw new BrokerError('not-found', `no queue '${channel}'`);
+    if (record === undefined) throw new BrokerError('not-found', `Queue '${channel}' does not exist`);
     const home = record.partition === HOME ? this.#p.own.get(HOME) : undefined;
     if (home !== undefined) return home.broker.consume(request);
     let last: BrokerError | undefined;
@@ -113,7 +113,7 @@ export class ClusterBroker implements Broker {
         return this.#at(QUEUES, channel, async (partition) => {
           // One of its name that was made meanwhile is another queue.
           if (this.#catalog.find('queue', channel)?.incarnation !== record.incarnation)
-            throw new BrokerError('not-found', `no queue '${channel}'`);
+            throw new BrokerError('not-found', `Queue '${channel}' does not exist`);
           try {
             begin(partition);
           } catch (error) {
@@ -183,7 +183,7 @@ export class ClusterBroker implements Broker {
     const own = this.ownerOf('log', channel);
     if (own !== undefined) return own.subscribe(request);
     if (!createMissing && this.#catalog.find('log', channel) === undefined)
-      throw new BrokerError('not-found', `no log '${channel}'`);
+      throw new BrokerError('not-found', `Log '${channel}' does not exist`);
     return new LateSubscription((begin) =>
       this.#at(createMissing ? MADE_LOGS : LOGS, channel, async (partition) =>
         begin(() => partition.subscribe(request)),
@@ -210,7 +210,7 @@ export class ClusterBroker implements Broker {
   setFanOut(channel: ChannelName, targets: readonly logs.FanOutTarget[]): void {
     const real = this.resolve(channel);
     const record = this.#catalog.channels.log.get(real);
-    if (record === undefined) throw new BrokerError('not-found', `no log '${channel}'`);
+    if (record === undefined) throw new BrokerError('not-found', `Log '${channel}' does not exist`);
     this.#p.extensions.fanOuts.set(real, targets);
     this.#p.own.get(record.partition)?.setFanOut(real);
   }
@@ -263,11 +263,12 @@ export class ClusterBroker implements Broker {
   #owning(kind: ChannelKind, channel: ChannelName): Broker {
     const exists = this.#catalog.find(kind, channel) !== undefined;
     const own = exists ? this.ownerOf(kind, channel) : this.#p.own.all()[0];
-    if (own === undefined) throw new BrokerError('unavailable', `this node does not own '${channel}'`);
+    if (own === undefined)
+      throw new BrokerError('unavailable', `This node does not lead the partition of channel '${channel}'`);
     return own.broker;
   }
 }
 
 function draining(): BrokerError {
-  return new BrokerError('draining', 'the broker is shutting down');
+  return new BrokerError('draining', 'The broker is shutting down');
 }

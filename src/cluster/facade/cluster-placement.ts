@@ -70,7 +70,7 @@ export class ClusterPlacement implements Placement {
       try {
         seen();
       } catch (error) {
-        this.#p.log.error('a watcher of the placement failed', { error });
+        this.#p.log.error('Internal error in a watcher of partition placement', { error });
       }
     }
   }
@@ -100,7 +100,7 @@ export class ClusterPlacement implements Placement {
         await stream.write(encode(service, site, new Uint8Array(0)));
         if ((await stream.read())?.[0] === TAKEN[0]) return stream;
       } catch (error) {
-        this.#p.log.debug('a stream to a site cannot be opened', { error: String(error) });
+        this.#p.log.debug('Failed to open a stream to a routing target', { error: String(error) });
       }
       // Nothing of the caller's was said on it.
       stream?.abort();
@@ -126,7 +126,8 @@ export class ClusterPlacement implements Placement {
       } catch (error) {
         if (!(error instanceof NotHere)) throw fromAnotherNode(error);
       }
-      if (clock.now() >= until) throw new BrokerError('unavailable', 'no node serves this at the moment');
+      if (clock.now() >= until)
+        throw new BrokerError('unavailable', 'No node is serving this resource at the moment. Try again');
       await pause(clock, AGAIN_MS);
     }
   }

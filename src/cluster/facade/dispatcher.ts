@@ -113,7 +113,7 @@ export class Dispatcher {
   }
 
   #make(kind: ChannelKind, channel: ChannelName): HeldCalls {
-    const waiting = new HeldCalls(this.#clock, `'${channel}' cannot be made at the moment`);
+    const waiting = new HeldCalls(this.#clock, `Cannot create channel '${channel}' at the moment. Try again`);
     const making = this.#making[kind];
     making.set(channel, waiting);
     this.#access.change([{ do: `create-${kind}`, channel, ifMissing: true }]).then(

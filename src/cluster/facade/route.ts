@@ -74,7 +74,10 @@ class Route {
   constructor(number: number, parts: RouteParts) {
     this.#number = number;
     this.#p = parts;
-    this.#held = new HeldCalls(parts.clock, `no node serves partition ${number} at the moment`);
+    this.#held = new HeldCalls(
+      parts.clock,
+      `No node is serving partition ${number} at the moment. Try again`,
+    );
   }
 
   run<T>(call: Call<T>, rank = ++this.#calls): Promise<T> {
@@ -150,7 +153,7 @@ class Route {
       const partition = await attachPartition({ links, member: owner, partition: this.#number, translators });
       if (this.#way === undefined) this.#take({ partition, owner, open: 0 });
     } catch (error) {
-      log.debug('the owner of a partition cannot be reached', {
+      log.debug('Cannot reach the leader of a partition', {
         partition: this.#number,
         error: String(error),
       });
@@ -171,5 +174,5 @@ class Route {
 }
 
 function closed(): BrokerError {
-  return new BrokerError('draining', 'the broker is shutting down');
+  return new BrokerError('draining', 'The broker is shutting down');
 }

@@ -15,7 +15,7 @@ export class LocalBus implements Bus {
 
   serve(service: string, _handlers: BusHandlers): () => void {
     if (this.#services.has(service))
-      throw new BrokerError('already-exists', `service ${service} is registered`);
+      throw new BrokerError('already-exists', `Service ${service} is already registered`);
     this.#services.add(service);
     return () => void this.#services.delete(service);
   }
@@ -26,5 +26,8 @@ export class LocalBus implements Bus {
 }
 
 function noPeer(member: Member): BrokerError {
-  return new BrokerError('unavailable', `there is no member ${member.id}: this broker runs alone`);
+  return new BrokerError(
+    'unavailable',
+    `Cannot reach node ${member.id}: this broker is not part of a cluster`,
+  );
 }

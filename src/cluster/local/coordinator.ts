@@ -35,7 +35,7 @@ export class LocalCoordinator implements Coordinator {
   }
 
   async claim(name: string): Promise<Claim | undefined> {
-    if (this.#closed) throw new Error('the coordinator is closed');
+    if (this.#closed) throw new Error('The cluster coordinator is closed');
     if (this.#held.has(name)) return undefined;
     const epoch = (this.#epochs.get(name) ?? this.#firstEpoch - 1) + 1;
     this.#epochs.set(name, epoch);

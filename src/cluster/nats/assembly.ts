@@ -4,7 +4,7 @@ import type { Frame } from './frames.js';
 
 /** A part did not come: the connection of one of the two nodes broke on the way. */
 export function partLost(): BrokerError {
-  return new BrokerError('unavailable', 'a part was lost on the way');
+  return new BrokerError('unavailable', 'Part of a message between nodes was lost in transit');
 }
 
 /** One request or reply that comes in parts. */
@@ -63,7 +63,8 @@ export class Assemblies {
     }
     this.#open.set(key, assembly);
     this.#forget(key, assembly);
-    if (tooMuch) throw new BrokerError('unavailable', 'too many requests come in at once');
+    if (tooMuch)
+      throw new BrokerError('unavailable', 'Too many requests from other nodes are arriving at once');
     return assembly.whole();
   }
 

@@ -39,9 +39,12 @@ export class BusCalls {
     { call, timeoutMs }: { readonly call: number; readonly timeoutMs: number },
   ): Promise<Uint8Array> {
     if (body.byteLength > BUS_LIMITS.bodyBytesMax)
-      throw new BrokerError('limit', `a request is at most ${BUS_LIMITS.bodyBytesMax} bytes`);
+      throw new BrokerError(
+        'limit',
+        `A request to another node may be at most ${BUS_LIMITS.bodyBytesMax} bytes`,
+      );
     if (this.#calls.size >= BUS_LIMITS.callsMax)
-      throw new BrokerError('unavailable', 'too many calls wait for an answer');
+      throw new BrokerError('unavailable', 'Too many calls to other nodes are waiting for a reply');
     return new Promise((resolve, reject) => {
       const settle = (): void => {
         this.#calls.delete(call);
@@ -52,7 +55,7 @@ export class BusCalls {
         reject(error);
       };
       const timer = this.#clock.after(timeoutMs, () =>
-        failed(new BrokerError('unavailable', `member ${member.id} did not answer within ${timeoutMs} ms`)),
+        failed(new BrokerError('unavailable', `Node ${member.id} did not reply within ${timeoutMs} ms`)),
       );
       const done = (reply: Uint8Array): void => {
         settle();
@@ -85,7 +88,12 @@ export class BusCalls {
     const { reply } = call;
     if (!reply.add(frame)) call.failed(partLost());
     else if (reply.bytes > BUS_LIMITS.bodyBytesMax)
-      call.failed(new BrokerError('limit', 'the reply is too large'));
+      call.failed(
+        new BrokerError(
+          'limit',
+          `A reply between nodes is too large: the limit is ${BUS_LIMITS.bodyBytesMax} bytes`,
+        ),
+      );
     else if (frame.last) call.done(reply.whole());
   }
 
@@ -103,9 +111,13 @@ export class BusCalls {
   async #answer(frame: Frame, body: Uint8Array): Promise<void> {
     try {
       const reply = await this.#handlersOf(frame.service)?.request?.({ id: frame.sender }, body);
-      if (reply === undefined) throw new BrokerError('unavailable', `nobody serves ${frame.service}`);
+      if (reply === undefined)
+        throw new BrokerError('unavailable', `The target node does not provide service ${frame.service}`);
       if (reply.byteLength > BUS_LIMITS.bodyBytesMax)
-        throw new BrokerError('limit', 'the reply is too large');
+        throw new BrokerError(
+          'limit',
+          `A reply between nodes is too large: the limit is ${BUS_LIMITS.bodyBytesMax} bytes`,
+        );
       if (this.#sender.closed) return;
       const { call, caller, service } = frame;
       await this.#sender.send(frame.sender, { call, caller, service, kind: FrameKind.reply }, reply);

@@ -139,7 +139,7 @@ describe('a stream between two nodes', () => {
     expect(failures).toEqual([]);
     way.loses = () => true;
     await way.pass(silenceMs);
-    expect(failures).toMatchObject([{ kind: 'unavailable', message: 'member b does not answer' }]);
+    expect(failures).toMatchObject([{ kind: 'unavailable', message: 'Node b is not responding' }]);
   });
 
   it('ends in one direction, and goes on in the other', async () => {

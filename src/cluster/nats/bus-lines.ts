@@ -65,7 +65,7 @@ export class BusLines {
     const line = this.#make(member.id, name);
     return new Promise((resolve, reject) => {
       const timer = this.#clock.after(BUS_LIMITS.openTimeoutMs, () =>
-        line.stream.fail(new BrokerError('unavailable', `member ${member.id} did not open a stream in time`)),
+        line.stream.fail(new BrokerError('unavailable', `Timed out opening a stream to node ${member.id}`)),
       );
       line.opening = {
         done: () => {
@@ -115,7 +115,7 @@ export class BusLines {
       if (!members.some(({ id }) => id === peer)) this.#windows.delete(peer);
     for (const line of [...this.#lines.values()]) {
       if (members.some(({ id }) => id === line.peer)) continue;
-      line.stream.fail(new BrokerError('unavailable', `member ${line.peer} is gone`));
+      line.stream.fail(new BrokerError('unavailable', `Node ${line.peer} has left the cluster`));
     }
   }
 
@@ -123,7 +123,10 @@ export class BusLines {
     this.#silences.delete(frame.sender);
     const handlers = this.#handlersOf(frame.service);
     if (handlers?.stream === undefined) {
-      this.#sender.sendFailure(frame, new BrokerError('unavailable', `nobody serves ${frame.service}`));
+      this.#sender.sendFailure(
+        frame,
+        new BrokerError('unavailable', `The target node does not provide service ${frame.service}`),
+      );
       return;
     }
     const { call, caller, service } = frame;
@@ -147,7 +150,10 @@ export class BusLines {
     this.#silences.delete(frame.sender);
     const line = this.#lines.get(keyOf(frame));
     if (line === undefined && frame.kind === FrameKind.probe)
-      this.#sender.sendFailure(frame, new BrokerError('unavailable', 'the stream is gone'));
+      this.#sender.sendFailure(
+        frame,
+        new BrokerError('unavailable', 'The stream no longer exists on the other node'),
+      );
     if (line?.peer !== frame.sender) return;
     switch (frame.kind) {
       case FrameKind.opened:
@@ -180,7 +186,10 @@ export class BusLines {
 
   #make(peer: string, name: CallName): Line {
     if (this.#lines.size >= BUS_LIMITS.streamsMax)
-      throw new BrokerError('unavailable', 'too many streams are open');
+      throw new BrokerError(
+        'unavailable',
+        `Too many streams between nodes are open (limit ${BUS_LIMITS.streamsMax})`,
+      );
     const key = keyOf(name);
     const say = (kind: FrameKind, payload?: Uint8Array): void => {
       if (this.#sender.closed) return;
@@ -266,7 +275,7 @@ export class BusLines {
     for (const peer of peers) this.#silences.set(peer, (this.#silences.get(peer) ?? 0) + 1);
     for (const { peer, stream } of [...this.#lines.values()]) {
       if ((this.#silences.get(peer) ?? 0) <= BUS_LIMITS.probesUnheardMax) continue;
-      stream.fail(new BrokerError('unavailable', `member ${peer} does not answer`));
+      stream.fail(new BrokerError('unavailable', `Node ${peer} is not responding`));
     }
     if (this.#lines.size === 0) this.#silences.clear();
   }

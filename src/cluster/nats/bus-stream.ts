@@ -48,12 +48,16 @@ export class NatsBusStream implements BusStream {
 
   async write(chunk: Uint8Array): Promise<void> {
     if (chunk.byteLength > STREAM_CHUNK_BYTES_MAX)
-      throw new BrokerError('limit', `a chunk of a stream is at most ${STREAM_CHUNK_BYTES_MAX} bytes`);
+      throw new BrokerError(
+        'limit',
+        `A chunk of a stream between nodes may be at most ${STREAM_CHUNK_BYTES_MAX} bytes`,
+      );
     while (this.#room <= 0 && this.#failure === undefined) {
       await new Promise<void>((resolve) => this.#roomWaiters.push(resolve));
     }
     if (this.#failure !== undefined) throw this.#failure;
-    if (this.#endedHere) throw new BrokerError('precondition', 'the stream was ended');
+    if (this.#endedHere)
+      throw new BrokerError('precondition', 'Cannot write to a stream between nodes after ending it');
     this.#room -= chunk.byteLength;
     await this.#wire.data(chunk);
   }
@@ -71,7 +75,8 @@ export class NatsBusStream implements BusStream {
     }
     if (this.#failure !== undefined) throw this.#failure;
     if (this.#endedThere) return undefined;
-    if (this.#reader !== undefined) throw new BrokerError('precondition', 'the stream is being read already');
+    if (this.#reader !== undefined)
+      throw new BrokerError('precondition', 'The stream between nodes already has a reader');
     this.#reader = deferred();
     return this.#reader.promise;
   }
@@ -84,7 +89,7 @@ export class NatsBusStream implements BusStream {
   }
 
   abort(): void {
-    this.fail(new BrokerError('unavailable', 'the stream was given up'));
+    this.fail(new BrokerError('unavailable', 'The stream between nodes was aborted'));
   }
 
   /** A part of a chunk came; it is copied. */
@@ -92,7 +97,9 @@ export class NatsBusStream implements BusStream {
     if (this.#failure !== undefined) return;
     this.#held += part.byteLength;
     if (this.#held > STREAM_WINDOW_BYTES + STREAM_CHUNK_BYTES_MAX) {
-      this.fail(new BrokerError('limit', 'the peer sends more than it has credit for'));
+      this.fail(
+        new BrokerError('limit', 'The other node sent more data than its flow-control window allows'),
+      );
       return;
     }
     if (!last) {

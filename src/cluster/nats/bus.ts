@@ -78,7 +78,7 @@ class NatsBus implements Bus {
 
   serve(service: string, handlers: BusHandlers): () => void {
     if (this.#services.has(service))
-      throw new BrokerError('already-exists', `service ${service} is registered`);
+      throw new BrokerError('already-exists', `Service ${service} is already registered`);
     this.#services.set(service, handlers);
     return () => {
       if (this.#services.get(service) === handlers) this.#services.delete(service);
@@ -91,7 +91,7 @@ class NatsBus implements Bus {
     await this.#lines.endAll();
     this.#sender.closed = true;
     this.#unwatch();
-    const closed = new BrokerError('draining', 'the bus is closed');
+    const closed = new BrokerError('draining', 'The cluster bus is closed');
     this.#calls.failAll(closed);
     this.#lines.failAll(closed);
     this.#lines.close();
@@ -101,20 +101,20 @@ class NatsBus implements Bus {
 
   /** Calls and streams share the numbers. Throws when the bus is closed. */
   #nextCall(): number {
-    if (this.#sender.closed) throw new BrokerError('draining', 'the bus is closed');
+    if (this.#sender.closed) throw new BrokerError('draining', 'The cluster bus is closed');
     this.#lastCall = (this.#lastCall + 1) >>> 0;
     return this.#lastCall;
   }
 
   /** What was under way when the connection broke may be gone, so nothing that needs all of it goes on. */
   #broke(): void {
-    this.#lines.failAll(new BrokerError('unavailable', 'the connection to NATS broke'));
+    this.#lines.failAll(new BrokerError('unavailable', 'The connection to NATS was lost'));
     this.#calls.forgetParts();
   }
 
   #unheard(reply: string): void {
     const call = Number(reply.slice(reply.lastIndexOf('.') + 1));
-    const error = new BrokerError('unavailable', 'the member is not there');
+    const error = new BrokerError('unavailable', 'The target node is not connected to NATS');
     this.#calls.fail(call, error);
     this.#lines.fail(call, error);
   }
@@ -124,7 +124,7 @@ class NatsBus implements Bus {
     if (this.#sender.closed) return;
     const frame = decodeFrame(bytes);
     if (frame === undefined) {
-      this.#o.log.warn('a message on the bus cannot be read', { bytes: bytes.length });
+      this.#o.log.warn('Ignored a malformed message on the cluster bus', { bytes: bytes.length });
       return;
     }
     switch (frame.kind) {

@@ -81,7 +81,9 @@ export class Claims {
     // Its own is known by what it says: the replica that tells of it may count revisions differently (docs/adr/0024).
     const isOwn = stored.owner === this.#p.self && stored.epoch === held?.claim.epoch;
     if (held !== undefined && !isOwn && stored.revision > held.revision)
-      held.lose(`the claim belongs to ${stored.owner === undefined ? 'nobody' : `member ${stored.owner}`}`);
+      held.lose(
+        `leadership now belongs to ${stored.owner === undefined ? 'no node' : `node ${stored.owner}`}`,
+      );
     if (stored.owner === undefined) this.tell();
   }
 
@@ -119,7 +121,11 @@ export class Claims {
   async #take(name: string): Promise<Claim | undefined> {
     const { self, kv, lease, members } = this.#p;
     const { owner, revision, ...before } = await this.#read(name);
-    if (!lease.held) throw new BrokerError('unavailable', 'this node has no lease');
+    if (!lease.held)
+      throw new BrokerError(
+        'unavailable',
+        'Cannot acquire leadership: this node does not hold its node lease',
+      );
     const record = { owner: self, term: lease.term, epoch: before.epoch + 1 };
     const isFree = owner === undefined || owner === self;
     if (!isFree && !(await members.end({ id: owner, term: before.term, revision }))) return undefined;
@@ -149,7 +155,7 @@ export class Claims {
       if (state.isOver) return;
       state.isOver = true;
       await this.#free(name, stored).catch((error: unknown) =>
-        log.warn('a claim could not be given back at once', { claim: name, error: String(error) }),
+        log.warn('Failed to release leadership immediately', { claim: name, error: String(error) }),
       );
       lose('released');
     };

@@ -134,7 +134,7 @@ class NatsCoordinator implements Coordinator {
   }
 
   async claim(name: string): Promise<Claim | undefined> {
-    if (this.#closing !== undefined) throw new BrokerError('draining', 'the coordinator is closed');
+    if (this.#closing !== undefined) throw new BrokerError('draining', 'The cluster coordinator is closed');
     return this.#claims.take(name).catch(unavailable);
   }
 
@@ -154,7 +154,7 @@ class NatsCoordinator implements Coordinator {
     await this.#claims.releaseAll();
     // Others learn at once; a server that does not answer would tell them by silence.
     await this.#kv.delete(memberKey(this.self.id)).catch(() => undefined);
-    this.#claims.loseAll('the coordinator is closed');
+    this.#claims.loseAll('The cluster coordinator is closed');
     this.#news?.stop();
     await this.#watching;
     this.#members.watchers.clear();
@@ -190,7 +190,7 @@ class NatsCoordinator implements Coordinator {
         if (this.#stopping()) return;
         for await (const entry of news) this.#hear(entry);
       } catch (error) {
-        this.#o.log.debug('the members cannot be watched, trying again', { error: String(error) });
+        this.#o.log.debug('Failed to watch the cluster membership; retrying', { error: String(error) });
       }
       if (this.#stopping()) return;
       await new Promise<void>((resolve) => this.#o.clock.after(this.#times.beatMs, resolve));
@@ -213,5 +213,5 @@ class NatsCoordinator implements Coordinator {
 function unavailable(error: unknown): never {
   if (error instanceof BrokerError) throw error;
   const why = error instanceof Error ? error.message : String(error);
-  throw new BrokerError('unavailable', `NATS does not answer: ${why}`, { cause: error });
+  throw new BrokerError('unavailable', `NATS request failed: ${why}`, { cause: error });
 }

@@ -50,7 +50,7 @@ describe('the lease of a member', () => {
     two.clock.pause();
     strike(rig, one);
     await rig.pass(times.leaseMs * leases);
-    expect(lost).toEqual([expect.stringContaining('ran out')]);
+    expect(lost).toEqual([expect.stringContaining('node lease expired')]);
     if (rig.bucket.hasNoLeader) expect(one.client.serversLeft).toBe(1);
     one.client.isSevered = rig.bucket.hasNoLeader = false;
     two.clock.resume(false);
@@ -148,7 +148,7 @@ describe('the lease of a member', () => {
     const rig = new Rig();
     const claim = await rig.claim(await rig.member('one'));
     rig.bucket.write(claimKey('p'), JSON.stringify({ owner: 'two', term: 1, epoch: 2 }));
-    expect(await rig.finish(claim?.lost ?? Promise.resolve(''))).toBe('the claim belongs to member two');
+    expect(await rig.finish(claim?.lost ?? Promise.resolve(''))).toBe('leadership now belongs to node two');
     expect(claim?.held).toBe(false);
   });
 

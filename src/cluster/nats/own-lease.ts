@@ -192,7 +192,8 @@ export class OwnLease {
       const entry = await kv.get(memberKey(id));
       // Renewed again before its end is moved: when that write was made is not known.
       this.#revision = entry?.revision ?? 0;
-      if (signOf(entry)?.term !== this.term) this.#endTerm('the others took this node for gone');
+      if (signOf(entry)?.term !== this.term)
+        this.#endTerm('the other nodes considered this node dead and ended its node lease');
     } catch {
       // Asked again with the next renewal.
     }
@@ -205,7 +206,7 @@ export class OwnLease {
     const unrenewedMs = now - Math.max(this.#renewed.monotonicMs, this.#termBeganAt);
     const isAlone = now - this.#answeredAt > times.leaseMs * UNANSWERED_LEASES_MAX;
     if (isAlone || unrenewedMs > times.leaseMs * UNRENEWED_LEASES_MAX) {
-      this.#endTerm('the lease ran out: NATS did not answer in time');
+      this.#endTerm('the node lease expired: NATS did not respond in time');
       // It answers, and may be cut off from the other servers for good.
       if (!isAlone) server.leave();
       return;

@@ -98,7 +98,7 @@ export class Alignment {
     const failure: unknown = results.find((result) => result.status === 'rejected')?.reason;
     if (failure === undefined) this.#begin();
     else {
-      this.#p.log.debug('a channel is not as the catalog says, trying again', { error: failure });
+      this.#p.log.debug('Failed to reconcile a channel with the catalog; retrying', { error: failure });
       this.#timer = this.#p.clock.after(RETRY_MS, () => this.#begin());
     }
     this.#p.aligned(failure);

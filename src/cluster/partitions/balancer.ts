@@ -169,7 +169,7 @@ export class Balancer {
   async #claim(partition: number): Promise<void> {
     const { coordinator, log } = this.#p;
     const claim = await coordinator.claim(claimOf(partition)).catch((error: unknown) => {
-      log.debug('a claim cannot be asked for', { partition, error: String(error) });
+      log.debug('Failed to request leadership of a partition', { partition, error: String(error) });
       return undefined;
     });
     const candidacy = this.#candidacies.get(partition);

@@ -82,7 +82,9 @@ export class Candidacy {
     if (this.isEnding) return;
     this.isEnding = true;
     this.#isFollowed = isFollowed;
-    this.#claimed.reject(new BrokerError('draining', 'this node does not want the partition any more'));
+    this.#claimed.reject(
+      new BrokerError('draining', 'This node is no longer a candidate to lead the partition'),
+    );
     this.#ending.resolve();
     const { serving } = this;
     this.serving = undefined;
@@ -91,7 +93,8 @@ export class Candidacy {
   }
 
   #lose(reason: string): void {
-    if (!this.isEnding) this.#p.log.warn('a partition was lost', { partition: this.partition, reason });
+    if (!this.isEnding)
+      this.#p.log.warn('Lost leadership of a partition', { partition: this.partition, reason });
     this.end(true);
   }
 
@@ -107,18 +110,18 @@ export class Candidacy {
       await Promise.race([caughtUp(), this.#ending.promise]);
       if (!this.isEnding && this.claim !== undefined) {
         this.serving = serve({ ...opened, number: partition, claim: this.claim });
-        log.info('this node owns a partition', { partition, epoch: this.claim.epoch });
+        log.info('This node is now the leader of a partition', { partition, epoch: this.claim.epoch });
         changed();
       }
       await Promise.race([this.#ending.promise, this.#handingOver.promise.then(() => opened.broker.rest())]);
       this.end(true);
     } catch (error) {
       failed = !this.isEnding;
-      if (failed) log.warn('a partition could not be opened', { partition, error: String(error) });
+      if (failed) log.warn('Failed to open a partition', { partition, error: String(error) });
     }
     this.end();
     await broker?.close().catch((error: unknown) => {
-      log.warn('a partition could not be closed in order', { partition, error: String(error) });
+      log.warn('Failed to close a partition cleanly', { partition, error: String(error) });
     });
     await this.claim?.release();
     return failed;

@@ -144,5 +144,5 @@ export class Entrance {
 }
 
 function notNow(): BrokerError {
-  return new BrokerError('unavailable', 'the partition cannot serve the channel at the moment');
+  return new BrokerError('unavailable', "The channel's partition cannot serve it at the moment. Try again");
 }

@@ -28,7 +28,7 @@ export interface Partition extends Pick<Broker, Operations> {
 
 /** Nothing was done, for the partition is not served there: the same call may be made at its next owner. */
 export class NotHere extends BrokerError {
-  constructor(message = 'the partition is not served by this node') {
+  constructor(message = 'This node is not the leader of the partition') {
     super('unavailable', message);
   }
 }

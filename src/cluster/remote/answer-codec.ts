@@ -118,7 +118,7 @@ export function readSettled(r: ByteReader): SettleResult {
 /** A message goes as it is stored. */
 export function viewOf(message: StoredMessage): MessageView {
   if (message instanceof MessageView) return message;
-  throw new TypeError('only a stored message can go to another node');
+  throw new TypeError('Only a stored message can be sent to another node');
 }
 
 const REDELIVERED = 1;

@@ -112,7 +112,7 @@ export class Attachment implements SessionListener, Reading {
     try {
       run();
     } catch (caught) {
-      this.#log.error('a consumer failed', { error: String(caught) });
+      this.#log.error('Internal error in a consumer of a remote partition', { error: String(caught) });
     }
   }
 
@@ -146,20 +146,23 @@ export class Attachment implements SessionListener, Reading {
           return;
         }
       default:
-        throw new RangeError(`a message of kind ${kind}`);
+        throw new RangeError(`Unknown message kind ${kind} from another node`);
     }
   }
 
   closed(error: BrokerError | undefined): void {
     // To attach does nothing, whatever went wrong with it.
     this.attached.reject(new NotHere(error?.message));
-    this.#fail(UNANSWERED, new BrokerError('unavailable', error?.message ?? 'the other node hung up'));
+    this.#fail(
+      UNANSWERED,
+      new BrokerError('unavailable', error?.message ?? 'The other node closed the session'),
+    );
     this.#end();
   }
 
   #answer(id: number, kind: number, r: ByteReader): void {
     const call = this.#calls.get(id);
-    if (call === undefined) throw new RangeError(`an answer to call ${id}, which does not wait`);
+    if (call === undefined) throw new RangeError(`Unexpected reply to call ${id}, which is not pending`);
     if (kind === Tell.answer) call.done.resolve(call.read(r, this));
     else call.done.reject(readError(r));
     this.#calls.delete(id);

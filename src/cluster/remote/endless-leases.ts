@@ -79,7 +79,9 @@ export class EndlessLeases {
       await this.#partition.settle({ tokens, settlement: { kind: 'nack', to: 'origin' } });
     } catch (caught) {
       // The core keeps a settlement that it may not answer, and a next owner returns them as it opens.
-      this.#log.debug('leases were not given back at once', { reason: BrokerError.from(caught).message });
+      this.#log.debug('Failed to release message leases immediately', {
+        reason: BrokerError.from(caught).message,
+      });
     }
   }
 
@@ -99,7 +101,9 @@ export class EndlessLeases {
       });
       this.forget(refused.map((i) => tokens[i] as LeaseToken));
     } catch (caught) {
-      this.#log.debug('leases were not checked', { reason: BrokerError.from(caught).message });
+      this.#log.debug('Failed to check which message leases are still held', {
+        reason: BrokerError.from(caught).message,
+      });
     }
     this.#checkAt = Math.max(2 * this.#size, PARTITION_LIMITS.leasesUncheckedMax);
   }

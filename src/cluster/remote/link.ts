@@ -106,7 +106,7 @@ export class Link {
   /** Throws `limit`, `unavailable`. */
   open(service: string, write: (w: ByteWriter) => void, listener: SessionListener): Session {
     if (this.#sessions.size >= this.limits.sessionsMax)
-      throw new BrokerError('unavailable', 'too many calls wait for another node');
+      throw new BrokerError('unavailable', 'Too many calls are waiting for another node. Try again later');
     const id = ++this.#lastSession;
     const w = this.begin(Frame.open, id);
     w.text(service);
@@ -159,7 +159,7 @@ export class Link {
       const listener = this.#sessions.get(id);
       this.#sessions.delete(id);
       listener?.closed(error);
-    } else throw new RangeError(`a frame of kind ${kind}`);
+    } else throw new RangeError(`Unknown frame kind ${kind} from another node`);
   }
 
   #accept(id: number, r: ByteReader): void {
@@ -167,7 +167,7 @@ export class Link {
     const service = r.text();
     try {
       const handler = this.#p.handlerOf?.(service);
-      if (handler === undefined) throw new NotHere(`nobody serves ${service}`);
+      if (handler === undefined) throw new NotHere(`The target node does not provide service ${service}`);
       this.#sessions.set(id, handler(new Session(this, id), r));
     } catch (caught) {
       this.#writeClose(id, forCaller(caught, this.#p.log));
@@ -175,11 +175,13 @@ export class Link {
   }
 
   #over(cause: unknown): void {
-    if (cause instanceof BrokerError) this.#p.log.debug('a link broke', { reason: cause.message });
-    else if (cause !== undefined) this.#p.log.error('a link failed', { error: textOf(cause) });
+    if (cause instanceof BrokerError)
+      this.#p.log.debug('Lost the link to another node', { reason: cause.message });
+    else if (cause !== undefined)
+      this.#p.log.error('Internal error on the link to another node', { error: textOf(cause) });
     this.#p.gone();
-    const broken = new BrokerError('unavailable', 'the link to another node broke', { cause });
-    const unseen = new NotHere('the other node cannot be reached');
+    const broken = new BrokerError('unavailable', 'The link to another node was lost', { cause });
+    const unseen = new NotHere('Cannot reach the other node');
     const sessions = [...this.#sessions];
     this.#sessions.clear();
     for (const [id, listener] of sessions) listener.closed(id > this.#seenUpTo ? unseen : broken);
@@ -190,7 +192,9 @@ export class Link {
 export function forCaller(caught: unknown, log: Log): BrokerError {
   const error = BrokerError.from(caught);
   if (error.kind === 'internal')
-    log.error('a call of another node failed', { error: textOf(error.cause ?? error) });
+    log.error('Internal error while handling a call from another node', {
+      error: textOf(error.cause ?? error),
+    });
   return error;
 }
 

@@ -79,7 +79,7 @@ describe('calls over links', () => {
     b.links.serve('no', () => Promise.reject(new BrokerError('precondition', 'not like this')));
     b.links.serve('bug', () => Promise.reject(new Error('a secret')));
     await expect(call('no')).rejects.toMatchObject({ kind: 'precondition', message: 'not like this' });
-    await expect(call('bug')).rejects.toMatchObject({ kind: 'internal', message: 'internal error' });
+    await expect(call('bug')).rejects.toMatchObject({ kind: 'internal', message: 'Internal error' });
     expect(b.errors).toHaveLength(1);
   });
 
@@ -138,7 +138,7 @@ describe('the bounds of a link', () => {
     await call('echo');
     await a.streams[0]?.write(Buffer.from([2, 0, 0, 0, 99, 1]));
     await quiet();
-    expect(b.errors).toEqual(['a link failed']);
+    expect(b.errors).toEqual(['Internal error on the link to another node']);
     expect(await call('echo', 'again')).toBe('again');
   });
 });

@@ -71,14 +71,15 @@ export class Links {
 
   /** Begins a session with the message that `write` writes. Its listener hears of failures as the caller of `call` does. */
   open(member: Member, service: string, write: (w: ByteWriter) => void, listener: SessionListener): Session {
-    if (this.#closing !== undefined) throw new NotHere('this node calls no other any more');
+    if (this.#closing !== undefined)
+      throw new NotHere('This node is closing its links and cannot call other nodes');
     return (this.#outgoing.get(member.id) ?? this.#connect(member)).open(service, write, listener);
   }
 
   /** Returns how to stop serving; sessions that have begun go on. */
   serveSessions(service: string, handler: SessionHandler): () => void {
     if (this.#services.has(service))
-      throw new BrokerError('already-exists', `service ${service} is registered`);
+      throw new BrokerError('already-exists', `Service ${service} is already registered`);
     this.#services.set(service, handler);
     return () => {
       if (this.#services.get(service) === handler) this.#services.delete(service);
@@ -97,7 +98,8 @@ export class Links {
     await nextTurn();
     const links = [...this.#outgoing.values(), ...this.#incoming];
     const timer = this.clock.after(this.#limits.closeTimeoutMs, () => {
-      for (const { wire } of links) wire.abort(new BrokerError('draining', 'the links are closed'));
+      for (const { wire } of links)
+        wire.abort(new BrokerError('draining', 'The links to other nodes are closed'));
     });
     await Promise.all(links.map((link) => link.leave()));
     timer.cancel();

@@ -126,6 +126,11 @@ class RemotePartition implements Partition {
   ): Promise<T> {
     const attachment = this.#attachment;
     if (attachment.isEnded || !attachment.out.session.isFull) return attachment.call(kind, write, read);
-    return Promise.reject(new BrokerError('unavailable', "the link to the channel's owner does not keep up"));
+    return Promise.reject(
+      new BrokerError(
+        'unavailable',
+        "The link to the leader of the channel's partition is overloaded. Try again later",
+      ),
+    );
   }
 }

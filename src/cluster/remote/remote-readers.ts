@@ -133,7 +133,10 @@ export class RemoteSubscription implements LogSubscription {
   async next(max: number): Promise<readonly LogEvent[]> {
     if (this.#isClosed) return [];
     if (this.#reader !== undefined)
-      throw new BrokerError('precondition', 'a subscription is read by one reader at a time');
+      throw new BrokerError(
+        'precondition',
+        'The subscription is already being read; it allows one reader at a time',
+      );
     const reader = (this.#reader = deferred());
     const answer = this.#attachment.call(
       Ask.next,

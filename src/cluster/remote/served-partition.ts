@@ -140,7 +140,7 @@ export class ServedPartition implements SessionListener, ConsumerHost {
         this.#answer(id, this.#subscriptions.next(r.varint(), readNumber(r)), answers.writeEvents);
         return;
       default:
-        throw new RangeError(`a call of kind ${kind}`);
+        throw new RangeError(`Unknown call kind ${kind} from another node`);
     }
   }
 
@@ -166,7 +166,7 @@ export class ServedPartition implements SessionListener, ConsumerHost {
         this.#subscriptions.close(id);
         return;
       default:
-        throw new RangeError(`a message of kind ${kind}`);
+        throw new RangeError(`Unknown message kind ${kind} from another node`);
     }
   }
 

@@ -30,7 +30,7 @@ export class ServedSubscriptions {
     if (subscription === undefined) {
       const refusal = this.#refused.get(id);
       this.#refused.delete(id);
-      throw refusal ?? new BrokerError('precondition', 'the subscription was refused');
+      throw refusal ?? new BrokerError('precondition', "The partition's leader refused the subscription");
     }
     const events = await subscription.next(max);
     // No events would tell its reader that it has closed it.

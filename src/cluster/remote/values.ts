@@ -32,7 +32,8 @@ export function readOptionalNumber(r: ByteReader): number | undefined {
 
 export function readNumber(r: ByteReader): number {
   const value = readOptionalNumber(r);
-  if (value === undefined) throw new RangeError('a number is missing');
+  if (value === undefined)
+    throw new RangeError('A required number is missing in a message from another node');
   return value;
 }
 
@@ -60,7 +61,7 @@ export function writeValue(w: ByteWriter, value: unknown): void {
       w.text(key);
       writeValue(w, item);
     }
-  } else throw new TypeError(`a ${typeof value} cannot go to another node`);
+  } else throw new TypeError(`Cannot send a value of type ${typeof value} to another node`);
 }
 
 export function readValue(r: ByteReader): unknown {
@@ -80,7 +81,7 @@ export function readValue(r: ByteReader): unknown {
     case Tag.record:
       return Object.fromEntries(Array.from({ length: r.varint() }, () => [r.text(), readValue(r)]));
     default:
-      throw new RangeError(`a value with tag ${tag}`);
+      throw new RangeError(`Unknown value tag ${tag} from another node`);
   }
 }
 
@@ -142,7 +143,7 @@ export class NamesIn {
     const place = code === NEW ? r.varint() : code - KNOWN;
     if (code === NEW && place < NAMES_MAX) this.#names[place] = r.text();
     const name = this.#names[place];
-    if (name === undefined) throw new RangeError(`no name at ${place}`);
+    if (name === undefined) throw new RangeError(`Unknown name index ${place} from another node`);
     return name;
   }
 }

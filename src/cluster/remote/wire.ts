@@ -85,7 +85,7 @@ export class Wire {
     if (bytes > this.#limits.frameBytesMax) {
       throw new BrokerError(
         'limit',
-        `at most ${this.#limits.frameBytesMax} bytes go to another node at once`,
+        `Cannot send more than ${this.#limits.frameBytesMax} bytes to another node in one call`,
       );
     }
     w.buffer.writeUInt32LE(bytes - LENGTH_BYTES, this.#whole);
@@ -151,7 +151,9 @@ export class Wire {
   #flush(): void {
     if (this.#isOver || this.#waitingBytes === 0) return;
     if (this.#waitingBytes > this.#limits.backlogBytesMax) {
-      this.abort(new BrokerError('limit', 'the other node does not take what is written to it'));
+      this.abort(
+        new BrokerError('limit', "The other node is not reading fast enough: the link's send buffer is full"),
+      );
     } else if (!this.#isWriting && this.#stream !== undefined) void this.#write(this.#stream);
   }
 
@@ -200,7 +202,8 @@ export class Wire {
         this.#listener.frame(new ByteReader(chunk, start, at));
         continue;
       }
-      if (bytes > this.#limits.frameBytesMax) throw new RangeError(`a frame of ${bytes} bytes`);
+      if (bytes > this.#limits.frameBytesMax)
+        throw new RangeError(`A frame of ${bytes} bytes from another node exceeds the size limit`);
       this.#large = Buffer.allocUnsafeSlow(bytes);
       this.#largeAt = chunk.copy(this.#large, 0, start);
     }

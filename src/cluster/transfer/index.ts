@@ -31,7 +31,10 @@ export async function* exportCluster(
     await deliverLetters(cluster, catalog, prepare);
     states = await statesOf(cluster);
     if (states.some(hasLetters))
-      throw new BrokerError('unavailable', 'letters are still on their way between partitions: try again');
+      throw new BrokerError(
+        'unavailable',
+        'Cannot export yet: messages are still being forwarded between partitions. Try again',
+      );
   }
   followCatalog(states);
   return yield* exportStates(states, () => merge(states, emptyState((states[HOME] as PartitionState).core)));

@@ -126,7 +126,10 @@ class Post {
       if (this.#underWay === 0 && this.brokers.every((broker) => broker.figures().letters === 0)) return;
       stillMs = this.#deliveries === before ? stillMs + LOOK_MS : 0;
     }
-    throw new BrokerError('unavailable', 'letters between the partitions are not taken');
+    throw new BrokerError(
+      'unavailable',
+      'Cannot export: forwarding of pending messages between partitions is making no progress',
+    );
   }
 
   async close(): Promise<void> {
@@ -136,14 +139,14 @@ class Post {
 
   #at(partition: number): OpenBroker {
     const broker = this.brokers[partition];
-    if (broker === undefined) throw new BrokerError('not-found', `partition ${partition} has no journal`);
+    if (broker === undefined) throw new BrokerError('not-found', `Partition ${partition} has no journal`);
     return broker;
   }
 
   async #doing(act: () => Promise<void>): Promise<void> {
     this.#underWay++;
     try {
-      if (!(await this.#opens.promise)) throw new BrokerError('draining', 'the export has ended');
+      if (!(await this.#opens.promise)) throw new BrokerError('draining', 'The export has ended');
       await act();
       this.#deliveries++;
     } catch (error) {

@@ -223,7 +223,7 @@ describe('a store that is carried between machines and clusters', () => {
     await used.serve(2, (broker) => broker.change([{ do: 'create-queue', channel: on('q') }]));
     await expect(used.import(items)).rejects.toThrow(/not empty/);
     const lacking = new StoppedJournals(3);
-    await expect(lacking.import(items.slice(0, -1))).rejects.toThrow(/without its body/);
+    await expect(lacking.import(items.slice(0, -1))).rejects.toThrow(/the body of a message is missing/);
     expect(await lacking.journals[HOME]?.checkpoint()).toBeUndefined();
   });
 });

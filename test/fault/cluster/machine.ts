@@ -6,7 +6,7 @@ const ELECTED = /new stream leader for .*(-journal-|KV_)/;
 /** What is worth a word in a round's line, by what a machine writes then. */
 const NOTES = [
   ['Resetting stream cluster state', 'NATS reset a stream'],
-  ['does not show a message as it was stored', 'a node met replicas that differ'],
+  ['returned a missing or different copy of a stored message', 'a node met replicas that differ'],
 ] as const;
 
 const living = new Set<ChildProcessByStdio<null, Readable, Readable>>();

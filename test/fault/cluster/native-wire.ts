@@ -78,7 +78,7 @@ async function send(connection: NativeConnection, channel: string, sequence: num
 }
 
 const PASSING =
-  /does not own|does not reach|no node serves|at the moment|owner is changing|another node broke|other node|nearly full|does not keep up|does not answer|stopping|shutdown mode|closed|ended|ECONN|EHOST/i;
+  /no longer the leader|does not lead|cannot reach|at the moment|leadership is moving|the other node|link to another node|waiting for another node|nearly full|cannot keep up|is overloaded|not responding|(NATS|JetStream) request failed|server is shutting down|after ending it|shutdown mode|closed|ended|ECONN|EHOST/i;
 
 /** Errors on streams of the native API are texts in answers: these pass. */
 function nativeFailure(error: unknown): Error {

@@ -31,7 +31,7 @@ export async function connectSubjects(options: SubjectsOptions): Promise<Subject
     await subjects.start();
   } catch (error) {
     await subjects.close();
-    const why = `the NATS server ${options.beside.getServer()} takes no second connection: ${BrokerError.from(error).message}`;
+    const why = `Cannot open a second connection to the NATS server ${options.beside.getServer()}: ${BrokerError.from(error).message}`;
     throw new BrokerError('unavailable', why, { cause: error });
   }
   return subjects;
@@ -75,28 +75,28 @@ class SubjectsConnection implements Subjects {
 
   async close(): Promise<void> {
     this.#state = 'closed';
-    const late = this.#o.clock.after(CLOSE_MS, () => this.#drop('it is closed'));
+    const late = this.#o.clock.after(CLOSE_MS, () => this.#drop('the connection was closed'));
     await this.flush().catch(() => undefined);
     late.cancel();
-    this.#drop('it is closed');
+    this.#drop('the connection was closed');
   }
 
   #connected(): Session {
     if (this.#ready?.isOpen === true) return this.#ready;
-    throw new BrokerError('unavailable', 'there is no connection to NATS');
+    throw new BrokerError('unavailable', 'Not connected to NATS');
   }
 
   async #follow(): Promise<void> {
     for await (const { type } of this.#o.beside.status()) {
       if (this.#state === 'closed') return;
       if (type !== 'disconnect' && type !== 'reconnect') continue;
-      this.#drop('the node leaves its server');
+      this.#drop('the node is reconnecting to NATS');
       this.#state = type === 'reconnect' ? 'running' : 'waiting';
       this.#failedDials = 0;
       if (type === 'reconnect') this.#redial();
     }
     this.#state = 'closed';
-    this.#drop('it is closed');
+    this.#drop('the connection was closed');
   }
 
   async #dial(): Promise<void> {
@@ -108,7 +108,7 @@ class SubjectsConnection implements Subjects {
       clock,
       message: (bytes) => this.#subscription?.listener.message(bytes),
       unheard: (reply) => this.#subscription?.listener.unheard(reply),
-      warn: (error) => log.warn('NATS reports an error', { error }),
+      warn: (error) => log.warn('NATS reported an error', { error }),
     });
     this.#session = session;
     void session.ended.then((error) => this.#lost(session, error));
@@ -131,9 +131,9 @@ class SubjectsConnection implements Subjects {
     this.#drop(error);
     if (this.#state !== 'running') return;
     if (isFailedDial && ++this.#failedDials % DIALS_MAX === 0) {
-      log.warn('the bus cannot connect to NATS', { server: beside.getServer(), error });
+      log.warn('The cluster bus cannot connect to NATS', { server: beside.getServer(), error });
       if (beside.getServers().length > 1) beside.reconnect().catch(() => undefined);
-    } else if (!isFailedDial) log.warn("the bus's connection to NATS is lost", { error });
+    } else if (!isFailedDial) log.warn('The cluster bus lost its connection to NATS', { error });
     this.#retry = clock.after(NATS_CONNECTION_LIMITS.reconnectMs, () => this.#redial());
   }
 
@@ -148,7 +148,7 @@ class SubjectsConnection implements Subjects {
 
 function serverOf(nc: NatsConnection): ServerAddress {
   const server = nc.getServers().find(({ listen }) => listen === nc.getServer());
-  if (server === undefined) throw new BrokerError('unavailable', 'there is no connection to NATS');
+  if (server === undefined) throw new BrokerError('unavailable', 'Not connected to NATS');
   const { hostname, port, tlsName } = server;
   return { hostname, port, tlsName: isIP(hostname) === 0 ? hostname : tlsName };
 }

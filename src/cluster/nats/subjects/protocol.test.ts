@@ -50,7 +50,7 @@ const operation = fc.oneof(
   ]),
   payloadOf(CAPACITY, 3 * CAPACITY).map((text) => [
     `MSG a 1 ${text.length}\r\n${text}\r\n`,
-    `error a message of ${text.length} bytes was passed over`,
+    `error Skipped an oversized message of ${text.length} bytes`,
   ]),
 );
 

@@ -45,7 +45,7 @@ export class ProtocolReader {
     let at = 0;
     for (let next = this.#step(at, end); next > at; next = this.#step(at, end)) at = next;
     this.#held = end - at;
-    if (this.#held === this.#buffer.length) throw new RangeError('a line without an end');
+    if (this.#held === this.#buffer.length) throw new RangeError('A NATS protocol line is too long');
     this.#buffer.copyWithin(0, at, end);
   }
 
@@ -78,7 +78,7 @@ export class ProtocolReader {
     const next = body + size + CRLF_BYTES;
     if (next - at > buffer.length) {
       this.#skipped = size + CRLF_BYTES;
-      this.#listener.error(`a message of ${size} bytes was passed over`);
+      this.#listener.error(`Skipped an oversized message of ${size} bytes`);
       return body;
     }
     if (next > end) return at;
@@ -100,7 +100,7 @@ export class ProtocolReader {
     else if (line === 'PONG') this.#listener.pong();
     else if (line.startsWith('INFO ')) this.#listener.info(line.slice('INFO '.length));
     else if (line.startsWith('-ERR ')) this.#listener.error(line.slice('-ERR '.length));
-    else if (line !== '+OK') throw new RangeError('the other side does not speak NATS');
+    else if (line !== '+OK') throw new RangeError('The server does not speak the NATS protocol');
   }
 }
 
@@ -112,7 +112,7 @@ function lastNumber(buffer: Buffer, start: number, end: number): number {
     if (digit < 0 || digit > 9) break;
     value += digit * weight;
   }
-  if (at === end - 1 || buffer[at] !== SPACE) throw new RangeError('a message without a size');
+  if (at === end - 1 || buffer[at] !== SPACE) throw new RangeError('A NATS message has no valid size');
   return value;
 }
 
