@@ -138,7 +138,10 @@ export class AmqpConnector implements Connector {
       await topology
         .completeStreams()
         .catch((error: unknown) =>
-          this.#shared.log.warn('streams refuse delayed messages until the next start', { error }),
+          this.#shared.log.warn(
+            'Failed to prepare AMQP streams for delayed messages; they refuse such messages until the next start',
+            { error },
+          ),
         );
       await this.#declare();
       await this.#loadOptional();
@@ -207,7 +210,9 @@ export class AmqpConnector implements Connector {
   /** Owns work that outlives its connection: giving back messages, deleting exclusive queues. */
   #supervise(work: Promise<void>): void {
     const owned = work
-      .catch((error: unknown) => this.#context.log.warn('amqp: work behind a connection failed', { error }))
+      .catch((error: unknown) =>
+        this.#context.log.warn('Failed to finish the background work of an AMQP connection', { error }),
+      )
       .then(() => void this.#working.delete(owned));
     this.#working.add(owned);
   }

@@ -91,7 +91,10 @@ export class AwsEndpoint implements CallHost {
   /** The body was larger than the listener takes. */
   refuseOversize(exchange: Exchange): void {
     const { bodyBytesMax } = this.#services.config;
-    const fault = new AwsFault(COMMON_FAULTS.requestTooLarge, `A request is at most ${bodyBytesMax} bytes.`);
+    const fault = new AwsFault(
+      COMMON_FAULTS.requestTooLarge,
+      `The request body is too large: the limit is ${bodyBytesMax} bytes (CONNECTORS_AWS_BODY_BYTES_MAX).`,
+    );
     this.#refuse(exchange, fault, 'sqs');
   }
 
@@ -254,7 +257,7 @@ export class AwsEndpoint implements CallHost {
       return accessFault(error, { service, operation }, this.#services.config);
     const fault = faultOf(service, error);
     if (fault.kind === COMMON_FAULTS.internalFailure || fault.kind.status === 500) {
-      this.#services.log.error('request failed', { service, error });
+      this.#services.log.error('Internal error in an SQS or SNS request', { service, error });
     }
     return fault;
   }

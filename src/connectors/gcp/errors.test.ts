@@ -32,7 +32,7 @@ describe('errors', () => {
   it('never show what went wrong inside', () => {
     expect(statusOf(new TypeError('secret path'))).toEqual({
       code: status.INTERNAL,
-      details: 'internal error',
+      details: 'Internal error',
     });
   });
 

@@ -48,7 +48,7 @@ it('without a home a node uses up its block, and has no ids until there is one a
   await ids.ready(1);
   store.isDown = true;
   for (let i = 0; i < 4; i++) ids.next();
-  expect(() => ids.next()).toThrow('no message ids');
+  expect(() => ids.next()).toThrow('has not reserved message IDs');
   await expect(ids.ready(1)).rejects.toMatchObject({ kind: 'unavailable' });
   store.isDown = false;
   await ids.ready(1);

@@ -48,7 +48,8 @@ export class MessageIdBlocks implements MessageIdSource {
   next(): string {
     this.prepare();
     const [block] = this.#blocks;
-    if (block === undefined) throw new BrokerError('unavailable', 'There are no message ids yet.');
+    if (block === undefined)
+      throw new BrokerError('unavailable', 'The server has not reserved message IDs yet. Try again.');
     const id = String(block) + String(this.#used).padStart(PLACE_DIGITS, '0');
     if (++this.#used === this.#size) {
       this.#blocks.shift();
@@ -82,6 +83,6 @@ export class MessageIdBlocks implements MessageIdSource {
         if (kind !== 'already-exists' && kind !== 'precondition') throw caught;
       }
     }
-    throw new BrokerError('unavailable', 'There are no message ids yet.');
+    throw new BrokerError('unavailable', 'The server has not reserved message IDs yet. Try again.');
   }
 }

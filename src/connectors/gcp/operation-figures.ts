@@ -48,7 +48,7 @@ export class AllOperationFigures {
     return [
       {
         name: 'kubemq_pubsub_operations_total',
-        help: 'Calls of the Pub/Sub API by the status they ended with.',
+        help: 'Number of Pub/Sub API calls, by final status.',
         type: 'counter',
         samples: used.flatMap(({ labels, ended }) =>
           [...ended].flatMap((value, code) =>
@@ -58,7 +58,7 @@ export class AllOperationFigures {
       },
       {
         name: 'kubemq_pubsub_operation_duration_seconds',
-        help: 'How long calls of the Pub/Sub API took.',
+        help: 'Duration of Pub/Sub API calls.',
         type: 'histogram',
         samples: used.flatMap(histogram),
       },

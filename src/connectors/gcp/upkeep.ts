@@ -48,7 +48,7 @@ export class Upkeep {
       await this.#expiration.sweep();
     } catch (caught) {
       // Tried again the next time.
-      log.warn('expired resources could not be removed', { error: String(caught) });
+      log.warn('Failed to remove expired Pub/Sub subscriptions or snapshots', { error: String(caught) });
     }
   }
 }

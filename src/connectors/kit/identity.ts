@@ -16,7 +16,10 @@ export interface Identity {
 export const NO_IDENTITY: Identity = {
   required: false,
   known: () => undefined,
-  verify: () => Promise.reject(new BrokerError('unauthenticated', 'tokens are not looked at')),
+  verify: () =>
+    Promise.reject(
+      new BrokerError('unauthenticated', 'Cannot verify the token: authentication is not enabled'),
+    ),
   watch: () => () => undefined,
 };
 
@@ -37,7 +40,9 @@ export function watchShown(
 ): () => void {
   const token = shownToken(identity, shown);
   if (token === undefined) return () => undefined;
-  return identity.watch(token, () => over(new BrokerError('unauthenticated', 'the token has ended')));
+  return identity.watch(token, () =>
+    over(new BrokerError('unauthenticated', 'The token has expired or is no longer valid')),
+  );
 }
 
 /** What a peer showed of itself. */
@@ -70,5 +75,5 @@ export function clientIdOf(identity: Identity, shown: Shown): string | undefined
   const token = shownToken(identity, shown);
   if (token !== undefined) return identity.known(token) ?? identity.verify(token);
   if (!identity.required || shown.peerName !== undefined) return shown.peerName;
-  throw new BrokerError('unauthenticated', 'a token is needed');
+  throw new BrokerError('unauthenticated', 'An authentication token is required');
 }

@@ -62,7 +62,7 @@ export class TcpListener {
         this.#server.listen(this.#options.port, this.#options.host, () => {
           this.#server.removeListener('error', reject);
           // Without a listener, a failing accept (out of file descriptors) would end the process.
-          this.#server.on('error', (error) => this.#options.log.error('listener failed', { error }));
+          this.#server.on('error', (error) => this.#options.log.error('TCP listener failed', { error }));
           resolve();
         });
       });
@@ -73,7 +73,7 @@ export class TcpListener {
   /** The bound address. Only after `start`. */
   get address(): AddressInfo {
     const address = this.#server.address();
-    if (address === null || typeof address === 'string') throw new Error('the listener is not bound');
+    if (address === null || typeof address === 'string') throw new Error('The listener is not bound');
     return address;
   }
 

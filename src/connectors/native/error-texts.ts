@@ -58,12 +58,13 @@ export const TEXTS = {
 export const OWN_TEXTS = {
   managementUnknown: 'unknown request: metadata must be create-channel, delete-channel or list-channels',
   channelType: 'invalid channel type: must be events, events_store, commands, queries or queues',
-  foreignChannel: (channel: string) => `channel ${channel} belongs to another protocol: delete it there`,
+  foreignChannel: (channel: string) =>
+    `channel ${channel} belongs to another protocol: delete it through that protocol's API`,
   tooManyChannels: 'too many channels: narrow them down with channel_search',
   searchTooLong: 'channel_search is too long',
   searchTooSlow: 'channel_search takes too long to match',
   nackDelay: 'polymq.delay-ms must be a whole number of milliseconds, 12 hours at most',
-  tooManyGets: 'too many Get requests wait on this stream',
+  tooManyGets: 'too many Get requests are waiting on this stream',
   tooManyTransactions: 'too many transactions are open on this stream',
   alreadySubscribed: (who: string, channel: string) =>
     `${who} is already subscribed to events store channel ${channel}`,

@@ -33,6 +33,6 @@ describe('errors of the native API', () => {
   });
 
   it('keeps what really happened to itself', () => {
-    expect(nativeText(new Error('/secret/path: EIO'))).toBe('internal error');
+    expect(nativeText(new Error('/secret/path: EIO'))).toBe('Internal error');
   });
 });

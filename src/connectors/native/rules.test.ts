@@ -79,7 +79,10 @@ describe('live subscriptions', () => {
   it.each<[Parameters<typeof Subscribe.encode>[0], string | undefined]>([
     [{ subscribeType: 1, channel: 'a.*' }, undefined],
     [{ subscribeType: 1, channel: '>' }, undefined],
-    [{ subscribeType: 1, channel: 'a.>.b' }, 'wildcards must be whole tokens, and ">" the last one'],
+    [
+      { subscribeType: 1, channel: 'a.>.b' },
+      'a wildcard must be a whole dot-separated token, and ">" must be the last token',
+    ],
     [{ subscribeType: 1, eventsStoreType: 1 }, TEXTS.notEventStore],
     [{ subscribeType: 1, clientId: '' }, TEXTS.clientId],
     [{ subscribeType: 3, channel: 'a.*' }, TEXTS.wildcards],

@@ -99,7 +99,7 @@ describe.each(Object.entries(WAITS))('a request that waits %s', (_what, { ask, w
     const answer = await asked;
     expect([answer.statusCode, answer.json()]).toEqual([
       401,
-      { error: 'unauthenticated', message: 'the token has ended' },
+      { error: 'unauthenticated', message: 'The token has expired or is no longer valid' },
     ]);
     expect(waits()).toBe(false);
     await send();

@@ -11,7 +11,7 @@ it('acknowledgements to a node that owns the journal no more end their connectio
   for (let i = 0; i < 2; i++) await raw.get('q', false);
   tenure.held = false;
   raw.send(1, 'basic.ack', { deliveryTag: 1, multiple: false });
-  expect(await raw.answer()).toMatch(/^CONN 506 .*does not own the journal/);
+  expect(await raw.answer()).toMatch(/^CONN 506 .*is not the leader/);
   raw.send(0, 'connection.close-ok', {});
   expect(await raw.answer()).toBe('EOF');
   // Another one has it: that is no failure of this one.

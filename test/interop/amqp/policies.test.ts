@@ -305,7 +305,7 @@ it('a definitions file brings policies, they survive a restart, and are exported
   expect(
     await call(first, 'POST', 'definitions', { ...file, parameters: [...parameters, shovel] }),
   ).toMatchObject({ status: 204 });
-  expect(first.logged).toEqual([expect.stringContaining('parameters of a definitions file are not kept')]);
+  expect(first.logged).toEqual([expect.stringContaining('Ignored unsupported parameters')]);
   await first.stop();
   const second = await startAmqpServer({
     config,

@@ -232,7 +232,9 @@ describe('shortage', () => {
     await raw.call(1, 'confirm.select', { nowait: false });
     server.faults.lowSpace = true;
     for (const body of ['a', 'b', 'c']) raw.publish('held', body, { properties: { deliveryMode: 2 } });
-    expect(await raw.rest()).toEqual(['connection.blocked the disk is nearly full']);
+    expect(await raw.rest()).toEqual([
+      'connection.blocked the disk is nearly full (see STORE_MIN_FREE_BYTES)',
+    ]);
     const other = await RawAmqp.open(server.port);
     expect(await other.declare('held', { passive: true })).toBe('queue.declare-ok held 0 0');
     server.faults.lowSpace = false;
@@ -260,7 +262,7 @@ describe('shortage', () => {
       sent++;
       answer = await publisher.answer();
     } while (answer.startsWith('basic.ack'));
-    expect(answer).toBe('connection.blocked memory is nearly full');
+    expect(answer).toBe('connection.blocked memory is nearly full (see STORE_MEMORY_MAX_BYTES)');
     expect(sent).toBeGreaterThan(10);
     unaware.publish('mem', body);
     expect(await unaware.rest()).toEqual([]);

@@ -94,7 +94,7 @@ describe('a transaction', () => {
     await raw.call(1, 'tx.select', {});
     for (let i = 0; i <= 10_000; i++) raw.publish('in', 'x');
     expect(await raw.answer()).toMatch(
-      /^CH 406 PRECONDITION_FAILED - a transaction has at most 10000 messages/,
+      /^CH 406 PRECONDITION_FAILED - a transaction may contain at most 10000 messages/,
     );
     await raw.close();
     await server.stop();

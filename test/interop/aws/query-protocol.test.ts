@@ -157,7 +157,9 @@ describe('hostile requests', () => {
     const body = new Uint8Array(8 * 1024 * 1024 + 1);
     const large = await json('AmazonSQS.SendMessage', body);
     expect(large.status).toBe(413);
-    expect(await large.json()).toMatchObject({ message: 'A request is at most 8388608 bytes.' });
+    expect(await large.json()).toMatchObject({
+      message: 'The request body is too large: the limit is 8388608 bytes (CONNECTORS_AWS_BODY_BYTES_MAX).',
+    });
     const query = await fetch(server.url, { method: 'POST', body });
     expect(query.status).toBe(413);
     expect(await query.text()).toContain('<ErrorResponse');

@@ -348,7 +348,7 @@ describe('mobile push, SMS and e-mail', () => {
     const Attributes = { Enabled: 'true' };
     const make = { Name: 'a', Platform: 'GCM', Attributes: { PlatformCredential: 'x' } };
     expect(await refusal(sns.send(new CreatePlatformApplicationCommand(make)))).toMatchObject(
-      invalid('Platform Reason: this endpoint delivers no mobile push'),
+      invalid('Platform Reason: Polymq does not support mobile push'),
     );
     const ofApplication = [
       sns.send(new GetPlatformApplicationAttributesCommand({ PlatformApplicationArn })),
@@ -391,7 +391,7 @@ describe('mobile push, SMS and e-mail', () => {
     const TopicArn = await topics.create();
     const ask = (arn: string) => server.sns.send(new SubscribeCommand({ TopicArn: arn, Protocol, Endpoint }));
     expect(await refusal(ask(TopicArn))).toMatchObject(
-      invalid(`Protocol Reason: this endpoint does not deliver to ${Protocol}`),
+      invalid(`Protocol Reason: Polymq does not support delivery to ${Protocol}`),
     );
     const fifo = await topics.create({ FifoTopic: 'true' });
     expect((await refusal(ask(fifo))).message).toContain('FIFO topics deliver to Amazon SQS queues only');

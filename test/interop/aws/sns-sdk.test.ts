@@ -177,7 +177,7 @@ describe('subscriptions', () => {
       invalid('Amazon SNS does not support this protocol string: foo'),
     );
     expect(await ask('email', 'a@example.com')).toMatchObject(
-      invalid('Protocol Reason: this endpoint does not deliver to email'),
+      invalid('Protocol Reason: Polymq does not support delivery to email'),
     );
     expect(await ask('https', 'http://h/x')).toMatchObject(
       invalid('Endpoint must match the specified protocol'),

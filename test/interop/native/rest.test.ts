@@ -168,9 +168,9 @@ describe('queues', () => {
       body: { is_error: false, data: { IsError: true, Error: TEXTS.queueName } },
     });
     for (const [body, text] of [
-      ['{"Channel":5}', 'Channel must be text'],
+      ['{"Channel":5}', 'Channel must be a string'],
       ['{', 'the body is not valid JSON'],
-      ['{"Body":"%"}', 'Body must be base64 text'],
+      ['{"Body":"%"}', 'Body must be a base64 string'],
     ]) {
       expect(await call('/queue/send', body)).toMatchObject({
         status: 400,

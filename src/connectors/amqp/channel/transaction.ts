@@ -37,7 +37,10 @@ export class HeldBytes {
   take(bytes: number): void {
     const { transactionBytes } = AMQP_LIMITS;
     if (this.#bytes + bytes > transactionBytes) {
-      throw new ReplyError(406, `transactions of a connection hold at most ${transactionBytes} bytes`);
+      throw new ReplyError(
+        406,
+        `open transactions on one connection may hold at most ${transactionBytes} bytes; commit more often`,
+      );
     }
     this.#bytes += bytes;
   }
@@ -61,7 +64,10 @@ export class Transaction {
   publish(held: HeldPublish): void {
     const { transactionMessages } = AMQP_LIMITS;
     if (this.#messages + held.messages.length > transactionMessages) {
-      throw new ReplyError(406, `a transaction has at most ${transactionMessages} messages`);
+      throw new ReplyError(
+        406,
+        `a transaction may contain at most ${transactionMessages} messages; commit more often`,
+      );
     }
     this.#heldBytes.take(held.bytes);
     this.#messages += held.messages.length;

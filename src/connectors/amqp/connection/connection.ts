@@ -92,11 +92,14 @@ export class AmqpConnection implements PeerConnection, CommandSink, SessionLine,
   onFailure(caught: unknown): void {
     const error = replyErrorOf(caught);
     if (!isPassing(error)) {
-      this.context.log.error('amqp: the broker failed', { error: error.cause ?? error });
+      this.context.log.error('Internal error while serving an AMQP client', { error: error.cause ?? error });
       return;
     }
     // The journal is another node's, or soon will be: a client that comes back finds that one, and what it had not acknowledged.
-    if (this.running) this.context.log.info('amqp: a connection ends', { reason: error.replyText });
+    if (this.running)
+      this.context.log.info('Closing an AMQP connection because this node cannot serve it at the moment', {
+        reason: error.replyText,
+      });
     this.closeConnection(error, undefined);
   }
 
@@ -139,7 +142,9 @@ export class AmqpConnection implements PeerConnection, CommandSink, SessionLine,
   }
 
   onDeadPeer(): void {
-    this.context.log.warn('amqp: missed heartbeats', { connection: this.connectionId });
+    this.context.log.warn('Closing an AMQP connection that missed its heartbeats', {
+      connection: this.connectionId,
+    });
     this.#socket.destroy();
   }
 

@@ -193,7 +193,9 @@ export class OpenSession implements ChannelsHost, PublisherHost {
   /** A broker that goes deletes nothing more: what goes with a connection is in memory only, and goes with it. */
   #onEndFailed(caught: unknown): void {
     if (isPassing(replyErrorOf(caught))) return;
-    this.#line.context.log.warn("amqp: what was a connection's could not be given back", { error: caught });
+    this.#line.context.log.warn('Failed to release the resources of a closed AMQP connection', {
+      error: caught,
+    });
   }
 
   async #endOnce(): Promise<void> {

@@ -1,6 +1,7 @@
 import { tableToJson } from '../mapping/json-headers.js';
 import type { Vhost } from '../topology/vhost.js';
 import type { Api } from './api.js';
+import { readDefinitions } from './definitions-file.js';
 import { badRequest, HttpError, httpErrorOf } from './http-error.js';
 import type { InProcessClient } from './in-process-client.js';
 import type { Input } from './json-input.js';
@@ -27,6 +28,11 @@ export function definitionRoutes(api: Api): readonly Route[] {
     api.requireAdministrator(call.identity);
     return api.vhost(call.parameters[0], call.identity);
   };
+  const parse = (body: Buffer): Record<string, unknown> => {
+    const { values, warnings } = readDefinitions(body);
+    if (warnings.length > 0) api.context.log.warn('RabbitMQ definitions have keys that look misspelt', { warnings });
+    return values;
+  };
   return [
     route('GET', 'definitions', (call) => {
       api.requireAdministrator(call.identity);
@@ -35,11 +41,11 @@ export function definitionRoutes(api: Api): readonly Route[] {
     route('GET', 'definitions/:', (call) => ({
       body: { ...head(api), ...partsOf(api, vhostOf(call), false) },
     })),
-    route('POST', 'definitions', (call) => {
+    { ...route('POST', 'definitions', (call) => {
       api.requireAdministrator(call.identity);
       return importAll(api, call, undefined);
-    }),
-    route('POST', 'definitions/:', (call) => importAll(api, call, vhostOf(call))),
+    }), parse },
+    { ...route('POST', 'definitions/:', (call) => importAll(api, call, vhostOf(call))), parse },
   ];
 }
 
@@ -204,7 +210,10 @@ function warnOfRest({ api, call }: Import): void {
   const foreign = call.input.list('parameters').filter((item) => !isKnownComponent(item.text('component')));
   if (foreign.length > 0) {
     const components = [...new Set(foreign.map((item) => item.text('component')))];
-    log.warn('amqp: parameters of a definitions file are not kept', { count: foreign.length, components });
+    log.warn('Ignored unsupported parameters in the imported RabbitMQ definitions', {
+      count: foreign.length,
+      components,
+    });
   }
 }
 

@@ -155,6 +155,6 @@ export class InProcessClient implements ChannelHost, PublisherHost {
   }
 
   onFailure(error: unknown): void {
-    this.#context.log.error('amqp: the broker failed', { error });
+    this.#context.log.error('Internal error while serving an AMQP client', { error });
   }
 }

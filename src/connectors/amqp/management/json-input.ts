@@ -28,7 +28,7 @@ export class Input {
   text(name: string, fallback?: string): string {
     const value = this.values[name] ?? fallback;
     if (typeof value === 'string') return value;
-    throw badRequest(value === undefined ? `key_missing: ${name}` : `${name} is not a text`);
+    throw badRequest(value === undefined ? `key_missing: ${name}` : `${name} is not a string`);
   }
 
   /** RabbitMQ's tools also write booleans as texts. */
@@ -99,7 +99,7 @@ export function propertiesOf(input: Input): Properties {
   ] as const) {
     if (input.values[name] === undefined) continue;
     const value = input.number(name, 0);
-    if (value > 255) throw badRequest(`${name} is more than 255`);
+    if (value > 255) throw badRequest(`${name} must be at most 255`);
     out[property] = value;
   }
   if (input.values['timestamp'] !== undefined) out.timestamp = BigInt(input.number('timestamp', 0));

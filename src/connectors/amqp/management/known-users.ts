@@ -53,9 +53,12 @@ export async function keepAsker(api: Api, call: ApiCall): Promise<void> {
   const passwordHash = hashPassword(call.password, context.ids.bytes(SALT_BYTES));
   const permissions = permissionsSeenBy(api, call).filter(({ user }) => user === name);
   await users.putUser({ name, passwordHash, hashing: DEFAULT_HASHING, tags }, permissions);
-  context.log.warn('amqp: passwords are checked from now on; who made the first user stays one, too', {
-    user: name,
-  });
+  context.log.warn(
+    'The first AMQP user was created, so passwords are now checked; the caller was also saved as a user',
+    {
+      user: name,
+    },
+  );
 }
 
 /** Makes a virtual host, or notes more about it. Who makes it may do everything there, as in RabbitMQ. */

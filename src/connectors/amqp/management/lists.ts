@@ -84,7 +84,10 @@ function filter(items: readonly Json[], query: URLSearchParams): readonly Json[]
   if (query.get('use_regex') !== 'true') {
     return items.filter((item) => String(item['name']).toLowerCase().includes(name.toLowerCase()));
   }
-  if (name.length > EXPRESSION_CHARS_MAX) throw badRequest('name is too long');
+  if (name.length > EXPRESSION_CHARS_MAX)
+    throw badRequest(
+      `the name filter is too long: a regular expression may have at most ${EXPRESSION_CHARS_MAX} characters`,
+    );
   const expression = expressionOf(name);
   return items.filter((item) => expression.test(String(item['name'])));
 }

@@ -75,7 +75,9 @@ async function aliveness(api: Api, call: ApiCall): Promise<ApiAnswer> {
     waitMs: 1000,
     handOut: { kind: 'auto' },
   });
-  return taken.length > 0 ? { body: { status: 'ok' } } : failed({ reason: 'the message did not come back' });
+  return taken.length > 0
+    ? { body: { status: 'ok' } }
+    : failed({ reason: 'the test message was published but not received' });
 }
 
 function overview(api: Api, { identity }: ApiCall): Json {

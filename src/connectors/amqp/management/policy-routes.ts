@@ -116,7 +116,7 @@ function definitionOf(value: unknown): Readonly<Record<string, unknown>> {
     try {
       definition = JSON.parse(value);
     } catch {
-      throw refused(`definition is no JSON: ${value}`);
+      throw refused(`definition is not valid JSON: ${value}`);
     }
   }
   if (!isObject(definition)) throw refused('definition is not an object');

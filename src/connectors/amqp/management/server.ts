@@ -42,7 +42,14 @@ export class ManagementServer {
       limits: { ...DEFAULT_HTTP_LIMITS, bodyBytesMax: BODY_BYTES_MAX },
       handle: (exchange) => this.#handle(exchange),
       refuseOversize: (exchange) =>
-        refuse(exchange, new HttpError(413, 'too_large', `a request is at most ${BODY_BYTES_MAX} bytes`)),
+        refuse(
+          exchange,
+          new HttpError(
+            413,
+            'too_large',
+            `the request body is too large: the limit is ${BODY_BYTES_MAX} bytes`,
+          ),
+        ),
     });
   }
 
@@ -52,7 +59,9 @@ export class ManagementServer {
     } catch (caught) {
       const error = httpErrorOf(caught);
       if (error.status === 500) {
-        this.#api.context.log.error('amqp: a management request failed', { error: error.cause ?? caught });
+        this.#api.context.log.error('Internal error in an AMQP management API request', {
+          error: error.cause ?? caught,
+        });
       }
       refuse(exchange, error);
     }
@@ -80,7 +89,7 @@ export class ManagementServer {
       password: login?.password ?? DEFAULT_LOGIN.password,
       parameters: found.parameters,
       query: new URLSearchParams(query),
-      input: method === 'GET' ? NO_INPUT : new Input(parseInput(exchange.body)),
+      input: method === 'GET' ? NO_INPUT : new Input((found.route.parse ?? parseInput)(exchange.body)),
       headers: { reason: exchange.header('x-reason') },
     });
   }

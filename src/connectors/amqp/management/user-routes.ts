@@ -96,7 +96,8 @@ export function tagsOf(input: Input): readonly string[] {
 export function userOf(name: string, input: Input, salt: Uint8Array): UserRecord {
   const { values } = input;
   const tags = tagsOf(input);
-  if (name === '' || Buffer.byteLength(name) > 255) throw badRequest('the name of a user has 1 to 255 bytes');
+  if (name === '' || Buffer.byteLength(name) > 255)
+    throw badRequest('a user name must be 1 to 255 bytes long');
   if (typeof values['password'] === 'string') {
     return { name, passwordHash: hashPassword(values['password'], salt), hashing: DEFAULT_HASHING, tags };
   }
@@ -120,7 +121,9 @@ async function putUser(api: Api, call: ApiCall): Promise<ApiAnswer> {
 async function removeUser(api: Api, call: ApiCall): Promise<ApiAnswer> {
   const { name } = userNamed(api, call);
   if (usersSeenBy(api, call).length === 1)
-    throw badRequest('the last user cannot be removed: passwords are checked as long as there is one');
+    throw badRequest(
+      'the last user cannot be removed: without any user, passwords would no longer be checked',
+    );
   await api.users.removeUser(name);
   await api.context.limits.put('user', name, {});
   return {};

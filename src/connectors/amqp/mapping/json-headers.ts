@@ -67,7 +67,7 @@ function safeInteger(value: bigint): number | string {
 export function tableFromJson(value: Record<string, unknown>, depth = 0): FieldTable {
   const table = new Map<string, FieldValue>();
   for (const [key, item] of Object.entries(value)) {
-    if (Buffer.byteLength(key) > 255) throw new RangeError('header name of more than 255 bytes');
+    if (Buffer.byteLength(key) > 255) throw new RangeError('a header name is longer than 255 bytes');
     table.set(key, fieldFromJson(item, depth + 1));
   }
   return table;

@@ -141,7 +141,7 @@ export class WireWriter {
   /** At most 255 bytes of UTF-8; the caller has checked. */
   shortString(text: string): void {
     const bytes = Buffer.from(text, 'utf8');
-    if (bytes.length > 255) throw new RangeError('short string of more than 255 bytes');
+    if (bytes.length > 255) throw new RangeError('A short string is longer than 255 bytes');
     this.octet(bytes.length);
     this.bytes(bytes);
   }

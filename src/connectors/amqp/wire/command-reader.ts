@@ -122,7 +122,7 @@ export class CommandReader implements FrameSink {
     if (classId !== CLASS_BASIC) {
       throw outOfOrder(`expected content header for class 60, got one for class ${String(classId)} instead`);
     }
-    if (buffer.readUInt16BE(start + 2) !== 0) throw outOfOrder('content header with a weight');
+    if (buffer.readUInt16BE(start + 2) !== 0) throw outOfOrder('content header has a non-zero weight field');
     pending.size = buffer.readUInt32BE(start + 4) * 0x1_0000_0000 + buffer.readUInt32BE(start + 8);
     pending.properties = this.#propertyBytes(buffer, start + CONTENT_HEADER_FIXED_BYTES, end);
     if (pending.size === 0) this.#complete(channel, pending, pending.properties, Buffer.alloc(0));
@@ -137,7 +137,8 @@ export class CommandReader implements FrameSink {
       throw outOfOrder('expected content header for class 60, got non content header frame instead');
     }
     pending.received += piece.length;
-    if (pending.received > pending.size) throw new ReplyError(501, 'more body than its header declared');
+    if (pending.received > pending.size)
+      throw new ReplyError(501, 'content body is larger than the size in its header');
     const done = last && pending.received === pending.size;
     if (pending.size > this.#bodyMax) {
       if (done) this.#discard(channel, pending);
@@ -151,7 +152,7 @@ export class CommandReader implements FrameSink {
     if (piece.length > 0) pending.pieces.push(piece);
     this.#heldBytes += piece.length;
     if (this.#heldBytes > this.#bodyMax * HELD_BODIES_MAX) {
-      throw new ReplyError(506, 'too many large contents in parts at once');
+      throw new ReplyError(506, 'too many large messages are partially received on this connection');
     }
     if (done) this.#complete(channel, pending, properties, Buffer.concat(pending.pieces, pending.size));
   }

@@ -19,7 +19,7 @@ export function decodeMethod(buffer: Buffer, start: number, end: number): Method
   const reader = new WireReader(buffer, start + METHOD_ID_BYTES, end);
   const args = readWhole(reader, name);
   if (reader.left > 0) {
-    throw new ReplyError(501, `cannot decode ${name}: bytes behind its arguments`, {
+    throw new ReplyError(501, `cannot decode ${name}: unexpected bytes after its arguments`, {
       culprit: { classId, methodId },
     });
   }
@@ -33,7 +33,7 @@ function readWhole(reader: WireReader, name: MethodName): Record<string, unknown
     return readArguments(reader, name);
   } catch (caught) {
     if (!(caught instanceof EndOfBytes) || caught.reader !== reader) throw caught;
-    throw new ReplyError(501, `cannot decode ${name}: it ends within its arguments`, {
+    throw new ReplyError(501, `cannot decode ${name}: its arguments are truncated`, {
       culprit: shapeOf(name),
     });
   }

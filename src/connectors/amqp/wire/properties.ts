@@ -59,7 +59,7 @@ export function decodeProperties(bytes: Uint8Array): Properties {
     const [name, type] = PROPERTY_ORDER[i] as (typeof PROPERTY_ORDER)[number];
     properties[name] = readProperty(reader, type);
   }
-  if (reader.left > 0) throw new ReplyError(502, 'bytes behind the property list');
+  if (reader.left > 0) throw new ReplyError(502, 'unexpected bytes after the property list');
   return properties as Properties;
 }
 

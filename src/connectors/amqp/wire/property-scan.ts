@@ -43,7 +43,7 @@ export function scanProperties(buffer: Buffer, start: number, end: number): Prop
     else if (flag === 0x0010) userId = reader.shortString();
     else reader.shortString();
   }
-  if (reader.left > 0) throw new ReplyError(502, 'bytes behind the property list');
+  if (reader.left > 0) throw new ReplyError(502, 'unexpected bytes after the property list');
   return { deliveryMode, priority, expiration, replyTo, userId, specialHeaders };
 }
 

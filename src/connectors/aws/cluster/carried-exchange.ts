@@ -57,7 +57,8 @@ export class CarriedExchange {
 
   /** What goes back. Throws `internal` before `reply`. */
   get answer(): Buffer {
-    if (this.#answer === undefined) throw new BrokerError('internal', 'a request was not answered');
+    if (this.#answer === undefined)
+      throw new BrokerError('internal', 'A forwarded request produced no response');
     return this.#answer;
   }
 

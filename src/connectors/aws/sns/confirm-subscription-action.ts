@@ -32,7 +32,7 @@ export const confirmSubscription = operation({
     if (authenticate && !call.signed) {
       throw new AwsFault(
         SNS_FAULTS.authorizationError,
-        'AuthenticateOnUnsubscribe needs a request that is signed',
+        'AuthenticateOnUnsubscribe requires a signed request',
       );
     }
     const token = optionalText(input, 'Token') ?? '';

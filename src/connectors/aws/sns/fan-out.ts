@@ -123,7 +123,8 @@ async function deliverInOrder(
   await handleRefused(services, copies, outcomes.slice(notes.length));
   return notes.map((_, i) => {
     const outcome = outcomes[i];
-    if (outcome?.ok !== true) throw outcome?.error ?? new BrokerError('internal', 'no outcome');
+    if (outcome?.ok !== true)
+      throw outcome?.error ?? new BrokerError('internal', 'The broker returned no result for a sent message');
     return { MessageId: outcome.id, SequenceNumber: sequenceNumber(createdAt, outcome.sequence) };
   });
 }

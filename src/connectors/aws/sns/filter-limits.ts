@@ -15,7 +15,7 @@ export function checkFilterCount(
   if (count >= TOPIC_POLICIES_MAX || topics.filterCount >= ACCOUNT_POLICIES_MAX) {
     throw new AwsFault(
       SNS_FAULTS.filterPolicyLimitExceeded,
-      `At most ${TOPIC_POLICIES_MAX} filter policies are allowed for a topic and ${ACCOUNT_POLICIES_MAX} in all.`,
+      `At most ${TOPIC_POLICIES_MAX} filter policies are allowed per topic and ${ACCOUNT_POLICIES_MAX} across all topics.`,
     );
   }
 }

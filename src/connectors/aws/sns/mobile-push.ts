@@ -30,7 +30,7 @@ export const MOBILE_PUSH_OPERATIONS: readonly Operation[] = [
     input: structure({ Name: scalar, Platform: scalar, Attributes: entryMap() }),
     output: scalars('PlatformApplicationArn'),
     run: () => {
-      throw invalidSnsParameter('Platform Reason: this endpoint delivers no mobile push');
+      throw invalidSnsParameter('Platform Reason: Polymq does not support mobile push');
     },
   }),
   operation({

@@ -29,10 +29,11 @@ export const publish = operation({
     const [target] = targets;
     if (target === undefined || targets.length > 1) {
       throw invalidSnsParameter(
-        'TopicArn or TargetArn Reason: exactly one of TopicArn, TargetArn and PhoneNumber',
+        'TopicArn or TargetArn Reason: specify exactly one of TopicArn, TargetArn and PhoneNumber',
       );
     }
-    if (target === 'PhoneNumber') throw invalidSnsParameter('PhoneNumber Reason: this endpoint sends no SMS');
+    if (target === 'PhoneNumber')
+      throw invalidSnsParameter('PhoneNumber Reason: Polymq does not support SMS');
     if (target === 'TargetArn' && optionalText(input, target)?.includes(':endpoint/') === true) {
       throw invalidSnsParameter('TargetArn Reason: No endpoint found for the target arn specified');
     }

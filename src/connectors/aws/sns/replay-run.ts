@@ -78,7 +78,7 @@ export class ReplayRun {
         const { kind, message } = BrokerError.from(error);
         if (kind === 'draining') return;
         const { key } = this.#task;
-        this.#services.log.warn('a step of a replay failed; it is tried again', {
+        this.#services.log.warn('An SNS archive replay step failed; retrying', {
           subscription: key,
           message,
         });

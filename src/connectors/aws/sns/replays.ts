@@ -62,7 +62,7 @@ export class Replays {
     if (this.#runs.size < REPLAYS_MAX) return;
     throw new AwsFault(
       SNS_FAULTS.replayLimitExceeded,
-      `At most ${REPLAYS_MAX} replays are under way at once.`,
+      `At most ${REPLAYS_MAX} replays can run at the same time.`,
     );
   }
 

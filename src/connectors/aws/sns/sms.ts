@@ -67,7 +67,7 @@ export const SMS_OPERATIONS: readonly Operation[] = [
     input: structure({ attributes: entryMap() }),
     output: structure({}),
     run: () => {
-      throw invalidSnsParameter('attributes Reason: this endpoint sends no SMS');
+      throw invalidSnsParameter('attributes Reason: Polymq does not support SMS');
     },
   }),
   operation({
@@ -76,7 +76,7 @@ export const SMS_OPERATIONS: readonly Operation[] = [
     output: structure({}),
     run: ({ input }) => {
       phoneNumberOf(input, 'PhoneNumber');
-      throw invalidSnsParameter('PhoneNumber Reason: this endpoint sends no SMS');
+      throw invalidSnsParameter('PhoneNumber Reason: Polymq does not support SMS');
     },
   }),
   operation({

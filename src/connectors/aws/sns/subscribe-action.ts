@@ -156,7 +156,7 @@ function readProtocol(input: Input, fifo: boolean): string {
     );
   }
   if (!isWebhook(protocol)) {
-    throw invalidSnsParameter(`Protocol Reason: this endpoint does not deliver to ${protocol}`);
+    throw invalidSnsParameter(`Protocol Reason: Polymq does not support delivery to ${protocol}`);
   }
   return protocol;
 }
@@ -183,7 +183,9 @@ function checkUrl(call: Call, endpoint: string, protocol: string): void {
   }
   const url = URL.canParse(endpoint) ? new URL(endpoint) : undefined;
   if (url === undefined || url.hostname === '' || endpoint.length > ENDPOINT_CHARS_MAX) {
-    throw invalidSnsParameter('Endpoint Reason: not a URL that can be posted to');
+    throw invalidSnsParameter(
+      `Endpoint Reason: must be a valid URL of at most ${ENDPOINT_CHARS_MAX} characters`,
+    );
   }
   const fault = call.services.webhooks.endpointFault(url);
   if (fault !== undefined) throw invalidSnsParameter(`Endpoint Reason: ${fault}`);

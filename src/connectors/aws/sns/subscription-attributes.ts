@@ -86,7 +86,7 @@ function readAttribute(
       return withName('ReplayPolicy', () => readReplayPolicy(value, place));
     default:
       if (value === '') return '';
-      throw new AttributeFault(`${name} is not supported by this endpoint`);
+      throw new AttributeFault(`${name} is not supported by Polymq`);
   }
 }
 

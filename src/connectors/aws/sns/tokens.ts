@@ -74,7 +74,7 @@ export class TokenSweeper {
   #sweep(): void {
     this.#sweeping = this.#removeOld()
       .catch((error: unknown) => {
-        this.#log.warn('old confirmation tokens stay for now', { error });
+        this.#log.warn('Failed to remove expired SNS confirmation tokens', { error });
       })
       .then(() => {
         if (!this.#stopped) this.#timer = this.#clock.after(SWEEP_MS, () => this.#sweep());

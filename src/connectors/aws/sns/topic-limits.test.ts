@@ -19,12 +19,12 @@ it.each([
   const topic = { name: 't', fifo };
   checkSubscriptionCount(countOf(max - 1), topic);
   expect(() => checkSubscriptionCount(countOf(max), topic)).toThrow(
-    `A ${kind} topic has at most ${max} subscriptions.`,
+    `A ${kind} topic can have at most ${max} subscriptions.`,
   );
 });
 
 it('a topic of few filter policies has no more when there are ten thousand in all', () => {
   const countOfAll = (filterCount: number) => ({ subscriptionsOf: () => [], filterCount });
   checkFilterCount(countOfAll(9_999), 't');
-  expect(() => checkFilterCount(countOfAll(10_000), 't')).toThrow('10000 in all.');
+  expect(() => checkFilterCount(countOfAll(10_000), 't')).toThrow('10000 across all topics.');
 });

@@ -28,6 +28,6 @@ export function checkSubscriptionCount(
   if (topics.subscriptionCount(name) < max) return;
   throw new AwsFault(
     SNS_FAULTS.subscriptionLimitExceeded,
-    `A ${fifo ? 'FIFO' : 'standard'} topic has at most ${max} subscriptions.`,
+    `A ${fifo ? 'FIFO' : 'standard'} topic can have at most ${max} subscriptions.`,
   );
 }

@@ -32,7 +32,7 @@ export const unsubscribe = operation({
     if (record.authenticateOnUnsubscribe === true && !call.signed) {
       throw new AwsFault(
         SNS_FAULTS.authorizationError,
-        'This subscription can only be ended by a request that is signed',
+        'Unsubscribe requires a signed request: the subscription was confirmed with AuthenticateOnUnsubscribe',
       );
     }
     const changes: Change[] = [{ do: 'remove', kind: SUBSCRIPTION_KIND, key }];

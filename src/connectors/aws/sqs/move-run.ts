@@ -97,7 +97,7 @@ export class MoveRun {
       } catch (error) {
         const { kind, message } = BrokerError.from(error);
         if (kind === 'draining') return;
-        log.warn('a step of a message move task failed; it is tried again', { queue: this.#source, message });
+        log.warn('An SQS message move task step failed; retrying', { queue: this.#source, message });
         await this.#pause(RETRY_MS);
       }
     }

@@ -82,7 +82,7 @@ export function checkMessage(
   const attributes = readMessageAttributes(input);
   const traceHeader = readTraceHeader(input);
   if (traceHeader !== undefined && Buffer.byteLength(traceHeader) > TRACE_HEADER_BYTES_MAX) {
-    throw invalidParameterValue(`AWSTraceHeader is at most ${TRACE_HEADER_BYTES_MAX} bytes.`);
+    throw invalidParameterValue(`AWSTraceHeader must be at most ${TRACE_HEADER_BYTES_MAX} bytes.`);
   }
   let bytes = body.length;
   for (const attribute of attributes) bytes += attributeSize(attribute);

@@ -124,7 +124,7 @@ function refuseAtInFlightMax({ services: { broker, config } }: Call, queue: Queu
   if ((broker.queueStats(queue.channel)?.inFlight ?? 0) < config.inFlightMax) return;
   throw new AwsFault(
     SQS_FAULTS.overLimit,
-    `Too many messages in flight: a queue has at most ${config.inFlightMax}.`,
+    `Too many messages in flight: the limit is ${config.inFlightMax} per queue (CONNECTORS_AWS_IN_FLIGHT_MAX).`,
   );
 }
 

@@ -78,7 +78,8 @@ export async function storeHandshake(
   const body = Buffer.from(JSON.stringify(handshake), 'utf8');
   await makeQueue(services);
   const [sent] = await broker.send([{ channel: HANDSHAKE_CHANNEL, body, id: handshake.messageId }]);
-  if (sent?.ok !== true) throw sent?.error ?? new BrokerError('internal', 'no outcome');
+  if (sent?.ok !== true)
+    throw sent?.error ?? new BrokerError('internal', 'The broker returned no result for a sent message');
 }
 
 /** The lane of all confirmations. */

@@ -126,7 +126,7 @@ export class Lane {
       } catch (error) {
         const { kind, message } = BrokerError.from(error);
         if (kind === 'draining') return;
-        log.warn('deliveries cannot begin; it is tried again', { lane: this.#owner.name, message });
+        log.warn('Failed to start SNS HTTP deliveries; retrying', { lane: this.#owner.name, message });
         await this.#pause(RECOVERY_MS);
       }
     }
@@ -144,7 +144,7 @@ export class Lane {
         .catch(async (error: unknown) => {
           const { kind, message } = BrokerError.from(error);
           if (kind === 'draining') return;
-          this.#context.log.error('a delivery failed on this side; it is tried again', {
+          this.#context.log.error('An SNS HTTP delivery failed inside the broker; retrying', {
             lane: this.#owner.name,
             message,
           });
@@ -157,7 +157,10 @@ export class Lane {
   #track(work: Promise<void>): void {
     const tracked = work
       .catch((error: unknown) => {
-        this.#context.log.error('a delivery lane failed', { lane: this.#owner.name, error });
+        this.#context.log.error('Internal error in an SNS HTTP delivery worker', {
+          lane: this.#owner.name,
+          error,
+        });
       })
       .finally(() => this.#running.delete(tracked));
     this.#running.add(tracked);
@@ -209,7 +212,7 @@ export class Lane {
   async #giveUp(delivery: Delivery, outcome: PostOutcome): Promise<void> {
     const { log, counters } = this.#context;
     const letter = this.#owner.deadLetter(delivery);
-    log.warn('a delivery was given up', {
+    log.warn('Gave up on an SNS HTTP delivery', {
       lane: this.#owner.name,
       attempts: delivery.receiveCount,
       reason: outcome.kind === 'answered' ? `status ${outcome.status}` : reasonOf(outcome),
@@ -232,7 +235,7 @@ export class Lane {
       if (sent?.ok === false) throw sent.error;
       return true;
     } catch (error) {
-      log.warn('a dead letter cannot be stored; its delivery is tried again', {
+      log.warn('Failed to dead-letter an SNS HTTP delivery; the delivery will be retried', {
         lane: this.#owner.name,
         message: BrokerError.from(error).message,
       });

@@ -82,7 +82,8 @@ export class Signing {
   }
 
   #held(): Key {
-    if (this.#key === undefined && !this.#read()) throw new BrokerError('internal', 'no signing key yet');
+    if (this.#key === undefined && !this.#read())
+      throw new BrokerError('internal', 'The SNS signing key has not been created yet');
     return this.#key as unknown as Key;
   }
 
@@ -127,6 +128,7 @@ export class Signing {
       if (BrokerError.from(error).kind !== 'already-exists') throw error;
     }
     // Another node's may not have come here yet.
-    if (!this.#read()) throw new BrokerError('unavailable', 'the signing key is just being made');
+    if (!this.#read())
+      throw new BrokerError('unavailable', 'The SNS signing key is still being created. Try again');
   }
 }

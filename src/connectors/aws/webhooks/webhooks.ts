@@ -44,7 +44,7 @@ export class Webhooks {
     this.#services = services;
     this.#log = log;
     const allow = parseAllowList(config.webhookAllow);
-    if (allow === undefined) throw new TypeError('webhookAllow was not checked');
+    if (allow === undefined) throw new TypeError('CONNECTORS_AWS_WEBHOOK_ALLOW is not a valid allow-list');
     this.#allow = allow;
     this.#http = new OutgoingHttp({ clock, allow, connectionsPerHostMax: CONNECTIONS_PER_HOST_MAX });
     this.#context = {
@@ -64,9 +64,12 @@ export class Webhooks {
     if (this.#started) return;
     this.#started = true;
     if (this.#allow.reachesInside) {
-      this.#log.warn('subscribers may have this broker call loopback and private addresses', {
-        setting: 'CONNECTORS_AWS_WEBHOOK_ALLOW',
-      });
+      this.#log.warn(
+        'SNS subscriptions can make this broker call loopback or private addresses; restrict them with CONNECTORS_AWS_WEBHOOK_ALLOW',
+        {
+          setting: 'CONNECTORS_AWS_WEBHOOK_ALLOW',
+        },
+      );
     }
     if (mayHaveHandshakes(this.#services)) this.#openHandshakes();
     topics.follow((key, subscription) => this.#seen(key, subscription));
@@ -85,7 +88,7 @@ export class Webhooks {
   endpointFault(url: URL): string | undefined {
     const host = url.hostname.replace(/^\[|\]$/g, '');
     return isIP(host) > 0 && !this.#allow.allowsAddress(host)
-      ? 'the address is not on the allow-list of this endpoint'
+      ? "the address is not on the broker's allow-list (CONNECTORS_AWS_WEBHOOK_ALLOW)"
       : undefined;
   }
 

@@ -60,7 +60,7 @@ export function decodeAttributes(bytes: Buffer): MessageAttribute[] {
   const block = (): Buffer => {
     const size = bytes.readUInt32BE(at);
     const start = at + 4;
-    if (start + size > bytes.length) throw new RangeError('attribute cut short');
+    if (start + size > bytes.length) throw new RangeError('A stored message attribute is truncated');
     at = start + size;
     return bytes.subarray(start, at);
   };

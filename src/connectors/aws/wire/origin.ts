@@ -116,7 +116,7 @@ export function decodeOrigin(bytes: Uint8Array): SqsOrigin | undefined {
   if (buffer.length < FIXED_BYTES || buffer[0] !== VERSION) return undefined;
   const flags = buffer[1] ?? 0;
   let at = FIXED_BYTES + 2 + buffer.readUInt16BE(FIXED_BYTES);
-  if (at > buffer.length) throw new RangeError('origin cut short');
+  if (at > buffer.length) throw new RangeError('The stored SQS metadata of a message is truncated');
   // One conversion, whose parts are cut out of it without a copy.
   const head = buffer.toString('latin1', 0, at);
   let sentAt = 0;
@@ -125,7 +125,7 @@ export function decodeOrigin(bytes: Uint8Array): SqsOrigin | undefined {
     const size = buffer.readUInt16BE(at);
     const start = at + 2;
     at = start + size;
-    if (at > buffer.length) throw new RangeError('origin cut short');
+    if (at > buffer.length) throw new RangeError('The stored SQS metadata of a message is truncated');
     return buffer.toString('utf8', start, at);
   };
   const senderId = head.slice(FIXED_BYTES + 2);

@@ -18,7 +18,7 @@ export class SigningKey {
 
   /** `key`: at most one block, as all keys derived by SHA-256 are. */
   constructor(key: Uint8Array) {
-    if (key.length > BLOCK_BYTES) throw new RangeError(`a key is at most ${BLOCK_BYTES} bytes`);
+    if (key.length > BLOCK_BYTES) throw new RangeError(`A signing key may be at most ${BLOCK_BYTES} bytes`);
     this.#inner = Buffer.alloc(BLOCK_BYTES, INNER);
     for (let i = 0; i < key.length; i++) {
       const byte = key[i] ?? 0;

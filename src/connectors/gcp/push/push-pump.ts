@@ -126,7 +126,7 @@ export class PushPump {
       this.#forgetConsumer();
       const { kind, message } = BrokerError.from(caught);
       if (kind === 'draining') return;
-      log.warn('a push subscription cannot begin; it is tried again', {
+      log.warn('Failed to start a Pub/Sub push subscription; retrying', {
         subscription: this.#info.id,
         message,
       });
@@ -241,7 +241,7 @@ export class PushPump {
   async #failedHere(delivery: Delivery, caught: unknown): Promise<void> {
     const { kind, message } = BrokerError.from(caught);
     if (kind === 'draining') return;
-    this.#context.log.error('a push failed on this side; it is tried again', {
+    this.#context.log.error('A Pub/Sub push failed inside the broker; retrying', {
       subscription: this.#info.id,
       message,
     });
@@ -267,7 +267,7 @@ export class PushPump {
   /** One line when an endpoint begins to fail and one when it is well again, however many messages that takes. */
   #warn(outcome: PostOutcome): void {
     if (this.#window.failures > 0) return;
-    this.#context.log.warn('a push endpoint fails; its messages are kept and tried again', {
+    this.#context.log.warn('A Pub/Sub push endpoint is failing; its messages are kept and retried', {
       subscription: this.#info.id,
       reason: outcome.kind === 'answered' ? `status ${outcome.status}` : reasonOf(outcome),
     });
@@ -275,7 +275,7 @@ export class PushPump {
 
   #recovered(): void {
     if (this.#window.failures === 0) return;
-    this.#context.log.info('a push endpoint answers again', { subscription: this.#info.id });
+    this.#context.log.info('A Pub/Sub push endpoint has recovered', { subscription: this.#info.id });
   }
 }
 

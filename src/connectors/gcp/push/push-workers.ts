@@ -31,7 +31,7 @@ export class PushWorkers {
   constructor(services: GcpServices, signer: TokenSigner, log: Log) {
     this.#services = services;
     const allow = parseAllowList(services.config.pushAllow);
-    if (allow === undefined) throw new TypeError('pushAllow was not checked');
+    if (allow === undefined) throw new TypeError('CONNECTORS_PUB_SUB_PUSH_ALLOW is not a valid allow-list');
     this.#http = new OutgoingHttp({
       clock: services.clock,
       allow,

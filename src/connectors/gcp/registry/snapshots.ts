@@ -59,7 +59,7 @@ export class Snapshots {
     let text = record.unacked;
     for (let part = 1; part <= record.parts; part++) {
       const entry = this.#broker.registry.get<PartRecord>(SNAPSHOT_PART_KIND, partKey(id, part));
-      if (entry === undefined) throw new Error(`part ${part} of snapshot '${id}' is missing`);
+      if (entry === undefined) throw new Error(`Part ${part} of snapshot '${id}' is missing`);
       text += entry.value.text;
     }
     return decodeRuns(text);

@@ -133,7 +133,7 @@ export class RestGateway {
       return gunzipSync(body, { maxOutputLength: this.#options.bodyBytesMax });
     } catch (error) {
       if (error instanceof RangeError) throw this.#tooLarge();
-      throw invalidArgument('The request payload is no gzip.');
+      throw invalidArgument('The request payload is not valid gzip data.');
     }
   }
 
@@ -147,7 +147,7 @@ function targetOf(route: RestRoute, { services, codecs }: GatewayOptions): Targe
   const rpc = served?.service.methods.find(({ name }) => name === route.rpc);
   if (served === undefined || rpc === undefined) return undefined;
   const { kind } = defineService(served.service)[rpc.localName] ?? {};
-  if (kind !== 'unary') throw new TypeError(`${route.rpc} is no unary method`);
+  if (kind !== 'unary') throw new TypeError(`${route.rpc} is not a unary method`);
   return {
     route,
     field: variableField(route),

@@ -97,7 +97,7 @@ describe('a REST request', () => {
       name: 'from/path',
     });
     expect(fault(TopicSchema, { field: ['name'], body: { name: 'other' } })).toContain(
-      'not that of the path',
+      'does not match the one in the URL path',
     );
   });
 

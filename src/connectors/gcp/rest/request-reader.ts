@@ -149,7 +149,9 @@ function bindPath(json: JsonObject, message: DescMessage, { field, value }: Rest
     return;
   }
   if (typeof before === 'string' && before !== '' && before !== value) {
-    throw invalidArgument(`The ${first} in the body (${before}) is not that of the path (${value}).`);
+    throw invalidArgument(
+      `The ${first} in the request body (${before}) does not match the one in the URL path (${value}).`,
+    );
   }
   json[jsonName] = value;
 }

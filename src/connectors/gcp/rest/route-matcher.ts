@@ -25,7 +25,7 @@ function parseTemplate(
   path: string,
 ): Template & { readonly verb: string; readonly field: readonly string[] } {
   const match = VARIABLE.exec(path);
-  if (match === null) throw new TypeError(`no path template: ${path}`);
+  if (match === null) throw new TypeError(`Invalid path template: ${path}`);
   const [, before = '', field = '', pattern = '', behind = '', verb = ''] = match;
   const lead = split(before);
   const inner = split(pattern);

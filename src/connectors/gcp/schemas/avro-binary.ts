@@ -56,7 +56,7 @@ class Walk {
       case 'union:wrapped': {
         const branch = type.types[this.#long()];
         if (branch === undefined)
-          throw new SchemaFault('the data names a branch that its union does not have');
+          throw new SchemaFault('the data selects a union branch that the schema does not have');
         this.value(branch);
         return;
       }
@@ -73,14 +73,14 @@ class Walk {
       const items = Math.abs(count);
       // Each takes a byte at least.
       if (items > this.#data.length - this.#at) {
-        throw new SchemaFault('the data claims more items than it can hold');
+        throw new SchemaFault('the data declares more items than it contains');
       }
       for (let left = items; left > 0; left--) item();
     }
   }
 
   #skip(bytes: number): void {
-    if (bytes < 0 || bytes > this.#data.length - this.#at) throw new SchemaFault('the data is cut off');
+    if (bytes < 0 || bytes > this.#data.length - this.#at) throw new SchemaFault('the data is truncated');
     this.#at += bytes;
   }
 
@@ -89,7 +89,7 @@ class Walk {
     let value = 0;
     for (let i = 0, scale = 1; i < VARINT_BYTES_MAX; i++, scale *= 128) {
       const byte = this.#data[this.#at];
-      if (byte === undefined) throw new SchemaFault('the data is cut off');
+      if (byte === undefined) throw new SchemaFault('the data is truncated');
       this.#at++;
       value += (byte & 0x7f) * scale;
       if (byte < 0x80) return value % 2 === 0 ? value / 2 : -(value + 1) / 2;

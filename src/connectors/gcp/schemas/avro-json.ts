@@ -102,7 +102,7 @@ function unionFault(type: AvroNode, value: unknown, place: Place): string | unde
   if (value === null)
     return types.some(({ typeName }) => typeName === 'null') ? undefined : mismatch(type, place);
   if (!isObject(value))
-    return `${place.path || 'the value'}: a value of a union names its type, as {"string": …}`;
+    return `${place.path || 'the value'}: a union value must name its type, as in {"string": …}`;
   const [branchName, ...others] = Object.keys(value);
   const branch = types.find((each) => each.branchName === branchName);
   if (branchName === undefined || others.length > 0 || branch === undefined) return mismatch(type, place);

@@ -22,7 +22,7 @@ class AvroSchema implements CompiledSchema {
     try {
       schema = JSON.parse(definition);
     } catch (error) {
-      throw new SchemaFault(`the definition is no JSON: ${faultOf(error)}`);
+      throw new SchemaFault(`the definition is not valid JSON: ${faultOf(error)}`);
     }
     checkDepth(schema, 0);
     try {
@@ -44,7 +44,7 @@ class AvroSchema implements CompiledSchema {
   }
 
   checkFollows(before: CompiledSchema): void {
-    if (!(before instanceof AvroSchema)) throw new SchemaFault('the earlier revision is no Avro schema');
+    if (!(before instanceof AvroSchema)) throw new SchemaFault('the earlier revision is not an Avro schema');
     try {
       // Either must be able to read what the other wrote (Avro's schema resolution).
       this.#type.createResolver(before.#type);
@@ -55,12 +55,12 @@ class AvroSchema implements CompiledSchema {
   }
 
   #checkJson(data: Uint8Array): void {
-    if (!isUtf8(data)) throw new SchemaFault('the data is no UTF-8');
+    if (!isUtf8(data)) throw new SchemaFault('the data is not valid UTF-8');
     let value: unknown;
     try {
       value = JSON.parse(Buffer.from(data.buffer, data.byteOffset, data.byteLength).toString());
     } catch (error) {
-      throw new SchemaFault(`the data is no JSON: ${faultOf(error)}`);
+      throw new SchemaFault(`the data is not valid JSON: ${faultOf(error)}`);
     }
     const fault = avroJsonFault(avroNode(this.#type), value);
     if (fault !== undefined) throw new SchemaFault(fault);
@@ -107,7 +107,8 @@ function checkItems(type: AvroNode, seen: Set<AvroNode>): void {
   seen.add(type);
   switch (type.typeName) {
     case 'array':
-      if (isEmpty(type.itemsType, new Set())) throw new SchemaFault('an array needs items that take space');
+      if (isEmpty(type.itemsType, new Set()))
+        throw new SchemaFault('arrays of items that encode to zero bytes, such as null, are not supported');
       checkItems(type.itemsType, seen);
       break;
     case 'map':

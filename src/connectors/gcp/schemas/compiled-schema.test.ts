@@ -83,7 +83,7 @@ describe('Avro', () => {
     // 2^44 items, and as many in a block that says its size.
     for (const count of ['808080808080 08', 'ffffffffffff07 02']) {
       const data = Buffer.from(`${count}026102610261`.replaceAll(' ', ''), 'hex');
-      expect(() => schema.check(data, 'BINARY')).toThrow('more items than it can hold');
+      expect(() => schema.check(data, 'BINARY')).toThrow('more items than it contains');
     }
   });
 

@@ -56,7 +56,7 @@ class ProtobufSchema implements CompiledSchema {
 
   check(data: Uint8Array, encoding: DataEncoding): void {
     try {
-      if (encoding === 'JSON' && !isUtf8(data)) throw new SchemaFault('the data is no UTF-8');
+      if (encoding === 'JSON' && !isUtf8(data)) throw new SchemaFault('the data is not valid UTF-8');
       const value =
         encoding === 'JSON'
           ? fromJsonString(
@@ -73,7 +73,7 @@ class ProtobufSchema implements CompiledSchema {
 
   checkFollows(before: CompiledSchema): void {
     if (!(before instanceof ProtobufSchema)) {
-      throw new SchemaFault('the earlier revision is no Protocol Buffers schema');
+      throw new SchemaFault('the earlier revision is not a Protocol Buffers schema');
     }
     checkMessageFollows(before.#message, this.#message, new Set());
   }

@@ -37,7 +37,7 @@ export function schemaInfo(entry: RegistryEntry): SchemaInfo {
   const record = entry.value as SchemaRecord;
   const revisions = record.revisions.filter(({ deleted }) => deleted !== true);
   const latest = revisions.at(-1);
-  if (latest === undefined) throw new Error(`schema '${entry.key}' has no revision`);
+  if (latest === undefined) throw new Error(`Schema '${entry.key}' has no revision`);
   return { id: entry.key, version: entry.version, record, revisions, latest };
 }
 

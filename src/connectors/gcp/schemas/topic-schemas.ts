@@ -28,7 +28,7 @@ export function checkTopicSchema(schemas: SchemaStore): ResourceCheck<Topic> {
     const { id, revisionId } = parseSchemaName(schema);
     if (revisionId !== '') {
       throw invalidArgument(
-        'schema_settings.schema names no revision: use first_revision_id and last_revision_id.',
+        'schema_settings.schema must not include a revision: use first_revision_id and last_revision_id.',
       );
     }
     const info = schemas.require(id);
@@ -88,7 +88,10 @@ function checked(
   }
   const schema = candidates[0]?.schema;
   if (schema === undefined)
-    throw new BrokerError('precondition', `No revision of schema '${id}' is allowed.`);
+    throw new BrokerError(
+      'precondition',
+      `Schema '${id}' has no revision in the range that the topic's schema_settings allow.`,
+    );
   throw invalidData({ schema, encoding, fault: fault?.message ?? '', revisionInfo: id });
 }
 

@@ -20,9 +20,11 @@ export function deadLetterRouter({
       policy === undefined
         ? undefined
         : catalog.topic(parseResourceName(policy.deadLetterTopic, 'topics').id);
-    if (info === undefined || topic === undefined) throw new Error('there is no dead-letter topic');
+    if (info === undefined || topic === undefined)
+      throw new Error("The subscription's dead-letter topic does not exist");
     const channel = topicChannel(topic.id);
-    if (catalog.broker.logStats(channel) === undefined) throw new Error('the dead-letter topic has no log');
+    if (catalog.broker.logStats(channel) === undefined)
+      throw new Error("The dead-letter topic's log does not exist");
     const fields = decodeMessageFields(messageFields(letter.message, letter.now));
     const { project } = parseResourceName(info.resource.name, 'subscriptions');
     const attributes = new Map(fields.attributes);

@@ -57,7 +57,7 @@ export class Expiration {
       const used = Math.max(noted, isPush(info.resource) ? now : subscriptions.usedAt(info.id, now));
       if (now - Math.max(used, this.#unseenUse(info, now)) > durationMs(ttl)) {
         await broker.change(removalOf(broker, info));
-        log.info('a subscription expired', { subscription: info.id });
+        log.info('Deleted a Pub/Sub subscription that expired through inactivity', { subscription: info.id });
       } else if (used - noted >= NOTE_EVERY_MS) notes.push(note(info, used));
     }
     if (notes.length > 0) await broker.change(notes);
@@ -87,7 +87,9 @@ export class Expiration {
     catalog.broker
       .change([note(info, now)])
       // The next use tries again, and so does the sweep.
-      .catch((caught: unknown) => log.debug('a use was not written down', { error: String(caught) }))
+      .catch((caught: unknown) =>
+        log.debug('Failed to record when a Pub/Sub subscription was last used', { error: String(caught) }),
+      )
       .finally(() => this.#noting.delete(id));
   }
 }

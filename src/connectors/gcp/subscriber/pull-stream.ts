@@ -123,7 +123,9 @@ export class PullStream implements CreditHolder, SubscriptionStream {
     const settlement = { kind: 'extend', leaseMs: GCP_LIMITS.unseenLeaseMs } as const;
     this.#services.broker.settle({ tokens, settlement }).catch((caught: unknown) => {
       // They end with the lease they had.
-      this.#services.log.debug('leases of an ended stream were not shortened', { error: String(caught) });
+      this.#services.log.debug('Failed to shorten the message leases of a closed StreamingPull stream', {
+        error: String(caught),
+      });
     });
   }
 
@@ -211,7 +213,7 @@ export class PullStream implements CreditHolder, SubscriptionStream {
       .then((handed) => this.#send(handed))
       .catch((caught: unknown) => {
         // Their leases end by themselves.
-        this.#services.log.error('messages could not be transformed', { error: String(caught) });
+        this.#services.log.error('Failed to apply Pub/Sub message transforms', { error: String(caught) });
       })
       .finally(() => {
         if (this.#transforming === done) this.#transforming = undefined;

@@ -59,7 +59,7 @@ async function receive(
   if (waitingPulls.size >= config.maxConcurrentPolls) {
     throw new BrokerError(
       'limit',
-      `Too many Pull calls at once: at most ${config.maxConcurrentPolls} may wait.`,
+      `Too many concurrent Pull calls: at most ${config.maxConcurrentPolls} may wait (CONNECTORS_PUB_SUB_MAX_CONCURRENT_POLLS).`,
     );
   }
   const giveUp = new AbortController();

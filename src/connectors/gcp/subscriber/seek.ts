@@ -32,9 +32,7 @@ export function seek(services: GcpServices): Operation<SeekRequest, SeekResponse
     if (target.case === undefined) throw invalidArgument('The SeekRequest must have a time or a snapshot.');
     if (info.resource.detached) throw detachedFault();
     if (broker.resolve(live.name) !== live.name) {
-      throw precondition(
-        `The queue of the subscription is another one's, by an alias: it cannot be set back.`,
-      );
+      throw precondition('Cannot seek this subscription: its queue is an alias of another queue.');
     }
     const snapshot = target.case === 'snapshot' ? snapshots.require(target.value) : undefined;
     if (snapshot !== undefined) checkSameTopic(snapshot, topic);
@@ -54,11 +52,14 @@ export function seek(services: GcpServices): Operation<SeekRequest, SeekResponse
     live.held.releaseAll();
     live.used(now);
     if (skipped > 0) {
-      log.warn('a seek left out the oldest messages: there are more than it may bring back', {
-        subscription: info.id,
-        restored,
-        skipped,
-      });
+      log.warn(
+        'A Pub/Sub seek skipped the oldest messages because it reached CONNECTORS_PUB_SUB_MAX_SEEK_REPLAY',
+        {
+          subscription: info.id,
+          restored,
+          skipped,
+        },
+      );
     }
     return create(SeekResponseSchema);
   };
@@ -66,7 +67,7 @@ export function seek(services: GcpServices): Operation<SeekRequest, SeekResponse
 
 function checkSameTopic({ record }: SnapshotInfo, topic: ReturnType<GcpServices['catalog']['topic']>): void {
   const isSame = record.topicId === topic?.id && record.topicCreatedAt === topic.record.createdAt;
-  if (!isSame) throw precondition('The snapshot is of another topic than the subscription.');
+  if (!isSame) throw precondition('The snapshot and the subscription belong to different topics.');
 }
 
 /** What was unacknowledged then, and all that came later. */

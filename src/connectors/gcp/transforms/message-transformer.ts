@@ -52,7 +52,7 @@ async function transformOnce(
     reason: `JavaScript UDF '${name}': ${reason}`,
   });
   const { data, attributes } = message;
-  if (!isUtf8(data)) return failed('the data is no UTF-8 text');
+  if (!isUtf8(data)) return failed('the message data is not valid UTF-8');
   const input = JSON.stringify([
     {
       data: Buffer.from(data.buffer, data.byteOffset, data.byteLength).toString(),

@@ -35,9 +35,11 @@ export class Sandbox {
 
   /** Runs a function on an input, or only looks for it. Rejects with `limit` when too much waits, and `draining` at the end. */
   run(request: SandboxRequest): Promise<SandboxResult> {
-    if (this.#stopped) return Promise.reject(new BrokerError('draining', 'the server is shutting down'));
+    if (this.#stopped) return Promise.reject(new BrokerError('draining', 'The server is shutting down'));
     if (this.#waiting.length >= TRANSFORM_LIMITS.queuedMax) {
-      return Promise.reject(new BrokerError('limit', 'Too many messages wait for their transforms.'));
+      return Promise.reject(
+        new BrokerError('limit', 'Too many messages are waiting to be transformed. Try again later.'),
+      );
     }
     return new Promise((done) => {
       this.#waiting.push({ request, done });

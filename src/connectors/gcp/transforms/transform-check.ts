@@ -49,7 +49,7 @@ export function udfOf({ transform }: MessageTransform): JavaScriptUDF {
 async function requireFunction(sandbox: Sandbox, { functionName, code }: JavaScriptUDF): Promise<void> {
   const fail = (reason: string): Error =>
     invalidArgument(`Invalid JavaScript UDF given (function_name=${functionName}): ${reason}.`);
-  if (!IDENTIFIER.test(functionName)) throw fail('the name is none that a function can have');
+  if (!IDENTIFIER.test(functionName)) throw fail('the function name is not a valid JavaScript identifier');
   const bytes = Buffer.byteLength(code);
   if (bytes > TRANSFORM_LIMITS.codeBytesMax) {
     throw fail(`the code has ${bytes} bytes, more than ${TRANSFORM_LIMITS.codeBytesMax}`);

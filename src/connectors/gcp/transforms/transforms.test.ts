@@ -109,7 +109,7 @@ describe('a function', () => {
 
   it('fails on data that is no text', async () => {
     expect(await transform(['function NAME(m) { return m; }'], Uint8Array.of(0xff))).toEqual([
-      "JavaScript UDF 'f0': the data is no UTF-8 text",
+      "JavaScript UDF 'f0': the message data is not valid UTF-8",
     ]);
   });
 });

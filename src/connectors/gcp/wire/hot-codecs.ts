@@ -20,7 +20,7 @@ function requestCodec<T>(decode: (bytes: Uint8Array) => T): Codec<T> {
   return {
     decode,
     encode: () => {
-      throw new TypeError('requests are only read here');
+      throw new TypeError('This codec can only decode requests');
     },
   };
 }

@@ -56,7 +56,7 @@ export class ProtobufReader {
     const { bytes, end } = this;
     let value = 0;
     for (let shift = 0; shift < 70; shift += 7) {
-      if (this.at >= end) throw new MalformedMessage('cut varint');
+      if (this.at >= end) throw new MalformedMessage('truncated varint');
       const byte = bytes[this.at++] as number;
       if (shift < 32) value |= (byte & 0x7f) << shift;
       if (byte < 0x80) return value >>> 0;
@@ -74,7 +74,7 @@ export class ProtobufReader {
     let low = 0;
     let high = 0;
     for (let shift = 0; shift < 70; shift += 7) {
-      if (this.at >= end) throw new MalformedMessage('cut varint');
+      if (this.at >= end) throw new MalformedMessage('truncated varint');
       const byte = bytes[this.at++] as number;
       const bits = byte & 0x7f;
       if (shift < 28) low |= bits << shift;
@@ -94,7 +94,8 @@ export class ProtobufReader {
   /** The length of a length-delimited field, checked against the range; `at` stands behind it. */
   length(): number {
     const length = this.int64();
-    if (length < 0 || length > this.end - this.at) throw new MalformedMessage('length beyond the end');
+    if (length < 0 || length > this.end - this.at)
+      throw new MalformedMessage('field length exceeds the message');
     return length;
   }
 
@@ -132,17 +133,17 @@ export class ProtobufReader {
         this.#advance(4);
         return;
       default:
-        throw new MalformedMessage(`wire type ${tag & 7}`);
+        throw new MalformedMessage(`unknown wire type ${tag & 7}`);
     }
   }
 
   #skipGroup(opening: number, depth: number): void {
-    if (depth >= GROUP_DEPTH_MAX) throw new MalformedMessage('groups nested too deep');
+    if (depth >= GROUP_DEPTH_MAX) throw new MalformedMessage('groups nested too deeply');
     for (;;) {
       const tag = this.tag();
-      if (tag === 0) throw new MalformedMessage('group without end');
+      if (tag === 0) throw new MalformedMessage('unterminated group');
       if ((tag & 7) === WIRE_GROUP_END) {
-        if (tag >>> 3 !== opening >>> 3) throw new MalformedMessage('end of another group');
+        if (tag >>> 3 !== opening >>> 3) throw new MalformedMessage('mismatched end-group tag');
         return;
       }
       this.skip(tag, depth + 1);
@@ -150,7 +151,7 @@ export class ProtobufReader {
   }
 
   #advance(count: number): void {
-    if (count > this.end - this.at) throw new MalformedMessage('cut field');
+    if (count > this.end - this.at) throw new MalformedMessage('truncated field');
     this.at += count;
   }
 }
@@ -164,7 +165,7 @@ export function utf8(bytes: Uint8Array, start: number, end: number): string {
 export function requireUtf8(bytes: Uint8Array, start: number, end: number): void {
   for (let at = start; at < end; at++) {
     if ((bytes[at] as number) < 0x80) continue;
-    if (!isUtf8(bytes.subarray(at, end))) throw new MalformedMessage('text that is no UTF-8');
+    if (!isUtf8(bytes.subarray(at, end))) throw new MalformedMessage('string is not valid UTF-8');
     return;
   }
 }

@@ -61,5 +61,5 @@ function readPackedInt32(reader: ProtobufReader, into: number[]): void {
   const length = reader.length();
   const end = reader.at + length;
   while (reader.at < end) into.push(reader.int32());
-  if (reader.at !== end) throw new MalformedMessage('packed numbers beyond their length');
+  if (reader.at !== end) throw new MalformedMessage('packed field exceeds its declared length');
 }

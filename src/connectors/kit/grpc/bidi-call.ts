@@ -59,7 +59,7 @@ export class BidiServerCall extends Call implements BidiCall<unknown, unknown> {
   onEnd(): void {
     if (this.isEnded) return;
     if (this.reader.isInside) {
-      this.fail({ code: status.INTERNAL, details: 'The stream ended inside a message' });
+      this.fail({ code: status.INTERNAL, details: 'The stream ended in the middle of a message' });
       return;
     }
     this.#isHalfClosed = true;

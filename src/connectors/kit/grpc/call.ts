@@ -159,7 +159,10 @@ export abstract class Call implements StreamServer, CallMetadata {
     context.heldBytes += bytes - this.#heldBytes;
     this.#heldBytes = bytes;
     if (bytes > 0 && context.heldBytes > context.heldBytesMax) {
-      throw new GrpcFault(status.RESOURCE_EXHAUSTED, 'Too many unfinished messages on one connection');
+      throw new GrpcFault(
+        status.RESOURCE_EXHAUSTED,
+        'Too many partially received messages on one connection',
+      );
     }
   }
 

@@ -69,7 +69,7 @@ export class MessageReader {
     if (this.#head > 1) throw new GrpcFault(status.INTERNAL, `Unknown message flag ${this.#head}`);
     this.#isCompressed = this.#head === 1;
     if (this.#isCompressed && this.#compression === 'identity') {
-      throw new GrpcFault(status.INTERNAL, 'A compressed message without grpc-encoding');
+      throw new GrpcFault(status.INTERNAL, 'Received a compressed message without a grpc-encoding header');
     }
     if (this.#length > this.#maxBytes) throw tooLarge(this.#length, this.#maxBytes);
     return at;

@@ -132,7 +132,7 @@ export class PlainRequest implements StreamServer, WholeRequest {
 
   #run(work: () => void | Promise<void>): void {
     const failed = (error: unknown): void => {
-      this.#context.log.error('http handler failed', { error });
+      this.#context.log.error('Internal error in an HTTP request handler', { error });
       this.reply(500, [], '');
     };
     try {

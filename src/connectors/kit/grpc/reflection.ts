@@ -101,7 +101,7 @@ function answer(files: readonly ReflectedFile[], { messageRequest: asked }: Serv
       return { case: 'listServicesResponse', value: { service } };
     }
     case undefined:
-      return failure(status.INVALID_ARGUMENT, 'the request asks nothing');
+      return failure(status.INVALID_ARGUMENT, 'The reflection request is empty');
   }
 }
 

@@ -9,7 +9,8 @@ abstract class SingleRequestCall extends Call {
   request: unknown;
 
   message(bytes: Buffer): void {
-    if (this.#bytes !== undefined) throw new GrpcFault(status.UNIMPLEMENTED, 'Too many requests on one call');
+    if (this.#bytes !== undefined)
+      throw new GrpcFault(status.UNIMPLEMENTED, 'This method accepts only one request message per call');
     this.#bytes = bytes;
   }
 
@@ -22,7 +23,7 @@ abstract class SingleRequestCall extends Call {
     if (this.isEnded) return;
     const bytes = this.#bytes;
     if (bytes === undefined || this.reader.isInside) {
-      this.fail({ code: status.INTERNAL, details: 'The request ended without its message' });
+      this.fail({ code: status.INTERNAL, details: 'The call ended without a complete request message' });
       return;
     }
     this.#bytes = undefined;

@@ -48,7 +48,7 @@ export class ResponseHeads {
   #checked(headers: readonly string[], at: number): string {
     const text = headers[at] ?? '';
     if (text !== this.#passed[at] && NOT_PLAIN.test(text))
-      throw new RangeError('a header holds a character it cannot');
+      throw new RangeError('A response header contains an invalid character');
     return (this.#passed[at] = text);
   }
 

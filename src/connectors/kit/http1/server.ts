@@ -80,7 +80,7 @@ export class Http1Server implements ConnectionHost {
   }
 
   #onFailure(exchange: HttpExchange, error: unknown): void {
-    this.#options.log.error('http handler failed', { error });
+    this.#options.log.error('Internal error in an HTTP request handler', { error });
     exchange.reply(500, [], '');
   }
 

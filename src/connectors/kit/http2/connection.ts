@@ -136,7 +136,7 @@ export class Http2Connection implements FrameSink, StreamPort {
         this.#socket.destroy();
         break;
       case 'late':
-        this.#close(ErrorCode.settingsTimeout, 'no SETTINGS in time');
+        this.#close(ErrorCode.settingsTimeout, 'timed out waiting for SETTINGS');
         break;
       case 'nothing':
         break;
@@ -169,7 +169,8 @@ export class Http2Connection implements FrameSink, StreamPort {
     this.#expectNoBlock();
     const stream = this.#streams.get(streamId);
     this.#receiveWindow -= flowBytes;
-    if (this.#receiveWindow < 0) throw new ConnectionError(ErrorCode.flowControlError, 'window exceeded');
+    if (this.#receiveWindow < 0)
+      throw new ConnectionError(ErrorCode.flowControlError, 'flow-control window exceeded');
     if (flowBytes === 0 && !isEnd) this.#countControl();
     if (stream === undefined || stream.remoteEnded) {
       this.consumed(flowBytes);
@@ -349,10 +350,11 @@ export class Http2Connection implements FrameSink, StreamPort {
     expectLength(payload, 4);
     const bytes = uint31(payload, 0);
     if (streamId === 0) {
-      if (bytes === 0) throw new ConnectionError(ErrorCode.protocolError, 'WINDOW_UPDATE of nothing');
+      if (bytes === 0)
+        throw new ConnectionError(ErrorCode.protocolError, 'WINDOW_UPDATE with an increment of 0');
       this.sendWindow += bytes;
       if (this.sendWindow > WINDOW_BYTES_MAX) {
-        throw new ConnectionError(ErrorCode.flowControlError, 'window too large');
+        throw new ConnectionError(ErrorCode.flowControlError, 'flow-control window too large');
       }
       this.#pump();
       return;
@@ -447,7 +449,8 @@ export class Http2Connection implements FrameSink, StreamPort {
 
 /** The id of a stream that clients may open. */
 function clientStream(streamId: number): number {
-  if (streamId % 2 === 0) throw new ConnectionError(ErrorCode.protocolError, `frame on stream ${streamId}`);
+  if (streamId % 2 === 0)
+    throw new ConnectionError(ErrorCode.protocolError, `invalid client stream id ${streamId}`);
   return streamId;
 }
 
@@ -456,5 +459,5 @@ function notSettings(): ConnectionError {
 }
 
 function expectLength(payload: Buffer, length: number): void {
-  if (payload.length !== length) throw new ConnectionError(ErrorCode.frameSizeError, 'frame of wrong size');
+  if (payload.length !== length) throw new ConnectionError(ErrorCode.frameSizeError, 'invalid frame size');
 }

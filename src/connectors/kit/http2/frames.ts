@@ -64,7 +64,10 @@ export class FrameParser {
     this.#flags = byte(head, at + 4);
     this.#streamId = uint31(head, at + 5);
     if (length > this.#frameBytesMax) {
-      throw new ConnectionError(ErrorCode.frameSizeError, `frame of ${length} bytes`);
+      throw new ConnectionError(
+        ErrorCode.frameSizeError,
+        `frame of ${length} bytes exceeds the maximum frame size`,
+      );
     }
     if (this.#type === FrameType.data && (this.#flags & Flag.padded) === 0) {
       if (length === 0) this.#sink.data(this.#streamId, NO_BYTES, 0, (this.#flags & Flag.endStream) !== 0);
@@ -113,7 +116,8 @@ export class FrameParser {
 export function withoutPadding(payload: Buffer, flags: number): Buffer {
   if ((flags & Flag.padded) === 0) return payload;
   const padding = payload[0];
-  if (padding === undefined) throw new ConnectionError(ErrorCode.frameSizeError, 'no room for padding');
+  if (padding === undefined)
+    throw new ConnectionError(ErrorCode.frameSizeError, 'padded frame has no pad length');
   if (padding >= payload.length) {
     throw new ConnectionError(ErrorCode.protocolError, 'padding longer than its frame');
   }

@@ -48,7 +48,7 @@ export class HeaderBlocks {
   continuation(flags: number, streamId: number, payload: Buffer): HeaderBlock | undefined {
     const head = this.#open;
     if (head?.streamId !== streamId) {
-      throw new ConnectionError(ErrorCode.protocolError, 'CONTINUATION of no header block');
+      throw new ConnectionError(ErrorCode.protocolError, 'CONTINUATION without an open header block');
     }
     if (this.#parts.length > this.#limits.continuationsMax) {
       throw new ConnectionError(ErrorCode.enhanceYourCalm, 'too many CONTINUATION frames');

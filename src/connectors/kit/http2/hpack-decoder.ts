@@ -75,7 +75,7 @@ export class HpackDecoder {
       return;
     }
     const isAdded = first >= 0x40;
-    if (!isAdded && first >= 0x20) throw broken('a table size inside a block');
+    if (!isAdded && first >= 0x20) throw broken('a table size update after the first field');
     const index = this.#integer(isAdded ? 6 : 4);
     const name = index === 0 ? this.#string() : this.#table.name(index);
     if (name === undefined) throw broken('an index beyond the table');
@@ -98,7 +98,7 @@ export class HpackDecoder {
       const byte = this.#byte();
       value += (byte & 0x7f) << shift;
       if (byte < 0x80) return value;
-      if (shift + 7 >= INTEGER_BITS_MAX) throw broken('an integer too long');
+      if (shift + 7 >= INTEGER_BITS_MAX) throw broken('an integer that is too long');
     }
   }
 
@@ -108,7 +108,7 @@ export class HpackDecoder {
     const length = this.#integer(7);
     const start = this.#at;
     const end = start + length;
-    if (end > this.#block.length) throw broken('a string beyond the block');
+    if (end > this.#block.length) throw broken('a string that runs past the end of the block');
     this.#at = end;
     if (!isHuffman) return latin1(this.#block, start, end);
     const text = decodeHuffman(this.#block, start, end);
@@ -118,7 +118,7 @@ export class HpackDecoder {
 
   #byte(): number {
     const byte = this.#block[this.#at++];
-    if (byte === undefined) throw broken('a block that is cut off');
+    if (byte === undefined) throw broken('a truncated field');
     return byte;
   }
 }

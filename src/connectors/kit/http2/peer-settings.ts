@@ -16,7 +16,7 @@ const SETTING_BYTES = 6;
  */
 export function readSettings(payload: Buffer): number | undefined {
   if (payload.length % SETTING_BYTES !== 0)
-    throw new ConnectionError(ErrorCode.frameSizeError, 'SETTINGS of odd size');
+    throw new ConnectionError(ErrorCode.frameSizeError, 'SETTINGS length is not a multiple of 6');
   let windowBytes: number | undefined;
   for (let at = 0; at < payload.length; at += SETTING_BYTES) {
     const value = uint32(payload, at + 2);

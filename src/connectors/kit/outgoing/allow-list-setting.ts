@@ -9,11 +9,11 @@ export function allowListSetting(who: string) {
       v.string(),
       v.check(
         (text) => parseAllowList(text) !== undefined,
-        'not a list of host names, addresses and networks',
+        'must be a comma-separated list of host names, IP addresses and networks',
       ),
     ),
     'public,private,loopback',
-    `Hosts that ${who} may have called, with commas: \`public\`, \`private\`, \`loopback\`, \`*\` (all three), names ` +
-      '(`hooks.example.com`, `*.example.com`), addresses and networks (`10.1.0.0/16`). Link-local addresses only when named.',
+    `Comma-separated hosts that ${who} may deliver to: \`public\`, \`private\`, \`loopback\`, \`*\` (all three), host names ` +
+      '(`hooks.example.com`, `*.example.com`), IP addresses and networks (`10.1.0.0/16`). Link-local addresses must be listed explicitly.',
   );
 }

@@ -91,7 +91,7 @@ describe('outgoing calls', () => {
     const clock = new ManualClock();
     const silent = post(client({ clock }), `http://127.0.0.1:${port}/`);
     clock.advance(5_000);
-    expect(await silent).toEqual({ kind: 'failed', reason: 'no answer within 5000 ms', allowed: true });
+    expect(await silent).toEqual({ kind: 'failed', reason: 'no response within 5000 ms', allowed: true });
     const cut = await listening(
       createPlain((request, response) => {
         response.writeHead(200, { 'Content-Length': '10' }).write('x', () => request.socket.destroy());

@@ -91,7 +91,11 @@ export class OutgoingHttp {
       if (outcome.kind !== 'answered' || outcome.location === undefined) return outcome;
       const next = URL.canParse(outcome.location, url.href) ? new URL(outcome.location, url.href) : undefined;
       if (next === undefined || next.origin !== url.origin || redirects >= REDIRECTS_MAX) {
-        return { kind: 'failed', reason: `redirected (${outcome.status}) to another host`, allowed: true };
+        return {
+          kind: 'failed',
+          reason: `redirected (${outcome.status}) to another origin, to an invalid URL or too many times`,
+          allowed: true,
+        };
       }
       url = next;
     }
@@ -120,7 +124,7 @@ export class OutgoingHttp {
         call.destroy();
       };
       const timer = clock.after(post.timeoutMs, () => {
-        end({ kind: 'failed', reason: `no answer within ${post.timeoutMs} ms`, allowed: true });
+        end({ kind: 'failed', reason: `no response within ${post.timeoutMs} ms`, allowed: true });
         call.destroy();
       });
       signal.addEventListener('abort', abort);
@@ -198,7 +202,7 @@ function readAnswer(answer: IncomingMessage, end: (outcome: Outcome) => void): v
   });
   answer.on('end', () => end({ kind: 'answered', status, location }));
   answer.on('error', (error) => end({ kind: 'failed', reason: reasonOf(error), allowed: true }));
-  answer.on('aborted', () => end({ kind: 'failed', reason: 'the answer was cut off', allowed: true }));
+  answer.on('aborted', () => end({ kind: 'failed', reason: 'the response was truncated', allowed: true }));
 }
 
 function decoded(text: string): string {

@@ -58,6 +58,7 @@ export class RoutedCalls {
 
   #take(method: RoutedMethod, call: AnyCall): void {
     if (this.#router !== undefined) this.#router.take(method, call);
-    else call.fail(this.#options.refusal(new BrokerError('unavailable', 'the server is starting')));
+    else
+      call.fail(this.#options.refusal(new BrokerError('unavailable', 'The server is starting. Try again')));
   }
 }

@@ -35,7 +35,8 @@ export class Router {
     this.#placement = placement;
     this.#fields = [...CARRIED_FIELDS, ...(options.metadata ?? [])];
     const reopen =
-      options.reopen ?? options.refusal(new BrokerError('unavailable', 'the stream has to be opened again'));
+      options.reopen ??
+      options.refusal(new BrokerError('unavailable', 'The stream was closed by the server. Open it again'));
     this.#reopen = reopen;
     this.#server = new SiteServer({ routing: options, placement, methods, refusal: this.#refusal, reopen });
   }
@@ -167,7 +168,7 @@ export class Router {
       over.abort();
       if (method.kind !== 'unary') (call as Bidi).cut(this.#reopen);
       else if (method.emptyAnswer !== undefined) (call as Unary).reply(method.emptyAnswer);
-      else call.fail(this.#refusal(new BrokerError('draining', 'the server is shutting down')));
+      else call.fail(this.#refusal(new BrokerError('draining', 'The server is shutting down')));
     };
     if (this.#isDraining) {
       end();
@@ -189,7 +190,7 @@ export class Router {
   readonly #refusal = (caught: unknown): GrpcStatus => {
     if (!(caught instanceof BrokerError)) {
       const error = caught instanceof Error ? (caught.stack ?? caught.message) : String(caught);
-      this.#options.context.log.error('routed call failed', { error });
+      this.#options.context.log.error('Internal error while routing a call to its partition', { error });
     }
     return this.#options.refusal(caught);
   };

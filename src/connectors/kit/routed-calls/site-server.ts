@@ -52,7 +52,7 @@ export class SiteServer {
   stop(): void {
     this.drain();
     for (const undo of this.#undo) undo();
-    for (const call of this.#unaries) call.cut(this.#unavailable('the server is stopping'));
+    for (const call of this.#unaries) call.cut(this.#unavailable('The server is shutting down'));
     for (const records of this.#streams.keys()) records.abort();
   }
 
@@ -70,12 +70,13 @@ export class SiteServer {
   async #call(body: Uint8Array, signal: AbortSignal): Promise<Uint8Array> {
     const [head, request] = new RecordReader().push(body);
     if (head === undefined || request === undefined)
-      throw new BrokerError('internal', 'a call without its request');
+      throw new BrokerError('internal', 'A forwarded call has no request message');
     const parts = this.#partsOf(decodeHead(head.bytes), request);
     await this.#options.placement.current();
     signal.throwIfAborted();
     return new Promise((resolve) => {
-      const giveUp = (): void => call.cut(this.#unavailable('the caller is gone'));
+      const giveUp = (): void =>
+        call.cut(this.#unavailable('The node that forwarded the call has disconnected'));
       const call = new ServedUnary(parts, (answer) => {
         this.#unaries.delete(call);
         signal.removeEventListener('abort', giveUp);
@@ -138,7 +139,7 @@ export class SiteServer {
   #partsOf(head: Head, request: CallRecord): ServedParts {
     const { methods, refusal } = this.#options;
     const method = methods.get(head.path);
-    if (method === undefined) throw new BrokerError('unavailable', `this node does not serve ${head.path}`);
+    if (method === undefined) throw new BrokerError('unavailable', `This node does not serve ${head.path}`);
     return { method, metadata: metadataOf(head), request: method.request.decode(request.bytes), refusal };
   }
 

@@ -153,7 +153,7 @@ export class FollowingSubscriber {
     const { clock, ownBroker } = this.#service;
     this.#pause = clock.after(NATIVE_LIMITS.followAgainMs, () => {
       if (ownBroker.logStats(this.#channel) === undefined) {
-        this.#fail(nativeStatus(new BrokerError('not-found', `log '${this.#channel}' was deleted`)));
+        this.#fail(nativeStatus(new BrokerError('not-found', `Log '${this.#channel}' was deleted`)));
       } else if (this.#unaccepted > 0) {
         // What comes again moves the position at once: not before the client has it.
         this.#askLater();

@@ -23,7 +23,7 @@ async function tryToGiveBack(service: NativeService, tokens: readonly Delivery[]
       const isAway = placement !== undefined && BrokerError.from(caught).kind === 'unavailable';
       if (!isAway || sessions.draining || attempt >= NATIVE_LIMITS.giveBackAttemptsMax) {
         const error = nativeText(caught);
-        log.warn('messages of a closed stream could not be given back', { messages: tokens.length, error });
+        log.warn('Failed to requeue the messages of a closed stream', { messages: tokens.length, error });
         return;
       }
     }

@@ -157,7 +157,7 @@ class Reader {
     const events = await this.#subscription.next(max);
     if (events.length === 0) {
       if (this.#isClosed) return undefined;
-      throw new BrokerError('unavailable', 'the channel is not served here any more');
+      throw new BrokerError('unavailable', 'This node no longer serves the channel. Subscribe again');
     }
     const part = { events, isTaken: false };
     this.#parts.push(part);

@@ -24,8 +24,8 @@ export function openApiDocument(version: string): string {
       title: 'Polymq native REST API',
       version,
       description:
-        'Queues, events, commands and queries over HTTP and WebSockets. Names of fields are taken in any case, bytes are ' +
-        'base64, 64-bit integers are exact, and empty fields are left out.',
+        'Queues, events, commands and queries over HTTP and WebSockets. Field names are case-insensitive, bytes are ' +
+        'base64-encoded, 64-bit integers keep their full precision, and empty fields are omitted.',
     },
     paths,
     components: {
@@ -42,16 +42,19 @@ export function openApiDocument(version: string): string {
 
 function operation(route: Route): object {
   const shared = { operationId: route.operation, summary: route.summary };
-  const refused = { description: 'Refused', ...content({ $ref: '#/components/schemas/Error' }) };
+  const refused = {
+    description: 'The request was rejected',
+    ...content({ $ref: '#/components/schemas/Error' }),
+  };
   if (route.kind !== 'unary') {
     return {
       ...shared,
       description:
         route.kind === 'stream'
-          ? `A WebSocket. The client sends ${shortName(route.request.name)}, the server ${shortName(route.response.name)}, a text frame each.`
-          : `A WebSocket. The server sends ${shortName(route.response.name)}, a text frame each.`,
+          ? `WebSocket endpoint. The client sends ${shortName(route.request.name)} and the server sends ${shortName(route.response.name)}, one per text frame.`
+          : `WebSocket endpoint. The server sends ${shortName(route.response.name)}, one per text frame.`,
       parameters: route.kind === 'subscribe' ? subscribeParameters(route.types) : [],
-      responses: { 101: { description: 'The WebSocket begins' }, 400: refused },
+      responses: { 101: { description: 'The connection is upgraded to a WebSocket' }, 400: refused },
     };
   }
   const parameters = Object.keys(route.query).map((name) => parameter(name, { type: 'string' }));
@@ -61,9 +64,9 @@ function operation(route: Route): object {
     ...(parameters.length === 0 ? {} : { parameters }),
     ...(hasBody ? { requestBody: content(ref(route.request)) } : {}),
     responses: {
-      200: { description: 'Done', ...content(answer(route.response)) },
+      200: { description: 'Success', ...content(answer(route.response)) },
       400: refused,
-      503: { description: 'Not now: try again' },
+      503: { description: 'Temporarily unavailable; try again' },
     },
   };
 }

@@ -139,7 +139,7 @@ export class RestApi {
 
   #runSocket(exchange: HttpExchange, route: SocketRoute, query: URLSearchParams): void {
     if (exchange.header('upgrade')?.toLowerCase() !== 'websocket') {
-      this.#reply(exchange, 400, envelope(null, 'this is a WebSocket: an upgrade is needed'));
+      this.#reply(exchange, 400, envelope(null, 'This endpoint requires a WebSocket upgrade'));
       return;
     }
     let request: unknown;
@@ -174,7 +174,11 @@ export class RestApi {
     const detached = exchange.upgrade();
     if (detached === undefined) {
       call.gone();
-      this.#reply(exchange, 400, envelope(null, 'other requests wait on this connection'));
+      this.#reply(
+        exchange,
+        400,
+        envelope(null, 'Cannot upgrade to a WebSocket while other requests are pending on this connection'),
+      );
       return;
     }
     const { socket, rest } = detached;
@@ -211,7 +215,7 @@ export class RestApi {
 
   #operation(route: Route): AnyHandler {
     const handler = this.#options.api.handlers[route.operation];
-    if (handler === undefined) throw new Error(`no operation ${route.operation}`);
+    if (handler === undefined) throw new Error(`No handler for operation ${route.operation}`);
     return handler;
   }
 

@@ -53,13 +53,13 @@ describe('messages as JSON', () => {
     ['{', 'the body is not valid JSON'],
     ['[]', 'kubemq.Event must be an object'],
     ['"x"', 'kubemq.Event must be an object'],
-    ['{"Channel":5}', 'Channel must be text'],
-    ['{"Body":"a"}', 'Body must be base64 text'],
-    ['{"Body":"a-b_"}', 'Body must be base64 text'],
-    ['{"Body":[1]}', 'Body must be base64 text'],
+    ['{"Channel":5}', 'Channel must be a string'],
+    ['{"Body":"a"}', 'Body must be a base64 string'],
+    ['{"Body":"a-b_"}', 'Body must be a base64 string'],
+    ['{"Body":[1]}', 'Body must be a base64 string'],
     ['{"Store":"yes"}', 'Store must be true or false'],
-    ['{"Tags":[]}', 'Tags must be an object of texts'],
-    ['{"Tags":{"a":1}}', 'Tags must be an object of texts'],
+    ['{"Tags":[]}', 'Tags must be an object with string values'],
+    ['{"Tags":{"a":1}}', 'Tags must be an object with string values'],
   ])('refuse %s', (text, why) => {
     expect(() => event.decode(text)).toThrow(why);
   });

@@ -110,11 +110,11 @@ function readPart(field: JsonField, value: JsonValue): unknown {
   const wrong = (what: string): JsonError => new JsonError(`${field.name} must be ${what}`);
   switch (field.slot.kind) {
     case 'string':
-      if (typeof value !== 'string') throw wrong('text');
+      if (typeof value !== 'string') throw wrong('a string');
       return value;
     case 'bytes': {
       const bytes = typeof value === 'string' ? fromBase64(value) : undefined;
-      if (bytes === undefined) throw wrong('base64 text');
+      if (bytes === undefined) throw wrong('a base64 string');
       return bytes;
     }
     case 'bool':
@@ -165,10 +165,10 @@ function integerOf(value: JsonValue): bigint | undefined {
 }
 
 function readMap(value: JsonValue, wrong: (what: string) => JsonError): ReadonlyMap<string, string> {
-  if (!isObject(value)) throw wrong('an object of texts');
+  if (!isObject(value)) throw wrong('an object with string values');
   const map = new Map<string, string>();
   for (const [key, text] of Object.entries(value)) {
-    if (typeof text !== 'string') throw wrong('an object of texts');
+    if (typeof text !== 'string') throw wrong('an object with string values');
     map.set(key, text);
   }
   return map;

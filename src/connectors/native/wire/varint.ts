@@ -50,7 +50,7 @@ export class Source {
     let low = 0;
     let high = 0;
     for (let shift = 0; shift < 70; shift += 7) {
-      if (this.at >= end) throw new WireError('message ends within a number');
+      if (this.at >= end) throw new WireError('message is truncated inside a varint');
       const byte = this.bytes[this.at++] ?? 0;
       const bits = byte & 0x7f;
       if (shift < 28) low |= bits << shift;
@@ -64,7 +64,7 @@ export class Source {
         return;
       }
     }
-    throw new WireError('number longer than 10 bytes');
+    throw new WireError('varint is longer than 10 bytes');
   }
 
   /** The varint read last, as a signed 64-bit integer. */
@@ -80,7 +80,8 @@ export class Source {
   /** Reads a length and checks that so much is there. Returns where that part ends. */
   part(end: number): number {
     this.varint(end);
-    if (this.high !== 0 || this.low > end - this.at) throw new WireError('message ends within a field');
+    if (this.high !== 0 || this.low > end - this.at)
+      throw new WireError('message is truncated inside a field');
     return this.at + this.low;
   }
 
@@ -101,12 +102,12 @@ export class Source {
         return;
       default:
         // Groups (3, 4) left protobuf before this contract was written.
-        throw new WireError('unknown kind of field');
+        throw new WireError('unknown wire type');
     }
   }
 
   #step(count: number, end: number): void {
-    if (count > end - this.at) throw new WireError('message ends within a field');
+    if (count > end - this.at) throw new WireError('message is truncated inside a field');
     this.at += count;
   }
 }
