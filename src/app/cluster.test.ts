@@ -50,7 +50,7 @@ describe('files that NATS is reached with', () => {
     try {
       const file = join(folder.path, 'file');
       writeFileSync(file, 'hello');
-      const holds = (name: string): string => `${name}: ${file} holds no PEM text`;
+      const holds = (name: string): string => `${name}: ${file} is not in PEM format`;
       await expect(joining({ caFilename: file })).rejects.toThrow(holds('NATS_CA_FILENAME'));
       await expect(joining({ certFilename: file, keyFilename: file })).rejects.toThrow(
         holds('NATS_CERT_FILENAME'),

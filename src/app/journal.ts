@@ -15,11 +15,11 @@ export async function openJournal({ config, clock, log }: JournalParts): Promise
   switch (config.engine) {
     case 'memory': {
       const { createMemoryJournal } = await import('../journal/memory/index.js');
-      log.warn('the store is in memory: nothing outlives this process');
+      log.warn('The store is in memory: all data is lost when this process exits');
       return createMemoryJournal();
     }
     case 'nats':
-      throw new Error('a journal in NATS is opened by its owner');
+      throw new Error('A journal in NATS can be opened only by a cluster node');
     case 'disk': {
       const { openDiskJournal } = await import('../journal/disk/index.js');
       const { path: directory, sync, syncIntervalMs, minFreeBytes } = config;

@@ -69,7 +69,7 @@ describe('Lifecycle', () => {
     fail(new Error('no more waiting'));
     await expect(starting).rejects.toThrow('no more waiting');
     await stopping;
-    expect(errors).toEqual(isStopped ? [] : ['start failed']);
+    expect(errors).toEqual(isStopped ? [] : ['Failed to start a component']);
   });
 
   it('stops all stages whatever one does, then throws', async () => {
@@ -94,7 +94,7 @@ describe('Lifecycle', () => {
     const stopping = life.stop(10);
     expect(life.phase).toBe('draining');
     go();
-    await expect(starting).rejects.toThrow('stopped while starting');
+    await expect(starting).rejects.toThrow('stopped while it was starting');
     await stopping;
     expect(seen).toEqual(['stop slow']);
     expect(life.phase).toBe('stopped');

@@ -44,7 +44,7 @@ export class Lifecycle {
 
   async #start(): Promise<void> {
     for (const stage of this.#stages) {
-      if (this.#stopAsked()) throw new Error('stopped while starting');
+      if (this.#stopAsked()) throw new Error('The broker was stopped while it was starting');
       try {
         this.#started.push(stage);
         const began = this.#clock.now();
@@ -53,9 +53,11 @@ export class Lifecycle {
       } catch (error) {
         // Somebody's `stop` waits for the end of this start and does the same; what waited for a cluster ends so.
         if (!this.#stopAsked()) {
-          this.#log.error('start failed', { stage: stage.name });
+          this.#log.error('Failed to start a component', { stage: stage.name });
           this.#stopping = this.#stop(0);
-          await this.#stopping.catch((later: unknown) => this.#log.warn('stop failed', { error: later }));
+          await this.#stopping.catch((later: unknown) =>
+            this.#log.warn('Failed to stop a component', { error: later }),
+          );
         }
         throw error;
       }
@@ -90,7 +92,7 @@ export class Lifecycle {
       try {
         await stage.stop();
       } catch (error) {
-        this.#log.error('stop failed', { stage: stage.name, error });
+        this.#log.error('Failed to stop a component', { stage: stage.name, error });
         failure ??= { error };
       }
     }
@@ -106,11 +108,16 @@ export class Lifecycle {
       await Promise.race([
         stage.drain(graceMs),
         new Promise<void>((_, reject) => {
-          late = () => reject(new Error(`no end within ${graceMs + DRAIN_SLACK_MS} ms`));
+          late = () =>
+            reject(
+              new Error(
+                `Draining did not finish within ${graceMs + DRAIN_SLACK_MS} ms (see SHUTDOWN_GRACE_MS)`,
+              ),
+            );
         }),
       ]);
     } catch (error) {
-      this.#log.warn('drain failed', { stage: stage.name, error });
+      this.#log.warn('Failed to drain a component', { stage: stage.name, error });
     } finally {
       timer.cancel();
     }

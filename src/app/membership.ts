@@ -71,7 +71,7 @@ export function requirePartitions({ nats }: Config, count: number): void {
   if (count <= nats.partitions) return;
   throw new BrokerError(
     'precondition',
-    `NATS_PARTITIONS: the cluster ${nats.name} has ${count} partitions, and that cannot be lowered to ${nats.partitions}`,
+    `NATS_PARTITIONS: the cluster ${nats.name} has ${count} partitions, and that cannot be lowered to ${nats.partitions}. Set it to ${count} or more`,
   );
 }
 

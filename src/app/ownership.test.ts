@@ -79,14 +79,14 @@ describe('a node that starts while NATS has no leader', () => {
 });
 
 describe('an owner whose connectors cannot start', () => {
-  const lost = new BrokerError('unavailable', 'this node does not own the journal at the moment');
+  const lost = new BrokerError('unavailable', 'This node is not the leader at the moment');
 
   it('has failed to take over when the channels are lost by then', async () => {
     const ownership = node();
     await ownership.join();
     await ownership.waiting;
     expect(ownership.startFailure(lost)).toMatchObject({ name: 'TakeOverFailed', cause: lost });
-    const told = new Error('aws cannot start: this node does not own the journal', { cause: lost });
+    const told = new Error('aws cannot start: This node is not the leader at the moment', { cause: lost });
     expect(ownership.startFailure(told)).toMatchObject({ name: 'TakeOverFailed', cause: lost });
     const taken = new Error('the port is taken');
     expect(ownership.startFailure(taken)).toBe(taken);
@@ -122,7 +122,7 @@ describe('an owner that cannot open the journal', () => {
     await ownership.waiting;
     const taken = ownership.takeOver(() => Promise.resolve());
     await expect(taken).rejects.toBeInstanceOf(TakeOverFailed);
-    await expect(taken).rejects.toThrow('the journal belongs to a later owner');
+    await expect(taken).rejects.toThrow('A newer leader has taken over the journal');
     await ownership.release();
   });
 

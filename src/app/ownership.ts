@@ -111,7 +111,7 @@ export class Ownership {
   }
 
   get cluster(): Cluster {
-    if (this.#cluster === undefined) throw new Error('this node is no member');
+    if (this.#cluster === undefined) throw new Error('This node has not joined the cluster');
     return this.#cluster;
   }
 
@@ -195,7 +195,7 @@ export class Ownership {
           (error instanceof BrokerError && error.kind === 'precondition') || tries >= JOIN_TRIES;
         await this.#leave();
         if ((isHopeless && !isPatient) || this.#cancelled) throw error;
-        log.warn('the cluster does not answer, trying again', { error: String(error) });
+        log.warn('Failed to join the cluster; retrying', { error: String(error) });
         await new Promise<void>((resolve) => clock.after(REJOIN_MS, resolve));
       }
     }
@@ -218,7 +218,7 @@ export class Ownership {
         this.#role = 'loading';
         const cause = unavailability(error);
         if (isOwner) throw cause === undefined ? error : new TakeOverFailed(cause);
-        this.#p.log.warn('the journal could not be followed, beginning anew', { error: String(error) });
+        this.#p.log.warn('Failed to follow the journal; loading it again', { error: String(error) });
         if (this.#claim === undefined)
           await new Promise<void>((resolve) => this.#p.clock.after(REJOIN_MS, resolve));
       }
@@ -233,7 +233,8 @@ export class Ownership {
 
   async #openJournal(): Promise<Journal> {
     const { minFreeBytes, clock, monotonicMs = () => performance.now(), log } = this.#p;
-    if (this.#streams === undefined || this.#claimed === undefined) throw new Error('this node is no member');
+    if (this.#streams === undefined || this.#claimed === undefined)
+      throw new Error('This node has not joined the cluster');
     const streams = this.#streams;
     const open = this.#p.openJournal ?? (await import('../journal/jetstream/index.js')).openJetStreamJournal;
     return open({
@@ -290,10 +291,11 @@ export class Ownership {
     try {
       for (;;) {
         hasNews = false;
-        if (this.#cancelled) throw new BrokerError('draining', 'stopped while waiting to be the owner');
+        if (this.#cancelled)
+          throw new BrokerError('draining', 'The broker was stopped while waiting to become the leader');
         const asked = isGateway ? undefined : succession.ask(this.#followers, this.#role === 'standby');
         const claim = await asked?.catch((error: unknown) => {
-          log.debug('the claim cannot be asked for', { error: String(error) });
+          log.debug('Failed to request leadership', { error: String(error) });
           return undefined;
         });
         if (claim !== undefined) return this.#own(claim);
@@ -352,7 +354,7 @@ export class Ownership {
 
   #own(claim: Claim): Claim {
     this.#claim = claim;
-    this.#p.log.info('this node is the owner', { node: this.#p.id, epoch: claim.epoch });
+    this.#p.log.info('This node is now the leader', { node: this.#p.id, epoch: claim.epoch });
     void claim.lost.then((reason) => this.#end(reason));
     return claim;
   }

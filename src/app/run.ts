@@ -39,7 +39,7 @@ export async function runUntilStopped(parts: RunParts): Promise<void> {
       parts.onReady(running);
       const reason = await Promise.race([running.ended, stopped.then(() => undefined)]);
       if (reason === undefined || stopAsked()) break;
-      log.warn('this node is the owner no longer and becomes a standby', { reason });
+      log.warn('This node is no longer the leader and is becoming a standby', { reason });
       await instance.stop(0);
       // A signal that came meanwhile was for the one that is gone.
       if (stopAsked()) break;
@@ -59,7 +59,7 @@ async function started(instance: Instance, { stopAsked, log }: RunParts): Promis
   } catch (error) {
     if (stopAsked()) return undefined;
     if (!(error instanceof TakeOverFailed)) throw new StartFailed(error);
-    log.warn('this node cannot take over and waits again', { error: error.message });
+    log.warn('Failed to take over as leader; returning to standby', { error: error.message });
     return undefined;
   }
 }

@@ -35,7 +35,7 @@ export function importIntoNats(parts: StoppedStoreParts, file: string): Promise<
       await journal.close();
     }
     if (found > partitions) {
-      const why = `the cluster has ${found} partitions, and cannot have fewer`;
+      const why = `the cluster has ${found} partitions, and that cannot be lowered. Set it to ${found} or more`;
       throw new BrokerError('precondition', `NATS_PARTITIONS: ${why}`);
     }
     const items = partitions > 1 ? readStoreFileStateFirst(file) : readStoreFile(file);
@@ -94,7 +94,7 @@ async function claimAll(
       continue;
     }
     if (leftMs <= 0)
-      throw new BrokerError('precondition', 'a node of this cluster serves: stop all of them first');
+      throw new BrokerError('precondition', 'A node of this cluster is still running. Stop all nodes first');
     await new Promise<void>((resolve) => clock.after(ASK_MS, resolve));
     leftMs -= ASK_MS;
   }

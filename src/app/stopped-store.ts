@@ -38,7 +38,10 @@ async function withJournal<T>(
   use: (store: StoppedParts) => Promise<T>,
 ): Promise<T> {
   if (config.store.engine === 'memory')
-    throw new BrokerError('invalid-argument', 'a store in memory holds nothing once its broker has ended');
+    throw new BrokerError(
+      'invalid-argument',
+      'Cannot export or import an in-memory store: it holds no data once the broker exits. Set STORE_ENGINE to disk or nats',
+    );
   const journal = await openJournal({ config: config.store, clock, log });
   try {
     return await use({ journal, clock, log });

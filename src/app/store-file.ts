@@ -93,8 +93,11 @@ export async function* readStoreFileStateFirst(path: string): AsyncGenerator<Por
 
 async function* itemsOf(source: Source): AsyncGenerator<PortableItem> {
   const magic = await source.take(MAGIC.length);
-  if (!magic.subarray(0, 7).equals(MAGIC.subarray(0, 7))) throw fault('it is no export of a store');
-  if (!magic.equals(MAGIC)) throw fault(`its format ${magic.toString('latin1', 7)} is not format 1`);
+  if (!magic.subarray(0, 7).equals(MAGIC.subarray(0, 7))) throw fault('it is not a Polymq store export');
+  if (!magic.equals(MAGIC))
+    throw fault(
+      `it has format ${magic.toString('latin1', 7)}, but this version of Polymq supports only format 1`,
+    );
   for (let frames = 0; ; frames++) {
     const at = source.offset;
     const head = await source.take(FRAME_HEAD_BYTES);
@@ -108,14 +111,15 @@ async function* itemsOf(source: Source): AsyncGenerator<PortableItem> {
       const position = Number(payload.readBigUInt64LE(0));
       yield { kind: 'body', position, bytes: payload.subarray(PLACE_BYTES) };
     } else if (head[0] === Kind.end && length === 8 && Number(payload.readBigUInt64LE(0)) === frames) {
-      if (!(await source.ended())) throw fault(`something stands behind its end at offset ${source.offset}`);
+      if (!(await source.ended()))
+        throw fault(`it has unexpected data after its end, at offset ${source.offset}`);
       return;
     } else throw fault(`it is damaged at offset ${at}`);
   }
 }
 
 function fault(what: string): BrokerError {
-  return new BrokerError('invalid-argument', `the file cannot be used: ${what}`);
+  return new BrokerError('invalid-argument', `Cannot import the file: ${what}`);
 }
 
 /** A file as a run of bytes. */
@@ -132,7 +136,7 @@ class Source {
 
   async take(length: number): Promise<Buffer> {
     while (this.#heldBytes < length)
-      if (!(await this.#more())) throw fault(`it ends early, at offset ${this.offset + this.#heldBytes}`);
+      if (!(await this.#more())) throw fault(`it is truncated at offset ${this.offset + this.#heldBytes}`);
     const all = this.#held.length === 1 ? (this.#held[0] as Buffer) : Buffer.concat(this.#held);
     this.#held = all.length > length ? [all.subarray(length)] : [];
     this.#heldBytes -= length;

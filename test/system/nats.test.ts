@@ -160,7 +160,7 @@ describe.skipIf(natsMissing !== undefined)('nodes with one partition on three NA
 
   /** Unix time in ms at which the node became the owner, by its log. */
   function whenOwner(broker: BrokerProcess): number {
-    const line = broker.lines.findLast((one) => one['message'] === 'this node is the owner');
+    const line = broker.lines.findLast((one) => one['message'] === 'This node is now the leader');
     return line === undefined ? 0 : Date.parse(String(line['time']));
   }
 

@@ -104,7 +104,7 @@ describe.skipIf(natsMissing !== undefined).each([1, 3])(
       const second = node('standby', { CONNECTORS_AWS_PORT: String(owner.port('aws')) });
       const said = await second.then(() => 'it waits', String);
       expect(said).toContain('EADDRINUSE');
-      expect(said).not.toContain('beginning anew');
+      expect(said).not.toContain('Failed to follow the journal');
     });
 
     it('is alive and not ready while NATS is gone, and serves when it is back', async () => {

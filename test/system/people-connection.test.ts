@@ -101,7 +101,7 @@ describe('polymq', () => {
   it('says that a token is needed, or no good', async () => {
     expect(await list(url.tokens)).toEqual({
       code: 1,
-      lines: ['polymq: a token is needed: --token (POLYMQ_TOKEN)'],
+      lines: ['polymq: An authentication token is required: --token (POLYMQ_TOKEN)'],
     });
     expect(await list(url.tokens, '--token', 'x')).toEqual({
       code: 1,

@@ -179,7 +179,9 @@ describe('what tail cannot do', () => {
   });
 
   it('is said by the broker', async () => {
-    expect((await quick(['tail', '-e', 'a.*b'])).error).toMatch(/^polymq: wildcards must be whole tokens/);
+    expect((await quick(['tail', '-e', 'a.*b'])).error).toMatch(
+      /^polymq: a wildcard must be a whole dot-separated token/,
+    );
     expect((await quick(['tail', '-e', 'a b'])).error).toMatch(/white space/);
     expect((await quick(['tail', 'tail.none'])).error).toBe(
       'polymq: there is no log tail.none; live events are shown with --events\n',

@@ -76,7 +76,7 @@ describe('startPolymq', () => {
     expect(second.broker.resolve(channelName('x.one'))).toBe('sqs.others');
     await second.stop();
     const third = startServer({ connectors: [], folder: path, config: aliases('sqs.orders', 'sqs.others') });
-    await expect(third).rejects.toThrow(/ALIASES.*sqs\.orders.*channel of its own/);
+    await expect(third).rejects.toThrow(/ALIASES.*sqs\.orders.*a channel already uses that name/);
   });
 
   it('takes a journal from outside', async () => {

@@ -150,7 +150,7 @@ describe.skipIf(natsMissing !== undefined)('polymq store export and import', () 
     broker = await start({ engine: 'nats' }, cluster);
     expect(await contents(broker.broker)).toEqual(before);
     expect((await polymq('store', 'export', path('b.polymq'), ...natsFlags)).error).toMatch(
-      /a node of this cluster serves/,
+      /A node of this cluster is still running/,
     );
     await broker.stop(0);
 
@@ -252,14 +252,18 @@ describe.skipIf(natsMissing !== undefined)('polymq store export and import', () 
     expect((await polymq('store', 'export', file, '--store-path', disk)).error).toMatch(/EEXIST/);
     expect((await polymq('store', 'import', file, '--store-path', disk)).error).toMatch(/not empty/);
     expect((await polymq('store', 'export', path('m'), '--store-engine', 'memory')).error).toMatch(
-      /in memory/,
+      /in-memory store/,
     );
     const whole = readFileSync(file);
     const cases: readonly (readonly [string, (bytes: Buffer) => Buffer, RegExp])[] = [
-      ['cut', (bytes) => bytes.subarray(0, bytes.length - 20), /ends early, at offset \d+/],
+      ['cut', (bytes) => bytes.subarray(0, bytes.length - 20), /truncated at offset \d+/],
       ['flipped', (bytes) => ((bytes[5000] = (bytes[5000] as number) ^ 1), bytes), /damaged at offset \d+/],
-      ['strange', () => Buffer.from('something else entirely'), /no export of a store/],
-      ['newer', (bytes) => ((bytes[7] = 0x39), bytes), /format 9 is not format 1/],
+      ['strange', () => Buffer.from('something else entirely'), /not a Polymq store export/],
+      [
+        'newer',
+        (bytes) => ((bytes[7] = 0x39), bytes),
+        /format 9, but this version of Polymq supports only format 1/,
+      ],
     ];
     for (const [name, spoil, says] of cases) {
       writeFileSync(path(name), spoil(Buffer.from(whole)));
@@ -275,7 +279,7 @@ describe.skipIf(natsMissing !== undefined)('polymq store export and import', () 
     appendFileSync(path('cut'), whole.subarray(whole.length - 20));
     appendFileSync(path('cut'), 'x');
     expect((await polymq('store', 'import', path('cut'), '--store-path', path('long'))).error).toMatch(
-      /behind its end/,
+      /unexpected data after its end/,
     );
   });
 });

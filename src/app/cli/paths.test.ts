@@ -138,7 +138,7 @@ describe('STORE_PATH', () => {
       join(folder.path, 'link/x'),
     ]) {
       const start = startPolymq({ config: { api: { port: 0 }, store: { path } } });
-      await expect(start).rejects.toThrow(`STORE_PATH: the store directory ${path} cannot be written to: `);
+      await expect(start).rejects.toThrow(`STORE_PATH: Cannot write to the store directory ${path}: `);
     }
   });
 });
