@@ -48,3 +48,22 @@ export function plannedListeners(config: Config, tls: TlsSource | undefined): re
   ];
   return plans.filter(([on]) => on).map(([, plan]) => plan);
 }
+
+/** The ports that the configuration opens, each with the variable that sets it. */
+export function portSettings(config: Config): readonly { readonly setting: string; readonly port: number }[] {
+  const { api, grpc, rest, security } = config;
+  const { aws, gcp, pubSub, amqp } = config.connectors;
+  const hasTls = security.certFilename !== '' || security.certData !== '';
+  const ports: readonly (readonly [setting: string, isOpen: boolean, port: number])[] = [
+    ['API_PORT', true, api.port],
+    ['GRPC_PORT', grpc.enable, grpc.port],
+    ['REST_PORT', rest.enable, rest.port],
+    ['CONNECTORS_AWS_PORT', aws.enable, aws.port],
+    ['CONNECTORS_PUB_SUB_PORT', gcp.enable, pubSub.port],
+    ['CONNECTORS_AMQP_PORT', amqp.enable && (!hasTls || security.allowPlain), amqp.port],
+    ['CONNECTORS_AMQP_TLS_PORT', amqp.enable && hasTls, amqp.tlsPort],
+    ['CONNECTORS_AMQP_MANAGEMENT_PORT', amqp.enable && amqp.managementEnable, amqp.managementPort],
+    ['CONNECTORS_AMQP_WEB_SOCKET_PORT', amqp.enable && amqp.webSocketEnable, amqp.webSocketPort],
+  ];
+  return ports.filter(([, isOpen]) => isOpen).map(([setting, , port]) => ({ setting, port }));
+}

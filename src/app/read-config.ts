@@ -1,7 +1,7 @@
-import { readFileSync } from 'node:fs';
-import { reasonOf } from '../base/file-fault.js';
+import { FileError, readTextFile } from '../connectors/kit/files/read-file.js';
 import { ConfigError, loadConfig, type Loaded } from '../ops/config/load.js';
 import { environmentSource, flagSource, valuesSource, type Source } from '../ops/config/source.js';
+import { findUnknownVariables, type UnknownVariable } from '../ops/config/unknown-variables.js';
 import { CONNECTOR_SWITCHES, crossFaults, SETTINGS, settingsSchema, type Config } from './settings.js';
 
 export interface ConfigInput {
@@ -21,7 +21,7 @@ export async function readConfig(input: ConfigInput): Promise<Loaded<Config>> {
   if (file !== undefined && file !== '') {
     const text = textOf(input.file === undefined ? 'POLYMQ_CONFIG' : '--config', file);
     const { yamlSource } = await import('../ops/config/yaml-source.js');
-    sources.push(yamlSource(file, text, SETTINGS));
+    sources.push(yamlSource(file, text, SETTINGS, input.environment));
   }
   const switches = input.all ? Object.fromEntries(CONNECTOR_SWITCHES.map((key) => [key, true])) : {};
   return checked(
@@ -50,16 +50,19 @@ export function configFrom(overrides: ConfigOverrides): Config {
   return checked(loadConfig(settingsSchema, [valuesSource('flag', values)])).config;
 }
 
-/** Variables that look like ours and are no setting: most likely misspelt. */
-export function unknownVariables(
-  environment: Readonly<Record<string, string | undefined>>,
-): readonly string[] {
-  const known = new Set(
-    SETTINGS.flatMap(({ environment, otherEnvironments }) => [environment, ...otherEnvironments]),
-  );
-  return Object.keys(environment).filter(
-    (name) => /^(CONNECTORS|STORE|SECURITY|AUTHENTICATION|AUTHORIZATION)_/.test(name) && !known.has(name),
-  );
+/** Variables of the command line that are not settings of the broker. */
+const OTHER_VARIABLES = ['CONFIG', 'API', 'TOKEN', 'CLIENT_ID', 'CA', 'CERT', 'KEY'].map(
+  (name) => `POLYMQ_${name}`,
+);
+
+/** Variables that are most likely misspelt settings, each with the setting that was probably meant. */
+export function misspeltVariables(environment: ConfigInput['environment']): readonly UnknownVariable[] {
+  return findUnknownVariables(environment, SETTINGS, OTHER_VARIABLES);
+}
+
+/** The names of `misspeltVariables`. */
+export function unknownVariables(environment: ConfigInput['environment']): readonly string[] {
+  return misspeltVariables(environment).map(({ name }) => name);
 }
 
 function checked(loaded: Loaded<Config>): Loaded<Config> {
@@ -70,8 +73,8 @@ function checked(loaded: Loaded<Config>): Loaded<Config> {
 
 function textOf(name: string, file: string): string {
   try {
-    return readFileSync(file, 'utf8');
+    return readTextFile(name, file);
   } catch (error) {
-    throw new ConfigError([`${name}: ${file} cannot be read: ${reasonOf(error)}`]);
+    throw error instanceof FileError ? new ConfigError([error.message]) : error;
   }
 }

@@ -11,7 +11,7 @@ import { configFrom, readConfig, unknownVariables } from './read-config.js';
 import { CONNECTOR_SWITCHES, SETTINGS } from './settings.js';
 
 describe('the settings', () => {
-  it('have the names the specification gives them', () => {
+  it('keep their released names', () => {
     const names = SETTINGS.map((setting) => setting.environment);
     expect(names).toEqual(
       expect.arrayContaining([
@@ -84,7 +84,7 @@ describe('the settings', () => {
   });
 
   it('are documented as they are (`npm run docs:configuration`)', async () => {
-    const file = join(import.meta.dirname, '../../docs/configuration.md');
+    const file = join(import.meta.dirname, '../../docs/settings.md');
     const page = await format(configurationPage(SETTINGS), {
       ...(await resolveConfig(file)),
       parser: 'markdown',
@@ -136,7 +136,7 @@ describe('reading the configuration', () => {
   it('refuses two listeners on one port, but not two free ones', async () => {
     const clash = { API_PORT: '7000', CONNECTORS_AWS_PORT: '7000' };
     await expect(readConfig({ ...none, all: true, environment: clash })).rejects.toThrow(
-      'CONNECTORS_AWS_PORT: 7000 is taken by API_PORT',
+      'CONNECTORS_AWS_PORT: port 7000 is already used by API_PORT',
     );
     await readConfig({ ...none, environment: clash });
     const free = { API_PORT: '0', CONNECTORS_AWS_PORT: '0' };

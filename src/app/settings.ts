@@ -2,7 +2,7 @@ import * as v from 'valibot';
 import { amqpConfigSchema } from '../connectors/amqp/config.js';
 import { awsConfigSchema } from '../connectors/aws/config.js';
 import { gcpConfigSchema } from '../connectors/gcp/config.js';
-import { alsoAt, switchSetting } from '../connectors/kit/shapes/settings.js';
+import { alsoAt, mistakenAt, switchSetting } from '../connectors/kit/shapes/settings.js';
 import { nativeConfigSchema } from '../connectors/native/config.js';
 import { restConfigSchema } from '../connectors/native/rest/config.js';
 import {
@@ -16,6 +16,7 @@ import {
 import { natsSettings } from '../ops/config/nats.js';
 import { authenticationSettings, authorizationSettings, securitySettings } from '../ops/config/security.js';
 import { settingsOf } from '../ops/config/setting.js';
+import { portSettings } from './listeners.js';
 
 /** Everything that can be set, in the order of the reference page. Names follow from the places. */
 export const settingsSchema = v.object({
@@ -29,18 +30,23 @@ export const settingsSchema = v.object({
   security: securitySettings,
   authentication: authenticationSettings,
   authorization: authorizationSettings,
-  // Settings of other brokers with this API have these groups in either place.
+  // KubeMQ's servers have these two groups in either place.
   grpc: alsoAt(nativeConfigSchema, 'connectors.grpc'),
   rest: alsoAt(restConfigSchema, 'connectors.rest'),
   connectors: v.object({
     aws: awsConfigSchema,
-    gcp: v.object({
-      enable: switchSetting('Serve Google Cloud Pub/Sub.'),
-      enableReflection: switchSetting(
-        'Serve gRPC reflection on the Pub/Sub port, for tools such as grpcurl.',
-      ),
-    }),
-    pubSub: gcpConfigSchema,
+    gcp: mistakenAt(
+      v.object({
+        enable: switchSetting(
+          'Serve the Google Cloud Pub/Sub API. Its other settings are under `connectors.pubSub`.',
+        ),
+        enableReflection: switchSetting(
+          'Serve gRPC reflection on the Pub/Sub port, for tools such as grpcurl.',
+        ),
+      }),
+      'connectors.pubSub',
+    ),
+    pubSub: mistakenAt(gcpConfigSchema, 'connectors.gcp'),
     amqp: amqpConfigSchema,
   }),
 });
@@ -58,76 +64,76 @@ export const CONNECTOR_SWITCHES = [
   'connectors.amqp.enable',
 ] as const;
 
-/** What no single setting can get wrong: two listeners on one port. One line per fault. */
+/** Errors in the combination of settings, one line each. */
 export function crossFaults(config: Config): readonly string[] {
-  const { grpc, rest, connectors } = config;
-  const listeners: readonly (readonly [name: string, on: boolean, port: number])[] = [
-    ['API_PORT', true, config.api.port],
-    ['GRPC_PORT', grpc.enable, grpc.port],
-    ['REST_PORT', rest.enable, rest.port],
-    ['CONNECTORS_AWS_PORT', connectors.aws.enable, connectors.aws.port],
-    ['CONNECTORS_PUB_SUB_PORT', connectors.gcp.enable, connectors.pubSub.port],
-    ['CONNECTORS_AMQP_PORT', connectors.amqp.enable, connectors.amqp.port],
-    [
-      'CONNECTORS_AMQP_MANAGEMENT_PORT',
-      connectors.amqp.enable && connectors.amqp.managementEnable,
-      connectors.amqp.managementPort,
-    ],
-    [
-      'CONNECTORS_AMQP_WEB_SOCKET_PORT',
-      connectors.amqp.enable && connectors.amqp.webSocketEnable,
-      connectors.amqp.webSocketPort,
-    ],
-  ];
+  return [...portFaults(config), ...securityFaults(config), ...natsFaults(config)];
+}
+
+function portFaults(config: Config): string[] {
   const taken = new Map<number, string>();
   const faults: string[] = [];
-  for (const [name, on, port] of listeners) {
-    if (!on || port === 0) continue;
+  for (const { setting, port } of portSettings(config)) {
+    if (port === 0) continue;
     const holder = taken.get(port);
-    if (holder === undefined) taken.set(port, name);
-    else faults.push(`${name}: ${port} is taken by ${holder}`);
+    if (holder === undefined) taken.set(port, setting);
+    else
+      faults.push(`${setting}: port ${port} is already used by ${holder}. Give each listener its own port`);
   }
-  return [...faults, ...securityFaults(config), ...natsFaults(config)];
+  return faults;
 }
 
 function natsFaults({ nats }: Config): string[] {
   const faults: string[] = [];
-  // The client would go without them, and an address is shown where a password is not.
+  // The client would ignore them, and addresses appear in logs.
   if (nats.url.includes('@'))
-    faults.push('NATS_URL: name and password go into NATS_USER and NATS_PASSWORD, not into the address');
-  if (nats.gateway && nats.partitions === 1) faults.push('NATS_GATEWAY: needs NATS_PARTITIONS above 1');
-  if (nats.user !== '' && nats.token !== '') faults.push('NATS_USER, NATS_TOKEN: one of them, not both');
+    faults.push(
+      'NATS_URL: must not contain a user name or a password. Put them in NATS_USER and NATS_PASSWORD',
+    );
+  if (nats.gateway && nats.partitions === 1)
+    faults.push(
+      'NATS_GATEWAY: a gateway node needs more than one partition. Raise NATS_PARTITIONS, or turn NATS_GATEWAY off',
+    );
+  if (nats.user !== '' && nats.token !== '')
+    faults.push(
+      'NATS_USER, NATS_TOKEN: both are set, but NATS accepts only one way to log in. Remove one of them',
+    );
   if ((nats.certFilename === '') !== (nats.keyFilename === ''))
     faults.push(
-      'NATS_CERT_FILENAME, NATS_KEY_FILENAME: a certificate needs its key, and a key its certificate',
+      'NATS_CERT_FILENAME, NATS_KEY_FILENAME: only one is set. Set both the client certificate and its private key',
     );
   return faults;
 }
 
-/** What is missing for the security that is asked for. */
+/** Settings that the enabled security features need but do not have. */
 function securityFaults({ security, authentication, authorization, connectors }: Config): string[] {
   const faults: string[] = [];
   const given = (...texts: readonly string[]): boolean => texts.some((text) => text !== '');
   const certificate = given(security.certFilename, security.certData);
   if (certificate !== given(security.keyFilename, security.keyData)) {
     faults.push(
-      'SECURITY_CERT_FILENAME, SECURITY_KEY_FILENAME: a certificate needs its key, and a key its certificate',
+      'SECURITY_CERT_FILENAME, SECURITY_KEY_FILENAME: only one is set. TLS needs both the certificate and its private key',
     );
   }
   if (given(security.caFilename, security.caData) && !certificate) {
-    faults.push('SECURITY_CA_FILENAME: needs SECURITY_CERT_FILENAME and SECURITY_KEY_FILENAME');
+    faults.push(
+      'SECURITY_CA_FILENAME: client certificates can only be checked over TLS. Set SECURITY_CERT_FILENAME and SECURITY_KEY_FILENAME too',
+    );
   }
   const { key, filePath } = authentication.jwtConfig;
   if (authentication.enable && !given(key, filePath)) {
-    faults.push('AUTHENTICATION_JWT_CONFIG_KEY: needed when AUTHENTICATION_ENABLE is on');
+    faults.push(
+      'AUTHENTICATION_JWT_CONFIG_KEY: authentication is enabled, but there is no key to verify tokens with. Set this or AUTHENTICATION_JWT_CONFIG_FILE_PATH',
+    );
   }
   if (authentication.enable && connectors.aws.enable && connectors.aws.credentials.length === 0) {
     faults.push(
-      'CONNECTORS_AWS_CREDENTIALS: needed when AUTHENTICATION_ENABLE is on, else everybody may come in there',
+      'CONNECTORS_AWS_CREDENTIALS: authentication is enabled, but without access keys the AWS port would accept everyone. Add a key, or disable the AWS connector',
     );
   }
   if (authorization.enable && !given(authorization.policyData, authorization.filePath)) {
-    faults.push('AUTHORIZATION_FILE_PATH: needed when AUTHORIZATION_ENABLE is on');
+    faults.push(
+      'AUTHORIZATION_FILE_PATH: authorization is enabled, but there is no access policy. Set this or AUTHORIZATION_POLICY_DATA',
+    );
   }
   return faults;
 }

@@ -108,7 +108,7 @@ describe('polymq serve, as a process', () => {
         CONNECTORS_AMQP_PORT: port,
       });
       expect(result.code).toBe(1);
-      expect(result.error).toMatch(/cannot start: amqp .*EADDRINUSE/);
+      expect(result.error).toMatch(/amqp .*already in use \(EADDRINUSE\).* set CONNECTORS_AMQP_PORT /);
     } finally {
       blocker.close();
     }
@@ -124,7 +124,25 @@ describe('polymq serve, as a process', () => {
   it('warns of a variable that is nearly a setting', async () => {
     const broker = await spawned({ folder: folder(), environment: { CONNECTORS_AWS_PROT: '1' } });
     expect(broker.lines).toContainEqual(
-      expect.objectContaining({ level: 'warn', name: 'CONNECTORS_AWS_PROT' }),
+      expect.objectContaining({
+        level: 'warn',
+        name: 'CONNECTORS_AWS_PROT',
+        suggestion: 'CONNECTORS_AWS_PORT',
+      }),
     );
+    expect(JSON.stringify(broker.lines)).not.toContain('No connector');
+  });
+
+  it('says that no connector is enabled, mentions --all and keeps running', async () => {
+    const switches = ['GRPC', 'REST', 'CONNECTORS_AWS', 'CONNECTORS_GCP', 'CONNECTORS_AMQP'];
+    const environment = Object.fromEntries(switches.map((name) => [`${name}_ENABLE`, 'false']));
+    const broker = await spawned({ folder: folder(), environment });
+    expect(broker.lines).toContainEqual(
+      expect.objectContaining({
+        level: 'warn',
+        message: expect.stringMatching(/^No connector is enabled.*--all/),
+      }),
+    );
+    expect((await fetch(`http://127.0.0.1:${broker.port('api')}/health`)).status).toBe(200);
   });
 });

@@ -1,14 +1,15 @@
 import { Option, type Command } from 'commander';
+import { didYouMean } from '../../connectors/kit/files/suggest.js';
 import { ConfigError, type Loaded } from '../../ops/config/load.js';
 import { textOfDefault, type Setting } from '../../ops/config/setting.js';
-import { readConfig } from '../read-config.js';
+import { misspeltVariables, readConfig } from '../read-config.js';
 import { SETTINGS, type Config } from '../settings.js';
 import { CommandFailure, EXIT, type Terminal } from './output.js';
 
 /** Gives a command `--config`, `--all` and one flag for every setting. */
 export function addSettings(command: Command): Command {
-  command.option('--config <file>', 'YAML file of settings (environment: POLYMQ_CONFIG)');
-  command.option('--all', 'turn every connector on, except those switched off by name');
+  command.option('--config <file>', 'YAML or JSON configuration file (environment: POLYMQ_CONFIG)');
+  command.option('--all', 'enable every connector that is not explicitly disabled');
   for (const setting of SETTINGS) command.addOption(optionOf(setting));
   return command;
 }
@@ -32,6 +33,23 @@ function valueOf({ kind, choices }: Setting): string {
   return kind === 'declarations' ? 'json' : kind;
 }
 
+/** A likely mistake in the configuration that does not stop the command. */
+export interface ConfigWarning {
+  readonly message: string;
+  readonly fields?: Readonly<Record<string, unknown>>;
+}
+
+export function warningsOf({ warnings }: Loaded<Config>, terminal: Terminal): readonly ConfigWarning[] {
+  return [...variableWarnings(terminal), ...warnings.map((message) => ({ message }))];
+}
+
+function variableWarnings({ environment }: Terminal): readonly ConfigWarning[] {
+  return misspeltVariables(environment).map(({ name, suggestion }) => ({
+    message: `The environment variable ${name} is not a setting and is ignored${didYouMean(suggestion)}`,
+    fields: { name, ...(suggestion !== undefined && { suggestion }) },
+  }));
+}
+
 /** The configuration a command was given. Rejects with CommandFailure with one line per fault. */
 export async function configOf(command: Command, terminal: Terminal): Promise<Loaded<Config>> {
   const given = command.opts<Record<string, unknown>>();
@@ -48,7 +66,9 @@ export async function configOf(command: Command, terminal: Terminal): Promise<Lo
       all: given['all'] === true,
     });
   } catch (error) {
-    if (error instanceof ConfigError) throw new CommandFailure(EXIT.usage, error.faults);
-    throw error;
+    if (!(error instanceof ConfigError)) throw error;
+    // A misspelt variable is often the reason why a required setting is missing.
+    const warnings = variableWarnings(terminal).map(({ message }) => `warning: ${message}`);
+    throw new CommandFailure(EXIT.usage, [...error.faults, ...warnings]);
   }
 }

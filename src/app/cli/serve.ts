@@ -4,15 +4,19 @@ import { SystemIds } from '../../base/ids.js';
 import type { Log } from '../../base/log.js';
 import { createLog, standardOutput } from '../../ops/logging.js';
 import { loadConnectors } from '../connectors.js';
-import { unknownVariables } from '../read-config.js';
+import { explainListenFailure } from '../listen-failure.js';
 import type { Instance, RunningBroker } from '../start.js';
 import { VERSION } from '../version.js';
 import { growWithUse, setCompilers } from '../v8-settings.js';
-import { addSettings, configOf } from './options.js';
+import { addSettings, configOf, warningsOf } from './options.js';
 import { CommandFailure, EXIT, type Terminal } from './output.js';
 import { stopOnSignal } from './stop-signals.js';
 
 const ALIVE_MS = 60_000;
+
+const NO_CONNECTOR =
+  'No connector is enabled, so only the admin API and the dashboard are served. Start with --all to enable every protocol, ' +
+  'or enable one, for example with CONNECTORS_AWS_ENABLE=true';
 
 export function serveCommand(program: Command, terminal: Terminal): void {
   const command = program.command('serve').description('run the broker until SIGTERM or SIGINT');
@@ -23,16 +27,16 @@ export function serveCommand(program: Command, terminal: Terminal): void {
 
 /** Runs until a signal has drained the broker; a second signal ends the process at once. */
 async function serve(command: Command, terminal: Terminal): Promise<void> {
-  const { config } = await configOf(command, terminal);
+  const loaded = await configOf(command, terminal);
+  const { config } = loaded;
   const log = createLog(config.log, standardOutput());
   crashOnBugs(log);
-  for (const name of unknownVariables(terminal.environment))
-    log.warn('unknown setting in the environment', { name });
+  for (const { message, fields } of warningsOf(loaded, terminal)) log.warn(message, fields);
 
   // Loaded here, so that the other commands do not wait for the whole broker.
   const { createInstance } = await import('../start.js');
   const { runUntilStopped, StartFailed } = await import('../run.js');
-  await loadConnectors(config);
+  if ((await loadConnectors(config)).size === 0) log.warn(NO_CONNECTOR);
   if (config.store.engine === 'disk') await import('../../journal/disk/index.js');
   setCompilers('on');
   const clock = new SystemClock();
@@ -57,7 +61,7 @@ async function serve(command: Command, terminal: Terminal): Promise<void> {
     });
   } catch (error) {
     if (!(error instanceof StartFailed)) throw error;
-    throw new CommandFailure(EXIT.failed, [`cannot start: ${error.message}`]);
+    throw new CommandFailure(EXIT.failed, [`cannot start: ${explainListenFailure(error, config).message}`]);
   } finally {
     clearInterval(alive);
   }

@@ -1,10 +1,10 @@
-import { readFileSync } from 'node:fs';
 import {
   connect,
   credsAuthenticator,
   nkeyAuthenticator,
   type Authenticator,
   type NatsConnection,
+  type TlsOptions,
 } from '@nats-io/transport-node';
 import type { Log } from '../../base/log.js';
 import { BrokerError } from '../../core/errors.js';
@@ -23,23 +23,22 @@ export const NATS_CONNECTION_LIMITS = {
 } as const;
 
 /** Who a client is, and whom it trusts. */
-export interface NatsIdentity {
+export interface NatsIdentity extends NatsFiles {
   /** Shown by the server's monitoring. */
   readonly name: string;
   readonly user?: string | undefined;
   readonly password?: string | undefined;
   readonly token?: string | undefined;
-  /** Path of a credentials file (JWT and seed). */
-  readonly credentialsFile?: string | undefined;
-  /** Path of a file with the seed of a user NKey. */
-  readonly nkeyFile?: string | undefined;
-  readonly tls?:
-    | {
-        readonly caFile?: string | undefined;
-        readonly certFile?: string | undefined;
-        readonly keyFile?: string | undefined;
-      }
-    | undefined;
+}
+
+/** Functions that read the client's files. Each throws an error that names the file when it cannot be used. */
+export interface NatsFiles {
+  /** A credentials file (JWT and seed). */
+  readonly credentials?: (() => string) | undefined;
+  /** The seed of a user NKey. */
+  readonly nkeySeed?: (() => string) | undefined;
+  /** PEM text. */
+  readonly tls?: Readonly<Record<'ca' | 'cert' | 'key', (() => string) | undefined>> | undefined;
 }
 
 export interface NatsConnectionOptions extends NatsIdentity {
@@ -78,15 +77,7 @@ export async function connectNats(options: NatsConnectionOptions): Promise<NatsC
       ...defined('pass', options.password),
       ...defined('token', options.token),
       ...defined('authenticator', authenticatorOf(options)),
-      ...(tls === undefined
-        ? {}
-        : {
-            tls: {
-              ...defined('caFile', tls.caFile),
-              ...defined('certFile', tls.certFile),
-              ...defined('keyFile', tls.keyFile),
-            },
-          }),
+      ...defined('tls', tls && tlsOptionsOf(tls)),
     });
   } catch (error) {
     const why = error instanceof Error ? error.message : String(error);
@@ -119,8 +110,15 @@ export function credentialsOf(identity: NatsIdentity, nonce: string | undefined)
   return { ...authenticatorOf(identity)?.(nonce), user, pass, auth_token: token };
 }
 
-function authenticatorOf({ credentialsFile, nkeyFile }: NatsIdentity): Authenticator | undefined {
-  if (credentialsFile !== undefined) return credsAuthenticator(readFileSync(credentialsFile));
-  if (nkeyFile === undefined) return undefined;
-  return nkeyAuthenticator(Buffer.from(readFileSync(nkeyFile, 'utf8').trim()));
+function authenticatorOf({ credentials, nkeySeed }: NatsFiles): Authenticator | undefined {
+  if (credentials !== undefined) return credsAuthenticator(Buffer.from(credentials()));
+  return nkeySeed && nkeyAuthenticator(Buffer.from(nkeySeed()));
+}
+
+/** The properties are getters, so that the client reads renewed certificates when it reconnects. */
+function tlsOptionsOf(files: NonNullable<NatsFiles['tls']>): TlsOptions {
+  const options: TlsOptions = {};
+  for (const [name, get] of Object.entries(files))
+    if (get !== undefined) Object.defineProperty(options, name, { get, enumerable: true });
+  return options;
 }

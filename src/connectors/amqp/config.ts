@@ -2,6 +2,7 @@ import * as v from 'valibot';
 import { declaredBindings, declaredExchanges, declaredQueues } from './declared/schema.js';
 import {
   choiceSetting,
+  commaListSetting,
   listSetting,
   portSetting,
   setting,
@@ -24,54 +25,70 @@ const CAPABILITIES: readonly string[] = [
 
 /** Settings of the AMQP 0-9-1 connector: `CONNECTORS_AMQP_…`. */
 export const amqpConfigSchema = v.object({
-  enable: switchSetting('Serve AMQP 0-9-1.'),
-  port: portSetting(5672, 'Port; 0 takes a free one.'),
+  enable: switchSetting('Serve AMQP 0-9-1, the protocol of RabbitMQ clients.'),
+  port: portSetting(5672, 'Port for AMQP without TLS.'),
   tlsPort: portSetting(
     5671,
-    'Port for TLS, when the broker has a certificate (`SECURITY_…`). `CONNECTORS_AMQP_PORT` is then closed unless ' +
-      '`SECURITY_ALLOW_PLAIN` is set.',
+    'Port for AMQP over TLS, opened when a server certificate is configured. `CONNECTORS_AMQP_PORT` then stays closed ' +
+      'unless `SECURITY_ALLOW_PLAIN` is true.',
   ),
-  maxFrameSize: wholeSetting([8192, 1_048_576], 131_072, 'Largest frame, in bytes, offered to clients.'),
-  channelMax: wholeSetting([1, 65_535], 2047, 'Open channels of one connection.'),
-  maxConnections: wholeSetting([0], 1000, 'Open connections; 0 = no bound.'),
-  heartbeatSeconds: wholeSetting([0, 65_535], 60, 'Heartbeat offered to clients; what they answer is used.'),
-  maxMessageSize: wholeSetting([1, 536_870_912], 104_857_600, 'Largest message body, in bytes.'),
+  maxFrameSize: wholeSetting(
+    [8192, 1_048_576],
+    131_072,
+    'Maximum frame size in bytes that is offered to clients.',
+  ),
+  channelMax: wholeSetting([1, 65_535], 2047, 'Maximum number of open AMQP channels per connection.'),
+  maxConnections: wholeSetting([0], 1000, 'Maximum number of open connections. 0 means no limit.'),
+  heartbeatSeconds: wholeSetting(
+    [0, 65_535],
+    60,
+    "Heartbeat interval in seconds that is proposed to clients. The client's choice takes effect.",
+  ),
+  maxMessageSize: wholeSetting([1, 536_870_912], 104_857_600, 'Maximum size of a message body in bytes.'),
   defaultVhost: setting(
-    textLike(/^[A-Za-z0-9_-]{1,64}$/, 'letters, digits, - and _, at most 64'),
+    textLike(/^[A-Za-z0-9_-]{1,64}$/, '1 to 64 letters, digits, hyphens or underscores'),
     'default',
-    'Segment of the channel name that stands for the virtual host "/".',
+    'Name that stands for the virtual host `/` in channel names, as in `amqp.default.orders`.',
   ),
   maxUnacked: wholeSetting(
     [1, 10_000_000],
     100_000,
-    'Unacknowledged messages of one consumer that set no prefetch.',
+    'Maximum number of unacknowledged messages for a consumer that sets no prefetch count.',
   ),
   strictNames: switchSetting(
-    'Refuse queue names with ; : * > or white space. False: percent-encode them in the channel name.',
+    'Refuse queue names that contain `;`, `:`, `*`, `>` or white space. When false, these characters are ' +
+      'percent-encoded in the channel name.',
     true,
   ),
   maxPendingBytes: wholeSetting(
     [65_536],
     16_777_216,
-    'Published bytes of one connection that wait for the store before it is read no further.',
+    'Maximum bytes that one connection may have published but not yet stored. At the limit, the broker pauses reading ' +
+      'from that connection.',
   ),
   users: listSetting(
     structure({
-      name: v.pipe(v.string(), v.regex(/^[^\s,=]{1,255}$/, 'is not legal')),
-      password: v.pipe(v.string(), v.nonEmpty('is empty')),
+      name: v.pipe(
+        v.string(),
+        v.regex(
+          /^[^\s,=]{1,255}$/,
+          'must be 1 to 255 characters, without white space, commas or equals signs',
+        ),
+      ),
+      password: v.pipe(v.string(), v.nonEmpty('must not be empty')),
     }),
-    'Users that may log in and do everything. As text: `name=password,…`. Empty, and none made by the management ' +
-      'API: passwords are not checked and everybody may come in.',
+    'Users with full permissions, each with `name` and `password`. As text: `name=password,…`. If there are none here ' +
+      'and none were created through the management API, passwords are not checked and every client is accepted.',
     { secret: true },
   ),
   consumerTimeoutMs: wholeSetting(
     [0],
     0,
-    'Time a consumer has to acknowledge a delivery before it is given back; 0 = no bound. `x-consumer-timeout` of a ' +
-      'queue or consumer wins.',
+    'Milliseconds that a consumer has to acknowledge a delivery before the message is requeued. 0 means no limit. The ' +
+      '`x-consumer-timeout` argument of a queue or a consumer overrides it.',
   ),
   managementEnable: switchSetting(
-    "Serve RabbitMQ's management HTTP API: rabbitmqadmin, autoscalers, definitions files.",
+    "Serve RabbitMQ's management HTTP API, which rabbitmqadmin, autoscalers and definitions imports use.",
   ),
   managementPort: portSetting(15_672, 'Port of the management API.'),
   webSocketEnable: switchSetting('Serve AMQP over WebSocket, for browsers.'),
@@ -79,23 +96,23 @@ export const amqpConfigSchema = v.object({
   serverProduct: setting(
     filledText,
     'RabbitMQ',
-    'Product in the greeting; kombu and others choose features by it.',
+    'Product name reported to clients when they connect. Some clients, such as kombu, choose features by it.',
   ),
-  serverCapabilities: setting(
-    textLike(/^[\w.-]{1,128}(,[\w.-]{1,128})*$/, 'names with commas between them'),
+  serverCapabilities: commaListSetting(
+    textLike(/^[\w.-]{1,128}(,[\w.-]{1,128})*$/, 'a comma-separated list of capability names'),
     CAPABILITIES.join(','),
-    'Capabilities in the greeting. One that is left out is still served to a client that uses it.',
+    'Comma-separated capabilities reported to clients when they connect. A capability that is left out still works ' +
+      'for clients that use it.',
   ),
   serverVersion: setting(
     textLike(/^\d+\.\d+\.\d+$/, 'three numbers with dots, such as 3.13.7'),
     '3.13.7',
-    'RabbitMQ version in the greeting; clients choose features by it.',
+    'RabbitMQ version reported to clients when they connect. Some clients choose features by it.',
   ),
   defaultQueueType: choiceSetting(
     ['classic', 'quorum', 'stream'],
     'classic',
-    'What durable queues become that are declared without `x-queue-type`, in virtual hosts that have no default queue type of ' +
-      'their own.',
+    'Type of durable queues that are declared without `x-queue-type`, unless their virtual host has its own default.',
   ),
   exchanges: declaredExchanges,
   queues: declaredQueues,

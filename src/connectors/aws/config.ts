@@ -6,50 +6,61 @@ import { httpUrl, structure, textLike } from '../kit/shapes/shapes.js';
 
 /** Settings of the AWS connector: `CONNECTORS_AWS_…`. */
 export const awsConfigSchema = v.object({
-  enable: switchSetting('Serve SQS and SNS.'),
-  port: portSetting(4566, 'Port of the one endpoint; 0 takes a free one.'),
+  enable: switchSetting('Serve the Amazon SQS and SNS APIs.'),
+  port: portSetting(4566, 'Port of the endpoint for both SQS and SNS.'),
   region: setting(
-    textLike(/^[a-z0-9-]{1,64}$/, 'small letters, digits and -, at most 64'),
+    textLike(/^[a-z0-9-]{1,64}$/, '1 to 64 lowercase letters, digits or hyphens'),
     'kubemq',
-    'Region in ARNs. Not enforced.',
+    'Region that appears in ARNs. Requests for any region are accepted.',
   ),
-  accountId: setting(textLike(/^\d{12}$/, '12 digits'), '000000000000', 'Account in ARNs and queue URLs.'),
+  accountId: setting(
+    textLike(/^\d{12}$/, '12 digits'),
+    '000000000000',
+    'Account id that appears in ARNs and queue URLs.',
+  ),
   advertisedUrl: setting(
     v.union([v.literal(''), httpUrl], 'must be an http or https URL'),
     '',
-    'Scheme, host and port of queue URLs. Empty: those the client used.',
+    'Base URL (scheme, host and port) of the queue URLs that are returned to clients. When empty, the address that ' +
+      'the client connected to is used.',
   ),
   credentials: listSetting(
     structure({
       accessKeyId: v.pipe(
         v.string(),
-        v.regex(/^[\x21-\x2b\x2d\x2e\x30-\x3c\x3e-\x7e]{1,128}$/, 'is not legal'),
+        v.regex(
+          /^[\x21-\x2b\x2d\x2e\x30-\x3c\x3e-\x7e]{1,128}$/,
+          'must be 1 to 128 printable ASCII characters, without spaces, commas, slashes or equals signs',
+        ),
       ),
-      secretAccessKey: v.pipe(v.string(), v.nonEmpty('is empty')),
+      secretAccessKey: v.pipe(v.string(), v.nonEmpty('must not be empty')),
     }),
-    'Access keys that may sign requests. As text: `accessKeyId=secretAccessKey,…`. Empty: signatures are not ' +
-      'checked and everybody may come in.',
+    'Access keys that may sign requests, each with `accessKeyId` and `secretAccessKey`. As text: ' +
+      '`accessKeyId=secretAccessKey,…`. When empty, signatures are not checked and every client is accepted.',
     { secret: true },
   ),
-  webhookAllow: allowListSetting('http and https subscriptions'),
+  webhookAllow: allowListSetting('SNS HTTP and HTTPS subscriptions'),
   signQueueDeliveries: switchSetting(
-    'Sign the notifications that go to queues, too. It takes a millisecond each; those for http and https are always signed.',
+    'Also sign the SNS notifications that are delivered to queues, which takes about a millisecond each. HTTP and ' +
+      'HTTPS notifications are always signed.',
   ),
   recreateWaitSeconds: wholeSetting(
     [0, 3_600],
     0,
-    'How long the name of a deleted queue cannot be used again; 60 on AWS, 0 here: free at once.',
+    'Seconds before the name of a deleted queue can be used again. AWS waits 60 seconds.',
   ),
   inFlightMax: wholeSetting(
     [1],
     120_000,
-    'Messages of one queue that may be in flight; receives give no more then.',
+    'Maximum number of in-flight messages (received but not deleted) per queue. At the limit, receives return no more ' +
+      'messages.',
   ),
-  connectionsMax: wholeSetting([1], 20_000, 'Open connections.'),
+  connectionsMax: wholeSetting([1], 20_000, 'Maximum number of open connections.'),
   bodyBytesMax: wholeSetting(
     [1_048_576],
     8 * 1024 * 1024,
-    'Largest request. A full message may take six bytes of JSON for each of its own.',
+    'Maximum size of a request body in bytes. JSON escaping can make a request up to six times as large as its ' +
+      'message.',
   ),
   queues: declaredQueues,
   topics: declaredTopics,

@@ -7,26 +7,41 @@ const count = (fallback: number, what: string) => wholeSetting([1], fallback, wh
 
 /** Settings of the Pub/Sub connector: `CONNECTORS_PUB_SUB_*`. */
 export const gcpConfigSchema = v.object({
-  port: portSetting(8085, 'Port of the Pub/Sub gRPC API (what `PUBSUB_EMULATOR_HOST` names).'),
-  advertisedEndpoint: textSetting('', 'host:port that clients are told to use; only shown, never sent.'),
-  maxMessageBytes: count(10_485_760, 'Largest publish request, and so the largest message.'),
+  port: portSetting(8085, 'Port of the Pub/Sub gRPC and REST APIs. Point `PUBSUB_EMULATOR_HOST` at it.'),
+  advertisedEndpoint: textSetting(
+    '',
+    'The `host:port` to display as the address for clients. It is informational and is never sent to clients.',
+  ),
+  maxMessageBytes: count(
+    10_485_760,
+    'Maximum size of a publish request in bytes, which also limits the size of a message.',
+  ),
   defaultAckDeadlineSeconds: wholeSetting(
     [10, 600],
     10,
-    'Ack deadline of subscriptions that are created without one.',
+    'Ack deadline in seconds for subscriptions that are created without one.',
   ),
-  maxOutstandingMessages: count(1000, 'Most unacknowledged messages on one StreamingPull stream.'),
-  maxInflightPerSubscription: count(20_000, 'Most messages of one subscription that are leased at once.'),
-  maxConcurrentPolls: count(1024, 'Most Pull calls that wait for a message at once.'),
+  maxOutstandingMessages: count(
+    1000,
+    'Maximum number of unacknowledged messages on one StreamingPull stream.',
+  ),
+  maxInflightPerSubscription: count(
+    20_000,
+    'Maximum number of delivered but unacknowledged messages per subscription.',
+  ),
+  maxConcurrentPolls: count(1024, 'Maximum number of Pull calls that wait for messages at the same time.'),
   pushAllow: allowListSetting('push subscriptions'),
   pushAllowHttp: switchSetting(
-    'Take push endpoints with `http:` on any host, not on this machine alone; Google wants `https:`.',
+    'Accept `http:` push endpoints on any host. By default they must be on this machine; Google requires `https:`.',
   ),
   maxSeekReplay: count(
     1_000_000,
-    'Most acknowledged messages that one Seek brings back; the newest when there are more.',
+    'Maximum number of acknowledged messages that one Seek restores. If there are more, the newest are restored.',
   ),
-  streamCloseSeconds: count(1800, 'Age at which StreamingPull streams are closed; clients open a new one.'),
+  streamCloseSeconds: count(
+    1800,
+    'Seconds after which a StreamingPull stream is closed. Client libraries reconnect automatically.',
+  ),
   topics: declaredTopics,
   subscriptions: declaredSubscriptions,
 });

@@ -4,12 +4,12 @@ import { portSetting, switchSetting, wholeSetting } from '../kit/shapes/settings
 
 /** Settings of the native gRPC API: `GRPC_*`. */
 export const nativeConfigSchema = v.object({
-  enable: switchSetting('Serve the native gRPC API (service `kubemq.kubemq`).'),
-  port: portSetting(50_000, 'Port of the native gRPC API; 0 takes a free one.'),
+  enable: switchSetting("Serve the native gRPC API, which is KubeMQ's (service `kubemq.kubemq`)."),
+  port: portSetting(50_000, 'Port of the native gRPC API.'),
   bodyLimit: wholeSetting(
     [1024, 1024 * 1024 * 1024],
     100 * 1024 * 1024,
-    'Largest request in bytes. A larger one is answered RESOURCE_EXHAUSTED.',
+    'Maximum size of a request in bytes. Larger requests fail with RESOURCE_EXHAUSTED.',
   ),
   subBuffSize: subBuffSize(),
 });
@@ -19,7 +19,8 @@ export function subBuffSize() {
   return wholeSetting(
     [1, LIVE_LIMITS.waitingMessagesMax],
     LIVE_LIMITS.bufferMessages,
-    'Live events and requests that wait for one slow subscriber without condition; more wait only while it takes some.',
+    'Number of events, commands and queries that are always buffered for a slow subscriber. More are buffered only ' +
+      'while the subscriber keeps reading.',
   );
 }
 

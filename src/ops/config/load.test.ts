@@ -199,9 +199,9 @@ describe('declarations', () => {
 
   it('are refused by the place that is wrong, with its line', () => {
     expect(faultsOf({ yaml })).toEqual([
+      'queues[2].nam (polymq.yaml:6): unknown key. Did you mean name?',
       expect.stringMatching(/^queues\[1\]\.limits\.most \(polymq\.yaml:5\): /),
       expect.stringMatching(/^queues\[2\]\.name \(polymq\.yaml:6\): /),
-      expect.stringMatching(/^queues\[2\] \(polymq\.yaml:6\): .*nam/),
     ]);
     expect(faultsOf({ environment: { QUEUES: '[{}]' } })[0]).toMatch(/^QUEUES\[0\]\.name: /);
   });
@@ -228,21 +228,20 @@ describe('faults', () => {
 
   it('refuses unknown keys of the file, with their line', () => {
     expect(faultsOf({ yaml: 'connectors:\n  aws:\n    prot: 1\nconectors: {}\n' })).toEqual([
-      'polymq.yaml:3: connectors.aws.prot is not a setting',
-      'polymq.yaml:4: conectors is not a setting',
+      'polymq.yaml:3: connectors.aws.prot is not a setting. Did you mean connectors.aws.port?',
+      'polymq.yaml:4: conectors is not a setting. Did you mean connectors?',
     ]);
   });
 
   it('refuses a group that is no group, broken YAML and doubled keys', () => {
     expect(faultsOf({ yaml: 'connectors: 5\n' })[0]).toMatch(/connectors must hold settings/);
-    expect(faultsOf({ yaml: '{ a: [\n' })[0]).toMatch(/^polymq\.yaml: /);
+    expect(faultsOf({ yaml: '{ a: [\n' })[0]).toMatch(/^polymq\.yaml:1: not valid YAML/);
     expect(faultsOf({ yaml: 'host: a\nhost: b\n' })[0]).toMatch(/unique/);
   });
 
-  it('refuses a number where text belongs, since YAML has eaten its zeros', () => {
-    expect(faultsOf({ yaml: 'connectors:\n  aws:\n    accountId: 000000000123\n' })[0]).toMatch(
-      /put .* in quotes/,
-    );
+  it('keeps the leading zeros of an unquoted id', () => {
+    const { config } = load({ yaml: 'connectors:\n  aws:\n    accountId: 000000000123\n' });
+    expect(config.connectors.aws.accountId).toBe('000000000123');
   });
 
   it('lists all faults at once', () => {

@@ -1,54 +1,74 @@
 import * as v from 'valibot';
-import { setting, switchSetting, textSetting, wholeSetting } from '../../connectors/kit/shapes/settings.js';
+import {
+  commaListSetting,
+  setting,
+  switchSetting,
+  textSetting,
+  wholeSetting,
+} from '../../connectors/kit/shapes/settings.js';
 import { filledText, textLike } from '../../connectors/kit/shapes/shapes.js';
 
 export const natsSettings = v.object({
-  url: setting(
+  url: commaListSetting(
     filledText,
     '127.0.0.1:4222',
-    'Servers of one NATS cluster, comma separated: `host:port`, `nats://…` or `tls://…`. For `STORE_ENGINE=nats`.',
+    'Comma-separated servers of one NATS cluster, each as `host:port`, `nats://…` or `tls://…`. Used when ' +
+      '`STORE_ENGINE` is `nats`.',
   ),
   name: setting(
-    textLike(/^[A-Za-z0-9_-]{1,32}$/, 'letters, digits, - and _, at most 32'),
+    textLike(/^[A-Za-z0-9_-]{1,32}$/, '1 to 32 letters, digits, hyphens or underscores'),
     'polymq',
-    'Name of the cluster: streams, subjects and the bucket begin with it. Nodes of one cluster share it.',
+    'Name of the Polymq cluster, the same on all its nodes. It is the prefix of the streams, subjects and key-value ' +
+      'bucket in NATS.',
   ),
   replicas: wholeSetting(
     [1, 5],
     3,
-    'Copies of everything, for streams that do not exist yet. 1 loses messages with its server.',
+    'Number of JetStream replicas for newly created streams. With 1, losing that NATS server loses messages.',
   ),
   partitions: wholeSetting(
     [1, 256],
     16,
-    'Journals that the channels are spread over, each with one owner; the same on all nodes. It may be raised, never lowered. With 1 one node does all the work.',
+    'Number of partitions that channels are spread over, the same on all nodes. Each partition has one leader node. ' +
+      'The number can be raised but never lowered. With 1, one node does all the work and the others forward their ' +
+      'clients to it.',
   ),
   inOrder: switchSetting(
-    'Connects to the first server of `NATS_URL` that answers, not to any: the nearest, or one for all nodes, which saves what they forward a hop.',
+    'Try the servers of `NATS_URL` in the listed order instead of in random order. Use it to prefer the nearest ' +
+      'server, or to put all nodes on one server, which saves a network hop for forwarded requests.',
   ),
-  gateway: switchSetting('This node serves clients and owns no partition. Needs more than one partition.'),
+  gateway: switchSetting(
+    'Serve clients on this node but never lead a partition. Requires `NATS_PARTITIONS` above 1.',
+  ),
   compression: switchSetting(
-    'Commits of 32 KiB or more and checkpoints are stored compressed, by another thread. Nodes read both kinds.',
+    'Compress checkpoints and journal writes of 32 KiB or more, on a separate thread. Every node can read both ' +
+      'compressed and uncompressed data.',
     true,
   ),
   maxBytes: wholeSetting(
     [0],
     0,
-    'Bytes the journal may hold in JetStream, for a stream that does not exist yet. 0 = what the servers have.',
+    'Maximum bytes of a newly created journal stream in JetStream. 0 leaves the limit to the NATS servers.',
   ),
   leaseMs: wholeSetting(
     [500, 60_000],
     2_000,
-    'A node that was not heard of for that long loses what it owns to another.',
+    'Duration of the node lease in milliseconds. If a node does not renew its lease in this time, other nodes take ' +
+      'over its partitions.',
   ),
-  user: textSetting('', 'User name at NATS.'),
-  password: textSetting('', 'Password at NATS.', { secret: true }),
-  token: textSetting('', 'Token at NATS, instead of user and password.', { secret: true }),
-  credentialsFilename: textSetting('', 'Credentials file (JWT and seed) for NATS.'),
-  nkeyFilename: textSetting('', 'File with the seed of a user NKey (`SU…`) for NATS.'),
-  caFilename: textSetting('', 'Authorities that NATS servers are checked against; turns TLS on.'),
-  certFilename: textSetting('', 'Certificate that NATS asks of its clients.'),
-  keyFilename: textSetting('', 'Key of that certificate.'),
+  user: textSetting('', 'User name for logging in to NATS.'),
+  password: textSetting('', 'Password for logging in to NATS.', { secret: true }),
+  token: textSetting('', 'Token for logging in to NATS, instead of a user name and a password.', {
+    secret: true,
+  }),
+  credentialsFilename: textSetting('', 'Path of a NATS credentials file (`.creds`, with a JWT and a seed).'),
+  nkeyFilename: textSetting('', 'Path of a file with the seed of a NATS user NKey (`SU…`).'),
+  caFilename: textSetting(
+    '',
+    'PEM file with the CA certificates that verify the NATS servers. Setting it enables TLS to NATS.',
+  ),
+  certFilename: textSetting('', 'PEM file with the client certificate, for NATS servers that require one.'),
+  keyFilename: textSetting('', 'PEM file with the private key of `NATS_CERT_FILENAME`.'),
 });
 
 export type NatsConfig = v.InferOutput<typeof natsSettings>;

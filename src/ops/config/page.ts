@@ -1,33 +1,15 @@
 import { textOfDefault, type Setting } from './setting.js';
 
-const HEAD = `# Configuration
+const HEAD = `# Settings reference
 
 <!-- Written by \`npm run docs:configuration\` from the schema; do not edit. -->
 
-Every setting has three names: a flag of \`polymq serve\`, an environment variable, and a key of the YAML file that
-\`--config FILE\` or \`POLYMQ_CONFIG\` names. The flag wins over the environment, the environment over the file, the file
-over the default. A bad value stops the start and names the setting (exit code 2); so does an unknown key of the file.
-\`polymq config\` prints what is in effect, with secrets hidden. Bytes may be written with a unit, in powers of 1024: \`2M\`, \`64KiB\`.
+Each entry gives a setting's environment variable, its command-line flag and its key in the configuration file.
+[Configuration](configuration.md) explains precedence, the file format and how to declare queues and topics.
 
-Port 0 takes a free port; the \`ready\` line says which. A connector is off unless it is enabled; \`npm start\` and
-\`polymq serve --all\` enable all of them, except those you switch off by name.
-
-Example of a file:
-
-\`\`\`yaml
-store:
-  path: /var/lib/polymq
-connectors:
-  aws:
-    enable: true
-  amqp:
-    enable: true
-aliases:
-  - { alias: amqp.default.orders, channel: sqs.orders }
-\`\`\`
-
-Lists of queues, topics and the like are written as structures in the file, as JSON in a variable or behind a flag. What
-they mean is in [operations](operations.md#queues-and-topics-from-the-file).
+- Port 0 lets the operating system choose a free port. The \`ready\` log line shows which.
+- Byte counts accept a unit, in powers of 1024: \`64KiB\`, \`2M\`, \`1GB\`.
+- A connector is off unless it is enabled. \`polymq serve --all\` enables all that are not explicitly disabled.
 `;
 
 /** The reference page of all settings, as Markdown. */
@@ -46,10 +28,10 @@ export function configurationPage(settings: readonly Setting[]): string {
 function entry(setting: Setting): string {
   const fallback = textOfDefault(setting);
   const facts = [
-    `default ${fallback === '' ? 'empty' : `\`${fallback}\``}`,
-    ...(setting.bounds === '' ? [] : [setting.bounds]),
+    `Default: ${fallback === '' ? 'empty' : `\`${fallback}\``}.`,
+    ...(setting.bounds === '' ? [] : [`Allowed: ${setting.bounds.replaceAll(' | ', ', ')}.`]),
   ];
   const others = setting.otherEnvironments.map((name) => ` (also \`${name}\`)`).join('');
   const names = `**\`${setting.environment}\`**${others} · \`${setting.flag}\` · \`${setting.key}\``;
-  return `- ${names}\n  ${setting.description} (${facts.join('; ')})`;
+  return `- ${names}\\\n  ${setting.description} ${facts.join(' ')}`;
 }

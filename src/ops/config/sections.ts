@@ -8,59 +8,86 @@ import {
 } from '../../connectors/kit/shapes/settings.js';
 import { filledText, structure } from '../../connectors/kit/shapes/shapes.js';
 
-export const hostSetting = setting(filledText, '0.0.0.0', 'Address that every listener binds to.', {
-  // Shells and containers set HOST for themselves, and to the native server it is the node's name.
-  environment: 'POLYMQ_HOST',
-});
+export const hostSetting = setting(
+  filledText,
+  '0.0.0.0',
+  'Network address that all listeners bind to. `0.0.0.0` accepts connections from other machines; `127.0.0.1` does ' +
+    'not.',
+  {
+    // Shells and containers set HOST for themselves, and to the native server it is the node's name.
+    environment: 'POLYMQ_HOST',
+  },
+);
 
 export const storeSettings = v.object({
-  path: setting(filledText, './data', 'Directory of the store. One process at a time.'),
+  path: setting(
+    filledText,
+    './data',
+    'Directory where the `disk` engine stores its data. Only one process can use it at a time.',
+  ),
   engine: choiceSetting(
     ['disk', 'memory', 'nats'],
     'disk',
-    '`disk` keeps everything in `STORE_PATH`; `nats` in JetStream (`NATS_URL`), for several nodes of which one serves; ' +
-      '`memory` keeps nothing after the process ends.',
+    'Where messages are stored. `disk` runs a single node with its data in `STORE_PATH`. `nats` runs a cluster node ' +
+      'with its data in NATS JetStream (`NATS_URL`); every node serves clients. `memory` loses everything when the ' +
+      'process exits.',
   ),
   sync: choiceSetting(
     ['always', 'interval'],
     'always',
-    '`always`: a send is confirmed when the disk has it. `interval`: confirmed at once, synced every ' +
-      '`STORE_SYNC_INTERVAL_MS`; a power cut may lose that much.',
+    'When the `disk` engine syncs to disk. `always` confirms a durable message only after it is synced. `interval` ' +
+      'confirms earlier and syncs every `STORE_SYNC_INTERVAL_MS`, so a power failure can lose the messages of that last ' +
+      'interval.',
   ),
-  syncIntervalMs: wholeSetting([1, 60_000], 100, 'Time between syncs when `STORE_SYNC` is `interval`.'),
+  syncIntervalMs: wholeSetting(
+    [1, 60_000],
+    100,
+    'Milliseconds between syncs when `STORE_SYNC` is `interval`.',
+  ),
   minFreeBytes: wholeSetting(
     [0],
     256 * 1024 * 1024,
-    'Below this much free disk, sends are refused with a retryable answer; consuming goes on. 0 = never.',
+    'When free disk space falls below this many bytes, sends are refused with a retryable error while consumers ' +
+      'continue. 0 disables the check.',
   ),
   memoryMaxBytes: wholeSetting(
     [0],
     1024 * 1024 * 1024,
-    'Likewise when what stays in memory is more: transient messages, tables, channels, ids of dedup windows, the registry. 0 = no bound.',
+    'When the data held in memory exceeds this many bytes, sends are refused with a retryable error. This counts ' +
+      'transient messages, indexes, channels, deduplication ids and resource definitions. 0 means no limit.',
   ),
   maxRetention: wholeSetting(
     [0],
     0,
-    'Minutes that a native Events Store channel keeps an event; 0 = for ever. Queues are not touched.',
+    'Minutes that a native Events Store channel keeps an event. 0 keeps events forever. Does not affect queues.',
   ),
-  maxMessages: wholeSetting([0], 0, 'Events that one such channel keeps, the newest; 0 = no bound.'),
-  maxQueueSize: wholeSetting([0], 0, 'Bytes that one such channel keeps; 0 = no bound.'),
+  maxMessages: wholeSetting(
+    [0],
+    0,
+    'Maximum number of events in one Events Store channel; the oldest are removed first. 0 means no limit.',
+  ),
+  maxQueueSize: wholeSetting(
+    [0],
+    0,
+    'Maximum bytes in one Events Store channel; the oldest events are removed first. 0 means no limit.',
+  ),
 });
 
 export const apiSettings = v.object({
-  port: portSetting(8080, 'Port of health, metrics and the admin API.'),
+  port: portSetting(8080, 'Port of the dashboard, the admin API, the health checks and the metrics.'),
 });
 
 export const logSettings = v.object({
   level: choiceSetting(
     ['debug', 'info', 'warn', 'error', 'silent'],
     'info',
-    'Least important lines that are written.',
+    'Lowest severity that is logged.',
   ),
   format: choiceSetting(
     ['auto', 'json', 'pretty'],
     'auto',
-    '`pretty` is for people, `json` for machines; `auto` is pretty on a terminal.',
+    '`pretty` writes readable lines and `json` writes one JSON object per line. `auto` uses `pretty` on a terminal ' +
+      'and `json` otherwise.',
   ),
 });
 
@@ -68,14 +95,15 @@ export const shutdownSettings = v.object({
   graceMs: wholeSetting(
     [0, 600_000],
     10_000,
-    'How long running calls may take to end after SIGTERM or SIGINT.',
+    'Milliseconds that requests in progress get to finish after SIGTERM or SIGINT.',
   ),
 });
 
 export const aliasesSetting = listSetting(
   structure({ alias: filledText, channel: filledText }),
-  'Names that are other channels, set at every start. As text: `alias=channel,alias=channel`. ' +
-    'They are kept in the store; taking one out of here does not remove it (`polymq alias remove` does).',
+  'Additional names for channels, applied at every start, so that clients of different protocols can share a queue. ' +
+    'As text: `alias=channel,alias=channel`. Aliases are stored: removing one here does not delete it, but `polymq ' +
+    'alias remove` does.',
 );
 
 export type StoreConfig = v.InferOutput<typeof storeSettings>;

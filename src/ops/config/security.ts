@@ -14,60 +14,79 @@ const seconds = (what: string) => wholeSetting([0, 86_400], 30, what);
 export const securitySettings = v.object({
   certFilename: textSetting(
     '',
-    'PEM file with the certificate (chain) of every listener. With a key, all listeners speak TLS 1.2 or newer.',
+    'PEM file with the server certificate and its chain. Together with a private key, it enables TLS 1.2 or newer on ' +
+      'all listeners.',
   ),
-  certData: textSetting('', 'The same as PEM text or its base64, instead of a file.'),
-  keyFilename: textSetting('', 'PEM file with the private key.'),
-  keyData: textSetting('', 'The same as PEM text or its base64.', { secret: true }),
+  certData: textSetting(
+    '',
+    'The server certificate as PEM text or base64-encoded PEM, instead of `SECURITY_CERT_FILENAME`.',
+  ),
+  keyFilename: textSetting('', 'PEM file with the unencrypted private key of the server certificate.'),
+  keyData: textSetting(
+    '',
+    'The private key as PEM text or base64-encoded PEM, instead of `SECURITY_KEY_FILENAME`.',
+    { secret: true },
+  ),
   caFilename: textSetting(
     '',
-    'PEM file with the authorities of client certificates. With it, clients are asked for one (mTLS).',
+    'PEM file with the CA certificates that verify client certificates. Setting it enables mutual TLS.',
   ),
-  caData: textSetting('', 'The same as PEM text or its base64.'),
+  caData: textSetting(
+    '',
+    'The CA certificates as PEM text or base64-encoded PEM, instead of `SECURITY_CA_FILENAME`.',
+  ),
   clientCert: choiceSetting(
     ['required', 'optional'],
     'required',
-    'With authorities: whether clients without a certificate of theirs are refused.',
+    'With mutual TLS, `required` refuses clients that have no valid certificate, and `optional` lets them connect.',
   ),
   certIdentity: switchSetting(
-    "The common name of a client's certificate is its ClientID, unless it shows a token.",
+    "Use the common name of a client's certificate as its ClientID, unless the client sends a token.",
     true,
   ),
   allowPlain: switchSetting(
-    'With TLS: clients without it are served on the same ports, and AMQP keeps its plain port.',
+    'When TLS is enabled, also accept unencrypted connections on the same ports, and keep the plain AMQP port open.',
   ),
   autoReload: seconds(
-    'How often certificate and token key files are looked at for changes, in seconds; 0 = on SIGHUP only.',
+    'Seconds between checks of the certificate and token key files for changes. 0 reloads them only on SIGHUP.',
   ),
 });
 
 /** Settings of who clients are: `AUTHENTICATION_…`. */
 export const authenticationSettings = v.object({
   enable: switchSetting(
-    'Clients must show a token (JWT) or a client certificate; AWS clients sign with their credentials.',
+    'Require clients to authenticate with a token (JWT) or a client certificate. AWS clients sign their requests with ' +
+      '`CONNECTORS_AWS_CREDENTIALS` instead.',
   ),
   jwtConfig: v.object({
     key: textSetting(
       '',
-      'What tokens are verified with: the shared secret (HS…), or a PEM public key or certificate.',
+      'Key that verifies tokens: the shared secret for the HS algorithms, or a public key or certificate in PEM format ' +
+        'for RS and ES.',
       { secret: true },
     ),
-    filePath: textSetting('', 'File with the key, instead of `AUTHENTICATION_JWT_CONFIG_KEY`.'),
+    filePath: textSetting(
+      '',
+      'Path of a file with the verification key, instead of `AUTHENTICATION_JWT_CONFIG_KEY`.',
+    ),
     signatureType: choiceSetting(
       ['HS256', 'HS384', 'HS512', 'RS256', 'RS384', 'RS512', 'ES256', 'ES384', 'ES512'],
       'HS256',
-      'The one algorithm that tokens may be signed with.',
+      'Signature algorithm of the tokens. Tokens signed with any other algorithm are refused.',
     ),
-    claim: setting(filledText, 'ClientID', 'The claim of a token that is the ClientID.'),
+    claim: setting(filledText, 'ClientID', 'Name of the token claim that holds the ClientID.'),
   }),
 });
 
 /** Settings of what clients may do: `AUTHORIZATION_…`. */
 export const authorizationSettings = v.object({
-  enable: switchSetting('Clients may do only what a rule of the policy allows.'),
-  policyData: textSetting('', 'The policy: rules as a JSON array. See docs/security.md.'),
-  filePath: textSetting('', 'File with the policy (JSON or YAML), instead of `AUTHORIZATION_POLICY_DATA`.'),
-  autoReload: seconds('How often the policy file is looked at for changes, in seconds; 0 = on SIGHUP only.'),
+  enable: switchSetting('Allow clients only the operations that a rule of the access policy permits.'),
+  policyData: textSetting('', 'The access policy as a JSON array of rules. See docs/security.md.'),
+  filePath: textSetting(
+    '',
+    'Path of a JSON or YAML file with the access policy, instead of `AUTHORIZATION_POLICY_DATA`.',
+  ),
+  autoReload: seconds('Seconds between checks of the policy file for changes. 0 reloads it only on SIGHUP.'),
 });
 
 export type SecurityConfig = v.InferOutput<typeof securitySettings>;

@@ -1,4 +1,5 @@
 import type * as v from 'valibot';
+import { partsOf, type Part } from '../../connectors/kit/shapes/parts.js';
 import { readShape } from '../../connectors/kit/shapes/read.js';
 import type { SettingNotes } from '../../connectors/kit/shapes/settings.js';
 
@@ -15,6 +16,9 @@ export interface Setting {
   /** Further places and variables it is taken from, where its group has a second name. */
   readonly otherKeys: readonly string[];
   readonly otherEnvironments: readonly string[];
+  /** Places where people write it by mistake. They are not read. */
+  readonly mistakenKeys: readonly string[];
+  readonly mistakenEnvironments: readonly string[];
   /** e.g. `--connectors-aws-account-id`. */
   readonly flag: string;
   readonly kind: SettingKind;
@@ -32,7 +36,7 @@ export interface Setting {
 
 /** All settings of a schema of nested objects, in the order they are written. */
 export function settingsOf(schema: Group): readonly Setting[] {
-  return leavesOf(schema.entries, [], []);
+  return leavesOf(schema.entries, [], { also: [], mistaken: [] });
 }
 
 /** A setting's default as it would be written, '' when there is none. */
@@ -54,16 +58,27 @@ export type Group = v.ObjectSchema<v.ObjectEntries, undefined>;
 
 type Path = readonly string[];
 
-/** `others`: further places that the group is known under. */
-function leavesOf(entries: v.ObjectEntries, above: Path, others: readonly Path[]): Setting[] {
+/** Other places of a group or a setting: those it is also read from, and those where it is written by mistake. */
+interface Places {
+  readonly also: readonly Path[];
+  readonly mistaken: readonly Path[];
+}
+
+function leavesOf(entries: v.ObjectEntries, above: Path, places: Places): Setting[] {
   return Object.entries(entries).flatMap(([name, field]) => {
     const parts = partsOf(field);
     const path = [...above, name];
-    const below = others.map((other) => [...other, name]);
+    const notes = notesOf(parts);
+    const below = (paths: readonly Path[], own: string | undefined): Path[] => [
+      ...paths.map((other) => [...other, name]),
+      ...(own === undefined ? [] : [own.split('.')]),
+    ];
+    const others = {
+      also: below(places.also, notes.alsoAt),
+      mistaken: below(places.mistaken, notes.mistakenAt),
+    };
     const group = parts.find(({ type }) => type === 'object')?.entries;
-    if (group === undefined) return [settingOf(field, path, below)];
-    const { alsoAt } = notesOf(parts);
-    return leavesOf(group, path, alsoAt === undefined ? below : [...below, alsoAt.split('.')]);
+    return group === undefined ? [settingOf(field, path, others)] : leavesOf(group, path, others);
   });
 }
 
@@ -71,7 +86,7 @@ function wordsOf(path: Path): string {
   return path.map((name) => name.replace(/([a-z0-9])([A-Z])/g, '$1_$2')).join('_');
 }
 
-function settingOf(field: v.GenericSchema, path: Path, others: readonly Path[]): Setting {
+function settingOf(field: v.GenericSchema, path: Path, { also, mistaken }: Places): Setting {
   const parts = partsOf(field);
   const notes = notesOf(parts);
   const words = wordsOf(path);
@@ -81,8 +96,10 @@ function settingOf(field: v.GenericSchema, path: Path, others: readonly Path[]):
     key: path.join('.'),
     path,
     environment: notes.environment ?? words.toUpperCase(),
-    otherKeys: others.map((other) => other.join('.')),
-    otherEnvironments: others.map((other) => wordsOf(other).toUpperCase()),
+    otherKeys: also.map((other) => other.join('.')),
+    otherEnvironments: also.map((other) => wordsOf(other).toUpperCase()),
+    mistakenKeys: mistaken.map((other) => other.join('.')),
+    mistakenEnvironments: mistaken.map((other) => wordsOf(other).toUpperCase()),
     flag: `--${words.toLowerCase().replaceAll('_', '-')}`,
     // A list of structures, for which text is JSON.
     kind: notes.declarations === true ? 'declarations' : kindOf(parts),
@@ -94,25 +111,6 @@ function settingOf(field: v.GenericSchema, path: Path, others: readonly Path[]):
     secret: notes.secret === true,
     field,
   };
-}
-
-/** What a schema may be made of, as far as it tells about a setting. Every schema, check and note is one. */
-interface Part {
-  readonly type: string;
-  readonly pipe?: readonly Part[];
-  readonly wrapped?: Part;
-  readonly entries?: v.ObjectEntries;
-  readonly item?: Part;
-  readonly options?: readonly unknown[];
-  readonly requirement?: unknown;
-  readonly description?: string;
-  readonly metadata?: object;
-}
-
-/** A field taken apart, from the inside to the outside: what is said later is said of the whole. */
-function partsOf(part: Part): readonly Part[] {
-  if (part.pipe !== undefined) return part.pipe.flatMap(partsOf);
-  return part.wrapped === undefined ? [part] : [...partsOf(part.wrapped), part];
 }
 
 function notesOf(parts: readonly Part[]): SettingNotes {

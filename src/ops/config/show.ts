@@ -1,4 +1,5 @@
 import { stringify } from 'yaml';
+import { escapeVariables } from '../../connectors/kit/files/variables.js';
 import { withoutPasswords, type Setting } from './setting.js';
 import type { SourceName } from './source.js';
 
@@ -38,7 +39,7 @@ function isEmpty(value: unknown): boolean {
 function flow(value: unknown): string {
   return value === undefined
     ? ''
-    : stringify(value, {
+    : stringify(escapeVariables(value), {
         collectionStyle: 'flow',
         lineWidth: 0,
         defaultStringType: 'QUOTE_DOUBLE',

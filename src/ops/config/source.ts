@@ -1,3 +1,4 @@
+import { textOfPath, type Problem } from '../../connectors/kit/files/problem.js';
 import type { Setting } from './setting.js';
 
 /** Where values come from; the first source that has a value wins. */
@@ -7,7 +8,9 @@ export interface Source {
   valueOf(setting: Setting): unknown;
   /** How the setting is called there, for error messages; `path`: a place in its value. */
   nameOf(setting: Setting, path?: readonly PropertyKey[]): string;
-  /** Things this source says that are no settings. */
+  /** Problems that the source itself finds in the setting's value, such as a variable that is not set. */
+  problemsOf?(setting: Setting): readonly Problem[];
+  /** Errors that concern no single setting: bad syntax, unknown keys. */
   readonly faults: readonly string[];
 }
 
@@ -33,20 +36,23 @@ export function valuesSource(name: SourceName, values: ReadonlyMap<string, unkno
   };
 }
 
-/** Environment variables. An empty one counts as not set, as compose files write it. */
+/** Kubernetes sets `API_PORT=tcp://10.0.0.1:80` in every pod when the namespace has a Service named `api`. */
+export function isServiceLink(name: string, value: string): boolean {
+  return name.endsWith('_PORT') && /^(tcp|udp|sctp):\/\/\S+:\d+$/.test(value);
+}
+
+/** Environment variables. Empty ones, as Compose files write them, and Kubernetes service links count as not set. */
 export function environmentSource(environment: Readonly<Record<string, string | undefined>>): Source {
   /** The first name that is set. */
   const nameOf = (setting: Setting): string | undefined =>
-    [setting.environment, ...setting.otherEnvironments].find((name) => (environment[name] ?? '') !== '');
+    [setting.environment, ...setting.otherEnvironments].find((name) => {
+      const value = environment[name] ?? '';
+      return value !== '' && !isServiceLink(name, value);
+    });
   return {
     name: 'environment',
     valueOf: (setting) => environment[nameOf(setting) ?? ''],
     nameOf: (setting, path = []) => (nameOf(setting) ?? setting.environment) + textOfPath(path),
     faults: [],
   };
-}
-
-/** `[1].attributes` */
-export function textOfPath(path: readonly PropertyKey[]): string {
-  return path.map((step) => (typeof step === 'number' ? `[${step}]` : `.${String(step)}`)).join('');
 }

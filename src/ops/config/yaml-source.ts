@@ -1,66 +1,106 @@
-import { LineCounter, isCollection, isMap, isNode, isScalar, parseDocument, type Node } from 'yaml';
+import { printableKey } from '../../connectors/kit/files/conform.js';
+import { otherFormatOf } from '../../connectors/kit/files/other-formats.js';
+import { ContentError, fileAndLine, textOfPath, type Path } from '../../connectors/kit/files/problem.js';
+import { asText } from '../../connectors/kit/files/scalars.js';
+import { closestName, didYouMean } from '../../connectors/kit/files/suggest.js';
+import { expandVariables, type Environment } from '../../connectors/kit/files/variables.js';
+import { parseYaml, type YamlDocument } from '../../connectors/kit/files/yaml.js';
+import { isTable } from '../../connectors/kit/shapes/read.js';
+import { SettingKeys } from './setting-keys.js';
 import type { Setting } from './setting.js';
-import { textOfPath, type Source } from './source.js';
+import type { Source } from './source.js';
 
-/** A YAML file of nested objects. Keys that are no settings are faults. */
-export function yamlSource(file: string, text: string, settings: readonly Setting[]): Source {
-  const lines = new LineCounter();
-  const document = parseDocument(text, { lineCounter: lines });
-  const place = (node: unknown): string => {
-    const offset = isNode(node) ? node.range?.[0] : undefined;
-    return offset === undefined ? file : `${file}:${lines.linePos(offset).line}`;
-  };
-  const faults = document.errors.map(
-    (error) => `${file}: ${error.message.split('\n')[0] ?? 'not valid YAML'}`,
-  );
-  const nodes = new Map<string, Node>();
-  if (faults.length === 0 && document.contents !== null) {
-    const known = new Set(settings.flatMap(keysOf));
-    const groups = new Set([...known].flatMap(prefixesOf));
-    const visit = (node: unknown, above: string): void => {
-      if (!isMap(node)) {
-        faults.push(
-          `${place(node)}: ${above === '' ? 'the file' : above} must hold settings, one \`name: value\` a line`,
-        );
-        return;
-      }
-      for (const { key: name, value } of node.items) {
-        const key = `${above === '' ? '' : `${above}.`}${isScalar(name) ? String(name.value) : '?'}`;
-        if (known.has(key)) nodes.set(key, value as Node);
-        else if (groups.has(key)) visit(value, key);
-        else faults.push(`${place(name)}: ${key} is not a setting`);
-      }
-    };
-    visit(document.contents, '');
+/** A setting as the file gives it. */
+interface Entry extends ReturnType<typeof expandVariables> {
+  readonly path: Path;
+}
+
+/** The settings in the text of a YAML or JSON file. `environment` supplies the values of `${NAME}`. */
+export function yamlSource(
+  file: string,
+  text: string,
+  settings: readonly Setting[],
+  environment: Environment = {},
+): Source {
+  let document: YamlDocument;
+  try {
+    document = parseYaml(text);
+  } catch (error) {
+    if (!(error instanceof ContentError)) throw error;
+    return unusable(error.inFile(file), file, text);
   }
-  /** The first of its keys that is there. */
-  const keyOf = (setting: Setting): string => keysOf(setting).find((key) => nodes.has(key)) ?? setting.key;
+  const place = (path: Path): string => fileAndLine(file, document.lineOf(path) ?? 1);
+  const keys = new SettingKeys(settings);
+  const entries = new Map<string, Entry>();
+  const faults: string[] = [];
+  const visit = (group: unknown, above: Path): void => {
+    if (group === undefined || group === null) return;
+    if (!isTable(group)) {
+      const name = above.length === 0 ? 'the file' : above.join('.');
+      faults.push(
+        `${place(above)}: ${name} must hold settings, one "name: value" on each line, with a space after the colon`,
+      );
+      return;
+    }
+    for (const [name, value] of Object.entries(group)) {
+      const path = [...above, name];
+      const key = path.join('.');
+      if (keys.isSetting(key)) entries.set(key, { path, ...expandVariables(value, environment) });
+      else if (keys.isGroup(key)) visit(value, path);
+      else if (above.length > 0 || !isHolder(name, document, keys))
+        faults.push(`${place(path)}: ${unknownKey(above, name, value, keys)}`);
+    }
+  };
+  visit(document.value, []);
+  if (faults.length > 0 && entries.size === 0 && !hasGroups(document.value, keys)) {
+    const other = otherFormatOf(text, 'configuration');
+    if (other !== undefined) return sourceWithout([`${file}: ${other}`]);
+  }
+
+  const keyOf = (setting: Setting): string =>
+    [setting.key, ...setting.otherKeys].find((key) => entries.has(key)) ?? setting.key;
   return {
     name: 'file',
-    // A key without a value counts as not set.
-    valueOf: (setting) => (nodes.get(keyOf(setting))?.toJS(document) as unknown) ?? undefined,
-    nameOf: (setting, path = []) =>
-      `${keyOf(setting)}${textOfPath(path)} (${place(nodeAt(nodes.get(keyOf(setting)), path))})`,
+    valueOf: (setting) => {
+      const value = entries.get(keyOf(setting))?.value;
+      // A key without a value counts as not set, and so does `${NAME:-}` where the setting is not text.
+      return value === null || (setting.kind !== 'text' && asText(value) === '') ? undefined : value;
+    },
+    problemsOf: (setting) => entries.get(keyOf(setting))?.problems ?? [],
+    nameOf: (setting, path = []) => {
+      const key = keyOf(setting);
+      return `${key}${textOfPath(path)} (${place([...(entries.get(key)?.path ?? []), ...path])})`;
+    },
     faults,
   };
 }
 
-/** The node at a place in a value, or the nearest one around it. */
-function nodeAt(node: unknown, path: readonly PropertyKey[]): unknown {
-  let at = node;
-  for (const step of path) {
-    const inner = isCollection(at) ? at.get(step, true) : undefined;
-    if (inner === undefined) break;
-    at = inner;
-  }
-  return at;
+/** A file with a syntax error. If it belongs to another tool, that is the more likely cause. */
+function unusable(fault: string, file: string, text: string): Source {
+  const other = otherFormatOf(text, 'configuration');
+  return sourceWithout(other === undefined ? [fault] : [fault, `${file}: ${other}`]);
 }
 
-function keysOf(setting: Setting): readonly string[] {
-  return [setting.key, ...setting.otherKeys];
+function sourceWithout(faults: readonly string[]): Source {
+  return { name: 'file', valueOf: () => undefined, nameOf: ({ key }) => key, faults };
 }
 
-function prefixesOf(key: string): string[] {
-  const path = key.split('.');
-  return path.slice(0, -1).map((_, index) => path.slice(0, index + 1).join('.'));
+function hasGroups(value: unknown, keys: SettingKeys): boolean {
+  return isTable(value) && Object.keys(value).some((name) => keys.isGroup(name));
+}
+
+/** A top-level key that exists only to hold anchors. A misspelt group may contain an anchor too, and is not one. */
+function isHolder(name: string, document: YamlDocument, keys: SettingKeys): boolean {
+  if (/^(x-|\.)/i.test(name)) return true;
+  return document.anchorHolders.has(name) && closestName(name, keys.namesIn('')) === undefined;
+}
+
+function unknownKey(above: Path, name: string, value: unknown, keys: SettingKeys): string {
+  const group = above.join('.');
+  const meant = keys.meantBy(group, printableKey(name).replace(/[:= ]…$/, ''));
+  // In `{ password: abc,def }` and `{ password:abc }`, the unknown key is part of a secret.
+  if (value === null && (meant === undefined || printableKey(name) !== name))
+    return `${group === '' ? 'the file' : group} has an unknown key without a value. Put a space after each colon, and put values that contain a comma in quotes`;
+  const known = `. ${group === '' ? 'The top-level keys' : `The keys of ${group}`} are ${keys.namesIn(group).join(', ')}`;
+  return `${[...above, printableKey(name)].join('.')} is not a setting${meant === undefined ? known : didYouMean(meant)}`;
 }

@@ -1,11 +1,23 @@
-import { parse } from 'yaml';
 import * as v from 'valibot';
-import { readShape } from '../../connectors/kit/shapes/read.js';
+import { readWritten } from '../../connectors/kit/files/conform.js';
+import { writtenWith } from '../../connectors/kit/files/form.js';
+import { otherFormatOf } from '../../connectors/kit/files/other-formats.js';
+import { ContentError, fileAndLine, type Problem } from '../../connectors/kit/files/problem.js';
+import { expandVariables, type Environment } from '../../connectors/kit/files/variables.js';
+import { parseYaml, type YamlDocument } from '../../connectors/kit/files/yaml.js';
 import { structure } from '../../connectors/kit/shapes/shapes.js';
 import { AccessPolicy, compilePattern, type AccessRule } from '../../core/access/policy.js';
 import type { Access, ResourceKind } from '../../core/access/resource.js';
 
-const pattern = v.pipe(v.string(), v.check(isPattern, 'is no regular expression'));
+const pattern = v.pipe(
+  v.string(),
+  // A lone star is not a regular expression, and can only mean "everything".
+  v.transform((text) => (text === '*' ? '.*' : text)),
+  v.check(
+    isPattern,
+    'is not a valid regular expression. Write .* for any text, and put a backslash before ( [ { + ? to match them',
+  ),
+);
 const no = v.optional(v.boolean(), false);
 
 /** One rule of a policy file, in the form and with the names of the native API's own policies. */
@@ -20,7 +32,7 @@ const FIELDS = {
   Read: no,
   Write: no,
 };
-const rule = structure(FIELDS);
+const rule = writtenWith(structure(FIELDS), { anyCase: true });
 
 const KINDS = {
   Events: 'events',
@@ -34,30 +46,51 @@ const ACCESSES = { Read: 'read', Write: 'write' } as const satisfies Record<stri
 /** Rules of one policy. */
 const RULES_MAX = 10_000;
 const rules = v.pipe(
-  v.array(rule, 'must be a list of rules'),
+  v.array(
+    rule,
+    'must be a list of rules. In YAML, begin each rule with "- "; in JSON, put [ ] around the rules',
+  ),
   v.maxLength(RULES_MAX, `must not have more than ${RULES_MAX} rules`),
 );
 
 /**
- * The policy in a JSON or YAML text: a list of rules. Names are taken whatever their case, as the native server does.
- * Throws an error with one line for each fault.
+ * Reads a list of rules from JSON or YAML. Field names may be in any letter case, as in KubeMQ. `name` says where the text is
+ * from. Throws an error with one line for each problem.
  */
-export function readPolicy(name: string, text: string): AccessPolicy {
-  let raw: unknown;
+export function readPolicy(name: string, text: string, environment: Environment = process.env): AccessPolicy {
+  const document = documentOf(name, text);
+  const failure = (problems: readonly Problem[]): Error =>
+    new Error(problems.map((problem) => lineOf(name, document, problem)).join('\n'));
+  const expanded = expandVariables(document.value, environment);
+  if (expanded.problems.length > 0) throw failure(expanded.problems);
+  const { value, problems } = readWritten(rules, expanded.value);
+  if (value === undefined) throw failure(problems);
+  return new AccessPolicy(value.map(ruleOf));
+}
+
+function documentOf(name: string, text: string): YamlDocument {
+  let document: YamlDocument;
   try {
-    raw = parse(text);
+    document = parseYaml(text);
   } catch (error) {
-    const why = error instanceof Error ? (error.message.split('\n')[0] ?? '') : String(error);
-    throw new Error(`${name}: neither JSON nor YAML (${why})`, { cause: error });
+    if (!(error instanceof ContentError)) throw error;
+    const other = otherFormatOf(text, 'policy');
+    throw new Error(`${error.inFile(name)}${other === undefined ? '' : `\n${name}: ${other}`}`, {
+      cause: error,
+    });
   }
-  const read = readShape(rules, Array.isArray(raw) ? raw.map(withKnownNames) : raw);
-  if ('value' in read) return new AccessPolicy(read.value.map(ruleOf));
-  const faults = read.faults.map(({ path: [place, field], text }) =>
-    place === undefined
-      ? `${name}: ${text}`
-      : `${name}: rule ${Number(place) + 1}${field === undefined ? '' : `, ${field}`}: ${text}`,
-  );
-  throw new Error(faults.join('\n'));
+  if (document.value === undefined)
+    throw new Error(`${name}: the policy is empty. Add a rule, or write [] to deny everything`);
+  const other = Array.isArray(document.value) ? undefined : otherFormatOf(text, 'policy');
+  if (other !== undefined) throw new Error(`${name}: ${other}`);
+  return document;
+}
+
+function lineOf(name: string, document: YamlDocument, { path, text }: Problem): string {
+  const [index, field] = path;
+  const place = fileAndLine(name, document.lineOf(path));
+  if (typeof index !== 'number') return `${place}: ${text}`;
+  return `${place}: rule ${index + 1}${field === undefined ? '' : `, ${field}`}: ${text}`;
 }
 
 function ruleOf(read: v.InferOutput<typeof rule>): AccessRule {
@@ -71,16 +104,6 @@ function ruleOf(read: v.InferOutput<typeof rule>): AccessRule {
     kinds: chosen<ResourceKind>(KINDS),
     accesses: chosen<Access>(ACCESSES),
   };
-}
-
-function withKnownNames(entry: unknown): unknown {
-  if (typeof entry !== 'object' || entry === null || Array.isArray(entry)) return entry;
-  return Object.fromEntries(Object.entries(entry).map(([name, value]) => [knownName(name), value]));
-}
-
-function knownName(name: string): string {
-  const plain = name.replaceAll('_', '').toLowerCase();
-  return Object.keys(FIELDS).find((known) => known.toLowerCase() === plain) ?? name;
 }
 
 function isPattern(text: string): boolean {

@@ -1,34 +1,28 @@
-import { readFileSync } from 'node:fs';
-import { reasonOf } from '../../base/file-fault.js';
+import { pemIn, readPemFile } from '../../connectors/kit/files/read-file.js';
 
-/** A text that is given in the configuration or in a file. */
-export interface TextPlace {
-  /** Name of the setting, for errors. */
-  readonly name: string;
+/** PEM text that one setting gives directly, or another as a file. The text wins. */
+export interface PemPlace {
+  readonly dataSetting: string;
   readonly data: string;
+  readonly fileSetting: string;
   readonly file: string;
 }
 
-/** Whether it is given at all. */
-export function isGiven({ data, file }: Omit<TextPlace, 'name'>): boolean {
+export function isGiven({ data, file }: Pick<PemPlace, 'data' | 'file'>): boolean {
   return data !== '' || file !== '';
 }
 
-/** Reads it now. Throws an error that names the setting. */
-export function textOf({ name, data, file }: TextPlace): string {
-  if (data !== '') return data;
-  try {
-    return readFileSync(file, 'utf8');
-  } catch (error) {
-    throw new Error(`${name}: ${file} cannot be read: ${reasonOf(error)}`, { cause: error });
-  }
+/** The setting that is in effect. */
+export function settingOf(place: PemPlace): string {
+  return place.data === '' ? place.fileSetting : place.dataSetting;
 }
 
-/** PEM text that may be written in base64, because variables dislike line breaks. */
-export function pemOf(place: TextPlace): string {
-  const text = textOf(place);
-  if (text.includes('-----BEGIN')) return text;
-  const decoded = Buffer.from(text, 'base64').toString('utf8');
-  if (decoded.includes('-----BEGIN')) return decoded;
-  throw new Error(`${place.name}: no PEM text`);
+/** Reads the text now. Throws an error that names the setting. */
+export function pemOf({ dataSetting, data, fileSetting, file }: PemPlace): string {
+  if (data === '') return readPemFile(fileSetting, file);
+  const pem = pemIn(data);
+  if (pem !== undefined) return pem;
+  throw new Error(
+    `${dataSetting}: the value is neither PEM text nor its base64 encoding. To name a file, use ${fileSetting}`,
+  );
 }

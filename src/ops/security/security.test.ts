@@ -8,6 +8,7 @@ import { TestAuthority, writePems } from '../../../test/support/certificates.js'
 import { temporaryFolder } from '../../../test/support/folder.js';
 import { ManualClock } from '../../base/clock.js';
 import { silentLog, type Log } from '../../base/log.js';
+import { grantBit } from '../../core/access/policy.js';
 import type { Broker } from '../../core/broker-api.js';
 import type { ChannelName } from '../../core/channel-name.js';
 import { authenticationSettings, authorizationSettings, securitySettings } from '../config/security.js';
@@ -33,13 +34,42 @@ describe('a policy text', () => {
   });
 
   it.each([
-    ['{', /^p: neither JSON nor YAML/],
-    ['{}', /^p: must be a list of rules$/],
-    ['[1]', /^p: rule 1: /],
-    [JSON.stringify([rule({}), rule({ Channel: '(' })]), /^p: rule 2, Channel: is no regular expression$/],
-    [JSON.stringify([rule({ Qeues: true })]), /^p: rule 1: .*Qeues/],
-    [JSON.stringify([rule({ Read: 'yes' })]), /^p: rule 1, Read: /],
-    [JSON.stringify([{ Channel: 'q' }]), /^p: rule 1, ClientID: /],
+    ['yes and no', '- { ClientID: "007", Channel: q, Queues: yes, Read: "True", Write: no }'],
+    ['an id with leading zeros', '- { ClientID: 007, Channel: q, Queues: true, Read: true }'],
+    ['a lone star', '[{"ClientID":"007","Channel":"*","Queues":true,"Read":true}]'],
+    [
+      'a merge key',
+      '- &reader { ClientID: a, Channel: q, Queues: true, Read: true }\n- { <<: *reader, ClientID: 007 }',
+    ],
+    [
+      'a variable next to a regular expression',
+      '- { ClientID: ${WHO}, Channel: ^q$, Queues: true, Read: true }',
+    ],
+    [
+      'JSON with comments',
+      '// rules\n[\n\t{"ClientID":"007","Channel":"q","Queues":true,"Read":true}, /* more */\n]',
+    ],
+  ])('may be written with %s', (_what, text) => {
+    const grants = readPolicy('p', text, { WHO: '007' }).grantsOf('007');
+    expect(grants.of('q')).toBe(grantBit('queue', 'read'));
+  });
+
+  it.each([
+    ['{', /^p:1: not valid YAML/],
+    ['{}', /^p: must be a list of rules\. In YAML/],
+    ['[1]', /^p:1: rule 1: /],
+    [
+      JSON.stringify([rule({}), rule({ Channel: '(' })]),
+      /^p:1: rule 2, Channel: is not a valid regular expression/,
+    ],
+    ['- ClientID: c\n  Channel: "*.orders"', /^p:2: rule 1, Channel: .*Write \.\* for any text/],
+    ['- ClientID: c\n  Channel: *', /^p:2: .*single quotes/],
+    [JSON.stringify([rule({ Qeues: true })]), /^p:1: rule 1, Qeues: unknown key\. Did you mean Queues\?$/],
+    [JSON.stringify([rule({ Read: 'maybe' })]), /^p:1: rule 1, Read: must be true or false/],
+    [JSON.stringify([{ Channel: 'q' }]), /^p:1: rule 1, ClientID: /],
+    ['- ClientID: c\n  Channel: ${NO_SUCH_PREFIX}.*', /^p:2: rule 1, Channel: .*NO_SUCH_PREFIX is not set/],
+    ['{"Version": "2012-10-17", "Statement": []}', /^p: this looks like an AWS IAM policy/],
+    ['# no rules yet', /^p: the policy is empty/],
   ])('%s is refused by name', (text, why) => {
     expect(() => readPolicy('p', text)).toThrow(why);
   });
@@ -148,9 +178,9 @@ describe('tokens', () => {
 
     it('end it when the key changes to one that they are not signed with', async () => {
       const { own, verifier, bearer, ends } = await watched({ exp: seconds() + 60 });
-      // Looked at again, and still good.
+      // A final line break does not change the key.
       writeFileSync(file(), `${SECRET}\n`);
-      expect(verifier.refresh()).toBe(true);
+      expect(verifier.refresh()).toBe(false);
       await verifier.verify(bearer);
       expect(ends()).toBe(0);
       writeFileSync(file(), `${SECRET} and another`);
@@ -179,9 +209,27 @@ describe('tokens', () => {
     expect(await verifier.verify(await signed.sign(pair?.privateKey ?? key))).toBe('alice');
   });
 
+  const binary = Buffer.from(Array.from({ length: 48 }, (_, index) => (index * 37 + 200) % 256));
+  it.each([
+    ['UTF-8 with a byte order mark and CRLF', Buffer.from(`\ufeff${SECRET}\r\n`), Buffer.from(SECRET)],
+    ['UTF-16', Buffer.from(`\ufeff${SECRET}\r\n`, 'utf16le'), Buffer.from(SECRET)],
+    ['Windows-1252', Buffer.from(`${SECRET}\x80`, 'latin1'), Buffer.from(`${SECRET}€`)],
+    ['several CRLF lines', Buffer.from(`${SECRET}\r\nmore\r\n`), Buffer.from(`${SECRET}\r\nmore`)],
+    ['binary', binary, binary],
+    ['binary that the issuer reads as UTF-8', binary, Buffer.from(binary.toString('utf8').trim())],
+  ])('are verified with a secret file in %s', async (_what, content, secret) => {
+    const filePath = join(folder.path, 'secret');
+    writeFileSync(filePath, content);
+    const verifier = new TokenVerifier({ ...config, key: '', filePath }, clock);
+    const signed = (by: Buffer) =>
+      new SignJWT({ ClientID: 'alice' }).setProtectedHeader({ alg: 'HS256' }).sign(by);
+    expect(await verifier.verify(await signed(secret))).toBe('alice');
+    await expect(verifier.verify(await signed(secret.subarray(1)))).rejects.toThrow();
+  });
+
   it('need a key that fits the algorithm', () => {
     expect(() => new TokenVerifier({ ...config, signatureType: 'RS256' }, clock)).toThrow(
-      /^AUTHENTICATION_JWT_CONFIG_KEY: no RS256/,
+      /^AUTHENTICATION_JWT_CONFIG_KEY: .*RS256 .* needs a public key/,
     );
     expect(() => new TokenVerifier({ ...config, key: '', filePath: '/nowhere' }, clock)).toThrow(
       /^AUTHENTICATION_JWT_CONFIG_FILE_PATH: \/nowhere cannot be read/,
@@ -222,7 +270,7 @@ describe('security', () => {
     clock.advance(5_000);
     expect(may()).toBe(true);
     // Said once, not at every look.
-    expect(logged).toEqual(['cannot reload; the old one stays in force']);
+    expect(logged).toEqual(['Failed to reload a security file; the previous version stays in effect']);
     writeFileSync(join(folder.path, 'policy'), '[]');
     clock.advance(5_000);
     expect(may()).toBe(false);
@@ -257,12 +305,16 @@ describe('security', () => {
     writeFileSync(files.certificate, second.certificate);
     clock.advance(5_000);
     expect([changes, security.tls?.credentials.certificate]).toEqual([0, certificate]);
-    expect(logged).toEqual(['cannot reload; the old one stays in force']);
+    expect(logged).toEqual(['Failed to reload a security file; the previous version stays in effect']);
     writeFileSync(files.key, second.key);
     clock.advance(5_000);
     expect([changes, security.tls?.credentials.certificate]).toEqual([1, second.certificate]);
     security.stop();
     expect(clock.pending).toBe(0);
+  });
+
+  it('refuses to start with an empty policy file, instead of allowing everything', async () => {
+    await expect(secured('')).rejects.toThrow(/the policy is empty/);
   });
 
   it('refuses to start with a policy that is no good', async () => {

@@ -1,5 +1,6 @@
 import type { Clock, Timer } from '../../base/clock.js';
 import type { Log } from '../../base/log.js';
+import { readTextFile } from '../../connectors/kit/files/read-file.js';
 import { NO_IDENTITY, type Identity } from '../../connectors/kit/identity.js';
 import type { TlsSource } from '../../connectors/kit/tls-gate.js';
 import { OpenGate, PolicyGate, type Gatekeeper, type Refusals } from '../../core/access/gatekeeper.js';
@@ -7,7 +8,6 @@ import type { AccessPolicy } from '../../core/access/policy.js';
 import type { Broker } from '../../core/broker-api.js';
 import type { AuthenticationConfig, AuthorizationConfig, SecurityConfig } from '../config/security.js';
 import type { readPolicy } from './policy-text.js';
-import { textOf } from './secret-text.js';
 import { hasTls, TlsSettings } from './tls-settings.js';
 import type { TokenVerifier } from './token-verifier.js';
 
@@ -66,7 +66,7 @@ export class Security {
   readonly #authorization: AuthorizationConfig;
   readonly #readPolicy: Loaded['readPolicy'];
   #verifier: TokenVerifier | undefined;
-  #policyText = '';
+  #policyText: string | undefined;
   #policy: AccessPolicy | undefined;
   #gate: PolicyGate | undefined;
 
@@ -80,7 +80,7 @@ export class Security {
       const tls = new TlsSettings(config.security);
       this.tls = tls;
       this.#parts.push({ name: 'certificates', everySeconds: autoReload, refresh: () => tls.refresh() });
-      log.info('listeners speak TLS', { certificateValidTo: tls.validTo });
+      log.info('TLS is enabled on all listeners', { certificateValidTo: tls.validTo });
     }
     const verifier = loaded.newVerifier?.();
     if (verifier !== undefined) {
@@ -139,17 +139,20 @@ export class Security {
       this.#faults.delete(part);
     } catch (error) {
       const why = error instanceof Error ? error.message : String(error);
-      // Said once, not at every look.
+      // The same error is logged once, not at every check.
       if (this.#faults.get(part) === why) return;
       this.#faults.set(part, why);
-      this.#log.error('cannot reload; the old one stays in force', { what: part.name, error: why });
+      this.#log.error('Failed to reload a security file; the previous version stays in effect', {
+        what: part.name,
+        error: why,
+      });
     }
   }
 
   #refreshPolicy(): boolean {
     const { policyData: data, filePath: file } = this.#authorization;
     const name = data === '' ? `AUTHORIZATION_FILE_PATH: ${file}` : 'AUTHORIZATION_POLICY_DATA';
-    const text = textOf({ name: 'AUTHORIZATION_FILE_PATH', data, file });
+    const text = data === '' ? readTextFile('AUTHORIZATION_FILE_PATH', file) : data;
     if (text === this.#policyText) return false;
     const policy = this.#readPolicy?.(name, text);
     if (policy === undefined) return false;

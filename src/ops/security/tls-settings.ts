@@ -2,7 +2,7 @@ import { X509Certificate } from 'node:crypto';
 import { createSecureContext } from 'node:tls';
 import type { TlsCredentials, TlsSource } from '../../connectors/kit/tls-gate.js';
 import type { SecurityConfig } from '../config/security.js';
-import { isGiven, pemOf } from './secret-text.js';
+import { isGiven, pemOf, settingOf, type PemPlace } from './secret-text.js';
 
 /** Whether listeners speak TLS. */
 export function hasTls(config: SecurityConfig): boolean {
@@ -53,19 +53,26 @@ export class TlsSettings implements TlsSource {
 }
 
 function readCredentials(config: SecurityConfig): TlsCredentials {
-  const authority = { name: 'SECURITY_CA_FILENAME', data: config.caData, file: config.caFilename };
+  const certificate = placeOf('CERT', config.certData, config.certFilename);
+  const key = placeOf('KEY', config.keyData, config.keyFilename);
+  const authority = placeOf('CA', config.caData, config.caFilename);
   const credentials: TlsCredentials = {
-    certificate: pemOf({ name: 'SECURITY_CERT_FILENAME', data: config.certData, file: config.certFilename }),
-    key: pemOf({ name: 'SECURITY_KEY_FILENAME', data: config.keyData, file: config.keyFilename }),
+    certificate: pemOf(certificate),
+    key: pemOf(key),
     authority: isGiven(authority) ? pemOf(authority) : undefined,
   };
   try {
     createSecureContext({ cert: credentials.certificate, key: credentials.key, ca: credentials.authority });
   } catch (error) {
     const why = error instanceof Error ? error.message : String(error);
-    throw new Error(`SECURITY_CERT_…, SECURITY_KEY_…, SECURITY_CA_…: not usable together (${why})`, {
-      cause: error,
-    });
+    const settings = [certificate, key, authority].filter(isGiven).map(settingOf).join(', ');
+    const advice =
+      'Check that the key belongs to the certificate and is not encrypted, and that the two are not swapped';
+    throw new Error(`${settings}: cannot be used for TLS (${why}). ${advice}`, { cause: error });
   }
   return credentials;
+}
+
+function placeOf(name: string, data: string, file: string): PemPlace {
+  return { dataSetting: `SECURITY_${name}_DATA`, data, fileSetting: `SECURITY_${name}_FILENAME`, file };
 }

@@ -1,10 +1,10 @@
-import { createPublicKey, createSecretKey, type KeyObject } from 'node:crypto';
+import type { KeyObject } from 'node:crypto';
 import { decodeJwt, jwtVerify } from 'jose';
 import type { Clock, Timer } from '../../base/clock.js';
 import type { Identity } from '../../connectors/kit/identity.js';
 import { BrokerError } from '../../core/errors.js';
 import type { AuthenticationConfig } from '../config/security.js';
-import { textOf } from './secret-text.js';
+import { areSameKeys, readTokenKeys } from './token-keys.js';
 
 /** Tokens that need not be verified again; the oldest goes first. */
 const KNOWN_TOKENS_MAX = 10_000;
@@ -35,15 +35,13 @@ export class TokenVerifier implements Identity {
   readonly #watches = new Set<Watch>();
   /** Tokens that were no good, since the start. */
   refused = 0;
-  #keyText: string;
-  #key: KeyObject;
+  #keys: readonly KeyObject[];
 
   /** Throws an error that names the setting when there is no usable key. */
   constructor(config: AuthenticationConfig['jwtConfig'], clock: Clock) {
     this.#config = config;
     this.#clock = clock;
-    this.#keyText = readKeyText(config);
-    this.#key = keyOf(this.#keyText, config.signatureType);
+    this.#keys = readTokenKeys(config);
   }
 
   known(token: string): string | undefined {
@@ -55,14 +53,14 @@ export class TokenVerifier implements Identity {
   }
 
   async verify(token: string): Promise<string> {
-    const key = this.#key;
-    const known = token.length > TOKEN_CHARS_MAX ? undefined : await this.#read(token, key);
+    const keys = this.#keys;
+    const known = token.length > TOKEN_CHARS_MAX ? undefined : await this.#read(token, keys);
     if (known === undefined) {
       this.refused++;
       throw new BrokerError('unauthenticated', 'the token is not valid');
     }
     // Verified with a key that was replaced meanwhile: good for this call, not for later ones.
-    if (key === this.#key) this.#remember(token, known);
+    if (keys === this.#keys) this.#remember(token, known);
     return known.clientId;
   }
 
@@ -86,7 +84,7 @@ export class TokenVerifier implements Identity {
   }
 
   async #verifyAgain(watch: Watch): Promise<void> {
-    if ((await this.#read(watch.token, this.#key)) === undefined) this.#end(watch);
+    if ((await this.#read(watch.token, this.#keys)) === undefined) this.#end(watch);
   }
 
   #end(watch: Watch): void {
@@ -102,16 +100,23 @@ export class TokenVerifier implements Identity {
 
   /** Reads the key file again; true when another key stands there now, and then no token is known any more. */
   refresh(): boolean {
-    const text = readKeyText(this.#config);
-    if (text === this.#keyText) return false;
-    this.#key = keyOf(text, this.#config.signatureType);
-    this.#keyText = text;
+    const keys = readTokenKeys(this.#config);
+    if (areSameKeys(keys, this.#keys)) return false;
+    this.#keys = keys;
     this.#known.clear();
     for (const watch of this.#watches) void this.#verifyAgain(watch);
     return true;
   }
 
-  async #read(token: string, key: KeyObject): Promise<Known | undefined> {
+  async #read(token: string, keys: readonly KeyObject[]): Promise<Known | undefined> {
+    for (const key of keys) {
+      const known = await this.#readWith(token, key);
+      if (known !== undefined) return known;
+    }
+    return undefined;
+  }
+
+  async #readWith(token: string, key: KeyObject): Promise<Known | undefined> {
     try {
       const { payload } = await jwtVerify(token, key, {
         algorithms: [this.#config.signatureType],
@@ -139,22 +144,4 @@ export class TokenVerifier implements Identity {
 /** Unix ms, with the tolerance that the check itself has. */
 function goodUntilOf(exp: number | undefined): number {
   return exp === undefined ? Infinity : (exp + CLOCK_TOLERANCE_SECONDS) * 1000;
-}
-
-function readKeyText({ key, filePath }: AuthenticationConfig['jwtConfig']): string {
-  return textOf({ name: 'AUTHENTICATION_JWT_CONFIG_FILE_PATH', data: key, file: filePath });
-}
-
-function keyOf(text: string, algorithm: string): KeyObject {
-  try {
-    if (!algorithm.startsWith('HS')) return createPublicKey(text);
-    const secret = text.trim();
-    if (secret === '') throw new Error('it is empty');
-    return createSecretKey(Buffer.from(secret, 'utf8'));
-  } catch (error) {
-    const why = error instanceof Error ? error.message : String(error);
-    throw new Error(`AUTHENTICATION_JWT_CONFIG_KEY: no ${algorithm} verification key (${why})`, {
-      cause: error,
-    });
-  }
 }

@@ -1,5 +1,4 @@
 import { lookup } from 'node:dns';
-import { readFileSync } from 'node:fs';
 import { connect, type LookupFunction, type Socket } from 'node:net';
 import { connect as connectTls } from 'node:tls';
 import type { ByteWriter } from '../../../base/bytes.js';
@@ -150,8 +149,7 @@ export class Session {
       else this.end('the server has no TLS');
       return;
     }
-    const { caFile, certFile, keyFile } = identity.tls ?? {};
-    const [ca, cert, key] = [caFile, certFile, keyFile].map((file) => file && readFileSync(file));
+    const [ca, cert, key] = [identity.tls?.ca?.(), identity.tls?.cert?.(), identity.tls?.key?.()];
     const options = { socket: this.#socket, servername: server.tlsName, rejectUnauthorized: true };
     this.#socket = this.#watched(
       connectTls({ ...options, ca, cert, key }, () => this.#introduce(info, true)),

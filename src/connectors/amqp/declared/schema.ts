@@ -1,28 +1,83 @@
 import * as v from 'valibot';
+import { PLAIN_NAME, writtenAs, writtenWith, type Form } from '../../kit/files/form.js';
 import { declarationsSetting } from '../../kit/shapes/settings.js';
 import { filledText, oneOf, structure, tableOf } from '../../kit/shapes/shapes.js';
 
+/** Like RabbitMQ, the broker accepts arguments that it does not know, so a misspelt one is only a warning. */
+const argumentsWith = (fields: Readonly<Record<string, Form>>): Form => ({
+  fields,
+  others: 'any',
+  misspelt: 'warning',
+});
+const choice = (...choices: readonly string[]): Form => ({ choices, isOpen: true });
+
+export const EXCHANGE_TYPE = choice(
+  'direct',
+  'fanout',
+  'topic',
+  'headers',
+  'x-consistent-hash',
+  'x-delayed-message',
+);
+
+export const EXCHANGE_ARGUMENTS = argumentsWith({
+  'alternate-exchange': 'text',
+  'x-delayed-type': EXCHANGE_TYPE,
+});
+
+export const QUEUE_ARGUMENTS = argumentsWith({
+  'x-consumer-timeout': 'number',
+  'x-dead-letter-exchange': 'text',
+  'x-dead-letter-routing-key': 'text',
+  'x-delivery-limit': 'number',
+  'x-expires': 'number',
+  'x-max-age': 'text',
+  'x-max-length': 'number',
+  'x-max-length-bytes': 'number',
+  'x-max-priority': 'number',
+  'x-message-ttl': 'number',
+  'x-overflow': choice('drop-head', 'reject-publish', 'reject-publish-dlx'),
+  'x-queue-mode': choice('default', 'lazy'),
+  'x-queue-type': choice('classic', 'quorum', 'stream'),
+  'x-queue-version': 'number',
+  'x-single-active-consumer': 'boolean',
+  'x-stream-max-segment-size-bytes': 'number',
+});
+
+/** The other arguments of a binding are header values to match, whose types matter. */
+export const BINDING_ARGUMENTS = argumentsWith({
+  'x-match': choice('all', 'any', 'all-with-x', 'any-with-x'),
+});
+
 const vhost = v.optional(filledText, '/');
-const table = v.optional(tableOf(v.unknown()), {});
+const table = (form: Form) => v.optional(writtenAs(tableOf(v.unknown()), form), {});
 const yes = v.optional(v.boolean(), true);
 const no = v.optional(v.boolean(), false);
 
 export const declaredExchanges = declarationsSetting(
-  structure({
-    name: filledText,
-    vhost,
-    type: v.optional(filledText, 'direct'),
-    durable: yes,
-    autoDelete: no,
-    internal: no,
-    arguments: table,
-  }),
-  'Exchanges that are declared at every start: `name`, `vhost`, `type`, `durable`, `autoDelete`, `internal`, `arguments`.',
+  writtenWith(
+    structure({
+      name: filledText,
+      vhost,
+      type: v.optional(writtenAs(filledText, EXCHANGE_TYPE), 'direct'),
+      durable: yes,
+      autoDelete: no,
+      internal: no,
+      arguments: table(EXCHANGE_ARGUMENTS),
+    }),
+    PLAIN_NAME,
+  ),
+  'Exchanges to declare at every start. Each is a name, or has `name`, `vhost`, `type`, `durable`, `autoDelete`, ' +
+    '`internal` and `arguments`.',
 );
 
 export const declaredQueues = declarationsSetting(
-  structure({ name: filledText, vhost, durable: yes, autoDelete: no, arguments: table }),
-  'Queues that are declared at every start: `name`, `vhost`, `durable`, `autoDelete`, `arguments`.',
+  writtenWith(
+    structure({ name: filledText, vhost, durable: yes, autoDelete: no, arguments: table(QUEUE_ARGUMENTS) }),
+    PLAIN_NAME,
+  ),
+  'Queues to declare at every start. Each is a name, or has `name`, `vhost`, `durable`, `autoDelete` and ' +
+    '`arguments`.',
 );
 
 export const declaredBindings = declarationsSetting(
@@ -32,8 +87,8 @@ export const declaredBindings = declarationsSetting(
     destinationType: v.optional(oneOf(['queue', 'exchange']), 'queue'),
     vhost,
     routingKey: v.optional(v.string(), ''),
-    arguments: table,
+    arguments: table(BINDING_ARGUMENTS),
   }),
-  'Bindings that are made at every start: `source`, `destination`, `destinationType` (`queue`, `exchange`), `vhost`, ' +
-    '`routingKey`, `arguments`.',
+  'Bindings to create at every start. Each has `source` and `destination`, and may have `destinationType` (`queue` ' +
+    'or `exchange`), `vhost`, `routingKey` and `arguments`.',
 );

@@ -30,7 +30,8 @@ export function definitionRoutes(api: Api): readonly Route[] {
   };
   const parse = (body: Buffer): Record<string, unknown> => {
     const { values, warnings } = readDefinitions(body);
-    if (warnings.length > 0) api.context.log.warn('RabbitMQ definitions have keys that look misspelt', { warnings });
+    if (warnings.length > 0)
+      api.context.log.warn('RabbitMQ definitions have keys that look misspelt', { warnings });
     return values;
   };
   return [
@@ -41,10 +42,13 @@ export function definitionRoutes(api: Api): readonly Route[] {
     route('GET', 'definitions/:', (call) => ({
       body: { ...head(api), ...partsOf(api, vhostOf(call), false) },
     })),
-    { ...route('POST', 'definitions', (call) => {
-      api.requireAdministrator(call.identity);
-      return importAll(api, call, undefined);
-    }), parse },
+    {
+      ...route('POST', 'definitions', (call) => {
+        api.requireAdministrator(call.identity);
+        return importAll(api, call, undefined);
+      }),
+      parse,
+    },
     { ...route('POST', 'definitions/:', (call) => importAll(api, call, vhostOf(call))), parse },
   ];
 }

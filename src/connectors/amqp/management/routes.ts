@@ -28,6 +28,8 @@ export interface Route {
   /** Segments below `/api`; `:` is any one. */
   readonly path: readonly string[];
   readonly handler: Handler;
+  /** Reads a body that is a file someone saved. Default: the body is a JSON object in UTF-8. */
+  readonly parse?: (body: Buffer) => Record<string, unknown>;
 }
 
 export function route(method: string, path: string, handler: Handler): Route {

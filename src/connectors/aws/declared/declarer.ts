@@ -1,4 +1,5 @@
-import type { AwsServices, Call, Operation } from '../operation.js';
+import { inProcessCall } from '../in-process-call.js';
+import type { AwsServices, Operation } from '../operation.js';
 
 /** Carries out operations for the configuration file: the same checks and effects as for a client of the account. */
 export class Declarer {
@@ -9,20 +10,7 @@ export class Declarer {
   }
 
   run(operation: Operation, input: Readonly<Record<string, unknown>>): Promise<unknown> {
-    const { services } = this;
-    const call: Call = {
-      services,
-      client: undefined,
-      input,
-      strings: undefined,
-      senderId: 'configuration',
-      signed: true,
-      origin: services.origin(),
-      path: '/',
-      header: () => undefined,
-      whileConnected: (work) => work(new AbortController().signal),
-    };
-    return Promise.resolve(operation.run(call));
+    return Promise.resolve(operation.run(inProcessCall(this.services, 'configuration', input)));
   }
 }
 

@@ -30,7 +30,8 @@ async function make(declarer: Declarer, queue: DeclaredQueue): Promise<void> {
 
 async function settle(declarer: Declarer, queue: DeclaredQueue): Promise<void> {
   const made = declarer.services.queues.find(queue.name);
-  if (made === undefined) throw new Error('it was deleted meanwhile');
+  if (made === undefined)
+    throw new Error('the queue was deleted while it was being declared. Start again to create it');
   const { record, fifo } = made;
   const wanted = checkAttributes(new Map(Object.entries(attributesOf(declarer, queue))), fifo);
   const differing = [...wanted].filter(

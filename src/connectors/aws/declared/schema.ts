@@ -1,41 +1,97 @@
 import * as v from 'valibot';
+import { PLAIN_NAME, writtenAs, writtenWith, type Form } from '../../kit/files/form.js';
 import { declarationsSetting } from '../../kit/shapes/settings.js';
 import { filledText, httpUrl, structure, tableOf, whole } from '../../kit/shapes/shapes.js';
 
-/** Attributes as people write them: numbers and booleans bare, policies as structures. */
-const attributes = v.optional(
-  tableOf(
-    v.pipe(
-      v.union(
-        [v.string(), v.pipe(v.number(), v.finite()), v.boolean(), tableOf(v.unknown())],
-        'must be text, a number, true or false, or a structure',
-      ),
-      v.transform(textOf),
+const attributeTable = tableOf(
+  v.pipe(
+    v.union(
+      [v.string(), v.pipe(v.number(), v.finite()), v.boolean(), tableOf(v.unknown())],
+      'must be text, a number, true or false, or a map',
     ),
+    v.transform(textOf),
   ),
-  {},
 );
+
+/** Attributes under AWS's names. Policies may be maps. The operations check the values, and the names not listed here. */
+function attributesWith(fields: Readonly<Record<string, Form>>) {
+  return v.optional(writtenAs(attributeTable, { fields, others: 'text' }), {});
+}
+
+const choice = (...choices: readonly string[]): Form => ({ choices, isOpen: true });
+
+const queueAttributes = attributesWith({
+  DelaySeconds: 'number',
+  MaximumMessageSize: 'number',
+  MessageRetentionPeriod: 'number',
+  ReceiveMessageWaitTimeSeconds: 'number',
+  VisibilityTimeout: 'number',
+  SqsManagedSseEnabled: 'boolean',
+  KmsMasterKeyId: 'text',
+  KmsDataKeyReusePeriodSeconds: 'number',
+  Policy: 'any',
+  RedrivePolicy: 'any',
+  RedriveAllowPolicy: 'any',
+  FifoQueue: 'boolean',
+  ContentBasedDeduplication: 'boolean',
+  DeduplicationScope: choice('queue', 'messageGroup'),
+  FifoThroughputLimit: choice('perQueue', 'perMessageGroupId'),
+});
+
+const topicAttributes = attributesWith({
+  DisplayName: 'text',
+  Policy: 'any',
+  DeliveryPolicy: 'any',
+  KmsMasterKeyId: 'text',
+  TracingConfig: choice('PassThrough', 'Active'),
+  SignatureVersion: 'number',
+  FifoTopic: 'boolean',
+  ContentBasedDeduplication: 'boolean',
+  FifoThroughputScope: choice('Topic', 'MessageGroup'),
+  ArchivePolicy: 'any',
+});
+
+const subscriptionAttributes = attributesWith({
+  RawMessageDelivery: 'boolean',
+  FilterPolicy: 'any',
+  FilterPolicyScope: choice('MessageAttributes', 'MessageBody'),
+  RedrivePolicy: 'any',
+  DeliveryPolicy: 'any',
+  ReplayPolicy: 'any',
+});
 
 const tags = v.optional(tableOf(v.string()), {});
 
 /** A queue of the configuration file. */
 const declaredQueue = structure({
   name: filledText,
-  attributes,
+  attributes: queueAttributes,
   tags,
-  /** In short what RedrivePolicy says. */
+  /** A short form of RedrivePolicy. */
   deadLetter: v.optional(structure({ queue: filledText, maxReceiveCount: whole(1, 1_000) })),
 });
 
 const declaredSubscription = v.pipe(
-  structure({ queue: v.optional(filledText), url: v.optional(httpUrl), attributes }),
-  v.check(({ queue, url }) => (queue === undefined) !== (url === undefined), 'needs either queue or url'),
+  writtenWith(
+    structure({
+      queue: v.optional(filledText),
+      url: v.optional(httpUrl),
+      attributes: subscriptionAttributes,
+    }),
+    {
+      fromName: (name) => (name.includes('://') ? { url: name } : { queue: name }),
+    },
+  ),
+  v.check(
+    ({ queue, url }) => (queue === undefined) !== (url === undefined),
+    'needs either queue or url, but not both',
+  ),
 );
 
 /** A topic of the configuration file. */
 const declaredTopic = structure({
   name: filledText,
-  attributes,
+  attributes: topicAttributes,
   tags,
   subscriptions: v.optional(v.array(declaredSubscription), []),
 });
@@ -45,15 +101,15 @@ export type DeclaredTopic = v.InferOutput<typeof declaredTopic>;
 export type DeclaredSubscription = v.InferOutput<typeof declaredSubscription>;
 
 export const declaredQueues = declarationsSetting(
-  declaredQueue,
-  'Queues that are made at every start unless they are there: `name`, `attributes`, `tags`, `deadLetter` (`queue`, ' +
-    '`maxReceiveCount`). The attributes and tags named here are set again when they differ.',
+  writtenWith(declaredQueue, PLAIN_NAME),
+  'SQS queues to create at every start if they are missing. Each is a name, or has `name`, `attributes`, `tags` and ' +
+    '`deadLetter` (`queue`, `maxReceiveCount`). Listed attributes and tags are updated when they differ.',
 );
 
 export const declaredTopics = declarationsSetting(
-  declaredTopic,
-  'Topics that are made at every start unless they are there: `name`, `attributes`, `tags` and `subscriptions`, each to ' +
-    'a `queue` or a `url`, with `attributes`.',
+  writtenWith(declaredTopic, PLAIN_NAME),
+  'SNS topics to create at every start if they are missing. Each is a name, or has `name`, `attributes`, `tags` and ' +
+    '`subscriptions`. A subscription has a `queue` or a `url`, and may have `attributes`.',
 );
 
 function textOf(value: string | number | boolean | Readonly<Record<string, unknown>>): string {

@@ -1,4 +1,5 @@
 import * as v from 'valibot';
+import { PLAIN_NAME, writtenAs, type Form, type MapForm } from '../../kit/files/form.js';
 import { declarationsSetting } from '../../kit/shapes/settings.js';
 import { filledText, openStructure, tableOf } from '../../kit/shapes/shapes.js';
 
@@ -13,20 +14,79 @@ const json: v.GenericSchema<unknown, Json> = v.union(
     v.array(v.lazy(() => json)),
     tableOf(v.lazy(() => json)),
   ],
-  'must be what JSON can say',
+  'must be text, a finite number, true, false, null, a list or a map',
 );
 
-/** Topics and subscriptions as the REST API has them; what their fields may be is the operations' business. */
-const resource = <Names extends v.ObjectEntries>(names: Names) => openStructure(names, json);
+type Fields = Readonly<Record<string, Form>>;
+
+/** A protobuf message in JSON, whose fields have a camelCase and a snake_case name. The operations check unlisted fields. */
+function message(fields: Fields): MapForm {
+  const snakeCase = Object.entries(fields).map(
+    ([name, form]) => [name.replace(/[A-Z]/g, (letter) => `_${letter.toLowerCase()}`), form] as const,
+  );
+  return { fields: { ...fields, ...Object.fromEntries(snakeCase) }, others: 'any' };
+}
+
+const TEXT_MAP: Form = { fields: {}, others: 'text' };
+
+const COMMON_FIELDS: Fields = {
+  name: 'text',
+  labels: TEXT_MAP,
+  tags: TEXT_MAP,
+  messageRetentionDuration: 'text',
+  messageTransforms: {
+    items: message({
+      javascriptUdf: message({ functionName: 'text', code: 'text' }),
+      enabled: 'boolean',
+      disabled: 'boolean',
+    }),
+  },
+};
+
+export const TOPIC_FORM = message({
+  ...COMMON_FIELDS,
+  kmsKeyName: 'text',
+  messageStoragePolicy: message({
+    allowedPersistenceRegions: { items: 'text' },
+    enforceInTransit: 'boolean',
+  }),
+  schemaSettings: message({
+    schema: 'text',
+    encoding: { choices: ['JSON', 'BINARY'], isOpen: true },
+    firstRevisionId: 'text',
+    lastRevisionId: 'text',
+  }),
+});
+
+export const SUBSCRIPTION_FORM = message({
+  ...COMMON_FIELDS,
+  topic: 'text',
+  pushConfig: message({
+    pushEndpoint: 'text',
+    attributes: TEXT_MAP,
+    oidcToken: message({ serviceAccountEmail: 'text', audience: 'text' }),
+    noWrapper: message({ writeMetadata: 'boolean' }),
+  }),
+  ackDeadlineSeconds: 'number',
+  retainAckedMessages: 'boolean',
+  enableMessageOrdering: 'boolean',
+  enableExactlyOnceDelivery: 'boolean',
+  expirationPolicy: message({ ttl: 'text' }),
+  filter: 'text',
+  deadLetterPolicy: message({ deadLetterTopic: 'text', maxDeliveryAttempts: 'number' }),
+  retryPolicy: message({ minimumBackoff: 'text', maximumBackoff: 'text' }),
+  detached: 'boolean',
+  topicMessageRetentionDuration: 'text',
+});
 
 export const declaredTopics = declarationsSetting(
-  resource({ name: filledText }),
-  'Topics that are made at every start unless they are there: `name` (an id, or in full) and the fields of the REST API. ' +
-    'Fields named here are set again when they differ.',
+  writtenAs(openStructure({ name: filledText }, json), { ...TOPIC_FORM, ...PLAIN_NAME }),
+  'Topics to create at every start if they are missing. Each is a name, or has `name` (an id or a full resource name) and ' +
+    'any fields of the REST API. Listed fields are updated when they differ.',
 );
 
 export const declaredSubscriptions = declarationsSetting(
-  resource({ name: filledText, topic: filledText }),
-  'Subscriptions that are made at every start unless they are there: `name`, `topic` (ids, or in full) and the fields of ' +
-    'the REST API. Fields named here are set again when they differ.',
+  writtenAs(openStructure({ name: filledText, topic: filledText }, json), SUBSCRIPTION_FORM),
+  'Subscriptions to create at every start if they are missing. Each has `name` and `topic` (ids or full resource names) and ' +
+    'any fields of the REST API. Listed fields are updated when they differ.',
 );

@@ -1,4 +1,5 @@
 import * as v from 'valibot';
+import { writtenAs } from '../files/form.js';
 import { oneOf, whole } from './shapes.js';
 
 /** What a setting, or a group of them, is besides its value. */
@@ -11,6 +12,8 @@ export type SettingNotes = {
   readonly environment?: string;
   /** A second place of a group: `connectors.grpc`. */
   readonly alsoAt?: string;
+  /** A place where people look for this group by mistake. Settings written there get a pointer to the right one. */
+  readonly mistakenAt?: string;
 };
 
 /** A setting of any shape. The description is what the reference page says of it. */
@@ -26,6 +29,16 @@ export function setting<S extends v.GenericSchema, const Fallback extends v.Infe
 /** A group of settings that is known under a second place, too. */
 export function alsoAt<Group extends v.GenericSchema>(group: Group, place: string) {
   return v.pipe(group, v.metadata({ alsoAt: place } satisfies SettingNotes));
+}
+
+/** A group of settings that people tend to write under another place. */
+export function mistakenAt<Group extends v.GenericSchema>(group: Group, place: string) {
+  return v.pipe(group, v.metadata({ mistakenAt: place } satisfies SettingNotes));
+}
+
+/** Text of comma-separated items. A file may give the items as a list. */
+export function commaListSetting(shape: v.GenericSchema<string>, fallback: string, description: string) {
+  return setting(writtenAs(shape, 'comma-list'), fallback, description);
 }
 
 export function textSetting(fallback: string, description: string, notes?: SettingNotes) {

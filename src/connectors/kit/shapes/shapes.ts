@@ -82,6 +82,8 @@ export function tableOf<T>(value: v.GenericSchema<unknown, T>) {
       }
       return Object.fromEntries(entries);
     }),
+    // Lets the file reader see the type of the values.
+    v.metadata({ tableOf: value }),
   );
 }
 

@@ -1,26 +1,45 @@
 import * as v from 'valibot';
-import { portSetting, switchSetting, textSetting, wholeSetting } from '../../kit/shapes/settings.js';
+import { commaListSetting, portSetting, switchSetting, wholeSetting } from '../../kit/shapes/settings.js';
 import { subBuffSize } from '../config.js';
 
 /** Settings of the REST and WebSocket API: `REST_*`. */
 export const restConfigSchema = v.object({
-  enable: switchSetting('Serve the native REST and WebSocket API.'),
-  port: portSetting(9090, 'Port of the native REST and WebSocket API; 0 takes a free one.'),
+  enable: switchSetting("Serve the native REST and WebSocket API, which is KubeMQ's."),
+  port: portSetting(9090, 'Port of the native REST and WebSocket API.'),
   bodyLimit: wholeSetting(
     [1024, 1024 * 1024 * 1024],
     140 * 1024 * 1024,
-    'Largest request or WebSocket message in bytes; message bodies are a third larger in base64.',
+    'Maximum size of a request or a WebSocket message in bytes. Base64 makes message bodies a third larger.',
   ),
   subBuffSize: subBuffSize(),
-  corsAllowOrigins: textSetting(
+  corsAllowOrigins: commaListSetting(
+    v.string(),
     '*',
-    'Origins whose pages may call the REST API, separated by commas; `*` = all, empty = none.',
+    'Comma-separated origins whose web pages may call the REST API (CORS). `*` allows all; an empty value in the file ' +
+      'allows none.',
   ),
-  corsAllowMethods: textSetting('GET,POST', 'Methods such pages may use.'),
-  corsAllowHeaders: textSetting('', 'Headers such pages may send; empty = those they ask for.'),
-  corsExposeHeaders: textSetting('', 'Headers of answers such pages may read.'),
-  corsAllowCredentials: switchSetting('Whether such pages may send credentials.'),
-  corsMaxAge: wholeSetting([0, 86_400], 0, 'How long browsers may remember this, in seconds.'),
+  corsAllowMethods: commaListSetting(
+    v.string(),
+    'GET,POST',
+    'Comma-separated HTTP methods allowed in cross-origin requests.',
+  ),
+  corsAllowHeaders: commaListSetting(
+    v.string(),
+    '',
+    'Comma-separated headers allowed in cross-origin requests. When empty, all headers that the browser asks for are ' +
+      'allowed.',
+  ),
+  corsExposeHeaders: commaListSetting(
+    v.string(),
+    '',
+    'Comma-separated response headers that cross-origin pages may read.',
+  ),
+  corsAllowCredentials: switchSetting('Allow credentials in cross-origin requests.'),
+  corsMaxAge: wholeSetting(
+    [0, 86_400],
+    0,
+    'Seconds that browsers may cache the answer to a CORS preflight request.',
+  ),
 });
 
 export type RestConfig = v.InferOutput<typeof restConfigSchema>;

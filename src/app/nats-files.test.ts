@@ -1,0 +1,45 @@
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { nkeys } from '@nats-io/transport-node';
+import { describe, expect, it, onTestFinished } from 'vitest';
+import { temporaryFolder } from '../../test/support/folder.js';
+import { credentialsOf } from '../cluster/nats/connection.js';
+import { natsFiles } from './nats-files.js';
+import { configFrom } from './read-config.js';
+
+const user = nkeys.createUser();
+const seed = Buffer.from(user.getSeed()).toString();
+const creds = [
+  '-----BEGIN NATS USER JWT-----',
+  'a.b.c',
+  '------END NATS USER JWT------',
+  '',
+  '-----BEGIN USER NKEY SEED-----',
+  seed,
+  '------END USER NKEY SEED------',
+].join('\r\n');
+
+/** What the client would send with a file that PowerShell saved. */
+function loginWith(setting: 'credentialsFilename' | 'nkeyFilename', text: string): object {
+  const folder = temporaryFolder();
+  onTestFinished(() => folder.remove());
+  const path = join(folder.path, 'file');
+  writeFileSync(path, Buffer.from(`\ufeff${text}`, 'utf16le'));
+  return credentialsOf(
+    { name: 'test', ...natsFiles(configFrom({ nats: { [setting]: path } }).nats) },
+    'nonce',
+  );
+}
+
+describe('NATS credential files in UTF-16 with CRLF', () => {
+  it('give the JWT and the key', () => {
+    const nkey = user.getPublicKey();
+    expect(loginWith('credentialsFilename', creds)).toMatchObject({ jwt: 'a.b.c', nkey });
+    expect(loginWith('nkeyFilename', `${seed}\r\n${nkey}\r\n`)).toMatchObject({ nkey });
+  });
+
+  it('are refused with the right setting when they hold something else', () => {
+    expect(() => loginWith('credentialsFilename', seed)).toThrow(/use NATS_NKEY_FILENAME/);
+    expect(() => loginWith('nkeyFilename', user.getPublicKey())).toThrow(/has no NKey seed/);
+  });
+});

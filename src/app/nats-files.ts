@@ -1,0 +1,50 @@
+import type { NatsFiles } from '../cluster/nats/connection.js';
+import { FileError, readCredentialFile, readPemFile } from '../connectors/kit/files/read-file.js';
+import { BrokerError } from '../core/errors.js';
+import type { Config } from './settings.js';
+
+type Read = (setting: string, path: string) => string;
+
+/** Readers for the files that NATS is reached with. They are called at each connection, so renewed files take effect. */
+export function natsFiles(nats: Config['nats']): NatsFiles {
+  const reader = (read: Read, setting: string, path: string): (() => string) | undefined =>
+    path === '' ? undefined : () => read(setting, path);
+  const ca = reader(readPemFile, 'NATS_CA_FILENAME', nats.caFilename);
+  const cert = reader(readPemFile, 'NATS_CERT_FILENAME', nats.certFilename);
+  const key = reader(readPemFile, 'NATS_KEY_FILENAME', nats.keyFilename);
+  return {
+    credentials: reader(readCreds, 'NATS_CREDENTIALS_FILENAME', nats.credentialsFilename),
+    nkeySeed: reader(readSeed, 'NATS_NKEY_FILENAME', nats.nkeyFilename),
+    tls: ca === undefined && cert === undefined ? undefined : { ca, cert, key },
+  };
+}
+
+/** Reads every file once, because the client reads some of them only when a server asks. Throws `precondition`. */
+export function requireNatsFiles(nats: Config['nats']): void {
+  const { credentials, nkeySeed, tls } = natsFiles(nats);
+  try {
+    for (const read of [tls?.ca, tls?.cert, tls?.key, credentials, nkeySeed]) read?.();
+  } catch (error) {
+    throw error instanceof FileError
+      ? new BrokerError('precondition', error.message, { cause: error })
+      : error;
+  }
+}
+
+function readCreds(setting: string, path: string): string {
+  const text = readCredentialFile(setting, path);
+  // The client's parser needs the final line break.
+  if (text.includes('---')) return `${text}\n`;
+  throw new FileError(
+    `${setting}: ${path} is not a NATS credentials file: it has no "-----BEGIN NATS USER JWT-----" line. For a file with only a seed, use NATS_NKEY_FILENAME`,
+  );
+}
+
+/** The seed is a line of its own, also in the output of `nk -gen user -pubout` and in a credentials file. */
+function readSeed(setting: string, path: string): string {
+  const seed = /^S[A-Z2-7]+$/m.exec(readCredentialFile(setting, path))?.[0];
+  if (seed !== undefined) return seed;
+  throw new FileError(
+    `${setting}: ${path} has no NKey seed. It needs a line that begins with SU, not the public key`,
+  );
+}

@@ -1,0 +1,29 @@
+import type { DescMessage } from '@bufbuild/protobuf';
+import { expect, it } from 'vitest';
+import type { MapForm } from '../../kit/files/form.js';
+import { closestName } from '../../kit/files/suggest.js';
+import { SubscriptionSchema, TopicSchema } from '../wire/gen/google/pubsub/v1/pubsub_pb.js';
+import { SUBSCRIPTION_FORM, TOPIC_FORM } from './schema.js';
+
+function mismatches({ fields }: MapForm, message: DescMessage): string[] {
+  const real = message.fields.flatMap(({ name, jsonName }) => [name, jsonName]);
+  const listed = Object.keys(fields);
+  const nested = message.fields.flatMap((field) => {
+    const form = fields[field.jsonName];
+    const inner = typeof form === 'object' && 'items' in form ? form.items : form;
+    return field.message !== undefined && typeof inner === 'object' && 'fields' in inner
+      ? mismatches(inner, field.message)
+      : [];
+  });
+  const mistakenForTypos = real.filter(
+    (name) => !listed.includes(name) && closestName(name, listed) !== undefined,
+  );
+  return [...listed.filter((name) => !real.includes(name)), ...mistakenForTypos, ...nested];
+}
+
+it('lists only fields of the Pub/Sub API, and takes none of its other fields for a typo', () => {
+  expect([
+    ...mismatches(TOPIC_FORM, TopicSchema),
+    ...mismatches(SUBSCRIPTION_FORM, SubscriptionSchema),
+  ]).toEqual([]);
+});

@@ -1,0 +1,44 @@
+/** A position inside a value: map keys and list indexes. */
+export type Path = readonly (string | number)[];
+
+/** Something that is wrong with one part of a value. The text never contains a secret. */
+export interface Problem {
+  readonly path: Path;
+  /** Continues the sentence that the name of the position begins: `must be true or false`. */
+  readonly text: string;
+  /** The value can still be used. */
+  readonly isWarning?: boolean;
+}
+
+/** A file cannot be understood. The message gives the cause and the fix, and never quotes the file's content. */
+export class ContentError extends Error {
+  /** Counted from 1; undefined when the problem concerns the whole file. */
+  readonly line: number | undefined;
+
+  constructor(message: string, line?: number) {
+    super(message);
+    this.name = 'ContentError';
+    this.line = line;
+  }
+
+  /** The message with the file and the line in front: `polymq.yaml:3: …`. */
+  inFile(file: string): string {
+    return `${fileAndLine(file, this.line)}: ${this.message}`;
+  }
+}
+
+export function fileAndLine(file: string, line: number | undefined): string {
+  return line === undefined ? file : `${file}:${line}`;
+}
+
+/** The line, counted from 1, that contains the character at `offset`. */
+export function lineAt(text: string, offset: number): number {
+  let line = 1;
+  for (let at = text.indexOf('\n'); at >= 0 && at < offset; at = text.indexOf('\n', at + 1)) line++;
+  return line;
+}
+
+/** `[1].attributes` */
+export function textOfPath(path: readonly PropertyKey[]): string {
+  return path.map((step) => (typeof step === 'number' ? `[${step}]` : `.${String(step)}`)).join('');
+}

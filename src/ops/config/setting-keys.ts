@@ -1,0 +1,68 @@
+import { closestName, folded, likelyName } from '../../connectors/kit/files/suggest.js';
+import type { Setting } from './setting.js';
+
+/** Suggestions in one message. */
+const SUGGESTIONS_MAX = 3;
+
+/** Groups that people name after the product they replace. */
+const GROUPS_BY_PRODUCT: ReadonlyMap<string, string> = new Map([
+  ['sqs', 'connectors.aws'],
+  ['sns', 'connectors.aws'],
+  ['rabbitmq', 'connectors.amqp'],
+]);
+
+/** The keys that a configuration file may have, with dots between their parts. */
+export class SettingKeys {
+  readonly #settings: readonly Setting[];
+  readonly #keys: ReadonlySet<string>;
+  readonly #groups: ReadonlySet<string>;
+
+  constructor(settings: readonly Setting[]) {
+    this.#settings = settings;
+    this.#keys = new Set(settings.flatMap(({ key, otherKeys }) => [key, ...otherKeys]));
+    this.#groups = new Set([...this.#keys].flatMap(groupsOf));
+  }
+
+  isSetting(key: string): boolean {
+    return this.#keys.has(key);
+  }
+
+  isGroup(key: string): boolean {
+    return this.#groups.has(key);
+  }
+
+  /** The names directly inside a group; `''` is the top level. */
+  namesIn(group: string): readonly string[] {
+    const prefix = group === '' ? '' : `${group}.`;
+    const inside = [...this.#keys].filter((key) => key.startsWith(prefix));
+    return [...new Set(inside.map((key) => key.slice(prefix.length).replace(/\..*/, '')))];
+  }
+
+  /** The key that the unknown `name` inside `group` was probably meant to be: misspelt, or in the wrong place. */
+  meantBy(group: string, name: string): string | undefined {
+    const full = (inner: string): string => (group === '' ? inner : `${group}.${inner}`);
+    const key = full(name);
+    const all = [...this.#keys, ...this.#groups];
+    const exact =
+      this.#settings.find(
+        ({ mistakenKeys, environment }) => mistakenKeys.includes(key) || environment === name,
+      )?.key ?? all.find((other) => folded(other) === folded(key));
+    if (exact !== undefined) return exact;
+    const misspelt = closestName(name, this.namesIn(group));
+    if (misspelt !== undefined) return full(misspelt);
+    const elsewhere = all.filter(
+      (other) => other.toLowerCase().endsWith(`.${name}`.toLowerCase()) || other === name,
+    );
+    if (elsewhere.length > 0 && elsewhere.length <= SUGGESTIONS_MAX) return elsewhere.join(' or ');
+    const similar = likelyName(name, this.namesIn(group));
+    const byProduct = GROUPS_BY_PRODUCT.get(folded(name));
+    if (byProduct !== undefined && this.isGroup(byProduct)) return byProduct;
+    // A dotted or a variable-style key is compared as a whole.
+    return (/[._]/.test(name) ? closestName(key, all) : undefined) ?? (similar && full(similar));
+  }
+}
+
+function groupsOf(key: string): string[] {
+  const path = key.split('.');
+  return path.slice(0, -1).map((_, index) => path.slice(0, index + 1).join('.'));
+}
