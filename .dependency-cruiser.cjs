@@ -93,7 +93,10 @@ module.exports = {
       name: 'packages-have-a-home',
       comment: 'a run-time package is imported by the layer it was chosen for',
       severity: 'error',
-      from: { path: '^src/', pathNot: ['^src/(ops|app)/', '\\.test\\.ts$'] },
+      from: {
+        path: '^src/',
+        pathNot: ['^src/(ops|app)/', '^src/connectors/kit/files/yaml\\.ts$', '\\.test\\.ts$'],
+      },
       to: { path: '^node_modules/(pino|yaml|commander)/' },
     },
     {

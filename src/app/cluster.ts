@@ -16,7 +16,7 @@ import {
   openNatsStream,
   type JetStreamJournalOptions,
 } from '../journal/jetstream/index.js';
-import { textOf } from '../ops/security/secret-text.js';
+import { natsFiles, requireNatsFiles } from './nats-files.js';
 import { CLAIM } from './partition.js';
 import type { Config } from './settings.js';
 
@@ -52,7 +52,7 @@ export async function joinCluster(parts: {
 }): Promise<Cluster> {
   const { id, about, clock, log } = parts;
   const { nats } = parts.config;
-  requireFiles(nats);
+  requireNatsFiles(nats);
   const inOrder = nats.inOrder && parts.isRetry !== true;
   const nc = await connectNats({ ...natsAccess(parts.config), inOrder, name: `polymq ${id}`, log });
   try {
@@ -105,39 +105,14 @@ export async function joinCluster(parts: {
   }
 }
 
-/** The client reads some of its files only when a server asks for them, and names no setting. */
-function requireFiles(nats: Config['nats']): void {
-  const pem = [
-    ['NATS_CA_FILENAME', nats.caFilename],
-    ['NATS_CERT_FILENAME', nats.certFilename],
-    ['NATS_KEY_FILENAME', nats.keyFilename],
-  ] as const;
-  const others = [
-    ['NATS_CREDENTIALS_FILENAME', nats.credentialsFilename],
-    ['NATS_NKEY_FILENAME', nats.nkeyFilename],
-  ] as const;
-  try {
-    for (const [name, file] of [...pem, ...others]) if (file !== '') textOf({ name, data: '', file });
-    for (const [name, file] of pem) {
-      if (file !== '' && !textOf({ name, data: '', file }).includes('-----BEGIN'))
-        throw new Error(`${name}: ${file} holds no PEM text`);
-    }
-  } catch (error) {
-    throw new BrokerError('precondition', (error as Error).message, { cause: error });
-  }
-}
-
 /** How the configuration says that NATS is reached. */
 export function natsAccess({ nats }: Config): Omit<Parameters<typeof connectNats>[0], 'name' | 'log'> {
   const given = (text: string): string | undefined => (text === '' ? undefined : text);
-  const [caFile, certFile, keyFile] = [nats.caFilename, nats.certFilename, nats.keyFilename].map(given);
   return {
     servers: nats.url.split(',').map((server) => server.trim()),
     user: given(nats.user),
     password: given(nats.password),
     token: given(nats.token),
-    credentialsFile: given(nats.credentialsFilename),
-    nkeyFile: given(nats.nkeyFilename),
-    tls: caFile === undefined && certFile === undefined ? undefined : { caFile, certFile, keyFile },
+    ...natsFiles(nats),
   };
 }

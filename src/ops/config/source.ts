@@ -1,4 +1,4 @@
-import { textOfPath, type Problem } from '../../connectors/kit/files/problem.js';
+import { textOfPath, type Path, type Problem } from '../../connectors/kit/files/problem.js';
 import type { Setting } from './setting.js';
 
 /** Where values come from; the first source that has a value wins. */
@@ -7,7 +7,7 @@ export interface Source {
   /** The raw value, or undefined when this source says nothing. */
   valueOf(setting: Setting): unknown;
   /** How the setting is called there, for error messages; `path`: a place in its value. */
-  nameOf(setting: Setting, path?: readonly PropertyKey[]): string;
+  nameOf(setting: Setting, path?: Path): string;
   /** Problems that the source itself finds in the setting's value, such as a variable that is not set. */
   problemsOf?(setting: Setting): readonly Problem[];
   /** Errors that concern no single setting: bad syntax, unknown keys. */

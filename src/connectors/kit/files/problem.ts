@@ -39,6 +39,6 @@ export function lineAt(text: string, offset: number): number {
 }
 
 /** `[1].attributes` */
-export function textOfPath(path: readonly PropertyKey[]): string {
-  return path.map((step) => (typeof step === 'number' ? `[${step}]` : `.${String(step)}`)).join('');
+export function textOfPath(path: Path): string {
+  return path.map((step) => (typeof step === 'number' ? `[${step}]` : `.${step}`)).join('');
 }
