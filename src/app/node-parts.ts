@@ -16,15 +16,15 @@ import type { ApiSources } from './serving.js';
 import type { Config } from './settings.js';
 
 /**
- * Sizes of a partition but home. A node may own all of them, and a crash has another read several at once: so each keeps less in memory,
- * and less behind its checkpoint, than a journal that has a node to itself.
+ * Sizes for every partition except the controller's. One node may lead all of them, and after a crash another node replays several at
+ * once. So each keeps less in memory, and checkpoints more often, than a journal that has a node to itself.
  */
 const PARTITION_SIZES = {
   extentBytes: 8 << 20,
   freshBytesMax: 16 << 20,
   cacheBytesMax: 16 << 20,
   checkpointEveryBytes: 32 << 20,
-  /** Of what one journal may have waiting. */
+  /** Fraction of the write backlog that a single journal is allowed. */
   backlogShare: 1 / 4,
 } as const;
 
@@ -32,8 +32,8 @@ const PARTITION_SIZES = {
 const CHECKPOINT_EVERY_COMMITS = 1_000;
 
 /**
- * A policy may give an AMQP queue a dead-letter route at any time, and only AMQP's connector resolves that. And only home can delete a
- * queue on condition that it is empty.
+ * A policy may give an AMQP queue a dead-letter route at any time, and only AMQP's connector resolves that. Also, only the controller can
+ * delete a queue on condition that it is empty.
  */
 const KEPT_AT_HOME = ['amqp.'];
 
@@ -74,7 +74,7 @@ export async function createNode(parts: InstanceParts, cluster: Cluster): Promis
   });
 }
 
-/** What a node tells of itself: the sums of the partitions that it owns. Over all nodes they are the cluster's. */
+/** A node's stats are the sums over the partitions that it leads. Adding up all nodes gives the cluster's stats. */
 export function sourcesOf(
   node: ClusterNode,
   ownership: Ownership,
@@ -141,7 +141,7 @@ function sums<K extends string>(
   return Object.fromEntries(total) as Record<K, number>;
 }
 
-/** By what the members said last. */
+/** The state of each partition, according to the members' latest reports. */
 function partitionsOf(node: ClusterNode, ownership: Ownership, config: Config): readonly ClusterPartition[] {
   const reports = ownership.members.map((member) => ({ id: member.id, ...reportOf(member) }));
   const { queue, log } = node.access.catalog.channels;

@@ -7,19 +7,21 @@ import { BrokerError } from '../core/errors.js';
 import type { Journal } from '../core/ports/journal.js';
 import { HOME } from '../core/ports/neighbours.js';
 import type { Placement } from '../core/ports/placement.js';
-import { readiness, type Phase } from '../ops/health.js';
+import { readiness, type Phase, type Readiness } from '../ops/health.js';
 import type { Instance, InstanceParts, RunningBroker } from './instance.js';
 import { Lifecycle, type Stage } from './lifecycle.js';
 import { createOwnership, ownershipStage } from './membership.js';
 import type * as NodeParts from './node-parts.js';
 import type { Ownership } from './ownership.js';
-import { Serving } from './serving.js';
+import { Serving, type ApiSources } from './serving.js';
 import type { Config } from './settings.js';
 
-/** The connector that runs at home alone: what an AMQP connection does is about all queues and connections of its virtual host at once. */
+/** The connector that runs only on the controller, because an AMQP connection can affect every queue and connection of its virtual host. */
 const AT_HOME = 'amqp';
-/** How often a node that starts looks whether it has the catalog. */
-const LOOK_MS = 20;
+/** How often a starting node checks whether it has received the catalog. */
+const POLL_MS = 20;
+const NOT_STARTED = 'The broker is not available because it has not finished starting';
+const NO_CONTROLLER = 'this node does not reach the owner of the registry';
 
 /** The composition root of a node in a cluster with several partitions: it serves all clients, and owns its share of the channels. */
 export class NodeRoot implements Instance, RunningBroker {
@@ -29,9 +31,9 @@ export class NodeRoot implements Instance, RunningBroker {
   readonly #ownership: Ownership;
   readonly #life: Lifecycle;
   #made: { readonly node: ClusterNode; readonly tools: typeof NodeParts } | undefined;
-  /** Resolves when this node is home and leads, or never will; rejects with why it cannot. */
+  /** Resolves when this node leads the controller partition, or never will. Rejects with the reason when taking over fails. */
   #becomingHome: Promise<void> = Promise.resolve();
-  /** This node has home's journal, and begins to lead: its connectors cannot stop meanwhile. */
+  /** This node has opened the controller's journal and is starting to lead. Its connectors must not stop meanwhile. */
   #isTakingOver = false;
   readonly #connectorsStarted = deferred<boolean>();
   readonly #failed = deferred<string>();
@@ -51,7 +53,7 @@ export class NodeRoot implements Instance, RunningBroker {
         serving.securityStage(),
         ownershipStage(this.#ownership),
         this.#nodeStage(),
-        // Early, so that probes are answered while home reads its journal.
+        // Early, so that probes are answered while the controller replays its journal.
         serving.apiStage(() => this.#apiSources()),
         serving.connectorsStage(() => this.#startConnectors()),
         this.#partitionsStage(),
@@ -102,7 +104,7 @@ export class NodeRoot implements Instance, RunningBroker {
     try {
       await this.#life.start();
     } catch (error) {
-      // A member whose connectors found no home begins anew, as one does that lost it.
+      // A node whose connectors found no controller starts again, like a node that lost the leadership.
       throw this.#ownership.startFailure(error, this.#made !== undefined);
     }
     return this;
@@ -122,7 +124,7 @@ export class NodeRoot implements Instance, RunningBroker {
     await this.#life.stop(this.#ownership.graceOf(graceMs));
   }
 
-  /** All that can be done while home still serves the other nodes: AMQP's clients alone have to go in the pause. */
+  /** Does everything that is possible while the controller still serves the other nodes, so that only AMQP clients drain during the pause. */
   async #prepareHandOver(graceMs: number): Promise<void> {
     const { clock, clusterClock = clock, log } = this.#parts;
     await within(clusterClock, graceMs, this.#node.restHome());
@@ -131,12 +133,12 @@ export class NodeRoot implements Instance, RunningBroker {
       (name) => name !== AT_HOME,
     );
     await within(clusterClock, graceMs, drained).catch((error: unknown) =>
-      log.warn('drain failed', { error }),
+      log.warn('Failed to drain client connections before handing over the controller partition', { error }),
     );
   }
 
   get #node(): ClusterNode {
-    if (this.#made === undefined) throw new Error('the broker is not open');
+    if (this.#made === undefined) throw new Error(NOT_STARTED);
     return this.#made.node;
   }
 
@@ -151,7 +153,9 @@ export class NodeRoot implements Instance, RunningBroker {
         if (this.config.nats.gateway) return;
         this.#becomingHome = this.#becomeHome(node);
         this.#becomingHome.catch((error: unknown) =>
-          this.#failed.resolve(`home cannot be served: ${String(error)}`),
+          this.#failed.resolve(
+            `This node failed to lead the controller partition (partition 0): ${String(error)}`,
+          ),
         );
       },
       drain: async () => this.#made?.node.drain(),
@@ -164,7 +168,7 @@ export class NodeRoot implements Instance, RunningBroker {
     };
   }
 
-  /** Follows home's journal until it is this node's turn. */
+  /** Follows the controller's journal until this node acquires its leadership. */
   async #becomeHome(node: ClusterNode): Promise<void> {
     const ownership = this.#ownership;
     const lastCheckpoint = (): boolean => !ownership.hasFollower && ownership.tenure.held;
@@ -173,7 +177,8 @@ export class NodeRoot implements Instance, RunningBroker {
       broker: await node.open({ partition: HOME, journal, tenure, lastCheckpoint }),
     }));
     const { claim } = ownership;
-    if (claim === undefined) throw new Error('the journal was taken over without a claim');
+    if (claim === undefined)
+      throw new Error('Internal error: the controller partition was opened without acquiring its leadership');
     node.beHome({ ...opened, claim });
     if (!(await this.#connectorsStarted.promise) || this.#stopping !== undefined) return;
     this.#isTakingOver = true;
@@ -225,20 +230,21 @@ export class NodeRoot implements Instance, RunningBroker {
     ]);
     failing.catch(() => undefined);
     while (!holds()) {
-      if (this.#stopping !== undefined) throw new Error('stopped while starting');
-      await Promise.race([failing, new Promise<void>((resolve) => clock.after(LOOK_MS, resolve))]);
+      if (this.#stopping !== undefined) throw new Error('The node was stopped while starting');
+      await Promise.race([failing, new Promise<void>((resolve) => clock.after(POLL_MS, resolve))]);
     }
   }
 
-  #apiSources(): ReturnType<typeof NodeParts.sourcesOf> & { readiness: () => ReturnType<typeof readiness> } {
-    if (this.#made === undefined) throw new Error('the broker is not open');
+  #apiSources(): ApiSources {
+    if (this.#made === undefined) throw new Error(NOT_STARTED);
     const { node, tools } = this.#made;
     const sources = tools.sourcesOf(node, this.#ownership, this.config);
-    const lacks = (): string | undefined =>
+    // Trouble in one partition is no outage of this node: it still serves the others, and every other node would fail the same calls.
+    const current = (): Readiness =>
       node.access.isCurrent
-        ? sources.figures().shortage
-        : 'this node does not reach the owner of the registry';
-    return { ...sources, readiness: () => readiness(this.phase, lacks()) };
+        ? readiness(this.phase, sources.figures().shortage)
+        : readiness(this.phase, NO_CONTROLLER, NO_CONTROLLER);
+    return { ...sources, readiness: current };
   }
 }
 

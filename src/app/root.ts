@@ -18,7 +18,9 @@ import type { Ownership } from './ownership.js';
 import { Serving, type ApiSources } from './serving.js';
 import type { Config } from './settings.js';
 
-/** The composition root where one journal has all channels: on a machine of its own, or in a cluster with one partition. */
+const NO_LEASE = 'this node has no lease';
+
+/** The composition root for one journal that holds all channels: a single node, or a cluster with one partition. */
 export class Root implements Instance, RunningBroker {
   readonly config: Config;
   readonly #parts: InstanceParts;
@@ -40,7 +42,7 @@ export class Root implements Instance, RunningBroker {
     this.#life = new Lifecycle(
       [
         serving.securityStage(),
-        // The broker's stage waits until this node owns what it is to serve.
+        // In a cluster, the broker stage waits until this node is the leader.
         ...(ownership === undefined ? [] : [ownershipStage(ownership)]),
         this.#storeStage(),
         this.#brokerStage(),
@@ -104,7 +106,8 @@ export class Root implements Instance, RunningBroker {
   }
 
   #open(): OpenBroker {
-    if (this.#broker === undefined) throw new Error('the broker is not open');
+    if (this.#broker === undefined)
+      throw new Error('The broker is not available because it has not finished starting');
     return this.#broker;
   }
 
@@ -114,7 +117,7 @@ export class Root implements Instance, RunningBroker {
     return {
       name: 'store',
       start: async () => {
-        // A member of a cluster has its journal opened by the broker's stage: it may have to begin anew.
+        // On a cluster node the broker stage opens the journal, because a failed takeover has to open it again.
         if (this.#ownership !== undefined) return;
         this.#journal =
           this.#parts.journal ??
@@ -144,13 +147,13 @@ export class Root implements Instance, RunningBroker {
         };
         if (this.#ownership !== undefined) this.#broker = await this.#ownership.takeOver(open);
         else if (this.#journal !== undefined) this.#broker = await open(this.#journal);
-        else throw new Error('the store is not open');
+        else throw new Error('Internal error: the broker was started before the store was opened');
         // Nodes with more partitions may have joined while this one waited.
         if (this.#ownership !== undefined) requirePartitions(config, partitionsNamedIn(this.#broker));
         this.#serving.serve(this.#broker);
         await this.#serving.setAliases();
       },
-      // Waits end at once; sends that come now get each protocol's retryable answer.
+      // Long polls end at once, and new sends get their protocol's retryable error.
       drain: async () => this.#broker?.drain(),
       stop: async () => {
         await this.#broker?.close();
@@ -163,21 +166,22 @@ export class Root implements Instance, RunningBroker {
 
   #apiSources(): ApiSources {
     const [broker, journal, ownership] = [this.#open(), this.#journal, this.#ownership];
-    if (journal === undefined) throw new Error('the store is not open');
+    if (journal === undefined)
+      throw new Error('Internal error: the API was started before the store was opened');
     return {
       broker,
       figures: () => broker.figures(),
       journal,
       cluster: ownership && (() => ownership.status()),
-      readiness: () =>
-        readiness(
-          this.phase,
-          ownership?.tenure.held === false ? 'this node has no lease' : broker.figures().shortage,
-        ),
+      readiness: () => {
+        if (ownership?.tenure.held === false) return readiness(this.phase, NO_LEASE, NO_LEASE);
+        const { shortage, outage } = broker.figures();
+        return readiness(this.phase, shortage, outage);
+      },
     };
   }
 
-  /** Last: all doors are open. */
+  /** Starts last, because forwarded connections need every listener to be running. */
   #forwardedStage(ownership: Ownership): Stage {
     return {
       name: 'forwarded connections',

@@ -43,6 +43,8 @@ export interface BrokerFigures {
   readonly cleanedBytes: number;
   /** Why sends are refused now; undefined when they are not. */
   readonly shortage: string | undefined;
+  /** Why consumers cannot be served now; undefined when they can, as during a disk or memory alarm. */
+  readonly outage?: string | undefined;
 }
 
 /** A broker with its life: connectors see `Broker` only. */

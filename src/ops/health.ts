@@ -1,16 +1,32 @@
 export type Phase = 'starting' | 'serving' | 'draining' | 'stopped';
 
-export interface Readiness {
+/** The answer of one readiness probe. */
+export interface ProbeResult {
   readonly ready: boolean;
   readonly phase: Phase;
-  /** Why not; empty when ready. */
+  /** Why the node is not ready; empty when it is. */
   readonly reasons: readonly string[];
 }
 
-/** `shortage`: why the broker refuses sends now. Ready: every listener is up, nobody asked to stop, and the store takes messages. */
-export function readiness(phase: Phase, shortage: string | undefined): Readiness {
+/** Whether the node accepts messages (`GET /ready`), and whether it serves consumers (`GET /ready/consumers`). */
+export interface Readiness extends ProbeResult {
+  readonly consumers: ProbeResult;
+}
+
+/**
+ * `shortage` says why sends are refused, and `outage` why consumers cannot be served. A disk or memory alarm is a shortage but not an
+ * outage: consumers are what ends the alarm, so a load balancer must keep sending them to the node.
+ */
+export function readiness(phase: Phase, shortage: string | undefined, outage?: string): Readiness {
+  return {
+    ...probeResult(phase, 'sends are refused', shortage),
+    consumers: probeResult(phase, 'consumers cannot be served', outage),
+  };
+}
+
+function probeResult(phase: Phase, effect: string, cause: string | undefined): ProbeResult {
   const reasons: string[] = [];
   if (phase !== 'serving') reasons.push(`the broker is ${phase}`);
-  if (shortage !== undefined) reasons.push(`sends are refused: ${shortage}`);
+  if (cause !== undefined) reasons.push(`${effect}: ${cause}`);
   return { ready: reasons.length === 0, phase, reasons };
 }

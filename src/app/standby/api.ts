@@ -14,9 +14,9 @@ import { isSecure, peerNameOf } from '../../connectors/kit/tls-gate.js';
 import type { Metrics } from '../../ops/metrics.js';
 import { createStandbyMetrics, type StandbyMetricsSources } from '../../ops/standby-metrics.js';
 import { STANDBY_LIMITS, type StandbyOptions } from './options.js';
-import { NOBODY_SERVES } from './refusals.js';
+import { NO_LEADER } from './refusals.js';
 
-/** Of one connection only (RFC 9110, section 7.6.1). */
+/** Headers that apply to one connection only (RFC 9110, section 7.6.1). */
 const HOP_BY_HOP = [
   'connection',
   'keep-alive',
@@ -27,7 +27,7 @@ const HOP_BY_HOP = [
   'upgrade',
 ];
 
-/** The API of a node that owns nothing: it tells of itself, and passes every other request on to the owner. */
+/** The API of a standby: it answers probes, metrics and cluster status itself, and forwards every other request to the leader. */
 export class StandbyApi {
   readonly #o: StandbyOptions;
   readonly #listener: TcpListener;
@@ -56,7 +56,9 @@ export class StandbyApi {
         case '/health':
           reply(response, 200, { status: 'healthy', version });
           return;
+        // A standby has no store and so no resource alarm: both probes give the same answer.
         case '/ready':
+        case '/ready/consumers':
           await this.#ready(response);
           return;
         case '/metrics':
@@ -64,7 +66,7 @@ export class StandbyApi {
           response.end(this.#metrics.render());
           return;
         case '/api/v1/cluster':
-          // Where clients have to say who they are the owner is asked: it knows them. So it does the channels.
+          // Only the leader can authenticate clients and look up a channel.
           if (config.authentication.enable || request.url.includes('?')) break;
           reply(response, 200, status());
           return;
@@ -72,7 +74,7 @@ export class StandbyApi {
       }
       await this.#passOn(request, response);
     } catch (error) {
-      this.#o.log.debug('a request could not be passed on', { error: String(error) });
+      this.#o.log.debug('Failed to forward an API request to the leader', { error: String(error) });
       refuse(response);
     }
   }
@@ -80,14 +82,14 @@ export class StandbyApi {
   async #ready(response: ServerResponse): Promise<void> {
     const phase = this.#o.phase();
     const reasons = phase === 'standby' ? [] : [`this node is ${phase}`];
-    if (!(await this.#o.hasOwner().catch(() => false))) reasons.push(NOBODY_SERVES);
+    if (!(await this.#o.hasOwner().catch(() => false))) reasons.push('no node serves at the moment');
     const ready = reasons.length === 0;
     reply(response, ready ? 200 : 503, { ready, phase, reasons });
   }
 
   async #passOn(request: IncomingMessage, response: ServerResponse): Promise<void> {
     const way = await this.#way(request.socket);
-    // The end of a client that has gone meanwhile was heard by nobody.
+    // The client may have disconnected while no close handler was attached.
     if (request.socket.destroyed) {
       way.destroy();
       return;
@@ -100,7 +102,7 @@ export class StandbyApi {
     });
     upstream.once('response', (answer) => {
       response.writeHead(answer.statusCode ?? 502, endToEnd(answer.headers));
-      // A stream of events may have nothing to say for long, and its reader waits to hear that it listens.
+      // An event stream may stay silent for a long time, and its client waits for the headers.
       response.flushHeaders();
       answer.pipe(response);
       answer.on('error', () => response.destroy());
@@ -121,20 +123,20 @@ export class StandbyApi {
       certificateName: peerNameOf(socket, this.#o.tls),
     };
     const way = await this.#o.connections.open(head, STANDBY_LIMITS.holdMs);
-    // This node begins to serve: whoever asks again gets its own answer.
-    if (way === 'here') throw new Error('this node is about to serve');
+    // A retry will reach this node's own API.
+    if (way === 'here') throw new Error('This node is becoming the leader and has not started its API yet');
     return new ForwardedSocket(way, head);
   }
 }
 
 type ApiOptions = Pick<StandbyOptions, 'config' | 'tls' | 'clock' | 'log' | 'version'>;
 
-/** The API of a node that waits for NATS: it lives, so that nobody restarts it for that, and is not ready. */
+/** The API of a node that waits for NATS. It is healthy, so that no liveness probe restarts it, but not ready. */
 export function joiningApi(options: ApiOptions): TcpListener {
   return apiListener(options, (request, response) => {
     const path = request.url?.split('?')[0];
     if (path === '/health') reply(response, 200, { status: 'healthy', version: options.version });
-    else if (path === '/ready')
+    else if (path === '/ready' || path === '/ready/consumers')
       reply(response, 503, { ready: false, phase: 'starting', reasons: ['NATS does not answer'] });
     else refuse(response);
   });
@@ -162,7 +164,7 @@ function endToEnd(headers: OutgoingHttpHeaders): OutgoingHttpHeaders {
 
 function refuse(response: ServerResponse): void {
   if (response.headersSent) response.destroy();
-  else reply(response, 503, { error: 'unavailable', message: NOBODY_SERVES });
+  else reply(response, 503, { error: 'unavailable', message: NO_LEADER });
 }
 
 function reply(response: ServerResponse, code: number, body: unknown): void {

@@ -263,19 +263,24 @@ describe('the API of a node that owns nothing', () => {
     expect(metrics).toContain('polymq_cluster_lag_messages{member="self",host="h"} 3');
   });
 
-  it('is ready while there is an owner', async () => {
-    await start();
-    expect((await fetch(standby.url('api', '/ready'))).status).toBe(503);
-    standby.owner = 'other';
-    expect((await fetch(standby.url('api', '/ready'))).status).toBe(200);
-  });
+  it.each(['/ready', '/ready/consumers'])(
+    'answers %s with 200 only while there is a leader',
+    async (path) => {
+      await start();
+      expect((await fetch(standby.url('api', path))).status).toBe(503);
+      standby.owner = 'other';
+      expect((await fetch(standby.url('api', path))).status).toBe(200);
+    },
+  );
 
   it.each(['loading', 'draining'] as const)('is not ready while it is %s', async (phase) => {
     await start();
     standby.owner = 'other';
     standby.phase = phase;
-    const answer = await fetch(standby.url('api', '/ready'));
-    expect([answer.status, await answer.json()]).toMatchObject([503, { phase }]);
+    for (const path of ['/ready', '/ready/consumers']) {
+      const answer = await fetch(standby.url('api', path));
+      expect([answer.status, await answer.json()]).toMatchObject([503, { phase }]);
+    }
   });
 
   it('passes everything else on, whatever it is', async () => {

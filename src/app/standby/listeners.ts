@@ -13,8 +13,8 @@ import { STANDBY_LIMITS, type StandbyOptions } from './options.js';
 import { Refusals } from './refusals.js';
 
 /**
- * The ports of a node that owns nothing: every connection goes to the owner, and back come its answers. TLS ends here. While there
- * is no owner a connection waits for one, for a moment; if it is this node in the end, its own connectors take the connection over.
+ * The ports of a standby. It terminates TLS and forwards every connection to the leader. While there is no leader, a connection waits
+ * briefly for one. If this node becomes the leader, its own connectors take the connection over.
  */
 export class StandbyListeners {
   readonly #o: StandbyOptions;
@@ -58,7 +58,7 @@ export class StandbyListeners {
     return addresses;
   }
 
-  /** Gives the ports back to those who serve from now on; connections that wait for an owner stay. */
+  /** Releases the ports for this node's own connectors. Connections that wait for a leader stay open. */
   async unbind(): Promise<void> {
     for (const listener of this.#listeners) listener.unbind();
     await this.#api?.stop();
@@ -77,10 +77,10 @@ export class StandbyListeners {
 
   #accept(plan: ListenerPlan, socket: Socket): PeerConnection {
     socket.pause();
-    // Resets are everyday life; the close that follows is what counts.
+    // Connection resets are normal, and the close event that follows handles them.
     socket.on('error', () => undefined);
     void this.#forward(plan, socket);
-    // The owner tells the peer to go.
+    // The leader asks the client to disconnect.
     return { drain: () => undefined, destroy: () => void socket.destroy() };
   }
 
@@ -105,18 +105,26 @@ export class StandbyListeners {
         join(socket, new ForwardedSocket(way, head), clock);
       }
     } catch (error) {
-      log.debug('a connection could not be forwarded', { listener: plan.name, error: String(error) });
+      log.debug('Failed to forward a client connection to the leader', {
+        listener: plan.name,
+        error: String(error),
+      });
       this.#refused++;
       this.#refusals.take(plan.refusal, socket);
     }
   }
 
-  /** The way into this node's own connectors. It may have much to read before they serve: nobody waits longer for that than for another node. */
+  /** Waits for this node's own connectors. Replaying the journal can take long, so the wait has the same limit as waiting for a leader. */
   #opened(): Promise<Admit> {
     const { doors, clock } = this.#o;
     return new Promise((resolve, reject) => {
       const timer = clock.after(STANDBY_LIMITS.holdMs, () =>
-        reject(new BrokerError('unavailable', 'this node does not serve yet')),
+        reject(
+          new BrokerError(
+            'unavailable',
+            'This node is becoming the leader and has not finished loading the store',
+          ),
+        ),
       );
       void doors.opened.then((admit) => {
         timer.cancel();

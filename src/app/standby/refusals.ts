@@ -9,12 +9,13 @@ import { HTTP2_LIMITS } from '../../connectors/kit/http2/limits.js';
 import { PrefaceReader } from '../../connectors/kit/http2/preface.js';
 import type { ListenerPlan } from '../listeners.js';
 
-/** What clients are told while no node serves. */
-export const NOBODY_SERVES = 'no node serves at the moment';
-/** A connection that has not heard its refusal by then, or not gone, is cut. */
+/** The error that clients get while the cluster has no leader. */
+export const NO_LEADER =
+  'The cluster cannot serve requests at the moment: it has no leader, or this node cannot reach NATS. Retry in a few seconds';
+/** A refused connection that is still open after this time is closed. */
 const REFUSAL_MS = 5_000;
 
-/** Answers clients that cannot be served now with what their protocol tries again: HTTP 503, gRPC UNAVAILABLE, else a closed connection. */
+/** Answers clients that cannot be served now with their protocol's retryable error: HTTP 503, gRPC UNAVAILABLE, or a closed connection. */
 export class Refusals {
   readonly #clock: Clock;
   readonly #log: Log;
@@ -65,8 +66,8 @@ export class Refusals {
       clock,
       log,
       open: (stream) => {
-        stream.respond(statusOnly({ code: status.UNAVAILABLE, details: NOBODY_SERVES }), true);
-        // The next call is to look for a way again.
+        stream.respond(statusOnly({ code: status.UNAVAILABLE, details: NO_LEADER }), true);
+        // Makes the client reconnect, so that its next call can be forwarded.
         connection.drain();
         return undefined;
       },
@@ -81,7 +82,7 @@ function httpServer(): Server {
   return createServer((request, response) => {
     request.resume();
     response.writeHead(503, { 'content-type': 'application/json', 'retry-after': '1', connection: 'close' });
-    response.end(JSON.stringify({ error: 'unavailable', message: NOBODY_SERVES }));
+    response.end(JSON.stringify({ error: 'unavailable', message: NO_LEADER }));
   });
 }
 
@@ -96,8 +97,8 @@ function awsServer(): Server {
     });
     response.end(
       isJson
-        ? JSON.stringify({ __type: 'com.amazonaws.sqs#ServiceUnavailable', message: NOBODY_SERVES })
-        : `<ErrorResponse><Error><Type>Receiver</Type><Code>ServiceUnavailable</Code><Message>${NOBODY_SERVES}</Message></Error></ErrorResponse>`,
+        ? JSON.stringify({ __type: 'com.amazonaws.sqs#ServiceUnavailable', message: NO_LEADER })
+        : `<ErrorResponse><Error><Type>Receiver</Type><Code>ServiceUnavailable</Code><Message>${NO_LEADER}</Message></Error></ErrorResponse>`,
     );
   });
 }

@@ -1,6 +1,6 @@
 import type { Log } from '../../base/log.js';
 import type { Address } from '../../connectors/kit/connector.js';
-import type { Readiness } from '../health.js';
+import type { ProbeResult, Readiness } from '../health.js';
 import type { Metrics } from '../metrics.js';
 
 export interface ProbeOptions {
@@ -17,15 +17,15 @@ export interface ProbeAnswer {
   readonly body: string;
 }
 
-/** What everybody may ask, and orchestrators ask all the time: whether the broker lives, and its figures. Undefined: it is something else. */
+/** Answers the liveness, readiness and metrics paths, which need no token. Returns undefined for any other path. */
 export function answerProbe(options: ProbeOptions, path: string): ProbeAnswer | undefined {
   switch (path) {
     case '/health':
       return json(200, { status: 'healthy', version: options.version });
-    case '/ready': {
-      const state = options.readiness();
-      return json(state.ready ? 200 : 503, { ...state, addresses: options.addresses() });
-    }
+    case '/ready':
+      return readinessAnswer(options.readiness(), options.addresses());
+    case '/ready/consumers':
+      return readinessAnswer(options.readiness().consumers, options.addresses());
     case '/metrics':
       return metrics(options);
     default:
@@ -33,11 +33,15 @@ export function answerProbe(options: ProbeOptions, path: string): ProbeAnswer | 
   }
 }
 
+function readinessAnswer({ ready, phase, reasons }: ProbeResult, addresses: readonly Address[]): ProbeAnswer {
+  return json(ready ? 200 : 503, { ready, phase, reasons, addresses });
+}
+
 function metrics({ metrics: { contentType, render }, log }: ProbeOptions): ProbeAnswer {
   try {
     return { status: 200, type: contentType, body: render() };
   } catch (error) {
-    log.error('the metrics cannot be read', { error });
+    log.error('Failed to collect the metrics for GET /metrics', { error });
     return json(500, { error: 'internal', message: 'internal error' });
   }
 }
