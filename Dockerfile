@@ -1,0 +1,40 @@
+ARG NODE_VERSION=22
+
+# The build runs on the builder's own architecture. Its output is plain JavaScript, which runs on amd64 and arm64 alike.
+FROM --platform=$BUILDPLATFORM node:${NODE_VERSION}-slim AS build
+WORKDIR /build
+COPY package.json package-lock.json ./
+RUN npm ci --ignore-scripts --no-audit --no-fund
+COPY . .
+RUN npm run build
+# TypeScript is an optional peer of a production dependency, so --omit=dev alone would keep it.
+RUN npm prune --omit=dev --omit=optional --ignore-scripts --no-audit --no-fund
+# The link is relative to /usr/local/bin, where the final stage puts it.
+RUN chmod 755 dist/app/main.js \
+  && mkdir -p image/bin image/data \
+  && ln -s ../../../opt/polymq/dist/app/main.js image/bin/polymq
+
+# This stage has no RUN instruction, so building it for another architecture needs no emulator.
+FROM node:${NODE_VERSION}-slim
+LABEL org.opencontainers.image.title="Polymq" \
+  org.opencontainers.image.description="A durable message broker for SQS, SNS, Google Pub/Sub, AMQP 0-9-1 and KubeMQ clients" \
+  org.opencontainers.image.licenses="Apache-2.0"
+WORKDIR /opt/polymq
+COPY --from=build /build/node_modules node_modules
+COPY --from=build /build/package.json /build/LICENSE ./
+COPY --from=build /build/deploy/healthcheck.js deploy/
+COPY --from=build /build/dist dist
+COPY --from=build /build/image/bin /usr/local/bin
+COPY --from=build --chown=1000:1000 /build/image/data /data
+ENV NODE_ENV=production STORE_PATH=/data
+VOLUME /data
+# The base image's `node` user, by number so that Kubernetes can verify runAsNonRoot.
+USER 1000:1000
+# Admin API and dashboard, SQS and SNS, Pub/Sub, AMQP, AMQP over TLS, native gRPC, native REST.
+EXPOSE 8080 4566 8085 5672 5671 50000 9090
+# The check reads the broker's flags from the command line of process 1.
+HEALTHCHECK --interval=10s --timeout=10s --start-period=2m --retries=3 \
+  CMD ["node", "/opt/polymq/deploy/healthcheck.js", "/proc/1/cmdline"]
+# No shell or npm stands in between, so the broker itself receives SIGTERM and drains.
+ENTRYPOINT ["node", "/opt/polymq/dist/app/main.js"]
+CMD ["serve", "--all"]

@@ -1,0 +1,97 @@
+# Three Polymq nodes on three NATS servers. From the root of the clone:
+#
+#   docker compose -f deploy/compose/cluster.yaml up --build --wait
+#
+# Every node serves every client. Node 1 is published on the usual ports, node 2 on those plus 100, and node 3 on those plus 200.
+# Ports are published on 127.0.0.1, because the broker accepts every client until you turn on authentication.
+# Set BIND_ADDRESS=0.0.0.0 to accept connections from other machines. NATS is reachable only inside the Compose network.
+name: polymq-cluster
+
+x-nats: &nats # Use NATS 2.12 or later. Older servers can keep a wrong replica after a network partition.
+  image: nats:2.14-alpine
+  restart: unless-stopped
+  healthcheck:
+    test: [CMD, wget, -q, -O, /dev/null, 'http://127.0.0.1:8222/healthz']
+    interval: 5s
+    timeout: 3s
+    retries: 5
+    start_period: 1m
+
+x-polymq: &polymq
+  build: ../..
+  restart: unless-stopped
+  # A node hands over its partitions and then drains its clients. Each step may take SHUTDOWN_GRACE_MS.
+  stop_grace_period: 60s
+  # Add any setting from docs/settings.md here. All nodes need the same settings.
+  environment:
+    STORE_ENGINE: nats
+    NATS_URL: nats-1:4222,nats-2:4222,nats-3:4222
+    NATS_REPLICAS: '3'
+  depends_on:
+    nats-1: { condition: service_healthy }
+    nats-2: { condition: service_healthy }
+    nats-3: { condition: service_healthy }
+  # Other containers in this network reach the nodes under the one name `polymq`.
+  networks:
+    default:
+      aliases: [polymq]
+  read_only: true
+  cap_drop: [ALL]
+  security_opt: ['no-new-privileges:true']
+
+services:
+  nats-1:
+    <<: *nats
+    command: [nats-server, --config, /etc/nats/nats.conf, --name, nats-1]
+    volumes:
+      - ./nats.conf:/etc/nats/nats.conf:ro
+      - nats-1:/data
+
+  nats-2:
+    <<: *nats
+    command: [nats-server, --config, /etc/nats/nats.conf, --name, nats-2]
+    volumes:
+      - ./nats.conf:/etc/nats/nats.conf:ro
+      - nats-2:/data
+
+  nats-3:
+    <<: *nats
+    command: [nats-server, --config, /etc/nats/nats.conf, --name, nats-3]
+    volumes:
+      - ./nats.conf:/etc/nats/nats.conf:ro
+      - nats-3:/data
+
+  polymq-1:
+    <<: *polymq
+    ports:
+      - '${BIND_ADDRESS:-127.0.0.1}:8080:8080' # Dashboard, admin API, probes and metrics
+      - '${BIND_ADDRESS:-127.0.0.1}:4566:4566' # SQS and SNS
+      - '${BIND_ADDRESS:-127.0.0.1}:8085:8085' # Pub/Sub
+      - '${BIND_ADDRESS:-127.0.0.1}:5672:5672' # AMQP
+      - '${BIND_ADDRESS:-127.0.0.1}:50000:50000' # Native gRPC
+      - '${BIND_ADDRESS:-127.0.0.1}:9090:9090' # Native REST
+
+  polymq-2:
+    <<: *polymq
+    ports:
+      - '${BIND_ADDRESS:-127.0.0.1}:8180:8080'
+      - '${BIND_ADDRESS:-127.0.0.1}:4666:4566'
+      - '${BIND_ADDRESS:-127.0.0.1}:8185:8085'
+      - '${BIND_ADDRESS:-127.0.0.1}:5772:5672'
+      - '${BIND_ADDRESS:-127.0.0.1}:50100:50000'
+      - '${BIND_ADDRESS:-127.0.0.1}:9190:9090'
+
+  polymq-3:
+    <<: *polymq
+    ports:
+      - '${BIND_ADDRESS:-127.0.0.1}:8280:8080'
+      - '${BIND_ADDRESS:-127.0.0.1}:4766:4566'
+      - '${BIND_ADDRESS:-127.0.0.1}:8285:8085'
+      - '${BIND_ADDRESS:-127.0.0.1}:5872:5672'
+      - '${BIND_ADDRESS:-127.0.0.1}:50200:50000'
+      - '${BIND_ADDRESS:-127.0.0.1}:9290:9090'
+
+volumes:
+  nats-1:
+  nats-2:
+  nats-3:

@@ -1,0 +1,32 @@
+# One node with its store on a volume. From the root of the clone:
+#
+#   docker compose -f deploy/compose/single-node.yaml up --build --wait
+#
+# Ports are published on 127.0.0.1, because the broker accepts every client until you turn on authentication.
+# Set BIND_ADDRESS=0.0.0.0 to accept connections from other machines.
+name: polymq
+
+services:
+  polymq:
+    build: ../..
+    restart: unless-stopped
+    # Longer than SHUTDOWN_GRACE_MS: the broker writes a checkpoint after it has drained.
+    stop_grace_period: 60s
+    # Add any setting from docs/settings.md here.
+    environment:
+      LOG_LEVEL: info
+    ports:
+      - '${BIND_ADDRESS:-127.0.0.1}:8080:8080' # Dashboard, admin API, probes and metrics
+      - '${BIND_ADDRESS:-127.0.0.1}:4566:4566' # SQS and SNS
+      - '${BIND_ADDRESS:-127.0.0.1}:8085:8085' # Pub/Sub
+      - '${BIND_ADDRESS:-127.0.0.1}:5672:5672' # AMQP
+      - '${BIND_ADDRESS:-127.0.0.1}:50000:50000' # Native gRPC
+      - '${BIND_ADDRESS:-127.0.0.1}:9090:9090' # Native REST
+    volumes:
+      - data:/data
+    read_only: true
+    cap_drop: [ALL]
+    security_opt: ['no-new-privileges:true']
+
+volumes:
+  data:

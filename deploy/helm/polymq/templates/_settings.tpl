@@ -1,0 +1,134 @@
+{{/* The ports that the broker opens, as a YAML map from name to number. */}}
+{{- define "polymq.ports" -}}
+{{- $tls := .Values.tls -}}
+{{- with .Values.listeners -}}
+api: {{ .api.port }}
+{{- if .aws.enabled }}
+aws: {{ .aws.port }}
+{{- end }}
+{{- if .pubsub.enabled }}
+pubsub: {{ .pubsub.port }}
+{{- end }}
+{{- if and .amqp.enabled (or (not $tls.existingSecret) $tls.allowPlain) }}
+amqp: {{ .amqp.port }}
+{{- end }}
+{{- if and .amqp.enabled $tls.existingSecret }}
+amqps: {{ .amqp.tlsPort }}
+{{- end }}
+{{- if and .amqp.enabled .amqpManagement.enabled }}
+amqp-management: {{ .amqpManagement.port }}
+{{- end }}
+{{- if and .amqp.enabled .amqpWebSocket.enabled }}
+amqp-websocket: {{ .amqpWebSocket.port }}
+{{- end }}
+{{- if .grpc.enabled }}
+grpc: {{ .grpc.port }}
+{{- end }}
+{{- if .rest.enabled }}
+rest: {{ .rest.port }}
+{{- end }}
+{{- end }}
+{{- end }}
+
+{{/*
+The settings that the chart derives from its values, because the Service, the probes or the volumes depend on them. For each variable:
+its key in the configuration file, the chart value that controls it, and its value. A setting without a value is left unset.
+*/}}
+{{- define "polymq.managedSettings" -}}
+{{- $cluster := eq .Values.mode "cluster" -}}
+STORE_ENGINE: { key: store.engine, from: mode, value: {{ ternary "nats" "disk" $cluster }} }
+{{- if $cluster }}
+{{- with .Values.cluster.nats }}
+NATS_URL:
+  key: nats.url
+  from: cluster.nats.url
+  value: {{ required "Set cluster.nats.url to the addresses of your NATS servers. Cluster mode keeps its store in NATS JetStream." .url | quote }}
+{{- if .credentialsSecret }}
+NATS_CREDENTIALS_FILENAME: { key: nats.credentialsFilename, from: cluster.nats.credentialsSecret, value: /etc/polymq/nats/nats.creds }
+{{- end }}
+{{- end }}
+{{- else }}
+STORE_PATH: { key: store.path, from: persistence, value: /data }
+{{- end }}
+{{- with .Values.listeners }}
+API_PORT: { key: api.port, from: listeners.api.port, value: {{ .api.port }} }
+CONNECTORS_AWS_ENABLE: { key: connectors.aws.enable, from: listeners.aws.enabled, value: {{ .aws.enabled }} }
+CONNECTORS_AWS_PORT: { key: connectors.aws.port, from: listeners.aws.port, value: {{ .aws.port }} }
+CONNECTORS_GCP_ENABLE: { key: connectors.gcp.enable, from: listeners.pubsub.enabled, value: {{ .pubsub.enabled }} }
+CONNECTORS_PUB_SUB_PORT: { key: connectors.pubSub.port, from: listeners.pubsub.port, value: {{ .pubsub.port }} }
+CONNECTORS_AMQP_ENABLE: { key: connectors.amqp.enable, from: listeners.amqp.enabled, value: {{ .amqp.enabled }} }
+CONNECTORS_AMQP_PORT: { key: connectors.amqp.port, from: listeners.amqp.port, value: {{ .amqp.port }} }
+CONNECTORS_AMQP_TLS_PORT: { key: connectors.amqp.tlsPort, from: listeners.amqp.tlsPort, value: {{ .amqp.tlsPort }} }
+CONNECTORS_AMQP_MANAGEMENT_ENABLE: { key: connectors.amqp.managementEnable, from: listeners.amqpManagement.enabled, value: {{ .amqpManagement.enabled }} }
+CONNECTORS_AMQP_MANAGEMENT_PORT: { key: connectors.amqp.managementPort, from: listeners.amqpManagement.port, value: {{ .amqpManagement.port }} }
+CONNECTORS_AMQP_WEB_SOCKET_ENABLE: { key: connectors.amqp.webSocketEnable, from: listeners.amqpWebSocket.enabled, value: {{ .amqpWebSocket.enabled }} }
+CONNECTORS_AMQP_WEB_SOCKET_PORT: { key: connectors.amqp.webSocketPort, from: listeners.amqpWebSocket.port, value: {{ .amqpWebSocket.port }} }
+GRPC_ENABLE: { key: grpc.enable, from: listeners.grpc.enabled, value: {{ .grpc.enabled }} }
+GRPC_PORT: { key: grpc.port, from: listeners.grpc.port, value: {{ .grpc.port }} }
+REST_ENABLE: { key: rest.enable, from: listeners.rest.enabled, value: {{ .rest.enabled }} }
+REST_PORT: { key: rest.port, from: listeners.rest.port, value: {{ .rest.port }} }
+{{- end }}
+{{- with .Values.tls }}
+{{- $on := not (empty .existingSecret) }}
+{{- $mutual := ne .clientCertificates "none" }}
+{{- if and $mutual (not $on) }}
+{{- fail "tls.clientCertificates needs TLS. Set tls.existingSecret to a Secret with tls.crt, tls.key and ca.crt." }}
+{{- end }}
+SECURITY_CERT_DATA: { key: security.certData, from: tls.existingSecret }
+SECURITY_CERT_FILENAME: { key: security.certFilename, from: tls.existingSecret{{ if $on }}, value: /etc/polymq/tls/tls.crt{{ end }} }
+SECURITY_KEY_FILENAME: { key: security.keyFilename, from: tls.existingSecret{{ if $on }}, value: /etc/polymq/tls/tls.key{{ end }} }
+SECURITY_ALLOW_PLAIN: { key: security.allowPlain, from: tls.allowPlain{{ if $on }}, value: {{ .allowPlain }}{{ end }} }
+SECURITY_CA_DATA: { key: security.caData, from: tls.clientCertificates }
+SECURITY_CA_FILENAME: { key: security.caFilename, from: tls.clientCertificates{{ if $mutual }}, value: /etc/polymq/tls/ca.crt{{ end }} }
+SECURITY_CLIENT_CERT: { key: security.clientCert, from: tls.clientCertificates{{ if $mutual }}, value: {{ .clientCertificates }}{{ end }} }
+{{- end }}
+{{- end }}
+
+{{/* The text of the configuration file. */}}
+{{- define "polymq.config" -}}
+{{- if kindIs "string" .Values.config }}{{ .Values.config }}{{ else if .Values.config }}{{ toYaml .Values.config }}{{ end -}}
+{{- end }}
+
+{{/* The container's environment. A setting that contradicts the chart is refused, because the chart would silently override it. */}}
+{{- define "polymq.env" -}}
+{{- $env := dict -}}
+{{- range $name, $value := .Values.settings -}}
+  {{- /* JSON keeps large numbers out of scientific notation, and is how a variable holds a list of declarations. */ -}}
+  {{- if not (kindIs "invalid" $value) -}}
+    {{- $_ := set $env $name (ternary $value (toJson $value) (kindIs "string" $value)) -}}
+  {{- end -}}
+{{- end -}}
+{{- $config := include "polymq.config" . | fromYaml -}}
+{{- range $name, $setting := include "polymq.managedSettings" . | fromYaml -}}
+  {{- $value := ternary (toString $setting.value) "" (hasKey $setting "value") -}}
+  {{- $inFile := $config -}}
+  {{- range splitList "." $setting.key -}}
+    {{- if kindIs "map" $inFile }}{{ $inFile = get $inFile . }}{{ else }}{{ $inFile = "" }}{{ end -}}
+  {{- end -}}
+  {{- range $place, $given := dict (print "settings." $name) (get $env $name) (print "config." $setting.key) $inFile -}}
+    {{- if not (has (lower (toString $given)) (list "" "<nil>" (lower $value))) -}}
+      {{- fail (printf "%s conflicts with a setting that the chart controls. Remove it and use the chart value %s instead." $place $setting.from) -}}
+    {{- end -}}
+  {{- end -}}
+  {{- if $value }}{{ $_ := set $env $name $value }}{{ end -}}
+{{- end -}}
+{{- if or .Values.config .Values.existingConfigSecret -}}
+  {{- $_ := set $env "POLYMQ_CONFIG" "/etc/polymq/config/polymq.yaml" -}}
+{{- end -}}
+{{- /* Lets `kubectl exec … -- polymq` find the API on any port. */ -}}
+{{- if not (hasKey $env "POLYMQ_API") -}}
+  {{- $scheme := ternary "https" "http" (not (empty (include "polymq.requiresTls" .))) -}}
+  {{- $_ := set $env "POLYMQ_API" (printf "%s://127.0.0.1:%d" $scheme (int .Values.listeners.api.port)) -}}
+{{- end -}}
+{{- $list := list -}}
+{{- range $name, $value := $env -}}
+  {{- /* Kubernetes expands $(NAME) in a value and turns $$ into $. */ -}}
+  {{- $list = append $list (dict "name" $name "value" (replace "$" "$$" $value)) -}}
+{{- end -}}
+{{- toYaml $list -}}
+{{- end }}
+
+{{/* Not empty when the API port refuses plain HTTP. */}}
+{{- define "polymq.requiresTls" -}}
+{{- if and .Values.tls.existingSecret (not .Values.tls.allowPlain) }}true{{ end -}}
+{{- end }}
