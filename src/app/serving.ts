@@ -11,6 +11,7 @@ import { setAlias } from '../ops/set-alias.js';
 import { createConnectors } from './connectors.js';
 import { DASHBOARD } from './dashboard.js';
 import type { InstanceParts } from './instance.js';
+import { resourceDirectories } from './resource-directories.js';
 import type { Stage } from './lifecycle.js';
 import { VERSION } from './version.js';
 
@@ -28,6 +29,8 @@ export class Serving {
   readonly #parts: InstanceParts;
   /** What serves a connection by the listener that it was meant for. */
   readonly #doors = new Map<string, (socket: Socket) => void>();
+  /** The connectors that have finished starting and have not begun to stop. */
+  readonly #running: Connector[] = [];
   readonly #drained = new Set<Connector>();
   #security: Security | undefined;
   #served: { readonly broker: Broker; readonly gate: Gatekeeper; readonly placement?: Placement } | undefined;
@@ -37,14 +40,16 @@ export class Serving {
   }
 
   get security(): Security {
-    if (this.#security === undefined) throw new Error('security is not set up');
+    if (this.#security === undefined) throw new Error('Security settings have not been loaded yet');
     return this.#security;
   }
 
   address(name: string): Address {
     const found = this.addresses.find((address) => address.name === name);
     if (found === undefined)
-      throw new Error(`no listener ${name}; there are: ${this.addresses.map((a) => a.name).join(', ')}`);
+      throw new Error(
+        `There is no listener ${name}; there are: ${this.addresses.map((a) => a.name).join(', ')}`,
+      );
     return found;
   }
 
@@ -74,9 +79,12 @@ export class Serving {
   async setAliases(): Promise<void> {
     for (const { alias, channel } of this.#parts.config.aliases) {
       await setAlias(this.#serves().broker, { alias, channel, replace: true }).catch((error: unknown) => {
-        throw new Error(`aliases (ALIASES): ${alias} cannot be ${channel}: ${textOf(error)}`, {
-          cause: error,
-        });
+        throw new Error(
+          `aliases (ALIASES): cannot make '${alias}' an alias of '${channel}': ${textOf(error)}`,
+          {
+            cause: error,
+          },
+        );
       });
     }
   }
@@ -99,6 +107,7 @@ export class Serving {
     this.connectors.push(...connectors);
     for (const connector of connectors) {
       const bound = await connector.start().catch(cannotStart(connector));
+      this.#running.push(connector);
       this.bound(bound);
       for (const { name } of bound) this.#doors.set(name, (socket) => connector.admit(name, socket));
     }
@@ -130,6 +139,7 @@ export class Serving {
       start,
       drain: (graceMs) => this.drainConnectors(graceMs),
       stop: async () => {
+        this.#running.length = 0;
         await Promise.all(this.connectors.map((connector) => connector.stop()));
       },
     };
@@ -149,10 +159,12 @@ export class Serving {
           version: VERSION,
         };
         const metrics = createMetrics(sources);
+        const { broker, gate } = this.#serves();
         const api = createApiServer({
           host: config.host,
           port: config.api.port,
-          gate: this.#serves().gate,
+          gate,
+          resources: { broker, directories: () => resourceDirectories(broker, this.#running) },
           identity: security.identity,
           tls: security.tls,
           clock,
@@ -186,7 +198,7 @@ export class Serving {
   };
 
   #serves(): { readonly broker: Broker; readonly gate: Gatekeeper } {
-    if (this.#served === undefined) throw new Error('the broker is not open');
+    if (this.#served === undefined) throw new Error('The broker has not been opened yet');
     return this.#served;
   }
 }

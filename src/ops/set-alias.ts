@@ -18,7 +18,7 @@ export async function setAlias(
   if (known !== undefined && names.replace !== true) {
     throw new BrokerError(
       'already-exists',
-      `${alias} is already an alias of ${known.channel}; remove it first`,
+      `'${alias}' is already an alias of '${known.channel}'. Remove that alias first.`,
     );
   }
   await broker.change([{ do: 'set-alias', alias, channel }]);

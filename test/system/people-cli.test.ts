@@ -96,7 +96,7 @@ describe('polymq for people', () => {
     const unsure = await quick(['purge', 'people.other']);
     expect(unsure).toMatchObject({
       code: 2,
-      error: 'polymq: 2501 messages of people.other would be dropped; add --yes to do it\n',
+      error: 'polymq: This would delete 2501 messages from people.other. Add --yes to confirm.\n',
     });
     expect((await quick(['purge', 'people.other', '--yes'])).out).toBe('2501 messages dropped\n');
   });
@@ -106,7 +106,7 @@ describe('polymq for people', () => {
     await quick(['send', '--lines', 'people.named'], input);
     await quick(['send', 'people.target', 'x']);
     await quick(['alias', 'add', 'people.second', 'people.named']);
-    expect((await quick(['purge', 'people.second'])).error).toContain('1001 messages of people.second');
+    expect((await quick(['purge', 'people.second'])).error).toContain('1001 messages from people.second');
     expect((await quick(['move', 'people.second', 'people.target'])).out).toBe(
       '1001 messages moved to people.target\n',
     );
@@ -118,7 +118,7 @@ describe('polymq for people', () => {
     await quick(['alias', 'remove', 'people.second']);
     expect(await quick(['purge', 'people.nowhere'])).toMatchObject({
       code: 1,
-      error: 'polymq: there is no queue people.nowhere\n',
+      error: "polymq: Queue 'people.nowhere' does not exist.\n",
     });
   });
 
@@ -162,7 +162,7 @@ describe('polymq for people', () => {
     expect(await quick(['peek', 'people.nowhere'])).toEqual({
       code: 1,
       out: '',
-      error: 'polymq: there is no queue people.nowhere\n',
+      error: "polymq: Queue 'people.nowhere' does not exist.\n",
     });
     expect(await quick(['send', 'not a name', 'x'])).toMatchObject({
       code: 1,
@@ -170,7 +170,7 @@ describe('polymq for people', () => {
     });
     expect((await quick(['receive', 'q', '--max', 'many'])).code).toBe(2);
     expect((await quick(['queues', 'list', '--api', 'http://127.0.0.1:1'])).error).toMatch(
-      /^polymq: no answer from http:\/\/127\.0\.0\.1:1: /,
+      /^polymq: No response from http:\/\/127\.0\.0\.1:1: /,
     );
     expect((await quick(['queues', 'list', '--api', 'ftp://x'])).code).toBe(2);
   });

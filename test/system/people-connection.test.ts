@@ -82,30 +82,32 @@ describe('polymq', () => {
       refused(/socket hang up$/, /https:\/\//),
     );
     expect(await list(url.plain.replace('http', 'https'))).toEqual(
-      refused(/wrong version number$/, /no TLS/),
+      refused(/wrong version number$/, /does not use TLS/),
     );
     expect(await list(url.mutual, '--ca', pem('ca'))).toEqual(
       refused(/tlsv13 alert certificate required$/, /--cert and --key/),
     );
     const strange = ['--cert', pem('stranger'), '--key', pem('strangerKey')];
     expect(await list(url.mutual, '--ca', pem('ca'), ...strange)).toEqual(
-      refused(/./, /is --cert of its authority/),
+      refused(/./, /--cert is signed by its CA/),
     );
     expect(await list(url.mutual, '--ca', pem('ca'), '--cert', pem('alice'))).toEqual({
       code: 2,
-      lines: ['polymq: --cert and --key go together'],
+      lines: ['polymq: --cert and --key must be used together.'],
     });
-    expect(await list('http://127.0.0.1:1')).toEqual(refused(/ECONNREFUSED/, /is the broker running/));
+    expect(await list('http://127.0.0.1:1')).toEqual(refused(/ECONNREFUSED/, /broker is running/));
   });
 
   it('says that a token is needed, or no good', async () => {
     expect(await list(url.tokens)).toEqual({
       code: 1,
-      lines: ['polymq: An authentication token is required: --token (POLYMQ_TOKEN)'],
+      lines: ['polymq: An authentication token is required. Pass a token with --token or POLYMQ_TOKEN.'],
     });
     expect(await list(url.tokens, '--token', 'x')).toEqual({
       code: 1,
-      lines: ['polymq: the token is not valid'],
+      lines: [expect.stringMatching(/token is (not valid|invalid)/)],
     });
+    expect(await list(url.tokens, '--token', '\ufeffx\r\n')).toEqual(await list(url.tokens, '--token', 'x'));
+    expect(await list(url.tokens, '--token', 'x\0y')).toMatchObject({ code: 2 });
   });
 });

@@ -140,11 +140,11 @@ describe('polymq tail --events', () => {
     await sendEvent('x', 'there', port);
     await live.shows(/there/);
     expect(await other.kill('SIGTERM')).toMatchObject({ code: 0 });
-    expect(await live.ended).toMatchObject({ code: 1, error: 'polymq: the broker shuts down\n' });
+    expect(await live.ended).toMatchObject({ code: 1, error: 'polymq: The broker is shutting down.\n' });
     const gone = new Tail(['--events', 'x'], { port });
     expect(await gone.ended).toMatchObject({
       code: 1,
-      error: expect.stringContaining('no answer from http'),
+      error: expect.stringContaining('No response from http'),
     });
   });
 
@@ -166,11 +166,17 @@ describe('polymq tail --events', () => {
 
 describe('what tail cannot do', () => {
   it.each([
-    [['tail.*'], 'a pattern is for live events: add --events'],
-    [['tail.x', '--group', 'g'], '--group is for live events: add --events'],
-    [['tail.x', '-e', '-n', '5'], '--lines, --from and --follow are for logs: live events are kept nowhere'],
-    [['tail.x', '-e', '--follow'], '--lines, --from and --follow are for logs: live events are kept nowhere'],
-  ])('%j is told before anybody is asked', async (args, text) => {
+    [['tail.*'], 'Patterns work only with live events. Add --events.'],
+    [['tail.x', '--group', 'g'], '--group works only with live events. Add --events.'],
+    [
+      ['tail.x', '-e', '-n', '5'],
+      '--lines, --from and --follow cannot be used with --events, because live events are not stored.',
+    ],
+    [
+      ['tail.x', '-e', '--follow'],
+      '--lines, --from and --follow cannot be used with --events, because live events are not stored.',
+    ],
+  ])('%j is rejected before any request is made', async (args, text) => {
     expect(await quick(['tail', ...args], { port: 1 })).toEqual({
       code: 2,
       out: '',
@@ -184,7 +190,7 @@ describe('what tail cannot do', () => {
     );
     expect((await quick(['tail', '-e', 'a b'])).error).toMatch(/white space/);
     expect((await quick(['tail', 'tail.none'])).error).toBe(
-      'polymq: there is no log tail.none; live events are shown with --events\n',
+      "polymq: Log 'tail.none' does not exist. To watch live events, add --events.\n",
     );
   });
 });
@@ -198,13 +204,13 @@ describe('a server that is no broker', () => {
     return typeof address === 'object' ? (address?.port ?? 0) : 0;
   }
 
-  it('is said to be none, and one that breaks off did not answer', async () => {
+  it('is reported as such, and so is a connection that breaks', async () => {
     const strange = await answering((_request, response) => response.end('<html>\n'));
-    expect((await quick(['tail', '-e', 'x'], { port: strange })).error).toMatch(/is no Polymq API/);
+    expect((await quick(['tail', '-e', 'x'], { port: strange })).error).toMatch(/is not Polymq's API port/);
     const empty = await answering((_request, response) => response.end());
     expect(await quick(['tail', '-e', 'x'], { port: empty })).toMatchObject({
       code: 1,
-      error: 'polymq: the broker ended the stream\n',
+      error: 'polymq: The broker closed the event stream.\n',
     });
     const broken = await answering((_request, response) => {
       response.writeHead(200, { 'content-length': '100' });
@@ -216,7 +222,7 @@ describe('a server that is no broker', () => {
     ])
       expect(await quick(args, { port: broken })).toMatchObject({
         code: 1,
-        error: expect.stringMatching(/^polymq: no answer from http:\/\/127\.0\.0\.1:\d+: aborted\n$/),
+        error: expect.stringMatching(/^polymq: Lost the connection to http:\/\/127\.0\.0\.1:\d+: aborted\n$/),
       });
   });
 });

@@ -6,24 +6,26 @@ import { table } from './table.js';
 
 const alias = v.object({ alias: v.string(), channel: v.string() });
 
-/** `polymq alias add|remove|list`, spoken to a running broker's API port. */
+/** `polymq alias add|remove|list`, which call a running broker's admin API. */
 export function aliasCommand(program: Command, terminal: Terminal): void {
-  const group = program.command('alias').description('make two names one channel');
+  const group = program
+    .command('alias')
+    .description('manage aliases, which give a queue or log a second name');
   const add = addApi(group.command('add <alias> <channel>'), terminal)
-    .description('make <alias> another name of <channel>')
+    .description('make <alias> another name for <channel>')
     .action(async (name: string, channel: string) => {
       await new ApiClient(add).post(alias, 'aliases', { alias: name, channel });
       terminal.out(`${name} -> ${channel}\n`);
     });
   const remove = addApi(group.command('remove <alias>'), terminal)
-    .description('take the name away; the channel stays')
+    .description('remove an alias; its channel and messages are kept')
     .action(async (name: string) => {
-      await new ApiClient(remove).delete(`aliases/${inPath(name)}`);
+      await new ApiClient(remove).delete(v.unknown(), `aliases/${inPath(name)}`);
       terminal.out(`${name} removed\n`);
     });
   const list = addApi(group.command('list'), terminal)
     .description('list all aliases')
-    .option('--json', 'print JSON, one object a line')
+    .option('--json', 'print one JSON object per line')
     .action(async () => {
       const { aliases } = await new ApiClient(list).get(v.object({ aliases: v.array(alias) }), 'aliases');
       if (list.opts<{ json?: boolean }>().json === true) {

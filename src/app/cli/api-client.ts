@@ -1,10 +1,9 @@
-import { readFileSync } from 'node:fs';
 import { request as httpRequest, type IncomingMessage } from 'node:http';
 import { request as httpsRequest } from 'node:https';
 import { createSecureContext } from 'node:tls';
 import { Option, type Command } from 'commander';
 import * as v from 'valibot';
-import { reasonOf } from '../../base/file-fault.js';
+import { FileError, readPemFile } from '../../connectors/kit/files/read-file.js';
 import { connectionHint, plainReason, type ConnectionFault } from './connection-hints.js';
 import { CommandFailure, EXIT, type Terminal } from './output.js';
 
@@ -30,7 +29,17 @@ interface Call {
   readonly signal?: AbortSignal | undefined;
 }
 
-/** Gives a command what it needs to speak to a running broker. */
+/** The broker answered a request with an error status. */
+export class ApiRefusal extends CommandFailure {
+  readonly status: number;
+
+  constructor(status: number, message: string) {
+    super(EXIT.failed, [message]);
+    this.status = status;
+  }
+}
+
+/** Adds the options for connecting to a running broker to a command. */
 export function addApi(command: Command, { environment }: Terminal): Command {
   const option = (flags: string, text: string, variable: string, fallback?: string): Option => {
     const value = environment[variable];
@@ -39,12 +48,18 @@ export function addApi(command: Command, { environment }: Terminal): Command {
     return preset === undefined ? made : made.default(preset, variable === 'POLYMQ_TOKEN' ? 'set' : preset);
   };
   return command
-    .addOption(option('--api <url>', 'API address of the broker', 'POLYMQ_API', 'http://127.0.0.1:8080'))
-    .addOption(option('--token <jwt>', 'token, where the broker asks for one', 'POLYMQ_TOKEN'))
-    .addOption(option('--client-id <name>', 'who to be, where no token is asked for', 'POLYMQ_CLIENT_ID'))
-    .addOption(option('--ca <file>', 'PEM of the authority of an https broker', 'POLYMQ_CA'))
-    .addOption(option('--cert <file>', 'PEM of a client certificate', 'POLYMQ_CERT'))
-    .addOption(option('--key <file>', 'PEM of its key', 'POLYMQ_KEY'));
+    .addOption(option('--api <url>', "URL of the broker's API port", 'POLYMQ_API', 'http://127.0.0.1:8080'))
+    .addOption(option('--token <jwt>', 'token, if the broker requires authentication', 'POLYMQ_TOKEN'))
+    .addOption(
+      option(
+        '--client-id <name>',
+        'client id for the access policy, if the broker requires no token',
+        'POLYMQ_CLIENT_ID',
+      ),
+    )
+    .addOption(option('--ca <file>', 'CA certificate (PEM) for verifying an https broker', 'POLYMQ_CA'))
+    .addOption(option('--cert <file>', 'client certificate (PEM)', 'POLYMQ_CERT'))
+    .addOption(option('--key <file>', 'private key (PEM) of the client certificate', 'POLYMQ_KEY'));
 }
 
 /** The admin API of a running broker. */
@@ -56,7 +71,7 @@ export class ApiClient {
     this.#options = command.opts();
     const { ca, cert, key } = this.#options;
     if ((cert === undefined) !== (key === undefined))
-      throw new CommandFailure(EXIT.usage, ['--cert and --key go together']);
+      throw new CommandFailure(EXIT.usage, ['--cert and --key must be used together.']);
     this.#tls = {
       ...(ca === undefined ? {} : { ca: pemOf('--ca', ca) }),
       ...(cert === undefined ? {} : { cert: pemOf('--cert', cert) }),
@@ -66,7 +81,9 @@ export class ApiClient {
       createSecureContext(this.#tls);
     } catch (error) {
       const why = plainReason(error as ConnectionFault);
-      throw new CommandFailure(EXIT.usage, [`--ca, --cert, --key: not usable (${why})`]);
+      throw new CommandFailure(EXIT.usage, [
+        `Cannot set up TLS with the files given in --ca, --cert and --key: ${why}`,
+      ]);
     }
   }
 
@@ -105,8 +122,8 @@ export class ApiClient {
     }
   }
 
-  async delete(path: string): Promise<void> {
-    await this.#call(v.unknown(), { method: 'DELETE', path, waitMs: 0 });
+  delete<S extends v.GenericSchema>(schema: S, path: string): Promise<v.InferOutput<S>> {
+    return this.#call(schema, { method: 'DELETE', path, waitMs: 0 });
   }
 
   async #call<S extends v.GenericSchema>(schema: S, call: Call): Promise<v.InferOutput<S>> {
@@ -120,10 +137,10 @@ export class ApiClient {
     throw this.strange();
   }
 
-  /** What answers is something else. */
+  /** The failure for a response that does not have the expected shape. */
   strange(): CommandFailure {
     return new CommandFailure(EXIT.failed, [
-      `${this.#options.api} is no Polymq API, or one of another version`,
+      `Unexpected response from ${this.#options.api}. It is not Polymq's API port, or the broker runs an incompatible version.`,
     ]);
   }
 
@@ -135,8 +152,8 @@ export class ApiClient {
       ...(text === undefined
         ? {}
         : { 'content-type': 'application/json', 'content-length': Buffer.byteLength(text) }),
-      ...(token === undefined ? {} : { authorization: `Bearer ${token}` }),
-      ...(clientId === undefined ? {} : { 'x-client-id': clientId }),
+      ...(token === undefined ? {} : { authorization: `Bearer ${headerValueOf('--token', token)}` }),
+      ...(clientId === undefined ? {} : { 'x-client-id': headerValueOf('--client-id', clientId) }),
     };
     const send = url.protocol === 'https:' ? httpsRequest : httpRequest;
     return new Promise((resolve, reject) => {
@@ -144,7 +161,7 @@ export class ApiClient {
       send(url, { method, headers, timeout, ...this.#tls, ...(signal && { signal }) }, resolve)
         .on('error', (error) => reject(this.#silence(error)))
         .on('timeout', function onTimeout(this: { destroy(error: Error): void }) {
-          this.destroy(new Error('it took too long'));
+          this.destroy(new Error(`timed out after ${timeout / 1000} seconds`));
         })
         .end(text);
     });
@@ -155,14 +172,17 @@ export class ApiClient {
     const { api, token } = this.#options;
     const why = known.success ? known.output.message : `HTTP ${statusCode} from ${api}`;
     const needsToken = statusCode === 401 && token === undefined;
-    return new CommandFailure(EXIT.failed, [needsToken ? `${why}: --token (POLYMQ_TOKEN)` : why]);
+    return new ApiRefusal(
+      statusCode,
+      needsToken ? `${why.replace(/\.$/, '')}. Pass a token with --token or POLYMQ_TOKEN.` : why,
+    );
   }
 
-  /** An answer had begun: nothing was wrong with the way to it. */
+  /** The response had begun, so hints about the address or TLS would mislead. */
   #brokenOff(error: unknown): CommandFailure {
     const { api } = this.#options;
     return new CommandFailure(EXIT.failed, [
-      `no answer from ${api}: ${plainReason(error as ConnectionFault)}`,
+      `Lost the connection to ${api}: ${plainReason(error as ConnectionFault)}`,
     ]);
   }
 
@@ -171,7 +191,7 @@ export class ApiClient {
     const { api } = this.#options;
     const hint = connectionHint(api, fault);
     return new CommandFailure(EXIT.failed, [
-      `no answer from ${api}: ${plainReason(fault)}`,
+      `No response from ${api}: ${plainReason(fault)}`,
       ...(hint === undefined ? [] : [hint]),
     ]);
   }
@@ -180,7 +200,7 @@ export class ApiClient {
 function urlOf(api: string, path: string): URL {
   const text = `${api.replace(/\/+$/, '')}/api/v1/${path}`;
   if (/^https?:\/\//.test(text) && URL.canParse(text)) return new URL(text);
-  throw new CommandFailure(EXIT.usage, [`--api: ${api} is no http or https URL`]);
+  throw new CommandFailure(EXIT.usage, [`--api: ${api} is not an http:// or https:// URL.`]);
 }
 
 /** A channel's name as a part of a path. */
@@ -189,14 +209,20 @@ export function inPath(name: string): string {
 }
 
 function pemOf(option: string, path: string): string {
-  let text: string;
   try {
-    text = readFileSync(path, 'utf8');
+    return readPemFile(option, path);
   } catch (error) {
-    throw new CommandFailure(EXIT.usage, [`${option}: ${path} cannot be read: ${reasonOf(error)}`]);
+    throw error instanceof FileError ? new CommandFailure(EXIT.usage, [error.message]) : error;
   }
-  if (text.includes('-----BEGIN')) return text;
-  throw new CommandFailure(EXIT.usage, [`${option}: ${path} holds no PEM text`]);
+}
+
+/** Removes what a shell leaves around a value that it read from a file: a byte order mark and line endings. */
+function headerValueOf(option: string, value: string): string {
+  const text = value.trim();
+  if (/^[\t\x20-\x7e\x80-\xff]*$/.test(text)) return text;
+  throw new CommandFailure(EXIT.usage, [
+    `${option} contains characters that an HTTP header cannot carry. If it was read from a file, save the file as UTF-8.`,
+  ]);
 }
 
 async function textOf(answer: IncomingMessage): Promise<string> {
@@ -205,7 +231,7 @@ async function textOf(answer: IncomingMessage): Promise<string> {
   return Buffer.concat(chunks).toString('utf8');
 }
 
-/** Undefined: it is no JSON. */
+/** Undefined when the text is not JSON. */
 export function parsed(text: string): unknown {
   try {
     return JSON.parse(text);

@@ -34,11 +34,11 @@ const SHORT_ID = 8;
 function partitionsTable(partitions: Partitions): string {
   return table(partitions, [
     { heading: 'PARTITION', value: ({ partition }) => partition },
-    { heading: 'OWNER', value: ({ owner }) => owner?.slice(0, SHORT_ID) ?? 'none' },
+    { heading: 'LEADER', value: ({ owner }) => owner?.slice(0, SHORT_ID) ?? 'none' },
     { heading: 'EPOCH', value: ({ epoch }) => epoch ?? 0 },
     { heading: 'LEASE AGE MS', value: ({ leaseAgeMs }) => leaseAgeMs ?? 0 },
     { heading: 'CHANNELS', value: ({ channels }) => channels },
-    { heading: 'LETTERS', value: ({ letters }) => letters ?? 0 },
+    { heading: 'OUTBOX', value: ({ letters }) => letters ?? 0 },
     {
       heading: 'FOLLOWERS (LAG)',
       value: ({ followers }) =>
@@ -49,11 +49,11 @@ function partitionsTable(partitions: Partitions): string {
 
 /** `polymq cluster status`, asked of any node, whether it serves or waits. */
 export function clusterCommand(program: Command, terminal: Terminal): void {
-  const group = program.command('cluster').description('the nodes of a cluster');
+  const group = program.command('cluster').description('inspect a cluster');
   const show = addApi(group.command('status'), terminal)
-    .description('who is there, who owns which partition, and how far the others are behind')
-    .option('--channel <name>', 'also say which partition this queue or log is in')
-    .option('--json', 'print JSON')
+    .description('show the nodes, the leader of each partition, and the lag of the followers')
+    .option('--channel <name>', 'also show which partition holds this queue or log')
+    .option('--json', 'print the result as JSON')
     .action(async () => {
       const { json, channel } = show.opts<{ json?: boolean; channel?: string }>();
       const query = channel === undefined ? '' : `?channel=${encodeURIComponent(channel)}`;
@@ -73,7 +73,9 @@ export function clusterCommand(program: Command, terminal: Terminal): void {
         ]),
       );
       if (leaseLeftMs !== undefined)
-        terminal.out(`the lease of * lasts ${leaseLeftMs} ms without a renewal\n`);
+        terminal.out(
+          `The leadership lease of this node (*) expires in ${leaseLeftMs} ms unless it is renewed.\n`,
+        );
       if (found.partitions !== undefined) terminal.out(`\n${partitionsTable(found.partitions)}`);
       if (found.channel !== undefined)
         terminal.out(`${found.channel.name} is in partition ${found.channel.partition}\n`);

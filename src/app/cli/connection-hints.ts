@@ -1,4 +1,4 @@
-/** What most likely is wrong when a broker cannot be spoken to: what OpenSSL and the system say helps few people. */
+/** Hints for failed connections, because the errors of OpenSSL and the operating system rarely say what to do. */
 
 export interface ConnectionFault {
   readonly message: string;
@@ -15,25 +15,25 @@ const NO_KNOWN_AUTHORITY: ReadonlySet<string> = new Set([
 
 /** The first line of what went wrong, without the places in OpenSSL's sources. */
 export function plainReason({ message, code }: ConnectionFault): string {
-  if (message === '') return code ?? 'no reason is known';
+  if (message === '') return code ?? 'unknown reason';
   const tls = /SSL routines:[^:]*:([^:]+)/.exec(message)?.[1];
   return tls ?? message.split('\n', 1)[0] ?? message;
 }
 
-/** Undefined: nothing comes to mind. */
+/** Undefined when there is no hint for this failure. */
 export function connectionHint(api: string, { message, code = '' }: ConnectionFault): string | undefined {
   if (code === 'ECONNREFUSED')
-    return 'is the broker running, and is this its API port? --api (POLYMQ_API) says where it is';
+    return 'Check that the broker is running and that --api (POLYMQ_API) points to its API port.';
   if (NO_KNOWN_AUTHORITY.has(code))
-    return 'its certificate is of no authority that is known here: --ca (POLYMQ_CA) names one';
+    return "The broker's certificate is not signed by a trusted CA. Pass the CA certificate with --ca (POLYMQ_CA).";
   if (code === 'ERR_TLS_CERT_ALTNAME_INVALID')
-    return 'its certificate is for another name: use that in --api';
+    return "The broker's certificate is for a different host name. Use that name in --api.";
   if (/certificate required|handshake failure/.test(message))
-    return 'it asks for a client certificate of its authority: --cert and --key';
+    return 'The broker requires a client certificate signed by its CA. Pass one with --cert and --key.';
   if (/wrong version number|packet length too long/.test(message))
-    return 'it speaks no TLS: http:// instead of https://';
+    return 'This port does not use TLS. Use http:// instead of https://.';
   if (code !== 'ECONNRESET' && message !== 'socket hang up') return undefined;
   return api.startsWith('http://')
-    ? 'if it speaks TLS: https:// instead of http://'
-    : 'if it asks for client certificates: is --cert of its authority?';
+    ? 'If the broker uses TLS, use https:// instead of http://.'
+    : 'If the broker requires client certificates, check that --cert is signed by its CA.';
 }

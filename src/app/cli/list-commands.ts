@@ -1,6 +1,7 @@
 import { Option, type Command } from 'commander';
 import * as v from 'valibot';
 import { addApi, ApiClient } from './api-client.js';
+import { deleteQueueCommand } from './delete-queue.js';
 import type { Terminal } from './output.js';
 import { size, table, type Column } from './table.js';
 
@@ -31,15 +32,15 @@ const channel = v.looseObject({
 
 const more = { more: v.boolean() };
 
-/** `polymq queues|logs|channels list`. */
+/** `polymq queues|logs|channels list`, and `polymq queues delete`. */
 export function listCommands(program: Command, terminal: Terminal): void {
-  const queues = program.command('queues').description('the queues of a running broker');
+  const queues = program.command('queues').description('list or delete the queues of a running broker');
   const list = (group: Command, what: string): Command =>
     addApi(group.command('list [prefix]'), terminal)
-      .description(`list ${what}, those whose names begin with <prefix>`)
-      .option('--json', 'print JSON, one object a line');
+      .description(`list ${what}, optionally only those whose names start with [prefix]`)
+      .option('--json', 'print one JSON object per line');
 
-  const queuesList = list(queues, 'queues with what is in them').action(async (prefix: string = '') => {
+  const queuesList = list(queues, 'queues and their message counts').action(async (prefix: string = '') => {
     const answer = await new ApiClient(queuesList).get(
       v.object({ queues: v.array(queue), ...more }),
       `queues?prefix=${encodeURIComponent(prefix)}`,
@@ -53,10 +54,11 @@ export function listCommands(program: Command, terminal: Terminal): void {
       { heading: 'SIZE', value: (row) => size(row.bytes) },
     ]);
   });
+  deleteQueueCommand(queues, terminal);
 
   const logs = program
     .command('logs')
-    .description('the logs (Events Store, Pub/Sub topics) of a running broker');
+    .description('list the logs (Pub/Sub topics, AMQP streams, Events Store channels)');
   const logsList = list(logs, 'logs').action(async (prefix: string = '') => {
     const answer = await new ApiClient(logsList).get(
       v.object({ logs: v.array(log), ...more }),
@@ -72,10 +74,18 @@ export function listCommands(program: Command, terminal: Terminal): void {
     ]);
   });
 
-  const channels = program.command('channels').description('all channels of a running broker');
+  const channels = program
+    .command('channels')
+    .description('list all channels: queues, logs and live channels');
   const channelsList = list(channels, 'channels of every kind')
     .addOption(
-      new Option('--kind <kind>', 'only these').choices(['queue', 'log', 'events', 'commands', 'queries']),
+      new Option('--kind <kind>', 'list only channels of this kind').choices([
+        'queue',
+        'log',
+        'events',
+        'commands',
+        'queries',
+      ]),
     )
     .action(async (prefix: string = '') => {
       const { kind } = channelsList.opts<{ kind?: string }>();
@@ -104,5 +114,5 @@ function print<Row>(
   } else {
     terminal.out(table(rows, columns));
   }
-  if (answer.more) terminal.error('polymq: there are more; narrow them down with a prefix\n');
+  if (answer.more) terminal.error('polymq: The list is truncated. Give a name prefix to narrow it.\n');
 }

@@ -4,6 +4,7 @@ import { addApi, ApiClient, inPath } from './api-client.js';
 import { CommandFailure, EXIT, type Terminal } from './output.js';
 import { Progress } from './progress.js';
 import { countOf, oneLine, table } from './table.js';
+import { Warnings, warningsField } from './warnings.js';
 
 export const message = v.looseObject({
   id: v.string(),
@@ -50,11 +51,11 @@ export function messageCommands(program: Command, terminal: Terminal): void {
 function receiveCommand(program: Command, terminal: Terminal): void {
   const command = addApi(program.command('receive <queue>'), terminal)
     .description(
-      `take messages out of a queue and print their bodies; exit code ${EXIT.empty} when there is none`,
+      `remove messages from a queue and print their bodies (exit code ${EXIT.empty} if there are none)`,
     )
-    .option('-n, --max <count>', 'how many at most', whole, 1)
-    .option('-w, --wait <seconds>', 'wait so long for the first one', seconds, 0)
-    .option('--json', 'print JSON with everything of a message, one object a line')
+    .option('-n, --max <count>', 'maximum number of messages', whole, 1)
+    .option('-w, --wait <seconds>', 'how long to wait for the first message', seconds, 0)
+    .option('--json', 'print each message with all its fields, as one JSON object per line')
     .action(async (queue: string) => {
       const { max, wait, json } = command.opts<Json & { max: number; wait: number }>();
       const api = new ApiClient(command);
@@ -76,10 +77,10 @@ function receiveCommand(program: Command, terminal: Terminal): void {
 function peekCommand(program: Command, terminal: Terminal): void {
   const command = addApi(program.command('peek <queue>'), terminal)
     .description(
-      `look at the front of a queue without touching it; exit code ${EXIT.empty} when nothing is ready`,
+      `show the first ready messages of a queue without removing them (exit code ${EXIT.empty} if there are none)`,
     )
-    .option('-n, --max <count>', 'how many at most (1000 is the most)', whole, 10)
-    .option('--json', 'print JSON with everything of a message, one object a line')
+    .option('-n, --max <count>', `maximum number of messages, up to ${CALL_MESSAGES_MAX}`, whole, 10)
+    .option('--json', 'print each message with all its fields, as one JSON object per line')
     .action(async (queue: string) => {
       const { max, json } = command.opts<Json & { max: number }>();
       const path = `queues/${inPath(queue)}/messages?max=${Math.min(max, CALL_MESSAGES_MAX)}`;
@@ -103,10 +104,10 @@ function peekCommand(program: Command, terminal: Terminal): void {
 
 function purgeCommand(program: Command, terminal: Terminal): void {
   const command = addApi(program.command('purge <queue>'), terminal)
-    .description('drop everything in a queue that nobody holds')
-    .option('--in-flight', 'also what consumers hold')
-    .option('-y, --yes', 'really do it; without, it is only said what would go')
-    .option('--json', 'print JSON')
+    .description('delete the ready and delayed messages of a queue')
+    .option('--in-flight', 'also delete messages that were delivered but not yet acknowledged')
+    .option('-y, --yes', 'confirm the purge; without this option, only the number of messages is shown')
+    .option('--json', 'print the result as JSON')
     .action(async (queue: string) => {
       const { inFlight = false, yes, json } = command.opts<Json & { inFlight?: boolean; yes?: boolean }>();
       const api = new ApiClient(command);
@@ -114,7 +115,7 @@ function purgeCommand(program: Command, terminal: Terminal): void {
         const found = await api.get(stats, `queues/${inPath(queue)}`);
         const count = found.ready + found.delayed + (inFlight ? found.inFlight : 0);
         throw new CommandFailure(EXIT.usage, [
-          `${countOf(count)} of ${queue} would be dropped; add --yes to do it`,
+          `This would delete ${countOf(count)} from ${queue}. Add --yes to confirm.`,
         ]);
       }
       const gone = await api.post(purged, `queues/${inPath(queue)}/purge`, { inFlight });
@@ -126,32 +127,36 @@ function purgeCommand(program: Command, terminal: Terminal): void {
 function moveCommand(program: Command, terminal: Terminal): void {
   const command = addApi(program.command('move <from> <to>'), terminal)
     .description(
-      'move what is ready in one queue to another, e.g. dead letters back; each message in one step',
+      'move the ready messages of a queue to another queue or a topic, for example to retry dead letters',
     )
-    .option('-n, --max <count>', 'how many at most (default: what is there now)', whole)
-    .option('--json', 'print JSON')
+    .option('-n, --max <count>', 'maximum number of messages (default: all that are ready now)', whole)
+    .option('--json', 'print the result as JSON')
     .action(async (from: string, to: string) => {
       const { max, json } = command.opts<Json & { max?: number }>();
       const api = new ApiClient(command);
-      // What comes while we move is left: else two queues that feed each other would never be done.
+      // Messages that arrive during the move stay. Otherwise a move to a topic that feeds this queue would never end.
       const { ready } = await api.get(stats, `queues/${inPath(from)}`);
       const total = Math.min(max ?? Infinity, ready);
       const progress = new Progress(terminal, 'moved');
+      const warnings = new Warnings(terminal);
       let done = 0;
       do {
         const asked = { to, max: Math.max(1, Math.min(total - done, CALL_MESSAGES_MAX)) };
-        const { moved } = await api.post(
-          v.object({ moved: v.number() }),
+        const { moved, warnings: warned } = await api.post(
+          v.object({ moved: v.number(), ...warningsField }),
           `queues/${inPath(from)}/move`,
           asked,
         );
+        warnings.print(warned);
         if (moved === 0) break;
         done += moved;
         progress.show(done, terminal.clock.now(), total);
       } while (done < total);
       progress.end();
       terminal.out(
-        json === true ? `${JSON.stringify({ moved: done })}\n` : `${countOf(done)} moved to ${to}\n`,
+        json === true
+          ? `${JSON.stringify({ moved: done, ...warnings.json })}\n`
+          : `${countOf(done)} moved to ${to}\n`,
       );
     });
 }

@@ -76,13 +76,18 @@ describe('a path of a command line that is no good is named, with the reason and
       ]);
       expect(await run([...list, '--cert', half, '--key', path])).toEqual([2, `polymq: --key: ${refusal}`]);
     }
-    const no = (option: string): string => `polymq: ${option}: ${file()} holds no PEM text\n`;
-    expect(await run([...list, '--ca', file()])).toEqual([2, no('--ca')]);
-    expect(await run([...list, '--cert', file(), '--key', file()])).toEqual([2, no('--cert')]);
+    const no = (option: string): string => `polymq: ${option}: ${file()} is not in PEM format`;
+    expect(await run([...list, '--ca', file()])).toEqual([2, expect.stringContaining(no('--ca'))]);
+    expect(await run([...list, '--cert', file(), '--key', file()])).toEqual([
+      2,
+      expect.stringContaining(no('--cert')),
+    ]);
     const [code, error] = await run([...list, '--cert', half, '--key', half]);
     expect([code, error]).toEqual([
       2,
-      expect.stringMatching(/^polymq: --ca, --cert, --key: not usable \(.*\)\n$/),
+      expect.stringMatching(
+        /^polymq: Cannot set up TLS with the files given in --ca, --cert and --key: .*\n$/,
+      ),
     ]);
   });
 

@@ -65,9 +65,9 @@ describe('polymq send without a message', () => {
 
   it('tells somebody at a keyboard that they are waited for, and how to end', async () => {
     const whole = await run(['send', 'q', ...nowhere], {}, { typed: true, chunks });
-    expect(whole.error).toMatch(/^type the message; Ctrl-D on a line of its own ends it\n/);
+    expect(whole.error).toMatch(/^Type the message, then press Ctrl-D on an empty line\.\n/);
     const lines = await run(['send', 'q', '--lines', ...nowhere], {}, { typed: true, chunks });
-    expect(lines.error).toMatch(/^type messages, one a line; Ctrl-D/);
+    expect(lines.error).toMatch(/^Type one message per line, then press Ctrl-D/);
     expect([whole.out, lines.out]).toEqual(['', '']);
   });
 
@@ -201,6 +201,6 @@ describe('polymq alias', () => {
     expect([refused.code, refused.error]).toEqual([1, 'polymq: x is a channel of its own\n']);
     const alone = await run(['alias', 'list'], { POLYMQ_API: 'http://127.0.0.1:1' });
     expect(alone.code).toBe(1);
-    expect(alone.error).toMatch(/no answer from http:\/\/127\.0\.0\.1:1/);
+    expect(alone.error).toMatch(/No response from http:\/\/127\.0\.0\.1:1/);
   });
 });

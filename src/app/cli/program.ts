@@ -44,7 +44,7 @@ export async function runProgram(argv: readonly string[], terminal: Terminal): P
     .version(VERSION, '-v, --version')
     .exitOverride()
     .configureOutput({ writeOut: terminal.out, writeErr: terminal.error })
-    .showHelpAfterError('(--help shows what there is)');
+    .showHelpAfterError('(Add --help to see the available commands and options.)');
   for (const { load } of modulesFor(argv)) (await load())(program, terminal);
   try {
     await program.parseAsync([...argv], { from: 'user' });

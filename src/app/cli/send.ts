@@ -2,18 +2,32 @@ import { readFileSync } from 'node:fs';
 import { InvalidArgumentError, Option, type Command } from 'commander';
 import * as v from 'valibot';
 import { reasonOf } from '../../base/file-fault.js';
+import { ContentError } from '../../connectors/kit/files/problem.js';
 import { addApi, ApiClient, inPath } from './api-client.js';
+import { linesOf } from './input-lines.js';
 import { seconds } from './message-commands.js';
 import { CommandFailure, EXIT, type Terminal } from './output.js';
 import { Progress } from './progress.js';
 import { countOf } from './table.js';
+import { Warnings, warningsField } from './warnings.js';
 
-const results = v.object({
+const stored = v.object({
   results: v.array(
     v.union([v.object({ id: v.string(), sequence: v.number() }), v.object({ error: v.string() })]),
   ),
+  topic: v.optional(v.object({ type: v.string(), name: v.string() })),
+  ...warningsField,
 });
 const published = v.object({ subscribers: v.number() });
+
+type SendResponse = v.InferOutput<typeof stored> & v.InferOutput<typeof published>;
+
+/** What the requests of one command add up to. */
+interface Total {
+  sent: number;
+  subscribers: number;
+  topic: SendResponse['topic'];
+}
 
 /** Messages and characters of one call of the API. */
 const CALL_MESSAGES_MAX = 1000;
@@ -27,6 +41,8 @@ interface SendOptions {
   readonly metadata?: string;
   readonly delay?: number;
   readonly expire?: number;
+  readonly group?: string;
+  readonly dedupId?: string;
   readonly json?: boolean;
 }
 
@@ -38,21 +54,40 @@ interface Outgoing {
 /** `polymq send <channel> [message]`. */
 export function sendCommand(program: Command, terminal: Terminal): void {
   const command = addApi(program.command('send <channel> [message]'), terminal)
-    .description('send a message: the argument, a file, or what comes in on standard input')
-    .addOption(
-      new Option('--to <kind>', 'what the channel is').choices(['queue', 'log', 'events']).default('queue'),
+    .description(
+      'send a message to a queue or publish it to a topic; the body is the argument, a file or standard input',
     )
-    .option('--file <path>', 'the body is in this file; - is standard input')
-    .option('-l, --lines', 'each line of the file or of standard input is a message')
-    .option('-t, --tag <name=value>', 'a tag; may be given several times', tags, {})
-    .option('-m, --metadata <text>', 'metadata of the native API')
-    .option('--delay <seconds>', 'nobody gets it before', seconds)
-    .option('--expire <seconds>', 'dropped when nobody got it by then', seconds)
-    .option('--json', 'print JSON')
+    .addOption(
+      new Option('--to <kind>', 'kind of channel; topics are recognized by their names')
+        .choices(['queue', 'log', 'events'])
+        .default('queue'),
+    )
+    .option('--file <path>', 'read the body from this file (- for standard input)')
+    .option('-l, --lines', 'send each line of the file or of standard input as a separate message')
+    .option(
+      '-t, --tag <name=value>',
+      'add a tag, which becomes an attribute on a topic (repeatable)',
+      tags,
+      {},
+    )
+    .option('-m, --metadata <text>', 'set the metadata field of the native API')
+    .option('--delay <seconds>', 'queues only: delay the delivery by this long', seconds)
+    .option(
+      '--expire <seconds>',
+      'queues only: discard the message if it is not received within this time',
+      seconds,
+    )
+    .option('--group <id>', 'topics only: SNS message group id or Pub/Sub ordering key')
+    .option('--dedup-id <id>', 'SNS FIFO topics only: message deduplication id')
+    .option('--json', 'print the result as JSON')
     .action(async (channel: string, message: string | undefined) => {
       const options = command.opts<SendOptions>();
       if (options.to !== 'queue' && (options.delay ?? options.expire) !== undefined)
-        throw new CommandFailure(EXIT.usage, ['--delay and --expire are for queues']);
+        throw new CommandFailure(EXIT.usage, ['--delay and --expire can be used only with queues.']);
+      if (options.dedupId !== undefined && options.lines === true)
+        throw new CommandFailure(EXIT.usage, [
+          '--dedup-id cannot be used with --lines: every line after the first would be dropped as a duplicate.',
+        ]);
       await send(new ApiClient(command), terminal, { channel, message, options });
     });
 }
@@ -69,17 +104,21 @@ async function send(
   { channel, message, options }: { channel: string; message: string | undefined; options: SendOptions },
 ): Promise<void> {
   const progress = new Progress(terminal, 'sent');
-  let done = 0;
-  let subscribers = 0;
+  const warnings = new Warnings(terminal);
+  const total: Total = { sent: 0, subscribers: 0, topic: undefined };
   let batch: Outgoing[] = [];
   let characters = 0;
   const flush = async (): Promise<void> => {
     if (batch.length === 0) return;
-    subscribers = Math.max(subscribers, await sendBatch(api, channel, batch, options));
-    done += batch.length;
+    const response = await sendBatch(api, channel, batch, options);
+    warnings.print(response.warnings);
+    throwIfRejected(response, total.sent);
+    total.sent += batch.length;
+    total.subscribers = Math.max(total.subscribers, response.subscribers);
+    total.topic = response.topic;
     batch = [];
     characters = 0;
-    progress.show(done, terminal.clock.now());
+    progress.show(total.sent, terminal.clock.now());
   };
   for await (const one of bodies(terminal, message, options)) {
     batch.push(one);
@@ -88,38 +127,49 @@ async function send(
   }
   await flush();
   progress.end();
-  // What is live is nowhere when nobody listens.
-  const isLive = options.to === 'events';
-  const text = `${countOf(done)} sent to ${channel}`;
-  const reached = isLive ? `, for ${subscribers} ${subscribers === 1 ? 'subscriber' : 'subscribers'}` : '';
-  const json = { sent: done, ...(isLive && { subscribers }) };
-  terminal.out(options.json === true ? `${JSON.stringify(json)}\n` : `${text}${reached}\n`);
+  const { sent, subscribers, topic } = total;
+  const json = { sent, ...(options.to === 'events' && { subscribers }), topic, ...warnings.json };
+  terminal.out(`${options.json === true ? JSON.stringify(json) : summaryOf(total, channel, options)}\n`);
 }
 
-/** Gives how many subscribers there were, of live events. */
+function summaryOf({ sent, subscribers, topic }: Total, channel: string, { to }: SendOptions): string {
+  if (topic !== undefined) return `${countOf(sent)} published to ${topic.type} ${topic.name}`;
+  const text = `${countOf(sent)} sent to ${channel}`;
+  // Live events are not stored, so it matters whether anyone was listening.
+  return to === 'events' ? `${text}, for ${subscribers} subscriber${subscribers === 1 ? '' : 's'}` : text;
+}
+
 async function sendBatch(
   api: ApiClient,
   channel: string,
   batch: readonly Outgoing[],
-  { to, tag, metadata, delay, expire }: SendOptions,
-): Promise<number> {
+  { to, tag, metadata, delay, expire, group, dedupId }: SendOptions,
+): Promise<SendResponse> {
   const messages = batch.map((one) => ({
     ...one,
     ...(Object.keys(tag).length === 0 ? {} : { tags: tag }),
-    ...(metadata === undefined ? {} : { metadata }),
     ...(delay === undefined ? {} : { delayMs: Math.round(delay * 1000) }),
     ...(expire === undefined ? {} : { expirationMs: Math.max(1, Math.round(expire * 1000)) }),
+    metadata,
+    groupId: group,
+    deduplicationId: dedupId,
   }));
   if (to === 'events') {
-    return (await api.post(published, `events/${inPath(channel)}`, { messages })).subscribers;
+    const { subscribers } = await api.post(published, `events/${inPath(channel)}`, { messages });
+    return { results: [], warnings: [], subscribers };
   }
   const path = to === 'queue' ? `queues/${inPath(channel)}/messages` : `logs/${inPath(channel)}/events`;
-  const answer = await api.post(results, path, { messages });
-  const faults = answer.results.flatMap((result) => ('error' in result ? [result.error] : []));
-  if (faults.length === 0) return 0;
+  return { ...(await api.post(stored, path, { messages })), subscribers: 0 };
+}
+
+/** `before`: the number of messages that earlier requests of this command have sent. */
+function throwIfRejected({ results }: SendResponse, before: number): void {
+  const errors = results.flatMap((result) => ('error' in result ? [result.error] : []));
+  if (errors.length === 0) return;
+  const first = before + results.findIndex((result) => 'error' in result) + 1;
   throw new CommandFailure(EXIT.failed, [
-    `${faults.length} of ${messages.length} messages were refused`,
-    ...new Set(faults),
+    `${errors.length} of ${before + results.length} messages were rejected, starting with message ${first}:`,
+    ...new Set(errors),
   ]);
 }
 
@@ -129,13 +179,19 @@ async function* bodies(
   { file, lines }: SendOptions,
 ): AsyncGenerator<Outgoing> {
   if (message !== undefined) {
-    if (file !== undefined) throw new CommandFailure(EXIT.usage, ['a message and --file: one of them']);
+    if (file !== undefined)
+      throw new CommandFailure(EXIT.usage, ['Give either a message argument or --file, not both.']);
     yield { body: message, bodyEncoding: 'text' };
     return;
   }
   const input = file === undefined || file === '-' ? standardInput(terminal, lines) : [readBody(file)];
   if (lines === true) {
-    yield* linesOf(input);
+    try {
+      for await (const body of linesOf(input)) yield { body, bodyEncoding: 'text' };
+    } catch (error) {
+      if (!(error instanceof ContentError)) throw error;
+      throw new CommandFailure(EXIT.failed, [`--lines needs text: ${error.message}`]);
+    }
     return;
   }
   const chunks: Buffer[] = [];
@@ -145,8 +201,8 @@ async function* bodies(
 
 function standardInput(terminal: Terminal, lines: boolean | undefined): AsyncIterable<Buffer> {
   if (terminal.typed === true) {
-    const what = lines === true ? 'messages, one a line' : 'the message';
-    terminal.error(`type ${what}; Ctrl-D on a line of its own ends it\n`);
+    const what = lines === true ? 'one message per line' : 'the message';
+    terminal.error(`Type ${what}, then press Ctrl-D on an empty line.\n`);
   }
   return terminal.input();
 }
@@ -157,20 +213,4 @@ function readBody(file: string): Buffer {
   } catch (error) {
     throw new CommandFailure(EXIT.failed, [`--file: ${file} cannot be read: ${reasonOf(error)}`]);
   }
-}
-
-/** Lines without their ends; empty ones are left out. */
-async function* linesOf(input: AsyncIterable<Buffer> | Iterable<Buffer>): AsyncGenerator<Outgoing> {
-  const decoder = new TextDecoder();
-  let rest = '';
-  for await (const chunk of input) {
-    const parts = (rest + decoder.decode(chunk, { stream: true })).split('\n');
-    rest = parts.pop() ?? '';
-    for (const part of parts) {
-      const body = part.replace(/\r$/, '');
-      if (body !== '') yield { body, bodyEncoding: 'text' };
-    }
-  }
-  const last = rest + decoder.decode();
-  if (last !== '') yield { body: last, bodyEncoding: 'text' };
 }

@@ -1,6 +1,6 @@
 import type { Command } from 'commander';
 import * as v from 'valibot';
-import { addApi, ApiClient, inPath, parsed } from './api-client.js';
+import { addApi, ApiClient, ApiRefusal, inPath, parsed } from './api-client.js';
 import { CALL_MESSAGES_MAX, CALL_WAIT_MS, message, whole } from './message-commands.js';
 import { CommandFailure, EXIT, type Terminal } from './output.js';
 import { oneLine } from './table.js';
@@ -18,6 +18,7 @@ const liveEvent = v.looseObject({
 const ending = v.object({ error: v.string(), message: v.string() });
 
 const LINES = 10;
+const NOT_FOUND = 404;
 
 interface TailOptions {
   readonly events?: boolean;
@@ -31,22 +32,20 @@ interface TailOptions {
 /** `polymq tail <channel>`. */
 export function tailCommand(program: Command, terminal: Terminal): void {
   const command = addApi(program.command('tail <channel>'), terminal)
-    .description(
-      'print the end of a log, and with --follow what comes; with --events live events as they come',
-    )
+    .description('print the last events of a log, such as a Pub/Sub topic, or watch live events')
     .option(
       '-n, --lines <count>',
-      `how many events from the end (default: ${LINES}; ${CALL_MESSAGES_MAX} is the most)`,
+      `number of events to print (default: ${LINES}, at most ${CALL_MESSAGES_MAX})`,
       (text) => (text === '0' ? 0 : whole(text)),
     )
-    .option('--from <sequence>', 'begin at this event instead', whole)
-    .option('-f, --follow', 'go on until interrupted')
+    .option('--from <sequence>', 'print all events from this sequence number on', whole)
+    .option('-f, --follow', 'keep printing new events until interrupted')
     .option(
       '-e, --events',
-      'live events of a channel or of a pattern such as "orders.*" or "orders.>", until interrupted',
+      'watch the live events of a channel or a pattern such as "orders.*" or "orders.>"',
     )
-    .option('--group <name>', 'of live events: take turns with the other members of this group')
-    .option('--json', 'print JSON with everything of an event, one object a line')
+    .option('--group <name>', 'with --events: share the events with the other subscribers in this group')
+    .option('--json', 'print each event with all its fields, as one JSON object per line')
     .action(async (channel: string) => {
       const options = command.opts<TailOptions>();
       const fault = faultOf(channel, options);
@@ -59,11 +58,11 @@ export function tailCommand(program: Command, terminal: Terminal): void {
 
 function faultOf(channel: string, { events, group, lines, from, follow }: TailOptions): string | undefined {
   if (events !== true) {
-    if (/[*>]/.test(channel)) return 'a pattern is for live events: add --events';
-    return group === undefined ? undefined : '--group is for live events: add --events';
+    if (/[*>]/.test(channel)) return 'Patterns work only with live events. Add --events.';
+    return group === undefined ? undefined : '--group works only with live events. Add --events.';
   }
   if (lines === undefined && from === undefined && follow === undefined) return undefined;
-  return '--lines, --from and --follow are for logs: live events are kept nowhere';
+  return '--lines, --from and --follow cannot be used with --events, because live events are not stored.';
 }
 
 async function tailLog(
@@ -93,11 +92,10 @@ async function tailLog(
   }
 }
 
-/** Live channels are no logs, and easily taken for them. */
+/** A live channel is easily mistaken for a log. */
 function hinted(error: unknown): unknown {
-  const [line] = error instanceof CommandFailure ? error.lines : [];
-  if (line?.startsWith('there is no log ') !== true) return error;
-  return new CommandFailure(EXIT.failed, [`${line}; live events are shown with --events`]);
+  if (!(error instanceof ApiRefusal) || error.status !== NOT_FOUND) return error;
+  return new CommandFailure(EXIT.failed, [`${error.message} To watch live events, add --events.`]);
 }
 
 async function tailEvents(
@@ -117,7 +115,8 @@ async function tailEvents(
     const { sentAt, channel: name, body } = event.output;
     terminal.out(json === true ? `${line}\n` : lineOf(sentAt, name, body));
   }
-  if (interrupted?.aborted !== true) throw new CommandFailure(EXIT.failed, ['the broker ended the stream']);
+  if (interrupted?.aborted !== true)
+    throw new CommandFailure(EXIT.failed, ['The broker closed the event stream.']);
 }
 
 /** One line for each event, whatever is in it. */

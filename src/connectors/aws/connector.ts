@@ -2,6 +2,7 @@ import type { Socket } from 'node:net';
 import type { Placement } from '../../core/ports/placement.js';
 import type { Address, Connector, ConnectorContext, ConnectorStatus } from '../kit/connector.js';
 import { DEFAULT_HTTP_LIMITS, HttpListener } from '../kit/http-listener.js';
+import type { ResourceDirectory } from '../kit/resources.js';
 import { Authentication } from './authentication.js';
 import type { AwsConfig } from './config.js';
 import { Declarer } from './declared/declarer.js';
@@ -10,6 +11,8 @@ import { declareSubscriptions, declareTopics } from './declared/topics.js';
 import { AwsEndpoint } from './endpoint.js';
 import { queueChannel } from './names.js';
 import type { AwsServices } from './operation.js';
+import { awsResources } from './resources.js';
+import { AdminPublisher } from './sns/admin-publisher.js';
 import { Replays } from './sns/replays.js';
 import { TokenSweeper } from './sns/tokens.js';
 import { TopicRegistry } from './sns/topic-registry.js';
@@ -33,6 +36,7 @@ export class AwsConnector implements Connector {
   readonly #listener: HttpListener;
   readonly #endpoint: AwsEndpoint;
   readonly #tokens: TokenSweeper;
+  readonly #adminPublisher: AdminPublisher;
   #address: Address | undefined;
   #ending = false;
 
@@ -64,6 +68,7 @@ export class AwsConnector implements Connector {
     };
     this.#services = { ...services, webhooks: new Webhooks(services), replays: new Replays(services) };
     this.#tokens = new TokenSweeper(broker, clock, log);
+    this.#adminPublisher = new AdminPublisher(this.#services);
     // Queues have the rights of their channels; the rest is asked for before an operation runs.
     for (const kind of [QUEUE_KIND, MOVE_TASKS_KIND])
       gate.describe(kind, (name) => [{ kind: 'queue', access: 'write', channel: queueChannel(name) }]);
@@ -91,6 +96,7 @@ export class AwsConnector implements Connector {
     if (this.#address === undefined) {
       const { placement, topics } = this.#services;
       topics.start();
+      this.#adminPublisher.start();
       await (placement === undefined ? this.#declare() : this.#join(placement));
       const { host, port } = await this.#listener.start();
       this.#address = { name: NAME, host, port };
@@ -153,10 +159,16 @@ export class AwsConnector implements Connector {
     this.#ending = true;
     this.#endpoint.endPolls();
     this.#endpoint.carrier?.stop();
+    this.#adminPublisher.stop();
     await this.#listener.stop();
     const { moveTasks, webhooks, replays, topics } = this.#services;
     await Promise.all([moveTasks.stop(), webhooks.stop(), replays.stop(), this.#tokens.stop()]);
     topics.stop();
+  }
+
+  resources(): ResourceDirectory {
+    const { registry } = this.#services.broker;
+    return { ...awsResources(registry), publish: (request) => this.#adminPublisher.publish(request) };
   }
 
   status(): ConnectorStatus {

@@ -18,6 +18,7 @@ import {
 import type { ServiceHandlers } from '../kit/grpc-call.js';
 import { clientHandlers } from '../kit/grpc-clients.js';
 import { defineService, type ServiceDefinition } from '../kit/grpc-service.js';
+import type { ResourceDirectory } from '../kit/resources.js';
 import { RoutedCalls } from '../kit/routed-calls/index.js';
 import { peerNameOf } from '../kit/tls-gate.js';
 import { requireAccess } from './access.js';
@@ -30,9 +31,11 @@ import { MessageIdBlocks } from './message-id-blocks.js';
 import { MessageIds } from './message-ids.js';
 import { iamOperations } from './iam/operations.js';
 import { GCP_PROTOCOL, translateOrigin } from './message-mapping.js';
+import { publishForAdmin } from './publisher/admin-publish.js';
 import { publisherOperations } from './publisher/operations.js';
 import { AllOperationFigures } from './operation-figures.js';
 import { Catalog } from './registry/catalog.js';
+import { gcpResources } from './resources.js';
 import type { RestService } from './rest/gateway.js';
 import { RestServer } from './rest/rest-server.js';
 import { Snapshots } from './registry/snapshots.js';
@@ -216,6 +219,13 @@ class GcpConnector implements Connector {
     await this.#listener.stop();
   }
 
+  resources(): ResourceDirectory {
+    return {
+      ...gcpResources(this.#services.broker.registry),
+      publish: (request) => publishForAdmin(this.#servicesOf(request.client), request),
+    };
+  }
+
   status(): ConnectorStatus {
     const { counters, catalog, subscriptions } = this.#services;
     return {
@@ -237,7 +247,7 @@ class GcpConnector implements Connector {
     };
   }
 
-  /** Figures under the names that the specification's broker gives them. */
+  /** Metrics under the names that KubeMQ gives them. */
   #families(): readonly MetricFamily[] {
     const { catalog, figures, placement, snapshots, subscriptions } = this.#services;
     const features = this.#features.counters();
@@ -252,19 +262,23 @@ class GcpConnector implements Connector {
       ...figures.families(),
       {
         name: 'kubemq_pubsub_push_deliveries_total',
-        help: 'Requests to push endpoints by what came of them.',
+        help: 'Number of requests to push endpoints, by result.',
         type: 'counter',
         samples: Object.entries(results).map(([result, name]) => ({
           labels: { result },
           value: features[`push_${name}_total`] ?? 0,
         })),
       },
-      gauge('topics', 'Pub/Sub topics.', catalog.topicCount),
-      gauge('subscriptions', 'Pub/Sub subscriptions.', catalog.subscriptionCount),
-      gauge('snapshots', 'Pub/Sub snapshots.', snapshots.count),
-      gauge('schemas', 'Pub/Sub schemas.', features['schemas'] ?? 0),
-      gauge('inflight_messages', 'Leased messages of Pub/Sub subscriptions.', catalog.leased(placement)),
-      gauge('streaming_pull_streams', 'Open StreamingPull streams.', subscriptions.streamCount),
+      gauge('topics', 'Number of Pub/Sub topics.', catalog.topicCount),
+      gauge('subscriptions', 'Number of Pub/Sub subscriptions.', catalog.subscriptionCount),
+      gauge('snapshots', 'Number of Pub/Sub snapshots.', snapshots.count),
+      gauge('schemas', 'Number of Pub/Sub schemas.', features['schemas'] ?? 0),
+      gauge(
+        'inflight_messages',
+        'Number of Pub/Sub messages delivered and not yet acknowledged.',
+        catalog.leased(placement),
+      ),
+      gauge('streaming_pull_streams', 'Number of open StreamingPull streams.', subscriptions.streamCount),
     ];
   }
 

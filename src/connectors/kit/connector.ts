@@ -6,6 +6,7 @@ import type { Clock } from '../../base/clock.js';
 import type { IdSource } from '../../base/ids.js';
 import type { Log } from '../../base/log.js';
 import type { Identity } from './identity.js';
+import type { ResourceDirectory } from './resources.js';
 import type { TlsSource } from './tls-gate.js';
 
 /** A bound listener: what the `ready` line and the health page show. */
@@ -55,6 +56,8 @@ export interface Connector {
   /** Closes everything left, at once. */
   stop(): Promise<void>;
   status(): ConnectorStatus;
+  /** Its topics and queues, for the admin API. Asked for only between `start` and `stop`. Absent: it has no names of its own. */
+  resources?(): ResourceDirectory;
 }
 
 /** What every connector gets from the composition root. */

@@ -147,12 +147,12 @@ describe('the admin API', () => {
     // The longest one, each of its bytes escaped.
     const url = `/api/v1/aliases/${encodeURIComponent('é'.repeat(512))}`;
     const answer = await app.inject({ method: 'DELETE', url });
-    expect(answer.json().message).toMatch(/^there is no alias é+$/);
+    expect(answer.json().message).toMatch(/^Alias 'é+' does not exist\.$/);
   });
 
   it('says what it does not know', async () => {
     const answer = await build().app.inject('/nowhere?token=1');
     expect(answer.statusCode).toBe(404);
-    expect(answer.json().message).toBe('there is no GET /nowhere');
+    expect(answer.json().message).toBe('The admin API has no route GET /nowhere.');
   });
 });

@@ -16,6 +16,7 @@ import { EventStreams } from './event-streams.js';
 import { logRoutes } from './logs.js';
 import { overviewOf, type OverviewSources } from '../overview.js';
 import { queueRoutes } from './queues.js';
+import type { ResourceSource } from './resources.js';
 
 /** Largest request body the API reads. */
 const BODY_BYTES_MAX = 64 * 1024;
@@ -30,6 +31,8 @@ export interface AdminOptions extends ApiAccess {
   /** Absent: there is one. */
   readonly partitionOf?: ((site: Site) => number) | undefined;
   readonly overview: OverviewSources;
+  /** Absent: no channel name belongs to a connector. */
+  readonly resources?: ResourceSource | undefined;
   readonly log: Log;
 }
 
@@ -48,8 +51,8 @@ export function buildAdmin(options: AdminOptions): AdminApi {
   app.setErrorHandler((error: FastifyError | BrokerError | Error, _request, reply) => {
     const status = statusOf(error);
     if (status >= 500 && !(error instanceof BrokerError))
-      options.log.error('admin request failed', { error });
-    const text = status === 500 ? 'internal error' : error.message;
+      options.log.error('Admin API request failed', { error });
+    const text = status === 500 ? "Internal error. The broker's log has the details." : error.message;
     return reply
       .status(status)
       .send({ error: error instanceof BrokerError ? error.kind : 'http', message: text });
@@ -57,22 +60,24 @@ export function buildAdmin(options: AdminOptions): AdminApi {
   app.setNotFoundHandler((request, reply) =>
     reply.status(404).send({
       error: 'not-found',
-      message: `there is no ${request.method} ${request.url.split('?')[0] ?? ''}`,
+      message: `The admin API has no route ${request.method} ${request.url.split('?')[0] ?? ''}.`,
     }),
   );
 
   const clients = new ApiClients(app, options);
 
   app.get<{ Querystring: { channel?: unknown } }>('/api/v1/cluster', async (request) => {
-    if (options.cluster === undefined) throw new BrokerError('not-found', 'this broker runs alone');
+    if (options.cluster === undefined)
+      throw new BrokerError('not-found', 'This broker is a single node, not part of a cluster.');
     const { channel } = request.query;
     if (channel === undefined) return options.cluster();
-    if (typeof channel !== 'string') throw new BrokerError('invalid-argument', 'one channel at a time');
+    if (typeof channel !== 'string')
+      throw new BrokerError('invalid-argument', "The 'channel' parameter may be given only once.");
     const [broker, name] = [clients.brokerOf(request), channelName(channel)];
     await broker.refresh([]);
     const isQueue = broker.queueStats(broker.baseOf(name)) !== undefined;
     if (!isQueue && broker.logStats(name) === undefined)
-      throw new BrokerError('not-found', `there is no channel ${name}`);
+      throw new BrokerError('not-found', `No queue or log is named '${name}'.`);
     const partition = options.partitionOf?.(isQueue ? { queue: name } : { log: name }) ?? HOME;
     return { ...options.cluster(), channel: { name: broker.baseOf(name), partition } };
   });
@@ -83,8 +88,8 @@ export function buildAdmin(options: AdminOptions): AdminApi {
     return overviewOf(options.overview, broker);
   });
   aliasRoutes(app, clients);
-  queueRoutes(app, clients);
-  logRoutes(app, clients, options.clock);
+  queueRoutes(app, clients, options.resources);
+  logRoutes(app, clients, options.clock, options.resources);
   channelRoutes(app, clients, options.ids);
   const streams = new EventStreams(clients, options.clock);
   streams.addTo(app);

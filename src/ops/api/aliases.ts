@@ -23,7 +23,7 @@ export function aliasRoutes(app: FastifyInstance, clients: ApiClients): void {
   app.post('/api/v1/aliases', async (request, reply) => {
     const body = v.safeParse(newAlias, request.body);
     if (!body.success)
-      throw new BrokerError('invalid-argument', 'the body must be {"alias": "…", "channel": "…"}');
+      throw new BrokerError('invalid-argument', 'The request body must be {"alias": "…", "channel": "…"}.');
     const { alias, channel } = body.output;
     await setAlias(clients.brokerOf(request), { alias, channel });
     return reply.status(201).send({ alias, channel });
@@ -34,7 +34,7 @@ export function aliasRoutes(app: FastifyInstance, clients: ApiClients): void {
     const alias = channelName(request.params.alias);
     await broker.refresh([]);
     if (!broker.aliases().some((known) => known.alias === alias)) {
-      throw new BrokerError('not-found', `there is no alias ${alias}`);
+      throw new BrokerError('not-found', `Alias '${alias}' does not exist.`);
     }
     await broker.change([{ do: 'remove-alias', alias }]);
     return reply.status(204).send();

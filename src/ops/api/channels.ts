@@ -6,7 +6,8 @@ import { oneOf } from '../../connectors/kit/shapes/shapes.js';
 import { channelName, type ChannelName } from '../../core/channel-name.js';
 import type { ApiClients } from './clients.js';
 import { newMessages, outgoing, readBody } from './message-json.js';
-import { MESSAGES_BYTES_MAX } from './queues.js';
+import { MESSAGES_BYTES_MAX } from './limits.js';
+import { rejectTopicOptions } from './topics.js';
 
 /** Most channels in one answer. */
 const CHANNELS_PER_ANSWER_MAX = 5000;
@@ -51,6 +52,7 @@ export function channelRoutes(app: FastifyInstance, clients: ApiClients, ids: Id
     const channel = channelName(request.params.channel);
     const { live } = clients.brokerOf(request);
     const { messages } = readBody(newMessages, request.body);
+    rejectTopicOptions(channel, messages);
     const sender = clients.senderOf(request);
     let subscribers = 0;
     for (const message of messages) {

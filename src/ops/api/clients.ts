@@ -48,7 +48,7 @@ export class ApiClients {
 
   clientOf(request: FastifyRequest): Client {
     const client = this.#clients.get(request);
-    if (client === undefined) throw new Error('nobody asked who sends this');
+    if (client === undefined) throw new Error("The request's client has not been identified");
     return client;
   }
 

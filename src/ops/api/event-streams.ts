@@ -37,9 +37,12 @@ export class EventStreams {
       options,
       async (request, reply) => {
         const { group } = readBody(streamQuery, request.query);
-        if (this.#isClosed) throw new BrokerError('draining', 'the broker shuts down');
+        if (this.#isClosed) throw new BrokerError('draining', 'The broker is shutting down.');
         if (this.#open.size >= EVENT_STREAMS_MAX)
-          throw new BrokerError('unavailable', 'too many streams of events are open');
+          throw new BrokerError(
+            'unavailable',
+            `The limit of ${EVENT_STREAMS_MAX} open event streams is reached. Close one and try again.`,
+          );
         const { live } = this.#clients.brokerOf(request);
         const stream = new EventStream(reply.raw, this.#clock);
         // Refused before anything is written: what is wrong is answered as for every call.
@@ -62,7 +65,7 @@ export class EventStreams {
   /** Tells every client that it is over. Idempotent. */
   close(): void {
     this.#isClosed = true;
-    for (const stream of this.#open) stream.end(new BrokerError('draining', 'the broker shuts down'));
+    for (const stream of this.#open) stream.end(new BrokerError('draining', 'The broker is shutting down.'));
   }
 }
 

@@ -6,7 +6,9 @@ import { BrokerError } from '../../core/errors.js';
 import type { LogEvent } from '../../core/log/types.js';
 import type { ApiClients } from './clients.js';
 import { messageJson, newMessages, outgoing, readBody, wholeInQuery } from './message-json.js';
-import { ANSWER_BYTES_MAX, MESSAGES_BYTES_MAX, WAIT_MS_MAX } from './queues.js';
+import { ANSWER_BYTES_MAX, MESSAGES_BYTES_MAX, WAIT_MS_MAX } from './limits.js';
+import { Resources, withWarnings, type ResourceSource } from './resources.js';
+import { isForTopic, rejectTopicOptions, sendToTopic } from './topics.js';
 
 /** Most logs in one answer, and most events. */
 const LOGS_PER_ANSWER_MAX = 1000;
@@ -25,11 +27,17 @@ interface OfChannel {
 
 /**
  * - `GET /api/v1/logs?prefix=` → `{ logs: [stats], more }`
- * - `POST /api/v1/logs/{channel}/events` with `{ messages: [{ body, … }] }` → 201 with `{ results: [{ id, sequence }] }`, all or nothing
+ * - `POST /api/v1/logs/{channel}/events` with `{ messages: [{ body, … }] }` → 201 with `{ results: [{ id, sequence }] }`, all or nothing.
+ *   A topic that has no log is published to, as by the queue route
  * - `GET /api/v1/logs/{channel}/events?from=&max=&waitMs=` → `{ events, next }`: from that sequence on, `next` is where to go on;
  *   `last=n` instead of `from` begins n events before the end. With `waitMs`, an answer without events waits that long for one.
  */
-export function logRoutes(app: FastifyInstance, clients: ApiClients, clock: Clock): void {
+export function logRoutes(
+  app: FastifyInstance,
+  clients: ApiClients,
+  clock: Clock,
+  source: ResourceSource | undefined,
+): void {
   app.get<{ Querystring: { prefix?: string } }>('/api/v1/logs', async (request) => {
     const broker = clients.brokerOf(request);
     await broker.refresh([]);
@@ -47,11 +55,19 @@ export function logRoutes(app: FastifyInstance, clients: ApiClients, clock: Cloc
     const channel = channelName(request.params.channel);
     const { messages } = readBody(newMessages, request.body);
     const sender = clients.senderOf(request);
-    const stored = await clients.brokerOf(request).append(
+    const client = clients.clientOf(request);
+    const resources = await Resources.open(source, client);
+    const topic = resources.topicOf(channel);
+    const hasTopicOptions = messages.some(isForTopic);
+    if (topic !== undefined && (!topic.usesLog || hasTopicOptions))
+      return reply.status(201).send(await sendToTopic({ client, senderId: sender }, topic, messages));
+    rejectTopicOptions(channel, messages);
+    const stored = await client.broker.append(
       messages.map((message) => outgoing(channel, sender, message)),
       { createMissing: true },
     );
-    return reply.status(201).send({ results: stored.map(({ id, sequence }) => ({ id, sequence })) });
+    const results = stored.map(({ id, sequence }) => ({ id, sequence }));
+    return reply.status(201).send(withWarnings({ results }, resources.warningsFor(channel, 'log')));
   });
 
   app.get<OfChannel & { Querystring: unknown }>('/api/v1/logs/:channel/events', async (request) => {
@@ -60,7 +76,7 @@ export function logRoutes(app: FastifyInstance, clients: ApiClients, clock: Cloc
     const { from, last, max, waitMs } = readBody(eventsQuery, request.query);
     await broker.refresh([channel]);
     const stats = broker.logStats(channel);
-    if (stats === undefined) throw new BrokerError('not-found', `there is no log ${channel}`);
+    if (stats === undefined) throw new BrokerError('not-found', `Log '${channel}' does not exist.`);
     const first = from ?? Math.max(1, stats.lastSequence + 1 - (last ?? max));
     let events: readonly LogEvent[] = [];
     const read = { channel, fromSequence: first, max, maxBytes: ANSWER_BYTES_MAX };

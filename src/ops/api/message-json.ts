@@ -43,6 +43,8 @@ const newMessage = structure({
   tags: v.optional(tableOf(v.string())),
   delayMs: v.optional(whole(0)),
   expirationMs: v.optional(whole(1)),
+  groupId: v.optional(v.string()),
+  deduplicationId: v.optional(v.string()),
 });
 
 export const newMessages = structure({ messages: filledList(newMessage, MESSAGES_PER_REQUEST_MAX) });

@@ -1,12 +1,12 @@
-import type { FastifyInstance } from 'fastify';
+import type { FastifyInstance, FastifyRequest } from 'fastify';
 import * as v from 'valibot';
-import { structure, whole } from '../../connectors/kit/shapes/shapes.js';
+import { oneOf, structure, whole } from '../../connectors/kit/shapes/shapes.js';
 import { channelName, type ChannelName } from '../../core/channel-name.js';
 import { BrokerError } from '../../core/errors.js';
-import type { Client } from '../../core/access/gatekeeper.js';
-import type { Broker } from '../../core/broker-api.js';
 import type { Delivery } from '../../core/queue/types.js';
 import type { ApiClients } from './clients.js';
+import { deleteQueue } from './delete-queue.js';
+import { ANSWER_BYTES_MAX, MESSAGES_BYTES_MAX, WAIT_MS_MAX } from './limits.js';
 import {
   messageJson,
   MESSAGES_PER_REQUEST_MAX,
@@ -15,17 +15,12 @@ import {
   readBody,
   wholeInQuery,
 } from './message-json.js';
+import { moveToQueue, moveToTopic } from './move.js';
+import { labelOf, Resources, withWarnings, type ResourceSource } from './resources.js';
+import { rejectTopicOptions, sendToTopic } from './topics.js';
 
 /** Most queues in one answer. */
 export const QUEUES_PER_ANSWER_MAX = 1000;
-/** Largest request that carries messages. */
-export const MESSAGES_BYTES_MAX = 64 * 1024 * 1024;
-/** Bodies of one answer together; one message always passes. */
-export const ANSWER_BYTES_MAX = 16 * 1024 * 1024;
-/** Longest wait for a message. */
-export const WAIT_MS_MAX = 20_000;
-/** Lease of messages that are being moved: they are moved at once, so it matters only when that fails. */
-const MOVE_LEASE_MS = 30_000;
 
 const count = whole(1, MESSAGES_PER_REQUEST_MAX);
 const peekQuery = v.object({ max: v.optional(wholeInQuery(1, MESSAGES_PER_REQUEST_MAX), '10') });
@@ -37,6 +32,7 @@ const purgeBody = structure({
   delayed: v.optional(v.boolean(), true),
   inFlight: v.optional(v.boolean(), false),
 });
+const deleteQuery = v.object({ force: v.optional(oneOf(['true', 'false']), 'false') });
 const moveBody = structure({ to: v.string(), max: v.optional(count, MESSAGES_PER_REQUEST_MAX) });
 
 interface OfChannel {
@@ -46,13 +42,31 @@ interface OfChannel {
 /**
  * - `GET /api/v1/queues?prefix=` → `{ queues: [stats], more }`: exact figures, by name; `more` when the list was cut
  * - `GET /api/v1/queues/{channel}` → stats of that one, by any of its names
- * - `POST /api/v1/queues/{channel}/messages` with `{ messages: [{ body, … }] }` → 201 with `{ results: [{ id, sequence } | { error }] }`
+ * - `POST /api/v1/queues/{channel}/messages` with `{ messages: [{ body, … }] }` → 201 with `{ results: [{ id, sequence } | { error }] }`.
+ *   A topic's name publishes to the topic and adds `topic`; a name that its connector does not know adds `warnings`
+ * - `DELETE /api/v1/queues/{channel}?force=` → `{ ready, delayed, inFlight }`: the messages that were deleted with the queue
  * - `GET /api/v1/queues/{channel}/messages?max=` → `{ messages }`: the front of the queue, untouched
  * - `POST /api/v1/queues/{channel}/receive` with `{ max, waitMs }` → `{ messages }`: taken out of the queue
  * - `POST /api/v1/queues/{channel}/purge` with `{ delayed, inFlight }` → `{ ready, delayed, inFlight }`
- * - `POST /api/v1/queues/{channel}/move` with `{ to, max }` → `{ moved }`: to the other queue, each in one step; 0 = nothing is ready
+ * - `POST /api/v1/queues/{channel}/move` with `{ to, max }` → `{ moved }`: to a queue or a topic; 0 when no message is ready
  */
-export function queueRoutes(app: FastifyInstance, clients: ApiClients): void {
+export function queueRoutes(
+  app: FastifyInstance,
+  clients: ApiClients,
+  source: ResourceSource | undefined,
+): void {
+  const resourcesOf = (request: FastifyRequest): Promise<Resources> =>
+    Resources.open(source, clients.clientOf(request));
+
+  /** Throws `not-found`, so that a misspelled name is not taken for an empty queue. Refreshes the queue's counts. */
+  const existing = async (request: FastifyRequest, name: string): Promise<ChannelName> => {
+    const broker = clients.brokerOf(request);
+    const channel = channelName(name);
+    await broker.refresh([channel]);
+    if (broker.queueStats(channel) === undefined) throw (await resourcesOf(request)).queueNotFound(channel);
+    return channel;
+  };
+
   app.get<{ Querystring: { prefix?: string } }>('/api/v1/queues', async (request) => {
     const broker = clients.brokerOf(request);
     await broker.refresh([]);
@@ -67,30 +81,41 @@ export function queueRoutes(app: FastifyInstance, clients: ApiClients): void {
 
   app.get<OfChannel>('/api/v1/queues/:channel', async (request) => {
     const broker = clients.brokerOf(request);
-    return broker.queueStats(await existing(broker, request.params.channel));
+    return broker.queueStats(await existing(request, request.params.channel));
+  });
+
+  app.delete<OfChannel & { Querystring: unknown }>('/api/v1/queues/:channel', async (request) => {
+    const channel = channelName(request.params.channel);
+    const force = readBody(deleteQuery, request.query).force === 'true';
+    return deleteQueue(clients.clientOf(request), await resourcesOf(request), { channel, force });
   });
 
   const sending = { bodyLimit: MESSAGES_BYTES_MAX };
   app.post<OfChannel>('/api/v1/queues/:channel/messages', sending, async (request, reply) => {
     const channel = channelName(request.params.channel);
     const { messages } = readBody(newMessages, request.body);
-    const sender = clients.senderOf(request);
-    const outcomes = await clients.brokerOf(request).send(
-      messages.map((message) => outgoing(channel, sender, message)),
+    const client = clients.clientOf(request);
+    const senderId = clients.senderOf(request);
+    const resources = await resourcesOf(request);
+    const topic = resources.topicOf(channel);
+    if (topic !== undefined)
+      return reply.status(201).send(await sendToTopic({ client, senderId }, topic, messages));
+    rejectTopicOptions(channel, messages);
+    const outcomes = await client.broker.send(
+      messages.map((message) => outgoing(channel, senderId, message)),
       { createMissing: true },
     );
-    // Alone it fails alone.
     const [first] = outcomes;
-    // All are for one queue: what is not allowed is so for all of them.
+    // The whole request fails if its only message does, or if the client may not write to the queue.
     if (first?.ok === false && (outcomes.length === 1 || first.error.kind === 'forbidden')) throw first.error;
     const results = outcomes.map((outcome) =>
       outcome.ok ? { id: outcome.id, sequence: outcome.sequence } : { error: outcome.error.message },
     );
-    return reply.status(201).send({ results });
+    return reply.status(201).send(withWarnings({ results }, resources.warningsFor(channel, 'queue')));
   });
 
   app.get<OfChannel & { Querystring: unknown }>('/api/v1/queues/:channel/messages', async (request) => {
-    const channel = await existing(clients.brokerOf(request), request.params.channel);
+    const channel = await existing(request, request.params.channel);
     const { max } = readBody(peekQuery, request.query);
     const messages = await clients.brokerOf(request).peek(channel, max);
     return {
@@ -105,7 +130,7 @@ export function queueRoutes(app: FastifyInstance, clients: ApiClients): void {
 
   app.post<OfChannel>('/api/v1/queues/:channel/receive', async (request) => {
     const { max, waitMs } = readBody(receiveBody, request.body);
-    const channel = await existing(clients.brokerOf(request), request.params.channel);
+    const channel = await existing(request, request.params.channel);
     const gone = new AbortController();
     const wanted = { channel, max, waitMs, maxBytes: ANSWER_BYTES_MAX, signal: gone.signal };
     const deliveries = await clients.wait(
@@ -119,57 +144,30 @@ export function queueRoutes(app: FastifyInstance, clients: ApiClients): void {
   app.post<OfChannel>('/api/v1/queues/:channel/purge', async (request) => {
     const { delayed, inFlight } = readBody(purgeBody, request.body);
     const broker = clients.brokerOf(request);
-    return broker.purge(await existing(broker, request.params.channel), { ready: true, delayed, inFlight });
+    return broker.purge(await existing(request, request.params.channel), { ready: true, delayed, inFlight });
   });
 
   app.post<OfChannel>('/api/v1/queues/:channel/move', async (request) => {
     const { to, max } = readBody(moveBody, request.body);
-    const client = clients.clientOf(request);
-    return { moved: await move(client, await existing(client.broker, request.params.channel), { to, max }) };
+    const from = await existing(request, request.params.channel);
+    const move = { client: clients.clientOf(request), senderId: clients.senderOf(request), from, max };
+    const resources = await resourcesOf(request);
+    const topic = resources.topicOf(channelName(to));
+    if (topic === undefined) {
+      const target = await existing(request, to);
+      return withWarnings({ moved: await moveToQueue(move, target) }, resources.warningsFor(target, 'queue'));
+    }
+    const owner = resources.ownerOf(from);
+    if (owner !== undefined && owner.role !== 'queue') {
+      const text = `Cannot move messages to a topic from '${from}': ${labelOf(owner)} uses that queue internally.`;
+      throw new BrokerError('invalid-argument', text);
+    }
+    const { moved, warnings } = await moveToTopic(move, topic);
+    return withWarnings({ moved }, warnings);
   });
-}
-
-/** Throws `not-found`, so that a misspelt name is not taken for an empty queue. Its counts are fresh afterwards. */
-async function existing(broker: Broker, name: string): Promise<ChannelName> {
-  const channel = channelName(name);
-  await broker.refresh([channel]);
-  if (broker.queueStats(channel) === undefined)
-    throw new BrokerError('not-found', `there is no queue ${name}`);
-  return channel;
 }
 
 function deliveryJson(delivery: Delivery) {
   const { message, sequence, enqueuedAt, receiveCount } = delivery;
   return { ...messageJson(message), sequence, enqueuedAt, receiveCount };
-}
-
-/** What cannot be moved goes back to its place, uncounted. */
-async function move(
-  client: Client,
-  from: ChannelName,
-  { to, max }: { readonly to: string; readonly max: number },
-): Promise<number> {
-  const { broker } = client;
-  const channel = await existing(broker, to);
-  // A message is not taken from one queue only to hear that the other may not be written to.
-  client.require('queue', 'read', from);
-  client.require('queue', 'write', channel);
-  if (broker.baseOf(channel) === broker.baseOf(from)) {
-    throw new BrokerError('invalid-argument', `${from} and ${to} are the same queue`);
-  }
-  const tokens = await broker.receive({
-    channel: from,
-    max,
-    waitMs: 0,
-    maxBytes: ANSWER_BYTES_MAX,
-    handOut: { kind: 'lease', leaseMs: MOVE_LEASE_MS },
-  });
-  if (tokens.length === 0) return 0;
-  try {
-    const { refused } = await broker.settle({ tokens, settlement: { kind: 'move', channel }, durable: true });
-    return tokens.length - refused.length;
-  } catch (error) {
-    await broker.settle({ tokens, settlement: { kind: 'nack', to: 'origin', uncounted: true } });
-    throw error;
-  }
 }

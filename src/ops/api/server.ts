@@ -95,7 +95,7 @@ class LazyAdmin {
     this.#loading.then(
       ({ app }) => app.routing(request, response),
       (error: unknown) => {
-        this.#options.log.error('the admin API cannot be loaded', { error });
+        this.#options.log.error('Failed to load the admin API', { error });
         response.destroy();
       },
     );

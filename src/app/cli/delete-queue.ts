@@ -1,0 +1,29 @@
+import type { Command } from 'commander';
+import * as v from 'valibot';
+import { addApi, ApiClient, ApiRefusal, inPath } from './api-client.js';
+import { CommandFailure, EXIT, type Terminal } from './output.js';
+import { countOf } from './table.js';
+
+const deleted = v.object({ ready: v.number(), delayed: v.number(), inFlight: v.number() });
+
+/** The API's status for a queue that is deleted only on confirmation. */
+const PRECONDITION_FAILED = 412;
+
+/** `polymq queues delete <queue>`. */
+export function deleteQueueCommand(queues: Command, terminal: Terminal): void {
+  const command = addApi(queues.command('delete <queue>'), terminal)
+    .description('delete a queue that does not belong to SQS, SNS, Pub/Sub or AMQP')
+    .option('-y, --yes', 'delete the queue even if it has messages or consumers')
+    .option('--json', 'print the result as JSON')
+    .action(async (queue: string) => {
+      const { yes = false, json } = command.opts<{ yes?: boolean; json?: boolean }>();
+      const path = `queues/${inPath(queue)}?force=${yes}`;
+      const counts = await new ApiClient(command).delete(deleted, path).catch((error: unknown) => {
+        const needsYes = error instanceof ApiRefusal && error.status === PRECONDITION_FAILED;
+        throw needsYes ? new CommandFailure(EXIT.usage, error.lines) : error;
+      });
+      const total = counts.ready + counts.delayed + counts.inFlight;
+      const text = `queue ${queue} deleted${total === 0 ? '' : ` with ${countOf(total)}`}`;
+      terminal.out(`${json === true ? JSON.stringify(counts) : text}\n`);
+    });
+}
