@@ -13,25 +13,29 @@ export function watchEventLoop(): IntervalHistogram {
 }
 
 export function clusterGauges(gauge: DefineGauge, status: () => ClusterStatus): void {
-  gauge('cluster_members', 'Members of the cluster by role.', () =>
+  gauge('cluster_members', 'Number of cluster nodes, by role.', () =>
     ['owner', 'standby', 'loading', 'gateway', 'draining', 'unknown'].map((role) => ({
       labels: { role },
       value: status().members.filter((member) => member.role === role).length,
     })),
   );
-  gauge('cluster_owner', '1 when this node is the owner.', () => [
+  gauge('cluster_owner', '1 if this node leads the controller partition (partition 0), otherwise 0.', () => [
     { value: status().leaseLeftMs === undefined ? 0 : 1 },
   ]);
   gauge(
     'cluster_lease_left_seconds',
-    'How long the lease of this owner lasts without another renewal.',
+    'Seconds until the leadership lease of this node expires unless it is renewed; 0 on a node that is not the leader.',
     () => [{ value: (status().leaseLeftMs ?? 0) / 1000 }],
   );
-  gauge('cluster_epoch', 'Epoch of the claim of this owner.', () => {
-    const { node, members } = status();
-    return [{ value: members.find(({ id }) => id === node)?.epoch ?? 0 }];
-  });
-  const help = 'Messages of the journal that a standby has not read yet.';
+  gauge(
+    'cluster_epoch',
+    'Epoch of the current or most recent leadership of this node; 0 if it has never led.',
+    () => {
+      const { node, members } = status();
+      return [{ value: members.find(({ id }) => id === node)?.epoch ?? 0 }];
+    },
+  );
+  const help = 'Number of journal messages that each standby node has not read yet.';
   gauge('cluster_lag_messages', help, () =>
     status()
       .members.filter(({ role }) => role === 'standby' || role === 'loading')
@@ -53,21 +57,21 @@ function partitionGauges(gauge: DefineGauge, status: () => ClusterStatus): void 
         .filter(({ owner }) => owner === node)
         .map((one) => ({ labels: { partition: String(one.partition) }, value: read(one) ?? 0 }));
     });
-  owned('partition_epoch', 'Epoch of the claim, of each partition that this node owns.', (one) => one.epoch);
+  owned('partition_epoch', 'Leadership epoch of each partition that this node leads.', (one) => one.epoch);
   owned(
     'partition_lease_age_seconds',
-    'Time since its claim was renewed.',
+    'Seconds since this node last renewed its leadership lease for the partition.',
     (one) => (one.leaseAgeMs ?? 0) / 1000,
   );
-  owned('partition_channels', 'Its queues and logs.', (one) => one.channels);
+  owned('partition_channels', 'Number of queues and logs in this partition.', (one) => one.channels);
   owned(
     'partition_letters',
-    'Messages that wait in its outboxes for other partitions.',
+    'Number of outbox messages in this partition that wait for delivery to other partitions.',
     (one) => one.letters,
   );
   gauge(
     'partition_lag_messages',
-    'Messages of a journal that this node follows and has not read yet.',
+    'Number of journal messages that this node has not read yet, for each partition that it follows.',
     () => {
       const { node, partitions = [] } = status();
       return partitions.flatMap(({ partition, followers }) =>
@@ -77,7 +81,7 @@ function partitionGauges(gauge: DefineGauge, status: () => ClusterStatus): void 
       );
     },
   );
-  gauge('partitions_unowned', 'Partitions that no node serves, as far as this one knows.', () => [
+  gauge('partitions_unowned', 'Number of partitions without a leader, as seen by this node.', () => [
     { value: status().partitions?.filter(({ owner }) => owner === undefined).length ?? 0 },
   ]);
 }
@@ -85,16 +89,20 @@ function partitionGauges(gauge: DefineGauge, status: () => ClusterStatus): void 
 export function processGauges(gauge: DefineGauge, delay: IntervalHistogram, version: string): void {
   const seconds = (ns: number): number =>
     Number.isFinite(ns) ? Math.max(0, ns / 1e9 - LOOP_SAMPLE_MS / 1e3) : 0;
-  gauge('event_loop_delay_seconds', 'Event-loop delay since the last scrape.', () => [
+  gauge('event_loop_delay_seconds', 'Event loop delay in seconds since the last scrape, by quantile.', () => [
     { labels: { quantile: '0.5' }, value: seconds(delay.percentile(50)) },
     { labels: { quantile: '0.99' }, value: seconds(delay.percentile(99)) },
     { labels: { quantile: '1' }, value: seconds(delay.max) },
   ]);
-  gauge('process_cpu_seconds', 'Processor time since the start.', () => {
-    const { user, system } = process.cpuUsage();
-    return [{ value: (user + system) / 1e6 }];
-  });
-  gauge('process_memory_bytes', 'Memory of the process.', () => {
+  gauge(
+    'process_cpu_seconds',
+    'CPU time in seconds (user and system) used since the process started.',
+    () => {
+      const { user, system } = process.cpuUsage();
+      return [{ value: (user + system) / 1e6 }];
+    },
+  );
+  gauge('process_memory_bytes', 'Memory used by the process in bytes, by kind.', () => {
     const { rss, heapUsed, external, arrayBuffers } = process.memoryUsage();
     return Object.entries({ rss, heap_used: heapUsed, external, array_buffers: arrayBuffers }).map(
       ([kind, value]) => ({
@@ -103,8 +111,8 @@ export function processGauges(gauge: DefineGauge, delay: IntervalHistogram, vers
       }),
     );
   });
-  gauge('process_uptime_seconds', 'Time since the start.', () => [{ value: process.uptime() }]);
-  gauge('build_info', 'Always 1; the version is a label.', () => [
+  gauge('process_uptime_seconds', 'Seconds since the process started.', () => [{ value: process.uptime() }]);
+  gauge('build_info', 'Always 1. The labels give the Polymq and Node.js versions.', () => [
     { labels: { version, node: process.versions.node }, value: 1 },
   ]);
 }

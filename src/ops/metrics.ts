@@ -69,17 +69,27 @@ const DONE = ['sent', 'delivered', 'acknowledged', 'expired', 'deadLettered'] as
 function queueGauges(gauge: DefineGauge, queues: () => readonly QueueStats[]): void {
   const sum = (read: (stats: QueueStats) => number): number =>
     queues().reduce((total, stats) => total + read(stats), 0);
-  gauge('queues', 'Queues, families counted once.', () => [{ value: queues().length }]);
-  gauge('messages', 'Stored messages of all queues by state.', () =>
+  gauge('queues', 'Number of queues. A queue with message groups counts once.', () => [
+    { value: queues().length },
+  ]);
+  gauge('messages', 'Number of messages in all queues, by state.', () =>
     DEPTHS.map((state) => ({ labels: { state: snake(state) }, value: sum((stats) => stats[state]) })),
   );
-  gauge('messages_bytes', 'Bytes of all stored messages.', () => [{ value: sum((stats) => stats.bytes) }]);
-  gauge('messages_since_start', 'Messages of all present queues since the start, by what happened.', () =>
-    DONE.map((event) => ({ labels: { event: snake(event) }, value: sum((stats) => stats[event]) })),
+  gauge('messages_bytes', 'Total size in bytes of the messages in all queues.', () => [
+    { value: sum((stats) => stats.bytes) },
+  ]);
+  gauge(
+    'messages_since_start',
+    'Number of messages since the broker started, by event. Deleted queues are not counted.',
+    () => DONE.map((event) => ({ labels: { event: snake(event) }, value: sum((stats) => stats[event]) })),
   );
-  gauge('consumers', 'Consumers of all queues.', () => [{ value: sum((stats) => stats.consumers) }]);
-  gauge('waiters', 'Receives that wait for a message.', () => [{ value: sum((stats) => stats.waiters) }]);
-  const help = `Messages of one queue by state; the ${QUEUES_WITH_GAUGES_MAX} deepest queues.`;
+  gauge('consumers', 'Number of consumers on all queues.', () => [
+    { value: sum((stats) => stats.consumers) },
+  ]);
+  gauge('waiters', 'Number of receive requests that are waiting for a message (long polls).', () => [
+    { value: sum((stats) => stats.waiters) },
+  ]);
+  const help = `Number of messages in each of the ${QUEUES_WITH_GAUGES_MAX} longest queues, by state.`;
   gauge('queue_messages', help, () =>
     [...queues()]
       .sort((a, b) => depth(b) - depth(a))
@@ -104,52 +114,83 @@ function snake(name: string): string {
 function brokerGauges(gauge: DefineGauge, figures: () => BrokerFigures): void {
   const one = (name: string, help: string, read: (now: BrokerFigures) => number): void =>
     gauge(name, help, () => [{ value: read(figures()) }]);
-  one('sub_channels', 'Sub-channels of all families (FIFO groups, ordering keys).', (now) => now.subChannels);
-  one('logs', 'Logs (Events Store channels, topics).', (now) => now.logs);
-  one('memory_bytes', 'Messages and tables that are held in memory.', (now) => now.memoryBytes);
-  const references = 'Bytes of stored messages and events; a body that n subscriptions share counts n times.';
+  one(
+    'sub_channels',
+    'Number of message groups (FIFO groups and ordering keys) in all queues.',
+    (now) => now.subChannels,
+  );
+  one('logs', 'Number of logs (Pub/Sub topics, AMQP streams and Events Store channels).', (now) => now.logs);
+  one('memory_bytes', 'Bytes of message data and indexes held in memory.', (now) => now.memoryBytes);
+  const references =
+    'Total size in bytes of stored messages and events. A body shared by several subscriptions counts once for each.';
   one('store_referenced_bytes', references, (now) => now.liveBytes);
-  one('checkpoints', 'Checkpoints written since the start.', (now) => now.checkpoints);
-  one('cleaned_bytes', 'Bytes the cleaner copied forward since the start.', (now) => now.cleanedBytes);
-  one('sends_refused', '1 while sends are refused for want of space or memory.', (now) =>
-    now.shortage === undefined ? 0 : 1,
+  one('checkpoints', 'Number of checkpoints written since the broker started.', (now) => now.checkpoints);
+  one(
+    'cleaned_bytes',
+    'Bytes of live data rewritten by journal compaction since the broker started.',
+    (now) => now.cleanedBytes,
+  );
+  one(
+    'sends_refused',
+    '1 while the broker rejects sends because disk space or memory is low, otherwise 0.',
+    (now) => (now.shortage === undefined ? 0 : 1),
   );
 }
 
 function journalGauges(gauge: DefineGauge, journal: MetricsSources['journal']): void {
   const one = (name: string, help: string, read: () => number): void =>
     gauge(name, help, () => [{ value: read() }]);
-  one('journal_entries', 'Entries appended since the start.', () => journal.stats().entries);
-  one('journal_appended_bytes', 'Bytes appended since the start.', () => journal.stats().bytes);
-  one('journal_groups', 'Group commits since the start.', () => journal.stats().groups);
-  one('journal_syncs', 'Disk syncs since the start.', () => journal.stats().syncs);
+  one(
+    'journal_entries',
+    'Number of entries appended to the journal since the broker started.',
+    () => journal.stats().entries,
+  );
+  one(
+    'journal_appended_bytes',
+    'Bytes appended to the journal since the broker started.',
+    () => journal.stats().bytes,
+  );
+  one(
+    'journal_groups',
+    'Number of journal group commits since the broker started.',
+    () => journal.stats().groups,
+  );
+  one(
+    'journal_syncs',
+    'Number of journal syncs to disk since the broker started.',
+    () => journal.stats().syncs,
+  );
   one(
     'journal_commit_seconds',
-    'Time spent in commits since the start.',
+    'Seconds spent in journal commits since the broker started.',
     () => journal.stats().commitMsTotal / 1000,
   );
   one(
     'journal_commit_seconds_max',
-    'Longest commit since the start.',
+    'Duration in seconds of the longest journal commit since the broker started.',
     () => journal.stats().commitMsMax / 1000,
   );
-  one('store_used_bytes', 'Bytes the store takes.', () => journal.space().usedBytes);
-  one('store_free_bytes', 'Bytes free where the store is.', () => journal.space().freeBytes);
+  one('store_used_bytes', 'Size of the store in bytes.', () => journal.space().usedBytes);
+  one(
+    'store_free_bytes',
+    'Free space in bytes that is available to the store.',
+    () => journal.space().freeBytes,
+  );
   one(
     'store_low',
-    '1 while sends are refused because the store is nearly full, does not keep up or fails.',
+    '1 while the broker rejects sends because the store is nearly full, too slow or failing, otherwise 0.',
     () => (journal.shortage === undefined ? 0 : 1),
   );
 }
 
 function connectorGauges(gauge: DefineGauge, connectors: MetricsSources['connectors']): void {
-  gauge('connector_connections', 'Open connections.', () =>
+  gauge('connector_connections', 'Number of open client connections, by connector.', () =>
     connectors().map((connector) => ({
       labels: { connector: connector.name },
       value: connector.status().connections,
     })),
   );
-  gauge('connector_count', 'Counters of a connector since the start.', () =>
+  gauge('connector_count', 'Statistics of each connector. The counter label names the statistic.', () =>
     connectors().flatMap((connector) =>
       Object.entries(connector.status().counters).map(([counter, value]) => ({
         labels: { connector: connector.name, counter },
@@ -160,10 +201,10 @@ function connectorGauges(gauge: DefineGauge, connectors: MetricsSources['connect
 }
 
 function securityGauges(gauge: DefineGauge, figures: () => SecurityFigures): void {
-  gauge('access_refused', 'What no rule allowed, since the start.', () =>
+  gauge('access_refused', 'Number of operations denied by the access policy since the broker started.', () =>
     figures().refusals.map(({ kind, access, count }) => ({ labels: { kind, access }, value: count })),
   );
-  gauge('tokens_refused', 'Tokens that were no good, since the start.', () => {
+  gauge('tokens_refused', 'Number of invalid or expired tokens rejected since the broker started.', () => {
     const { tokensRefused } = figures();
     return tokensRefused === undefined ? [] : [{ value: tokensRefused }];
   });

@@ -21,9 +21,17 @@ export function createStandbyMetrics(sources: StandbyMetricsSources): Metrics {
     help: string,
     read: keyof ReturnType<StandbyMetricsSources['forwarded']>,
   ): void => gauge(name, help, () => [{ value: sources.forwarded()[read] }]);
-  one('forwarded_connections', 'Connections that this node forwards to the owner.', 'open');
-  one('forwarded_connections_since_start', 'Connections forwarded since the start.', 'total');
-  one('forwarded_connections_refused', 'Connections for which no owner was found in time.', 'refused');
+  one('forwarded_connections', 'Number of open connections that this node forwards to the leader.', 'open');
+  one(
+    'forwarded_connections_since_start',
+    'Number of connections forwarded since this node started.',
+    'total',
+  );
+  one(
+    'forwarded_connections_refused',
+    'Number of connections closed since this node started because no leader was found in time.',
+    'refused',
+  );
   processGauges(gauge, delay, sources.version);
   return {
     contentType: exposition.contentType,
