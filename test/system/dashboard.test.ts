@@ -26,7 +26,7 @@ describe.skipIf(found === undefined)('the dashboard in a browser', () => {
   }
 
   describe('of an open broker', () => {
-    const server = useServer({ connectors: ['amqp'] });
+    const server = useServer({ connectors: ['amqp', 'gcp'] });
     beforeAll(async () => {
       const { broker } = server();
       for (const channel of ['orders', 'others'].map(as))
@@ -52,22 +52,41 @@ describe.skipIf(found === undefined)('the dashboard in a browser', () => {
       await page.getByText('Send a message').click();
       await page.getByLabel('Body').fill('from a browser');
       await page.getByRole('button', { name: 'Send' }).click();
-      await page.getByText('One message was sent.').waitFor();
-      await page.getByText('Move all that is ready').click();
-      await page.getByLabel('To the queue').fill('others');
+      await page.getByText('Sent 1 message.').waitFor();
+      await page.getByText('Move all ready messages').click();
+      await page.getByLabel('Target queue or topic').fill('others');
       await page.getByRole('button', { name: 'Move' }).click();
-      await page.getByText('2 messages were moved.').waitFor();
+      await page.getByText('Moved 2 messages.').waitFor();
       await page.goto(`${urlOf(server(), 'api')}/#/queues/others`);
       await page.getByRole('code').getByText('from a browser').waitFor();
       await page.getByText('Purge').click();
-      const button = page.getByRole('button', { name: 'Remove all messages' });
+      const button = page.getByRole('button', { name: 'Delete all messages' });
       page.once('dialog', (dialog) => void dialog.dismiss());
       await button.click();
       expect(server().broker.queueStats(as('others'))?.ready).toBe(2);
       page.once('dialog', (dialog) => void dialog.accept());
       await button.click();
-      await page.getByText('2 messages are gone.').waitFor();
+      await page.getByText('Deleted 2 messages.').waitFor();
       expect(server().broker.queueStats(as('others'))?.ready).toBe(0);
+      expect(problems).toEqual([]);
+      await page.close();
+    });
+
+    it('moves messages once to a topic that feeds their queue', async () => {
+      const put = (path: string, body: object): Promise<Response> =>
+        fetch(`${urlOf(server(), 'gcp')}/v1/projects/p/${path}`, {
+          method: 'PUT',
+          body: JSON.stringify(body),
+        });
+      await put('topics/loop', {});
+      await put('subscriptions/loop', { topic: 'projects/p/topics/loop' });
+      await server().broker.send([{ channel: as('gcp.sub.loop'), body: Buffer.from('again') }]);
+      const page = await open(server(), '#/queues/gcp.sub.loop');
+      await page.getByText('Move all ready messages').click();
+      await page.getByLabel('Target queue or topic').fill('gcp.loop');
+      await page.getByRole('button', { name: 'Move' }).click();
+      await page.getByText('Moved 1 message.').waitFor();
+      expect(server().broker.logStats(as('gcp.loop'))?.events).toBe(1);
       expect(problems).toEqual([]);
       await page.close();
     });
@@ -100,18 +119,18 @@ describe.skipIf(found === undefined)('the dashboard in a browser', () => {
     });
   });
 
-  describe('of a broker that wants to know who asks', () => {
+  describe('of a broker that requires a token', () => {
     const server = useSecuredServer();
 
-    it('asks for a token, and takes none that is no good', async () => {
+    it('asks for a token and rejects an invalid one', async () => {
       const page = await open(server().running);
       await page.getByLabel('Token').fill('nonsense');
       await page.getByRole('button', { name: 'Sign in' }).click();
-      await page.getByText('This token is not accepted.').waitFor();
+      await page.getByText('This token is invalid or has expired.').waitFor();
       await page.getByLabel('Token').fill(server().tokens.root);
       await page.getByRole('button', { name: 'Sign in' }).click();
       await page.getByRole('heading', { name: 'Polymq' }).waitFor();
-      await page.getByText('There is no queue.').waitFor();
+      await page.getByText('No queues.').waitFor();
       expect(problems).toEqual([]);
       await page.close();
     });

@@ -115,7 +115,7 @@ async function call(path: string, { method = 'GET', body, signal }: Request): Pr
   });
   if (response.ok) return response;
   const text = await response.text();
-  throw new Refusal(response.status, messageOf(text) ?? `the broker answers ${response.status}`);
+  throw new Refusal(response.status, messageOf(text) ?? `The broker returned HTTP ${response.status}.`);
 }
 
 function messageOf(text: string): string | undefined {

@@ -44,12 +44,12 @@ export function App() {
       </header>
       {error === undefined ? null : (
         <p class="alarm" role="alert">
-          The broker does not answer: what is shown is from before.
+          The broker is not responding. The data below may be out of date.
         </p>
       )}
       {data?.refuses === undefined ? null : (
         <p class="alarm" role="alert">
-          Sends are refused: {data.refuses}
+          The broker is rejecting new messages: {data.refuses}
         </p>
       )}
       <OverviewStrip overview={data} />
@@ -71,7 +71,7 @@ function Page({ route: { page, name } }: { readonly route: Route }) {
     case 'cluster':
       return <ClusterPage />;
     default:
-      return <p>There is no such page.</p>;
+      return <p>Page not found.</p>;
   }
 }
 
@@ -96,9 +96,9 @@ function SignIn({ refused, done }: { readonly refused: boolean; readonly done: (
           onInput={(event) => setValue(event.currentTarget.value)}
         />
       </label>
-      {refused ? <p class="alarm">This token is not accepted.</p> : null}
+      {refused ? <p class="alarm">This token is invalid or has expired.</p> : null}
       <button type="submit">Sign in</button>
-      <p class="quiet">This broker wants to know who you are. The token is forgotten with this tab.</p>
+      <p class="quiet">This broker requires a token (JWT). It is kept until you close this tab.</p>
     </form>
   );
 }

@@ -6,6 +6,11 @@ export function count(value: number): string {
   return WHOLE.format(value);
 }
 
+/** A number of messages with its noun: "1 message", "1,200 messages". */
+export function messageCount(value: number): string {
+  return value === 1 ? '1 message' : `${count(value)} messages`;
+}
+
 /** Per second. */
 export function rate(value: number | undefined): string {
   return value === undefined ? '–' : `${value < 100 ? SHORT.format(value) : WHOLE.format(value)}/s`;

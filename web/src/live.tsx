@@ -48,7 +48,11 @@ export function LivePage() {
       <Failure error={error} />
       <Messages
         messages={events}
-        none={listening === '' ? 'Events of the native API that nobody stores.' : 'Nothing came yet.'}
+        none={
+          listening === ''
+            ? 'Shows the native API’s events as they are published. These events are not stored.'
+            : 'Waiting for events…'
+        }
       />
     </section>
   );

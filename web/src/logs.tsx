@@ -16,7 +16,11 @@ const COLUMNS: readonly Column<LogStats>[] = [
     by: ({ channel }) => channel,
   },
   { title: 'Events', show: ({ events }) => count(events), by: ({ events }) => events },
-  { title: 'Newest', show: ({ lastSequence }) => `#${lastSequence}`, by: ({ lastSequence }) => lastSequence },
+  {
+    title: 'Last sequence',
+    show: ({ lastSequence }) => `#${lastSequence}`,
+    by: ({ lastSequence }) => lastSequence,
+  },
   {
     title: 'Subscriptions',
     show: ({ subscriptions }) => count(subscriptions),
@@ -40,7 +44,7 @@ export function LogsPage() {
           columns={COLUMNS}
           rows={data.logs}
           keyOf={({ channel }) => channel}
-          none="There is no log: no topic of Pub/Sub, no Events Store channel."
+          none="No logs. Pub/Sub topics, AMQP streams and Events Store channels appear here."
         />
       )}
     </section>
@@ -65,7 +69,7 @@ export function LogPage({ name }: { readonly name: string }) {
       {data === undefined ? null : (
         <Messages
           messages={[...data.events].reverse()}
-          none="Nothing was published yet, or all of it is too old."
+          none="No events. Nothing has been published, or all events have expired."
         />
       )}
     </section>

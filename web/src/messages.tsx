@@ -34,10 +34,10 @@ export function Messages({
 
 function Whole({ message }: { readonly message: Message }) {
   const facts: readonly (readonly [string, string])[] = [
-    ['Id', message.id],
-    ['From', message.clientId],
+    ['ID', message.id],
+    ['Sender', message.clientId],
     ['Metadata', message.metadata],
-    ['Received before', message.receiveCount === undefined ? '' : String(message.receiveCount)],
+    ['Receive count', message.receiveCount === undefined ? '' : String(message.receiveCount)],
     ['Body', `${bytes(message.bytes)}${message.bodyEncoding === 'base64' ? ', shown as base64' : ''}`],
     ...Object.entries(message.tags),
   ];

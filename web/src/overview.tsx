@@ -20,7 +20,7 @@ export function OverviewStrip({ overview }: { readonly overview: Overview | unde
   const now = points.at(-1);
   const connected = Object.entries(connections);
   return (
-    <section class="strip" aria-label="The whole broker">
+    <section class="strip" aria-label="Broker overview">
       <dl class="figures">
         <Figure name="Ready" value={count(messages.ready)} />
         <Figure name="In flight" value={count(messages.inFlight)} />
@@ -35,7 +35,7 @@ export function OverviewStrip({ overview }: { readonly overview: Overview | unde
         />
         <Figure name="Memory" value={bytes(overview.memoryBytes)} />
         <Figure name="Store" value={bytes(store.usedBytes)} title={`${bytes(store.freeBytes)} free`} />
-        <Figure name="Up" value={duration(overview.uptimeSeconds)} />
+        <Figure name="Uptime" value={duration(overview.uptimeSeconds)} />
       </dl>
       <RateChart points={points} />
     </section>

@@ -1,16 +1,30 @@
 import type { ComponentChildren } from 'preact';
 import { useState } from 'preact/hooks';
-import { api } from './api.js';
+import { api, type QueueStats } from './api.js';
 import { Failure } from './failure.js';
-import { count } from './format.js';
+import { messageCount } from './format.js';
+
+/** The most messages that the API moves in one request. */
+const MOVE_MESSAGES_MAX = 1000;
 
 interface Props {
   readonly name: string;
-  /** The queue is not as it was. */
+  /** Called after an action has changed the queue. */
   readonly done: () => void;
 }
 
-/** Sends, moves and purges. What cannot be taken back is asked about first. */
+interface MoveResult {
+  readonly moved: number;
+  readonly warnings?: readonly string[];
+}
+
+interface SendResult {
+  /** Present when the name is a topic's, so that the message was published to the topic. */
+  readonly topic?: { readonly type: string; readonly name: string };
+  readonly warnings?: readonly string[];
+}
+
+/** Sends, moves and purges messages. A purge asks for confirmation first. */
 export function QueueActions({ name, done }: Props) {
   const [said, setSaid] = useState('');
   const [error, setError] = useState<unknown>();
@@ -26,40 +40,48 @@ export function QueueActions({ name, done }: Props) {
       (failure: unknown) => setError(failure),
     );
   };
-  const send = (form: FormData): Promise<string> =>
-    api(`${path}/messages`, { method: 'POST', body: { messages: [{ body: text(form, 'body') }] } }).then(
-      () => 'One message was sent.',
-    );
+  const send = async (form: FormData): Promise<string> => {
+    const body = { messages: [{ body: text(form, 'body') }] };
+    const { topic, warnings = [] } = await api<SendResult>(`${path}/messages`, { method: 'POST', body });
+    const outcome =
+      topic === undefined ? 'Sent 1 message.' : `Published 1 message to ${topic.type} ${topic.name}.`;
+    return withWarnings(outcome, warnings);
+  };
   const move = async (form: FormData): Promise<string> => {
-    const body = { to: text(form, 'to') };
+    // Messages that arrive during the move stay. Otherwise a move to a topic that feeds this queue would never end.
+    const { ready } = await api<QueueStats>(path);
+    const warnings = new Set<string>();
     let all = 0;
-    for (;;) {
-      const { moved } = await api<{ moved: number }>(`${path}/move`, { method: 'POST', body });
-      if (moved === 0) return `${count(all)} messages were moved.`;
-      all += moved;
-      setSaid(`${count(all)} messages were moved so far …`);
-    }
+    do {
+      const body = { to: text(form, 'to'), max: Math.max(1, Math.min(ready - all, MOVE_MESSAGES_MAX)) };
+      const result = await api<MoveResult>(`${path}/move`, { method: 'POST', body });
+      for (const warning of result.warnings ?? []) warnings.add(warning);
+      if (result.moved === 0) break;
+      all += result.moved;
+      setSaid(`Moved ${messageCount(all)} so far…`);
+    } while (all < ready);
+    return withWarnings(`Moved ${messageCount(all)}.`, [...warnings]);
   };
   const purge = async (): Promise<string> => {
     const gone = await api<{ ready: number; delayed: number }>(`${path}/purge`, { method: 'POST', body: {} });
-    return `${count(gone.ready + gone.delayed)} messages are gone.`;
+    return `Deleted ${messageCount(gone.ready + gone.delayed)}.`;
   };
   return (
     <div class="actions">
       <Action title="Send a message" button="Send" submit={(form) => run(() => send(form))}>
         <textarea name="body" rows={4} aria-label="Body" required />
       </Action>
-      <Action title="Move all that is ready" button="Move" submit={(form) => run(() => move(form))}>
-        <input name="to" aria-label="To the queue" placeholder="to the queue" required />
+      <Action title="Move all ready messages" button="Move" submit={(form) => run(() => move(form))}>
+        <input name="to" aria-label="Target queue or topic" placeholder="Target queue or topic" required />
       </Action>
       <Action
         title="Purge"
-        button="Remove all messages"
+        button="Delete all messages"
         submit={() => {
-          if (confirm(`Remove all ready and delayed messages of ${name} for good?`)) run(purge);
+          if (confirm(`Permanently delete all ready and delayed messages in ${name}?`)) run(purge);
         }}
       >
-        <span class="quiet">Ready and delayed ones; who has one may still acknowledge it.</span>
+        <span class="quiet">Deletes ready and delayed messages. Messages in flight are kept.</span>
       </Action>
       <p role="status">{said}</p>
       <Failure error={error} />
@@ -86,6 +108,10 @@ function Action(props: {
       </form>
     </details>
   );
+}
+
+function withWarnings(outcome: string, warnings: readonly string[]): string {
+  return [outcome, ...warnings.map((warning) => `Warning: ${warning}`)].join(' ');
 }
 
 function text(form: FormData, field: string): string {

@@ -10,7 +10,7 @@ import { usePoll } from './use-poll.js';
 const EVERY_MS = 2_000;
 /** Messages may be large. */
 const MESSAGES_EVERY_MS = 5_000;
-const LOOKS = [10, 100, 1000];
+const PAGE_SIZES = [10, 100, 1000];
 
 /** One queue: its figures, its front, untouched, and what one may do with it. */
 export function QueuePage({ name }: { readonly name: string }) {
@@ -41,21 +41,23 @@ export function QueuePage({ name }: { readonly name: string }) {
       {stats.data === undefined ? null : <Figures stats={stats.data} />}
       <QueueActions name={name} done={front.refresh} />
       <h3>
-        The first{' '}
+        First{' '}
         <select
-          aria-label="How many messages"
+          aria-label="Number of messages to show"
           value={String(max)}
           onChange={(event) => setMax(Number(event.currentTarget.value))}
         >
-          {LOOKS.map((look) => (
-            <option key={look} value={String(look)}>
-              {look}
+          {PAGE_SIZES.map((size) => (
+            <option key={size} value={String(size)}>
+              {size}
             </option>
           ))}
         </select>{' '}
-        that are ready
+        ready messages
       </h3>
-      {front.data === undefined ? null : <Messages messages={front.data.messages} none="Nothing is ready." />}
+      {front.data === undefined ? null : (
+        <Messages messages={front.data.messages} none="No ready messages." />
+      )}
     </section>
   );
 }
@@ -67,12 +69,12 @@ function Figures({ stats }: { readonly stats: QueueStats }) {
     ['Delayed', count(stats.delayed)],
     ['Consumers', count(stats.consumers)],
     ['Waiting receives', count(stats.waiters)],
-    ['Groups', count(stats.subChannels)],
+    ['Message groups', count(stats.subChannels)],
     ['Sent', count(stats.sent)],
     ['Delivered', count(stats.delivered)],
     ['Acknowledged', count(stats.acknowledged)],
     ['Expired', count(stats.expired)],
-    ['Dead letters', count(stats.deadLettered)],
+    ['Dead-lettered', count(stats.deadLettered)],
     ['Size', bytes(stats.bytes)],
   ];
   return (

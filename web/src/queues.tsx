@@ -25,7 +25,7 @@ const COLUMNS: readonly Column<QueueStats>[] = [
     by: ({ acknowledged }) => acknowledged,
   },
   {
-    title: 'Dead letters',
+    title: 'Dead-lettered',
     show: ({ deadLettered }) => count(deadLettered),
     by: ({ deadLettered }) => deadLettered,
   },
@@ -47,7 +47,7 @@ export function QueuesPage() {
   return (
     <section>
       <label>
-        Names that begin with{' '}
+        Filter by name prefix{' '}
         <input
           type="search"
           value={prefix}
@@ -57,14 +57,11 @@ export function QueuesPage() {
       </label>
       <Failure error={error} />
       {data === undefined ? null : (
-        <Table
-          columns={COLUMNS}
-          rows={data.queues}
-          keyOf={({ channel }) => channel}
-          none="There is no queue."
-        />
+        <Table columns={COLUMNS} rows={data.queues} keyOf={({ channel }) => channel} none="No queues." />
       )}
-      {data?.more === true ? <p class="quiet">There are more: type how the name begins.</p> : null}
+      {data?.more === true ? (
+        <p class="quiet">The list is truncated. Enter a name prefix to narrow it.</p>
+      ) : null}
     </section>
   );
 }

@@ -4,14 +4,14 @@ import 'uplot/dist/uPlot.min.css';
 import type { RatePoint } from './overview.js';
 
 const HEIGHT_PX = 140;
-const SHOWN_SECONDS = 300;
+const SHOWN_SECONDS_MIN = 60;
 const LINES = [
   ['Sent', '#2f6f5e'],
   ['Delivered', '#c07a2c'],
   ['Acknowledged', '#4a6fb5'],
 ] as const;
 
-/** Messages a second over time. */
+/** Messages per second over time. The time axis grows from one minute to five as samples arrive. */
 export function RateChart({ points }: { readonly points: readonly RatePoint[] }) {
   const place = useRef<HTMLDivElement>(null);
   const chart = useRef<uPlot | undefined>(undefined);
@@ -27,7 +27,7 @@ export function RateChart({ points }: { readonly points: readonly RatePoint[] })
         series: [{}, ...LINES.map(([label, stroke]) => ({ label, stroke, width: 2 }))],
         axes: [axis, { ...axis, size: 60 }],
         scales: {
-          x: { range: (_chart, _first, newest) => [newest - SHOWN_SECONDS, newest] },
+          x: { range: (_chart, oldest, newest) => [Math.min(oldest, newest - SHOWN_SECONDS_MIN), newest] },
           y: { range: (_chart, _least, most) => [0, Math.max(1, most * 1.1)] },
         },
         cursor: { drag: { setScale: false } },
