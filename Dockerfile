@@ -9,8 +9,10 @@ COPY . .
 RUN npm run build
 # TypeScript is an optional peer of a production dependency, so --omit=dev alone would keep it.
 RUN npm prune --omit=dev --omit=optional --ignore-scripts --no-audit --no-fund
+# Files from a clone made with a strict umask must be readable for the image's user.
 # The link is relative to /usr/local/bin, where the final stage puts it.
-RUN chmod 755 dist/app/main.js \
+RUN chmod 644 package.json LICENSE deploy/healthcheck.js \
+  && chmod 755 dist/app/main.js \
   && mkdir -p image/bin image/data \
   && ln -s ../../../opt/polymq/dist/app/main.js image/bin/polymq
 

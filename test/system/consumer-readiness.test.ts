@@ -37,7 +37,9 @@ describe.skipIf(natsMissing !== undefined).each([1, 3])(
           ...settings,
         },
       });
-      onTestFinished(async () => void (await node.kill()));
+      onTestFinished(async () => {
+        await node.kill();
+      });
       return node;
     }
 

@@ -8,6 +8,7 @@ import { TestAuthority, writePems } from '../support/certificates.js';
 import { deployedConfig, openPorts } from '../support/deployed-settings.js';
 import { buildImage, isIgnored, parseStages, type Image, type Instruction } from '../support/dockerfile.js';
 import { temporaryFolder } from '../support/folder.js';
+import { program } from '../support/foreign.js';
 import { freePort } from '../support/free-port.js';
 import { loopbackEnvironment } from '../support/process.js';
 
@@ -63,7 +64,10 @@ describe('the Dockerfile', () => {
   });
 });
 
-describe("the result of the Dockerfile's steps", () => {
+// The steps are Linux shell commands, and the health check reads /proc.
+const canBuild = process.platform === 'linux' && program('npm') !== undefined;
+
+describe.skipIf(!canBuild)("the result of the Dockerfile's steps", () => {
   let folder: ReturnType<typeof temporaryFolder>;
   let image: Image;
   beforeAll(async () => {
@@ -94,8 +98,8 @@ describe("the result of the Dockerfile's steps", () => {
     createInterface(broker.stdout).on('line', (line) => log.push(line));
     await expect.poll(() => log.join('\n'), { timeout: 60_000 }).toContain('"message":"ready"');
 
-    const exec = ([program = '', ...words]: readonly string[]): SpawnSyncReturns<string> =>
-      spawnSync(program, words, { ...options, encoding: 'utf8' });
+    const exec = ([file = '', ...words]: readonly string[]): SpawnSyncReturns<string> =>
+      spawnSync(file, words, { ...options, encoding: 'utf8' });
     // In a container the broker is process 1.
     const healthCommand = execForm('HEALTHCHECK').map((word) =>
       word.startsWith('/proc/1/') ? word.replace('1', String(broker.pid)) : inImage(word),
