@@ -93,7 +93,9 @@ describe('startPolymq', () => {
     const path = folder();
     const config = { connectors: { amqp: { port } } };
     try {
-      await expect(startServer({ folder: path, config })).rejects.toThrow(/amqp cannot start: .*EADDRINUSE/);
+      await expect(startServer({ folder: path, config })).rejects.toThrow(
+        /amqp connector cannot start: .*EADDRINUSE/,
+      );
     } finally {
       blocker.close();
     }

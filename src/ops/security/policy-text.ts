@@ -57,7 +57,12 @@ const rules = v.pipe(
  * Reads a list of rules from JSON or YAML. Field names may be in any letter case, as in KubeMQ. `name` says where the text is
  * from. Throws an error with one line for each problem.
  */
-export function readPolicy(name: string, text: string, environment: Environment = process.env): AccessPolicy {
+export function readPolicy(
+  name: string,
+  text: string,
+  // eslint-disable-next-line no-restricted-syntax -- Not a setting: only variables that the policy itself names are read, at every reload.
+  environment: Environment = process.env,
+): AccessPolicy {
   const document = documentOf(name, text);
   const failure = (problems: readonly Problem[]): Error =>
     new Error(problems.map((problem) => lineOf(name, document, problem)).join('\n'));

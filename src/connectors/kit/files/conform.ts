@@ -128,7 +128,9 @@ class Conversion {
   #otherKey({ fields, others, misspelt }: MapForm, key: string, above: Path): void {
     const names = Object.keys(fields);
     const meant = others === undefined ? likelyName(key, names) : closestName(key, names);
-    if (meant === undefined && others !== undefined) return;
+    // Where any key is allowed, one with another first letter is a name of its own: `batch` is not `x-match`.
+    const isOwnName = misspelt === 'warning' && folded(key)[0] !== meant?.[0];
+    if (others !== undefined && (meant === undefined || isOwnName)) return;
     const advice = meant === undefined ? `. The keys are ${names.join(', ')}` : didYouMean(meant);
     if (printableKey(key) !== key || (this.#isSecret && closestName(key, names) === undefined)) {
       const hint = 'Put a space after each colon, and put values that contain a comma in quotes';

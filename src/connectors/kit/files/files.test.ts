@@ -119,6 +119,8 @@ describe('parseYaml', () => {
     ['a: 1\nb: {{ hunter2 }}\n', /^f:2: .*template/],
     ['a: 1\n---\nb: hunter2\n', /^f:2: a second YAML document/],
     ['a: &a\n  b: *a\n', /^f:2: unknown alias/],
+    ['```yaml\na: hunter2\n```\n', /^f:1: .*Markdown code fence/],
+    ['a: 1\nb:\u00a0hunter2\n', /^f:2: .*no-break spaces/],
     ['<<: hunter2\n', /^f:1: the merge key/],
   ])('explains %j without quoting it', (text, message) => {
     const error = errorOf(() => parseYaml(text));

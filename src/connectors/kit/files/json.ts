@@ -1,4 +1,4 @@
-import { ContentError, lineAt } from './problem.js';
+import { ContentError, lineAt, pastingError } from './problem.js';
 
 const STRING = String.raw`"[^"\\\n]*(?:\\.[^"\\\n]*)*"`;
 /** An unclosed string or comment is matched too, so that no text is scanned twice. */
@@ -16,7 +16,8 @@ export function parseJson(text: string): unknown {
   if (lenient !== undefined) return lenient;
   // The messages of JSON.parse quote the text, which may hold passwords, and often give no position.
   const { offset, cause } = firstMistake(plain);
-  throw new ContentError(`not valid JSON: ${cause}`, lineAt(plain, offset));
+  const line = lineAt(plain, offset);
+  throw pastingError(text, line) ?? new ContentError(`not valid JSON: ${cause}`, line);
 }
 
 /** Undefined: the text is not JSON. */

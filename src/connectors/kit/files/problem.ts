@@ -42,3 +42,19 @@ export function lineAt(text: string, offset: number): number {
 export function textOfPath(path: Path): string {
   return path.map((step) => (typeof step === 'number' ? `[${step}]` : `.${step}`)).join('');
 }
+
+/**
+ * Explains a syntax error near `line` that was caused by copying text from a web page or a chat. Such characters are hard to
+ * see, and parsers report them as something else.
+ */
+export function pastingError(text: string, line: number): ContentError | undefined {
+  const fence = text.search(/^```/m);
+  if (fence >= 0)
+    return new ContentError('the line is a Markdown code fence (```). Remove it', lineAt(text, fence));
+  const space = text.search(/(^ *|[:-])\u00a0/m);
+  if (space < 0 || Math.abs(lineAt(text, space) - line) > 1) return undefined;
+  return new ContentError(
+    'the line has no-break spaces. Replace them with ordinary spaces',
+    lineAt(text, space),
+  );
+}

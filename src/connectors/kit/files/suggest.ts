@@ -3,9 +3,12 @@ import { distance } from 'fastest-levenshtein';
 /** Longer words are not compared: they are no misspelling of a name. */
 const WORD_CHARS_MAX = 128;
 
-/** A name without its letter case and its separators: `account_id`, `AccountId` and `account-id` are the same. */
+/** A name without its letter case, width and separators: `account_id`, `AccountId` and `account-id` are the same. */
 export function folded(name: string): string {
-  return name.toLowerCase().replace(/[\s_.-]/g, '');
+  return name
+    .normalize('NFKC')
+    .toLowerCase()
+    .replace(/[\s_.-]/g, '');
 }
 
 /** The number of typing mistakes between two names. Swapping two neighbouring letters counts as one. */

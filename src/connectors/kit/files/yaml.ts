@@ -12,7 +12,7 @@ import {
 } from 'yaml';
 import { isTable, type Table } from '../shapes/read.js';
 import { tryJson, withoutJsonComments } from './json.js';
-import { ContentError, lineAt, type Path } from './problem.js';
+import { ContentError, lineAt, pastingError, type Path } from './problem.js';
 import { Unquoted } from './scalars.js';
 
 /** Values of one document, with every alias counted as a copy. */
@@ -68,7 +68,8 @@ export function parseYaml(text: string): YamlDocument {
     if (error === undefined) continue;
     const line = lineOfOffset(Math.min(error.pos[0], text.trimEnd().length));
     throw (
-      oddIndentation(text, line) ??
+      pastingError(text, line) ??
+      tabError(text, line) ??
       new ContentError(`not valid YAML: ${CAUSES[error.code] ?? OTHER_CAUSE}`, line)
     );
   }
@@ -96,16 +97,11 @@ function prepared(text: string): string {
   return mask(mask(text));
 }
 
-/** Tabs and no-break spaces look like indentation, and the parser often reports them as something else. */
-function oddIndentation(text: string, upToLine: number): ContentError | undefined {
-  const found = /^ *([\t\u00a0])[ \t\u00a0]*[^\s#]/m.exec(text);
-  const line = found === null ? Infinity : lineAt(text, found.index);
-  if (Math.abs(line - upToLine) > 1) return undefined;
-  const what = found?.[1] === '\t' ? 'a tab' : 'no-break spaces';
-  return new ContentError(
-    `not valid YAML: the line is indented with ${what}. Indent with ordinary spaces`,
-    line,
-  );
+/** The parser often reports a tab as something else, or on the neighbouring line. */
+function tabError(text: string, near: number): ContentError | undefined {
+  const offset = text.search(/^ *\t[ \t]*[^\s#]/m);
+  if (offset < 0 || Math.abs(lineAt(text, offset) - near) > 1) return undefined;
+  return new ContentError(`not valid YAML: ${CAUSES.TAB_AS_INDENT}`, lineAt(text, offset));
 }
 
 /** Turns the parser's nodes into values, in document order, and remembers their lines. */
