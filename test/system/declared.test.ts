@@ -189,9 +189,7 @@ describe('queues and topics of the configuration file', () => {
     ],
   ])('stop the start when %s is no good, by their place', async (_what, yaml, message) => {
     const text = `connectors:\n  aws:\n    ${yaml}\n`;
-    await expect(start(folder(), text)).rejects.toThrow(
-      `aws connector cannot start: connectors.aws.${message}`,
-    );
+    await expect(start(folder(), text)).rejects.toThrow(`aws cannot start: connectors.aws.${message}`);
   });
 
   it('are refused by their line when the file is not of the right form', async () => {
@@ -255,9 +253,7 @@ describe('exchanges, queues and bindings of the configuration file', () => {
     ['bindings: [{ source: none, destination: q }]', 'bindings[0] (none to q): '],
   ])('stop the start by their place: %s', async (yaml, message) => {
     const text = `connectors:\n  amqp:\n    ${yaml}\n`;
-    await expect(start(folder(), text)).rejects.toThrow(
-      `amqp connector cannot start: connectors.amqp.${message}`,
-    );
+    await expect(start(folder(), text)).rejects.toThrow(`amqp cannot start: connectors.amqp.${message}`);
   });
 
   it('stop the start when what is there differs', async () => {
@@ -324,9 +320,7 @@ describe('topics and subscriptions of Pub/Sub in the configuration file', () => 
     ['subscriptions: [{ name: sub-one, topic: t, ackDeadlineSeconds: 5 }]', 'subscriptions[0] (sub-one): '],
   ])('stop the start by their place: %s', async (yaml, message) => {
     const text = `connectors:\n  pubSub:\n    ${yaml}\n`;
-    await expect(start(folder(), text)).rejects.toThrow(
-      `gcp connector cannot start: connectors.pubSub.${message}`,
-    );
+    await expect(start(folder(), text)).rejects.toThrow(`gcp cannot start: connectors.pubSub.${message}`);
   });
 
   it('stop the start when what cannot be changed differs', async () => {

@@ -93,9 +93,7 @@ describe('startPolymq', () => {
     const path = folder();
     const config = { connectors: { amqp: { port } } };
     try {
-      await expect(startServer({ folder: path, config })).rejects.toThrow(
-        /amqp connector cannot start: .*EADDRINUSE/,
-      );
+      await expect(startServer({ folder: path, config })).rejects.toThrow(/amqp cannot start: .*EADDRINUSE/);
     } finally {
       blocker.close();
     }
