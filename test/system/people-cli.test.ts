@@ -113,7 +113,7 @@ describe('polymq for people', () => {
     expect((await quick(['move', 'people.target', 'people.second', '--max', '1'])).out).toBe(
       '1 message moved to people.second\n',
     );
-    expect((await quick(['purge', 'people.second'])).error).toContain('1 message of people.second');
+    expect((await quick(['purge', 'people.second'])).error).toContain('1 message from people.second');
     expect((await quick(['purge', 'people.second', '--yes'])).out).toBe('1 message dropped\n');
     await quick(['alias', 'remove', 'people.second']);
     expect(await quick(['purge', 'people.nowhere'])).toMatchObject({

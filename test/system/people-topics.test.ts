@@ -102,6 +102,15 @@ describe('the command line with topics and other resources of the connectors', (
       expect(received[0]?.Attributes?.MessageGroupId).toBe('g');
     });
 
+    it("reaches the subscriptions through a Pub/Sub topic's log", async () => {
+      await sdk.pubSubTopic('logged');
+      expect(await polymq('send gcp.logged hi --to log --metadata note')).toMatchObject({
+        code: 0,
+        error: '',
+      });
+      expect(await sdk.pull('logged')).toMatchObject([{ data: 'hi' }]);
+    });
+
     it('appends to an AMQP stream', async () => {
       await declareAmqp('audit', { durable: true, arguments: { 'x-queue-type': 'stream' } });
       expect((await polymq('send amqp.default.audit hi')).out).toContain('published to AMQP stream audit');

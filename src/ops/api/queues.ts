@@ -35,6 +35,11 @@ const purgeBody = structure({
 const deleteQuery = v.object({ force: v.optional(oneOf(['true', 'false']), 'false') });
 const moveBody = structure({ to: v.string(), max: v.optional(count, MESSAGES_PER_REQUEST_MAX) });
 
+interface Context {
+  readonly clients: ApiClients;
+  readonly source: ResourceSource | undefined;
+}
+
 interface OfChannel {
   Params: { channel: string };
 }
@@ -55,18 +60,15 @@ export function queueRoutes(
   clients: ApiClients,
   source: ResourceSource | undefined,
 ): void {
-  const resourcesOf = (request: FastifyRequest): Promise<Resources> =>
-    Resources.open(source, clients.clientOf(request));
+  const context = { clients, source };
+  inspectionRoutes(app, context);
+  sendRoute(app, context);
+  removalRoutes(app, context);
+  moveRoute(app, context);
+}
 
-  /** Throws `not-found`, so that a misspelled name is not taken for an empty queue. Refreshes the queue's counts. */
-  const existing = async (request: FastifyRequest, name: string): Promise<ChannelName> => {
-    const broker = clients.brokerOf(request);
-    const channel = channelName(name);
-    await broker.refresh([channel]);
-    if (broker.queueStats(channel) === undefined) throw (await resourcesOf(request)).queueNotFound(channel);
-    return channel;
-  };
-
+function inspectionRoutes(app: FastifyInstance, context: Context): void {
+  const { clients } = context;
   app.get<{ Querystring: { prefix?: string } }>('/api/v1/queues', async (request) => {
     const broker = clients.brokerOf(request);
     await broker.refresh([]);
@@ -81,22 +83,33 @@ export function queueRoutes(
 
   app.get<OfChannel>('/api/v1/queues/:channel', async (request) => {
     const broker = clients.brokerOf(request);
-    return broker.queueStats(await existing(request, request.params.channel));
+    return broker.queueStats(await existing(context, request, request.params.channel));
   });
 
-  app.delete<OfChannel & { Querystring: unknown }>('/api/v1/queues/:channel', async (request) => {
-    const channel = channelName(request.params.channel);
-    const force = readBody(deleteQuery, request.query).force === 'true';
-    return deleteQueue(clients.clientOf(request), await resourcesOf(request), { channel, force });
+  app.get<OfChannel & { Querystring: unknown }>('/api/v1/queues/:channel/messages', async (request) => {
+    const channel = await existing(context, request, request.params.channel);
+    const { max } = readBody(peekQuery, request.query);
+    const messages = await clients.brokerOf(request).peek(channel, max);
+    return {
+      messages: messages.map(({ message, sequence, enqueuedAt, receiveCount }) => ({
+        ...messageJson(message),
+        sequence,
+        enqueuedAt,
+        receiveCount,
+      })),
+    };
   });
+}
 
+function sendRoute(app: FastifyInstance, context: Context): void {
+  const { clients } = context;
   const sending = { bodyLimit: MESSAGES_BYTES_MAX };
   app.post<OfChannel>('/api/v1/queues/:channel/messages', sending, async (request, reply) => {
     const channel = channelName(request.params.channel);
     const { messages } = readBody(newMessages, request.body);
     const client = clients.clientOf(request);
     const senderId = clients.senderOf(request);
-    const resources = await resourcesOf(request);
+    const resources = await resourcesOf(context, request);
     const topic = resources.topicOf(channel);
     if (topic !== undefined)
       return reply.status(201).send(await sendToTopic({ client, senderId }, topic, messages));
@@ -113,24 +126,13 @@ export function queueRoutes(
     );
     return reply.status(201).send(withWarnings({ results }, resources.warningsFor(channel, 'queue')));
   });
+}
 
-  app.get<OfChannel & { Querystring: unknown }>('/api/v1/queues/:channel/messages', async (request) => {
-    const channel = await existing(request, request.params.channel);
-    const { max } = readBody(peekQuery, request.query);
-    const messages = await clients.brokerOf(request).peek(channel, max);
-    return {
-      messages: messages.map(({ message, sequence, enqueuedAt, receiveCount }) => ({
-        ...messageJson(message),
-        sequence,
-        enqueuedAt,
-        receiveCount,
-      })),
-    };
-  });
-
+function removalRoutes(app: FastifyInstance, context: Context): void {
+  const { clients } = context;
   app.post<OfChannel>('/api/v1/queues/:channel/receive', async (request) => {
     const { max, waitMs } = readBody(receiveBody, request.body);
-    const channel = await existing(request, request.params.channel);
+    const channel = await existing(context, request, request.params.channel);
     const gone = new AbortController();
     const wanted = { channel, max, waitMs, maxBytes: ANSWER_BYTES_MAX, signal: gone.signal };
     const deliveries = await clients.wait(
@@ -144,17 +146,30 @@ export function queueRoutes(
   app.post<OfChannel>('/api/v1/queues/:channel/purge', async (request) => {
     const { delayed, inFlight } = readBody(purgeBody, request.body);
     const broker = clients.brokerOf(request);
-    return broker.purge(await existing(request, request.params.channel), { ready: true, delayed, inFlight });
+    return broker.purge(await existing(context, request, request.params.channel), {
+      ready: true,
+      delayed,
+      inFlight,
+    });
   });
 
+  app.delete<OfChannel & { Querystring: unknown }>('/api/v1/queues/:channel', async (request) => {
+    const channel = channelName(request.params.channel);
+    const force = readBody(deleteQuery, request.query).force === 'true';
+    return deleteQueue(clients.clientOf(request), await resourcesOf(context, request), { channel, force });
+  });
+}
+
+function moveRoute(app: FastifyInstance, context: Context): void {
+  const { clients } = context;
   app.post<OfChannel>('/api/v1/queues/:channel/move', async (request) => {
     const { to, max } = readBody(moveBody, request.body);
-    const from = await existing(request, request.params.channel);
+    const from = await existing(context, request, request.params.channel);
     const move = { client: clients.clientOf(request), senderId: clients.senderOf(request), from, max };
-    const resources = await resourcesOf(request);
+    const resources = await resourcesOf(context, request);
     const topic = resources.topicOf(channelName(to));
     if (topic === undefined) {
-      const target = await existing(request, to);
+      const target = await existing(context, request, to);
       return withWarnings({ moved: await moveToQueue(move, target) }, resources.warningsFor(target, 'queue'));
     }
     const owner = resources.ownerOf(from);
@@ -165,6 +180,19 @@ export function queueRoutes(
     const { moved, warnings } = await moveToTopic(move, topic);
     return withWarnings({ moved }, warnings);
   });
+}
+
+function resourcesOf({ clients, source }: Context, request: FastifyRequest): Promise<Resources> {
+  return Resources.open(source, clients.clientOf(request));
+}
+
+/** Throws `not-found`, so that a misspelled name is not taken for an empty queue. Refreshes the queue's counts. */
+async function existing(context: Context, request: FastifyRequest, name: string): Promise<ChannelName> {
+  const broker = context.clients.brokerOf(request);
+  const channel = channelName(name);
+  await broker.refresh([channel]);
+  if (broker.queueStats(channel) !== undefined) return channel;
+  throw (await resourcesOf(context, request)).queueNotFound(channel);
 }
 
 function deliveryJson(delivery: Delivery) {
