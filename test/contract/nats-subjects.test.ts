@@ -68,6 +68,19 @@ describe.skipIf(natsMissing !== undefined)("the bus's own connection to NATS", (
     return { beside, clock, heard, subjects, subject, echoes };
   }
 
+  it('reconnects to the server that was dialled longest ago, not to the one it has just left', async () => {
+    const [first, second] = [await startWay(nats.url), await startWay(nats.url)];
+    const nc = await client(first.url, second.url);
+    const visited = [nc.getServer()];
+    await nc.reconnect();
+    for await (const status of nc.status()) {
+      if (status.type !== 'reconnect') continue;
+      if (visited.push(status.server) === 3) break;
+      await nc.reconnect();
+    }
+    expect(visited).toEqual([first.url, second.url, first.url]);
+  });
+
   it("is understood by NATS's own client, and understands it", async () => {
     const { subjects, subject, heard, beside } = await node(nats.url);
     const texts = Array.from({ length: 300 }, (_, i) => `${i} `.repeat(i * 20));

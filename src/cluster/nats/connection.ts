@@ -8,6 +8,7 @@ import {
 } from '@nats-io/transport-node';
 import type { Log } from '../../base/log.js';
 import { BrokerError } from '../../core/errors.js';
+import { reconnectToLeastRecent } from './server-pool.js';
 
 /** How the connection behaves; none of it depends on who uses it. */
 export const NATS_CONNECTION_LIMITS = {
@@ -66,8 +67,6 @@ export async function connectNats(options: NatsConnectionOptions): Promise<NatsC
       timeout: NATS_CONNECTION_LIMITS.timeoutMs,
       reconnectTimeWait: NATS_CONNECTION_LIMITS.reconnectMs,
       maxReconnectAttempts: -1,
-      // The one that was tried longest ago. By itself the client may begin with the one it has just lost, and waits for it if that is silent.
-      reconnectToServer: (pool) => pool.toSorted((a, b) => a.lastConnect - b.lastConnect)[0] ?? null,
       pingInterval: NATS_CONNECTION_LIMITS.pingIntervalMs,
       maxPingOut: NATS_CONNECTION_LIMITS.pingsUnanswered,
       ignoreAuthErrorAbort: true,
@@ -85,6 +84,7 @@ export async function connectNats(options: NatsConnectionOptions): Promise<NatsC
       cause: error,
     });
   }
+  reconnectToLeastRecent(nc);
   const { payloadBytesMin } = NATS_CONNECTION_LIMITS;
   if ((nc.info?.max_payload ?? payloadBytesMin) < payloadBytesMin) {
     await nc.close();

@@ -9,6 +9,7 @@ import { CLAIMS, memberKey, MEMBERS, type LeaseBucket } from './bucket.js';
 import { Claims } from './claims.js';
 import { BLIND_AFTER_BEATS, Members } from './members.js';
 import { OwnLease, type CoordinatorTimes, type Server } from './own-lease.js';
+import { knownServers } from './server-pool.js';
 
 const DEFAULT_TIMES: CoordinatorTimes = { leaseMs: 2_000, beatMs: 400 };
 const FORGET_AFTER_MS = 60_000;
@@ -50,7 +51,7 @@ export async function openNatsCoordinator(options: NatsCoordinatorOptions): Prom
   // What members left behind that are long gone. Nobody waits for it: it may take as long as it likes.
   forgetLeavers(kv, options).catch(() => undefined);
   const leave = (): void => {
-    if (nc.getServers().length > 1) nc.reconnect().catch(() => undefined);
+    if (knownServers(nc).length > 1) nc.reconnect().catch(() => undefined);
   };
   const server = { ping: async () => nc.rtt(), leave };
   return startCoordinator({ kv, server }, options);

@@ -6,6 +6,7 @@ import { BrokerError } from '../../../core/errors.js';
 import { NATS_CONNECTION_LIMITS, type NatsIdentity } from '../connection.js';
 import type { SubjectListener, Subjects } from './contract.js';
 import { Session, type ServerAddress } from './session.js';
+import { knownServers } from '../server-pool.js';
 
 /** After so many attempts in a row the other connection leaves its server, too: a node that keeps its lease must be reachable. */
 const DIALS_MAX = 5;
@@ -132,7 +133,7 @@ class SubjectsConnection implements Subjects {
     if (this.#state !== 'running') return;
     if (isFailedDial && ++this.#failedDials % DIALS_MAX === 0) {
       log.warn('The cluster bus cannot connect to NATS', { server: beside.getServer(), error });
-      if (beside.getServers().length > 1) beside.reconnect().catch(() => undefined);
+      if (knownServers(beside).length > 1) beside.reconnect().catch(() => undefined);
     } else if (!isFailedDial) log.warn('The cluster bus lost its connection to NATS', { error });
     this.#retry = clock.after(NATS_CONNECTION_LIMITS.reconnectMs, () => this.#redial());
   }
@@ -147,7 +148,7 @@ class SubjectsConnection implements Subjects {
 }
 
 function serverOf(nc: NatsConnection): ServerAddress {
-  const server = nc.getServers().find(({ listen }) => listen === nc.getServer());
+  const server = knownServers(nc).find(({ listen }) => listen === nc.getServer());
   if (server === undefined) throw new BrokerError('unavailable', 'Not connected to NATS');
   const { hostname, port, tlsName } = server;
   return { hostname, port, tlsName: isIP(hostname) === 0 ? hostname : tlsName };

@@ -1,0 +1,41 @@
+import type { NatsConnection } from '@nats-io/transport-node';
+
+/*
+ * Access to the servers that a NATS connection knows. Version 3.4 of the client offers this as `getServers` and `reconnectToServer`, but
+ * depends on a package that asks for Node.js 22, so every install on Node.js 20 would warn. Until the JetStream and KV packages are at 3.5,
+ * which supports Node.js 20 again, this file reads the pool of the pinned version 3.3 directly.
+ */
+
+export interface KnownServer {
+  /** `host:port` */
+  readonly listen: string;
+  readonly hostname: string;
+  readonly port: number;
+  readonly tlsName: string;
+  /** When it was last dialled; 0 if it never was. */
+  readonly lastConnect: number;
+}
+
+interface Pool {
+  currentServer: KnownServer | undefined;
+  getServers(): KnownServer[];
+  selectServer(): KnownServer | undefined;
+}
+
+function poolOf(nc: NatsConnection): Pool {
+  return (nc as unknown as { protocol: { servers: Pool } }).protocol.servers;
+}
+
+/** The configured servers and those that the cluster has announced. */
+export function knownServers(nc: NatsConnection): readonly KnownServer[] {
+  return poolOf(nc).getServers();
+}
+
+/** Makes each reconnect try the server that was dialled longest ago. The client may otherwise wait for the one that it has just lost. */
+export function reconnectToLeastRecent(nc: NatsConnection): void {
+  const pool = poolOf(nc);
+  pool.selectServer = () => {
+    pool.currentServer = pool.getServers().toSorted((a, b) => a.lastConnect - b.lastConnect)[0];
+    return pool.currentServer;
+  };
+}
