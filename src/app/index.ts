@@ -1,3 +1,6 @@
+/// <reference types="node" preserve="true" />
+// The reference gives the published types Node's globals, which TypeScript 6 no longer includes by default.
+
 /** The broker as a library: `startPolymq` runs one in this process. */
 export { startPolymq, type RunningBroker, type StartOptions } from './start.js';
 export type { ConfigOverrides } from './read-config.js';

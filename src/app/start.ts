@@ -4,6 +4,7 @@ import { silentLog, type Log } from '../base/log.js';
 import type { CoreLimits } from '../core/core-context.js';
 import type { Journal } from '../core/ports/journal.js';
 import type { Instance, InstanceParts, RunningBroker } from './instance.js';
+import { explainListenFailure } from './listen-failure.js';
 import { NodeRoot } from './node-root.js';
 import { configFrom, type ConfigOverrides } from './read-config.js';
 import { Root } from './root.js';
@@ -45,5 +46,9 @@ export function createInstance(parts: InstanceParts): Instance {
   const { store, nats } = parts.config;
   const isSpread = store.engine === 'nats' && nats.partitions > 1 && parts.journal === undefined;
   const root = isSpread ? new NodeRoot(parts) : new Root(parts);
-  return { start: () => root.start(), stop: (graceMs) => root.stop(graceMs), reload: () => root.reload() };
+  const start = (): Promise<RunningBroker> =>
+    root.start().catch((error: unknown) => {
+      throw explainListenFailure(error, parts.config);
+    });
+  return { start, stop: (graceMs) => root.stop(graceMs), reload: () => root.reload() };
 }

@@ -259,6 +259,13 @@ describe('the command line with topics and other resources of the connectors', (
       expect(bodies(await sdk.queues.receive(url))).toEqual(['after']);
     });
 
+    it('refuses a stray queue that an AMQP client has since declared as transient', async () => {
+      await polymq('send amqp.default.adopted hi');
+      await declareAmqp('adopted', { durable: false });
+      expect((await polymq('send amqp.default.adopted hi')).error).toBe('');
+      expect((await polymq('queues delete amqp.default.adopted --yes')).error).toContain('queue.delete');
+    });
+
     it('refuses a queue that a connector manages, and says how to delete it', async () => {
       await sdk.snsTopic('owned', { fifo: true });
       await sdk.pubSubTopic('owned');

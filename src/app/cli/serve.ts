@@ -4,7 +4,6 @@ import { SystemIds } from '../../base/ids.js';
 import type { Log } from '../../base/log.js';
 import { createLog, standardOutput } from '../../ops/logging.js';
 import { loadConnectors } from '../connectors.js';
-import { explainListenFailure } from '../listen-failure.js';
 import type { Instance, RunningBroker } from '../start.js';
 import { VERSION } from '../version.js';
 import { growWithUse, setCompilers } from '../v8-settings.js';
@@ -43,7 +42,11 @@ async function serve(command: Command, terminal: Terminal): Promise<void> {
   const make = (isPatient: boolean): Instance =>
     createInstance({ config, clock, ids: new SystemIds(), log, isPatient, onStandby: growWithUse });
   let instance: Instance | undefined;
-  const stopped = stopOnSignal(() => instance?.stop() ?? Promise.resolve(), { clock, log });
+  const stopped = stopOnSignal(() => instance?.stop() ?? Promise.resolve(), {
+    clock,
+    log,
+    environment: terminal.environment,
+  });
   process.on('SIGHUP', () => instance?.reload());
   // No timer of the broker keeps the process alive by itself, and now and then there is nothing else to wait for.
   const alive = setInterval(() => undefined, ALIVE_MS);
@@ -61,7 +64,7 @@ async function serve(command: Command, terminal: Terminal): Promise<void> {
     });
   } catch (error) {
     if (!(error instanceof StartFailed)) throw error;
-    throw new CommandFailure(EXIT.failed, [`cannot start: ${explainListenFailure(error, config).message}`]);
+    throw new CommandFailure(EXIT.failed, [`cannot start: ${error.message}`]);
   } finally {
     clearInterval(alive);
   }

@@ -65,6 +65,7 @@ describe('signals that stop the broker', () => {
 describe('the end of the parent process', () => {
   it.each([
     { event: 'npx', script: 'polymq', drains: 1 },
+    { event: 'npx', script: "'polymq'", drains: 1 },
     { event: 'npx', script: 'vitest', drains: 0 },
     { event: 'pretest', script: 'polymq serve --all &', drains: 0 },
   ])('drains the broker $drains times when $event runs $script', ({ event, script, drains }) => {

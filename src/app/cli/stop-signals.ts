@@ -71,7 +71,7 @@ function stopSignalsOf(platform: NodeJS.Platform): readonly NodeJS.Signals[] {
 function isRunByNpx(environment: Terminal['environment']): boolean {
   return (
     environment['npm_lifecycle_event'] === 'npx' &&
-    /^"?polymq"?$/.test(environment['npm_lifecycle_script'] ?? '')
+    /^['"]?polymq['"]?$/.test(environment['npm_lifecycle_script'] ?? '')
   );
 }
 

@@ -1,5 +1,6 @@
 import type { Socket } from 'node:net';
 import type { Address, Connector, ConnectorContext, ConnectorStatus } from '../kit/connector.js';
+import type { ResourceDirectory } from '../kit/resources.js';
 import type { PeerConnection } from '../kit/tcp-listener.js';
 import { TcpListener } from '../kit/tcp-listener.js';
 import { withoutPlain } from '../kit/tls-gate.js';
@@ -14,6 +15,7 @@ import { AmqpConnection } from './connection/connection.js';
 import { ORIGIN_PROTOCOL } from './mapping/message-origin.js';
 import type { ManagementServer } from './management/server.js';
 import { QueueChannelMapping } from './mapping/queue-channel.js';
+import { amqpResources } from './resources.js';
 import { deadLetterRouter } from './topology/dead-letter-router.js';
 import type { WebSocketListener } from './web-socket/listener.js';
 import type { PeerSocket } from './connection/peer-socket.js';
@@ -189,6 +191,10 @@ export class AmqpConnector implements Connector {
     this.#shared.topology.stop();
     this.#local.stop();
     this.#shared.limits.stop();
+  }
+
+  resources(): ResourceDirectory {
+    return amqpResources(this.#context.broker, this.#shared.topology);
   }
 
   status(): ConnectorStatus {
