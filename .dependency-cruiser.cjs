@@ -115,7 +115,8 @@ module.exports = {
       name: 'resolvable',
       severity: 'error',
       from: {},
-      to: { couldNotResolve: true },
+      // `/// <reference types="node" />` is not a module.
+      to: { couldNotResolve: true, dependencyTypesNot: ['triple-slash-type-reference'] },
     },
   ],
   options: {

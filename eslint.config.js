@@ -34,7 +34,9 @@ export default tseslint.config(
   ...tseslint.configs.strictTypeChecked,
   {
     files: ['**/*.ts', '**/*.tsx'],
-    languageOptions: { parserOptions: { projectService: true, tsconfigRootDir: import.meta.dirname } },
+    languageOptions: {
+      parserOptions: { project: './tsconfig.eslint.json', tsconfigRootDir: import.meta.dirname },
+    },
     rules: {
       '@typescript-eslint/no-floating-promises': 'error',
       '@typescript-eslint/no-misused-promises': 'error',
@@ -73,7 +75,11 @@ export default tseslint.config(
   { files: ['src/base/ids.ts'], rules: { 'no-restricted-syntax': restricted('Math.random', 'randomUUID') } },
   { files: ['src/app/main.ts'], rules: { 'no-restricted-syntax': restricted('process.env') } },
   // It lives in a browser, not beside the broker's clock.
-  { files: ['web/**'], rules: { 'no-restricted-syntax': restricted('Date.now', 'new Date()') } },
+  {
+    files: ['web/**'],
+    languageOptions: { parserOptions: { project: './web/tsconfig.eslint.json' } },
+    rules: { 'no-restricted-syntax': restricted('Date.now', 'new Date()') },
+  },
   {
     // A codec is called per message; an options object there is an allocation.
     files: ['src/connectors/*/wire/**/*.ts'],

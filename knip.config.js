@@ -22,11 +22,11 @@ export default {
   ],
   ignore: ['**/gen/**'],
   // Called by name from scripts, not imported.
-  ignoreDependencies: ['@bufbuild/buf', '@bufbuild/protoc-gen-es'],
+  // `light-my-request` is Fastify's; it is pinned here because its later versions ask for Node.js 22.
+  ignoreDependencies: ['@bufbuild/buf', '@bufbuild/protoc-gen-es', 'light-my-request'],
   // Programs of the machine, looked for before they are used.
   ignoreBinaries: [
     'taskset',
-    'apt-get',
     'epmd',
     'mount',
     'umount',
@@ -35,6 +35,7 @@ export default {
     'systemd-analyze',
     'tc',
     'mkfifo',
+    'wineserver',
   ],
   // The face of a connector, whole even where the product takes only a part.
   ignoreIssues: { 'src/connectors/*/index.ts': ['exports', 'types'] },

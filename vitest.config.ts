@@ -1,5 +1,10 @@
+import { existsSync, readdirSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { defineConfig } from 'vitest/config';
 import { BaseSequencer, type TestSpecification } from 'vitest/node';
+import { TERRAFORM_PROVIDERS, WITH_SDKS } from './test/support/switches.js';
+
+/* Two suites: the `fast:*` projects are `npm test` and need only Node.js; the `system:*` projects are `npm run test:system`. */
 
 const shared = {
   pool: 'forks',
@@ -10,14 +15,6 @@ const shared = {
   env: { METADATA_SERVER_DETECTION: 'none' },
 } as const;
 
-// eslint-disable-next-line no-restricted-syntax -- like the tests, it asks what this run is to do
-const asked = process.env;
-const withPythonSdk = asked['POLYMQ_PYTHON_SDK'] !== undefined;
-const withGoogleClients = asked['POLYMQ_GOOGLE_CLIENTS'] !== undefined;
-const withTerraform = asked['POLYMQ_TERRAFORM_PROVIDER'] !== undefined;
-const withTerraformMirror = asked['POLYMQ_TERRAFORM_MIRROR'] !== undefined;
-const withOtherSdks = asked['POLYMQ_EXAMPLES'] === 'all';
-
 /** Tests that replace a module, or look at V8 and its heap: each needs a process of its own. */
 const ALONE = [
   'src/base/hash/crc32.test.ts',
@@ -26,14 +23,34 @@ const ALONE = [
   'test/interop/aws/fuzz.test.ts',
 ];
 
-/** Take SDKs that the machine's package manager does not bring along: by hand, see CONTRIBUTING.md. */
-const BY_HAND = [
-  ...(withOtherSdks ? [] : ['test/interop/aws/other-sdks.test.ts']),
-  ...(withPythonSdk ? [] : ['test/interop/native/python-sdk.test.ts']),
-  ...(withGoogleClients ? [] : ['test/interop/gcp/google-clients.test.ts']),
-  ...(withTerraformMirror ? [] : ['test/interop/aws/terraform.test.ts']),
-  ...(withTerraform ? [] : ['test/interop/gcp/terraform.test.ts']),
-];
+const hasProvider = (path: string): boolean =>
+  TERRAFORM_PROVIDERS !== undefined && existsSync(join(TERRAFORM_PROVIDERS, path));
+
+/** Tests whose tools `npm run test:setup` does not install. They run when a switch asks for them; see CONTRIBUTING.md. */
+const NOT_ASKED_FOR = [
+  ...(WITH_SDKS ? [] : ['aws/other-sdks', 'native/python-sdk', 'gcp/google-clients']),
+  ...(hasProvider('registry.terraform.io/hashicorp/aws') ? [] : ['aws/terraform']),
+  ...(hasProvider('terraform-provider-google') ? [] : ['gcp/terraform']),
+].map((name) => `test/interop/${name}.test.ts`);
+
+/** The helpers through which a test finds a program other than Node.js. */
+const FOREIGN_IMPORT =
+  /\/(foreign|foreign-clients|client-scenarios|nats-server|rabbitmq|emulator|gcloud)\.js';/;
+
+/** The test files in these folders that need such a program, which puts them in the system suite. */
+function foreignIn(...folders: string[]): string[] {
+  const at = (path: string): string => join(import.meta.dirname, path);
+  return folders
+    .flatMap((folder) =>
+      readdirSync(at(folder), { recursive: true, encoding: 'utf8' }).map(
+        (name) => `${folder}/${name.replaceAll('\\', '/')}`,
+      ),
+    )
+    .filter((path) => path.endsWith('.test.ts') && FOREIGN_IMPORT.test(readFileSync(at(path), 'utf8')));
+}
+
+const foreignClients = foreignIn('test/interop', 'test/cross');
+const foreignServers = foreignIn('test/contract', 'test/system');
 
 /** Small files that take long, the longest first. */
 const LONG = [
@@ -41,6 +58,8 @@ const LONG = [
   'simulation/seeds-second-half',
   'simulation/partitioned/seeds',
   'fault/kill',
+  'install/package',
+  'install/windows',
   'interop/amqp/rabbitmq',
   'system/through-another-node',
   'system/node-life',
@@ -60,6 +79,15 @@ class LongFirst extends BaseSequencer {
 const quick = { ...shared, testTimeout: 20_000, hookTimeout: 20_000, sequence: { groupOrder: 0 } };
 const real = { ...shared, testTimeout: 120_000, hookTimeout: 60_000, sequence: { groupOrder: 1 } };
 
+/** These tests wait a third of their time and start few processes. Against a cluster, each has three nodes. */
+const clients = {
+  ...real,
+  // eslint-disable-next-line no-restricted-syntax -- `npm run test:cluster` sets it
+  maxWorkers: process.env['POLYMQ_TEST_CLUSTER'] === undefined ? 3 : 2,
+  sequence: { groupOrder: 2 },
+  isolate: false,
+};
+
 export default defineConfig({
   test: {
     // Two cores are the smallest machine the suite is made for; servers under test need a share of them.
@@ -75,43 +103,39 @@ export default defineConfig({
     // Where files are not isolated they share a process, for loading the product and the SDKs takes as long as most of them.
     projects: [
       {
-        // Also most of what runs on every supported Node (`npm run test:nodes`).
-        test: {
-          ...quick,
-          name: 'unit',
-          include: ['{src,web}/**/*.test.ts', 'test/{contract,property,wire,repository}/**/*.test.ts'],
-          exclude: ALONE,
-          isolate: false,
-        },
+        name: 'fast:unit',
+        ...quick,
+        include: ['{src,web}/**/*.test.ts', 'test/{contract,property,repository}/**/*.test.ts'],
+        exclude: [...ALONE, ...foreignServers],
+        isolate: false,
       },
       {
-        test: {
-          ...quick,
-          name: 'simulation',
-          include: ['test/simulation/**/*.test.ts'],
-          // They make much that is soon forgotten.
-          execArgv: ['--min-semi-space-size=64', '--max-semi-space-size=64'],
-        },
+        name: 'fast:process',
+        ...real,
+        include: ['test/system/**/*.test.ts', ...ALONE],
+        exclude: foreignServers,
       },
       {
-        test: {
-          ...real,
-          name: 'clients',
-          include: ['test/{interop,cross}/**/*.test.ts'],
-          exclude: [...ALONE, ...BY_HAND],
-          // They wait a third of their time, and start few processes. In a cluster each has three nodes.
-          maxWorkers: asked['POLYMQ_TEST_CLUSTER'] === undefined ? 3 : 2,
-          sequence: { groupOrder: 2 },
-          isolate: false,
-        },
+        name: 'fast:clients',
+        ...clients,
+        include: ['test/{interop,cross}/**/*.test.ts'],
+        exclude: [...ALONE, ...foreignClients],
       },
       {
-        test: {
-          ...real,
-          name: 'system',
-          include: ['test/{fault,system}/**/*.test.ts', 'bench/**/*.test.ts', ...ALONE],
-        },
+        name: 'system:simulation',
+        ...quick,
+        include: ['test/simulation/**/*.test.ts'],
+        // They allocate much that is soon garbage.
+        execArgv: ['--min-semi-space-size=64', '--max-semi-space-size=64'],
       },
-    ],
+      {
+        name: 'system:process',
+        ...real,
+        include: ['test/{fault,install}/**/*.test.ts', ...foreignServers],
+        // Tests download nothing: `npm run test:setup` has filled npm's cache.
+        env: { ...shared.env, npm_config_offline: 'true' },
+      },
+      { name: 'system:clients', ...clients, include: foreignClients, exclude: NOT_ASKED_FOR },
+    ].map((test) => ({ test })),
   },
 });

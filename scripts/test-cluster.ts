@@ -1,8 +1,10 @@
 // `npm run test:cluster`: the suites with clients against a cluster on three NATS servers. Every connection comes to the node that
-// owns nothing (`test/support/cluster.ts`). Arguments go to vitest; without any: what runs unchanged there.
+// leads no partition (`test/support/cluster.ts`), or with `--balanced` through a load balancer. `--partitions=N` sets their number.
+// Other arguments go to vitest.
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { join } from 'node:path';
+import type { TestCluster } from '../test/support/cluster.js';
 import { natsMissing, startNats } from '../test/support/nats-server.js';
 
 const root = join(import.meta.dirname, '..');
@@ -13,7 +15,14 @@ if (natsMissing !== undefined) {
   process.exit(0);
 }
 const nats = await startNats({ servers: 3 });
-const given = process.argv.slice(2);
+const args = process.argv.slice(2);
+const partitions = args.find((arg) => arg.startsWith('--partitions='))?.split('=')[1];
+const cluster: TestCluster = {
+  url: nats.url,
+  balanced: args.includes('--balanced'),
+  partitions: partitions === undefined ? undefined : Number(partitions),
+};
+const given = args.filter((arg) => !/^--(balanced$|partitions=)/.test(arg));
 // Not synchronously: NATS stands still when nobody reads its log.
 const run = spawn(
   process.execPath,
@@ -21,8 +30,7 @@ const run = spawn(
   {
     cwd: root,
     stdio: ['ignore', 'inherit', 'inherit'],
-
-    env: { ...process.env, POLYMQ_TEST_CLUSTER: nats.url },
+    env: { ...process.env, POLYMQ_TEST_CLUSTER: JSON.stringify(cluster) },
   },
 );
 const [code] = (await once(run, 'exit')) as [number | null];

@@ -15,7 +15,7 @@ const CORE = [
   'test/cross/any-to-any',
   'test/system/serve',
 ];
-const FEW = { POLYMQ_PROPERTY_RUNS: '20', POLYMQ_SEEDS: '20', POLYMQ_SIMULATION_SEEDS: '10' };
+const FEW = { POLYMQ_TEST_SCALE: '0.1' };
 
 const root = join(import.meta.dirname, '..');
 const vitest = join(root, 'node_modules/vitest/vitest.mjs');

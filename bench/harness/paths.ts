@@ -26,5 +26,5 @@ export function benchModule(path: string): string {
   return join(dirname(fileURLToPath(import.meta.url)), '..', path);
 }
 
-/** What the product's own start command gives Node.js (package.json, docs/operations.md). */
+/** What the product's own start command gives Node.js (see package.json). */
 export const PRODUCT_FLAGS: readonly string[] = ['--max-semi-space-size=16'];

@@ -6,12 +6,13 @@ import { connectClients, subscriptionName, topicName, type Clients } from '../in
 import { temporaryFolder } from '../support/folder.js';
 import { spawnBroker } from '../support/process.js';
 import { randomFrom } from '../support/random.js';
+import { scaled, seedOr } from '../support/switches.js';
 import { Patience, sleep } from './exercise.js';
 
-const KILLS = Number(process.env['FAULT_KILLS'] ?? 2);
+const KILLS = scaled(2);
 const KEYS = 5;
 /** Another one each day, the same all day. */
-const SEED = Number(process.env['FAULT_SEED'] ?? Math.floor(Date.now() / 86_400_000));
+const SEED = seedOr(Math.floor(Date.now() / 86_400_000));
 const TOPIC = topicName('killed');
 const EXACT = subscriptionName('exact');
 const OPTIONS = { timeout: 5000, retry: null };

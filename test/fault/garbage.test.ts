@@ -7,10 +7,11 @@ import { SqsConnection } from '../../bench/client/sqs.js';
 import { SeededIds } from '../../src/base/ids.js';
 import { temporaryFolder } from '../support/folder.js';
 import { EVERY_LISTENER, spawnBroker, type BrokerProcess } from '../support/process.js';
+import { seedOr } from '../support/switches.js';
 import { sleep } from './exercise.js';
 import { openWires, type Wire } from './wires.js';
 
-const SEED = Number(process.env['FAULT_SEED'] ?? Math.floor(Date.now() / 86_400_000));
+const SEED = seedOr(Math.floor(Date.now() / 86_400_000));
 const ROUNDS = 60;
 const MIB = 1024 * 1024;
 const MEMORY_MIB_MAX = 700;

@@ -7,9 +7,10 @@ import { journalNames, openJetStreamJournal } from '../../src/journal/jetstream/
 import { finish, turn } from '../support/finish.js';
 import { randomFrom, type Random } from '../support/random.js';
 import { NO_FAULTS, SimulatedConnection, SimulatedStream } from '../support/simulated-stream.js';
+import { repeatAlone, scaled, seedOr } from '../support/switches.js';
 
-const SEEDS = Number(process.env['POLYMQ_SEEDS'] ?? 150);
-const FIRST_SEED = Number(process.env['POLYMQ_SEED'] ?? 1);
+const SEEDS = scaled(150);
+const FIRST_SEED = seedOr(1);
 /** By hand, as long as so many seeds take. */
 const TIMEOUT_MS = Math.max(60_000, SEEDS * 1000);
 const EXTENT_BYTES = 8192;
@@ -180,7 +181,7 @@ describe.each<[string, Servers]>([
       try {
         await run(seed, servers);
       } catch (error) {
-        throw new Error(`seed ${seed} (POLYMQ_SEED=${seed} POLYMQ_SEEDS=1 runs it alone)`, { cause: error });
+        throw new Error(`seed ${seed} (${repeatAlone(seed)} runs it alone)`, { cause: error });
       }
     }
   });

@@ -6,6 +6,7 @@ import { ENTRY_HEADER_BYTES } from '../../src/core/ports/journal.js';
 import type { Journal, Position } from '../../src/core/ports/journal.js';
 import { openDiskJournal } from '../../src/journal/disk/index.js';
 import { SimulatedDisk } from '../support/simulated-disk.js';
+import { scaled } from '../support/switches.js';
 
 const EXTENT_BYTES = 4096;
 const DIRECTORY = '/store';
@@ -348,7 +349,7 @@ async function check(
   await store.run({ do: 'power loss' });
 }
 
-const runs = Number(process.env['POLYMQ_PROPERTY_RUNS'] ?? 150);
+const runs = scaled(150);
 /** By hand, as long as so many runs take. */
 const TIMEOUT_MS = Math.max(120_000, runs * 1000);
 

@@ -9,8 +9,9 @@ import { BrokerError } from '../../src/core/errors.js';
 import { randomFrom, type Random } from '../support/random.js';
 import { SimulatedSubjects } from '../support/simulated-subjects.js';
 import { ProcessClock, SimulatedTime } from '../support/simulated-time.js';
+import { scaled } from '../support/switches.js';
 
-const SEEDS = Number(process.env['POLYMQ_SEEDS'] ?? 100);
+const SEEDS = scaled(100);
 const MIB = 1 << 20;
 const BYTES = Buffer.from(new SeededIds(1).bytes(2 * MIB));
 const PIECE_BYTES_MAX = 128 << 10;

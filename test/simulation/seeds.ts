@@ -1,9 +1,10 @@
 import { describe, expect, it } from 'vitest';
 import { withoutStacks } from './stacks.js';
 import { World } from './world.js';
+import { repeatAlone, scaled, seedOr } from '../support/switches.js';
 
-const SEEDS = Number(process.env['POLYMQ_SIMULATION_SEEDS'] ?? 100);
-const FIRST_SEED = Number(process.env['POLYMQ_SIMULATION_SEED'] ?? 1);
+const SEEDS = scaled(10_000);
+const FIRST_SEED = seedOr(1);
 
 /** Every second seed, so that two files share the work of two cores. */
 export function simulationOfSeeds(half: 0 | 1): void {
@@ -20,8 +21,7 @@ export function simulationOfSeeds(half: 0 | 1): void {
           total.delivered += delivered;
           total.owners += owners.size;
         } catch (error) {
-          const again = `POLYMQ_SIMULATION_SEED=${seed} POLYMQ_SIMULATION_SEEDS=1`;
-          throw new Error(`seed ${seed} (${again} runs it alone)`, { cause: error });
+          throw new Error(`seed ${seed} (${repeatAlone(seed)} runs it alone)`, { cause: error });
         }
       }
       // Trouble that lets nothing through would find nothing.

@@ -21,15 +21,23 @@ import {
 } from '../../src/app/start.js';
 import { startLoadBalancer, type LoadBalancer } from './load-balancer.js';
 
-/** Where NATS listens when the tests are to run against a cluster; see CONTRIBUTING.md. */
+/** What `npm run test:cluster` passes to the tests, as JSON in POLYMQ_TEST_CLUSTER. */
+export interface TestCluster {
+  readonly url: string;
+  readonly partitions?: number | undefined;
+  readonly balanced?: boolean | undefined;
+}
 
-export const clusterUrl: string | undefined = process.env['POLYMQ_TEST_CLUSTER'];
+const asked = JSON.parse(process.env['POLYMQ_TEST_CLUSTER'] ?? '{}') as Partial<TestCluster>;
+
+/** Where NATS listens when the tests run against a cluster. */
+export const clusterUrl = asked.url;
 
 /** Of the clusters that tests start, unless they say otherwise: home, and two for each node that takes any. */
-const PARTITIONS = Number(process.env['POLYMQ_TEST_PARTITIONS'] ?? 5);
+const PARTITIONS = asked.partitions ?? 5;
 
 /** Clients come through a load balancer, each connection to the next node, instead of all to the one that owns nothing. */
-export const isBalanced = process.env['POLYMQ_TEST_BALANCED'] !== undefined;
+export const isBalanced = asked.balanced === true;
 
 /** Ports from the system, whatever the configuration says. */
 const FREE_PORTS: ConfigOverrides = {

@@ -1,6 +1,12 @@
 import { spawnSync } from 'node:child_process';
 import { existsSync } from 'node:fs';
-import { join } from 'node:path';
+import { delimiter, join } from 'node:path';
+
+/** Where `npm run test:setup` puts the programs that do not come from Debian. */
+export const TOOLS = join(import.meta.dirname, '../../.cache/tools');
+
+/** The Windows build of Node.js, which the tests run under Wine. */
+export const WINDOWS_NODE = join(TOOLS, 'windows/package/bin/node.exe');
 
 /** A client or server that is not an npm package: where it is, or undefined. */
 export interface ForeignTool {
@@ -55,8 +61,10 @@ export function amqpTools(): string | undefined {
 /** Path of a program, or undefined when it is missing or does not start. */
 export function program(name: string, versionFlag = '--version'): string | undefined {
   return once(`program:${name}`, () => {
-    const path = spawnSync('sh', ['-c', `command -v ${name}`], { encoding: 'utf8' }).stdout.trim();
-    if (path === '') return undefined;
+    const folders = [...(process.env['PATH'] ?? '').split(delimiter), join(TOOLS, 'bin')];
+    const file = process.platform === 'win32' ? `${name}.exe` : name;
+    const path = folders.map((folder) => join(folder, file)).find((candidate) => existsSync(candidate));
+    if (path === undefined) return undefined;
     const works =
       versionFlag === '' || spawnSync(path, [versionFlag], { stdio: 'ignore', timeout: 20_000 }).status === 0;
     return works ? path : undefined;
@@ -83,13 +91,23 @@ export function foreignTools(): readonly ForeignTool[] {
     { name: 'Chromium', found: program('chromium'), debianPackages: ['chromium'] },
     // Not started to ask its version: that takes Erlang seconds.
     { name: 'RabbitMQ', found: program('rabbitmq-server', ''), debianPackages: ['rabbitmq-server'] },
+    { name: 'BusyBox', found: program('busybox', 'true'), debianPackages: ['busybox'] },
+    { name: 'Wine', found: program('wine', ''), debianPackages: ['wine', 'wine64'] },
+    { name: 'systemd-analyze', found: program('systemd-analyze'), debianPackages: ['systemd'] },
+    { name: 'ip and tc', found: program('tc', '-V'), debianPackages: ['iproute2'] },
+    { name: 'Docker Compose', found: program('docker-compose', 'version'), debianPackages: [] },
+    { name: 'Helm', found: program('helm', 'version'), debianPackages: [] },
+    {
+      name: 'Node.js for Windows',
+      found: existsSync(WINDOWS_NODE) ? WINDOWS_NODE : undefined,
+      debianPackages: [],
+    },
   ];
 }
 
 export function missingDebianPackages(): readonly string[] {
-  return foreignTools()
-    .filter((tool) => tool.found === undefined)
-    .flatMap((tool) => tool.debianPackages);
+  const missing = foreignTools().filter((tool) => tool.found === undefined);
+  return [...new Set(missing.flatMap((tool) => tool.debianPackages))];
 }
 
 /** Something was installed: what was missing may be there now. */

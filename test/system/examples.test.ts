@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { amqpTools, program, pythonWith } from '../support/foreign.js';
 import { useServer } from '../support/server.js';
+import { WITH_SDKS } from '../support/switches.js';
 
 const examples = join(import.meta.dirname, '../../examples');
 /** Those that have to be compiled, start slowly or take a library that machines rarely have: they run when they are asked for. */
@@ -16,8 +17,7 @@ const BY_HAND: ReadonlySet<string> = new Set([
   'amqp/java',
   'amqp/go',
 ]);
-const all = process.env['POLYMQ_EXAMPLES'] === 'all';
-const TIMEOUT_MS = all ? 600_000 : 60_000;
+const TIMEOUT_MS = WITH_SDKS ? 600_000 : 60_000;
 
 interface Example {
   readonly name: string;
@@ -96,7 +96,7 @@ const ALL: readonly Example[] = [
   },
 ];
 
-const EXAMPLES = ALL.filter(({ name }) => all || !BY_HAND.has(name));
+const EXAMPLES = ALL.filter(({ name }) => WITH_SDKS || !BY_HAND.has(name));
 
 function needing(tool: string, path: string): readonly string[] | undefined {
   return program(tool) === undefined ? undefined : ['sh', join(examples, path)];

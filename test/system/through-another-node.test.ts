@@ -1,6 +1,7 @@
 import { spawn } from 'node:child_process';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import type { TestCluster } from '../support/cluster.js';
 import { natsMissing, startNats, type NatsServers } from '../support/nats-server.js';
 
 const root = join(import.meta.dirname, '../..');
@@ -25,12 +26,12 @@ interface Run {
 }
 
 /** Runs test files against a cluster. */
-function run(natsUrl: string, paths: readonly string[], more: NodeJS.ProcessEnv): Promise<Run> {
+function run(cluster: TestCluster, paths: readonly string[]): Promise<Run> {
   const vitest = join(root, 'node_modules/vitest/vitest.mjs');
   const child = spawn(process.execPath, [vitest, 'run', '--maxWorkers=1', '--reporter=json', ...paths], {
     cwd: root,
     stdio: ['ignore', 'pipe', 'pipe'],
-    env: { ...process.env, ...more, POLYMQ_TEST_CLUSTER: natsUrl },
+    env: { ...process.env, POLYMQ_TEST_CLUSTER: JSON.stringify(cluster) },
   });
   let output = '';
   child.stdout.setEncoding('utf8').on('data', (text: string) => (output += text));
@@ -59,10 +60,10 @@ describe.skipIf(natsMissing !== undefined)(
     afterAll(() => nats.stop());
 
     it.each([
-      { way: 'a node that owns nothing', suites: SUITES, more: {}, testsMin: 100 },
-      { way: 'a load balancer', suites: BALANCED_SUITES, more: { POLYMQ_TEST_BALANCED: '1' }, testsMin: 50 },
-    ])('through $way', { timeout: 300_000 }, async ({ suites, more, testsMin }) => {
-      const { code, output } = await run(nats.url, suites, more);
+      { way: 'a node that owns nothing', suites: SUITES, balanced: false, testsMin: 100 },
+      { way: 'a load balancer', suites: BALANCED_SUITES, balanced: true, testsMin: 50 },
+    ])('through $way', { timeout: 300_000 }, async ({ suites, balanced, testsMin }) => {
+      const { code, output } = await run({ url: nats.url, balanced }, suites);
       const report = JSON.parse(output.slice(output.indexOf('{'))) as Report;
       const failed = report.testResults
         .flatMap(({ assertionResults }) => assertionResults)

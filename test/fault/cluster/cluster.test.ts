@@ -1,12 +1,13 @@
 import { describe, expect, it } from 'vitest';
 import { natsMissing } from '../../support/nats-server.js';
+import { seedOr } from '../../support/switches.js';
 import { runClusterFaults } from './exercise.js';
 import { networkMissing } from './network.js';
 
 const missing = networkMissing ?? natsMissing;
 const FAULTS = ['kill-owner', 'cut-owner', 'kill-nats-leader'];
 /** Another one each day, the same all day. */
-const SEED = Number(process.env['FAULT_SEED'] ?? Math.floor(Date.now() / 86_400_000));
+const SEED = seedOr(Math.floor(Date.now() / 86_400_000));
 
 describe.skipIf(missing !== undefined)(
   `a cluster in network namespaces${missing ? `: ${missing}` : ''}`,

@@ -8,11 +8,10 @@ import { ReplyError } from '../../../src/connectors/amqp/wire/reply.js';
 import type { Random } from '../../support/random.js';
 import { randomFrom } from '../../support/random.js';
 import { contentFrames, frame, methodFrame, table } from '../../support/raw-amqp.js';
+import { scaled, seedOr } from '../../support/switches.js';
 
-/** `POLYMQ_AMQP_FUZZ_FRAMES=10000000 POLYMQ_AMQP_FUZZ_SEED=random` explores. */
-const FRAMES = Number(process.env['POLYMQ_AMQP_FUZZ_FRAMES'] ?? 50_000);
-const { POLYMQ_AMQP_FUZZ_SEED: asked = '20261130' } = process.env;
-const SEED = asked === 'random' ? Math.floor(Math.random() * 2 ** 31) : Number(asked);
+const FRAMES = scaled(50_000);
+const SEED = seedOr(20261130);
 const FRAMES_A_SECOND_MIN = 2_000;
 
 const args = table({ 'x-max-length': 5, 'x-overflow': 'drop-head', 'x-flag': true, list: ['a', 'b'] });

@@ -1,10 +1,11 @@
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { RawAmqp } from '../../support/raw-amqp.js';
+import { SCALE } from '../../support/switches.js';
 import type { AmqpServer } from './amqp-server.js';
 import { startAmqpServer } from './amqp-server.js';
 
-/** POLYMQ_AMQP_LOAD=full: as many as a busy broker has; else few, because what is counted is the same. */
-const full = process.env['POLYMQ_AMQP_LOAD'] === 'full';
+/** A scaled run has as many as a busy broker. Otherwise a few are enough, because the same things are counted. */
+const full = SCALE > 1;
 const CONNECTIONS = full ? 5_000 : 100;
 const CONSUMERS = full ? 1_000 : 100;
 const SLOW_READERS = full ? 200 : 10;

@@ -4,14 +4,15 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { CREDENTIALS, startAwsServer, type AwsServer } from './aws-server.js';
 import { FUZZ_PROPERTIES } from './fuzz-properties.js';
 import { FuzzTarget } from './fuzz-target.js';
+import { scaled, seedOr } from '../../support/switches.js';
 
 /*
  * Whatever is sent, the answer is one of the protocol's own: never a failure of the server, never silence, and nothing is left
- * behind. Each of the five kinds is tried FUZZ_RUNS times; FUZZ_SEED repeats what was printed. For a million of them there is
+ * behind. Each of the five kinds is tried RUNS times. For a million of them there is
  * `fuzz-run.ts`.
  */
-const RUNS = Number(process.env['FUZZ_RUNS'] ?? 200);
-const SEED = Number(process.env['FUZZ_SEED'] ?? Math.floor(Math.random() * 2 ** 31));
+const RUNS = scaled(200);
+const SEED = seedOr(20261201);
 /** More than caches that are full take, less than a million requests that leave a hundred bytes each. */
 const HEAP_GROWTH_BYTES_MAX = 48 * 1024 * 1024;
 
@@ -21,7 +22,7 @@ let closed: FuzzTarget;
 let heapBefore = 0;
 
 beforeAll(async () => {
-  console.log(`FUZZ_SEED=${SEED}`);
+  console.log(`POLYMQ_TEST_SEED=${SEED}`);
   // Nobody is called: the one network that is allowed is set aside for documentation.
   const config = { webhookAllow: '198.51.100.0/24' };
   servers = [

@@ -7,7 +7,7 @@ import { CREDENTIALS, startAwsServer, type AwsServer } from './aws-server.js';
 
 /*
  * Amazon's SDKs for Java 2 and Go v2, each with its own program, against an endpoint that checks signatures. By hand, with
- * POLYMQ_EXAMPLES=all: they are compiled and bring hundreds of packages.
+ * POLYMQ_TEST_SDKS=1: they are compiled and bring hundreds of packages.
  */
 const run = promisify(execFile);
 const programs = join(import.meta.dirname, 'programs');

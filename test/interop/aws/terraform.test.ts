@@ -6,10 +6,11 @@ import { DeleteQueueCommand, ListQueuesCommand } from '@aws-sdk/client-sqs';
 import { expect, it } from 'vitest';
 import { temporaryFolder } from '../../support/folder.js';
 import { program } from '../../support/foreign.js';
+import { TERRAFORM_PROVIDERS } from '../../support/switches.js';
 import { CREDENTIALS, startAwsServer } from './aws-server.js';
 
 /** A folder of providers as Terraform mirrors them, with `hashicorp/aws` in it: its registry may not be in reach. */
-const mirror = process.env['POLYMQ_TERRAFORM_MIRROR'];
+const mirror = TERRAFORM_PROVIDERS;
 const terraform = program('terraform', 'version');
 /** The provider reads what it changed until it is sure: minutes for each stage. */
 const TIMEOUT_MS = 3_600_000;

@@ -5,13 +5,14 @@ import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from
 import { processSeconds, residentMiB } from '../../../bench/harness/cpu.js';
 import { temporaryFolder } from '../../support/folder.js';
 import { spawnBroker, type BrokerProcess } from '../../support/process.js';
+import { SCALE, scaled } from '../../support/switches.js';
 import { startAwsServer, type AwsServer } from './aws-server.js';
 import type { PollingOrder, PollingReport } from './polling-clients.js';
 import { RawSqs } from './raw-client.js';
 
-/** By hand ten thousand, in multiples of a hundred: `AWS_POLLS=10000`. A descriptor each, for the broker and for the clients. */
-const POLLS = Number(process.env['AWS_POLLS'] ?? 500);
-const byHand = process.env['AWS_POLLS'] !== undefined;
+/** A multiple of a hundred. Each takes a file descriptor in the broker and one in the client. */
+const POLLS = 100 * scaled(5);
+const byHand = SCALE > 1;
 /** How long a poll waits at most: by hand as long as SQS lets it. */
 const WAIT_SECONDS = byHand ? 20 : 2;
 /** Long enough that a timer or a loop of each poll would show, and none ends meanwhile. */

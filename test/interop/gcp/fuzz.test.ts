@@ -6,15 +6,14 @@ import type { RunningBroker } from '../../../src/app/index.js';
 import { GrpcLane } from '../../support/grpc-lane.js';
 import { randomFrom } from '../../support/random.js';
 import { startServer, urlOf } from '../../support/server.js';
+import { scaled, seedOr } from '../../support/switches.js';
 import { AckIds, grpcInput, IDS, METHODS, restInput, type RestInput } from './fuzz-requests.js';
 
 /*
  * Whatever is asked, the answer is one of the API's: never a failure of the server, never silence, and it serves on.
- * `POLYMQ_PUBSUB_FUZZ=500000 POLYMQ_PUBSUB_FUZZ_SEED=random` tries that many of each kind.
  */
-const INPUTS = Number(process.env['POLYMQ_PUBSUB_FUZZ'] ?? 1000);
-const { POLYMQ_PUBSUB_FUZZ_SEED: asked = '20261201' } = process.env;
-const SEED = asked === 'random' ? Math.floor(Math.random() * 2 ** 31) : Number(asked);
+const INPUTS = scaled(1000);
+const SEED = seedOr(20261201);
 /** Inputs that one server gets; then another one, for what they store stays in memory. */
 const ROUND = 20_000;
 const AT_ONCE = 32;

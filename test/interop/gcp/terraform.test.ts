@@ -5,9 +5,10 @@ import { expect, it } from 'vitest';
 import { temporaryFolder } from '../../support/folder.js';
 import { program } from '../../support/foreign.js';
 import { startServer } from '../../support/server.js';
+import { TERRAFORM_PROVIDERS } from '../../support/switches.js';
 
 /** The folder of a `terraform-provider-google` built from its source: Terraform's own registry may not be in reach. */
-const provider = process.env['POLYMQ_TERRAFORM_PROVIDER'];
+const provider = TERRAFORM_PROVIDERS;
 const terraform = program('terraform', 'version');
 const TIMEOUT_MS = 300_000;
 /** What `plan -detailed-exitcode` says when there is nothing to do, and when there is. */

@@ -7,23 +7,22 @@ import { MessageType, type Fields } from '../../../src/connectors/native/wire/pr
 import { WireError } from '../../../src/connectors/native/wire/varint.js';
 import { GrpcLane } from '../../support/grpc-lane.js';
 import { randomFrom } from '../../support/random.js';
+import { scaled, seedOr } from '../../support/switches.js';
 import { CALLS, damaged, grpcInput, restInput, type RestInput } from './fuzz-inputs.js';
 import { startNativeServer, until, type NativeServer } from './native-server.js';
 
 /*
  * Whatever is sent, the answer is one of the contract's: never a failure of the server, never silence, and nothing stays behind.
- * `POLYMQ_NATIVE_FUZZ=500000 POLYMQ_NATIVE_FUZZ_SEED=random` tries that many of each kind.
  */
-const INPUTS = Number(process.env['POLYMQ_NATIVE_FUZZ'] ?? 600);
-const { POLYMQ_NATIVE_FUZZ_SEED: asked = '20261201' } = process.env;
-const SEED = asked === 'random' ? Math.floor(Math.random() * 2 ** 31) : Number(asked);
+const INPUTS = scaled(600);
+const SEED = seedOr(20261201);
 /** Inputs that one server gets; then another one, for what they store stays in memory. */
 const ROUND = 20_000;
 const AT_ONCE = 64;
 const TIMEOUT_MS = 60_000 + INPUTS * 20;
 
 /** What the broker says of its own failures. */
-const OURS = /internal error/;
+const OURS = /internal error/i;
 
 let clock: ManualClock;
 let server: NativeServer;

@@ -1,10 +1,8 @@
-/**
- * What a property test may spend, and where it starts: `POLYMQ_PROPERTY_RUNS`, `POLYMQ_PROPERTY_SEED` (a number, or
- * `random` to explore). The default is one seed, so that a change fails by its own doing only.
- */
-export const RUNS = Number(process.env['POLYMQ_PROPERTY_RUNS'] ?? 150);
-const { POLYMQ_PROPERTY_SEED: asked = '20261130' } = process.env;
-export const SEED = asked === 'random' ? Math.floor(Math.random() * 0x7fffffff) : Number(asked);
+import { scaled, seedOr } from '../../support/switches.js';
+
+/** What a property test may spend, and where it starts. The seed is fixed, so that only a change can make a test fail. */
+export const RUNS = scaled(150);
+export const SEED = seedOr(20261130);
 /** By hand, as long as so many runs take. */
 export const TIME_BUDGET_MS = Math.max(60_000, RUNS * 400);
 

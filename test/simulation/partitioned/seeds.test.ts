@@ -1,15 +1,12 @@
 import { describe, expect, it } from 'vitest';
 import { withoutStacks } from '../stacks.js';
 import { PartitionedWorld } from './world.js';
+import { repeatAlone, scaled, seedOr } from '../../support/switches.js';
 
-/** A seed takes as long as several with one partition: so it gets a share of their number, unless it is given one of its own. */
-const SHARE = 1 / 40;
+/** Fewer than with one partition, because each takes a fifth of a second. */
+const SEEDS = scaled(250);
 const SEEDS_MIN = 10;
-const { POLYMQ_SIMULATION_SEEDS = 0, POLYMQ_PARTITIONED_SEEDS, POLYMQ_SIMULATION_SEED = 1 } = process.env;
-const SEEDS = Number(
-  POLYMQ_PARTITIONED_SEEDS ?? Math.max(SEEDS_MIN, Math.floor(Number(POLYMQ_SIMULATION_SEEDS) * SHARE)),
-);
-const FIRST_SEED = Number(POLYMQ_SIMULATION_SEED);
+const FIRST_SEED = seedOr(1);
 /** A seed that runs alone says what happens. */
 const tell = SEEDS === 1 ? (line: string): void => void process.stdout.write(`${line}\n`) : undefined;
 
@@ -25,8 +22,7 @@ describe('a cluster with several partitions in which everything goes wrong', () 
         total.moved += ledger.moved;
         total.remade += remakes.rounds;
       } catch (error) {
-        const again = `POLYMQ_SIMULATION_SEED=${seed} POLYMQ_PARTITIONED_SEEDS=1`;
-        throw new Error(`seed ${seed} (${again} runs it alone)`, { cause: error });
+        throw new Error(`seed ${seed} (${repeatAlone(seed)} runs it alone)`, { cause: error });
       }
     }
     // Trouble that lets nothing through would find nothing.

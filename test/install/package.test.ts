@@ -1,0 +1,125 @@
+import { mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { pathToFileURL } from 'node:url';
+import { publint } from 'publint';
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { temporaryFolder } from '../support/folder.js';
+import { program } from '../support/foreign.js';
+import { dashboardScript, demo, freshClone, installInto, launch, root, run } from './project.js';
+
+/** A git install fetches the development dependencies and compiles. */
+const INSTALL_MS_MAX = 600_000;
+
+const folder = temporaryFolder();
+const clone = join(folder.path, 'clone');
+/** The space and the `#` break every path that is used as a URL without being converted. */
+const projectOf = (name: string): string => join(folder.path, `my app #${name}`);
+const busybox = program('busybox', 'true');
+let tarball = '';
+
+beforeAll(async () => {
+  freshClone(clone);
+  // Stands for `npm ci`, which the git install below runs for real.
+  symlinkSync(join(root, 'node_modules'), join(clone, 'node_modules'));
+  tarball = join(clone, (await run(clone, ['npm', 'pack', '--silent'])).out.trim());
+}, INSTALL_MS_MAX);
+afterAll(() => folder.remove());
+
+describe.each([
+  { way: 'a tarball', source: () => tarball },
+  { way: 'a git URL', source: () => `git+${pathToFileURL(clone).href}` },
+])('the package installed from $way', ({ way, source }) => {
+  const project = projectOf(way);
+  let printed = '';
+  beforeAll(async () => {
+    printed = await installInto(project, source());
+  }, INSTALL_MS_MAX);
+
+  it('installs without an engine warning', async () => {
+    expect(printed).toMatch(/added \d+ packages/);
+    expect(printed).not.toContain('EBADENGINE');
+    // Fails when a version does not match what its dependent asks for.
+    await run(project, ['npm', 'ls', '--all']);
+  });
+
+  it('serves the dashboard and all 20 pairs of clients, and drains when npx gets SIGTERM', async () => {
+    const broker = await launch(project, ['npx', '--no', 'polymq', 'serve', '--all']);
+    try {
+      expect((await dashboardScript(broker.addresses)).headers.get('content-type')).toMatch(/javascript/);
+      expect(await demo(broker.addresses)).toContain('All 20 pairs work.');
+      expect((await broker.stop()).log).toMatch(/"message":"draining"[\s\S]*"message":"stopped"/);
+    } finally {
+      broker.dispose();
+    }
+  });
+});
+
+describe('the installed library', () => {
+  const project = projectOf('library');
+  const main = join(project, 'node_modules/polymq/dist/app/main.js');
+  beforeAll(() => installInto(project, tarball), INSTALL_MS_MAX);
+
+  it('passes publint', async () => {
+    const bytes = new Uint8Array(readFileSync(tarball));
+    const { messages } = await publint({ pack: { tarball: bytes.buffer }, strict: true, level: 'warning' });
+    expect(messages).toEqual([]);
+  });
+
+  it('runs a broker without changing a V8 flag or adding a process handler, and lets its host exit', async () => {
+    writeFileSync(
+      join(project, 'host.js'),
+      `import { cachedDataVersionTag } from 'node:v8';
+      // The tag changes with V8's flags.
+      const state = () => ({ flags: cachedDataVersionTag(), events: process.eventNames().map(String) });
+      const before = state();
+      const { startPolymq } = await import('polymq');
+      const released = await import('polymq/dist/app/index.js');
+      const on = { enable: true, port: 0 };
+      const broker = await startPolymq({ config: {
+        host: '127.0.0.1', api: { port: 0 }, store: { path: 'data' }, grpc: on, rest: on,
+        connectors: { aws: on, amqp: on, gcp: { enable: true }, pubSub: { port: 0 } },
+      } });
+      const result = { before, running: state(), listeners: broker.addresses.length, same: released.startPolymq === startPolymq };
+      await broker.stop();
+      console.log(JSON.stringify(result));`,
+    );
+    const result = JSON.parse((await run(project, [process.execPath, 'host.js'])).out);
+    expect(result).toEqual({ before: result.before, running: result.before, listeners: 6, same: true });
+  });
+
+  it('has types that compile strictly and reject a wrong setting', async () => {
+    writeFileSync(
+      join(project, 'typed.ts'),
+      `import { startPolymq, type RunningBroker } from 'polymq';
+      const broker: RunningBroker = await startPolymq({ config: { store: { engine: 'memory' } } });
+      export const port: number = broker.address('api').port;
+      // @ts-expect-error there is no such engine
+      await startPolymq({ config: { store: { engine: 'tape' } } });`,
+    );
+    symlinkSync(join(root, 'node_modules/@types'), join(project, 'node_modules/@types'));
+    const tsc = [process.execPath, join(root, 'node_modules/typescript/bin/tsc'), '--noEmit', '--strict'];
+    expect((await run(project, [...tsc, '--module', 'nodenext', 'typed.ts'])).out).toBe('');
+  });
+
+  it('still runs as dist/app/main.js', async () => {
+    expect((await run(project, [process.execPath, main, '--version'])).out).toMatch(/^\d+\.\d+\.\d+/);
+  });
+
+  it.skipIf(busybox === undefined)("has a shebang that BusyBox's env accepts", async () => {
+    // The kernel passes everything after the interpreter as one argument.
+    const [, argument = ''] = /^#!\/usr\/bin\/env (.*)\n/.exec(readFileSync(main, 'utf8')) ?? [];
+    expect((await run(project, [busybox!, 'env', argument, main, '--version'])).out).toMatch(/^\d+\./);
+  });
+});
+
+it.skipIf(busybox === undefined)("npm start serves and drains under BusyBox's shell", async () => {
+  const shell = join(folder.path, 'busybox/sh');
+  mkdirSync(join(shell, '..'));
+  symlinkSync(busybox!, shell);
+  const broker = await launch(clone, ['npm', 'start', `--script-shell=${shell}`]);
+  try {
+    expect(await broker.stop()).toEqual({ code: 0, log: expect.stringContaining('"message":"stopped"') });
+  } finally {
+    broker.dispose();
+  }
+});

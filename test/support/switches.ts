@@ -1,0 +1,33 @@
+/* The environment variables that change what the tests do. CONTRIBUTING.md describes them. */
+
+const { POLYMQ_TEST_SEED, POLYMQ_TEST_SCALE, POLYMQ_TEST_SDKS, POLYMQ_TEST_TERRAFORM } = process.env;
+
+function numberOf(name: string, text: string): number {
+  if (/^\d+(\.\d+)?$/.test(text)) return Number(text);
+  throw new Error(`${name} must be a number that is not negative, not "${text}"`);
+}
+
+/** The seed of a randomized test: its own `usual` one, unless POLYMQ_TEST_SEED gives a number or `random`. */
+export function seedOr(usual: number): number {
+  if (POLYMQ_TEST_SEED === undefined) return usual;
+  if (POLYMQ_TEST_SEED === 'random') return Math.floor(Math.random() * 2 ** 31);
+  return numberOf('POLYMQ_TEST_SEED', POLYMQ_TEST_SEED);
+}
+
+export const SCALE = numberOf('POLYMQ_TEST_SCALE', POLYMQ_TEST_SCALE ?? '1');
+
+/** How many seeds, inputs or kills a test makes: the `usual` number times POLYMQ_TEST_SCALE, and at least one. */
+export function scaled(usual: number): number {
+  return Math.max(1, Math.round(usual * SCALE));
+}
+
+/** The variables that repeat one seed of a test that runs many. */
+export function repeatAlone(seed: number): string {
+  return `POLYMQ_TEST_SEED=${seed} POLYMQ_TEST_SCALE=0`;
+}
+
+/** Whether to run the tests that need the Go, Java and Python SDKs, which `npm run test:setup` does not install. */
+export const WITH_SDKS = POLYMQ_TEST_SDKS === '1';
+
+/** A folder with Terraform's providers. */
+export const TERRAFORM_PROVIDERS = POLYMQ_TEST_TERRAFORM;
