@@ -116,7 +116,7 @@ module.exports = {
       severity: 'error',
       from: {},
       // `/// <reference types="node" />` is not a module.
-      to: { couldNotResolve: true, dependencyTypesNot: ['triple-slash-type-reference'] },
+      to: { couldNotResolve: true, pathNot: '^node$' },
     },
   ],
   options: {
