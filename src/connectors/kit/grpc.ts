@@ -187,7 +187,7 @@ class Listener implements GrpcListener {
 
   #serve(socket: Socket, rest: Buffer): void {
     const { clock, log } = this.#options;
-    const open = this.server.connection(peerNameOf(socket, this.#options.tls));
+    const open = this.server.connection(socket, peerNameOf(socket, this.#options.tls));
     const connection = new Http2Connection({ socket, limits: HTTP2_LIMITS, clock, log, open });
     this.#sockets.set(socket, connection);
     socket.on('data', (chunk: Buffer) => connection.read(chunk));

@@ -1,6 +1,7 @@
 import type { Socket } from 'node:net';
 import type { Clock } from '../../base/clock.js';
 import type { Log } from '../../base/log.js';
+import type { HeadStep } from './head-step.js';
 import type { HttpExchange } from './http1/exchange.js';
 import type { HttpLimits } from './http1/limits.js';
 import { Http1Server } from './http1/server.js';
@@ -20,6 +21,8 @@ export interface HttpListenerOptions {
   readonly log: Log;
   /** Connections are HTTPS. */
   readonly tls?: TlsSource | undefined;
+  /** May answer a request from its headers alone. */
+  readonly head?: HeadStep | undefined;
   /** Answers one whole request. It owns its failures: a rejection is logged and answered with an empty 500. */
   readonly handle: (exchange: HttpExchange) => void | Promise<void>;
   /** Refuses a request whose body was over the limit (the exchange has none). */

@@ -1,3 +1,4 @@
+import type { Socket } from 'node:net';
 import type { Log } from '../../../base/log.js';
 import type { Deadlines } from './deadlines.js';
 
@@ -6,6 +7,7 @@ export interface CallContext {
   readonly maxReceiveBytes: number;
   readonly deadlines: Deadlines;
   readonly log: Log;
+  readonly socket: Socket;
   /** The name in the client certificate of the connection, when one was checked. */
   readonly peerName: string | undefined;
   /** Bytes held for messages that are not complete, and their bound. */

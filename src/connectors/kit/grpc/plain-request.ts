@@ -1,4 +1,6 @@
+import type { Socket } from 'node:net';
 import type { Log } from '../../../base/log.js';
+import type { HeadStep } from '../head-step.js';
 import { encodeHeaders } from '../http2/hpack-encoder.js';
 import { fieldOf, type RequestHead } from '../http2/request-head.js';
 import type { Http2Stream, StreamServer } from '../http2/stream.js';
@@ -13,6 +15,8 @@ const BODILESS: ReadonlySet<number> = new Set([204, 304]);
 export interface PlainRequests {
   /** Larger bodies are refused. */
   readonly bodyBytesMax: number;
+  /** May answer a request from its headers alone. */
+  readonly head?: HeadStep | undefined;
   /** Answers one whole request. It owns its failures: a rejection is logged and answered with an empty 500. */
   handle(request: WholeRequest, peerName: string | undefined): void | Promise<void>;
   /** Refuses a request whose body is over the limit (the request has none). */
@@ -22,6 +26,7 @@ export interface PlainRequests {
 /** What requests of one connection share. */
 export interface PlainContext {
   readonly log: Log;
+  readonly socket: Socket;
   readonly peerName: string | undefined;
   readonly heldBytesMax: number;
   heldBytes: number;
@@ -39,6 +44,10 @@ export class PlainRequest implements StreamServer, WholeRequest {
   #isTaken = false;
   #isAnswered = false;
   #isGone = false;
+  /** The head step has not decided yet. Flow control holds the sender back meanwhile. */
+  #isChecking = false;
+  #uncreditedBytes = 0;
+  #addedHeaders: readonly string[] = [];
   #onPeerGone: (() => void) | undefined;
   body: Buffer = NO_BODY;
 
@@ -47,6 +56,30 @@ export class PlainRequest implements StreamServer, WholeRequest {
     this.#head = head;
     this.#requests = requests;
     this.#context = context;
+  }
+
+  /** Runs the head step. */
+  open(): void {
+    try {
+      const pending = this.#requests.head?.(this);
+      if (pending === undefined) return;
+      this.#isChecking = true;
+      void pending.catch((error: unknown) => this.#failed(error)).then(() => this.#checked());
+    } catch (error) {
+      this.#failed(error);
+    }
+  }
+
+  get socket(): Socket {
+    return this.#context.socket;
+  }
+
+  get answered(): boolean {
+    return this.#isAnswered;
+  }
+
+  addHeaders(headers: readonly string[]): void {
+    this.#addedHeaders = [...this.#addedHeaders, ...headers];
   }
 
   get method(): string {
@@ -70,10 +103,13 @@ export class PlainRequest implements StreamServer, WholeRequest {
   reply(status: number, headers: readonly string[], body: string | Uint8Array): void {
     if (this.#isAnswered || this.#isGone) return;
     this.#isAnswered = true;
+    this.#isTaken = true;
+    this.#letGo();
+    const all = [...headers, ...this.#addedHeaders];
     const bytes = typeof body === 'string' ? Buffer.from(body) : body;
     const fields: [string, string][] = [[':status', String(status)]];
-    for (let at = 0; at < headers.length; at += 2) {
-      fields.push([(headers[at] ?? '').toLowerCase(), headers[at + 1] ?? '']);
+    for (let at = 0; at < all.length; at += 2) {
+      fields.push([(all[at] ?? '').toLowerCase(), all[at + 1] ?? '']);
     }
     if (!BODILESS.has(status)) fields.push(['content-length', String(bytes.length)]);
     const isEnd = bytes.length === 0 || BODILESS.has(status) || this.method === 'HEAD';
@@ -84,7 +120,8 @@ export class PlainRequest implements StreamServer, WholeRequest {
   }
 
   onData(piece: Buffer, flowBytes: number): void {
-    this.#stream.consumed(flowBytes);
+    if (this.#isChecking) this.#uncreditedBytes += flowBytes;
+    else this.#stream.consumed(flowBytes);
     if (this.#isTaken) return;
     const { heldBytes, heldBytesMax } = this.#context;
     const isTooMuch = heldBytes + piece.length > heldBytesMax;
@@ -101,7 +138,7 @@ export class PlainRequest implements StreamServer, WholeRequest {
   }
 
   onEnd(): void {
-    if (this.#isTaken) return;
+    if (this.#isTaken || this.#isChecking) return;
     this.#isTaken = true;
     this.body = Buffer.concat(this.#pieces);
     this.#letGo();
@@ -118,6 +155,12 @@ export class PlainRequest implements StreamServer, WholeRequest {
     // The one answer is written whole; what waits of it is bounded like every stream's.
   }
 
+  #checked(): void {
+    this.#isChecking = false;
+    this.#stream.consumed(this.#uncreditedBytes);
+    if (this.#stream.remoteEnded && !this.#isGone) this.onEnd();
+  }
+
   #tellGone(): void {
     const run = this.#onPeerGone;
     this.#onPeerGone = undefined;
@@ -131,14 +174,15 @@ export class PlainRequest implements StreamServer, WholeRequest {
   }
 
   #run(work: () => void | Promise<void>): void {
-    const failed = (error: unknown): void => {
-      this.#context.log.error('Internal error in an HTTP request handler', { error });
-      this.reply(500, [], '');
-    };
     try {
-      work()?.catch(failed);
+      work()?.catch((error: unknown) => this.#failed(error));
     } catch (error) {
-      failed(error);
+      this.#failed(error);
     }
+  }
+
+  #failed(error: unknown): void {
+    this.#context.log.error('Internal error in an HTTP request handler', { error });
+    this.reply(500, [], '');
   }
 }

@@ -1,3 +1,4 @@
+import type { Socket } from 'node:net';
 import type { Clock } from '../../../base/clock.js';
 import type { Log } from '../../../base/log.js';
 import type { ServiceDefinition } from '../grpc-service.js';
@@ -43,13 +44,17 @@ export class GrpcServer {
   }
 
   /** What opens the calls of one connection; `peerName` is the name in its client certificate. */
-  connection(peerName?: string): (stream: Http2Stream, head: RequestHead) => StreamServer | undefined {
+  connection(
+    socket: Socket,
+    peerName?: string,
+  ): (stream: Http2Stream, head: RequestHead) => StreamServer | undefined {
     const { maxReceiveBytes, heldBytesMax, log, plain } = this.#options;
     const context: CallContext = {
       maxReceiveBytes,
       heldBytesMax: heldBytesMax + maxReceiveBytes,
       deadlines: this.#deadlines,
       log,
+      socket,
       heldBytes: 0,
       peerName,
     };
@@ -63,9 +68,11 @@ export class GrpcServer {
       }
       if (!isRefusal(lastRoute)) return openCall(stream, head, lastRoute, context);
       if (lastRoute === 'not-grpc') {
-        return plain === undefined
-          ? new NotGrpcRequest(stream)
-          : new PlainRequest(stream, head, plain, context);
+        if (plain === undefined) return new NotGrpcRequest(stream);
+        const request = new PlainRequest(stream, head, plain, context);
+        stream.server = request;
+        request.open();
+        return request;
       }
       stream.respond(statusOnly(lastRoute), true);
       return undefined;

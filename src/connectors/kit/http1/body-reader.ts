@@ -35,6 +35,7 @@ export class BodyReader {
   #extraBytes = 0;
   /** Bytes of the body so far, kept or thrown away. */
   #length = 0;
+  #isDiscarding = false;
   #whole: Buffer | undefined;
   #parts: GrowingBuffer | undefined;
 
@@ -49,6 +50,7 @@ export class BodyReader {
     this.#digits = 0;
     this.#extraBytes = 0;
     this.#length = 0;
+    this.#isDiscarding = contentLength > this.#bytesMax;
     this.#whole = undefined;
     this.#parts = undefined;
     this.#state = this.#chunked ? SIZE : contentLength === 0 ? DONE : DATA;
@@ -58,6 +60,13 @@ export class BodyReader {
   refuse(): void {
     this.#length = this.#bytesMax + 1;
     this.#state = DONE;
+  }
+
+  /** Drops what was collected of this body, and reads the rest without keeping it. */
+  discard(): void {
+    this.#isDiscarding = true;
+    this.#whole = undefined;
+    this.#parts = undefined;
   }
 
   /** All was read, or so much too much that it is time to answer. */
@@ -92,9 +101,8 @@ export class BodyReader {
     const isFirst = this.#length === 0;
     this.#left -= to - from;
     this.#length += to - from;
-    if (this.oversize) {
-      this.#whole = undefined;
-      this.#parts = undefined;
+    if (this.#isDiscarding || this.oversize) {
+      this.discard();
       if (this.#length > this.#bytesMax * OVERSIZE_READ_FACTOR) {
         this.#state = DONE;
         return to;

@@ -16,6 +16,10 @@ export interface ConnectionHost {
   readonly limits: HttpLimits;
   readonly clock: Clock;
   readonly heads: ResponseHeads;
+  /** Runs the head step. The promise, if there is one, never rejects. */
+  onHead(exchange: HttpExchange): Promise<void> | undefined;
+  /** A request was answered before its body was read. */
+  onEarlyAnswer(): void;
   onRequest(exchange: HttpExchange, isOversize: boolean): void;
   onRefusal(): void;
   onClose(connection: Http1Connection): void;
@@ -33,6 +37,10 @@ export class Http1Connection implements ExchangeConnection {
   /** Exchanges in the order of their requests, the answered ones before which others wait included. */
   #first: HttpExchange | undefined;
   #last: HttpExchange | undefined;
+  /** The request whose head has arrived and whose body has not. */
+  #incoming: HttpExchange | undefined;
+  /** The head step has not decided on it yet. */
+  #isChecking = false;
   #open = 0;
   #openBytes = 0;
   #flushScheduled = false;
@@ -129,6 +137,9 @@ export class Http1Connection implements ExchangeConnection {
   }
 
   writeHead(exchange: HttpExchange, status: number, headers: readonly string[], length: number): string {
+    // Nobody knows whether a sender that waits for `100 Continue` will send its body, so no further request can be read.
+    if (exchange === this.#incoming && (this.#draining || this.#continueDue || this.#parser.awaitsContinue))
+      exchange.keepAlive = false;
     const isLast = this.#closing && this.#refusal === undefined && exchange === this.#last;
     return this.#host.heads.write({
       status,
@@ -139,6 +150,7 @@ export class Http1Connection implements ExchangeConnection {
   }
 
   onAnswer(exchange: HttpExchange): void {
+    if (exchange === this.#incoming) this.#takeAnswered(exchange);
     if (exchange !== this.#first) return;
     let next: HttpExchange | undefined = exchange;
     while (next?.text !== undefined) {
@@ -184,11 +196,9 @@ export class Http1Connection implements ExchangeConnection {
     try {
       while (!this.#closing) {
         if (this.#isFull()) return true;
-        const request = this.#parser.next();
-        if (request === undefined) break;
-        this.#take(request);
+        if (!this.#takeRequest()) break;
       }
-      if (this.#parser.takeAwaitsContinue()) this.#continueDue = true;
+      if (!this.#isChecking && this.#parser.takeAwaitsContinue()) this.#continueDue = true;
     } catch (error) {
       if (!(error instanceof HttpRefusal)) throw error;
       this.#refuse(error.status);
@@ -196,6 +206,37 @@ export class Http1Connection implements ExchangeConnection {
       this.#advancing = false;
     }
     return false;
+  }
+
+  /** Reads on in the next request. True when it is complete. */
+  #takeRequest(): boolean {
+    const exchange = this.#incoming ?? this.#begin();
+    if (exchange === undefined || this.#isChecking) return false;
+    const request = this.#parser.next();
+    if (request === undefined) return false;
+    this.#incoming = undefined;
+    this.#continueDue = false;
+    if (!request.keepAlive || this.#draining) this.#closing = true;
+    this.#lingers ||= request.body === undefined;
+    if (!exchange.answered) this.#take(exchange, request);
+    return true;
+  }
+
+  /** Shows the next request to the head step, if its head is there. */
+  #begin(): HttpExchange | undefined {
+    const head = this.#parser.head();
+    if (head === undefined) return undefined;
+    const exchange = new HttpExchange(this, head, this.#parser.keepAlive);
+    this.#incoming = exchange;
+    const pending = this.#host.onHead(exchange);
+    if (pending !== undefined) {
+      this.#isChecking = true;
+      void pending.then(() => {
+        this.#isChecking = false;
+        if (!this.#ended && !this.closed) this.#advance();
+      });
+    }
+    return exchange;
   }
 
   #isFull(): boolean {
@@ -208,25 +249,39 @@ export class Http1Connection implements ExchangeConnection {
     );
   }
 
-  #take(request: ParsedRequest): void {
-    const exchange = new HttpExchange(this, request);
+  #take(exchange: HttpExchange, request: ParsedRequest): void {
+    if (request.body !== undefined) exchange.body = request.body;
+    exchange.keepAlive = request.keepAlive;
+    this.#enqueue(exchange);
+    this.#host.onRequest(exchange, request.body === undefined);
+  }
+
+  /** The answer goes out at once. The body is still read and discarded, because many clients read only after they have sent it. */
+  #takeAnswered(exchange: HttpExchange): void {
+    this.#parser.discardBody();
+    this.#enqueue(exchange);
+    this.#host.onEarlyAnswer();
+    if (!this.#continueDue && !this.#parser.awaitsContinue) return;
+    this.#closing = true;
+    this.#lingers = true;
+  }
+
+  #enqueue(exchange: HttpExchange): void {
     if (this.#last === undefined) this.#first = exchange;
     else this.#last.next = exchange;
     this.#last = exchange;
     this.#open++;
     this.#openBytes += exchange.body.length;
     this.#used = true;
-    this.#continueDue = false;
-    if (!request.keepAlive || this.#draining) this.#closing = true;
-    this.#lingers ||= request.body === undefined;
-    this.#host.onRequest(exchange, request.body === undefined);
   }
 
   #refuse(status: RefusalStatus): void {
     this.#host.onRefusal();
     this.#closing = true;
     this.#lingers = true;
-    this.#refusal = status;
+    // One request gets one answer.
+    if (this.#incoming?.answered !== true) this.#refusal = status;
+    this.#incoming = undefined;
     if (!this.#advancing) this.#flush();
   }
 
@@ -257,7 +312,7 @@ export class Http1Connection implements ExchangeConnection {
       this.#outbox.add(heads.write({ status, headers: [], contentLength: 0, keepAlive: false }));
     }
     if (this.#outbox.flush() && isIdle) this.#since = clock.now();
-    if (isIdle && (this.#closing || this.#peerEnded)) {
+    if (isIdle && (this.#closing || (this.#peerEnded && !this.#isChecking))) {
       this.#end();
       return;
     }
@@ -265,7 +320,7 @@ export class Http1Connection implements ExchangeConnection {
       this.#blocked = true;
       this.#since = clock.now();
     }
-    this.#setReading(!(this.#isFull() && this.#parser.heldBytes > 0));
+    this.#setReading(!((this.#isChecking || this.#isFull()) && this.#parser.heldBytes > 0));
   }
 
   #setReading(on: boolean): void {
@@ -298,7 +353,7 @@ export class Http1Connection implements ExchangeConnection {
   #onEnd(): void {
     this.#peerEnded = true;
     this.#tellPeerGone();
-    if (this.#open === 0) this.#end();
+    if (this.#open === 0 && !this.#isChecking) this.#end();
   }
 
   #onClose(): void {

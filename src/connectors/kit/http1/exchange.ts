@@ -1,7 +1,8 @@
 import type { IncomingHttpHeaders } from 'node:http';
 import type { Socket } from 'node:net';
+import type { WholeRequest } from '../whole-request.js';
 import { Pieces } from './pieces.js';
-import type { ParsedRequest } from './request-parser.js';
+import type { RequestHead } from './request-head.js';
 
 /** What an exchange asks of its connection. */
 export interface ExchangeConnection {
@@ -26,10 +27,15 @@ export interface Detached {
 
 const NO_BODY = Buffer.alloc(0);
 
-/** One request, whole, and the way to answer it once. */
-export class HttpExchange {
+/** One request and the way to answer it once. The head step sees it without its body; the handler sees it whole. */
+export class HttpExchange implements WholeRequest {
   readonly #connection: ExchangeConnection;
-  readonly #request: ParsedRequest;
+  readonly #head: RequestHead;
+  #addedHeaders: readonly string[] | undefined;
+  /** Set by the connection when the request is whole. Empty when it was over the limit. */
+  body: Buffer = NO_BODY;
+  /** The peer can have another answer on this connection. */
+  keepAlive: boolean;
   #onPeerGone: (() => void) | undefined;
   /** Answer: head, and the body too when that is text; undefined while there is none. */
   text: string | undefined;
@@ -39,43 +45,38 @@ export class HttpExchange {
   /** The exchange that came after it on the same connection. */
   next: HttpExchange | undefined;
 
-  constructor(connection: ExchangeConnection, request: ParsedRequest) {
+  constructor(connection: ExchangeConnection, head: RequestHead, keepAlive: boolean) {
     this.#connection = connection;
-    this.#request = request;
+    this.#head = head;
+    this.keepAlive = keepAlive;
   }
 
   get method(): string {
-    return this.#request.head.method;
+    return this.#head.method;
   }
 
   /** Path and query as received. */
   get url(): string {
-    return this.#request.head.url;
-  }
-
-  /** Empty when it was over the limit. */
-  get body(): Buffer {
-    return this.#request.body ?? NO_BODY;
-  }
-
-  /** The peer can have another answer on this connection. */
-  get keepAlive(): boolean {
-    return this.#request.keepAlive;
+    return this.#head.url;
   }
 
   /** Value of the first field of this name, in lower case. */
   header(name: string): string | undefined {
-    return this.#request.head.header(name);
+    return this.#head.header(name);
   }
 
   /** Values of all fields of this name, in lower case, with commas between them. */
   joined(name: string): string | undefined {
-    return this.#request.head.joined(name);
+    return this.#head.joined(name);
   }
 
   /** All fields by name in lower case, several of one name joined. Made at each call: `header` is the cheap way. */
   get headers(): IncomingHttpHeaders {
-    return this.#request.head.record();
+    return this.#head.record();
+  }
+
+  addHeaders(headers: readonly string[]): void {
+    this.#addedHeaders = [...(this.#addedHeaders ?? []), ...headers];
   }
 
   get answered(): boolean {
@@ -112,7 +113,8 @@ export class HttpExchange {
   reply(status: number, headers: readonly string[], body: string | Uint8Array | Pieces): void {
     if (this.answered || this.#connection.closed) return;
     const length = sizeOf(body);
-    const head = this.#connection.writeHead(this, status, headers, length);
+    const all = this.#addedHeaders === undefined ? headers : [...headers, ...this.#addedHeaders];
+    const head = this.#connection.writeHead(this, status, all, length);
     if (length === 0 || status === 204 || status === 304 || this.method === 'HEAD') {
       this.text = head;
     } else if (typeof body === 'string') {

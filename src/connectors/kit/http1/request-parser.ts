@@ -77,9 +77,30 @@ export class RequestParser {
     this.#bytes = this.#held.view();
   }
 
+  /** The head of the next request, or undefined while it is incomplete. Reads none of the body. Throws HttpRefusal. */
+  head(): RequestHead | undefined {
+    return this.#head ?? this.#readHead();
+  }
+
+  /** Whether, judging by its head, another request may follow the one being read. */
+  get keepAlive(): boolean {
+    const framing = this.#framing;
+    return framing !== undefined && framing.keepAlive && framing.contentLength <= this.#bodyBytesMax;
+  }
+
+  /** The sender holds its body back until it hears `100 Continue`. */
+  get awaitsContinue(): boolean {
+    return this.#awaitsContinue;
+  }
+
+  /** The request being read is given with an empty body. */
+  discardBody(): void {
+    this.#reader.discard();
+  }
+
   /** The next whole request, or undefined while there is none. Throws HttpRefusal; then nothing more can be read. */
   next(): ParsedRequest | undefined {
-    const head = this.#head ?? this.#readHead();
+    const head = this.head();
     const framing = this.#framing;
     if (head === undefined || framing === undefined) return undefined;
     const reader = this.#reader;

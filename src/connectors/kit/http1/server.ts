@@ -2,6 +2,7 @@ import type { Socket } from 'node:net';
 import type { Clock, Timer } from '../../../base/clock.js';
 import type { Log } from '../../../base/log.js';
 import { nextTurn } from '../../../base/turn.js';
+import type { HeadStep } from '../head-step.js';
 import { Http1Connection } from './connection.js';
 import type { ConnectionHost } from './connection.js';
 import type { HttpExchange } from './exchange.js';
@@ -12,6 +13,8 @@ export interface Http1ServerOptions {
   readonly limits: HttpLimits;
   readonly clock: Clock;
   readonly log: Log;
+  /** May answer a request from its headers alone. */
+  readonly head?: HeadStep | undefined;
   /** Answers one whole request. It owns its failures: a rejection is logged and answered with an empty 500. */
   readonly handle: (exchange: HttpExchange) => void | Promise<void>;
   /** Refuses a request whose body was over the limit (the exchange has none). */
@@ -52,6 +55,19 @@ export class Http1Server implements ConnectionHost {
     if (this.#sweep === undefined) this.#armSweep();
     connection.start(head);
     return connection;
+  }
+
+  onHead(exchange: HttpExchange): Promise<void> | undefined {
+    try {
+      return this.#options.head?.(exchange)?.catch((error: unknown) => this.#onFailure(exchange, error));
+    } catch (error) {
+      this.#onFailure(exchange, error);
+      return undefined;
+    }
+  }
+
+  onEarlyAnswer(): void {
+    this.requests++;
   }
 
   onRequest(exchange: HttpExchange, isOversize: boolean): void {

@@ -1,0 +1,33 @@
+import type { Socket } from 'node:net';
+
+/** An HTTP request whose headers have arrived, in any HTTP version. Nothing of its body has been read yet. */
+export interface HeadRequest {
+  readonly method: string;
+  /** Path and query as received. */
+  readonly url: string;
+  /** The connection, for the peer's address and certificate. Not for reading or writing. */
+  readonly socket: Socket;
+  readonly answered: boolean;
+  /** Value of the first field of this name, which is given in lower case. */
+  header(name: string): string | undefined;
+  /** Adds headers (name, value, name, value…) to the answer, whoever sends it later. */
+  addHeaders(headers: readonly string[]): void;
+  /** Sends the answer. `headers` is name, value, name, value…; Content-Length is added. A second call does nothing. */
+  reply(status: number, headers: readonly string[], body: string | Uint8Array): void;
+}
+
+/**
+ * Runs for every request, WebSocket upgrades included, before its body is buffered. If the step replies, the body is discarded and
+ * the handler never sees the request. If it returns a promise, the body is not read until the promise settles. An exception or a
+ * rejection is logged and answered with an empty 500.
+ */
+export type HeadStep = (request: HeadRequest) => Promise<void> | undefined;
+
+/** A step that runs `first`, and then `second` unless `first` has replied. */
+export function inOrder(first: HeadStep, second: HeadStep): HeadStep {
+  return (request) => {
+    const pending = first(request);
+    if (pending !== undefined) return pending.then(() => (request.answered ? undefined : second(request)));
+    return request.answered ? undefined : second(request);
+  };
+}
