@@ -21,7 +21,7 @@ export interface RunningBroker {
   address(name: string): Address;
   /** Drains within `graceMs` (default: the configured one; 0 = none), then closes everything. Idempotent. */
   stop(graceMs?: number): Promise<void>;
-  /** Resolves with the reason when another node has taken over home: stop this one. Never, when it runs alone. */
+  /** Resolves with the reason when another process has taken over the store or the controller partition. Stop this broker then. */
   readonly ended: Promise<string>;
   /** Reads certificates, token key and policy again. What is no good is logged, and the old one stays in force. */
   reload(): void;

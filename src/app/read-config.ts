@@ -2,6 +2,7 @@ import { FileError, readTextFile } from '../connectors/kit/files/read-file.js';
 import { ConfigError, loadConfig, type Loaded } from '../ops/config/load.js';
 import { environmentSource, flagSource, valuesSource, type Source } from '../ops/config/source.js';
 import { findUnknownVariables, type UnknownVariable } from '../ops/config/unknown-variables.js';
+import { memoryDefaults } from './memory-limit.js';
 import { CONNECTOR_SWITCHES, crossFaults, SETTINGS, settingsSchema, type Config } from './settings.js';
 
 export interface ConfigInput {
@@ -25,7 +26,10 @@ export async function readConfig(input: ConfigInput): Promise<Loaded<Config>> {
   }
   const switches = input.all ? Object.fromEntries(CONNECTOR_SWITCHES.map((key) => [key, true])) : {};
   return checked(
-    loadConfig(settingsSchema, [...sources, valuesSource('default', new Map(Object.entries(switches)))]),
+    loadConfig(settingsSchema, [
+      ...sources,
+      valuesSource('default', new Map<string, unknown>([...memoryDefaults(), ...Object.entries(switches)])),
+    ]),
   );
 }
 
@@ -37,7 +41,7 @@ type Overrides<T> = T extends readonly unknown[]
     ? { readonly [K in keyof T]?: Overrides<T[K]> }
     : T;
 
-/** Defaults with `overrides` on top; nothing is read from the machine. Throws ConfigError. */
+/** Defaults with `overrides` on top; no variable or file is read. Throws ConfigError. */
 export function configFrom(overrides: ConfigOverrides): Config {
   const values = new Map<string, unknown>();
   for (const { key, path } of SETTINGS) {
@@ -47,7 +51,9 @@ export function configFrom(overrides: ConfigOverrides): Config {
     );
     if (value !== undefined) values.set(key, value);
   }
-  return checked(loadConfig(settingsSchema, [valuesSource('flag', values)])).config;
+  return checked(
+    loadConfig(settingsSchema, [valuesSource('flag', values), valuesSource('default', memoryDefaults())]),
+  ).config;
 }
 
 /** Variables of the command line that are not settings of the broker. */

@@ -30,6 +30,8 @@ export class Root implements Instance, RunningBroker {
   #journal: Journal | undefined;
   #broker: OpenBroker | undefined;
   #stopping: Promise<void> | undefined;
+  #onLockLost: (reason: string) => void = () => undefined;
+  readonly #lockLost = new Promise<string>((resolve) => (this.#onLockLost = resolve));
 
   constructor(parts: InstanceParts) {
     this.#parts = parts;
@@ -84,7 +86,7 @@ export class Root implements Instance, RunningBroker {
   }
 
   get ended(): Promise<string> {
-    return this.#ownership?.ended ?? new Promise<string>(() => undefined);
+    return this.#ownership?.ended ?? this.#lockLost;
   }
 
   stop(graceMs = this.config.shutdown.graceMs): Promise<void> {
@@ -121,7 +123,12 @@ export class Root implements Instance, RunningBroker {
         if (this.#ownership !== undefined) return;
         this.#journal =
           this.#parts.journal ??
-          (await openJournal({ config: config.store, clock, log: log.child({ component: 'store' }) }));
+          (await openJournal({
+            config: config.store,
+            clock,
+            log: log.child({ component: 'store' }),
+            onLockLost: this.#onLockLost,
+          }));
       },
       stop: async () => {
         if (this.#broker === undefined) await this.#journal?.close();

@@ -63,7 +63,10 @@ class Run {
   }
 
   async serve(): Promise<void> {
-    this.last.starting.resolve({ ended: this.last.ended.promise } as RunningBroker);
+    this.last.starting.resolve({
+      ended: this.last.ended.promise,
+      config: { store: { engine: 'nats' } },
+    } as RunningBroker);
     await settled();
   }
 

@@ -14,6 +14,11 @@ export class StartFailed extends Error {
   }
 }
 
+/** Another process has taken over the store on disk. Nothing can be written any more, so there is nothing to drain. */
+export class StoreLost extends Error {
+  override readonly name = 'StoreLost';
+}
+
 export interface RunParts {
   /** A patient one waits for a cluster that does not answer. */
   readonly make: (isPatient: boolean) => Instance;
@@ -39,6 +44,8 @@ export async function runUntilStopped(parts: RunParts): Promise<void> {
       parts.onReady(running);
       const reason = await Promise.race([running.ended, stopped.then(() => undefined)]);
       if (reason === undefined || stopAsked()) break;
+      // A store on disk has no standby: the other process keeps it.
+      if (running.config.store.engine === 'disk') throw new StoreLost(reason);
       log.warn('This node is no longer the leader and is becoming a standby', { reason });
       await instance.stop(0);
       // A signal that came meanwhile was for the one that is gone.

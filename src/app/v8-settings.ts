@@ -1,4 +1,5 @@
 import { getHeapSpaceStatistics, setFlagsFromString } from 'node:v8';
+import { withinMemory } from './memory-limit.js';
 
 /*
  * What V8 is told before anything large is loaded; imported first.
@@ -26,7 +27,7 @@ const FIRST_THAT_COUNTS_CALLS = 12;
  * What the old generation may grow by at least before all of the heap is collected. V8 counts buffers against that, young ones too, and
  * gives a heap as small as a broker's a few MiB: under load it then collected everything several times a second.
  */
-const HEADROOM_BYTES = 96 << 20;
+const HEADROOM_BYTES = withinMemory(96 << 20, 1 / 8);
 
 /** Hears of each collection of the whole heap: no other finds what is registered here. */
 const collections = new FinalizationRegistry<undefined>(keepHeadroom);

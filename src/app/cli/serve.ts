@@ -34,7 +34,7 @@ async function serve(command: Command, terminal: Terminal): Promise<void> {
 
   // Loaded here, so that the other commands do not wait for the whole broker.
   const { createInstance } = await import('../start.js');
-  const { runUntilStopped, StartFailed } = await import('../run.js');
+  const { runUntilStopped, StartFailed, StoreLost } = await import('../run.js');
   if ((await loadConnectors(config)).size === 0) log.warn(NO_CONNECTOR);
   if (config.store.engine === 'disk') await import('../../journal/disk/index.js');
   setCompilers('on');
@@ -63,6 +63,8 @@ async function serve(command: Command, terminal: Terminal): Promise<void> {
       log,
     });
   } catch (error) {
+    if (error instanceof StoreLost)
+      throw new CommandFailure(EXIT.failed, [`stopped, because ${error.message}`]);
     if (!(error instanceof StartFailed)) throw error;
     throw new CommandFailure(EXIT.failed, [`cannot start: ${error.message}`]);
   } finally {

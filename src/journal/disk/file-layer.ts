@@ -23,8 +23,20 @@ export interface StoreFile {
   close(): Promise<void>;
 }
 
+/** The time for which the holder of a lock knows that no process on another machine has taken it. */
+export interface LockLease {
+  /** Cheap enough to ask before every write. */
+  isValid(): boolean;
+  /** Checks the lock on the file system. Rejects when another process has taken it. */
+  confirm(): Promise<void>;
+  /** Resolves with the reason when the lock is found to be lost. */
+  readonly lost: Promise<string>;
+}
+
 /** A held directory. */
 export interface DirectoryLock {
+  /** Absent when the lock cannot be lost. */
+  readonly lease?: LockLease;
   release(): Promise<void>;
 }
 

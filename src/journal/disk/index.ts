@@ -3,6 +3,7 @@ import type { Clock } from '../../base/clock.js';
 import type { Log } from '../../base/log.js';
 import { BrokerError } from '../../core/errors.js';
 import type { Journal } from '../../core/ports/journal.js';
+import { fencedFiles } from './fenced-files.js';
 import type { FileLayer } from './file-layer.js';
 import { writable } from './files.js';
 import { FORMAT, readFormat, writeFormat } from './format.js';
@@ -23,7 +24,7 @@ const DEFAULT_EXTENT_BYTES = 64 << 20;
 const EXTENT_BYTES_MIN = 4096;
 const DEFAULT_SYNC_INTERVAL_MS = 100;
 const DEFAULT_MIN_FREE_BYTES = 256 << 20;
-const DEFAULT_FRESH_BYTES_MAX = 64 << 20;
+export const DEFAULT_FRESH_BYTES_MAX = 64 << 20;
 
 export interface DiskJournalOptions {
   readonly directory: string;
@@ -39,6 +40,8 @@ export interface DiskJournalOptions {
   readonly clock: Clock;
   readonly log: Log;
   readonly files?: FileLayer;
+  /** Another process has taken over the store, so every write fails from now on. */
+  readonly onLockLost?: ((reason: string) => void) | undefined;
 }
 
 /**
@@ -46,11 +49,13 @@ export interface DiskJournalOptions {
  * it was written by a newer version, or when it cannot be written to.
  */
 export async function openDiskJournal(options: DiskJournalOptions): Promise<Journal> {
-  const { directory, files = nodeFiles, clock, log } = options;
+  const { directory, files: unlocked = nodeFiles, clock, log } = options;
   const lock = await writable(directory, async () => {
-    await files.makeDirectory(directory);
-    return evenWhenFull(files, directory, () => files.lock(directory));
+    await unlocked.makeDirectory(directory);
+    return evenWhenFull(unlocked, directory, () => unlocked.lock(directory));
   });
+  const files = lock.lease === undefined ? unlocked : fencedFiles(unlocked, lock.lease);
+  void lock.lease?.lost.then(options.onLockLost);
   try {
     const before = await readFormat(files, directory);
     if (before === undefined) await refuseForeign(files, directory);

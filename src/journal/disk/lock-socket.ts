@@ -29,9 +29,9 @@ export async function listenInStore(directory: string, name: string): Promise<Lo
   };
 }
 
-/** False only when it is certain that no process listens. */
-export function isListening(directory: string, name: string): Promise<boolean> {
-  return withAddress(directory, name, answers).catch(() => true);
+/** Undefined when the socket cannot be asked, for example for lack of permission. */
+export function isListening(directory: string, name: string): Promise<boolean | undefined> {
+  return withAddress(directory, name, answers).catch(() => undefined);
 }
 
 async function withAddress<T>(
@@ -62,7 +62,7 @@ function listen(address: string): Promise<net.Server> {
 }
 
 function answers(address: string): Promise<boolean> {
-  return new Promise((answered) => {
+  return new Promise((answered, failed) => {
     const socket = net.connect(address);
     socket.setTimeout(CONNECT_TIMEOUT_MS);
     const answer = (isAlive: boolean): void => {
@@ -72,8 +72,9 @@ function answers(address: string): Promise<boolean> {
     socket.on('connect', () => answer(true));
     // A holder that is too busy to answer is alive.
     socket.on('timeout', () => answer(true));
-    socket.on('error', ({ code }: NodeJS.ErrnoException) =>
-      answer(code !== 'ECONNREFUSED' && code !== 'ENOENT'),
-    );
+    socket.on('error', (error: NodeJS.ErrnoException) => {
+      if (error.code === 'ECONNREFUSED' || error.code === 'ENOENT') answer(false);
+      else failed(error);
+    });
   });
 }

@@ -3,7 +3,11 @@ import fs, { mkdir, mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/pr
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
+import { ManualClock } from '../../base/clock.js';
+import { fencedFiles } from './fenced-files.js';
+import { writeAt } from './files.js';
 import { lockDirectory } from './lock.js';
+import { nodeFiles } from './node-files.js';
 
 let directory = '';
 
@@ -60,22 +64,6 @@ describe('the lock of a store directory', () => {
   it('is not kept by another process that has the id of the dead holder', async () => {
     const first = await lockDirectory(directory);
     await pretend({ started: '1' });
-    await (await lockDirectory(directory)).release();
-    await first.release();
-  });
-
-  it('is not kept over a restart of the machine', async () => {
-    const first = await lockDirectory(directory);
-    await pretend({ boot: 'another one' });
-    await (await lockDirectory(directory)).release();
-    await first.release();
-  });
-
-  it('is kept by a holder in another container for as long as it listens', async () => {
-    const first = await lockDirectory(directory);
-    await pretend({ namespace: 'pid:[1]', pid: 1 });
-    await expect(lockDirectory(directory)).rejects.toMatchObject({ kind: 'precondition' });
-    await pretend({ socket: 'lock-of-nobody.socket' });
     await (await lockDirectory(directory)).release();
     await first.release();
   });
@@ -139,5 +127,105 @@ describe('the lock on a system without /proc, such as macOS', () => {
     await writeFile(join(store, 'lock-00000001'), written);
     await (await lockDirectory(store)).release();
     expect(await readdir(store)).toEqual(['lock-00000002']);
+  });
+});
+
+describe.each([
+  { where: 'on another machine, or from before a restart', identity: { boot: 'another one' } },
+  { where: 'in another container', identity: { namespace: 'pid:[1]', pid: 1 } },
+])('the lock of a holder $where', ({ identity }) => {
+  /** The holder's clock stands still unless a test moves it, which is how a dead or suspended process looks from outside. */
+  async function holder(fields: object = { socket: 'unreachable.socket' }) {
+    const clock = new ManualClock();
+    const lock = await lockDirectory(directory, { clock, pause: () => Promise.resolve() });
+    const idle = () => vi.waitFor(() => expect(clock.pending).toBe(1));
+    await idle();
+    await pretend({ ...identity, ...fields });
+    const live = async (ms: number) => {
+      clock.advance(ms);
+      await idle();
+    };
+    return { clock, lock, lease: lock.lease!, live };
+  }
+
+  const contend = (pause: (ms: number) => Promise<unknown> = () => Promise.resolve()) =>
+    lockDirectory(directory, { clock: new ManualClock(), pause });
+
+  it('is kept while its socket answers', async () => {
+    const { lock } = await holder({});
+    await expect(contend()).rejects.toThrow('is in use by process');
+    await lock.release();
+  });
+
+  it.each([{ socket: 'unreachable.socket' }, { socket: undefined }])(
+    'follows its heartbeat when its socket is $socket',
+    async (fields) => {
+      const { lock, live } = await holder(fields);
+      await expect(contend(live), 'is kept while it has a heartbeat').rejects.toThrow('is in use by process');
+      const pause = vi.fn(() => Promise.resolve());
+      await (await contend(pause)).release();
+      expect(pause.mock.calls, 'is taken after five silent seconds').toEqual(Array(5).fill([1000]));
+      await lock.release();
+    },
+  );
+
+  it('is kept when the heartbeat comes just before the takeover', async () => {
+    const { lock, lease, live } = await holder();
+    const { link } = fs;
+    vi.spyOn(fs, 'link').mockImplementationOnce((from, to) => live(1000).then(() => link(from, to)));
+    let pauses = 0;
+    await expect(contend(async (ms) => ++pauses > 5 && live(ms))).rejects.toThrow('is in use by process');
+    await lease.confirm();
+    await lock.release();
+  });
+
+  it('stops a holder that wakes up after the takeover from changing the store', async () => {
+    const { clock, lock, lease } = await holder();
+    const files = fencedFiles(nodeFiles, lease);
+    const path = join(directory, 'segment');
+    const file = await files.open(path, 'create');
+    await writeAt(file, Buffer.from('old'), 0);
+
+    const successor = await contend();
+    vi.spyOn(clock, 'now').mockReturnValue(clock.now() + 5000);
+    for (const change of [
+      () => writeAt(file, Buffer.from('new'), 0),
+      () => file.truncate(0),
+      () => files.remove(path),
+      () => files.rename(path, `${path}-2`),
+      () => files.open(`${path}-3`, 'create'),
+    ])
+      await expect(change()).rejects.toThrow('was taken over by another process');
+    expect(await readFile(path, 'utf8')).toBe('old');
+    expect(await lease.lost).toContain(directory);
+    await Promise.all([file.close(), lock.release(), successor.release()]);
+  });
+
+  it('does not report a write as done when the takeover came during it', async () => {
+    const { clock, lock, lease } = await holder();
+    const real = await nodeFiles.open(join(directory, 'segment'), 'create');
+    const write = vi.spyOn(real, 'write').mockReturnValue();
+    const file = await fencedFiles({ ...nodeFiles, open: async () => real }, lease).open('', 'create');
+    const written = writeAt(file, Buffer.from('late'), 0);
+    const successor = await contend();
+    vi.spyOn(clock, 'now').mockReturnValue(clock.now() + 5000);
+    write.mock.calls[0]![3](null);
+    await expect(written).rejects.toThrow('was taken over by another process');
+    await Promise.all([file.close(), lock.release(), successor.release()]);
+  });
+
+  it('lets a holder that wakes up without a takeover go on', async () => {
+    const { clock, lock, lease } = await holder();
+    const file = await fencedFiles(nodeFiles, lease).open(join(directory, 'segment'), 'create');
+    vi.spyOn(clock, 'now').mockReturnValue(clock.now() + 3_600_000);
+    await writeAt(file, Buffer.from('new'), 0);
+    expect(await readFile(join(directory, 'segment'), 'utf8')).toBe('new');
+    await Promise.all([file.close(), lock.release()]);
+  });
+
+  it('is taken at once from a dead holder of version 0.1.0, which has no heartbeat', async () => {
+    const { lock } = await holder({ socket: 'unreachable.socket', beat: undefined, host: undefined });
+    await (await contend(() => Promise.reject(new Error('must not wait')))).release();
+    await lock.release();
   });
 });

@@ -1,41 +1,44 @@
 import { randomBytes } from 'node:crypto';
 import fs from 'node:fs/promises';
 import { join } from 'node:path';
+import { setTimeout } from 'node:timers/promises';
+import { SystemClock, type Clock } from '../../base/clock.js';
 import { BrokerError } from '../../core/errors.js';
 import type { DirectoryLock } from './file-layer.js';
 import { TEMPORARY_SUFFIX } from './layout.js';
+import { isAlive, lockFileText, readHolder, writeBeat, type Holder, type Pause } from './lock-holder.js';
+import { Lease } from './lock-lease.js';
 import { isListening, listenInStore, type LockSocket } from './lock-socket.js';
-import { ownIdentity, stateOf, type ProcessIdentity } from './process-identity.js';
+import { ownIdentity, stateOf } from './process-identity.js';
 
 /** Contenders for a dead holder's directory: each round one of them wins. */
 const ROUNDS_MAX = 100;
 
-/** What a lock file says about its holder. */
-interface Holder extends ProcessIdentity {
-  /** Name of the socket the holder listens on, for those who cannot inspect its process. */
-  readonly socket: string | undefined;
+/** The machine's real time, unless a test moves it. Other processes see the heartbeat, so it never follows a broker's own clock. */
+export interface LockTime {
+  readonly clock: Clock;
+  readonly pause: Pause;
 }
 
+const REAL_TIME: LockTime = { clock: new SystemClock(), pause: setTimeout };
+
 /**
- * Takes a directory for this process. Lock files are numbered and the highest one counts. It is made in one step and never
- * deleted, so of several processes that find the holder dead exactly one makes the next number.
- *
- * A holder is dead when its process has ended or, where that cannot be seen, when its socket is closed. Neither outlives the process, so
- * SIGKILL leaves nothing to clean up.
+ * Takes a directory for this process (docs/storage.md). Lock files are numbered and the highest one counts. It is made in one step, so of
+ * several processes that find the holder dead exactly one makes the next number. SIGKILL leaves nothing to clean up.
  */
-export async function lockDirectory(directory: string): Promise<DirectoryLock> {
-  const self = await ownIdentity();
+export async function lockDirectory(directory: string, time = REAL_TIME): Promise<DirectoryLock> {
   for (let round = 0; round < ROUNDS_MAX; round++) {
     const newest = await newestNumber(directory);
-    const holder = await holderOf(directory, newest);
-    if (holder !== undefined && (await isAlive(directory, holder))) {
+    const path = lockPath(directory, newest);
+    const holder = await readHolder(path);
+    if (holder !== undefined && (await isAlive(holder, { directory, path, pause: time.pause }))) {
       throw new BrokerError(
         'precondition',
-        `the store in ${directory} is in use by process ${holder.pid} (${lockPath(directory, newest)}). ` +
+        `the store in ${directory} is in use by process ${holder.pid}${holder.host === undefined ? '' : ` on ${holder.host}`} (${path}). ` +
           'Only one process can use a store at a time: stop that process, or use another directory',
       );
     }
-    const taken = await take(directory, newest + 1, self);
+    const taken = await take(directory, newest + 1, holder, time.clock);
     if (taken !== undefined) return taken;
   }
   throw new BrokerError(
@@ -46,28 +49,33 @@ export async function lockDirectory(directory: string): Promise<DirectoryLock> {
 
 /** The id of the process that has the store open, if there is one. Writes nothing, so it works on a read-only file system. */
 export async function processUsingStore(directory: string): Promise<number | undefined> {
-  const holder = await holderOf(directory, await newestNumber(directory));
-  if (holder === undefined || !(await isAlive(directory, holder))) return undefined;
+  const path = lockPath(directory, await newestNumber(directory));
+  const holder = await readHolder(path);
+  if (holder === undefined) return undefined;
   // A copy of an open store has the lock file of the original, but no process listens on the copy's socket.
-  const isCopy = holder.socket !== undefined && !(await isListening(directory, holder.socket));
-  return isCopy ? undefined : holder.pid;
+  const isUsed =
+    holder.socket !== undefined && (await stateOf(holder)) === 'running'
+      ? (await isListening(directory, holder.socket)) !== false
+      : await isAlive(holder, { directory, path, pause: REAL_TIME.pause });
+  return isUsed ? holder.pid : undefined;
 }
 
+/** Undefined when another process was faster, or the `dead` holder has shown that it is alive. */
 async function take(
   directory: string,
   number: number,
-  self: ProcessIdentity,
+  dead: Holder | undefined,
+  clock: Clock,
 ): Promise<DirectoryLock | undefined> {
   // Contenders for the same number must not touch each other's files, and on Windows all stores share one namespace of pipes.
   const own = `${lockName(number)}-${randomBytes(8).toString('hex')}`;
+  const path = lockPath(directory, number);
   const server = await listenInStore(directory, `${own}.socket`);
-  const socket = server === undefined ? undefined : `${own}.socket`;
-  const holder: Holder = { ...self, socket };
   const temporary = join(directory, own + TEMPORARY_SUFFIX);
   try {
-    await fs.writeFile(temporary, JSON.stringify(holder));
+    await fs.writeFile(temporary, lockFileText(await ownIdentity(), server && `${own}.socket`));
     // Unlike a rename this fails when the name exists, and unlike a create it shows the content at once.
-    await fs.link(temporary, lockPath(directory, number));
+    await fs.link(temporary, path);
   } catch (error) {
     await server?.close();
     // Somebody else made this number, or a later one and has tidied up.
@@ -78,45 +86,28 @@ async function take(
     await fs.rm(temporary, { force: true });
   }
   // A slow contender may have made a number that was passed long ago.
-  if ((await newestNumber(directory)) !== number) {
+  const isNewest = async (): Promise<boolean> => (await newestNumber(directory)) === number;
+  const before = await readHolder(lockPath(directory, number - 1));
+  if (!(await isNewest()) || (before !== undefined && before.beat !== dead?.beat)) {
     await server?.close();
-    await fs.rm(lockPath(directory, number), { force: true });
+    await fs.rm(path, { force: true });
     return undefined;
   }
   await removeOlder(directory, number);
+  let beats = 0;
+  const lease = new Lease({ directory, clock, beat: () => writeBeat(path, ++beats), isNewest });
   let released: Promise<void> | undefined;
-  return {
-    release: () => (released ??= release(directory, number, server)),
-  };
+  return { lease, release: () => (released ??= release(path, lease, server)) };
 }
 
-async function release(directory: string, number: number, server: LockSocket | undefined): Promise<void> {
+async function release(path: string, lease: Lease, server: LockSocket | undefined): Promise<void> {
+  await lease.stop();
   await server?.close();
-  // A file that names nobody is nobody's, and a full disk takes this too.
-  await fs.truncate(lockPath(directory, number)).catch((error: unknown) => {
+  // An empty lock file has no holder, and truncating works on a full disk too.
+  await fs.truncate(path).catch((error: unknown) => {
     // Gone: somebody took this process for dead and has a later one.
     if ((error as NodeJS.ErrnoException).code !== 'ENOENT') throw error;
   });
-}
-
-/** Undefined when the lock was released, was replaced by a later one, or was not fully written before the machine went down. */
-async function holderOf(directory: string, number: number): Promise<Holder | undefined> {
-  return parse(await fs.readFile(lockPath(directory, number), 'utf8').catch(() => ''));
-}
-
-async function isAlive(directory: string, holder: Holder): Promise<boolean> {
-  const state = await stateOf(holder);
-  if (state !== 'unknown') return state === 'running';
-  return holder.socket === undefined || isListening(directory, holder.socket);
-}
-
-function parse(text: string): Holder | undefined {
-  try {
-    const holder = JSON.parse(text) as Holder;
-    return typeof holder.pid === 'number' ? holder : undefined;
-  } catch {
-    return undefined;
-  }
 }
 
 function lockName(number: number): string {

@@ -1,8 +1,9 @@
 import fs from 'node:fs';
 import { dirname } from 'node:path';
 import { retryWhileBusy, syncDirectory } from './platform.js';
+import { spaceOf } from './free-space.js';
 import { lockDirectory } from './lock.js';
-import type { DirectoryLock, DiskSpace, Done, FileLayer, StoreFile } from './file-layer.js';
+import type { DirectoryLock, Done, FileLayer, StoreFile } from './file-layer.js';
 
 /** Buffers in one system call; Linux allows 1024. */
 const IOV_MAX = 1024;
@@ -17,7 +18,7 @@ export const nodeFiles: FileLayer = {
   rename: (from, to) => retryWhileBusy(() => fs.promises.rename(from, to)),
   remove: (path) => retryWhileBusy(() => fs.promises.unlink(path)),
   syncDirectory,
-  space,
+  space: (directory) => spaceOf(directory),
   lock: (directory): Promise<DirectoryLock> => lockDirectory(directory),
 };
 
@@ -111,7 +112,8 @@ function writeAll(fd: number, buffers: readonly Uint8Array[], offset: number, do
     }
     const rest = remaining(buffers, count);
     if (rest.length === 0) done(null);
-    else if (count === 0) done(Object.assign(new Error('nothing was written'), { code: 'EIO' }));
+    else if (count === 0)
+      done(Object.assign(new Error('The system accepted none of the bytes of a write'), { code: 'EIO' }));
     else writeAll(fd, rest, offset + count, done);
   };
   if (buffers.length === 1) fs.write(fd, first, 0, first.byteLength, offset, written);
@@ -167,9 +169,4 @@ async function refusalToMake(path: string): Promise<NodeJS.ErrnoException | unde
     );
     return isThere ? undefined : (error as NodeJS.ErrnoException);
   }
-}
-
-async function space(directory: string): Promise<DiskSpace> {
-  const stat = await fs.promises.statfs(directory);
-  return { freeBytes: stat.bavail * stat.bsize, totalBytes: stat.blocks * stat.bsize };
 }

@@ -1,4 +1,5 @@
 import fs from 'node:fs/promises';
+import { hostname } from 'node:os';
 
 /** Stands for a value that the system does not tell. macOS and Windows have no /proc, and Linux may hide other users' processes. */
 const UNKNOWN = '';
@@ -12,6 +13,8 @@ export interface ProcessIdentity {
   readonly boot: string;
   /** The PID namespace: each container has its own. */
   readonly namespace: string;
+  /** Tells machines apart that have no boot id. Absent in the lock files of version 0.1.0. */
+  readonly host?: string;
 }
 
 export async function ownIdentity(): Promise<ProcessIdentity> {
@@ -20,18 +23,24 @@ export async function ownIdentity(): Promise<ProcessIdentity> {
     fs.readFile('/proc/sys/kernel/random/boot_id', 'utf8').catch(() => UNKNOWN),
     fs.readlink('/proc/self/ns/pid').catch(() => UNKNOWN),
   ]);
-  return { pid: process.pid, started, boot: boot.trim(), namespace };
+  return { pid: process.pid, started, boot: boot.trim(), namespace, host: hostname() };
 }
 
-/** Whether a process still runs. `unknown`: it is in another container, or some process has its id and may be a later one. */
-export async function stateOf(other: ProcessIdentity): Promise<'running' | 'ended' | 'unknown'> {
+/**
+ * `id-in-use`: some process has the id, but it may be a later one. `other-boot`: the process is on another machine or virtual machine, or ran
+ * before this one was restarted.
+ */
+export type ProcessState = 'running' | 'ended' | 'id-in-use' | 'other-container' | 'other-boot';
+
+export async function stateOf(other: ProcessIdentity): Promise<ProcessState> {
   const self = await ownIdentity();
-  if (other.boot !== self.boot) return 'ended';
-  if (other.namespace !== self.namespace) return 'unknown';
+  const isOtherHost = self.boot === UNKNOWN && other.host !== undefined && other.host !== self.host;
+  if (other.boot !== self.boot || isOtherHost) return 'other-boot';
+  if (other.namespace !== self.namespace) return 'other-container';
   if (!exists(other.pid)) return 'ended';
   const { started, isZombie } = await statusOf(other.pid);
   if (isZombie) return 'ended';
-  if (started === UNKNOWN || other.started === UNKNOWN) return 'unknown';
+  if (started === UNKNOWN || other.started === UNKNOWN) return 'id-in-use';
   return started === other.started ? 'running' : 'ended';
 }
 

@@ -54,7 +54,8 @@ export const storeSettings = v.object({
     [0],
     1024 * 1024 * 1024,
     'When the data held in memory exceeds this many bytes, sends are refused with a retryable error. This counts ' +
-      'transient messages, indexes, channels, deduplication ids and resource definitions. 0 means no limit.',
+      'transient messages, indexes, channels, deduplication ids and resource definitions. 0 means no limit. ' +
+      'With less than 4 GiB of memory, or a lower container limit, the default is a quarter of that memory.',
   ),
   maxRetention: wholeSetting(
     [0],
