@@ -50,7 +50,7 @@ function foreignIn(...folders: string[]): string[] {
 }
 
 const foreignClients = foreignIn('test/interop', 'test/cross');
-const foreignServers = foreignIn('test/contract', 'test/system');
+const foreignServers = foreignIn('test/contract', 'test/system', 'test/upgrade');
 
 /** Small files that take long, the longest first. */
 const LONG = [
@@ -112,7 +112,7 @@ export default defineConfig({
       {
         name: 'fast:process',
         ...real,
-        include: ['test/system/**/*.test.ts', ...ALONE],
+        include: ['test/{system,upgrade}/**/*.test.ts', ...ALONE],
         exclude: foreignServers,
       },
       {

@@ -13,6 +13,8 @@ export interface ProcessOptions {
   readonly environment?: Readonly<Record<string, string>>;
   /** Arguments behind `serve`; default: `--all`. */
   readonly args?: readonly string[];
+  /** The `dist/app/main.js` of another build. Default: this work tree's. */
+  readonly main?: string;
   /** Runs before the program, e.g. `['taskset', '-c', '0']`. */
   readonly wrapper?: readonly string[];
   /** Flags of node itself. */
@@ -93,7 +95,7 @@ export async function spawnBroker(options: ProcessOptions): Promise<BrokerProces
     ...(options.wrapper ?? []),
     process.execPath,
     ...(options.nodeFlags ?? []),
-    ...programArguments(),
+    ...(options.main === undefined ? programArguments() : [options.main]),
     'serve',
     ...(options.args ?? ['--all']),
   ];

@@ -54,6 +54,7 @@ const ROWS: readonly PolicyCase[] = [
   ...[
     '/health',
     '/ready',
+    '/ready/consumers',
     '/metrics',
     '/api/v1/overview',
     '/api/v1/queues',
@@ -78,6 +79,7 @@ const ROWS: readonly PolicyCase[] = [
   },
   row('GET /api/v1/queues/:channel/messages', [queue('q', 'Read')], '/api/v1/queues/q/messages'),
   row('POST /api/v1/queues/:channel/receive', [queue('q', 'Read')], '/api/v1/queues/q/receive', {}),
+  row('DELETE /api/v1/queues/:channel', [queue('q', 'Write')], '/api/v1/queues/q?force=true'),
   row('POST /api/v1/queues/:channel/purge', [queue('q', 'Read')], '/api/v1/queues/q/purge', {}),
   row(
     'POST /api/v1/queues/:channel/move',
@@ -132,7 +134,7 @@ const routes = sources.flatMap((source) => [
     ([, method = '', path = '']) => `${method.toUpperCase()} ${path}`,
   ),
   // What is answered before it is known who asks.
-  ...[...source.matchAll(/case '(\/\w+)':/g)].map(([, path = '']) => `GET ${path}`),
+  ...[...source.matchAll(/case '(\/[\w/]+)':/g)].map(([, path = '']) => `GET ${path}`),
 ]);
 
 describe('the admin API', () => {

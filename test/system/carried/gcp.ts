@@ -21,7 +21,7 @@ const SETTINGS = {
 
 export class GcpCarried implements Carried {
   readonly name = 'Pub/Sub';
-  #held = '';
+  held = '';
 
   fill(portOf: PortOf): Promise<void> {
     return this.#with(portOf, async (clients) => {
@@ -39,7 +39,7 @@ export class GcpCarried implements Carried {
       expect(found).toMatchObject(SETTINGS);
       // Its key is out.
       expect(await this.#pull(clients)).toBeUndefined();
-      await clients.subscriber.acknowledge({ subscription, ackIds: [this.#held] });
+      await clients.subscriber.acknowledge({ subscription, ackIds: [this.held] });
       expect(await this.#pull(clients)).toBe('reading 1');
       await this.#publish(clients, 'reading 3');
     });
@@ -47,16 +47,16 @@ export class GcpCarried implements Carried {
 
   takeRest(portOf: PortOf): Promise<void> {
     return this.#with(portOf, async (clients) => {
-      await clients.subscriber.acknowledge({ subscription, ackIds: [this.#held] });
+      await clients.subscriber.acknowledge({ subscription, ackIds: [this.held] });
       for (const text of ['reading 2', 'reading 3']) {
         expect(await this.#pull(clients)).toBe(text);
-        await clients.subscriber.acknowledge({ subscription, ackIds: [this.#held] });
+        await clients.subscriber.acknowledge({ subscription, ackIds: [this.held] });
       }
       // Everything once more: the snapshot and the topic's own messages came along.
       await clients.subscriber.seek({ subscription, snapshot });
       for (let i = 0; i < 4; i++) {
         expect(await this.#pull(clients)).toBe(`reading ${i}`);
-        await clients.subscriber.acknowledge({ subscription, ackIds: [this.#held] });
+        await clients.subscriber.acknowledge({ subscription, ackIds: [this.held] });
       }
     });
   }
@@ -76,7 +76,7 @@ export class GcpCarried implements Carried {
     const [{ receivedMessages }] = await clients.subscriber.pull(asked);
     const [received] = receivedMessages ?? [];
     if (received === undefined) return undefined;
-    this.#held = received.ackId ?? '';
+    this.held = received.ackId ?? '';
     return String(received.message?.data);
   }
 

@@ -7,14 +7,16 @@ const LARGE_BYTES = 3 << 20;
 
 export class NativeCarried implements Carried {
   readonly name = 'native';
-  #sentAt = '';
+  sentAt = '';
+  /** A broker that has crashed skips the sequence numbers that it may have given out. */
+  hasCrashed = false;
 
   fill(portOf: PortOf): Promise<void> {
     return this.#with(portOf, async (client) => {
       for (let i = 0; i < 4; i++) {
         const tags = { Tags: { colour: 'red' }, Metadata: `about ${i}` };
         const sent = await client.send({ Channel: 'plain', Body: Buffer.from(`plain ${i}`), ...tags });
-        this.#sentAt ||= sent.SentAt;
+        this.sentAt ||= sent.SentAt;
       }
       await client.send({ Channel: 'plain', Body: Buffer.from('later'), Policy: { DelaySeconds: 3600 } });
       await client.send({ Channel: 'large', Body: Buffer.alloc(LARGE_BYTES, 'x') });
@@ -34,7 +36,7 @@ export class NativeCarried implements Carried {
         ReceivedMessage,
       ];
       expect(first).toMatchObject({ Channel: 'nickname', Metadata: 'about 0', Tags: { colour: 'red' } });
-      expect(first.Attributes).toMatchObject({ Sequence: '1', ReceiveCount: 1, Timestamp: this.#sentAt });
+      expect(first.Attributes).toMatchObject({ Sequence: '1', ReceiveCount: 1, Timestamp: this.sentAt });
       expect(second.Body.toString()).toBe('plain 1');
       // Its place in the log came along: only what is new comes.
       await this.#tell(client, 4);
@@ -55,7 +57,9 @@ export class NativeCarried implements Carried {
       const sent = await client.send({ Channel: 'plain', Body: Buffer.from('new') });
       expect(sent.IsError).toBe(false);
       const [last] = (await client.receive('plain')).Messages;
-      expect([String(last?.Body), last?.Attributes.Sequence]).toEqual(['new', '6']);
+      expect(String(last?.Body)).toBe('new');
+      if (this.hasCrashed) expect(Number(last?.Attributes.Sequence)).toBeGreaterThanOrEqual(6);
+      else expect(last?.Attributes.Sequence).toBe('6');
       const news = client.subscribe({ Channel: 'ledger' });
       await this.#tell(client, 5);
       expect((await news.has(1)).map(({ Sequence }) => Sequence)).toEqual(['6']);

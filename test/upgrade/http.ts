@@ -1,0 +1,28 @@
+import type { PortOf } from '../system/carried/contents.js';
+
+/** A listener, a method and a path, then the JSON body if there is one. */
+export type Call = readonly [listener: string, request: string, body?: object | undefined];
+
+export async function call(
+  portOf: PortOf,
+  [listener, request, body]: Call,
+): Promise<{ status: number; body: unknown }> {
+  const [method = '', path = ''] = request.split(' ');
+  const answer = await fetch(`http://127.0.0.1:${portOf(listener)}${path}`, {
+    method,
+    headers: {
+      ...(body && { 'content-type': 'application/json' }),
+      ...(listener === 'amqp-management' && { authorization: `Basic ${btoa('guest:guest')}` }),
+    },
+    ...(body && { body: JSON.stringify(body) }),
+  });
+  const text = await answer.text();
+  return { status: answer.status, body: /^[{[]/.test(text) ? JSON.parse(text) : text };
+}
+
+/** Like `call`, but gives the body, and rejects unless the call succeeded. */
+export async function ask(portOf: PortOf, asked: Call): Promise<unknown> {
+  const { status, body } = await call(portOf, asked);
+  if (status >= 300) throw new Error(`${asked[1]}: ${status} ${JSON.stringify(body)}`);
+  return body;
+}

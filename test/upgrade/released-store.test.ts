@@ -1,0 +1,51 @@
+import { join } from 'node:path';
+import { afterAll, beforeAll, describe, expect } from 'vitest';
+import { startPolymq, type RunningBroker } from '../../src/app/index.js';
+import { configFrom } from '../../src/app/read-config.js';
+import { importStore } from '../../src/app/stopped-store.js';
+import { SystemIds } from '../../src/base/ids.js';
+import { silentLog } from '../../src/base/log.js';
+import { verifyStore } from '../../src/journal/disk/index.js';
+import { temporaryFolder } from '../support/folder.js';
+import { unpackFolder } from './archive.js';
+import { clockOfRecording, releasedStoreOptions, testReleasedContents } from './contents.js';
+
+describe.each([
+  { fixture: 'killed-store', what: 'a store of version 0.1.0 after SIGKILL' },
+  { fixture: 'stopped-store', what: 'a store of version 0.1.0 after a clean stop' },
+  { fixture: 'export', what: 'an export file of version 0.1.0' },
+])('$what', ({ fixture }) => {
+  const folder = temporaryFolder();
+  const store = { path: join(folder.path, 'store') };
+  let start: () => Promise<RunningBroker>;
+  let broker: RunningBroker;
+
+  beforeAll(async () => {
+    if (fixture === 'export') {
+      unpackFolder(fixture, folder.path);
+      const parts = {
+        config: configFrom({ store }),
+        clock: clockOfRecording(),
+        ids: new SystemIds(),
+        log: silentLog,
+      };
+      await importStore(parts, join(folder.path, 'store.export'));
+    } else unpackFolder(fixture, store.path);
+    expect((await verifyStore(store.path)).damages).toEqual([]);
+    const options = releasedStoreOptions();
+    start = () => startPolymq({ ...options, config: { ...options.config, store } });
+    broker = await start();
+  });
+  afterAll(async () => {
+    await broker.stop();
+    folder.remove();
+  });
+
+  testReleasedContents(
+    () => broker,
+    async () => {
+      await broker.stop();
+      broker = await start();
+    },
+  );
+});
