@@ -26,6 +26,7 @@ const SQS_NEEDS: Readonly<Record<string, Needed>> = {
   ListQueues: 'open',
   PurgeQueue: 'read',
   ReceiveMessage: 'read',
+  StartMessageMoveTask: 'read',
 };
 
 const SNS_NEEDS: Readonly<Record<string, Needed>> = {
@@ -63,43 +64,72 @@ export function requireAccess(client: Client, asked: Asked): void {
   else if (asked.service === 'sns') requireSns(client, asked);
 }
 
-function requireSqs(client: Client, { operation, input, path }: Asked): void {
-  const arn = (parameter: string): string | undefined => queueNameOfArn(text(input, parameter));
-  if (operation === 'StartMessageMoveTask') {
-    requireQueue(client, 'read', arn('SourceArn'));
-    requireQueue(client, 'write', arn('SourceArn'));
-    requireQueue(client, 'write', arn('DestinationArn'));
-    return;
-  }
-  const name =
-    operation === 'CreateQueue' || operation === 'GetQueueUrl'
-      ? text(input, 'QueueName')
-      : (arn('SourceArn') ??
-        sourceOfTask(text(input, 'TaskHandle')) ??
-        queueNameOfUrl(text(input, 'QueueUrl') || path));
-  requireQueue(client, SQS_NEEDS[operation] ?? 'write', name);
+function requireSqs(client: Client, asked: Asked): void {
+  const name = queueUsedBy(asked);
+  requireQueue(client, SQS_NEEDS[asked.operation] ?? 'write', name);
+  if (asked.operation !== 'StartMessageMoveTask') return;
+  requireQueue(client, 'write', name);
+  requireQueue(client, 'write', queueNameOfArn(text(asked.input, 'DestinationArn')));
 }
 
-function requireSns(client: Client, { operation, input }: Asked): void {
+/** The queue that the operation works on. A JSON request may carry any other parameter, which the operation ignores. */
+function queueUsedBy({ operation, input, path }: Asked): string | undefined {
+  switch (operation) {
+    case 'CreateQueue':
+    case 'GetQueueUrl':
+      return text(input, 'QueueName');
+    case 'ListMessageMoveTasks':
+    case 'StartMessageMoveTask':
+      return queueNameOfArn(text(input, 'SourceArn'));
+    case 'CancelMessageMoveTask':
+      return sourceOfTask(text(input, 'TaskHandle'));
+    default: {
+      const url = input['QueueUrl'];
+      return queueNameOfUrl(typeof url === 'string' ? url : path);
+    }
+  }
+}
+
+function requireSns(client: Client, asked: Asked): void {
+  const { operation, input } = asked;
   const needed = SNS_NEEDS[operation] ?? 'write';
   if (needed === 'open') return;
-  const arn = ['TopicArn', 'TargetArn', 'ResourceArn', 'SubscriptionArn']
-    .map((name) => text(input, name))
-    .find((found) => found !== '');
-  const [topic = ''] = arn === undefined ? [text(input, 'Name')] : arn.split(':').slice(5);
-  requireOne(client, needed, topicResource(topic));
-  if (operation !== 'Subscribe' && operation !== 'SetSubscriptionAttributes') return;
-  // Where a topic's messages go, its subscriber must be allowed to write: nobody is asked again when they are published.
-  requireQueue(client, 'write', queueNameOfArn(text(input, 'Endpoint')));
-  const attributes = input['Attributes'];
-  const policy =
-    typeof attributes === 'object' && attributes !== null
-      ? (attributes as Input)['RedrivePolicy']
-      : text(input, 'AttributeName') === 'RedrivePolicy'
-        ? input['AttributeValue']
-        : undefined;
-  const target = typeof policy === 'string' ? jsonMap(policy)?.['deadLetterTargetArn'] : undefined;
-  requireQueue(client, 'write', typeof target === 'string' ? queueNameOfArn(target) : undefined);
+  requireOne(client, needed, topicResource(topicUsedBy(asked)));
+  // The subscriber must be allowed to write where the topic's messages go, because publishers are not checked for that.
+  if (operation === 'Subscribe') {
+    requireQueue(client, 'write', queueNameOfArn(text(input, 'Endpoint')));
+    requireRedriveTarget(client, text((input['Attributes'] ?? {}) as Input, 'RedrivePolicy'));
+  } else if (operation === 'SetSubscriptionAttributes' && text(input, 'AttributeName') === 'RedrivePolicy') {
+    requireRedriveTarget(client, text(input, 'AttributeValue'));
+  }
+}
+
+/** The topic that the operation works on; '' for operations on the account. */
+function topicUsedBy({ operation, input }: Asked): string {
+  const topicIn = (parameter: string): string => text(input, parameter).split(':')[5] ?? '';
+  switch (operation) {
+    case 'CreateTopic':
+      return text(input, 'Name');
+    case 'GetDataProtectionPolicy':
+    case 'ListTagsForResource':
+    case 'PutDataProtectionPolicy':
+    case 'TagResource':
+    case 'UntagResource':
+      return topicIn('ResourceArn');
+    case 'GetSubscriptionAttributes':
+    case 'SetSubscriptionAttributes':
+      return topicIn('SubscriptionArn');
+    case 'Publish':
+      // The operation refuses a request that has both.
+      return topicIn('TopicArn') || topicIn('TargetArn');
+    default:
+      return topicIn('TopicArn');
+  }
+}
+
+function requireRedriveTarget(client: Client, policy: string): void {
+  const target = jsonMap(policy)?.['deadLetterTargetArn'];
+  if (typeof target === 'string') requireQueue(client, 'write', queueNameOfArn(target));
 }
 
 function requireQueue(client: Client, needed: Needed, name: string | undefined): void {

@@ -1,6 +1,7 @@
 import type { Client } from '../../core/access/gatekeeper.js';
 import type { Access, ResourceKind } from '../../core/access/resource.js';
 import type { ChannelName } from '../../core/channel-name.js';
+import type { Subscription } from './wire/gen/google/pubsub/v1/pubsub_pb.js';
 
 /** `sight`: any right to it will do. `open`: it names nothing, or filters what it shows. */
 type Needed = Access | 'sight' | 'open';
@@ -37,7 +38,6 @@ const PLACE_NEEDS: Readonly<Record<string, Readonly<Record<string, Needed>>>> = 
   // Who subscribes reads the topic, and may later read what was published to it.
   createSubscription: { topic: 'read' },
   createTopic: { schema: 'sight' },
-  seek: { snapshot: 'sight' },
   // What cannot be changed is not looked at.
   updateSnapshot: { topic: 'open' },
   updateSubscription: { topic: 'open' },
@@ -59,9 +59,27 @@ export function requireAccess(client: Client, method: string, request: unknown):
   const needed = NEEDS[method] ?? 'write';
   const places = PLACE_NEEDS[method];
   for (const [place, name] of namesIn(request)) requireOne(client, places?.[place] ?? needed, name);
-  // What nobody could deliver is published there, without asking again.
-  const letters = deadLetterTopicOf(request);
-  if (letters !== undefined) requireOne(client, 'write', letters);
+  if (method === 'createSubscription') requireRedirection(client, request as Subscription, undefined);
+}
+
+/**
+ * A push endpoint and a dead-letter topic receive a subscription's messages, so setting or changing either needs Read on the
+ * subscription. A dead-letter topic also needs Write. Throws AccessDenied.
+ */
+export function requireRedirection(
+  client: Client,
+  { name, pushConfig, deadLetterPolicy }: Subscription,
+  current: Subscription | undefined,
+): void {
+  const endpoint = pushConfig?.pushEndpoint ?? '';
+  if (endpoint !== '' && endpoint !== current?.pushConfig?.pushEndpoint) requireOne(client, 'read', name);
+  if (deadLetterPolicy === undefined) return;
+  const { deadLetterTopic, maxDeliveryAttempts } = deadLetterPolicy;
+  const before = current?.deadLetterPolicy;
+  if (deadLetterTopic === before?.deadLetterTopic && maxDeliveryAttempts === before.maxDeliveryAttempts)
+    return;
+  requireOne(client, 'read', name);
+  requireOne(client, 'write', deadLetterTopic);
 }
 
 /** Whether the client may know of the resource. */
@@ -103,7 +121,8 @@ function namesIn(request: unknown): readonly (readonly [place: string, name: str
   for (const place of PLACES) {
     const value = fields[place];
     if (typeof value === 'string') names.push([place, value]);
-    else if (typeof value === 'object' && value !== null) names.push(...namesIn(value));
+    // Operations ignore the name inside a schema that is given whole.
+    else if (typeof value === 'object' && value !== null && place !== 'schema') names.push(...namesIn(value));
   }
   for (const value of Object.values(fields)) names.push(...chosenName(value));
   // A schema that is created has its id beside it.
@@ -118,14 +137,4 @@ function chosenName(value: unknown): readonly (readonly [place: string, name: st
   if (typeof value !== 'object' || value === null || !('case' in value) || !('value' in value)) return [];
   const place = PLACES.find((one) => one === value.case);
   return place === undefined || typeof value.value !== 'string' ? [] : [[place, value.value]];
-}
-
-function deadLetterTopicOf(request: unknown): string | undefined {
-  const fields = (request ?? {}) as Readonly<Record<string, unknown>>;
-  const whole = (typeof fields['subscription'] === 'object' ? fields['subscription'] : fields) as Readonly<
-    Record<string, unknown>
-  > | null;
-  const policy = whole?.['deadLetterPolicy'] as Readonly<Record<string, unknown>> | undefined;
-  const topic = policy?.['deadLetterTopic'];
-  return typeof topic === 'string' && topic !== '' ? topic : undefined;
 }

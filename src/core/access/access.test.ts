@@ -6,6 +6,7 @@ import { openBroker, type OpenBroker } from '../broker.js';
 import type { ChannelName } from '../channel-name.js';
 import type { BrokerError } from '../errors.js';
 import { NO_TAGS } from '../message.js';
+import type { DeadLetterSettings } from '../queue/types.js';
 import { OpenGate, PolicyGate, type Client } from './gatekeeper.js';
 import { AccessPolicy, compilePattern, type AccessRule } from './policy.js';
 import { AccessDenied, ACCESSES, RESOURCE_KINDS } from './resource.js';
@@ -208,6 +209,44 @@ describe('a client behind a policy', () => {
     ).rejects.toBeInstanceOf(AccessDenied);
     await own.change([{ do: 'update-queue', channel: name('f'), settings: { maxLength: 1 } }]);
   });
+
+  it('changing where dead letters go needs Read on the queue, and keeping it does not', async () => {
+    const { broker, client } = await gate([
+      { clientId: 'writer', channel: '.*', kinds: ['queue'], accesses: ['write'] },
+    ]);
+    const deadLetter = {
+      target: { channel: name('dead') },
+      maxReceiveCount: 5,
+      reasons: ['max-receives'] as const,
+    };
+    await broker.change([{ do: 'create-queue', channel: name('jobs'), settings: { deadLetter } }]);
+    const update = (changed: Partial<DeadLetterSettings>): Promise<unknown> =>
+      client('writer').broker.change([
+        {
+          do: 'update-queue',
+          channel: name('jobs'),
+          settings: { deadLetter: { ...deadLetter, ...changed } },
+        },
+      ]);
+    await update({});
+    await expect(update({ target: { channel: name('mine') } })).rejects.toThrow('may not read queue jobs');
+    await expect(update({ maxReceiveCount: 1 })).rejects.toThrow('may not read queue jobs');
+  });
+
+  it.each(['log', 'events', 'commands', 'queries'] as const)(
+    'an alias cannot divert the %s channel of its name to a client that may not read it',
+    async (kind) => {
+      const rules: AccessRule[] = [
+        { clientId: '.*', channel: 'mine', kinds: ['queue', kind], accesses: ACCESSES },
+        { clientId: '.*', channel: 'orders', kinds: ['queue'], accesses: ACCESSES },
+        { clientId: 'reader', channel: 'orders', kinds: [kind], accesses: ['read'] },
+      ];
+      const { client } = await gate(rules);
+      const change = { do: 'set-alias', alias: name('orders'), channel: name('mine') } as const;
+      await expect(client('other').broker.change([change])).rejects.toThrow(`may not read ${kind} orders`);
+      await client('reader').broker.change([change]);
+    },
+  );
 
   it('lists and counts only what it may know of', async () => {
     const { broker, client } = await gate();

@@ -1,3 +1,4 @@
+import { isDeepStrictEqual } from 'node:util';
 import type { Alias, Broker } from '../broker-api.js';
 import type { ChannelName } from '../channel-name.js';
 import { BrokerError } from '../errors.js';
@@ -13,12 +14,12 @@ import type { OutgoingMessage } from '../message.js';
 import type {
   Consumer,
   ConsumeRequest,
+  DeadLetterSettings,
   Delivery,
   LeaseToken,
   PeekedMessage,
   PurgeResult,
   PurgeScope,
-  QueueSettings,
   QueueStats,
   ReceiveRequest,
   SendOptions,
@@ -32,7 +33,7 @@ import { AllowedWaits } from './allowed-waits.js';
 import { AuthorizedLive } from './authorized-live.js';
 import type { GatedClient, PolicyGate } from './gatekeeper.js';
 import type { Access, ResourceKind } from './resource.js';
-import { AccessDenied } from './resource.js';
+import { AccessDenied, RESOURCE_KINDS } from './resource.js';
 
 /**
  * The broker as one client may use it. It implements every method of `Broker`, so a new one does not compile before it is
@@ -248,7 +249,7 @@ export class AuthorizedBroker implements Broker {
       case 'create-queue':
       case 'update-queue':
         this.#require('queue', 'write', change.channel);
-        this.#requireDeadLetters(change.settings);
+        this.#requireDeadLetters(change.channel, change.settings?.deadLetter);
         return;
       case 'delete-queue':
         this.#require('queue', 'write', change.channel);
@@ -261,6 +262,7 @@ export class AuthorizedBroker implements Broker {
       case 'set-alias':
         this.#requireAll(change.alias);
         this.#requireAll(change.channel);
+        this.#requireNoDiversion(change.alias, change.channel);
         return;
       case 'remove-alias':
         this.#requireAll(change.alias);
@@ -268,9 +270,19 @@ export class AuthorizedBroker implements Broker {
     }
   }
 
-  #requireDeadLetters(settings: Partial<QueueSettings> | undefined): void {
-    const target = settings?.deadLetter?.target;
-    if (target !== undefined && 'channel' in target) this.#require('queue', 'write', target.channel);
+  /** Dead-lettering redirects a queue's messages, so setting or changing it needs Read on the queue. */
+  #requireDeadLetters(queue: ChannelName, wanted: DeadLetterSettings | undefined): void {
+    if (wanted === undefined) return;
+    const current = this.#broker.queueStats(queue)?.settings.deadLetter;
+    if (current !== undefined && isSameRedirection(current, wanted)) return;
+    this.#require('queue', 'read', queue);
+    if ('channel' in wanted.target) this.#require('queue', 'write', wanted.target.channel);
+  }
+
+  /** An alias applies to every kind of channel, so it must not bring the client messages of a kind it may not read. */
+  #requireNoDiversion(alias: ChannelName, channel: ChannelName): void {
+    for (const kind of RESOURCE_KINDS)
+      if (this.#client.may({ kind, access: 'read', channel })) this.#require(kind, 'read', alias);
   }
 
   /** Who gives a channel another name must own it. */
@@ -303,6 +315,13 @@ export class AuthorizedBroker implements Broker {
   registerRouter(): never {
     throw notForClients();
   }
+}
+
+function isSameRedirection(a: DeadLetterSettings, b: DeadLetterSettings): boolean {
+  return isDeepStrictEqual(
+    [a.target, a.maxReceiveCount, a.reasons],
+    [b.target, b.maxReceiveCount, b.reasons],
+  );
 }
 
 function notForClients(): BrokerError {

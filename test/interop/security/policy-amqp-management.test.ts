@@ -130,6 +130,60 @@ describe("AMQP's management API", () => {
     await bob.close();
   });
 
+  const policy = (definition: object) => ({ name: 'p', vhost: '/', pattern: '^secret', definition });
+  const toMine = { 'dead-letter-exchange': 'mine-x' };
+  const binding = {
+    vhost: '/',
+    source: 'secret-x',
+    destination: 'mine-q',
+    destination_type: 'queue',
+    routing_key: '',
+  };
+  const fromQueue = [queue('secret-q', 'Read'), exchange('mine-x', 'Write')];
+  it.each([
+    ['a dead-letter policy', 'PUT', 'policies/%2F/p', policy(toMine), fromQueue],
+    [
+      'a dead-letter policy through the default exchange',
+      'PUT',
+      'policies/%2F/p',
+      policy({ 'dead-letter-exchange': '', 'dead-letter-routing-key': 'mine-q' }),
+      [queue('secret-q', 'Read'), queue('mine-q', 'Write')],
+    ],
+    [
+      'an alternate-exchange policy',
+      'PUT',
+      'policies/%2F/p',
+      policy({ 'alternate-exchange': 'mine-x' }),
+      [exchange('secret-x', 'Read'), exchange('mine-x', 'Write')],
+    ],
+    ['an imported policy', 'POST', 'definitions', { policies: [policy(toMine)] }, fromQueue],
+    [
+      'an imported binding',
+      'POST',
+      'definitions',
+      { bindings: [binding] },
+      [exchange('secret-x', 'Read'), queue('mine-q', 'Write')],
+    ],
+  ])(
+    '%s needs Read on the source and Write on the target, even for an administrator',
+    async (_, method, path, body, needs) => {
+      server().allowAll();
+      for (const name of ['secret', 'mine']) {
+        await ask('PUT', `queues/%2F/${name}-q`, {});
+        await ask('PUT', `exchanges/%2F/${name}-x`, { type: 'fanout' });
+      }
+      const administrator = [right('Queues', 'Read', 'amqp'), right('Queues', 'Write', 'amqp')];
+      for (const only of needs) {
+        server().allow([...administrator, only]);
+        expect((await ask(method, path, body)).status).toBe(401);
+      }
+      expect((await ask('GET', 'policies')).body).toEqual([]);
+      server().allow([...administrator, ...needs]);
+      expect((await ask(method, path, body)).status).toBeLessThan(300);
+      await ask('DELETE', 'policies/%2F/p');
+    },
+  );
+
   it('is administered by who has both rights to `amqp`', async () => {
     server().allow([right('Queues', 'Read', 'amqp'), right('Queues', 'Write', 'amqp')]);
     expect((await ask('GET', 'whoami')).body).toMatchObject({ tags: ['administrator'] });

@@ -11,6 +11,7 @@ import {
   quiet,
   schema,
   schemaName,
+  schemaOf,
   snapshot,
   snapshotName,
   subscription,
@@ -53,6 +54,24 @@ describe('Pub/Sub over gRPC', () => {
   const cases = casesOver(grpc, ROWS);
   testComplete(cases, calls.METHODS.keys());
   testCases(server, cases, refusal);
+
+  it('a snapshot that the server names needs Write on that name', async () => {
+    server().allowAll();
+    await world.subscription('n');
+    const request = { subscription: subscriptionName('n') };
+    server().allow([subscription('n', 'Read')]);
+    await expect(grpc('CreateSnapshot', request)).rejects.toMatchObject({ answer: refusal() });
+    server().allowMatching('gcp.sub.n-row|gcp.snapshot.*');
+    await grpc('CreateSnapshot', request);
+  });
+
+  it('the ignored name inside a schema needs no permission', async () => {
+    server().allow([schema('named', 'Write')]);
+    const request = { parent: PROJECT, schemaId: 'named-row', schema: schemaOf('other') };
+    await expect(calls.answered(server().running, 'CreateSchema', request)).resolves.toMatchObject({
+      name: schemaName('named'),
+    });
+  });
 });
 
 describe('Pub/Sub over REST', () => {
@@ -134,7 +153,7 @@ describe('TestIamPermissions', () => {
       collection: 'snapshots',
       resource: snapshotName('n'),
       of: (access) => snapshot('n', access),
-      verbs: [`${SIGHT} seek`, '', WRITE],
+      verbs: [SIGHT, 'seek', WRITE],
     },
     {
       collection: 'schemas',

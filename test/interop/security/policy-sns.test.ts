@@ -1,5 +1,9 @@
 import { describe, expect, it } from 'vitest';
+import { requireAccess } from '../../../src/connectors/aws/access.js';
 import { SNS_OPERATIONS } from '../../../src/connectors/aws/sns/operations.js';
+import { PolicyGate } from '../../../src/core/access/gatekeeper.js';
+import { AccessPolicy } from '../../../src/core/access/policy.js';
+import { ACCESSES } from '../../../src/core/access/resource.js';
 import { Hook } from '../aws/sns-rig.js';
 import { arnOf, callSns, callSqs, on, queueArn, says, topicArn, type Fields } from './aws-calls.js';
 import { testCases, testComplete, useRuledServer, type PolicyCase, type Right } from './policy-cases.js';
@@ -100,6 +104,38 @@ const SNS: readonly PolicyCase[] = [
         AttributeValue: JSON.stringify({ deadLetterTargetArn: queueArn('Letters') }),
       }),
   },
+  {
+    operation: 'SetSubscriptionAttributes',
+    what: 'a replay into the queue',
+    needs: [on('sns.archived.fifo', 'Read'), on('sqs.replayed.fifo', 'Write')],
+    restless: true,
+    prepare: async () => {
+      await sns('CreateTopic', {
+        Name: 'archived.fifo',
+        'Attributes.entry.1.key': 'FifoTopic',
+        'Attributes.entry.1.value': 'true',
+        'Attributes.entry.2.key': 'ArchivePolicy',
+        'Attributes.entry.2.value': '{"MessageRetentionPeriod":"1"}',
+      });
+      const queue = { QueueName: 'replayed.fifo', Attributes: { FifoQueue: 'true' } };
+      await callSqs(server().running, 'CreateQueue', queue);
+      const input = {
+        TopicArn: topicArn('archived.fifo'),
+        Protocol: 'sqs',
+        Endpoint: queueArn('replayed.fifo'),
+      };
+      subscription = String((await sns('Subscribe', input))['SubscriptionArn']);
+    },
+    run: async () => {
+      const attribute = { SubscriptionArn: subscription, AttributeName: 'ReplayPolicy' };
+      const AttributeValue = JSON.stringify({
+        PointType: 'Timestamp',
+        StartingPoint: new Date().toISOString(),
+      });
+      await sns('SetSubscriptionAttributes', { ...attribute, AttributeValue });
+      await sns('SetSubscriptionAttributes', { ...attribute, AttributeValue: '' });
+    },
+  },
   topicRow('SetTopicAttributes', 'Write', { ...TOPIC, AttributeName: 'DisplayName', AttributeValue: 'x' }),
   {
     operation: 'Subscribe',
@@ -156,6 +192,30 @@ describe('SNS', () => {
     code: 'AuthorizationError',
     message: says(`SNS:${operation}`, arnOf(missing)),
   }));
+
+  it.each([...new Set(SNS.filter(({ needs }) => needs.length > 0).map(({ operation }) => operation))])(
+    '%s is authorized on the topic it uses, whatever other parameters name',
+    (operation) => {
+      const naming = (name: string): Readonly<Record<string, string>> => ({
+        Name: name,
+        TopicArn: topicArn(name),
+        ResourceArn: topicArn(name),
+        SubscriptionArn: topicArn(`${name}:id`),
+      });
+      const used = Object.keys(naming('')).find(
+        (name) => name in (SNS_OPERATIONS.get(operation)?.input.fields ?? {}),
+      );
+      const input = { ...naming('mine'), [String(used)]: naming('forbidden')[String(used)] };
+      // The Query protocol drops unknown parameters, so the check is called directly.
+      const policy = new AccessPolicy([
+        { clientId: '.*', channel: 'sns.mine', kinds: ['queue'], accesses: ACCESSES },
+      ]);
+      const client = new PolicyGate(server().running.broker, policy).clientOf('alice');
+      expect(() => requireAccess(client, { service: 'sns', operation, input, path: '/' })).toThrow(
+        /sns\.forbidden$/,
+      );
+    },
+  );
 
   it('lists leave out topics that a client has no right to', async () => {
     server().allowAll();

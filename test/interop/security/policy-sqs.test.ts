@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { moveTaskHandle } from '../../../src/connectors/aws/sqs/move-task-handle.js';
 import { SQS_OPERATIONS } from '../../../src/connectors/aws/sqs/operations.js';
 import { STS_OPERATIONS } from '../../../src/connectors/aws/sts/operations.js';
 import { channelName } from '../../../src/core/channel-name.js';
@@ -96,7 +97,7 @@ const SQS: readonly PolicyCase[] = [
   {
     operation: 'CreateQueue',
     what: 'with a dead-letter queue',
-    needs: [on('sqs.Redriven', 'Write'), on('sqs.Letters', 'Write')],
+    needs: [on('sqs.Redriven', 'Write'), on('sqs.Redriven', 'Read'), on('sqs.Letters', 'Write')],
     prepare: async () => {
       await make('Letters');
       await sqs('DeleteQueue', { QueueUrl: 'Redriven' }).catch(() => undefined);
@@ -145,10 +146,11 @@ const SQS: readonly PolicyCase[] = [
   {
     operation: 'SetQueueAttributes',
     what: 'a dead-letter queue',
-    needs: [on('sqs.SetRedrive', 'Write'), on('sqs.Letters', 'Write')],
+    needs: [on('sqs.SetRedrive', 'Write'), on('sqs.SetRedrive', 'Read'), on('sqs.Letters', 'Write')],
     prepare: async () => {
       await make('Letters');
       await make('SetRedrive');
+      await sqs('SetQueueAttributes', { QueueUrl: 'SetRedrive', Attributes: { RedrivePolicy: '' } });
     },
     run: () =>
       sqs('SetQueueAttributes', {
@@ -174,7 +176,30 @@ const SQS: readonly PolicyCase[] = [
       await expect.poll(left, { timeout: 10_000 }).toMatchObject({ ready: 0, inFlight: 0 });
     },
   },
+  {
+    operation: 'StartMessageMoveTask',
+    what: 'back to the source queues',
+    needs: [on('sqs.Back', 'Read'), on('sqs.Back', 'Write'), on('sqs.Back-source', 'Write')],
+    prepare: async () => {
+      await make('Back');
+      await make('Back-source', { RedrivePolicy: redrive('Back') });
+    },
+    run: async () => {
+      const source = { SourceArn: queueArn('Back') };
+      await sqs('StartMessageMoveTask', source);
+      await expect
+        .poll(() => sqs('ListMessageMoveTasks', source))
+        .toMatchObject({ Results: [{ Status: 'COMPLETED' }] });
+    },
+  },
   sqsRow('TagQueue', 'Write', { Tags: { a: 'b' } }),
+  {
+    operation: 'TagQueue',
+    what: 'with a dead-letter queue that does not change',
+    needs: [on('sqs.Tagged-source', 'Write')],
+    prepare: () => deadLetters('Tagged'),
+    run: () => sqs('TagQueue', { QueueUrl: 'Tagged-source', Tags: { a: 'b' } }),
+  },
   sqsRow('UntagQueue', 'Write', { TagKeys: ['a'] }),
 ];
 
@@ -185,6 +210,26 @@ describe('SQS', () => {
     code: 'com.amazon.coral.service#AccessDeniedException',
     message: says(`sqs:${operation.toLowerCase()}`, arnOf(missing)),
   }));
+
+  it.each([...SQS_OPERATIONS.keys()].filter((name) => name !== 'ListQueues'))(
+    '%s is authorized on the queue it uses, whatever other parameters name',
+    async (operation) => {
+      const naming = (name: string): Fields => ({
+        QueueUrl: name,
+        QueueName: name,
+        SourceArn: queueArn(name),
+        TaskHandle: moveTaskHandle('task', queueArn(name)),
+      });
+      const used = Object.keys(naming('')).find(
+        (name) => name in (SQS_OPERATIONS.get(operation)?.input.fields ?? {}),
+      );
+      server().allowMatching('sqs.mine');
+      const input = { ...naming('mine'), [String(used)]: naming('forbidden')[String(used)] };
+      await expect(sqs(operation, input)).rejects.toMatchObject({
+        answer: { message: says(`sqs:${operation.toLowerCase()}`, queueArn('forbidden')) },
+      });
+    },
+  );
 
   it('lists leave out what a client has no right to', async () => {
     server().allowAll();

@@ -59,7 +59,7 @@ export const schemaRows = (world: PubsubWorld): readonly Row[] => [
   {
     rpc: 'Seek',
     what: 'to a snapshot',
-    needs: [subscription('n', 'Read'), snapshot('n', 'Sight')],
+    needs: [subscription('n', 'Read'), snapshot('n', 'Read')],
     prepare: () => world.snapshot('n'),
     request: () => ({ subscription: subscriptionName('n'), snapshot: SNAPSHOT }),
   },

@@ -100,7 +100,12 @@ export const topicRows = (world: PubsubWorld): readonly Row[] => [
   {
     rpc: 'CreateSubscription',
     what: 'with a dead-letter topic',
-    needs: [topic('t', 'Read'), subscription('s', 'Write'), topic('letters', 'Write')],
+    needs: [
+      topic('t', 'Read'),
+      subscription('s', 'Write'),
+      subscription('s', 'Read'),
+      topic('letters', 'Write'),
+    ],
     prepare: async () => {
       await world.topic('t');
       await world.topic('letters');
@@ -130,8 +135,9 @@ export const topicRows = (world: PubsubWorld): readonly Row[] => [
   {
     rpc: 'UpdateSubscription',
     what: 'a dead-letter topic',
-    needs: [subscription('s', 'Write'), topic('letters', 'Write')],
+    needs: [subscription('s', 'Write'), subscription('s', 'Read'), topic('letters', 'Write')],
     prepare: async () => {
+      await quiet(world.rest('DeleteSubscription', { subscription: SUBSCRIPTION }));
       await world.subscription('s', 't');
       await world.topic('letters');
     },
@@ -180,4 +186,48 @@ export const topicRows = (world: PubsubWorld): readonly Row[] => [
     prepare: () => world.subscription('s', 't'),
     request: () => ({ subscription: SUBSCRIPTION, pushConfig: {} }),
   },
+  ...pushRows(world),
+  {
+    rpc: 'UpdateSubscription',
+    what: 'with targets that the mask leaves out',
+    needs: [subscription('s', 'Write')],
+    prepare: () => world.subscription('s', 't'),
+    request: () => ({
+      subscription: {
+        name: SUBSCRIPTION,
+        pushConfig,
+        deadLetterPolicy: { deadLetterTopic: topicName('other'), maxDeliveryAttempts: 5 },
+      },
+      updateMask: 'labels',
+    }),
+  },
 ];
+
+/** Never called: nothing is published to the topic of these subscriptions. */
+const pushConfig = { pushEndpoint: 'https://127.0.0.1:1/push' };
+
+/** Every way to give a subscription a push endpoint. */
+function pushRows(world: PubsubWorld): readonly Row[] {
+  const name = subscriptionName('pushed');
+  const needs = [subscription('pushed', 'Write'), subscription('pushed', 'Read')];
+  const remove = (): Promise<void> => quiet(world.rest('DeleteSubscription', { subscription: name }));
+  const prepare = (): Promise<void> => remove().then(() => world.subscription('pushed'));
+  const what = 'a push endpoint';
+  return [
+    {
+      rpc: 'CreateSubscription',
+      what,
+      needs: [...needs, topic('pushed', 'Read')],
+      prepare: () => remove().then(() => world.topic('pushed')),
+      request: () => ({ name, topic: topicName('pushed'), pushConfig }),
+    },
+    { rpc: 'ModifyPushConfig', what, needs, prepare, request: () => ({ subscription: name, pushConfig }) },
+    {
+      rpc: 'UpdateSubscription',
+      what,
+      needs,
+      prepare,
+      request: () => ({ subscription: { name, pushConfig }, updateMask: 'pushConfig.pushEndpoint' }),
+    },
+  ];
+}

@@ -41,6 +41,8 @@ export interface AccessPolicy {
   allows(identity: Identity, vhost: string, permission: Permission, resource: string): boolean;
   /** The tags that open the management API to the user: their own, or those that the broker's rules stand for. */
   managementTags(identity: Identity): readonly string[];
+  /** Whether the broker's rules allow it, whatever the user's RabbitMQ permissions say. */
+  rulesAllow(identity: Identity, vhost: string, permission: Permission, resource: string): boolean;
   /** Whether the broker's rules let the user write to a queue that is not known yet. */
   allowsAnyQueue(identity: Identity, vhost: string): boolean;
   /** Whether the broker's rules let the user know of the queue or exchange. RabbitMQ's permissions do not hide anything. */
@@ -61,6 +63,7 @@ export const FREE_ACCESS: AccessPolicy = {
   watch: () => () => undefined,
   mayOpen: () => true,
   allows: () => true,
+  rulesAllow: () => true,
   managementTags: ({ tags }) => tags,
   sees: () => true,
   allowsAnyQueue: () => true,

@@ -72,9 +72,13 @@ export class ConnectorAccess implements AccessPolicy {
   }
 
   allows(identity: Identity, vhost: string, permission: Permission, resource: string): boolean {
-    const { gate, local, mapping } = this.#options;
-    if (!this.#options.identity.required && !local.allows(identity, vhost, permission, resource))
-      return false;
+    const { identity: tokens, local } = this.#options;
+    if (!tokens.required && !local.allows(identity, vhost, permission, resource)) return false;
+    return this.rulesAllow(identity, vhost, permission, resource);
+  }
+
+  rulesAllow(identity: Identity, vhost: string, permission: Permission, resource: string): boolean {
+    const { gate, mapping } = this.#options;
     if (!gate.enabled) return true;
     // Where the default exchange sends to is known by the routing key only: each queue is asked for then.
     if (resource === DEFAULT_EXCHANGE) return true;

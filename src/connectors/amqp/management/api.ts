@@ -1,5 +1,4 @@
 import type { Identity } from '../access/access-policy.js';
-import { FREE_ACCESS } from '../access/access-policy.js';
 import type { LocalAccess } from '../access/local-access.js';
 import { recount } from '../channel/operations/remote-queue.js';
 import type { ConnectionInfo } from '../connection/connection-info.js';
@@ -9,6 +8,7 @@ import type { Vhost } from '../topology/vhost.js';
 import { notAuthorised, notFound } from './http-error.js';
 import { InProcessClient } from './in-process-client.js';
 import { Rates } from './rates.js';
+import { redirectionAccess } from './redirection.js';
 import { Views } from './views.js';
 
 /** Tags that open the management API (RabbitMQ's). */
@@ -109,8 +109,9 @@ export class Api {
     return new InProcessClient(this.context, vhost, identity);
   }
 
-  /** A client that is not asked for permissions: an administrator wants all of it. */
+  /** An administrator's client for imports: only redirecting messages is checked, against the broker's access rules. */
   freeClient(vhost: Vhost, identity: Identity): InProcessClient {
-    return new InProcessClient({ ...this.context, access: FREE_ACCESS }, vhost, identity);
+    const access = redirectionAccess(this.context.access);
+    return new InProcessClient({ ...this.context, access }, vhost, identity);
   }
 }

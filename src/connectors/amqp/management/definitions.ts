@@ -20,6 +20,7 @@ import {
   putParameter,
 } from './parameter-routes.js';
 import { policiesOf, policyOf } from './policy-routes.js';
+import { requirePolicyAccess } from './redirection.js';
 import type { Json } from './views.js';
 
 /** Definitions files, RabbitMQ's form: everything that was declared, to be kept or carried to another broker. */
@@ -241,7 +242,10 @@ async function importUser(api: Api, item: Input, salt: Uint8Array): Promise<void
 
 async function importPolicy(of: Import, item: Input): Promise<void> {
   const policy = policyOf(item.text('name'), item, 'user');
-  await of.api.context.topology.policies.put(await vhostFor(of, item), 'user', policy);
+  const { access, topology } = of.api.context;
+  const vhost = await vhostFor(of, item);
+  requirePolicyAccess(access, of.call.identity, vhost, policy);
+  await topology.policies.put(vhost, 'user', policy);
 }
 
 async function importParameter(of: Import, item: Input): Promise<void> {

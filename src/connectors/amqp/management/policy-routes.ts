@@ -9,6 +9,7 @@ import type { Api } from './api.js';
 import { badRequest, notFound } from './http-error.js';
 import type { Input } from './json-input.js';
 import { listed } from './lists.js';
+import { requirePolicyAccess } from './redirection.js';
 import type { ApiAnswer, ApiCall, Route } from './routes.js';
 import { route } from './routes.js';
 import type { Json } from './views.js';
@@ -35,7 +36,9 @@ function routesOf(api: Api, path: string, side: PolicySide): readonly Route[] {
     route('PUT', `${path}/:/:`, async (call) => {
       const { vhost, name } = place(api, side, call);
       const status = vhost.policies.get(side, name) === undefined ? 201 : 204;
-      await api.context.topology.policies.put(vhost, side, policyOf(name, call.input, side));
+      const policy = policyOf(name, call.input, side);
+      requirePolicyAccess(api.context.access, call.identity, vhost, policy);
+      await api.context.topology.policies.put(vhost, side, policy);
       return { status };
     }),
     route('DELETE', `${path}/:/:`, async (call) => {

@@ -1,6 +1,7 @@
 import { BrokerError } from '../../../core/errors.js';
 import { SNS_FAULTS } from '../errors.js';
 import { optionalText } from '../input.js';
+import { queueChannel } from '../names.js';
 import { operation } from '../operation.js';
 import { AwsFault } from '../wire/fault.js';
 import { scalars } from '../wire/shape.js';
@@ -25,7 +26,7 @@ export const setSubscriptionAttributes = operation({
     for (let attempt = 1; ; attempt++) {
       const subscription = topics.findSubscription(subscriptionKeyOf(call.input));
       if (subscription === undefined) throw new AwsFault(SNS_FAULTS.notFound, 'Subscription does not exist');
-      const { key, record, version, filter } = subscription;
+      const { key, record, version, filter, queueName } = subscription;
       const { topic, protocol, endpoint } = record;
       const attributes = withSubscriptionAttribute(
         record.attributes,
@@ -41,6 +42,8 @@ export const setSubscriptionAttributes = operation({
       if (filter === undefined && attributes['FilterPolicy'] !== undefined) checkFilterCount(topics, topic);
       const begins = name === 'ReplayPolicy' && attributes[name] !== undefined;
       const ends = name === 'ReplayPolicy' && !begins && record.replay !== undefined;
+      // A replay sends the archive to the subscribed queue again.
+      if (begins && queueName !== undefined) call.client?.require('queue', 'write', queueChannel(queueName));
       if (begins && record.replay === undefined) replays.checkRoom();
       // Setting a policy begins anew, whether or not it is the one that was there.
       const replay = begins ? ({ id: ids.uuid(), status: 'Pending' } as const) : record.replay;

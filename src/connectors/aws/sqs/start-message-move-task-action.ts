@@ -30,9 +30,13 @@ export const startMessageMoveTask = operation({
         `Must be between 1 and ${RATE_MAX}, if provided.`,
       );
     }
-    if (!queues.list().some((queue) => deadLetterQueueOf(queue) === source.name)) {
+    const origins = queues.list().filter((queue) => deadLetterQueueOf(queue) === source.name);
+    if (origins.length === 0) {
       throw invalidParameterValue('Source queue must be configured as a Dead Letter Queue.');
     }
+    // Without a destination, each message returns to the queue it came from.
+    if (destination === undefined)
+      for (const { channel } of origins) call.client?.require('queue', 'write', channel);
     if (destination?.name === source.name) {
       throw invalidParameterValue('Source queue and destination queue must be different.');
     }

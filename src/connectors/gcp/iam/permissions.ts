@@ -24,7 +24,7 @@ const PERMISSIONS: Readonly<Record<Collection, Readonly<Record<string, Meaning>>
     updateTag: 'write',
   },
   subscriptions: { ...OF_ALL, consume: 'read' },
-  snapshots: { ...OF_ALL, seek: 'sight' },
+  snapshots: { ...OF_ALL, seek: 'read' },
   schemas: {
     ...OF_ALL,
     attach: 'sight',

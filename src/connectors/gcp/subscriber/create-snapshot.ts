@@ -1,5 +1,6 @@
 import { create } from '@bufbuild/protobuf';
 import { timestampFromMs } from '@bufbuild/protobuf/wkt';
+import { requireAccess } from '../access.js';
 import { creationFault, detachedFault, precondition, resourceExists } from '../errors.js';
 import { checkLabels } from '../labels.js';
 import { snapshotResource } from '../registry/records.js';
@@ -27,7 +28,7 @@ export const SNAPSHOT_LIFE_MS = 7 * 24 * HOUR_MS;
  * brings back. Without a name the server makes one.
  */
 export function createSnapshot(services: GcpServices): Operation<CreateSnapshotRequest, Snapshot> {
-  const { broker, catalog, clock, ids, snapshots } = services;
+  const { broker, catalog, client, clock, ids, snapshots } = services;
   return async (request) => {
     const info = catalog.requireSubscription(request.subscription);
     const name =
@@ -40,6 +41,8 @@ export function createSnapshot(services: GcpServices): Operation<CreateSnapshotR
         : request.name;
     const { id } = parseResourceName(name, 'snapshots');
     checkNewSnapshotId(name, id);
+    // A name that the server chose has not been checked yet.
+    if (client !== undefined) requireAccess(client, 'createSnapshot', { name });
     checkLabels(request.labels);
     if (info.resource.detached) throw detachedFault();
     const topic = catalog.topic(info.record.topicId);

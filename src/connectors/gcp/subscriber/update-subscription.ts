@@ -1,4 +1,5 @@
 import type { Change } from '../../../core/registry/types.js';
+import { requireRedirection } from '../access.js';
 import { invalidArgument } from '../errors.js';
 import { runChecks } from '../extensions.js';
 import { masked } from '../field-mask.js';
@@ -58,9 +59,10 @@ export async function storeSubscription(
   info: SubscriptionInfo,
   changed: Subscription,
 ): Promise<Subscription> {
-  const { catalog, config, extensions } = services;
+  const { catalog, client, config, extensions } = services;
   const { broker } = catalog;
   const { id, version, record, resource } = info;
+  if (client !== undefined) requireRedirection(client, changed, resource);
   checkSubscription(changed);
   const letters = changed.deadLetterPolicy?.deadLetterTopic;
   // The name of a topic that is gone stays as it is.

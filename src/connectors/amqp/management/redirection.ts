@@ -1,0 +1,70 @@
+import type { AccessPolicy, Identity } from '../access/access-policy.js';
+import { FREE_ACCESS } from '../access/access-policy.js';
+import { requireAnyQueue, requirePermission } from '../channel/operations/access.js';
+import type { ChannelHost } from '../channel/host.js';
+import type { Policy } from '../topology/policy-set.js';
+import { PolicySet } from '../topology/policy-set.js';
+import type { Queue } from '../topology/types.js';
+import type { Vhost } from '../topology/vhost.js';
+
+type Caller = Pick<ChannelHost, 'access' | 'identity' | 'vhost'>;
+
+/**
+ * The permissions of someone who sets policies or imports definitions. As in RabbitMQ, they need no RabbitMQ permissions and may
+ * create anything. Where they redirect messages, the broker's access rules still apply.
+ */
+export function redirectionAccess(access: AccessPolicy): AccessPolicy {
+  return {
+    ...FREE_ACCESS,
+    asksAlways: access.asksAlways,
+    allows: (identity, vhost, permission, resource) =>
+      permission === 'configure' || access.rulesAllow(identity, vhost, permission, resource),
+    allowsAnyQueue: (identity, vhost) => access.allowsAnyQueue(identity, vhost),
+  };
+}
+
+/** A policy that redirects messages needs Read on every queue or exchange that it matches now, and Write on the target. Throws 403. */
+export function requirePolicyAccess(
+  access: AccessPolicy,
+  identity: Identity,
+  vhost: Vhost,
+  policy: Policy,
+): void {
+  if (!access.asksAlways) return;
+  const caller: Caller = { access: redirectionAccess(access), identity, vhost };
+  // On its own, because a policy with a higher priority that hides it now may be removed later.
+  const alone = new PolicySet();
+  alone.put('user', policy);
+  requireAlternateExchange(caller, policy, alone);
+  requireDeadLettering(caller, policy, alone);
+}
+
+function requireAlternateExchange(caller: Caller, { definition }: Policy, alone: PolicySet): void {
+  const target = definition['alternate-exchange'];
+  if (typeof target !== 'string') return;
+  requirePermission(caller, 'write', 'exchange', target);
+  for (const name of caller.vhost.exchanges.keys())
+    if (alone.ofExchange(name).user !== undefined) requirePermission(caller, 'read', 'exchange', name);
+}
+
+function requireDeadLettering(caller: Caller, { definition }: Policy, alone: PolicySet): void {
+  const exchange = definition['dead-letter-exchange'];
+  const key = definition['dead-letter-routing-key'];
+  if (exchange === undefined && key === undefined) return;
+  const queues = [...caller.vhost.queues.values()].filter(
+    ({ name, type }) => alone.ofQueue(name, type).user !== undefined,
+  );
+  for (const { name } of queues) requirePermission(caller, 'read', 'queue', name);
+  if (typeof exchange === 'string') requirePermission(caller, 'write', 'exchange', exchange);
+  // Through the default exchange, the routing key names the target queue. Without a key, it can be any queue.
+  if (typeof key !== 'string') {
+    if (exchange === '') requireAnyQueue(caller);
+  } else if (exchange === '' || queues.some(deadLettersToDefaultExchange)) {
+    requirePermission(caller, 'write', 'queue', key);
+  }
+}
+
+function deadLettersToDefaultExchange(queue: Queue): boolean {
+  const exchange = queue.arguments.get('x-dead-letter-exchange');
+  return exchange?.tag === 'S' && exchange.value.length === 0;
+}
