@@ -14,6 +14,6 @@ export function allowListSetting(who: string) {
     ),
     'public,private,loopback',
     `Comma-separated hosts that ${who} may deliver to: \`public\`, \`private\`, \`loopback\`, \`*\` (all three), host names ` +
-      '(`hooks.example.com`, `*.example.com`), IP addresses and networks (`10.1.0.0/16`). Link-local addresses must be listed explicitly.',
+      '(`hooks.example.com`, `*.example.com`), IP addresses and networks (`10.1.0.0/16`). Link-local and cloud metadata addresses must be listed explicitly.',
   );
 }

@@ -37,6 +37,70 @@ describe('an allow-list', () => {
     expect(allows(list, address)).toBe(expected);
   });
 
+  const DEFAULT = 'public,private,loopback';
+
+  it.each([
+    ['169.254.169.254', 'a9fe:a9fe'],
+    ['169.254.170.2', 'a9fe:aa02'],
+    ['169.254.0.23', 'a9fe:17'],
+    ['168.63.129.16', 'a83f:8110'],
+    ['100.100.100.200', '6464:64c8'],
+    ['100.96.0.96', '6460:60'],
+    ['192.0.0.192', 'c000:c0'],
+  ])('refuses the metadata address %s in every form, unless it is listed', (address, hex) => {
+    const forms = [
+      address,
+      `::ffff:${address}`,
+      `0:0:0:0:0:FFFF:${hex}`,
+      `::${address}`,
+      `::ffff:0:${hex}`,
+      `64:ff9b::${address}`,
+      `64:ff9b:1::${hex}`,
+      `2002:${hex}::`,
+      `2002:${hex}:7::1`,
+    ];
+    for (const list of [DEFAULT, '*']) expect(forms.filter((form) => allows(list, form))).toEqual([]);
+    expect(forms.filter((form) => !allows(`public,${form}`, form))).toEqual([]);
+  });
+
+  it.each([
+    'fd00:ec2::254',
+    'FD00:0EC2:0:0:0:0:0:0254',
+    'fd00:ec2::254%eth0',
+    'fd00:ec2::23',
+    'fd20:ce::254',
+    'fd00:100::100:200',
+    'fd00:c1::a9fe:a9fe',
+    'fd00:42::42',
+    'fd00:a9fe:a9fe::1',
+    'fe80::a9fe:a9fe',
+    // 169.254.169.254 behind local NAT64 prefixes of 48, 56 and 64 bits.
+    '64:ff9b:1:a9fe:a9:fe00::',
+    '64:ff9b:1:a9:fe:a9fe::',
+    '64:ff9b:1:0:a9:fea9:fe00:0',
+  ])('refuses the metadata address %s, unless it is listed', (address) => {
+    expect(allows(DEFAULT, address)).toBe(false);
+    expect(allows(`${DEFAULT},${address.replace('%eth0', '')}`, address)).toBe(true);
+  });
+
+  it.each([
+    '100.100.100.201',
+    '168.63.129.17',
+    'fd00:1::254',
+    '64:ff9b::5db8:d822',
+    '64:ff9b:1::5db8:d822',
+    '2002:5db8:d822::1',
+  ])('allows %s by default', (address) => {
+    expect(allows(DEFAULT, address)).toBe(true);
+  });
+
+  it.each(['64:ff9b::10.0.0.1', '2002:a00:1::1', '64:ff9b::127.0.0.1'])(
+    'does not count %s as public',
+    (address) => {
+      expect(allows('public', address)).toBe(false);
+    },
+  );
+
   it('names hosts, wherever they lead', () => {
     const list = parseAllowList('hooks.example.com, *.Corp.example');
     expect(list?.allowsName('hooks.example.com.')).toBe(true);
