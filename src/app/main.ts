@@ -9,6 +9,7 @@ const code = await runProgram(process.argv.slice(2), {
   out: (text) => process.stdout.write(text),
   error: (text) => process.stderr.write(text),
   interactive: process.stderr.isTTY,
+  outIsTerminal: process.stdout.isTTY,
   input: () => process.stdin,
   typed: process.stdin.isTTY,
   clock: new SystemClock(),

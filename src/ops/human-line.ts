@@ -1,3 +1,5 @@
+import { escapeLine, escapeLines } from '../base/terminal-text.js';
+
 const COLOURS: Readonly<Record<string, string>> = { debug: '2', info: '32', warn: '33', error: '31' };
 
 /**
@@ -9,14 +11,15 @@ export function humanLine(json: string, colours: boolean): string {
   try {
     line = JSON.parse(json) as Record<string, unknown>;
   } catch {
-    return json;
+    return escapeLines(json);
   }
   const { time, level, message, component, error, ...fields } = line;
-  const paint = (text: string, code: string): string => (colours ? `\u001b[${code}m${text}\u001b[0m` : text);
+  const paint = (text: string, code: string): string =>
+    colours ? `\u001b[${code}m${escapeLine(text)}\u001b[0m` : escapeLine(text);
   const clock = typeof time === 'string' ? time.slice(11, 23) : '';
   const word = typeof level === 'string' ? level : 'info';
   const who = typeof component === 'string' ? `${paint(`[${component}]`, '36')} ` : '';
-  const what = typeof message === 'string' ? message : '';
+  const what = typeof message === 'string' ? escapeLine(message) : '';
   const rest = Object.entries(fields)
     // A group of fields reads best as its members.
     .flatMap(([name, value]) => (isGroup(value) ? Object.entries(value) : [[name, value] as const]))
@@ -30,8 +33,8 @@ function isGroup(value: unknown): value is Record<string, unknown> {
 }
 
 function shown(value: unknown): string {
-  if (typeof value === 'string') return /[\s"=]/.test(value) || value === '' ? JSON.stringify(value) : value;
-  return JSON.stringify(value);
+  const isWord = typeof value === 'string' && /^[^\s"=]+$/.test(value);
+  return escapeLine(isWord ? value : JSON.stringify(value));
 }
 
 function errorLines(error: unknown): string {
@@ -40,5 +43,5 @@ function errorLines(error: unknown): string {
   const { stack, message } = error as { stack?: unknown; message?: unknown };
   const text =
     typeof stack === 'string' ? stack : typeof message === 'string' ? message : JSON.stringify(error);
-  return `\n${text.replace(/^/gm, '  ')}`;
+  return `\n${escapeLines(text).replace(/^/gm, '  ')}`;
 }

@@ -15,6 +15,19 @@ function logged(
 }
 
 describe('the log', () => {
+  it.each(['pretty', 'json'] as const)(
+    'shows control characters as text on a terminal in %s format',
+    (format) => {
+      const { lines, log } = logged(format, true);
+      const text = 'a\u001b[2J\u009b\u202e\rb';
+      log.child({ component: text }).warn(text, { [text]: text, list: [text], error: new Error(text) });
+      log.warn('one\nline', { client: 'one\nline', error: text });
+      expect(lines.join('')).not.toMatch(/(?!\n)[\p{Cc}\u202e]/u);
+      expect(lines[0]).toContain(String.raw`a\u001b[2J\u009b\u202e`);
+      expect(lines[1]?.trimEnd()).not.toContain('\n');
+    },
+  );
+
   it('writes one JSON object a line where nobody watches', () => {
     const { lines, log } = logged('auto', false);
     log.child({ component: 'aws' }).info('ready', { port: 4566 });

@@ -1,5 +1,6 @@
 import { pino, type DestinationStream, type Logger } from 'pino';
 import type { Log, LogFields } from '../base/log.js';
+import { escapeLines } from '../base/terminal-text.js';
 import type { LogConfig } from './config/sections.js';
 import { humanLine } from './human-line.js';
 
@@ -27,7 +28,11 @@ export function createLog(config: LogConfig, target: LogTarget): Log {
   const pretty = config.format === 'pretty' || (config.format === 'auto' && target.terminal);
   const colours = target.colours ?? target.terminal;
   const destination: DestinationStream = {
-    write: (line) => target.write(pretty ? humanLine(line, colours) : line),
+    write: (line) => {
+      if (pretty) target.write(humanLine(line, colours));
+      // JSON escapes only the C0 controls.
+      else target.write(target.terminal ? escapeLines(line) : line);
+    },
   };
   const logger = pino(
     {

@@ -1,7 +1,7 @@
 import { InvalidArgumentError, type Command } from 'commander';
 import * as v from 'valibot';
 import { addApi, ApiClient, inPath } from './api-client.js';
-import { CommandFailure, EXIT, type Terminal } from './output.js';
+import { CommandFailure, EXIT, printBody, type Terminal } from './output.js';
 import { Progress } from './progress.js';
 import { countOf, oneLine, table } from './table.js';
 import { Warnings, warningsField } from './warnings.js';
@@ -66,7 +66,10 @@ function receiveCommand(program: Command, terminal: Terminal): void {
         waitLeftMs -= waitMs;
         const asked = { max: Math.min(max - got, CALL_MESSAGES_MAX), waitMs };
         const { messages } = await api.post(queueMessages, `queues/${inPath(queue)}/receive`, asked, waitMs);
-        for (const one of messages) terminal.out(`${json === true ? JSON.stringify(one) : one.body}\n`);
+        for (const one of messages) {
+          if (json === true) terminal.out(`${JSON.stringify(one)}\n`);
+          else printBody(terminal, one.body);
+        }
         got += messages.length;
         if (messages.length === 0 && (got > 0 || waitLeftMs <= 0)) break;
       }

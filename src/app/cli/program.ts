@@ -1,6 +1,6 @@
 import { Command, CommanderError } from 'commander';
 import { VERSION } from '../version.js';
-import { CommandFailure, EXIT, type Terminal } from './output.js';
+import { CommandFailure, escaping, EXIT, type Terminal } from './output.js';
 
 type Define = (program: Command, terminal: Terminal) => void;
 
@@ -36,7 +36,8 @@ function modulesFor([first = '']: readonly string[]): readonly CommandModule[] {
 }
 
 /** Runs one command line; gives the exit code. */
-export async function runProgram(argv: readonly string[], terminal: Terminal): Promise<number> {
+export async function runProgram(argv: readonly string[], outputs: Terminal): Promise<number> {
+  const terminal = escaping(outputs);
   const program = new Command('polymq')
     .description(
       'One durable message broker for SQS + SNS, Google Pub/Sub, RabbitMQ (AMQP 0-9-1) and native clients.',

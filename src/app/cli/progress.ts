@@ -19,11 +19,15 @@ export class Progress {
     if (this.#terminal.interactive !== true || now - this.#shownAt < EVERY_MS) return;
     this.#shownAt = now;
     this.#shown = true;
-    this.#terminal.error(`\r\u001b[K${this.#what}: ${done}${total === undefined ? '' : ` of ${total}`}`);
+    this.#replaceLine(`${this.#what}: ${done}${total === undefined ? '' : ` of ${total}`}`);
   }
 
   /** Takes the line away. */
   end(): void {
-    if (this.#shown) this.#terminal.error('\r\u001b[K');
+    if (this.#shown) this.#replaceLine('');
+  }
+
+  #replaceLine(text: string): void {
+    (this.#terminal.unescaped ?? this.#terminal).error(`\r\u001b[K${text}`);
   }
 }

@@ -1,3 +1,5 @@
+import { escapeLine, replaceControls } from '../../base/terminal-text.js';
+
 /** One column: its heading and what stands in it. Numbers stand to the right. */
 export interface Column<Row> {
   readonly heading: string;
@@ -8,7 +10,7 @@ const GAP = '  ';
 
 /** Rows under headings, each column as wide as its widest cell. */
 export function table<Row>(rows: readonly Row[], columns: readonly Column<Row>[]): string {
-  const cells = rows.map((row) => columns.map(({ value }) => value(row)));
+  const cells = rows.map((row) => columns.map(({ value }) => cellOf(value(row))));
   const widths = columns.map(({ heading }, at) =>
     Math.max(heading.length, ...cells.map((row) => String(row[at]).length)),
   );
@@ -25,6 +27,10 @@ export function table<Row>(rows: readonly Row[], columns: readonly Column<Row>[]
       : heading,
   );
   return `${[line(headings), ...cells.map(line)].join('\n')}\n`;
+}
+
+function cellOf(value: string | number): string | number {
+  return typeof value === 'string' ? escapeLine(value) : value;
 }
 
 /** A number of messages for people: 1 message. */
@@ -46,7 +52,6 @@ export function size(bytes: number): string {
 
 /** A body in one line of a table: control characters shown as dots, cut at `max` characters. */
 export function oneLine(text: string, max = 80): string {
-  // eslint-disable-next-line no-control-regex -- these are what is replaced
-  const line = text.replace(/[\u0000-\u001f\u007f-\u009f]/g, '·');
+  const line = replaceControls(text, '·');
   return line.length <= max ? line : `${line.slice(0, max - 1)}…`;
 }
