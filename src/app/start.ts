@@ -3,6 +3,7 @@ import { SystemIds, type IdSource } from '../base/ids.js';
 import { silentLog, type Log } from '../base/log.js';
 import type { CoreLimits } from '../core/core-context.js';
 import type { Journal } from '../core/ports/journal.js';
+import { warnIfExposed } from '../ops/security/exposure.js';
 import type { Instance, InstanceParts, RunningBroker } from './instance.js';
 import { explainListenFailure } from './listen-failure.js';
 import { NodeRoot } from './node-root.js';
@@ -29,12 +30,15 @@ export interface StartOptions {
 /** Starts a broker in this process, without reading flags, environment or files. Rejects when any part cannot start. */
 export async function startPolymq(options: StartOptions = {}): Promise<RunningBroker> {
   const clock = options.clock ?? new SystemClock();
+  const config = configFrom(options.config ?? {});
+  const log = options.log ?? silentLog;
+  warnIfExposed(config, log);
   const instance = createInstance({
-    config: configFrom(options.config ?? {}),
+    config,
     clock,
     clusterClock: options.clusterClock ?? clock,
     ids: options.ids ?? new SystemIds(),
-    log: options.log ?? silentLog,
+    log,
     journal: options.journal,
     limits: options.limits,
   });

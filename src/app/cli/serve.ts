@@ -3,6 +3,7 @@ import { SystemClock } from '../../base/clock.js';
 import { SystemIds } from '../../base/ids.js';
 import type { Log } from '../../base/log.js';
 import { createLog, standardOutput } from '../../ops/logging.js';
+import { warnIfExposed } from '../../ops/security/exposure.js';
 import { loadConnectors } from '../connectors.js';
 import type { Instance, RunningBroker } from '../start.js';
 import { VERSION } from '../version.js';
@@ -31,6 +32,7 @@ async function serve(command: Command, terminal: Terminal): Promise<void> {
   const log = createLog(config.log, standardOutput());
   crashOnBugs(log);
   for (const { message, fields } of warningsOf(loaded, terminal)) log.warn(message, fields);
+  warnIfExposed(config, log);
 
   // Loaded here, so that the other commands do not wait for the whole broker.
   const { createInstance } = await import('../start.js');

@@ -1,0 +1,20 @@
+import type { Log } from '../../base/log.js';
+import { isLoopbackHost } from '../../connectors/kit/loopback.js';
+import type { AuthenticationConfig, SecurityConfig } from '../config/security.js';
+
+interface ExposureConfig {
+  readonly host: string;
+  readonly security: SecurityConfig;
+  readonly authentication: AuthenticationConfig;
+}
+
+/** Warns when other machines can reach the broker and need neither a token nor a client certificate. */
+export function warnIfExposed({ host, security, authentication }: ExposureConfig, log: Log): void {
+  const hasAuthority = security.caFilename !== '' || security.caData !== '';
+  const needsCertificate = hasAuthority && security.clientCert === 'required' && !security.allowPlain;
+  if (authentication.enable || needsCertificate || isLoopbackHost(host)) return;
+  log.warn(
+    `Polymq listens on ${host} without authentication: anyone who can reach its ports can read and delete all messages. ` +
+      'Set AUTHENTICATION_ENABLE=true, or set POLYMQ_HOST=127.0.0.1 to accept only local clients',
+  );
+}
