@@ -11,6 +11,7 @@ import type { Duplex } from 'node:stream';
 import { ForwardedSocket } from '../../connectors/kit/forwarded-socket.js';
 import { TcpListener } from '../../connectors/kit/tcp-listener.js';
 import { isSecure, peerNameOf } from '../../connectors/kit/tls-gate.js';
+import { apiBrowserGuard } from '../../ops/api/browser-guard.js';
 import type { Metrics } from '../../ops/metrics.js';
 import { createStandbyMetrics, type StandbyMetricsSources } from '../../ops/standby-metrics.js';
 import { STANDBY_LIMITS, type StandbyOptions } from './options.js';
@@ -143,7 +144,14 @@ export function joiningApi(options: ApiOptions): TcpListener {
 }
 
 function apiListener({ config, tls, clock, log }: ApiOptions, answer: RequestListener): TcpListener {
-  const http = createServer(answer);
+  const admits = apiBrowserGuard({
+    browserOrigins: config.security.browserAllowedOrigins,
+    host: config.host,
+    log,
+  });
+  const http = createServer((request, response) => {
+    if (admits(request, response)) answer(request, response);
+  });
   return new TcpListener({
     host: config.host,
     port: config.api.port,

@@ -1,4 +1,6 @@
 import * as v from 'valibot';
+import { isOriginList } from '../../connectors/kit/browser-guard/origins.js';
+import { writtenAs } from '../../connectors/kit/files/form.js';
 import {
   choiceSetting,
   setting,
@@ -10,7 +12,7 @@ import { filledText } from '../../connectors/kit/shapes/shapes.js';
 
 const seconds = (what: string) => wholeSetting([0, 86_400], 30, what);
 
-/** Settings of TLS on every listener: `SECURITY_…`. */
+/** Settings of TLS and of browsers on every listener: `SECURITY_…`. */
 export const securitySettings = v.object({
   certFilename: textSetting(
     '',
@@ -49,6 +51,22 @@ export const securitySettings = v.object({
   ),
   autoReload: seconds(
     'Seconds between checks of the certificate and token key files for changes. 0 reloads them only on SIGHUP.',
+  ),
+  browserAllowedOrigins: setting(
+    writtenAs(
+      v.pipe(
+        v.string(),
+        v.check(
+          isOriginList,
+          'must be a comma-separated list of origins without paths, such as https://app.example.com',
+        ),
+      ),
+      'comma-list',
+    ),
+    '',
+    'Comma-separated origins whose web pages may call the broker, such as `https://app.example.com` or `https://*.example.com`. ' +
+      '`*` allows all. Pages on `localhost` or a loopback address are always allowed.',
+    { environment: 'BROWSER_ALLOWED_ORIGINS' },
   ),
 });
 
