@@ -54,8 +54,6 @@ export interface CoreLimits {
   readonly backlogBytesMax: number;
   /** Deliveries handed to one consumer in one call. */
   readonly deliveriesPerTurnMax: number;
-  /** Ids one dedup window remembers; the oldest go first. */
-  readonly dedupIdsMax: number;
   /** Letters that wait for one other partition: with so many, sends and appends that have more for it are refused. */
   readonly outboxLettersMax: number;
   /** Retention of logs that were made without settings. */
@@ -83,7 +81,6 @@ export const DEFAULT_CORE_LIMITS: CoreLimits = {
   memoryBytesMax: 4 * 1024 * 1024 * 1024,
   backlogBytesMax: 256 * 1024 * 1024,
   deliveriesPerTurnMax: 1_000,
-  dedupIdsMax: 1_000_000,
   outboxLettersMax: 100_000,
   logRetention: DEFAULT_LOG_SETTINGS,
   rewindSliceMax: 10_000,

@@ -126,10 +126,10 @@ export class IntakeEntry {
     arrival.reRoutedFrom = handling.reRoutedFrom ?? '';
     this.#store(queue, arrival, message);
     if (arrival.dedupId === '') return;
-    const { queues, limits } = this.#parts.core;
+    const { queues } = this.#parts.core;
     const { sequence, expiresAt, delayedTo } = arrival;
     const known = { at, id: view.id, channel: queue.name, sequence, enqueuedAt: at, expiresAt, delayedTo };
-    queues.dedupIds.remember(queue.family, arrival.dedupId, known, limits.dedupIdsMax);
+    queues.dedupIds.remember(queue.family, arrival.dedupId, known);
   }
 
   /** Its dead letters are part of this entry: one of their own would be written again with a batch that comes again. */

@@ -126,7 +126,7 @@ export class Recovery implements RecordVisitor {
         expiresAt: arrival.expiresAt,
         delayedTo: arrival.delayedTo,
       };
-      core.queues.dedupIds.remember(family, arrival.dedupId, entry, core.limits.dedupIdsMax);
+      core.queues.dedupIds.remember(family, arrival.dedupId, entry);
     }
   }
 

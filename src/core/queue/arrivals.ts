@@ -297,7 +297,7 @@ export class Arrivals {
     if (message.dedupId === undefined || family.settings.dedupWindowMs === 0) return;
     const { id, channel } = outcome;
     const entry = { at: enqueuedAt, id, channel, sequence, enqueuedAt, expiresAt, delayedTo };
-    this.#core.queues.dedupIds.remember(family, message.dedupId, entry, this.#core.limits.dedupIdsMax);
+    this.#core.queues.dedupIds.remember(family, message.dedupId, entry);
   }
 
   /** An arrival is durable: into its queue. False when that was deleted before it. */

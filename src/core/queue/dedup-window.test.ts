@@ -6,6 +6,9 @@ import type { MemoryImage } from '../../journal/memory/index.js';
 import type { OpenBroker } from '../broker.js';
 import { openBroker } from '../broker.js';
 import type { ChannelName } from '../channel-name.js';
+import { DedupWindows, EXPIRED_PER_STEP_MAX } from './dedup-windows.js';
+import { Family } from './family.js';
+import { DEFAULT_QUEUE_SETTINGS } from './types.js';
 
 const QUEUE = 'q' as ChannelName;
 
@@ -36,6 +39,34 @@ describe('the dedup window', () => {
     clock.advance(1000);
     expect(again.remembers(QUEUE, 'a')).toBe(false);
   });
+
+  it('throttles at the memory budget, forgets no id early, and recovers when the window ends', async () => {
+    const clock = new ManualClock();
+    const limits = { memoryBytesMax: 100_000 };
+    const broker = await openBroker({ journal: new MemoryJournal(), clock, log: silentLog, limits });
+    const settings = { dedupWindowMs: 1000, maxLength: 1 };
+    await broker.change([{ do: 'create-queue', channel: QUEUE, settings }]);
+    const send = (id: number) => broker.send([{ channel: QUEUE, body: Buffer.from('x'), dedupId: `${id}` }]);
+    let sent = 0;
+    while (broker.shortages().length === 0) await send(sent++);
+    await expect(send(sent)).rejects.toMatchObject({ kind: 'unavailable' });
+    for (let id = 0; id < sent; id++) expect(broker.remembers(QUEUE, `${id}`)).toBe(true);
+    clock.advance(1000);
+    expect(await send(sent)).toMatchObject([{ ok: true, duplicate: false }]);
+  });
+
+  it('keeps more than a million ids, and expires them in bounded steps', () => {
+    const family = new Family(1, QUEUE, { ...DEFAULT_QUEUE_SETTINGS, dedupWindowMs: 1000 });
+    const windows = new DedupWindows();
+    const entry = { at: 1, id: 'm', channel: QUEUE, sequence: 1, enqueuedAt: 1, expiresAt: 0, delayedTo: 0 };
+    const ids = 1_050_000;
+    for (let id = 0; id < ids; id++) windows.remember(family, String(id), entry);
+    expect(windows.recall(family, '0', 1000)).toBe(entry);
+    expect(windows.recall(family, String(ids - 1), 1000)).toBe(entry);
+    windows.remember(family, 'later', { ...entry, at: 1001 });
+    expect(windows.count).toBe(ids + 1 - EXPIRED_PER_STEP_MAX);
+    expect(windows.recall(family, String(ids - 1), 1001)).toBeUndefined();
+  }, 30_000);
 
   it('knows what was sent right behind a purge, also after a restart', async () => {
     const clock = new ManualClock();

@@ -1,82 +1,85 @@
 import { DeadlineHeap } from '../../base/deadline-heap.js';
+import { LinkedMap } from '../../base/linked-map.js';
 import type { DeadlineSource } from '../../base/scheduler.js';
 import type { DedupEntry, Family } from './family.js';
 
-/** Shortest time between two looks at one window. */
-const FORGET_EVERY_MS = 1000;
+/** Shortest time between two sweeps of a window that has no expired ids left. */
+const SWEEP_EVERY_MS = 1000;
+/** Most expired ids that one step removes from a window, so that the event loop is not blocked. */
+export const EXPIRED_PER_STEP_MAX = 20_000;
 
-/** What queues remember of the ids they accepted, each for its window: also when nothing is sent any more, ids leave by their time. */
+/**
+ * The deduplication ids that queues have accepted. An id is kept for its whole window and is never evicted early: ids count towards the
+ * memory budget, and `Admission` refuses sends while that is used up.
+ */
 export class DedupWindows {
   /** Ids in all windows. */
   count = 0;
-  /** By base id: when the oldest id of its family should be looked at. */
+  /** By base id: when the family's window is swept next. */
   readonly #ends = new DeadlineHeap();
 
-  /** What the window knows of an id, while it does. */
+  /** The first send with this id, while its window lasts. */
   recall(family: Family, dedupId: string | undefined, now: number): DedupEntry | undefined {
     if (dedupId === undefined || family.settings.dedupWindowMs === 0) return undefined;
     const known = family.dedup.get(dedupId);
     return known === undefined || known.at + family.settings.dedupWindowMs <= now ? undefined : known;
   }
 
-  /** Puts an accepted id into the window; ids past it leave from the front, as do the oldest of more than `limit`. */
-  remember(family: Family, dedupId: string, entry: DedupEntry, limit: number): void {
-    this.#delete(family, dedupId);
-    this.#set(family, dedupId, entry);
-    this.#shorten(family, entry.at, limit);
+  /** Adds an accepted id and removes ids that have expired. */
+  remember(family: Family, dedupId: string, entry: DedupEntry): void {
+    this.restore(family, dedupId, entry);
+    this.#expire(family, entry.at);
   }
 
-  /** An id that a checkpoint knows. */
+  /** Adds an id from a checkpoint. */
   restore(family: Family, dedupId: string, entry: DedupEntry): void {
-    this.#delete(family, dedupId);
-    this.#set(family, dedupId, entry);
+    const { dedup, base } = family;
+    const before = dedup.size;
+    dedup.set(dedupId, entry);
+    this.count += dedup.size - before;
+    if (this.#ends.of(base.id) === undefined)
+      this.#ends.set(base.id, entry.at + family.settings.dedupWindowMs);
   }
 
-  /** A message that never came to be is not in the window either. */
+  /** Removes the id of a message that could not be stored. */
   forget(family: Family, dedupId: string, sequence: number): void {
     if (family.dedup.get(dedupId)?.sequence === sequence) this.#delete(family, dedupId);
   }
 
-  /** Forgets all of a family. */
+  /** Removes all ids of a family. */
   clear(family: Family): void {
     this.count -= family.dedup.size;
-    family.dedup.clear();
+    family.dedup = new LinkedMap();
     this.#ends.remove(family.base.id);
   }
 
-  /** The clock's part; `familyOf` finds a family by its base's id. */
+  /** Expires ids when nothing is sent. `familyOf` finds a family by its base's id. */
   source(familyOf: (id: number) => Family | undefined): DeadlineSource {
     const ends = this.#ends;
     const run = (now: number): void => {
       for (let id = ends.pop(now); id >= 0; id = ends.pop(now)) {
         const family = familyOf(id);
         if (family === undefined) continue;
-        this.#shorten(family, now, Infinity);
-        const [oldest] = family.dedup.values();
+        this.#expire(family, now);
+        const { oldest } = family.dedup;
         if (oldest === undefined) continue;
-        ends.set(id, Math.max(oldest.at + family.settings.dedupWindowMs, now + FORGET_EVERY_MS));
+        const expiresAt = oldest[1].at + family.settings.dedupWindowMs;
+        ends.set(id, expiresAt <= now ? now + 1 : Math.max(expiresAt, now + SWEEP_EVERY_MS));
       }
     };
     return { deadlines: ends, run };
-  }
-
-  #set(family: Family, dedupId: string, entry: DedupEntry): void {
-    family.dedup.set(dedupId, entry);
-    this.count++;
-    const { id } = family.base;
-    if (this.#ends.of(id) === undefined) this.#ends.set(id, entry.at + family.settings.dedupWindowMs);
   }
 
   #delete(family: Family, dedupId: string): void {
     if (family.dedup.delete(dedupId)) this.count--;
   }
 
-  #shorten(family: Family, now: number, limit: number): void {
-    const { dedup } = family;
-    const oldest = now - family.settings.dedupWindowMs;
-    for (const [id, known] of dedup) {
-      if (known.at > oldest && dedup.size <= limit) break;
-      this.#delete(family, id);
+  #expire(family: Family, now: number): void {
+    const cutoff = now - family.settings.dedupWindowMs;
+    for (let left = EXPIRED_PER_STEP_MAX; left > 0; left--) {
+      const { oldest } = family.dedup;
+      if (oldest === undefined || oldest[1].at > cutoff) return;
+      this.#delete(family, oldest[0]);
     }
   }
 }

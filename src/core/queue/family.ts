@@ -1,4 +1,5 @@
 import { LinkedList } from '../../base/linked-list.js';
+import { LinkedMap } from '../../base/linked-map.js';
 import { NumberMap } from '../../base/number-map.js';
 import type { ChannelName } from '../channel-name.js';
 import type { ConsumerState } from './consumer-rotation.js';
@@ -39,6 +40,8 @@ export class Queue {
   delayedCount = 0;
   /** Delayed ones that were handed out before: an ordered sub-channel waits for them. */
   held = 0;
+  /** Durable acknowledgements that are not on disk yet: an ordered sub-channel waits for them. See `GroupHold`. */
+  unsyncedAcks = 0;
   readyBytes = 0;
   arrivingBytes = 0;
   inRing = false;
@@ -80,7 +83,9 @@ export class Queue {
 
   /** Nothing in any state: a sub-channel can go. */
   get empty(): boolean {
-    return this.ready + this.inFlight + this.arriving + this.picked + this.delayedCount === 0;
+    return (
+      this.ready + this.inFlight + this.arriving + this.picked + this.delayedCount + this.unsyncedAcks === 0
+    );
   }
 
   /** A sub-channel whose messages keep their order. */
@@ -96,7 +101,11 @@ export class Queue {
   /** Whether it may hand out now: an ordered sub-channel only when nothing of it is out. */
   get eligible(): boolean {
     if (this.ready === 0) return false;
-    return !this.isSubChannel || this.inFlight + this.picked + this.held === 0 || !this.isOrdered;
+    return (
+      !this.isSubChannel ||
+      this.inFlight + this.picked + this.held + this.unsyncedAcks === 0 ||
+      !this.isOrdered
+    );
   }
 
   /** Holds a large share of what its family has out, so that others come first. What is in no sub-channel never does. */
@@ -118,7 +127,7 @@ export class Family {
   /** Leases of all members: sequence (unique in the family) to slot. */
   readonly inFlight = new NumberMap<number>();
   readonly delayed = new SlotList();
-  readonly dedup = new Map<string, DedupEntry>();
+  dedup = new LinkedMap<string, DedupEntry>();
 
   // Members that may hand out, served in turn.
   #ringHead: Queue | undefined;
