@@ -53,6 +53,26 @@ describe('the bookkeeping of the kill tests', () => {
     track.finishDrain();
   });
 
+  it.each([false, true])('refuses a message whose deletion was confirmed, also late (kill: %s)', (kill) => {
+    const { track, sequence, hold, pass, restart } = world();
+    track.receive(sequence, hold());
+    pass(2 * LEASE_MS);
+    track.deleted(sequence);
+    if (kill) restart();
+    expect(() => track.receive(sequence, hold())).toThrow('its deletion was confirmed');
+  });
+
+  it('allows a message whose deletion was never confirmed to return after any number of kills', () => {
+    const { track, sequence, hold, pass, restart } = world();
+    for (let kill = 0; kill < 20; kill++) {
+      track.receive(sequence, hold());
+      track.acking(sequence);
+      pass(60_000);
+      restart();
+    }
+    expect(track.reappeared).toBe(19);
+  });
+
   it('refuses a message that nobody sent', () => {
     const { track, hold } = world();
     expect(() => track.receive(7, hold())).toThrow(Violation);

@@ -8,6 +8,8 @@ interface Fate {
   acking: boolean;
   /** When the broker had certainly taken an acknowledgement in time: it does not come again in this life. */
   takenAt: number | undefined;
+  /** The broker confirmed that it is deleted for good: it never comes again, whatever its lease and however many kills follow. */
+  deleted: boolean;
   /** Who got it in this life of the broker has it alone until then. Unix ms; undefined: nobody got it. */
   heldUntil: number | undefined;
   /** Came already since the last restart while everything is being drained. */
@@ -78,6 +80,7 @@ export class Track {
       required: false,
       acking: false,
       takenAt: undefined,
+      deleted: false,
       heldUntil: undefined,
       drained: false,
     });
@@ -101,6 +104,8 @@ export class Track {
         `${this.name}: ${sequence} is gone for good and came back; ${how}, this is after kill ${this.#killed}`,
       );
     }
+    if (fate.deleted)
+      throw new Violation(`${this.name}: ${sequence} came again after its deletion was confirmed`);
     if (fate.takenAt !== undefined) {
       throw new Violation(`${this.name}: ${sequence} came again after its acknowledgement was taken`);
     }
@@ -134,6 +139,14 @@ export class Track {
     if (fate.heldUntil !== undefined && this.#now() < fate.heldUntil) fate.takenAt = this.#timeline.now();
   }
 
+  /** The broker has confirmed a deletion that it promises to be durable, as on FIFO queues. */
+  deleted(sequence: number): void {
+    const fate = this.#fates.get(sequence);
+    if (fate === undefined) return;
+    this.acking(sequence);
+    fate.deleted = true;
+  }
+
   /** The broker was killed: what is certain now is settled, what is not may go either way. */
   killed(): void {
     this.#draining = false;
@@ -143,7 +156,8 @@ export class Track {
       if (fate.required) continue;
       const isSettled = fate.takenAt !== undefined && this.#timeline.proves(fate.takenAt);
       fate.takenAt = undefined;
-      if (isSettled) this.#settle(sequence, 'its acknowledgement was taken');
+      if (fate.deleted) this.#settle(sequence, 'its deletion was confirmed');
+      else if (isSettled) this.#settle(sequence, 'its acknowledgement was taken');
     }
   }
 

@@ -75,8 +75,12 @@ export function settle(dispatcher: Dispatcher, request: SettleRequest): Promise<
   return (
     onlyResultOf(parts) ??
     Promise.all(parts.map(({ result }) => result)).then((results) => {
-      const refused = results.flatMap((one, i) => one.refused.map((at) => parts[i]?.places[at] as number));
-      return { refused: refused.sort((a, b) => a - b) };
+      const merged = (list: keyof SettleResult): number[] =>
+        results
+          .flatMap((one, i) => (one[list] ?? []).map((at) => parts[i]?.places[at] as number))
+          .sort((a, b) => a - b);
+      const kept = merged('kept');
+      return { refused: merged('refused'), ...(kept.length > 0 && { kept }) };
     })
   );
 }

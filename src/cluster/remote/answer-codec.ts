@@ -103,16 +103,22 @@ export function readAppended(r: ByteReader): AppendResult[] {
   return results;
 }
 
-export function writeSettled(w: ByteWriter, { refused }: SettleResult): void {
+export function writeSettled(w: ByteWriter, { refused, kept = [] }: SettleResult): void {
   w.varint(refused.length);
   for (const index of refused) w.varint(index);
+  // Optional and last in the frame: nodes of an older version neither write nor read it.
+  for (const index of kept) w.varint(index);
 }
 
 const NOTHING_REFUSED: SettleResult = { refused: [] };
 
 export function readSettled(r: ByteReader): SettleResult {
   const length = r.varint();
-  return length === 0 ? NOTHING_REFUSED : { refused: Array.from({ length }, () => r.varint()) };
+  if (length === 0) return NOTHING_REFUSED;
+  const refused = Array.from({ length }, () => r.varint());
+  const kept: number[] = [];
+  while (!r.done) kept.push(r.varint());
+  return kept.length === 0 ? { refused } : { refused, kept };
 }
 
 /** A message goes as it is stored. */

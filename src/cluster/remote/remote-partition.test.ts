@@ -64,6 +64,15 @@ async function prepare({ broker }: TestPartition): Promise<void> {
 type Script = (p: Partition, note: (result: Promise<unknown>) => Promise<void>) => Promise<void>;
 
 const SCRIPTS: Record<string, Script> = {
+  async 'durable acknowledgement in a group'(p, note) {
+    await p.send([message('a', 'q.g.1' as ChannelName), message('b', 'q.g.1' as ChannelName)]);
+    const tokens = await take(p, 2);
+    await p.settle({ tokens: tokens.slice(1), settlement: { kind: 'nack', to: 'origin' } });
+    const acked = p.settle({ tokens, settlement: { kind: 'ack' }, durable: true });
+    expect(await acked).toEqual({ refused: [1], kept: [1] });
+    await note(acked);
+    await note(take(p, 2));
+  },
   async send(p, note) {
     const delayed = { ...message('later'), policy: { delayMs: 5000 } };
     await note(p.send([message('a'), FULL, message('lost', missing), delayed]));

@@ -7,6 +7,7 @@ import type { DeadLetters } from './dead-letters.js';
 import type { EarlyDelivery } from './early-deliveries.js';
 import type { Effects } from './effects.js';
 import type { Family } from './family.js';
+import { GroupHold } from './group-holds.js';
 import type { LapsedLeases } from './lapsed-leases.js';
 import type { Mover } from './mover.js';
 import { note, type Returns } from './returns.js';
@@ -19,6 +20,8 @@ interface Batch {
   /** Their sequences rise, so none is named twice. */
   rising: boolean;
   last: number;
+  /** Set for durable acknowledgements in a queue with ordered groups. */
+  readonly hold: GroupHold | undefined;
 }
 
 /** A settlement on its way to the disk. */
@@ -49,6 +52,10 @@ interface Parts {
 }
 
 const NOTHING_REFUSED: SettleResult = { refused: [] };
+
+function hasDurableGroups({ settings, members }: Family): boolean {
+  return settings.durable && settings.subChannels === 'ordered' && members.size > 1;
+}
 
 /** What holders decide about their deliveries. */
 export class Settlements {
@@ -90,6 +97,7 @@ export class Settlements {
     // The one that a holder may repeat forever.
     if (settlement.kind === 'extend') refuseWhenFarBehind(this.#core);
     const late = request.late === true && settlement.kind === 'ack';
+    const isDurableAck = request.durable === true && settlement.kind === 'ack';
     const refused: number[] = [];
     const later: Promise<void>[] = [];
     let durable = false;
@@ -110,7 +118,8 @@ export class Settlements {
       }
       if (batch?.family !== family) {
         if (batch !== undefined) this.#apply(batch, settlement, later);
-        batch = { family, slots: [], rising: true, last: -1 };
+        const hold = isDurableAck && hasDurableGroups(family) ? new GroupHold(this.#core) : undefined;
+        batch = { family, slots: [], rising: true, last: -1, hold };
         durable ||= family.settings.durable;
       }
       batch.slots.push(slot);
@@ -120,12 +129,34 @@ export class Settlements {
     }
     // A token named twice owns its message once: the batch is applied slot by slot and skips what is settled already.
     if (batch !== undefined) this.#apply(batch, settlement, later);
-    const result = refused.length === 0 ? NOTHING_REFUSED : { refused };
+    const result = refused.length === 0 ? NOTHING_REFUSED : this.#refusal(tokens, refused, isDurableAck);
     if (request.durable !== true) return Promise.resolve(result);
     // What a refused token owned is settled already: that may not be on disk yet, and its holder takes this for the answer.
     if (!durable && refused.length === 0) return Promise.resolve(result);
     if (later.length === 0) return this.#whenDurable(result);
     return Promise.all(later).then(() => this.#whenDurable(result));
+  }
+
+  #refusal(tokens: readonly LeaseToken[], refused: readonly number[], isDurableAck: boolean): SettleResult {
+    const kept = isDurableAck ? refused.filter((i) => this.#isInGroup(tokens[i] as LeaseToken)) : [];
+    return kept.length === 0 ? { refused } : { refused, kept };
+  }
+
+  /** Whether the token's message may still be in its ordered group. Messages there keep their sequence. */
+  #isInGroup({ channel, sequence }: LeaseToken): boolean {
+    const { byName, table } = this.#core.queues;
+    const group = byName.get(channel);
+    if (group?.isOrdered !== true) return false;
+    const { inFlight, delayed } = group.family;
+    // Messages whose bodies are being read are in no list, so this one may be among them.
+    if (group.picked > 0 || inFlight.get(sequence) !== undefined) return true;
+    for (const list of group.lists) {
+      for (let slot = list.head; slot >= 0 && table.sequence(slot) <= sequence; slot = table.next(slot))
+        if (table.sequence(slot) === sequence) return true;
+    }
+    for (let slot = group.held > 0 ? delayed.head : -1; slot >= 0; slot = table.next(slot))
+      if (table.sequence(slot) === sequence) return true;
+    return false;
   }
 
   /** A message that is not durable yet and may come to others by this: it has to wait, for a crash may not take it back from them. */
@@ -153,7 +184,7 @@ export class Settlements {
     const slots = batch.rising ? batch.slots : [...new Set(batch.slots)];
     switch (settlement.kind) {
       case 'ack':
-        this.#ack(family, slots);
+        this.#ack(family, slots, batch.hold);
         return;
       case 'nack':
         this.#returns.giveBack(family, slots, settlement, later);
@@ -179,17 +210,20 @@ export class Settlements {
     }
   }
 
-  #ack(family: Family, slots: readonly number[]): void {
+  #ack(family: Family, slots: readonly number[], hold: GroupHold | undefined): void {
     const store = this.#core.queues;
     const sequences = new Array<number>(slots.length);
     for (let i = 0; i < slots.length; i++) {
       const slot = slots[i] as number;
       sequences[i] = store.table.sequence(slot);
       if (store.early.size > 0) store.early.at(slot)?.acknowledge();
-      store.remove(store.queueOf(slot), slot);
+      const queue = store.queueOf(slot);
+      if (hold !== undefined && queue.isOrdered) hold.add(queue);
+      store.remove(queue, slot);
     }
     family.acknowledged += slots.length;
     this.#effects.remove(family, sequences);
+    hold?.releaseWhenDurable();
   }
 
   #extend(family: Family, slots: readonly number[], leaseMs: number): void {

@@ -235,7 +235,10 @@ export type Settlement =
 export interface SettleRequest {
   readonly tokens: readonly LeaseToken[];
   readonly settlement: Settlement;
-  /** Wait until it is on disk. Default false: answered as soon as it holds in memory and is queued for the next commit. */
+  /**
+   * Wait until it is on disk. Default false: answered as soon as it holds in memory and is queued for the next commit.
+   * A durable `ack` also blocks the ordered sub-channels of its messages until then.
+   */
   readonly durable?: boolean;
   /**
    * With `ack`: also what went back to the tail of its queue and is held by nobody now, whoever had it since. As far as
@@ -247,6 +250,8 @@ export interface SettleRequest {
 export interface SettleResult {
   /** Indexes into `tokens` that owned nothing any more; nothing was changed for these. Usually empty. */
   readonly refused: readonly number[];
+  /** For a durable `ack`: those of `refused` whose message is still in its ordered sub-channel. Absent when there are none. */
+  readonly kept?: readonly number[];
 }
 
 /** One message seen by `peek`: the state of the moment, no lease, no count. */

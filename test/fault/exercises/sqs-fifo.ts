@@ -14,7 +14,7 @@ const CHANNEL = 'sqs.fault.fifo';
 
 type Grouped = SqsReceived & { readonly Attributes?: Readonly<Record<string, string>> };
 
-/** A FIFO queue: each group is sent by one sender, and must come back in that order. */
+/** A FIFO queue: each group is sent by one sender, and must come back in that order. A confirmed deletion is final. */
 export class SqsFifoExercise implements Exercise {
   readonly name = 'sqs-fifo';
   readonly #track: Track;
@@ -112,6 +112,6 @@ export class SqsFifoExercise implements Exercise {
       QueueUrl: this.#queueUrl,
       Entries: entries,
     });
-    for (const { Id: id } of answer.Successful ?? []) this.#track.acked(sequences[Number(id)] ?? -1);
+    for (const { Id: id } of answer.Successful ?? []) this.#track.deleted(sequences[Number(id)] ?? -1);
   }
 }

@@ -4,7 +4,7 @@ import { deleteAll } from './deletion.js';
 import { queueOf } from './queue-registry.js';
 import { readReceipt } from './receipt.js';
 
-/** DeleteMessage. The answer does not wait for the disk: losing a deletion means one more delivery. */
+/** DeleteMessage. The answer waits for the disk on FIFO queues only. On standard queues a lost deletion means one more delivery. */
 export const deleteMessage = operation({
   name: 'DeleteMessage',
   input: structure({ QueueUrl: scalar, ReceiptHandle: scalar }),

@@ -256,7 +256,9 @@ export class PushPump {
   }
 
   async #settle(delivery: Delivery, settlement: Settlement): Promise<void> {
-    await this.#context.services.broker.settle({ tokens: [delivery], settlement });
+    // A durable acknowledgement holds back the next message of its ordering key, so a crash cannot reorder the two.
+    const durable = settlement.kind === 'ack' && this.#info.resource.enableMessageOrdering;
+    await this.#context.services.broker.settle({ tokens: [delivery], settlement, durable });
   }
 
   /** What an endpoint gets to answer: the ack deadline. */

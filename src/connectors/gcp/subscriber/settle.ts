@@ -34,7 +34,13 @@ export async function acknowledgeIds(
   subscription.used(clock.now());
   if (!subscription.exactlyOnce) {
     const tokens = leaseTokens(subscription, subscription.channel(), ackIds);
-    const { refused } = await settle(services, subscription, { tokens, settlement: { kind: 'ack' } });
+    // A durable acknowledgement holds back the next message of its ordering key, so a crash cannot reorder the two.
+    const durable = subscription.info.resource.enableMessageOrdering;
+    const { refused } = await settle(services, subscription, {
+      tokens,
+      settlement: { kind: 'ack' },
+      durable,
+    });
     counters.acknowledged += tokens.length - refused.length;
     return UNTOLD;
   }
