@@ -1,9 +1,11 @@
 import type { Socket } from 'node:net';
+import { BodyBudget } from '../connectors/kit/bodies/budget.js';
 import type { Address, Connector } from '../connectors/kit/connector.js';
 import type { Gatekeeper } from '../core/access/gatekeeper.js';
 import type { Broker } from '../core/broker-api.js';
 import type { Placement, Site } from '../core/ports/placement.js';
 import { createApiServer } from '../ops/api/server.js';
+import { AUTOMATIC_REQUEST_MEMORY } from '../ops/config/requests.js';
 import type { Readiness } from '../ops/health.js';
 import { createMetrics, type MetricsSources } from '../ops/metrics.js';
 import { openSecurity, type Security } from '../ops/security/security.js';
@@ -13,6 +15,7 @@ import { DASHBOARD } from './dashboard.js';
 import type { InstanceParts } from './instance.js';
 import { resourceDirectories } from './resource-directories.js';
 import type { Stage } from './lifecycle.js';
+import { withinMemory } from './memory-limit.js';
 import { VERSION } from './version.js';
 
 /** What the API port tells of the broker behind it. */
@@ -27,6 +30,7 @@ export class Serving {
   readonly addresses: Address[] = [];
   readonly connectors: Connector[] = [];
   readonly #parts: InstanceParts;
+  readonly #bodies: BodyBudget;
   /** What serves a connection by the listener that it was meant for. */
   readonly #doors = new Map<string, (socket: Socket) => void>();
   /** The connectors that have finished starting and have not begun to stop. */
@@ -37,6 +41,11 @@ export class Serving {
 
   constructor(parts: InstanceParts) {
     this.#parts = parts;
+    const { bytesMax, part } = AUTOMATIC_REQUEST_MEMORY;
+    this.#bodies = new BodyBudget(
+      parts.config.requests.memoryMaxBytes || withinMemory(bytesMax, part),
+      parts.clock,
+    );
   }
 
   get security(): Security {
@@ -66,7 +75,11 @@ export class Serving {
         this.#security = await openSecurity({ config, clock, log: log.child({ component: 'security' }) });
         this.#security.start();
       },
-      stop: async () => this.#security?.stop(),
+      stop: async () => {
+        // This stage is the last to stop, so no port is open any more.
+        this.#bodies.stop();
+        this.#security?.stop();
+      },
     };
   }
 
@@ -97,6 +110,7 @@ export class Serving {
       ...this.#serves(),
       identity,
       tls,
+      bodies: this.#bodies,
       clock,
       ids,
       log,
@@ -167,6 +181,7 @@ export class Serving {
           resources: { broker, directories: () => resourceDirectories(broker, this.#running) },
           identity: security.identity,
           tls: security.tls,
+          bodies: this.#bodies,
           clock,
           ids,
           metrics,

@@ -14,6 +14,7 @@ import {
   storeSettings,
 } from '../ops/config/sections.js';
 import { natsSettings } from '../ops/config/nats.js';
+import { requestSettings } from '../ops/config/requests.js';
 import { authenticationSettings, authorizationSettings, securitySettings } from '../ops/config/security.js';
 import { settingsOf } from '../ops/config/setting.js';
 import { portSettings } from './listeners.js';
@@ -22,6 +23,7 @@ import { portSettings } from './listeners.js';
 export const settingsSchema = v.object({
   host: hostSetting,
   api: apiSettings,
+  requests: requestSettings,
   store: storeSettings,
   nats: natsSettings,
   log: logSettings,

@@ -66,6 +66,7 @@ export class AmqpConnector implements Connector {
       ids,
       version,
       tls,
+      bodies: context.bodies,
       config,
       log: context.log.child({ connector: this.name }),
       topology: new Topology(broker, mapping, clock, supervise),
@@ -122,7 +123,7 @@ export class AmqpConnector implements Connector {
     return tls.allowPlain ? [plain, secure] : [secure];
   }
 
-  #accept(socket: PeerSocket, transport: Socket): PeerConnection {
+  #accept(socket: PeerSocket, transport: Socket): AmqpConnection {
     return new AmqpConnection(this.#shared, socket, ++this.#connectionIds, transport);
   }
 

@@ -3,7 +3,7 @@ import { COMMON_FAULTS } from './errors.js';
 import type { Service } from './errors.js';
 import { AwsFault } from './wire/fault.js';
 import { isSignedWith, readSignature, timeOf } from './wire/sigv4.js';
-import type { Signature, SignedRequest } from './wire/sigv4.js';
+import type { Signature, SignedHead, SignedRequest } from './wire/sigv4.js';
 import { signingKey } from './wire/signing-key.js';
 import type { SigningKey } from './wire/signing-key.js';
 
@@ -42,8 +42,30 @@ export class Authentication {
     return this.#keys.size;
   }
 
-  /** Passes a request that one of the credentials has signed for the service. Throws AWS's refusals. */
-  check(request: SignedRequest, service: Service): void {
+  /**
+   * Passes a request that one of the credentials has signed for the service. Throws AWS's refusals. Without a service, the scope is
+   * left for `checkHead` to check once the body has told the service.
+   */
+  check(request: SignedRequest, service: Service | undefined): void {
+    const { signature, secret } = this.#read(request, service);
+    if (!isSignedWith(this.#keyOf(signature, secret), request, signature)) {
+      throw mismatch(
+        'The request signature we calculated does not match the signature you provided. Check your AWS Secret Access ' +
+          'Key and signing method. Consult the service documentation for details.',
+      );
+    }
+    this.#checkTime(signature);
+  }
+
+  /** Checks all that needs no body: the form of the signature, its access key, its scope and its time. */
+  checkHead(request: SignedHead, service: Service | undefined): void {
+    this.#checkTime(this.#read(request, service).signature);
+  }
+
+  #read(
+    request: SignedHead,
+    service: Service | undefined,
+  ): { readonly signature: Signature; readonly secret: string } {
     const reading = readSignature(request);
     if (reading.kind === 'unsigned') {
       throw new AwsFault(COMMON_FAULTS.missingAuthenticationToken, 'Request is missing Authentication Token');
@@ -59,16 +81,10 @@ export class Authentication {
         'The security token included in the request is invalid.',
       );
     }
-    if (signature.service !== service) {
+    if (service !== undefined && signature.service !== service) {
       throw mismatch(`Credential should be scoped to correct service: '${service}'.`);
     }
-    if (!isSignedWith(this.#keyOf(signature, secret), request, signature)) {
-      throw mismatch(
-        'The request signature we calculated does not match the signature you provided. Check your AWS Secret Access ' +
-          'Key and signing method. Consult the service documentation for details.',
-      );
-    }
-    this.#checkTime(signature);
+    return { signature, secret };
   }
 
   #checkTime({ time, expiresSeconds }: Signature): void {

@@ -87,8 +87,11 @@ export class AwsConnector implements Connector {
       clock,
       log,
       tls,
+      bodies: context.bodies,
+      head: (exchange) => this.#endpoint.head(exchange),
       handle: (exchange) => this.#endpoint.handle(exchange),
       refuseOversize: (exchange) => this.#endpoint.refuseOversize(exchange),
+      refuseOverBudget: (exchange) => this.#endpoint.refuseOverBudget(exchange),
     });
   }
 

@@ -1,10 +1,13 @@
 import { LinkedList } from '../../base/linked-list.js';
+import { OVER_BUDGET_TEXT } from '../kit/bodies/budget.js';
+import type { HttpExchange } from '../kit/http-listener.js';
 import { Lockstep } from '../kit/lockstep.js';
 import { AccessDenied } from '../../core/access/resource.js';
 import type { Client } from '../../core/access/gatekeeper.js';
 import { accessFault, requireAccess } from './access.js';
 import { BATCH_ENTRIES_MAX } from './batch.js';
 import type { Carrier } from './cluster/carrier.js';
+import { checkSignatureHead, isSmallForm, serviceToRefuse } from './early-authentication.js';
 import { COMMON_FAULTS, faultOf, missingParameter } from './errors.js';
 import type { Service } from './errors.js';
 import type { AwsServices, Call, Operation } from './operation.js';
@@ -14,7 +17,7 @@ import type { CallHost, Exchange } from './request-call.js';
 import { SQS_OPERATIONS } from './sqs/operations.js';
 import type { OwnPlace } from './urls.js';
 import { AwsFault } from './wire/fault.js';
-import { parseJsonInput, queryErrorHeader, writeJsonFault } from './wire/json.js';
+import { JsonLimitError, parseJsonInput, queryErrorHeader, writeJsonFault } from './wire/json.js';
 import { Md5Round } from './wire/md5.js';
 import { readQuery } from './wire/query.js';
 import { acceptsJson, writeQueryJsonAnswer, writeQueryJsonFault } from './wire/query-json.js';
@@ -71,13 +74,20 @@ export class AwsEndpoint implements CallHost {
     for (const poll of this.#polls.values()) poll.abort();
   }
 
+  /** The listener's head step. A body that is there already waits for the full check, which also comes before parsing. */
+  head(exchange: HttpExchange): undefined {
+    const { authentication } = this.#services;
+    if (authentication.required && !exchange.hasBodyArrived)
+      checkSignatureHead(authentication, exchange, (fault) => this.#refuse(exchange, fault));
+    return undefined;
+  }
+
   handle(exchange: Exchange): Promise<void> {
     const behind = this.carrier?.current();
     if (behind === undefined) return this.#serve(exchange);
-    const service = queryRequest(headOf(exchange), exchange.body)?.service ?? 'sqs';
     return behind.then(
       () => this.#serve(exchange),
-      (error: unknown) => this.#refuse(exchange, faultOf(service, error), service),
+      (error: unknown) => this.#refuse(exchange, faultOf(serviceToRefuse(exchange), error)),
     );
   }
 
@@ -98,7 +108,12 @@ export class AwsEndpoint implements CallHost {
     this.#refuse(exchange, fault, 'sqs');
   }
 
-  #refuse(exchange: Exchange, fault: AwsFault, service: Service): void {
+  /** There is no memory for the body now. */
+  refuseOverBudget(exchange: Exchange): void {
+    this.#refuse(exchange, new AwsFault(COMMON_FAULTS.serviceUnavailable, OVER_BUDGET_TEXT));
+  }
+
+  #refuse(exchange: Exchange, fault: AwsFault, service = serviceToRefuse(exchange)): void {
     const requestId = this.#requestIdOf(exchange);
     if (exchange.header('x-amz-target') === undefined)
       this.#queryFault(exchange, fault, { service, requestId });
@@ -142,6 +157,13 @@ export class AwsEndpoint implements CallHost {
 
   async #query(exchange: Exchange): Promise<void> {
     await this.#lockstep.gathered();
+    const isVerifiedFirst = !isSmallForm(exchange);
+    try {
+      if (isVerifiedFirst) this.#authenticate(exchange, undefined);
+    } catch (error) {
+      this.#refuse(exchange, this.#faultOf('sqs', '', error));
+      return;
+    }
     const requestId = this.#requestIdOf(exchange);
     const request = queryRequest(headOf(exchange), exchange.body);
     if (request === undefined) {
@@ -159,8 +181,8 @@ export class AwsEndpoint implements CallHost {
       return;
     }
     try {
-      const open = mayComeUnsigned(request, exchange);
-      if (!open) this.#authenticate(exchange, service);
+      if (isVerifiedFirst) this.#authenticate(exchange, service, 'checkHead');
+      else if (!mayComeUnsigned(request, exchange)) this.#authenticate(exchange, service);
       await this.#lockstep.step();
       const operation = findOperation(request, exchange);
       const input = readQuery(request.parameters, operation.input);
@@ -187,10 +209,14 @@ export class AwsEndpoint implements CallHost {
   }
 
   /** Throws AWS's refusals when signatures are checked and this one does not hold. */
-  #authenticate(exchange: Exchange, service: Service): void {
+  #authenticate(
+    exchange: Exchange,
+    service: Service | undefined,
+    how: 'check' | 'checkHead' = 'check',
+  ): void {
     const { authentication } = this.#services;
     if (!authentication.required || 'carried' in exchange) return;
-    authentication.check(exchange, service);
+    authentication[how](exchange, service);
   }
 
   #requestIdOf(exchange: Exchange): string {
@@ -255,6 +281,7 @@ export class AwsEndpoint implements CallHost {
   #faultOf(service: Service, operation: string, error: unknown): AwsFault {
     if (error instanceof AccessDenied)
       return accessFault(error, { service, operation }, this.#services.config);
+    if (error instanceof JsonLimitError) return new AwsFault(COMMON_FAULTS.serialization, error.message);
     const fault = faultOf(service, error);
     if (fault.kind === COMMON_FAULTS.internalFailure || fault.kind.status === 500) {
       this.#services.log.error('Internal error in an SQS or SNS request', { service, error });

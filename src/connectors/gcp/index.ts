@@ -18,6 +18,7 @@ import {
 import type { ServiceHandlers } from '../kit/grpc-call.js';
 import { clientHandlers } from '../kit/grpc-clients.js';
 import { defineService, type ServiceDefinition } from '../kit/grpc-service.js';
+import { credentialCheck } from '../kit/identity.js';
 import type { ResourceDirectory } from '../kit/resources.js';
 import { RoutedCalls } from '../kit/routed-calls/index.js';
 import { peerNameOf } from '../kit/tls-gate.js';
@@ -87,7 +88,8 @@ class GcpConnector implements Connector {
   constructor(context: ConnectorContext, config: GcpConfig, withReflection: boolean) {
     this.#context = context;
     this.#advertisedEndpoint = config.advertisedEndpoint;
-    const { broker, clock, ids, log, host, placement, tls } = context;
+    const { broker, clock, ids, log, host, placement, tls, bodies } = context;
+    const check = credentialCheck(context.identity, statusOf);
     const catalog = new Catalog(broker);
     const subscriptions = new Subscriptions({ broker, clock, catalog, config });
     this.#services = {
@@ -131,6 +133,8 @@ class GcpConnector implements Connector {
       services: this.#served,
       pages: this.#features.pages(tls === undefined ? 'http' : 'https'),
       maxMessageBytes: config.maxMessageBytes,
+      bodies,
+      check,
       clock,
       log,
     });
@@ -138,6 +142,8 @@ class GcpConnector implements Connector {
       host,
       port: config.port,
       maxReceiveBytes: config.maxMessageBytes + GCP_LIMITS.receiveMarginBytes,
+      bodies,
+      check,
       clock,
       log,
       tls,
@@ -174,7 +180,7 @@ class GcpConnector implements Connector {
       this.#reflections.add(end);
       return () => this.#reflections.delete(end);
     });
-    this.#listener.server.addService(reflectionService, handlers);
+    this.#listener.server.addService(reflectionService, handlers, 'all');
   }
 
   /** The services as one client may use them. */

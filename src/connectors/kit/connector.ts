@@ -5,6 +5,7 @@ import type { Placement } from '../../core/ports/placement.js';
 import type { Clock } from '../../base/clock.js';
 import type { IdSource } from '../../base/ids.js';
 import type { Log } from '../../base/log.js';
+import type { BodyBudget } from './bodies/budget.js';
 import type { Identity } from './identity.js';
 import type { ResourceDirectory } from './resources.js';
 import type { TlsSource } from './tls-gate.js';
@@ -70,6 +71,8 @@ export interface ConnectorContext {
   readonly identity: Identity;
   /** Absent: listeners speak in the clear. */
   readonly tls: TlsSource | undefined;
+  /** Memory for request bodies that are being received, shared by all ports. */
+  readonly bodies: BodyBudget;
   readonly clock: Clock;
   readonly ids: IdSource;
   readonly log: Log;

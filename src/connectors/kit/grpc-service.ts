@@ -5,6 +5,10 @@ import {
   type DescService,
   type MessageShape,
 } from '@bufbuild/protobuf';
+import { requireFewFields } from './bodies/protobuf-limits.js';
+
+/** Fields of a request, at all levels together. A hand-made codec spends far less on each than a generated one. */
+export const REQUEST_FIELDS_MAX = { generated: 25_000, handMade: 400_000 } as const;
 
 /** A pair of pure functions between a message and its bytes. `decode` throws on bytes that are no such message. */
 export interface MessageCodec<T> {
@@ -26,6 +30,19 @@ export function protobufCodec<S extends DescMessage>(schema: S): MessageCodec<Me
   return {
     encode: (value) => toBinary(schema, value),
     decode: (bytes) => fromBinary(schema, bytes),
+  };
+}
+
+/** The codec of a request that refuses too many fields before it decodes any. `handMade` replaces the generated codec. */
+export function requestCodec(schema: DescMessage, handMade?: AnyMessageCodec): AnyMessageCodec {
+  const codec = handMade ?? protobufCodec(schema);
+  const fieldsMax = handMade === undefined ? REQUEST_FIELDS_MAX.generated : REQUEST_FIELDS_MAX.handMade;
+  return {
+    encode: (value) => codec.encode(value),
+    decode: (bytes) => {
+      requireFewFields(schema, bytes, fieldsMax);
+      return codec.decode(bytes);
+    },
   };
 }
 
@@ -58,7 +75,7 @@ export function defineService(
       {
         path: `/${service.typeName}/${method.name}`,
         kind: KINDS[method.methodKind],
-        request: codecs[method.input.typeName] ?? protobufCodec(method.input),
+        request: requestCodec(method.input, codecs[method.input.typeName]),
         response: codecs[method.output.typeName] ?? protobufCodec(method.output),
       },
     ]),

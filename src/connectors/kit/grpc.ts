@@ -1,11 +1,14 @@
 import { createServer, type AddressInfo, type Server as NetServer, type Socket } from 'node:net';
 import type { Clock, Timer } from '../../base/clock.js';
 import type { Log } from '../../base/log.js';
+import { BodyBudget } from './bodies/budget.js';
+import type { GrpcStatus } from './grpc-status.js';
 import type { PlainRequests } from './grpc/plain-request.js';
 import { GrpcServer } from './grpc/server.js';
 import { Http2Connection } from './http2/connection.js';
 import { HTTP2_LIMITS } from './http2/limits.js';
 import { looksLikeHttp1, PrefaceReader } from './http2/preface.js';
+import type { CredentialCheck } from './identity.js';
 import { peerNameOf, TlsGate, type TlsSource } from './tls-gate.js';
 
 /** Bounds of every gRPC listener, besides those of each connection. */
@@ -27,6 +30,10 @@ export interface GrpcListenerOptions {
    * the transport (which says RESOURCE_EXHAUSTED).
    */
   readonly maxReceiveBytes: number;
+  /** The broker's memory for partly received requests. Absent: no limit. */
+  readonly bodies?: BodyBudget | undefined;
+  /** Refuses calls by their metadata, before their messages are read. Absent: anybody may call. */
+  readonly check?: CredentialCheck<GrpcStatus> | undefined;
   readonly clock: Clock;
   readonly log: Log;
   /** Connections begin with a TLS handshake. */
@@ -84,9 +91,9 @@ class Listener implements GrpcListener {
 
   constructor(options: GrpcListenerOptions) {
     this.#options = options;
-    const { maxReceiveBytes, clock, log, plain } = options;
+    const { maxReceiveBytes, clock, log, plain, check, bodies = new BodyBudget(Infinity, clock) } = options;
     const { heldBytesMax } = GRPC_LIMITS;
-    this.server = new GrpcServer({ maxReceiveBytes, heldBytesMax, clock, log, plain });
+    this.server = new GrpcServer({ maxReceiveBytes, heldBytesMax, bodies, check, clock, log, plain });
     const { tls } = options;
     if (tls !== undefined) {
       const protocols = options.http1 === undefined ? ['h2'] : ['h2', 'http/1.1'];

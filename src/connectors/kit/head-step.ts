@@ -1,4 +1,5 @@
 import type { Socket } from 'node:net';
+import { OVER_BUDGET_TEXT } from './bodies/budget.js';
 
 /** An HTTP request whose headers have arrived, in any HTTP version. Nothing of its body has been read yet. */
 export interface HeadRequest {
@@ -21,13 +22,23 @@ export interface HeadRequest {
  * the handler never sees the request. If it returns a promise, the body is not read until the promise settles. An exception or a
  * rejection is logged and answered with an empty 500.
  */
-export type HeadStep = (request: HeadRequest) => Promise<void> | undefined;
+export type HeadStep<Request extends HeadRequest = HeadRequest> = (
+  request: Request,
+) => Promise<void> | undefined;
 
 /** A step that runs `first`, and then `second` unless `first` has replied. */
-export function inOrder(first: HeadStep, second: HeadStep): HeadStep {
+export function inOrder<Request extends HeadRequest>(
+  first: HeadStep<Request>,
+  second: HeadStep<Request>,
+): HeadStep<Request> {
   return (request) => {
     const pending = first(request);
     if (pending !== undefined) return pending.then(() => (request.answered ? undefined : second(request)));
     return request.answered ? undefined : second(request);
   };
+}
+
+/** The answer to a request for whose body there is no memory, where the protocol has no error format of its own. */
+export function replyOverBudget(request: HeadRequest): void {
+  request.reply(503, ['Content-Type', 'text/plain; charset=UTF-8', 'Retry-After', '1'], OVER_BUDGET_TEXT);
 }

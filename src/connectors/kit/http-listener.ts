@@ -1,6 +1,7 @@
 import type { Socket } from 'node:net';
 import type { Clock } from '../../base/clock.js';
 import type { Log } from '../../base/log.js';
+import type { BodyBudget } from './bodies/budget.js';
 import type { HeadStep } from './head-step.js';
 import type { HttpExchange } from './http1/exchange.js';
 import type { HttpLimits } from './http1/limits.js';
@@ -22,11 +23,15 @@ export interface HttpListenerOptions {
   /** Connections are HTTPS. */
   readonly tls?: TlsSource | undefined;
   /** May answer a request from its headers alone. */
-  readonly head?: HeadStep | undefined;
+  readonly head?: HeadStep<HttpExchange> | undefined;
   /** Answers one whole request. It owns its failures: a rejection is logged and answered with an empty 500. */
   readonly handle: (exchange: HttpExchange) => void | Promise<void>;
   /** Refuses a request whose body was over the limit (the exchange has none). */
   readonly refuseOversize: (exchange: HttpExchange) => void;
+  /** The broker's memory for partly received requests. Absent: no limit. */
+  readonly bodies?: BodyBudget | undefined;
+  /** Tells the client to try again when there is no memory for the body. Default: a plain 503. */
+  readonly refuseOverBudget?: ((exchange: HttpExchange) => void) | undefined;
 }
 
 const NO_BYTES = Buffer.alloc(0);

@@ -77,3 +77,35 @@ export function clientIdOf(identity: Identity, shown: Shown): string | undefined
   if (!identity.required || shown.peerName !== undefined) return shown.peerName;
   throw new BrokerError('unauthenticated', 'An authentication token is required');
 }
+
+/** With authentication on, the largest body that is read from a client that has shown no valid credentials. */
+export const ANONYMOUS_BODY_BYTES_MAX = 16 * 1024;
+
+/** Gives the refusal for a peer's credentials, or undefined when they are good. It never throws or rejects. */
+export type CredentialCheck<Refusal> = (shown: Shown) => Refusal | undefined | Promise<Refusal | undefined>;
+
+/** The check that a transport runs on a request's headers before it reads the body. Undefined when authentication is off. */
+export function credentialCheck<Refusal>(
+  identity: Identity,
+  refusal: (caught: unknown) => Refusal,
+): CredentialCheck<Refusal> | undefined {
+  if (!identity.required) return undefined;
+  return (shown) => {
+    try {
+      const clientId = clientIdOf(identity, shown);
+      return clientId instanceof Promise ? clientId.then(() => undefined, refusal) : undefined;
+    } catch (caught) {
+      return refusal(caught);
+    }
+  };
+}
+
+/** Calls `refuse` when a check has given a refusal, now or later. Returns what a head step returns. */
+export function whenRefused<Refusal>(
+  verdict: ReturnType<CredentialCheck<Refusal>>,
+  refuse: (refusal: Refusal) => void,
+): Promise<void> | undefined {
+  if (verdict instanceof Promise) return verdict.then((refusal) => whenRefused(refusal, refuse));
+  if (verdict !== undefined) refuse(verdict);
+  return undefined;
+}

@@ -2,9 +2,10 @@ import type { Socket } from 'node:net';
 import { hostname } from 'node:os';
 import type { Address, Connector, ConnectorContext, ConnectorStatus } from '../kit/connector.js';
 import { createGrpcListener, type GrpcListener } from '../kit/grpc.js';
-import { ANONYMOUS } from '../kit/identity.js';
+import { ANONYMOUS, credentialCheck } from '../kit/identity.js';
 import type { NativeRouting } from './cluster/routing.js';
 import type { NativeConfig } from './config.js';
+import { nativeStatus } from './errors.js';
 import { addNativeApi, nativeApi, type NativeApi } from './grpc/api.js';
 import { NATIVE_LIMITS } from './limits.js';
 import { CHANNEL_KIND, channelRule } from './operations/channel-types.js';
@@ -89,11 +90,13 @@ class NativeConnector implements Connector {
   }
 
   async #startGrpc(api: NativeApi): Promise<Address> {
-    const { clock, log, host, tls } = this.#context;
+    const { clock, log, host, tls, bodies, identity } = this.#context;
     const listener = createGrpcListener({
       host,
       port: this.#config.port,
       maxReceiveBytes: this.#config.bodyLimit + ENVELOPE_BYTES,
+      bodies,
+      check: credentialCheck(identity, nativeStatus),
       clock,
       log,
       tls,
@@ -104,11 +107,13 @@ class NativeConnector implements Connector {
   }
 
   async #startRest(api: NativeApi, config: RestConfig): Promise<Address> {
-    const { broker, clock, log, host, tls, version } = this.#context;
+    const { broker, clock, log, host, tls, version, bodies, identity } = this.#context;
     const announced = (): Promise<void> | undefined => broker.live.announced();
     this.#rest = new RestApi({
       api,
       announced,
+      bodies,
+      check: credentialCheck(identity, nativeStatus),
       config,
       host,
       tls,

@@ -13,6 +13,15 @@ export const NATIVE_LIMITS = {
   getWaitMsMin: 1000,
   getWaitMsMax: 3_600_000,
 
+  /** Messages in one batch, as in the core. A longer list is not decoded beyond the message that proves it too long. */
+  batchMessagesMax: 10_000,
+  /** Fields of one gRPC request at all levels together; a tag counts as three. */
+  requestFieldsMax: 1_000_000,
+  /** Sequence numbers in one list. */
+  sequencesMax: 100_000,
+  /** The structure of one REST request or WebSocket message. A full batch has up to four objects for each message. */
+  json: { valuesMax: 500_000, containersMax: 50_000 },
+
   /** Messages of one Get without a bound of its own, and of one with a larger one. */
   getItemsMax: 4096,
   /** Bodies of one answer; a larger single message still passes. Bare gRPC clients read 4 MiB. */

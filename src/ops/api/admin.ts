@@ -1,4 +1,5 @@
 import { fastify, type FastifyError, type FastifyInstance } from 'fastify';
+import type { BodyBudget } from '../../connectors/kit/bodies/budget.js';
 import { CHANNEL_NAME_BYTES_MAX } from '../../core/channel-name.js';
 import { channelName } from '../../core/channel-name.js';
 import { BrokerError } from '../../core/errors.js';
@@ -16,6 +17,7 @@ import { EventStreams } from './event-streams.js';
 import { logRoutes } from './logs.js';
 import { overviewOf, type OverviewSources } from '../overview.js';
 import { queueRoutes } from './queues.js';
+import { limitRequestBodies } from './request-bodies.js';
 import type { ResourceSource } from './resources.js';
 
 /** Largest request body the API reads. */
@@ -26,6 +28,8 @@ const PATH_PART_MAX = 3 * CHANNEL_NAME_BYTES_MAX;
 export interface AdminOptions extends ApiAccess {
   readonly clock: Clock;
   readonly ids: IdSource;
+  /** The broker's memory for partly received requests. Absent: no limit. */
+  readonly bodies?: BodyBudget | undefined;
   /** Absent: this broker runs alone. */
   readonly cluster?: (() => ClusterStatus) | undefined;
   /** Absent: there is one. */
@@ -65,6 +69,7 @@ export function buildAdmin(options: AdminOptions): AdminApi {
   );
 
   const clients = new ApiClients(app, options);
+  limitRequestBodies(app, options.bodies);
 
   app.get<{ Querystring: { channel?: unknown } }>('/api/v1/cluster', async (request) => {
     if (options.cluster === undefined)

@@ -7,7 +7,7 @@ import { findPage, mayBePage } from './pages.js';
 import { answerProbe, type ProbeOptions } from './probes.js';
 
 /** A client that has not sent its request by then is cut off. */
-const REQUEST_TIMEOUT_MS = 30_000;
+const REQUEST_TIMEOUT_MS = 60_000;
 /** An idle connection is kept that long. */
 const KEEP_ALIVE_MS = 72_000;
 /** Open connections. */
@@ -73,10 +73,16 @@ export function createApiServer(options: ApiOptions): ApiServer {
     },
   });
   return {
-    start: async () => ({ name: 'api', host, port: await listener.start() }),
+    start: async () => {
+      const bound = await listener.start();
+      // Node enforces the request timeout only after this event, and this server gets its sockets from the listener.
+      server.emit('listening');
+      return { name: 'api', host, port: bound };
+    },
     admit: (socket) => listener.admit(socket),
     stop: async () => {
       await admin.close(() => listener.stop());
+      server.close();
     },
   };
 }

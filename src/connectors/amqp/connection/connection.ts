@@ -12,6 +12,7 @@ import type { Method, MethodName } from '../wire/methods.js';
 import { shapeOf } from '../wire/methods.js';
 import { ReplyError } from '../wire/reply.js';
 import type { Channels } from './channels.js';
+import { ContentBudget } from './content-budget.js';
 import type { ConnectionContext } from './context.js';
 import { Handshake } from './handshake.js';
 import type { HeartbeatLine } from './heartbeat.js';
@@ -37,6 +38,7 @@ export class AmqpConnection implements PeerConnection, CommandSink, SessionLine,
   readonly gate: ReadGate;
   readonly #socket: PeerSocket;
   readonly #secure: boolean;
+  readonly #reader: CommandReader;
   readonly #parser: FrameParser;
   readonly #handshake: Handshake;
   readonly #header = new ProtocolHeader();
@@ -63,7 +65,12 @@ export class AmqpConnection implements PeerConnection, CommandSink, SessionLine,
     this.#ends = endsOf(transport);
     this.#secure = isSecure(transport);
     this.#connectedAt = context.clock.now();
-    this.#parser = new FrameParser(new CommandReader(this, context.config.maxMessageSize));
+    this.#reader = new CommandReader(
+      this,
+      context.config.maxMessageSize,
+      new ContentBudget(context.bodies, this),
+    );
+    this.#parser = new FrameParser(this.#reader);
     this.#handshake = new Handshake({
       config: context.config,
       version: context.version,
@@ -87,6 +94,10 @@ export class AmqpConnection implements PeerConnection, CommandSink, SessionLine,
 
   get running(): boolean {
     return this.#phase === 'running';
+  }
+
+  get hasLoggedIn(): boolean {
+    return this.#session !== undefined;
   }
 
   onFailure(caught: unknown): void {
@@ -190,6 +201,7 @@ export class AmqpConnection implements PeerConnection, CommandSink, SessionLine,
   }
 
   #endSession(): void {
+    this.#reader.stop();
     if (this.#session !== undefined) this.context.supervise(this.#session.end());
   }
 
@@ -344,6 +356,7 @@ export class AmqpConnection implements PeerConnection, CommandSink, SessionLine,
 
   async #onClose(): Promise<void> {
     this.#phase = 'closing';
+    this.#reader.stop();
     this.#timer?.cancel();
     this.#session?.publisher.flush();
     await this.#session?.end();

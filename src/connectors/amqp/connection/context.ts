@@ -3,6 +3,7 @@ import type { IdSource } from '../../../base/ids.js';
 import type { Log } from '../../../base/log.js';
 import type { Broker } from '../../../core/broker-api.js';
 import type { Placement } from '../../../core/ports/placement.js';
+import type { BodyBudget } from '../../kit/bodies/budget.js';
 import type { TlsSource } from '../../kit/tls-gate.js';
 import type { AccessPolicy } from '../access/access-policy.js';
 import type { Limits } from '../access/limits.js';
@@ -25,6 +26,7 @@ export interface ConnectionContext {
   readonly access: AccessPolicy;
   readonly limits: Limits;
   readonly tls: TlsSource | undefined;
+  readonly bodies: BodyBudget;
   readonly replies: DirectReplies;
   /** Counters of the connector; connections add to them when they end. */
   readonly counters: AmqpCounters;

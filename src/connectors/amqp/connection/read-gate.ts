@@ -4,19 +4,33 @@ import type { Duplex } from 'node:stream';
 export class ReadGate {
   readonly #socket: Duplex;
   #open = true;
+  #hasBudget = true;
 
   constructor(socket: Duplex) {
     this.#socket = socket;
   }
 
   get open(): boolean {
-    return this.#open;
+    return this.#open && this.#hasBudget;
   }
 
+  /** Whether the session has room for what the client sends. */
   set(open: boolean): void {
-    if (open === this.#open) return;
+    const wasOpen = this.open;
     this.#open = open;
-    if (open) this.#socket.resume();
+    this.#apply(wasOpen);
+  }
+
+  /** Whether the broker's memory for partly received bodies has room. */
+  setBudget(hasRoom: boolean): void {
+    const wasOpen = this.open;
+    this.#hasBudget = hasRoom;
+    this.#apply(wasOpen);
+  }
+
+  #apply(wasOpen: boolean): void {
+    if (this.open === wasOpen) return;
+    if (this.open) this.#socket.resume();
     else this.#socket.pause();
   }
 }

@@ -1,15 +1,20 @@
+import { OVER_BUDGET_TEXT } from '../../kit/bodies/budget.js';
+import { jsonLimitFault, type JsonLimits } from '../../kit/bodies/json-limits.js';
 import { HttpListener, DEFAULT_HTTP_LIMITS } from '../../kit/http-listener.js';
 import type { HttpExchange } from '../../kit/http-listener.js';
 import type { Identity } from '../access/access-policy.js';
 import { allRoutes } from './all-routes.js';
 import type { Api } from './api.js';
-import { HttpError, httpErrorOf, notAuthorised, notFound } from './http-error.js';
+import { badRequest, HttpError, httpErrorOf, notAuthorised, notFound } from './http-error.js';
 import { Input, parseInput } from './json-input.js';
 import type { ApiAnswer } from './routes.js';
 import { RouteTable } from './routes.js';
 
 /** Definitions files and messages come as one body. */
 const BODY_BYTES_MAX = 128 * 1024 * 1024;
+/** Definitions describe a whole broker; every other request describes one thing. */
+const DEFINITIONS_JSON_LIMITS: JsonLimits = { valuesMax: 5_000_000, containersMax: 1_000_000 };
+const JSON_LIMITS: JsonLimits = { valuesMax: 25_000, containersMax: 25_000 };
 
 const JSON_TYPE = ['Content-Type', 'application/json'];
 const CHALLENGE = ['WWW-Authenticate', 'Basic realm="RabbitMQ Management"'];
@@ -27,12 +32,14 @@ const DEFAULT_LOGIN: Login = { user: 'guest', password: 'guest' };
 export class ManagementServer {
   readonly #api: Api;
   readonly #routes: RouteTable;
+  /** Who sent each request, as the head step found. */
+  readonly #identities = new WeakMap<HttpExchange, Identity>();
   readonly listener: HttpListener;
 
   constructor(api: Api, host: string, port: number) {
     this.#api = api;
     this.#routes = new RouteTable(allRoutes(api));
-    const { clock, log, tls } = api.context;
+    const { clock, log, tls, bodies } = api.context;
     this.listener = new HttpListener({
       host,
       port,
@@ -40,7 +47,10 @@ export class ManagementServer {
       log,
       tls,
       limits: { ...DEFAULT_HTTP_LIMITS, bodyBytesMax: BODY_BYTES_MAX },
+      bodies,
+      head: (exchange) => this.#logIn(exchange),
       handle: (exchange) => this.#handle(exchange),
+      refuseOverBudget: (exchange) => refuse(exchange, new HttpError(503, 'unavailable', OVER_BUDGET_TEXT)),
       refuseOversize: (exchange) =>
         refuse(
           exchange,
@@ -53,23 +63,37 @@ export class ManagementServer {
     });
   }
 
+  /** Checks the login before the body is read. */
+  async #logIn(exchange: HttpExchange): Promise<void> {
+    try {
+      this.#identities.set(exchange, await this.#identityOf(loginOf(exchange.header('authorization'))));
+    } catch (caught) {
+      this.#fail(exchange, caught);
+    }
+  }
+
   async #handle(exchange: HttpExchange): Promise<void> {
     try {
       answer(exchange, await this.#answerOf(exchange));
     } catch (caught) {
-      const error = httpErrorOf(caught);
-      if (error.status === 500) {
-        this.#api.context.log.error('Internal error in an AMQP management API request', {
-          error: error.cause ?? caught,
-        });
-      }
-      refuse(exchange, error);
+      this.#fail(exchange, caught);
     }
+  }
+
+  #fail(exchange: HttpExchange, caught: unknown): void {
+    const error = httpErrorOf(caught);
+    if (error.status === 500) {
+      this.#api.context.log.error('Internal error in an AMQP management API request', {
+        error: error.cause ?? caught,
+      });
+    }
+    refuse(exchange, error);
   }
 
   async #answerOf(exchange: HttpExchange): Promise<ApiAnswer> {
     const login = loginOf(exchange.header('authorization'));
-    const identity = await this.#identityOf(login);
+    const identity = this.#identities.get(exchange);
+    if (identity === undefined) throw notAuthorised('Login failed');
     const [path = '', query = ''] = exchange.url.split('?', 2);
     const [root, ...segments] = path
       .replace(/^\/+|\/+$/g, '')
@@ -83,6 +107,11 @@ export class ManagementServer {
       throw new HttpError(405, 'method_not_allowed', `use ${found.allowed.join(' or ')}`);
     }
     if (method === 'GET') await this.#api.recount(segments, identity);
+    else if (segments[0] === 'definitions') {
+      // Only those who may import definitions get the larger limits.
+      this.#api.requireAdministrator(identity);
+      requireWithin(exchange.body, DEFINITIONS_JSON_LIMITS);
+    } else requireWithin(exchange.body, JSON_LIMITS);
     return found.route.handler({
       method,
       identity,
@@ -106,6 +135,11 @@ export class ManagementServer {
     if (admitted === undefined) throw notAuthorised('Login failed');
     return admitted;
   }
+}
+
+function requireWithin(body: Buffer, limits: JsonLimits): void {
+  const fault = jsonLimitFault(body.toString('latin1'), limits);
+  if (fault !== undefined) throw badRequest(fault);
 }
 
 /** Who asks, by HTTP's basic authentication (RFC 7617). */

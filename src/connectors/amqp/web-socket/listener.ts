@@ -1,6 +1,7 @@
 import type { IncomingMessage } from 'node:http';
 import type { Socket } from 'node:net';
 import { WebSocketServer } from 'ws';
+import { budgetWebSocket } from '../../kit/bodies/web-socket-budget.js';
 import type { HttpExchange } from '../../kit/http-listener.js';
 import { DEFAULT_HTTP_LIMITS, HttpListener } from '../../kit/http-listener.js';
 import type { PeerConnection } from '../../kit/tcp-listener.js';
@@ -19,7 +20,10 @@ export interface WebSocketListenerOptions {
   readonly port: number;
   readonly context: ConnectionContext;
   /** Takes over a client; `transport` is the socket its WebSocket runs on. It must not throw. */
-  readonly accept: (stream: PeerSocket, transport: Socket) => PeerConnection;
+  readonly accept: (
+    stream: PeerSocket,
+    transport: Socket,
+  ) => PeerConnection & { readonly hasLoggedIn: boolean };
 }
 
 /** AMQP in the binary messages of WebSockets (RFC 6455), on any path of one port. */
@@ -48,6 +52,7 @@ export class WebSocketListener {
       clock,
       log,
       tls,
+      bodies: context.bodies,
       limits: { ...DEFAULT_HTTP_LIMITS, connectionsMax, bodyBytesMax: BODY_BYTES_MAX },
       handle: (exchange) => this.#handle(exchange),
       refuseOversize: (exchange) => exchange.reply(413, [], ''),
@@ -89,6 +94,8 @@ export class WebSocketListener {
     this.#server.handleUpgrade(request as unknown as IncomingMessage, socket, rest, (client) => {
       const stream = new WebSocketStream(client);
       const peer = this.#options.accept(stream, socket);
+      const { bodies, clock } = this.#options.context;
+      budgetWebSocket(client, socket, { bodies, clock, hasLoggedIn: () => peer.hasLoggedIn });
       this.#peers.add(peer);
       stream.once('close', () => this.#peers.delete(peer));
     });

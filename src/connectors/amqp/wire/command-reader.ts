@@ -1,4 +1,6 @@
 import { NumberMap } from '../../../base/number-map.js';
+import type { BodyClaim } from '../../kit/bodies/budget.js';
+import { GrowingBuffer } from '../../kit/bodies/growing-buffer.js';
 import { CLASS_BASIC, CONTENT_HEADER_FIXED_BYTES } from './frames.js';
 import type { FrameSink } from './frame-parser.js';
 import { decodeMethod } from './method-codec.js';
@@ -24,13 +26,25 @@ export interface CommandSink {
   onFault(caught: unknown): void;
 }
 
+/** The connection's say in what content is kept. */
+export interface ContentHost {
+  /** False before the login and after the close: a publish is then passed on as a bare method, and its content is not kept. */
+  readonly running: boolean;
+  /** A claim on the memory budget for one partly received message. */
+  claim(): BodyClaim;
+  /** The budget is full: the connection must stop reading until the budget resumes it. */
+  onOverBudget(): void;
+}
+
 /** A publish whose header or body is still to come. */
 interface PendingContent {
   readonly publish: PublishMethod;
   properties: Buffer | undefined;
   size: number;
   received: number;
-  pieces: Buffer[] | undefined;
+  /** Only for a body that comes in several pieces. */
+  body: GrowingBuffer | undefined;
+  claim: BodyClaim | undefined;
 }
 
 /** Bodies of the largest size that one connection may have under way at once, on several channels. */
@@ -46,6 +60,7 @@ const PUBLISH_ID = 0x003c0028;
 export class CommandReader implements FrameSink {
   readonly #sink: CommandSink;
   readonly #bodyMax: number;
+  readonly #host: ContentHost | undefined;
   readonly #pending = new NumberMap<PendingContent>();
   #failed = false;
   /** Bytes of bodies whose rest is still to come. */
@@ -55,7 +70,8 @@ export class CommandReader implements FrameSink {
   #lastProperties: Buffer = Buffer.alloc(0);
 
   /** `bodyMax`: bytes of the largest body that is kept. */
-  constructor(sink: CommandSink, bodyMax: number) {
+  constructor(sink: CommandSink, bodyMax: number, host?: ContentHost) {
+    this.#host = host;
     this.#sink = sink;
     this.#bodyMax = bodyMax;
   }
@@ -94,16 +110,34 @@ export class CommandReader implements FrameSink {
   /** Reports the first fault; from then on only methods of the connection itself are passed on (its close-ok). */
   #fail(caught: unknown): void {
     if (this.#failed) return;
-    this.#failed = true;
-    this.#pending.clear();
+    this.stop();
     this.#sink.onFault(caught);
+  }
+
+  /** Frees all partly received content. From now on only methods of the connection itself are passed on. */
+  stop(): void {
+    this.#failed = true;
+    for (const pending of this.#pending.values()) pending.claim?.release();
+    this.#pending.clear();
   }
 
   #methodFrame(channel: number, buffer: Buffer, start: number, end: number): void {
     if (this.#pending.size > 0) this.#refuseMethodInContent(channel);
-    if (end - start >= 4 && buffer.readUInt32BE(start) === PUBLISH_ID && channel !== 0) {
+    if (
+      end - start >= 4 &&
+      buffer.readUInt32BE(start) === PUBLISH_ID &&
+      channel !== 0 &&
+      this.#host?.running !== false
+    ) {
       const publish = this.#publishMethod(buffer, start, end);
-      this.#pending.set(channel, { publish, properties: undefined, size: 0, received: 0, pieces: undefined });
+      this.#pending.set(channel, {
+        publish,
+        properties: undefined,
+        size: 0,
+        received: 0,
+        body: undefined,
+        claim: undefined,
+      });
       return;
     }
     this.#sink.onMethod(channel, decodeMethod(buffer, start, end));
@@ -126,6 +160,8 @@ export class CommandReader implements FrameSink {
     pending.size = buffer.readUInt32BE(start + 4) * 0x1_0000_0000 + buffer.readUInt32BE(start + 8);
     pending.properties = this.#propertyBytes(buffer, start + CONTENT_HEADER_FIXED_BYTES, end);
     if (pending.size === 0) this.#complete(channel, pending, pending.properties, Buffer.alloc(0));
+    // Every channel could hold a frame of properties whose body never comes.
+    else if (this.#pending.size > 1) this.#chargeBudget(pending);
   }
 
   #bodyPiece(channel: number, piece: Buffer, last: boolean): void {
@@ -144,17 +180,25 @@ export class CommandReader implements FrameSink {
       if (done) this.#discard(channel, pending);
       return;
     }
-    if (done && pending.pieces === undefined) {
+    if (done && pending.body === undefined) {
       this.#complete(channel, pending, properties, piece);
       return;
     }
-    pending.pieces ??= [];
-    if (piece.length > 0) pending.pieces.push(piece);
+    // A copy: a view would keep the whole read in memory, however few bytes of it belong to this body.
+    (pending.body ??= new GrowingBuffer(pending.size)).append(piece, 0, piece.length);
     this.#heldBytes += piece.length;
     if (this.#heldBytes > this.#bodyMax * HELD_BODIES_MAX) {
       throw new ReplyError(506, 'too many large messages are partially received on this connection');
     }
-    if (done) this.#complete(channel, pending, properties, Buffer.concat(pending.pieces, pending.size));
+    if (done) this.#complete(channel, pending, properties, pending.body.view());
+    else this.#chargeBudget(pending);
+  }
+
+  #chargeBudget(pending: PendingContent): void {
+    const host = this.#host;
+    if (host === undefined) return;
+    const bytes = (pending.properties?.length ?? 0) + (pending.body?.length ?? 0);
+    if (!(pending.claim ??= host.claim()).holdOrWait(bytes)) host.onOverBudget();
   }
 
   #refuseMethodInContent(channel: number): void {
@@ -169,12 +213,14 @@ export class CommandReader implements FrameSink {
 
   #complete(channel: number, pending: PendingContent, properties: Buffer, body: Buffer): void {
     this.#pending.delete(channel);
-    if (pending.pieces !== undefined) this.#heldBytes -= pending.received;
+    pending.claim?.release();
+    if (pending.body !== undefined) this.#heldBytes -= pending.received;
     this.#sink.onPublish(channel, pending.publish, properties, body);
   }
 
   #discard(channel: number, pending: PendingContent): void {
     this.#pending.delete(channel);
+    pending.claim?.release();
     this.#sink.onOversize(channel, pending.publish, pending.size);
   }
 

@@ -1,9 +1,16 @@
 import { isAscii, isUtf8 } from 'node:buffer';
+import { jsonLimitFault, type JsonLimits } from '../../kit/bodies/json-limits.js';
 import type { AwsFault } from './fault.js';
 import { faultSide } from './fault.js';
 import { cutStrings } from './plain-json.js';
 
 const BACKSLASH = 0x5c;
+
+/** Ten batch entries with ten attributes each have under 500 values. */
+const JSON_LIMITS: JsonLimits = { valuesMax: 10_000, containersMax: 10_000 };
+
+/** JSON that is over a limit on its structure. The message is for the client. */
+export class JsonLimitError extends Error {}
 
 /** The strings of a field that may be long: they are left in the request's bytes when they can be. */
 export interface StringField {
@@ -23,7 +30,7 @@ export interface JsonInput {
   readonly strings: readonly Buffer[] | undefined;
 }
 
-/** Reads a JSON request; undefined when the bytes are no JSON object. An empty body is an empty one. */
+/** Reads a JSON request; undefined when the bytes are no JSON object. An empty body is an empty one. Throws JsonLimitError. */
 export function parseJsonInput(body: Buffer, long?: StringField): JsonInput | undefined {
   if (body.length === 0) return { input: {}, strings: undefined };
   // ASCII is nearly all there is, and read as Latin-1 it needs no decoding.
@@ -43,6 +50,8 @@ export function parseJsonInput(body: Buffer, long?: StringField): JsonInput | un
 }
 
 function parseObject(text: string): Record<string, unknown> | undefined {
+  const fault = jsonLimitFault(text, JSON_LIMITS);
+  if (fault !== undefined) throw new JsonLimitError(fault);
   try {
     const value: unknown = JSON.parse(text);
     return typeof value === 'object' && value !== null && !Array.isArray(value)

@@ -2,6 +2,8 @@ const QUOTE = 0x22;
 const COLON = 0x3a;
 const SPACE = 0x20;
 const SPACES = 0x20202020;
+/** No valid request has nearly as many. Above it the text is left whole, for the limits on JSON to judge. */
+const STRINGS_MAX = 1_000;
 
 /** JSON text without the strings of one field, and those strings. */
 export interface CutJson {
@@ -30,7 +32,7 @@ export function cutStrings(json: Buffer, field: string): CutJson | undefined {
   let kept = 0;
   while (name >= 0) {
     const start = stringAfter(json, name + field.length);
-    if (start < 0) return undefined;
+    if (start < 0 || strings.length === STRINGS_MAX) return undefined;
     const end = whole.indexOf('"', start);
     if (end < 0 || hasControls(view, start, end)) return undefined;
     strings.push(json.subarray(start, end));

@@ -84,16 +84,18 @@ function decoded(form: Buffer, view: DataView, from: number, to: number): string
         (HEX_VALUES[form[at + 2] as number] as number);
       at += 2;
     }
-    if (byte > 0x7f) return unescape(form.toString('utf8', from, to));
+    if (byte > 0x7f) return unescape(form, from, to, out);
     out[size++] = byte;
   }
   return out.toString('latin1', 0, size);
 }
 
-/** The same for any text. */
-function unescape(text: string): string | undefined {
+/** The same for any text. `room` is at least as long as the text. */
+function unescape(form: Buffer, from: number, to: number, room: Buffer): string | undefined {
+  for (let at = from; at < to; at++) room[at - from] = form[at] === PLUS ? SPACE : (form[at] as number);
+  const text = room.toString('utf8', 0, to - from);
   try {
-    return decodeURIComponent(text.replace(/\+/g, ' '));
+    return decodeURIComponent(text);
   } catch {
     return undefined;
   }

@@ -16,6 +16,9 @@ export interface SignedRequest {
   joined(name: string): string | undefined;
 }
 
+/** The same before the body has arrived. */
+export type SignedHead = Omit<SignedRequest, 'body'>;
+
 /** What a request says of its signature. */
 export interface Signature {
   readonly accessKey: string;
@@ -51,7 +54,7 @@ const SIGNED_HEADERS_MAX = 100;
 const EXPIRES_SECONDS_MAX = 604_800;
 
 /** Reads the signature of a request: of its Authorization header, else of its query string. */
-export function readSignature(request: SignedRequest): SignatureReading {
+export function readSignature(request: SignedHead): SignatureReading {
   const authorization = request.joined('authorization');
   if (authorization !== undefined) return readHeaderForm(request, authorization);
   return request.url.includes('X-Amz-') ? readPresigned(request) : { kind: 'unsigned' };
@@ -70,7 +73,7 @@ const SIGNATURE_CHARS = 64;
 let lastStart = '';
 let lastKnown: Omit<Signature, 'time' | 'signature'> | undefined;
 
-function readHeaderForm(request: SignedRequest, authorization: string): SignatureReading {
+function readHeaderForm(request: SignedHead, authorization: string): SignatureReading {
   const time = request.joined('x-amz-date');
   const start = authorization.slice(0, -SIGNATURE_CHARS);
   const signature = authorization.slice(-SIGNATURE_CHARS);
@@ -123,7 +126,7 @@ function readWholeHeader(authorization: string, time: string | undefined): Signa
   });
 }
 
-function readPresigned(request: SignedRequest): SignatureReading {
+function readPresigned(request: SignedHead): SignatureReading {
   const parts = new Map(queryPairs(request.url).map(({ name, value }) => [decoded(name), decoded(value)]));
   const algorithm = parts.get('X-Amz-Algorithm');
   if (algorithm === undefined) return { kind: 'unsigned' };

@@ -1,4 +1,3 @@
-import { gunzipSync } from 'node:zlib';
 import {
   fromBinary,
   toBinary,
@@ -9,9 +8,12 @@ import {
 } from '@bufbuild/protobuf';
 import type { ServiceHandlers, UnaryHandler } from '../../kit/grpc-call.js';
 import { defineService, type AnyMessageCodec } from '../../kit/grpc-service.js';
-import { status } from '../../kit/grpc-status.js';
+import { status, type GrpcStatus } from '../../kit/grpc-status.js';
+import type { HeadRequest } from '../../kit/head-step.js';
+import { whenRefused, type CredentialCheck } from '../../kit/identity.js';
 import type { WholeRequest } from '../../kit/whole-request.js';
-import { invalidArgument, statusOf } from '../errors.js';
+import { statusOf } from '../errors.js';
+import { decodedBody, isEncoded, payloadTooLarge, type BodyOptions } from './request-body.js';
 import { readRestRequest } from './request-reader.js';
 import { DETAIL_TYPES, replyError, replyJson } from './responses.js';
 import { RestCall } from './rest-call.js';
@@ -24,17 +26,17 @@ export interface RestService {
 }
 
 /** A document of its own under some path. */
-export type Page = (exchange: WholeRequest) => Promise<void> | void;
+export type Page = (exchange: HeadRequest) => Promise<void> | void;
 
-export interface GatewayOptions {
+export interface GatewayOptions extends BodyOptions {
   readonly services: readonly RestService[];
   readonly routes?: readonly RestRoute[];
   /** Codecs in place of the generated ones, by message type: what the handlers of these messages work with. */
   readonly codecs: Readonly<Record<string, AnyMessageCodec>>;
   /** By path; for GET. */
   readonly pages: ReadonlyMap<string, Page>;
-  /** Largest body, decompressed. */
-  readonly bodyBytesMax: number;
+  /** Undefined: authentication is off. */
+  readonly check: CredentialCheck<GrpcStatus> | undefined;
 }
 
 /** One RPC as REST serves it. */
@@ -47,6 +49,14 @@ interface Target {
   readonly handler: UnaryHandler<unknown, unknown> | undefined;
   readonly request: AnyMessageCodec | undefined;
   readonly response: AnyMessageCodec | undefined;
+}
+
+/** A request for a method that is served, with its path variable and its query. */
+interface RoutedCall {
+  readonly target: Target;
+  readonly handler: UnaryHandler<unknown, unknown>;
+  readonly value: string;
+  readonly query: string;
 }
 
 /**
@@ -63,57 +73,71 @@ export class RestGateway {
     this.#matcher = new RouteMatcher(targets);
   }
 
-  /** Answers one request. `peerName`: what the connection's client certificate says. */
+  /**
+   * With authentication on, answers from the headers alone every request but a call with valid credentials, so that no other body
+   * is read. `peerName`: what the connection's client certificate says.
+   */
+  head(request: HeadRequest, peerName: string | undefined): Promise<void> | undefined {
+    const { check } = this.#options;
+    if (check === undefined) return undefined;
+    const call = this.#route(request);
+    if (call === undefined || call instanceof Promise) return call;
+    const verdict = check({ authorization: request.header('authorization'), peerName });
+    return whenRefused(verdict, (refusal) => replyError(request, refusal));
+  }
+
+  /** Answers one request. */
   async handle(exchange: WholeRequest, peerName: string | undefined): Promise<void> {
-    const { path, query } = splitUrl(exchange.url);
-    const method = exchange.header('x-http-method-override')?.toUpperCase() ?? exchange.method;
-    if (method === 'GET' || method === 'HEAD') {
-      // What tools look at to see whether the server is up.
-      if (path === '/') {
-        exchange.reply(200, ['Content-Type', 'text/plain; charset=UTF-8'], 'Ok\n');
-        return;
-      }
-      const page = this.#options.pages.get(path);
-      if (page !== undefined) {
-        await page(exchange);
-        return;
-      }
-    }
-    const match = this.#matcher.match(method, path);
-    if (match === undefined) {
-      replyError(exchange, { code: status.NOT_FOUND, details: 'Method not found.' });
-      return;
-    }
-    this.#call(exchange, match.target, { value: match.value, query, peerName });
-  }
-
-  /** Answers a request whose body was over the limit. */
-  refuseOversize(exchange: WholeRequest): void {
-    replyError(exchange, statusOf(this.#tooLarge()));
-  }
-
-  #call(
-    exchange: WholeRequest,
-    target: Target,
-    parts: { readonly value: string; readonly query: string; readonly peerName: string | undefined },
-  ): void {
-    const { field, handler, input, output, response } = target;
-    if (handler === undefined) {
-      replyError(exchange, {
-        code: status.UNIMPLEMENTED,
-        details: `${target.route.rpc} is not implemented.`,
-      });
-      return;
-    }
+    const call = this.#route(exchange);
+    if (call === undefined || call instanceof Promise) return call;
+    const { target, value, query } = call;
+    const { field, input } = target;
     let request: unknown;
     try {
-      const body = this.#body(exchange);
-      const message = readRestRequest(input, { field, ...parts, bodyField: target.route.body, body });
+      const body = isEncoded(exchange) ? await decodedBody(exchange, this.#options) : exchange.body;
+      const message = readRestRequest(input, { field, value, query, bodyField: target.route.body, body });
       request = target.request === undefined ? message : target.request.decode(toBinary(input, message));
     } catch (caught) {
       replyError(exchange, statusOf(caught));
       return;
     }
+    this.#call(exchange, call, { request, peerName });
+  }
+
+  /** Answers a request whose body was over the limit. */
+  refuseOversize(exchange: WholeRequest): void {
+    replyError(exchange, statusOf(payloadTooLarge(this.#options.bodyBytesMax)));
+  }
+
+  /** The call that a request asks for. Any other request is answered here, perhaps by a promise. */
+  #route(request: HeadRequest): RoutedCall | Promise<void> | undefined {
+    const { path, query } = splitUrl(request.url);
+    const method = request.header('x-http-method-override')?.toUpperCase() ?? request.method;
+    if (method === 'GET' || method === 'HEAD') {
+      // What tools look at to see whether the server is up.
+      if (path === '/') {
+        request.reply(200, ['Content-Type', 'text/plain; charset=UTF-8'], 'Ok\n');
+        return undefined;
+      }
+      const page = this.#options.pages.get(path);
+      if (page !== undefined) return Promise.resolve(page(request));
+    }
+    const match = this.#matcher.match(method, path);
+    if (match === undefined) {
+      replyError(request, { code: status.NOT_FOUND, details: 'Method not found.' });
+      return undefined;
+    }
+    const { target, value } = match;
+    if (target.handler !== undefined) return { target, handler: target.handler, value, query };
+    replyError(request, { code: status.UNIMPLEMENTED, details: `${target.route.rpc} is not implemented.` });
+    return undefined;
+  }
+
+  #call(
+    exchange: WholeRequest,
+    { target: { output, response }, handler }: RoutedCall,
+    { request, peerName }: { readonly request: unknown; readonly peerName: string | undefined },
+  ): void {
     const reply = (answer: unknown): void => {
       const message =
         response === undefined
@@ -121,24 +145,7 @@ export class RestGateway {
           : fromBinary(output, (response as { encode(value: unknown): Uint8Array }).encode(answer));
       replyJson(exchange, toJson(output, message, { registry: DETAIL_TYPES }));
     };
-    handler(new RestCall({ exchange, request, peerName: parts.peerName, reply }));
-  }
-
-  #body(exchange: WholeRequest): Uint8Array {
-    const { body } = exchange;
-    const encoding = exchange.header('content-encoding')?.toLowerCase();
-    if (body.length === 0 || encoding === undefined || encoding === 'identity') return body;
-    if (encoding !== 'gzip') throw invalidArgument(`The content encoding '${encoding}' is not supported.`);
-    try {
-      return gunzipSync(body, { maxOutputLength: this.#options.bodyBytesMax });
-    } catch (error) {
-      if (error instanceof RangeError) throw this.#tooLarge();
-      throw invalidArgument('The request payload is not valid gzip data.');
-    }
-  }
-
-  #tooLarge(): Error {
-    return invalidArgument(`Request payload size exceeds the limit: ${this.#options.bodyBytesMax} bytes.`);
+    handler(new RestCall({ exchange, request, peerName, reply }));
   }
 }
 

@@ -166,7 +166,7 @@ describe('a REST request', () => {
       'depth',
       TopicSchema,
       { body: `{"labels":${'['.repeat(200_000)}${']'.repeat(200_000)}}` },
-      "Invalid value at 'labels'",
+      'nested too deeply',
     ],
     ['no JSON', TopicSchema, { body: '{' }, 'Invalid JSON payload received. '],
     ['no object', TopicSchema, { body: [] }, 'must be an object'],

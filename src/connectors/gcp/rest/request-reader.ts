@@ -7,6 +7,7 @@ import {
   type JsonValue,
   type Message,
 } from '@bufbuild/protobuf';
+import { jsonLimitFault, type JsonLimits } from '../../kit/bodies/json-limits.js';
 import { invalidArgument } from '../errors.js';
 import { checkMessageJson, fieldNamed, isObject } from './json-check.js';
 import { badJson, type FieldViolation } from './json-fault.js';
@@ -22,6 +23,11 @@ export interface RestRequest {
   readonly bodyField: string | undefined;
   readonly body: Uint8Array;
 }
+
+/** A publish request has up to 1,000 messages with 100 attributes each. The longest list of any other is that of ack ids. */
+const PUBLISH_JSON_LIMITS: JsonLimits = { valuesMax: 110_000, containersMax: 10_000 };
+const JSON_LIMITS: JsonLimits = { valuesMax: 50_000, containersMax: 10_000 };
+const PUBLISH_REQUEST = 'google.pubsub.v1.PublishRequest';
 
 /** Parameters of every Google API: none of them says what is asked for. */
 const SYSTEM_PARAMETERS: ReadonlySet<string> = new Set([
@@ -73,7 +79,7 @@ export function readRestRequest(message: DescMessage, request: RestRequest): Mes
 function bodyOf(message: DescMessage, { body, bodyField }: RestRequest): Record<string, JsonValue> {
   // A body where none belongs is passed over.
   if (bodyField === undefined || isBlank(body)) return {};
-  const json = parse(body);
+  const json = parse(body, message.typeName === PUBLISH_REQUEST ? PUBLISH_JSON_LIMITS : JSON_LIMITS);
   if (bodyField !== '*') return { [bodyField]: json };
   if (!isObject(json)) {
     const description = `Invalid JSON payload received. The root of ${message.typeName} must be an object.`;
@@ -83,15 +89,23 @@ function bodyOf(message: DescMessage, { body, bodyField }: RestRequest): Record<
 }
 
 function isBlank(body: Uint8Array): boolean {
-  return body.every((byte) => byte === 0x20 || (byte >= 0x09 && byte <= 0x0d));
+  for (let at = 0; at < body.length; at++) {
+    const byte = body[at] as number;
+    if (byte !== 0x20 && (byte < 0x09 || byte > 0x0d)) return false;
+  }
+  return true;
 }
 
-function parse(body: Uint8Array): JsonValue {
+function parse(body: Uint8Array, limits: JsonLimits): JsonValue {
   if (!isUtf8(body)) {
     throw badJson([{ field: '', description: 'Invalid JSON payload received. It is not UTF-8.' }]);
   }
+  const text = Buffer.from(body.buffer, body.byteOffset, body.byteLength).toString();
+  const fault = jsonLimitFault(text, limits);
+  if (fault !== undefined)
+    throw badJson([{ field: '', description: `Invalid JSON payload received. ${fault}` }]);
   try {
-    return JSON.parse(Buffer.from(body.buffer, body.byteOffset, body.byteLength).toString()) as JsonValue;
+    return JSON.parse(text) as JsonValue;
   } catch (error) {
     const what = error instanceof Error ? error.message : '';
     throw badJson([{ field: '', description: `Invalid JSON payload received. ${what}` }]);
@@ -121,11 +135,12 @@ function bindQuery(parts: {
     if (isLast) {
       const plain = field.scalar === ScalarType.BOOL ? booleanOf(value) : value;
       const before = json[part];
-      if (field.fieldKind === 'list') json[part] = Array.isArray(before) ? [...before, plain] : [plain];
-      else json[part] = plain;
+      if (field.fieldKind !== 'list') json[part] = plain;
+      else if (Array.isArray(before)) before.push(plain);
+      else json[part] = [plain];
     } else if (field.message !== undefined) {
       const before = json[part];
-      const inner: Record<string, JsonValue> = isObject(before) ? { ...before } : {};
+      const inner: Record<string, JsonValue> = isObject(before) ? before : {};
       json[part] = inner;
       json = inner;
       message = field.message;

@@ -1,12 +1,17 @@
 import type { Socket } from 'node:net';
 import type { Clock } from '../../../base/clock.js';
 import type { Log } from '../../../base/log.js';
+import type { BodyBudget } from '../../kit/bodies/budget.js';
+import type { GrpcStatus } from '../../kit/grpc-status.js';
 import type { PlainRequests } from '../../kit/grpc/plain-request.js';
+import type { HeadRequest } from '../../kit/head-step.js';
 import { DEFAULT_HTTP_LIMITS } from '../../kit/http-listener.js';
 import type { Http1Connection } from '../../kit/http1/connection.js';
 import { Http1Server } from '../../kit/http1/server.js';
+import type { CredentialCheck } from '../../kit/identity.js';
 import type { WholeRequest } from '../../kit/whole-request.js';
 import { HOT_CODECS } from '../wire/hot-codecs.js';
+import { refuseOverBudget } from './request-body.js';
 import { RestGateway, type Page, type RestService } from './gateway.js';
 
 const NO_BYTES = Buffer.alloc(0);
@@ -21,6 +26,9 @@ export interface RestServerOptions {
   readonly pages?: ReadonlyMap<string, Page>;
   /** Largest publish request, in its binary form. */
   readonly maxMessageBytes: number;
+  readonly bodies: BodyBudget;
+  /** Undefined: authentication is off. */
+  readonly check: CredentialCheck<GrpcStatus> | undefined;
   readonly clock: Clock;
   readonly log: Log;
 }
@@ -38,13 +46,15 @@ export class RestServer {
   requests = 0;
 
   constructor(options: RestServerOptions) {
-    const { services, maxMessageBytes, pages = new Map<string, Page>() } = options;
+    const { services, maxMessageBytes, bodies, check, pages = new Map<string, Page>() } = options;
     this.#options = options;
     this.#bodyBytesMax = Math.ceil(maxMessageBytes * BODY_GROWTH) + BODY_MARGIN_BYTES;
     this.#gateway = new RestGateway({
       services,
       codecs: HOT_CODECS,
       pages,
+      bodies,
+      check,
       bodyBytesMax: this.#bodyBytesMax,
     });
     this.#http = this.#server(undefined);
@@ -54,8 +64,10 @@ export class RestServer {
   get plain(): PlainRequests {
     return {
       bodyBytesMax: this.#bodyBytesMax,
+      head: (request, peerName) => this.#head(request, peerName),
       handle: (request, peerName) => this.#handle(request, peerName),
       refuseOversize: (request) => this.#gateway.refuseOversize(request),
+      refuseOverBudget,
     };
   }
 
@@ -75,18 +87,25 @@ export class RestServer {
   }
 
   #server(peerName: string | undefined): Http1Server {
-    const { clock, log } = this.#options;
+    const { clock, log, bodies } = this.#options;
     return new Http1Server({
       limits: { ...DEFAULT_HTTP_LIMITS, bodyBytesMax: this.#bodyBytesMax },
       clock,
       log,
+      bodies,
+      head: (exchange) => this.#head(exchange, peerName),
       handle: (exchange) => this.#handle(exchange, peerName),
       refuseOversize: (exchange) => this.#gateway.refuseOversize(exchange),
+      refuseOverBudget,
     });
   }
 
-  #handle(request: WholeRequest, peerName: string | undefined): Promise<void> {
+  #head(request: HeadRequest, peerName: string | undefined): Promise<void> | undefined {
     this.requests++;
+    return this.#gateway.head(request, peerName);
+  }
+
+  #handle(request: WholeRequest, peerName: string | undefined): Promise<void> {
     return this.#gateway.handle(request, peerName);
   }
 }

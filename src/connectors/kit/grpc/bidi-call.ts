@@ -1,15 +1,27 @@
+import { GrowingBuffer } from '../bodies/growing-buffer.js';
 import { status } from '../grpc-status.js';
+import { DEFAULT_FRAME_BYTES } from '../http2/protocol.js';
 import { Call } from './call.js';
 import type { BidiCall, StreamCallEvent } from './handlers.js';
 import { Listeners } from './listeners.js';
+
+/** A message that has yet to be inflated. */
+interface Compressed {
+  readonly compressed: Buffer;
+}
 
 /** Streams both ways. The handler runs as soon as the call is opened. */
 export class BidiServerCall extends Call implements BidiCall<unknown, unknown> {
   readonly #listeners = new Listeners<StreamCallEvent>();
   readonly #dataListeners: ((request: unknown) => void)[] = [];
   #isPaused = false;
-  /** What came while the handler did not want it; its room in the windows is given back when it is taken. */
-  #waiting: Buffer[] = [];
+  #isInflating = false;
+  /** The messages of one frame that the handler has not taken yet, and the size of the first if it was inflated. */
+  #waiting: (Buffer | Compressed)[] = [];
+  #inflatedBytes = 0;
+  /** What came behind them, not yet cut into messages. Its room in the windows is given back when all of it is taken. */
+  #unread: GrowingBuffer | undefined;
+  #unreadFrom = 0;
   #waitingFlowBytes = 0;
   #isHalfClosed = false;
   #isDelivering = false;
@@ -17,6 +29,10 @@ export class BidiServerCall extends Call implements BidiCall<unknown, unknown> {
   /** Runs the handler. */
   open(): void {
     this.run();
+  }
+
+  override get isPaused(): boolean {
+    return this.#isPaused || this.#isInflating;
   }
 
   on(event: StreamCallEvent | 'data', listener: ((request: unknown) => void) | (() => void)): void {
@@ -42,8 +58,9 @@ export class BidiServerCall extends Call implements BidiCall<unknown, unknown> {
     this.finish();
   }
 
-  message(bytes: Buffer): void {
-    this.#waiting.push(bytes);
+  message(bytes: Buffer, isCompressed: boolean): void {
+    this.releaseBudget();
+    this.#waiting.push(isCompressed ? { compressed: bytes } : bytes);
   }
 
   onData(piece: Buffer, flowBytes: number): void {
@@ -52,16 +69,14 @@ export class BidiServerCall extends Call implements BidiCall<unknown, unknown> {
       return;
     }
     this.#waitingFlowBytes += flowBytes;
-    this.read(piece);
+    const isBehind = this.isPaused || this.#waiting.length > 0 || this.#unread !== undefined;
+    if (!isBehind && piece.length <= DEFAULT_FRAME_BYTES) this.read(piece);
+    else (this.#unread ??= new GrowingBuffer()).append(piece, 0, piece.length);
     this.#deliver();
   }
 
   onEnd(): void {
     if (this.isEnded) return;
-    if (this.reader.isInside) {
-      this.fail({ code: status.INTERNAL, details: 'The stream ended in the middle of a message' });
-      return;
-    }
     this.#isHalfClosed = true;
     this.#deliver();
   }
@@ -75,8 +90,12 @@ export class BidiServerCall extends Call implements BidiCall<unknown, unknown> {
   }
 
   protected closed(): void {
-    this.#waiting = [];
     this.#listeners.emit('close');
+  }
+
+  protected dropRequests(): void {
+    this.#waiting = [];
+    this.#unread = undefined;
   }
 
   /** Hands out what came, until the handler wants no more. */
@@ -84,7 +103,10 @@ export class BidiServerCall extends Call implements BidiCall<unknown, unknown> {
     if (this.#isDelivering) return;
     this.#isDelivering = true;
     try {
-      this.#handOut();
+      do this.#handOut();
+      while (!this.isPaused && this.#readOn());
+      this.chargeBudget(this.#inflatedBytes + (this.#unread?.length ?? 0));
+      if (!this.isPaused || this.isEnded) this.#caughtUp();
     } catch (caught) {
       this.failWith(caught);
     } finally {
@@ -95,19 +117,49 @@ export class BidiServerCall extends Call implements BidiCall<unknown, unknown> {
   #handOut(): void {
     const waiting = this.#waiting;
     let taken = 0;
-    for (; taken < waiting.length && !this.#isPaused && !this.isEnded; taken++) {
-      const bytes = waiting[taken];
+    for (; taken < waiting.length && !this.isPaused && !this.isEnded; taken++) {
+      const next = waiting[taken] as Buffer | Compressed;
+      const bytes = 'compressed' in next ? this.#inflated(next.compressed) : next;
       if (bytes === undefined) continue;
+      this.#inflatedBytes = 0;
       const request = this.decode(bytes);
       for (const listener of this.#dataListeners) listener(request);
     }
-    if (taken > 0) this.#waiting = waiting.slice(taken);
-    if (this.#isPaused && !this.isEnded) return;
-    const { stream } = this;
-    stream.consumed(this.#waitingFlowBytes);
+    if (taken > 0 && !this.isEnded) this.#waiting = waiting.slice(taken);
+  }
+
+  /** Undefined when it takes a while: the stream waits, so that its messages keep their order. */
+  #inflated(compressed: Buffer): Buffer | undefined {
+    const bytes = this.inflate(compressed, (inflated) => {
+      this.#isInflating = false;
+      this.#inflatedBytes = inflated.length;
+      this.#waiting.unshift(inflated);
+      this.#deliver();
+    });
+    this.#isInflating = bytes === undefined;
+    return bytes;
+  }
+
+  /** Cuts one more frame's worth of unread bytes into messages. False when there are none. */
+  #readOn(): boolean {
+    const unread = this.#unread?.view();
+    if (unread === undefined) return false;
+    const piece = unread.subarray(this.#unreadFrom, this.#unreadFrom + DEFAULT_FRAME_BYTES);
+    this.#unreadFrom += piece.length;
+    if (this.#unreadFrom === unread.length) {
+      this.#unread = undefined;
+      this.#unreadFrom = 0;
+    }
+    this.read(piece);
+    return true;
+  }
+
+  #caughtUp(): void {
+    this.stream.consumed(this.#waitingFlowBytes);
     this.#waitingFlowBytes = 0;
     if (!this.#isHalfClosed || this.isEnded) return;
     this.#isHalfClosed = false;
-    this.#listeners.emit('end');
+    if (!this.reader.isInside) this.#listeners.emit('end');
+    else this.fail({ code: status.INTERNAL, details: 'The stream ended in the middle of a message' });
   }
 }

@@ -1,18 +1,21 @@
+import { OVER_BUDGET_TEXT, type BodyClaim, type BodySender } from '../bodies/budget.js';
+import { inflate, InflateError } from '../bodies/inflate.js';
 import { GrpcFault, status, type GrpcStatus } from '../grpc-status.js';
 import { fieldOf, type RequestHead } from '../http2/request-head.js';
 import type { Http2Stream, StreamServer } from '../http2/stream.js';
 import type { CallContext } from './context.js';
 import type { CallMetadata } from './handlers.js';
 import { OK_TRAILERS, RESPONSE_HEADERS, statusOnly, statusTrailers } from './header-blocks.js';
-import { MESSAGE_HEAD_BYTES, MessageReader } from './message-reader.js';
+import { MESSAGE_HEAD_BYTES, MessageReader, tooLarge } from './message-reader.js';
 import type { Route } from './route.js';
 
 /** Filled for each message and copied at once. */
 const messageHead = Buffer.alloc(MESSAGE_HEAD_BYTES);
 const DEADLINE_EXCEEDED: GrpcStatus = { code: status.DEADLINE_EXCEEDED, details: 'Deadline exceeded' };
+const OVER_BUDGET: GrpcStatus = { code: status.UNAVAILABLE, details: OVER_BUDGET_TEXT };
 
 /** What all kinds of calls share: messages in and out, deadline, and one end. */
-export abstract class Call implements StreamServer, CallMetadata {
+export abstract class Call implements StreamServer, CallMetadata, BodySender {
   protected readonly stream: Http2Stream;
   protected readonly route: Route;
   protected readonly context: CallContext;
@@ -24,20 +27,29 @@ export abstract class Call implements StreamServer, CallMetadata {
   protected isEnded = false;
   /** Bytes of a message that is not complete, as counted for the connection. */
   #heldBytes = 0;
+  #claim: BodyClaim | undefined;
 
   constructor(stream: Http2Stream, head: RequestHead, route: Route, context: CallContext) {
     this.stream = stream;
     this.route = route;
     this.context = context;
     this.#head = head;
-    this.reader = new MessageReader(this, route.compression, context.maxReceiveBytes);
+    this.reader = new MessageReader(this, route.compression, route.requestBytesMax);
     if (route.timeoutMs !== undefined) this.#deadline = context.deadlines.add(this, route.timeoutMs);
   }
 
-  abstract message(bytes: Buffer): void;
+  abstract message(bytes: Buffer, isCompressed: boolean): void;
   abstract onData(piece: Buffer, flowBytes: number): void;
   abstract onEnd(): void;
   abstract onRoom(): void;
+
+  get isPaused(): boolean {
+    return this.isEnded;
+  }
+
+  evict(): void {
+    this.cut(OVER_BUDGET);
+  }
 
   get metadata(): CallMetadata {
     return this;
@@ -83,16 +95,18 @@ export abstract class Call implements StreamServer, CallMetadata {
   }
 
   onOver(code: number | undefined): void {
-    this.#hold(0);
     if (code !== undefined && !this.isEnded) {
       this.ending();
       this.cancelled();
     }
+    this.#free();
     this.closed();
   }
 
   protected abstract cancelled(): void;
   protected abstract closed(): void;
+  /** Frees the requests that the handler has not been given. */
+  protected abstract dropRequests(): void;
 
   /** Feeds the body to the reader; ends the call when that is no good. */
   protected read(piece: Buffer): void {
@@ -104,11 +118,48 @@ export abstract class Call implements StreamServer, CallMetadata {
     }
   }
 
+  /** Counts the incomplete message and `keptBytes` more against the budget. Ends the call when there is no room. */
+  protected chargeBudget(keptBytes: number): void {
+    const bytes = keptBytes + this.reader.heldBytes;
+    if (bytes === 0 || this.isEnded) this.releaseBudget();
+    else if (!(this.#claim ??= this.context.bodies.claim(this)).hold(bytes)) this.cut(OVER_BUDGET);
+  }
+
+  protected releaseBudget(): void {
+    this.#claim?.release();
+  }
+
+  /** The inflated message, or undefined when `later` will get it or the call will fail. Throws GrpcFault. */
+  protected inflate(compressed: Buffer, later: (bytes: Buffer) => void): Buffer | undefined {
+    const bytesMax = this.route.requestBytesMax;
+    const faultOf = (caught: unknown): unknown => {
+      if (!(caught instanceof InflateError)) return caught;
+      if (caught.reason === 'too-large') return tooLarge(compressed.length, bytesMax);
+      if (caught.reason === 'over-budget') return new GrpcFault(OVER_BUDGET.code, OVER_BUDGET.details);
+      return new GrpcFault(status.INTERNAL, 'Failed to decompress the message');
+    };
+    try {
+      const bytes = inflate(compressed, {
+        bytesMax,
+        bodies: this.context.bodies,
+        isAbandoned: () => this.isEnded,
+      });
+      if (!(bytes instanceof Promise)) return bytes;
+      bytes
+        .then((inflated) => (this.isEnded ? undefined : later(inflated)))
+        .catch((caught: unknown) => this.failWith(faultOf(caught)));
+      return undefined;
+    } catch (caught) {
+      throw faultOf(caught);
+    }
+  }
+
   /** The message as the method's request. Throws GrpcFault. */
   protected decode(bytes: Buffer): unknown {
     try {
       return this.route.method.request.decode(bytes);
     } catch (caught) {
+      if (caught instanceof GrpcFault) throw caught;
       throw new GrpcFault(status.INTERNAL, `Error deserializing request: ${textOf(caught)}`);
     }
   }
@@ -148,9 +199,17 @@ export abstract class Call implements StreamServer, CallMetadata {
 
   protected ending(): void {
     this.isEnded = true;
+    this.#free();
     if (this.#deadline === -1) return;
     this.context.deadlines.remove(this.#deadline);
     this.#deadline = -1;
+  }
+
+  #free(): void {
+    this.reader.drop();
+    this.dropRequests();
+    this.#hold(0);
+    this.releaseBudget();
   }
 
   #hold(bytes: number): void {

@@ -1,10 +1,13 @@
 import type { Socket } from 'node:net';
 import type { Log } from '../../../base/log.js';
+import type { BodyBudget } from '../bodies/budget.js';
 import type { Deadlines } from './deadlines.js';
 
 /** What the calls of one connection share. */
 export interface CallContext {
-  readonly maxReceiveBytes: number;
+  readonly bodies: BodyBudget;
+  /** Bytes of complete messages whose calls have not ended yet, and that the budget does not count. */
+  uncountedBytes: number;
   readonly deadlines: Deadlines;
   readonly log: Log;
   readonly socket: Socket;

@@ -1,17 +1,14 @@
-import { gunzipSync } from 'node:zlib';
+import { GrowingBuffer } from '../bodies/growing-buffer.js';
 import { GrpcFault, status } from '../grpc-status.js';
 
 /** Flag and length before each message. */
 export const MESSAGE_HEAD_BYTES = 5;
 
-/** Room made for a message before its bytes are there: a length alone costs its sender nothing. */
-const FIRST_ROOM_BYTES = 256 * 1024;
-
 export type Compression = 'identity' | 'gzip';
 
 export interface MessageSink {
-  /** One message. A view of what was pushed where that has all of it. */
-  message(bytes: Buffer): void;
+  /** One message. A view of what was pushed where that has all of it. Not inflated yet. */
+  message(bytes: Buffer, isCompressed: boolean): void;
 }
 
 /** Cuts a body into messages, however its pieces are cut up. Throws GrpcFault; the call is to end then. */
@@ -23,10 +20,9 @@ export class MessageReader {
   #headBytes = 0;
   #isCompressed = false;
   #length = 0;
-  #body: Buffer | undefined;
-  #bodyBytes = 0;
+  #body: GrowingBuffer | undefined;
 
-  /** `maxBytes` bounds a message, also after decompression. */
+  /** `maxBytes` bounds a message as it is sent. */
   constructor(sink: MessageSink, compression: Compression, maxBytes: number) {
     this.#sink = sink;
     this.#compression = compression;
@@ -41,6 +37,11 @@ export class MessageReader {
   /** Bytes held for a message that is not complete. */
   get heldBytes(): number {
     return this.#body?.length ?? 0;
+  }
+
+  /** Frees the incomplete message. Nothing may be pushed afterwards. */
+  drop(): void {
+    this.#body = undefined;
   }
 
   push(piece: Buffer): void {
@@ -77,28 +78,16 @@ export class MessageReader {
 
   #takeBody(piece: Buffer, at: number): number {
     const length = this.#length;
-    let body = this.#body;
-    if (body === undefined) {
-      if (piece.length - at >= length) {
-        this.#complete(piece.subarray(at, at + length));
-        return at + length;
-      }
-      body = Buffer.allocUnsafeSlow(Math.min(length, FIRST_ROOM_BYTES));
-      this.#bodyBytes = 0;
+    if (this.#body === undefined && piece.length - at >= length) {
+      this.#complete(piece.subarray(at, at + length));
+      return at + length;
     }
-    const taken = Math.min(length - this.#bodyBytes, piece.length - at);
-    if (this.#bodyBytes + taken > body.length) {
-      const room = Math.min(length, Math.max(body.length * 2, this.#bodyBytes + taken));
-      const grown = Buffer.allocUnsafeSlow(room);
-      body.copy(grown, 0, 0, this.#bodyBytes);
-      body = grown;
-    }
-    this.#body = body;
-    piece.copy(body, this.#bodyBytes, at, at + taken);
-    this.#bodyBytes += taken;
-    if (this.#bodyBytes === length) {
+    const body = (this.#body ??= new GrowingBuffer(length));
+    const taken = Math.min(length - body.length, piece.length - at);
+    body.append(piece, at, at + taken);
+    if (body.length === length) {
       this.#body = undefined;
-      this.#complete(body);
+      this.#complete(body.view());
     }
     return at + taken;
   }
@@ -106,22 +95,11 @@ export class MessageReader {
   #complete(bytes: Buffer): void {
     this.#headBytes = 0;
     this.#length = 0;
-    this.#sink.message(this.#isCompressed ? decompressed(bytes, this.#maxBytes) : bytes);
+    this.#sink.message(bytes, this.#isCompressed);
   }
 }
 
-/** Done on the spot, for messages must keep their order; the bound on the size bounds the time. */
-function decompressed(bytes: Buffer, maxBytes: number): Buffer {
-  try {
-    return gunzipSync(bytes, { maxOutputLength: maxBytes });
-  } catch (caught) {
-    const isTooLarge = (caught as NodeJS.ErrnoException).code === 'ERR_BUFFER_TOO_LARGE';
-    if (isTooLarge) throw tooLarge(bytes.length, maxBytes);
-    throw new GrpcFault(status.INTERNAL, 'Failed to decompress the message');
-  }
-}
-
-function tooLarge(bytes: number, maxBytes: number): GrpcFault {
+export function tooLarge(bytes: number, maxBytes: number): GrpcFault {
   return new GrpcFault(
     status.RESOURCE_EXHAUSTED,
     `Received message larger than max (${bytes} vs. ${maxBytes})`,

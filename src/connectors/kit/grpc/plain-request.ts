@@ -1,6 +1,8 @@
 import type { Socket } from 'node:net';
 import type { Log } from '../../../base/log.js';
-import type { HeadStep } from '../head-step.js';
+import type { BodyBudget, BodyClaim, BodySender } from '../bodies/budget.js';
+import { GrowingBuffer } from '../bodies/growing-buffer.js';
+import { replyOverBudget, type HeadRequest, type HeadStep } from '../head-step.js';
 import { encodeHeaders } from '../http2/hpack-encoder.js';
 import { fieldOf, type RequestHead } from '../http2/request-head.js';
 import type { Http2Stream, StreamServer } from '../http2/stream.js';
@@ -16,29 +18,33 @@ export interface PlainRequests {
   /** Larger bodies are refused. */
   readonly bodyBytesMax: number;
   /** May answer a request from its headers alone. */
-  readonly head?: HeadStep | undefined;
+  readonly head?: ((request: HeadRequest, peerName: string | undefined) => ReturnType<HeadStep>) | undefined;
   /** Answers one whole request. It owns its failures: a rejection is logged and answered with an empty 500. */
   handle(request: WholeRequest, peerName: string | undefined): void | Promise<void>;
   /** Refuses a request whose body is over the limit (the request has none). */
   refuseOversize(request: WholeRequest): void;
+  /** Tells the client to try again when there is no memory for the body. Default: a plain 503. */
+  readonly refuseOverBudget?: ((request: WholeRequest) => void) | undefined;
 }
 
 /** What requests of one connection share. */
 export interface PlainContext {
   readonly log: Log;
   readonly socket: Socket;
+  readonly bodies: BodyBudget;
   readonly peerName: string | undefined;
   readonly heldBytesMax: number;
   heldBytes: number;
 }
 
 /** A request over HTTP/2 that is no gRPC: it is served when it is whole. */
-export class PlainRequest implements StreamServer, WholeRequest {
+export class PlainRequest implements StreamServer, WholeRequest, BodySender {
   readonly #stream: Http2Stream;
   readonly #head: RequestHead;
   readonly #requests: PlainRequests;
   readonly #context: PlainContext;
-  #pieces: Buffer[] = [];
+  #received: GrowingBuffer | undefined;
+  #claim: BodyClaim | undefined;
   #bytes = 0;
   /** Handed over or refused: what still comes of the body is thrown away. */
   #isTaken = false;
@@ -61,13 +67,21 @@ export class PlainRequest implements StreamServer, WholeRequest {
   /** Runs the head step. */
   open(): void {
     try {
-      const pending = this.#requests.head?.(this);
+      const pending = this.#requests.head?.(this, this.#context.peerName);
       if (pending === undefined) return;
       this.#isChecking = true;
       void pending.catch((error: unknown) => this.#failed(error)).then(() => this.#checked());
     } catch (error) {
       this.#failed(error);
     }
+  }
+
+  get isPaused(): boolean {
+    return this.#isChecking;
+  }
+
+  evict(): void {
+    this.#run(() => (this.#requests.refuseOverBudget ?? replyOverBudget)(this));
   }
 
   get socket(): Socket {
@@ -132,15 +146,17 @@ export class PlainRequest implements StreamServer, WholeRequest {
       return;
     }
     // A copy: the piece is a view of what the next read writes over.
-    this.#pieces.push(Buffer.from(piece));
+    (this.#received ??= new GrowingBuffer(this.#head.contentLength)).append(piece, 0, piece.length);
     this.#bytes += piece.length;
     this.#context.heldBytes += piece.length;
+    if (this.#stream.remoteEnded) return;
+    if (!(this.#claim ??= this.#context.bodies.claim(this)).hold(this.#bytes)) this.evict();
   }
 
   onEnd(): void {
     if (this.#isTaken || this.#isChecking) return;
     this.#isTaken = true;
-    this.body = Buffer.concat(this.#pieces);
+    this.body = this.#received?.view() ?? NO_BODY;
     this.#letGo();
     this.#run(() => this.#requests.handle(this, this.#context.peerName));
   }
@@ -170,7 +186,8 @@ export class PlainRequest implements StreamServer, WholeRequest {
   #letGo(): void {
     this.#context.heldBytes -= this.#bytes;
     this.#bytes = 0;
-    this.#pieces = [];
+    this.#received = undefined;
+    this.#claim?.release();
   }
 
   #run(work: () => void | Promise<void>): void {

@@ -2,7 +2,7 @@ import { create, toBinary, type DescFile, type MessageInitShape } from '@bufbuil
 import { FileDescriptorProtoSchema } from '@bufbuild/protobuf/wkt';
 import { nestedTypes } from '@bufbuild/protobuf/reflect';
 import { FlowWriter } from '../grpc-call.js';
-import { protobufCodec, type ServiceDefinition } from '../grpc-service.js';
+import { protobufCodec, requestCodec, type ServiceDefinition } from '../grpc-service.js';
 import { status, type StatusCode } from '../grpc-status.js';
 import {
   file_grpc_reflection_v1_reflection,
@@ -31,7 +31,7 @@ export const reflectionService: ServiceDefinition = Object.fromEntries(
     {
       path: `/grpc.reflection.${version}.ServerReflection/ServerReflectionInfo`,
       kind: 'bidi',
-      request: protobufCodec(ServerReflectionRequestSchema),
+      request: requestCodec(ServerReflectionRequestSchema),
       response: protobufCodec(ServerReflectionResponseSchema),
     },
   ]),

@@ -1,6 +1,7 @@
 import { fieldOf, type RequestHead } from '../http2/request-head.js';
 import { status, type GrpcStatus } from '../grpc-status.js';
 import type { MethodDefinition } from '../grpc-service.js';
+import type { CredentialCheck } from '../identity.js';
 import type { AnyHandler } from './handlers.js';
 import type { Compression } from './message-reader.js';
 import { timeoutMs } from './timeout.js';
@@ -9,6 +10,10 @@ import { timeoutMs } from './timeout.js';
 export interface ServedMethod {
   readonly method: MethodDefinition;
   readonly handler: AnyHandler;
+  /** Runs before any of the request is read. Undefined: anybody may call. */
+  readonly check: CredentialCheck<GrpcStatus> | undefined;
+  /** Largest request message, also after it is inflated. */
+  readonly requestBytesMax: number;
 }
 
 /** What a request's head asks for. */
@@ -41,7 +46,8 @@ export function routeOf(head: RequestHead, methods: ReadonlyMap<string, ServedMe
   const ms = timeout === undefined ? undefined : timeoutMs(timeout);
   if (timeout !== undefined && ms === undefined)
     return { code: status.INTERNAL, details: 'Malformed grpc-timeout' };
-  return { method: served.method, handler: served.handler, compression, timeoutMs: ms };
+  const { method, handler, check, requestBytesMax } = served;
+  return { method, handler, check, requestBytesMax, compression, timeoutMs: ms };
 }
 
 export function isRefusal(route: Route | Refusal): route is Refusal {

@@ -1,12 +1,16 @@
 import type { Socket } from 'node:net';
 import type { Clock } from '../../../base/clock.js';
 import type { Log } from '../../../base/log.js';
+import type { BodyBudget } from '../bodies/budget.js';
 import type { ServiceDefinition } from '../grpc-service.js';
-import type { RequestHead } from '../http2/request-head.js';
+import type { GrpcStatus } from '../grpc-status.js';
+import { fieldOf, type RequestHead } from '../http2/request-head.js';
 import type { Http2Stream, StreamServer } from '../http2/stream.js';
+import { ANONYMOUS_BODY_BYTES_MAX, type CredentialCheck } from '../identity.js';
 import { BidiServerCall } from './bidi-call.js';
 import type { CallContext } from './context.js';
 import { Deadlines } from './deadlines.js';
+import { GuardedStream } from './guarded-stream.js';
 import type { ServiceHandlers } from './handlers.js';
 import { statusOnly } from './header-blocks.js';
 import { NotGrpcRequest } from './not-grpc-request.js';
@@ -18,6 +22,9 @@ export interface GrpcServerOptions {
   readonly maxReceiveBytes: number;
   /** Bytes of unfinished messages on one connection. */
   readonly heldBytesMax: number;
+  readonly bodies: BodyBudget;
+  /** Refuses calls by their metadata. Absent: anybody may call. */
+  readonly check?: CredentialCheck<GrpcStatus> | undefined;
   readonly clock: Clock;
   readonly log: Log;
   /** Serves what is no gRPC. Without it such requests are told what this port is. */
@@ -35,11 +42,23 @@ export class GrpcServer {
     this.#deadlines = new Deadlines(options.clock);
   }
 
-  /** Adds a service. Methods without a handler answer UNIMPLEMENTED. */
-  addService(service: ServiceDefinition, handlers: ServiceHandlers): void {
+  /** Adds a service. Methods without a handler answer UNIMPLEMENTED. The `open` ones need no credentials. */
+  addService(
+    service: ServiceDefinition,
+    handlers: ServiceHandlers,
+    open?: ReadonlySet<string> | 'all',
+  ): void {
+    const { check, maxReceiveBytes } = this.#options;
     for (const [name, method] of Object.entries(service)) {
       const handler = handlers[name];
-      if (handler !== undefined) this.#methods.set(method.path, { method, handler });
+      if (handler === undefined) continue;
+      const isExempt = check !== undefined && (open === 'all' || open?.has(name) === true);
+      this.#methods.set(method.path, {
+        method,
+        handler,
+        check: isExempt ? undefined : check,
+        requestBytesMax: isExempt ? Math.min(maxReceiveBytes, ANONYMOUS_BODY_BYTES_MAX) : maxReceiveBytes,
+      });
     }
   }
 
@@ -48,9 +67,10 @@ export class GrpcServer {
     socket: Socket,
     peerName?: string,
   ): (stream: Http2Stream, head: RequestHead) => StreamServer | undefined {
-    const { maxReceiveBytes, heldBytesMax, log, plain } = this.#options;
+    const { maxReceiveBytes, heldBytesMax, bodies, log, plain } = this.#options;
     const context: CallContext = {
-      maxReceiveBytes,
+      bodies,
+      uncountedBytes: 0,
       heldBytesMax: heldBytesMax + maxReceiveBytes,
       deadlines: this.#deadlines,
       log,
@@ -66,7 +86,7 @@ export class GrpcServer {
         lastRoute = routeOf(head, this.#methods);
         lastHead = head;
       }
-      if (!isRefusal(lastRoute)) return openCall(stream, head, lastRoute, context);
+      if (!isRefusal(lastRoute)) return admitCall(stream, head, lastRoute, context);
       if (lastRoute === 'not-grpc') {
         if (plain === undefined) return new NotGrpcRequest(stream);
         const request = new PlainRequest(stream, head, plain, context);
@@ -82,6 +102,34 @@ export class GrpcServer {
   stop(): void {
     this.#deadlines.stop();
   }
+}
+
+/** Opens the call if its credentials are good. */
+function admitCall(
+  stream: Http2Stream,
+  head: RequestHead,
+  route: Route,
+  context: CallContext,
+): StreamServer | undefined {
+  const verdict = route.check?.({
+    authorization: fieldOf(head.fields, 'authorization'),
+    peerName: context.peerName,
+  });
+  if (verdict === undefined) return openCall(stream, head, route, context);
+  if (verdict instanceof Promise)
+    return new GuardedStream(stream, verdict, opener(stream, head, route, context));
+  stream.respond(statusOnly(verdict), true);
+  return undefined;
+}
+
+/** A function of its own, so that only calls that wait pay for a closure's context. */
+function opener(
+  stream: Http2Stream,
+  head: RequestHead,
+  route: Route,
+  context: CallContext,
+): () => StreamServer {
+  return () => openCall(stream, head, route, context);
 }
 
 function openCall(stream: Http2Stream, head: RequestHead, route: Route, context: CallContext): StreamServer {

@@ -3,20 +3,36 @@ import { Call } from './call.js';
 import type { ServerStreamCall, StreamCallEvent, UnaryCall } from './handlers.js';
 import { Listeners } from './listeners.js';
 
+/**
+ * Many clients end a call in a frame of its own, just behind its message. So many bytes of such messages on one connection are
+ * not counted against the budget, which keeps the common call cheap.
+ */
+const UNCOUNTED_BYTES_MAX = 64 * 1024;
+
 /** A call whose client sends one message: its handler runs when that is there and the client has ended. */
 abstract class SingleRequestCall extends Call {
   #bytes: Buffer | undefined;
+  #isCompressed = false;
+  /** This call's part of the connection's `uncountedBytes`. */
+  #uncountedBytes = 0;
   request: unknown;
 
-  message(bytes: Buffer): void {
+  message(bytes: Buffer, isCompressed: boolean): void {
     if (this.#bytes !== undefined)
       throw new GrpcFault(status.UNIMPLEMENTED, 'This method accepts only one request message per call');
     this.#bytes = bytes;
+    this.#isCompressed = isCompressed;
+    const { context } = this;
+    if (this.stream.remoteEnded || context.uncountedBytes + bytes.length > UNCOUNTED_BYTES_MAX) return;
+    this.#uncountedBytes = bytes.length;
+    context.uncountedBytes += bytes.length;
   }
 
   onData(piece: Buffer, flowBytes: number): void {
     this.stream.consumed(flowBytes);
-    if (!this.isEnded) this.read(piece);
+    if (this.isEnded) return;
+    this.read(piece);
+    if (!this.stream.remoteEnded) this.chargeBudget((this.#bytes?.length ?? 0) - this.#uncountedBytes);
   }
 
   onEnd(): void {
@@ -26,14 +42,28 @@ abstract class SingleRequestCall extends Call {
       this.fail({ code: status.INTERNAL, details: 'The call ended without a complete request message' });
       return;
     }
-    this.#bytes = undefined;
+    this.dropRequests();
+    this.releaseBudget();
     try {
-      this.request = this.decode(bytes);
+      const plain = this.#isCompressed ? this.#inflated(bytes) : bytes;
+      if (plain !== undefined) this.#serve(plain);
     } catch (caught) {
-      if (!(caught instanceof GrpcFault)) throw caught;
-      this.fail(caught.status);
-      return;
+      this.failWith(caught);
     }
+  }
+
+  protected dropRequests(): void {
+    this.#bytes = undefined;
+    this.context.uncountedBytes -= this.#uncountedBytes;
+    this.#uncountedBytes = 0;
+  }
+
+  #inflated(compressed: Buffer): Buffer | undefined {
+    return this.inflate(compressed, (bytes) => this.#serve(bytes));
+  }
+
+  #serve(bytes: Buffer): void {
+    this.request = this.decode(bytes);
     this.run();
   }
 }

@@ -1,6 +1,6 @@
+import { GrowingBuffer } from '../bodies/growing-buffer.js';
 import { CLASS_OF_BYTE, CR, FIELD, LF, SEMICOLON } from './characters.js';
 import { CHUNKED } from './framing.js';
-import { GrowingBuffer } from './growing-buffer.js';
 import { HttpRefusal } from './refusal.js';
 
 /** Hexadecimal digits of a chunk's size. */
@@ -69,6 +69,11 @@ export class BodyReader {
     this.#parts = undefined;
   }
 
+  /** Bytes collected of a body that comes in several pieces. */
+  get collectedBytes(): number {
+    return this.#parts?.length ?? 0;
+  }
+
   /** All was read, or so much too much that it is time to answer. */
   get done(): boolean {
     return this.#state === DONE;
@@ -110,7 +115,7 @@ export class BodyReader {
     } else if (isFirst && !this.#chunked && this.#left === 0) {
       this.#whole = bytes.subarray(from, to);
     } else {
-      this.#parts ??= new GrowingBuffer();
+      this.#parts ??= new GrowingBuffer(this.#chunked ? undefined : this.#length + this.#left);
       this.#parts.append(bytes, from, to);
     }
     if (this.#left === 0) this.#state = this.#chunked ? DATA_CR : DONE;

@@ -1,5 +1,6 @@
 import type { Socket } from 'node:net';
 import type { Clock } from '../../../base/clock.js';
+import type { BodyBudget, BodyClaim, BodySender } from '../bodies/budget.js';
 import { HttpExchange } from './exchange.js';
 import type { Detached, ExchangeConnection } from './exchange.js';
 import type { HttpLimits } from './limits.js';
@@ -16,6 +17,9 @@ export interface ConnectionHost {
   readonly limits: HttpLimits;
   readonly clock: Clock;
   readonly heads: ResponseHeads;
+  readonly bodies: BodyBudget;
+  /** Answers a request whose body the budget has no room for. */
+  onOverBudget(exchange: HttpExchange): void;
   /** Runs the head step. The promise, if there is one, never rejects. */
   onHead(exchange: HttpExchange): Promise<void> | undefined;
   /** A request was answered before its body was read. */
@@ -29,11 +33,12 @@ export interface ConnectionHost {
  * One HTTP/1.1 connection: requests are handed out as they come, several at a time when they are pipelined, and
  * answered in their order. Answers of one turn go out in one write.
  */
-export class Http1Connection implements ExchangeConnection {
+export class Http1Connection implements ExchangeConnection, BodySender {
   readonly #socket: Socket;
   readonly #host: ConnectionHost;
   readonly #parser: RequestParser;
   readonly #outbox: Outbox;
+  readonly #claim: BodyClaim;
   /** Exchanges in the order of their requests, the answered ones before which others wait included. */
   #first: HttpExchange | undefined;
   #last: HttpExchange | undefined;
@@ -71,6 +76,7 @@ export class Http1Connection implements ExchangeConnection {
     this.#host = host;
     this.#parser = new RequestParser(host.limits);
     this.#outbox = new Outbox(socket);
+    this.#claim = host.bodies.claim(this);
     this.#since = host.clock.now();
     socket.allowHalfOpen = true;
     for (const [event, listener] of Object.entries(this.#listeners)) socket.on(event, listener);
@@ -98,6 +104,19 @@ export class Http1Connection implements ExchangeConnection {
 
   get peerGone(): boolean {
     return this.#peerEnded || this.closed;
+  }
+
+  get isPaused(): boolean {
+    return this.#socket.isPaused();
+  }
+
+  evict(): void {
+    const exchange = this.#incoming;
+    if (exchange === undefined) return;
+    exchange.keepAlive = false;
+    this.#closing = true;
+    this.#lingers = true;
+    this.#host.onOverBudget(exchange);
   }
 
   /** Takes bytes that were read before the socket was handed over. */
@@ -213,7 +232,11 @@ export class Http1Connection implements ExchangeConnection {
     const exchange = this.#incoming ?? this.#begin();
     if (exchange === undefined || this.#isChecking) return false;
     const request = this.#parser.next();
-    if (request === undefined) return false;
+    if (request === undefined) {
+      this.#chargeBudget(exchange);
+      return false;
+    }
+    this.#claim.release();
     this.#incoming = undefined;
     this.#continueDue = false;
     if (!request.keepAlive || this.#draining) this.#closing = true;
@@ -222,11 +245,23 @@ export class Http1Connection implements ExchangeConnection {
     return true;
   }
 
+  #chargeBudget(exchange: HttpExchange): void {
+    exchange.onBodyBytes(this.#parser.bodyBytes);
+    const { bodyBytes } = this.#parser;
+    if (bodyBytes > 0 && !this.#claim.hold(bodyBytes)) this.#host.onOverBudget(exchange);
+  }
+
+  #dropBody(): void {
+    this.#parser.discardBody();
+    this.#claim.release();
+  }
+
   /** Shows the next request to the head step, if its head is there. */
   #begin(): HttpExchange | undefined {
     const head = this.#parser.head();
     if (head === undefined) return undefined;
     const exchange = new HttpExchange(this, head, this.#parser.keepAlive);
+    exchange.hasBodyArrived = this.#parser.hasWholeBody;
     this.#incoming = exchange;
     const pending = this.#host.onHead(exchange);
     if (pending !== undefined) {
@@ -258,7 +293,7 @@ export class Http1Connection implements ExchangeConnection {
 
   /** The answer goes out at once. The body is still read and discarded, because many clients read only after they have sent it. */
   #takeAnswered(exchange: HttpExchange): void {
-    this.#parser.discardBody();
+    this.#dropBody();
     this.#enqueue(exchange);
     this.#host.onEarlyAnswer();
     if (!this.#continueDue && !this.#parser.awaitsContinue) return;
@@ -279,6 +314,7 @@ export class Http1Connection implements ExchangeConnection {
     this.#host.onRefusal();
     this.#closing = true;
     this.#lingers = true;
+    this.#dropBody();
     // One request gets one answer.
     if (this.#incoming?.answered !== true) this.#refusal = status;
     this.#incoming = undefined;
@@ -333,6 +369,7 @@ export class Http1Connection implements ExchangeConnection {
     if (this.#ended) return;
     this.#outbox.flush();
     this.#ended = true;
+    this.#dropBody();
     this.#since = this.#host.clock.now();
     if (this.#lingers && !this.#peerEnded) {
       this.#socket.resume();
@@ -357,6 +394,8 @@ export class Http1Connection implements ExchangeConnection {
   }
 
   #onClose(): void {
+    this.#closing = true;
+    this.#dropBody();
     this.#tellPeerGone();
     this.#host.onClose(this);
   }

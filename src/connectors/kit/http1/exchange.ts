@@ -36,6 +36,9 @@ export class HttpExchange implements WholeRequest {
   body: Buffer = NO_BODY;
   /** The peer can have another answer on this connection. */
   keepAlive: boolean;
+  /** For the head step: the body came with the head, so that answering early would save nothing. */
+  hasBodyArrived = false;
+  #bodyCap: { readonly bytes: number; readonly refuse: () => void } | undefined;
   #onPeerGone: (() => void) | undefined;
   /** Answer: head, and the body too when that is text; undefined while there is none. */
   text: string | undefined;
@@ -73,6 +76,17 @@ export class HttpExchange implements WholeRequest {
   /** All fields by name in lower case, several of one name joined. Made at each call: `header` is the cheap way. */
   get headers(): IncomingHttpHeaders {
     return this.#head.record();
+  }
+
+  /** For the head step: calls `refuse`, which must reply, as soon as the body is known to be longer than `bytes`. */
+  refuseAbove(bytes: number, refuse: () => void): void {
+    this.#bodyCap = { bytes, refuse };
+    this.onBodyBytes(Number(this.header('content-length') ?? 0));
+  }
+
+  /** The body is at least this long. */
+  onBodyBytes(bytes: number): void {
+    if (this.#bodyCap !== undefined && bytes > this.#bodyCap.bytes && !this.answered) this.#bodyCap.refuse();
   }
 
   addHeaders(headers: readonly string[]): void {

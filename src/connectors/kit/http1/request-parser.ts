@@ -1,7 +1,7 @@
+import { GrowingBuffer } from '../bodies/growing-buffer.js';
 import { BodyReader } from './body-reader.js';
-import { framingOf } from './framing.js';
+import { CHUNKED, framingOf } from './framing.js';
 import type { Framing } from './framing.js';
-import { GrowingBuffer } from './growing-buffer.js';
 import { HeadScanner } from './head-scanner.js';
 import type { RequestHead } from './request-head.js';
 
@@ -93,6 +93,17 @@ export class RequestParser {
     return this.#awaitsContinue;
   }
 
+  /** Bytes collected of the body being read. */
+  get bodyBytes(): number {
+    return this.#reader.collectedBytes;
+  }
+
+  /** All of the body that the head announces has been fed already. */
+  get hasWholeBody(): boolean {
+    const length = this.#framing?.contentLength ?? CHUNKED;
+    return length !== CHUNKED && length <= this.heldBytes;
+  }
+
   /** The request being read is given with an empty body. */
   discardBody(): void {
     this.#reader.discard();
@@ -108,7 +119,10 @@ export class RequestParser {
     if (!reader.done) return undefined;
     this.#head = undefined;
     this.#awaitsContinue = false;
-    return { head, body: reader.body, keepAlive: framing.keepAlive && !reader.oversize };
+    const { body } = reader;
+    // An idle connection must not keep its last body in memory.
+    reader.discard();
+    return { head, body, keepAlive: framing.keepAlive && !reader.oversize };
   }
 
   /** Everything that was fed and is no part of a request that was given: the connection goes on in another protocol. */

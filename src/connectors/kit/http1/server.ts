@@ -2,7 +2,8 @@ import type { Socket } from 'node:net';
 import type { Clock, Timer } from '../../../base/clock.js';
 import type { Log } from '../../../base/log.js';
 import { nextTurn } from '../../../base/turn.js';
-import type { HeadStep } from '../head-step.js';
+import { BodyBudget } from '../bodies/budget.js';
+import { replyOverBudget, type HeadStep } from '../head-step.js';
 import { Http1Connection } from './connection.js';
 import type { ConnectionHost } from './connection.js';
 import type { HttpExchange } from './exchange.js';
@@ -14,11 +15,15 @@ export interface Http1ServerOptions {
   readonly clock: Clock;
   readonly log: Log;
   /** May answer a request from its headers alone. */
-  readonly head?: HeadStep | undefined;
+  readonly head?: HeadStep<HttpExchange> | undefined;
   /** Answers one whole request. It owns its failures: a rejection is logged and answered with an empty 500. */
   readonly handle: (exchange: HttpExchange) => void | Promise<void>;
   /** Refuses a request whose body was over the limit (the exchange has none). */
   readonly refuseOversize: (exchange: HttpExchange) => void;
+  /** The broker's memory for partly received requests. Absent: no limit. */
+  readonly bodies?: BodyBudget | undefined;
+  /** Tells the client to try again when there is no memory for the body. Default: a plain 503. */
+  readonly refuseOverBudget?: ((exchange: HttpExchange) => void) | undefined;
 }
 
 /** How often timeouts are looked for. One timer serves all connections, so idle ones cost nothing. */
@@ -31,6 +36,7 @@ export class Http1Server implements ConnectionHost {
   #sweep: Timer | undefined;
   #sweepAt = 0;
   readonly heads: ResponseHeads;
+  readonly bodies: BodyBudget;
   /** Plain counters, read at scrape time. */
   requests = 0;
   badRequests = 0;
@@ -38,6 +44,7 @@ export class Http1Server implements ConnectionHost {
   constructor(options: Http1ServerOptions) {
     this.#options = options;
     this.heads = new ResponseHeads(options.clock);
+    this.bodies = options.bodies ?? new BodyBudget(Infinity, options.clock);
   }
 
   get limits(): HttpLimits {
@@ -64,6 +71,10 @@ export class Http1Server implements ConnectionHost {
       this.#onFailure(exchange, error);
       return undefined;
     }
+  }
+
+  onOverBudget(exchange: HttpExchange): void {
+    (this.#options.refuseOverBudget ?? replyOverBudget)(exchange);
   }
 
   onEarlyAnswer(): void {

@@ -14,6 +14,7 @@ import * as wire from '../wire/messages.js';
 import { ackAllQueueMessages } from '../operations/ack-all-queue-messages.js';
 import { unary } from './calls.js';
 import { healthHandlers, healthService } from './health.js';
+import { requestCodec, type CountingCodec } from './request-codec.js';
 import { ping } from '../operations/ping.js';
 import { queuesDownstream } from '../operations/queues-downstream.js';
 import { queuesInfo } from '../operations/queues-info.js';
@@ -80,11 +81,12 @@ export function addNativeApi(
   sessions: Sessions,
 ): void {
   const { [CONFIRMED_EVENTS]: _, ...served } = definition;
-  server.addService(served, handlers);
-  server.addService(healthService, healthHandlers(sessions));
+  server.addService(served, handlers, OPEN_METHODS);
+  server.addService(healthService, healthHandlers(sessions), 'all');
   server.addService(
     reflectionService,
     reflectionHandlers(protoFiles, (drain) => sessions.enter({ drain })),
+    'all',
   );
 }
 
@@ -180,13 +182,13 @@ function queueOperations(service: NativeService): Record<string, Operation> {
 
 function operation<Request, Response>(
   kind: CallKind,
-  request: MessageCodec<Request>,
+  request: CountingCodec<Request>,
   response: MessageCodec<Response>,
   handler: AnyHandler,
 ): Operation {
   return {
     kind,
-    request: request,
+    request: requestCodec(request),
     response: response,
     handler,
   };

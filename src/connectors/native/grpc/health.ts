@@ -9,6 +9,7 @@ import { status } from '../../kit/grpc-status.js';
 import { onOver } from '../operations/calls.js';
 import type { Sessions } from '../sessions.js';
 import { HealthCheckRequest, HealthCheckResponse, ServingStatus } from '../wire/server-services.js';
+import { requestCodec } from './request-codec.js';
 
 /** The whole server, and its one service. */
 const SERVICES = ['', 'kubemq.kubemq'];
@@ -17,13 +18,13 @@ export const healthService: ServiceDefinition = {
   check: {
     path: '/grpc.health.v1.Health/Check',
     kind: 'unary',
-    request: HealthCheckRequest,
+    request: requestCodec(HealthCheckRequest),
     response: HealthCheckResponse,
   },
   watch: {
     path: '/grpc.health.v1.Health/Watch',
     kind: 'server-stream',
-    request: HealthCheckRequest,
+    request: requestCodec(HealthCheckRequest),
     response: HealthCheckResponse,
   },
 };

@@ -1,8 +1,9 @@
 import type { OutgoingMessage } from '../../../core/message.js';
-import type { BrokerError } from '../../../core/errors.js';
+import { BrokerError } from '../../../core/errors.js';
 import { status } from '../../kit/grpc-status.js';
 import { TEXTS } from '../error-texts.js';
 import { CallFault } from '../errors.js';
+import { NATIVE_LIMITS } from '../limits.js';
 import { outgoingQueueMessage, sendFailure, sendResult } from '../queue-message-mapping.js';
 import { queueMessageFault } from '../rules.js';
 import type { NativeService } from '../service.js';
@@ -21,6 +22,10 @@ export async function sendQueueMessages(
   service: NativeService,
   messages: readonly QueueMessage[],
 ): Promise<SendQueueMessageResult[]> {
+  // Decoding has cut a longer list short, so no part of it may be stored.
+  const { batchMessagesMax } = NATIVE_LIMITS;
+  if (messages.length > batchMessagesMax)
+    throw new BrokerError('limit', `A batch may contain at most ${batchMessagesMax} messages`);
   const results: SendQueueMessageResult[] = [];
   const outgoing: OutgoingMessage[] = [];
   const places: number[] = [];

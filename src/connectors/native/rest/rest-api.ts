@@ -4,10 +4,14 @@ import type { ServerOptions, WebSocket, WebSocketServer } from 'ws';
 import { webSockets } from '../../kit/on-demand.js';
 import type { Clock, Timer } from '../../../base/clock.js';
 import type { Log } from '../../../base/log.js';
+import { OVER_BUDGET_TEXT, type BodyBudget } from '../../kit/bodies/budget.js';
+import { budgetWebSocket } from '../../kit/bodies/web-socket-budget.js';
 import type { AnyHandler } from '../../kit/grpc-call.js';
+import type { GrpcStatus } from '../../kit/grpc-status.js';
 import { DEFAULT_HTTP_LIMITS, HttpListener, type HttpExchange } from '../../kit/http-listener.js';
+import { ANONYMOUS_BODY_BYTES_MAX, whenRefused, type CredentialCheck } from '../../kit/identity.js';
 import { peerNameOf, type TlsSource } from '../../kit/tls-gate.js';
-import type { NativeApi } from '../grpc/api.js';
+import { OPEN_METHODS, type NativeApi } from '../grpc/api.js';
 import { NATIVE_LIMITS } from '../limits.js';
 import type { JsonValue } from '../wire/json-text.js';
 import type { RestConfig } from './config.js';
@@ -23,6 +27,9 @@ export interface RestApiOptions {
   readonly api: NativeApi;
   /** See `LiveTraffic.announced`. */
   readonly announced: () => Promise<void> | undefined;
+  readonly bodies: BodyBudget;
+  /** Undefined: authentication is off. */
+  readonly check: CredentialCheck<GrpcStatus> | undefined;
   readonly config: RestConfig;
   readonly host: string;
   readonly tls: TlsSource | undefined;
@@ -52,7 +59,7 @@ export class RestApi {
 
   constructor(options: RestApiOptions) {
     this.#options = options;
-    const { config, host, tls, clock, log, hostName, version } = options;
+    const { config, host, tls, clock, log, hostName, version, bodies } = options;
     this.#cors = new Cors(config);
     for (const route of ROUTES) this.#routes.set(route.path, route);
     this.#headers = ['Broker', hostName, 'X-Powered-By', `Polymq ${version}`];
@@ -71,8 +78,12 @@ export class RestApi {
       clock,
       log,
       tls,
+      bodies,
+      head: (exchange) => this.#checkCredentials(exchange),
       handle: (exchange) => this.#handle(exchange),
-      refuseOversize: (exchange) => this.#reply(exchange, 413, routerError(413, 'Request Entity Too Large')),
+      refuseOversize: (exchange) => this.#tooLarge(exchange),
+      refuseOverBudget: (exchange) =>
+        this.#reply(exchange, 503, envelope(null, OVER_BUDGET_TEXT), ['Retry-After', '1']),
     });
   }
 
@@ -97,6 +108,34 @@ export class RestApi {
   async stop(): Promise<void> {
     this.#pings?.cancel();
     await this.#listener.stop();
+  }
+
+  /** Refuses a request without valid credentials before its body is read. Requests that need none get only a small body. */
+  #checkCredentials(exchange: HttpExchange): Promise<void> | undefined {
+    const { check } = this.#options;
+    if (check === undefined) return undefined;
+    const route = this.#routes.get(exchange.url.split('?', 1)[0] ?? '');
+    if (route?.kind === 'unary' && takes(exchange, route.verb)) {
+      if (OPEN_METHODS.has(route.operation)) {
+        exchange.refuseAbove(ANONYMOUS_BODY_BYTES_MAX, () => this.#tooLarge(exchange));
+        return undefined;
+      }
+      const metadata = this.#metadata(exchange);
+      const verdict = check({ authorization: metadata.get('authorization'), peerName: metadata.peerName });
+      return whenRefused(verdict, (refusal) =>
+        this.#reply(exchange, httpStatus(refusal), envelope(null, refusal.details)),
+      );
+    }
+    // No other answer depends on the body. A WebSocket's credentials are checked before its upgrade.
+    const isSocket = route !== undefined && route.kind !== 'unary' && takes(exchange, route.verb);
+    exchange.refuseAbove(ANONYMOUS_BODY_BYTES_MAX, () =>
+      isSocket ? this.#tooLarge(exchange) : this.#handle(exchange),
+    );
+    return undefined;
+  }
+
+  #tooLarge(exchange: HttpExchange): void {
+    this.#reply(exchange, 413, routerError(413, 'Request Entity Too Large'));
   }
 
   #handle(exchange: HttpExchange): void {
@@ -191,6 +230,9 @@ export class RestApi {
     this.#sockets ??= new (webSockets().WebSocketServer)(this.#socketOptions);
     this.#sockets.handleUpgrade(request as unknown as IncomingMessage, socket, rest, (webSocket) => {
       isOpen = true;
+      const { bodies, clock } = this.#options;
+      // A token is verified after the upgrade, and a refused client could go on sending until it answers the close.
+      budgetWebSocket(webSocket, socket, { bodies, clock, hasLoggedIn: () => !call.isEnded });
       this.#alive.set(webSocket, true);
       webSocket.on('pong', () => this.#alive.set(webSocket, true));
       webSocket.on('close', () => this.#alive.delete(webSocket));

@@ -61,6 +61,10 @@ export class SocketCall
     this.#listeners[event].push(listener);
   }
 
+  get isEnded(): boolean {
+    return this.#isEnded;
+  }
+
   /** The socket is there. */
   open(socket: WebSocket): void {
     this.#socket = socket;

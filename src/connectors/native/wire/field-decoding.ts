@@ -1,17 +1,20 @@
 import { isUtf8 } from 'node:buffer';
+import { NATIVE_LIMITS } from '../limits.js';
 import { DELIMITED, NO_LIST, NO_MAP, type Slot, type Values } from './field-slot.js';
-import { WireError, type Source } from './varint.js';
+import { TooManyFields, WireError, type Source } from './varint.js';
 
 const KEY_TAG = (1 << 3) | DELIMITED;
 const VALUE_TAG = (2 << 3) | DELIMITED;
 
 export function readText(source: Source, limit: number): string {
   const end = source.part(limit);
-  const raw = source.bytes.subarray(source.at, end);
-  const text = raw.toString('utf8');
+  const start = source.at;
+  if (start === end) return '';
+  const text = source.bytes.toString('utf8', start, end);
   source.at = end;
   // Decoding puts U+FFFD for bytes that are no UTF-8; proto3 wants those refused, and data is never changed silently.
-  if (text.includes('\ufffd') && !isUtf8(raw)) throw new WireError('text is not valid UTF-8');
+  if (text.includes('\ufffd') && !isUtf8(source.bytes.subarray(start, end)))
+    throw new WireError('text is not valid UTF-8');
   return text;
 }
 
@@ -49,7 +52,8 @@ export function readField(slot: Slot, before: unknown, source: Source, tag: numb
     case 'messages': {
       const end = source.part(limit);
       const list = before === NO_LIST ? [] : (before as unknown[]);
-      list.push(slot.type?.read(source, end, slot.type.empty()));
+      if (list.length < slot.keptMax) list.push(slot.type?.read(source, end, slot.type.empty()));
+      else source.at = end;
       return list;
     }
   }
@@ -66,7 +70,8 @@ function readCounts(
   do {
     if (end !== undefined && source.at >= end) break;
     source.varint(end ?? limit);
-    list.push(source.number);
+    if (list.push(source.number) > NATIVE_LIMITS.sequencesMax)
+      throw new TooManyFields(NATIVE_LIMITS.sequencesMax);
   } while (end !== undefined);
   return list;
 }

@@ -26,6 +26,8 @@ export interface Slot {
   readonly kind: Kind;
   readonly type: Nested | undefined;
   readonly tag: number;
+  /** Of a list of messages: items beyond this many are stepped over. */
+  readonly keptMax: number;
 }
 
 export const NO_MAP: ReadonlyMap<string, string> = new Map();

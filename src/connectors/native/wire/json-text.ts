@@ -1,10 +1,13 @@
+import { closingQuote } from '../../kit/bodies/json-limits.js';
+
 /** A parsed value. Integers that a double may not hold are texts. */
 export type JsonValue =
   null | boolean | number | string | readonly JsonValue[] | { readonly [key: string]: JsonValue };
 
 /** From so many digits on, a double may not hold an integer. */
 const LONG = /\d{16}/;
-const LONG_INTEGERS = /-?\d{16,}(?![\d.eE])/g;
+/** It matches only from the start of a number; else a long run of digits would be tried from each of them. */
+const LONG_INTEGERS = /(?<![\d.eE+-])-?\d{16,}(?![\d.eE])/g;
 
 /** JSON.parse that keeps long integers whole, as texts. Throws SyntaxError. */
 export function parseJson(text: string): JsonValue {
@@ -20,20 +23,8 @@ function quoteLongIntegers(text: string): string {
     const end = begin < 0 ? text.length : begin;
     out += text.slice(at, end).replace(LONG_INTEGERS, '"$&"');
     if (begin < 0) return out;
-    at = endOfText(text, begin);
+    at = closingQuote(text, begin) + 1;
     out += text.slice(begin, at);
-  }
-}
-
-/** Behind the closing quote of the text that begins at `begin`. */
-function endOfText(text: string, begin: number): number {
-  for (let at = begin + 1; ;) {
-    const quote = text.indexOf('"', at);
-    if (quote < 0) return text.length;
-    let slashes = 0;
-    while (text[quote - 1 - slashes] === '\\') slashes++;
-    if (slashes % 2 === 0) return quote + 1;
-    at = quote + 1;
   }
 }
 

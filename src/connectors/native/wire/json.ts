@@ -1,3 +1,5 @@
+import { jsonLimitFault } from '../../kit/bodies/json-limits.js';
+import { NATIVE_LIMITS } from '../limits.js';
 import { protoFiles } from './descriptor.js';
 import { DEFAULTS, type Kind, type Slot, type Values } from './field-slot.js';
 import { fromBase64 } from './base64.js';
@@ -72,6 +74,8 @@ export class JsonType<F extends Fields> {
   /** Throws JsonError for text that is no such message. Empty text is an empty one. */
   decode(text: string): Decoded<F> {
     if (text.trim() === '') return this.read({});
+    const fault = jsonLimitFault(text, NATIVE_LIMITS.json);
+    if (fault !== undefined) throw new JsonError(fault);
     let parsed: JsonValue;
     try {
       parsed = parseJson(text);
@@ -85,8 +89,9 @@ export class JsonType<F extends Fields> {
   read(value: JsonValue): Decoded<F> {
     if (!isObject(value)) throw new JsonError(`${this.name} must be an object`);
     const message = this.#type.empty();
-    for (const [name, part] of Object.entries(value)) {
+    for (const name of Object.keys(value)) {
       const field = this.#byName.get(name.toLowerCase());
+      const part = field === undefined ? null : (value[name] ?? null);
       // null says nothing, as in Go's decoder.
       if (field !== undefined && part !== null) message[field.slot.name] = readPart(field, part);
     }
@@ -141,7 +146,7 @@ function readPart(field: JsonField, value: JsonValue): unknown {
       return field.type?.read(value);
     case 'messages':
       if (!isList(value)) throw wrong('a list');
-      return value.map((each) => field.type?.read(each));
+      return value.slice(0, field.slot.keptMax).map((each) => field.type?.read(each));
   }
 }
 
@@ -167,7 +172,8 @@ function integerOf(value: JsonValue): bigint | undefined {
 function readMap(value: JsonValue, wrong: (what: string) => JsonError): ReadonlyMap<string, string> {
   if (!isObject(value)) throw wrong('an object with string values');
   const map = new Map<string, string>();
-  for (const [key, text] of Object.entries(value)) {
+  for (const key of Object.keys(value)) {
+    const text = value[key];
     if (typeof text !== 'string') throw wrong('an object with string values');
     map.set(key, text);
   }

@@ -1,3 +1,4 @@
+import { NATIVE_LIMITS } from '../limits.js';
 import {
   bool,
   bytes,
@@ -169,7 +170,10 @@ export const SendQueueMessageResult = message(
 );
 export type SendQueueMessageResult = EncodableOf<typeof SendQueueMessageResult>;
 
-export const QueueMessagesBatchRequest = message({ batchId: string(1), messages: repeated(2, QueueMessage) });
+/** One message more than a batch may have is kept, so that the operation sees that it is too long. */
+const batch = (number: number) => repeated(number, QueueMessage, NATIVE_LIMITS.batchMessagesMax + 1);
+
+export const QueueMessagesBatchRequest = message({ batchId: string(1), messages: batch(2) });
 export type QueueMessagesBatchRequest = DecodedOf<typeof QueueMessagesBatchRequest>;
 
 export const QueueMessagesBatchResponse = message({
@@ -247,7 +251,7 @@ export const StreamQueueMessagesResponse = message({
 });
 export type StreamQueueMessagesResponse = EncodableOf<typeof StreamQueueMessagesResponse>;
 
-export const QueuesUpstreamRequest = message({ requestId: string(1), messages: repeated(2, QueueMessage) });
+export const QueuesUpstreamRequest = message({ requestId: string(1), messages: batch(2) });
 export type QueuesUpstreamRequest = DecodedOf<typeof QueuesUpstreamRequest>;
 
 export const QueuesUpstreamResponse = message({

@@ -11,7 +11,7 @@ import {
   type Values,
 } from './field-slot.js';
 import { Sink } from './sink.js';
-import { Source, WireError } from './varint.js';
+import { ANY_FIELD_COUNT, Source, WireError } from './varint.js';
 
 /**
  * Protobuf (proto3) messages from a declaration. Small and quick for what this contract uses: scalars, string maps, nested
@@ -24,6 +24,7 @@ export interface Field<Out, In = Out> {
   readonly number: number;
   readonly kind: Kind;
   readonly type?: MessageType<Fields>;
+  readonly keptMax?: number;
   /** Types only; never there. */
   readonly out?: Out;
   readonly in?: In;
@@ -56,13 +57,16 @@ export const nested = <F extends Fields>(
   kind: 'message',
   type: type,
 });
+/** Decoding steps over the items beyond `keptMax`. */
 export const repeated = <F extends Fields>(
   number: number,
   type: MessageType<F>,
+  keptMax = ANY_FIELD_COUNT,
 ): Field<readonly Decoded<F>[], readonly Encodable<F>[]> => ({
   number,
   kind: 'messages',
   type: type,
+  keptMax,
 });
 
 /** `own`: a codec made by hand for the same fields, for a message of which there are very many. */
@@ -86,7 +90,7 @@ export class MessageType<F extends Fields> implements Nested {
     this.#own = own;
     this.#slots = Object.entries(fields).map(([name, field]) => {
       const tag = (field.number << 3) | WIRE_KINDS[field.kind];
-      return { name, kind: field.kind, type: field.type, tag };
+      return { name, kind: field.kind, type: field.type, tag, keptMax: field.keptMax ?? ANY_FIELD_COUNT };
     });
     for (const slot of this.#slots) {
       this.#byNumber[slot.tag >>> 3] = slot;
@@ -105,9 +109,9 @@ export class MessageType<F extends Fields> implements Nested {
     return sink.view();
   }
 
-  /** Throws WireError for bytes that are no such message. Fields of no known number are stepped over. */
-  decode(input: Uint8Array): Decoded<F> {
-    const source = new Source(input);
+  /** Throws WireError for bytes that are no such message, and TooManyFields above `fieldsMax`. Fields of no known number are stepped over. */
+  decode(input: Uint8Array, fieldsMax?: number): Decoded<F> {
+    const source = new Source(input, fieldsMax);
     return this.read(source, source.bytes.length, this.empty()) as Decoded<F>;
   }
 

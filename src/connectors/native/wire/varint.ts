@@ -6,6 +6,19 @@ export class WireError extends Error {
   }
 }
 
+/** Thrown for a message that has more fields or list items than its reader allows. */
+export class TooManyFields extends WireError {
+  readonly limit: number;
+
+  constructor(limit: number) {
+    super(`message has more than ${limit} fields`);
+    this.limit = limit;
+  }
+}
+
+/** More fields than any message has, and still a small integer when doubled. */
+export const ANY_FIELD_COUNT = 2 ** 29 - 1;
+
 const TWO_32 = 0x1_0000_0000;
 
 /** Bytes of the varint of the 64-bit number `high · 2³² + low` (both unsigned). */
@@ -39,7 +52,13 @@ export class Source {
   low = 0;
   high = 0;
 
-  constructor(bytes: Uint8Array) {
+  readonly #fieldsMax: number;
+  /** Each field has two varints: its tag, and its value or length. */
+  #varintsLeft: number;
+
+  constructor(bytes: Uint8Array, fieldsMax = ANY_FIELD_COUNT) {
+    this.#fieldsMax = fieldsMax;
+    this.#varintsLeft = 2 * fieldsMax;
     this.bytes = Buffer.isBuffer(bytes)
       ? bytes
       : Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength);
@@ -47,6 +66,7 @@ export class Source {
 
   /** Reads a varint into `low` and `high`. */
   varint(end: number): void {
+    if (--this.#varintsLeft < 0) throw new TooManyFields(this.#fieldsMax);
     let low = 0;
     let high = 0;
     for (let shift = 0; shift < 70; shift += 7) {

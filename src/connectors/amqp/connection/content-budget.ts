@@ -1,0 +1,48 @@
+import type { BodyBudget, BodyClaim, BodySender } from '../../kit/bodies/budget.js';
+import type { ContentHost } from '../wire/command-reader.js';
+import type { MethodName } from '../wire/methods.js';
+import { ReplyError } from '../wire/reply.js';
+import type { ReadGate } from './read-gate.js';
+
+/** What the budget needs of a connection. */
+export interface BudgetedLine {
+  readonly running: boolean;
+  readonly gate: ReadGate;
+  closeConnection(error: ReplyError, culprit: MethodName | undefined): void;
+}
+
+/** Ties the partly received messages of one connection to the memory budget. AMQP has no "try again", so a publisher waits. */
+export class ContentBudget implements ContentHost, BodySender {
+  readonly #bodies: BodyBudget;
+  readonly #line: BudgetedLine;
+
+  constructor(bodies: BodyBudget, line: BudgetedLine) {
+    this.#bodies = bodies;
+    this.#line = line;
+  }
+
+  get running(): boolean {
+    return this.#line.running;
+  }
+
+  get isPaused(): boolean {
+    return !this.#line.gate.open;
+  }
+
+  claim(): BodyClaim {
+    return this.#bodies.claim(this);
+  }
+
+  onOverBudget(): void {
+    this.#line.gate.setBudget(false);
+  }
+
+  resume(): void {
+    this.#line.gate.setBudget(true);
+  }
+
+  evict(): void {
+    const error = new ReplyError(506, 'a message body arrived too slowly and was dropped; publish it again');
+    this.#line.closeConnection(error, 'basic.publish');
+  }
+}

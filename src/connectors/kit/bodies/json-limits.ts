@@ -1,0 +1,62 @@
+/** Bounds on the structure of a JSON request, which decides what parsing it costs. */
+export interface JsonLimits {
+  /** Array items and object members, at all levels together. */
+  readonly valuesMax: number;
+  /** Arrays and objects. */
+  readonly containersMax: number;
+}
+
+/** Arrays and objects inside each other. */
+export const JSON_DEPTH_MAX = 100;
+/** Shorter text cannot hold enough of anything to be costly, so it is not scanned. */
+const UNSCANNED_CHARS_MAX = 2048;
+
+const QUOTE = 0x22;
+const COMMA = 0x2c;
+const BACKSLASH = 0x5c;
+const OPEN_ARRAY = 0x5b;
+const CLOSE_ARRAY = 0x5d;
+const OPEN_OBJECT = 0x7b;
+const CLOSE_OBJECT = 0x7d;
+
+/**
+ * Scans JSON text before it is parsed, without allocating. Returns a sentence for the client that names the exceeded limit, or
+ * undefined. Whether the text is well formed is left to the parser.
+ */
+export function jsonLimitFault(text: string, limits: JsonLimits): string | undefined {
+  if (text.length <= UNSCANNED_CHARS_MAX) return undefined;
+  const { valuesMax, containersMax } = limits;
+  let commas = 0;
+  let strings = 0;
+  let containers = 0;
+  let depth = 0;
+  for (let at = 0; at < text.length; at++) {
+    const code = text.charCodeAt(at);
+    if (code === QUOTE) {
+      // A member has two strings.
+      if (++strings > 2 * valuesMax) return tooMany(valuesMax, 'values');
+      at = closingQuote(text, at);
+    } else if (code === COMMA) {
+      if (++commas >= valuesMax) return tooMany(valuesMax, 'values');
+    } else if (code === OPEN_ARRAY || code === OPEN_OBJECT) {
+      if (++depth > JSON_DEPTH_MAX)
+        return `The JSON in the request is nested too deeply: the limit is ${JSON_DEPTH_MAX} levels.`;
+      if (++containers > containersMax) return tooMany(containersMax, 'objects and arrays');
+    } else if (code === CLOSE_ARRAY || code === CLOSE_OBJECT) depth--;
+  }
+  return undefined;
+}
+
+/** The index of the quote that ends the string opened at `opening`, or the length of the text. */
+export function closingQuote(text: string, opening: number): number {
+  for (let at = text.indexOf('"', opening + 1); at >= 0; at = text.indexOf('"', at + 1)) {
+    let backslashes = 0;
+    while (text.charCodeAt(at - 1 - backslashes) === BACKSLASH) backslashes++;
+    if (backslashes % 2 === 0) return at;
+  }
+  return text.length;
+}
+
+function tooMany(limit: number, what: string): string {
+  return `The JSON in the request has more than ${limit} ${what}. Send less in one request.`;
+}

@@ -1,0 +1,26 @@
+import { tooManyFieldsText } from '../../kit/bodies/protobuf-limits.js';
+import type { MessageCodec } from '../../kit/grpc-service.js';
+import { GrpcFault, status } from '../../kit/grpc-status.js';
+import { NATIVE_LIMITS } from '../limits.js';
+import { TooManyFields } from '../wire/varint.js';
+
+/** A message type whose decoder can count fields. */
+export interface CountingCodec<T> extends MessageCodec<T> {
+  decode(bytes: Uint8Array, fieldsMax?: number): T;
+}
+
+/** The codec for what clients send: it stops decoding at the limit on fields. */
+export function requestCodec<T>(type: CountingCodec<T>): MessageCodec<T> {
+  const { requestFieldsMax } = NATIVE_LIMITS;
+  return {
+    encode: (value) => type.encode(value),
+    decode: (bytes) => {
+      try {
+        return type.decode(bytes, requestFieldsMax);
+      } catch (caught) {
+        if (!(caught instanceof TooManyFields)) throw caught;
+        throw new GrpcFault(status.RESOURCE_EXHAUSTED, tooManyFieldsText(caught.limit));
+      }
+    },
+  };
+}
