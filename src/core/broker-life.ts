@@ -25,6 +25,10 @@ import { RegistryStore } from './registry/registry-store.js';
 /** What an alias takes in memory. */
 const ALIAS_BYTES = 300;
 
+/** Journal bytes for the delivery and the acknowledgement of one message, and checkpoint bytes for one event. */
+const SETTLEMENT_BYTES = 48;
+const EVENT_BYTES = 20;
+
 /** How soon what the journal refused, and must not be lost, is written again. */
 const WRITE_AGAIN_MS = 100;
 
@@ -125,6 +129,8 @@ export class BrokerLife {
     const housekeeping = new Housekeeping(state, this.changes, { from, entries });
     this.#housekeeping = housekeeping;
     this.core.pipeline.lacksSpace = () => housekeeping.makeRoom();
+    this.core.pipeline.tick = () => housekeeping.tick();
+    this.core.pipeline.recoveryBytes = () => this.#recoveryBytes();
     this.logs.rewinds.housekeepingIdle = () => housekeeping.idle();
     if (Post !== undefined && neighbours !== undefined) this.#post = new Post(this.core, neighbours, state);
     this.queues.returnEndless();
@@ -135,6 +141,14 @@ export class BrokerLife {
       this.queues.handOut.serveDirty();
     });
     this.core.scheduler.poke();
+  }
+
+  /** See `JournalListener.recoveryBytes`. A checkpoint is about as large as the state in memory, without bodies. */
+  #recoveryBytes(): number {
+    const { table } = this.core.queues;
+    let bytes = this.queues.admission.memoryBytes - table.memoryBytes + table.used * SETTLEMENT_BYTES;
+    for (const { index } of this.logs.byId.values()) bytes += index.size * EVENT_BYTES;
+    return bytes;
   }
 
   #afterCommit(): void {
@@ -182,6 +196,7 @@ export class BrokerLife {
       liveBytes: queues.live.total,
       checkpoints: this.#housekeeping?.checkpoints ?? 0,
       cleanedBytes: this.#housekeeping?.cleanedBytes ?? 0,
+      damagedMessages: queues.damaged,
       shortage: this.queues.admission.shortage(),
       outage: this.#outage(),
     };
@@ -221,11 +236,25 @@ export class BrokerLife {
     return this.#closing;
   }
 
+  #flush(): Promise<void> {
+    this.core.pipeline.flushSide();
+    return this.core.journal.flush();
+  }
+
+  /** On a full disk, acknowledgements wait in memory. Without this, their messages would come back after the restart. */
+  async #flushIntoReserve(): Promise<void> {
+    const { journal } = this.core;
+    if (journal.withRoom === undefined || journal.broken) return;
+    await this.#housekeeping?.rest();
+    await journal.withRoom(() => this.#flush(), { newExtent: false });
+  }
+
   async #close(): Promise<void> {
     this.drain();
     this.core.scheduler.stop();
-    this.core.pipeline.flushSide();
-    await this.core.journal.flush().catch(() => undefined);
+    await this.#flush()
+      .catch(() => this.#flushIntoReserve())
+      .catch(() => undefined);
     const checkpoints = this.#lastCheckpoint();
     await this.#housekeeping?.close(checkpoints);
     const { tenure } = this.core;

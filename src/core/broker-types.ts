@@ -41,6 +41,8 @@ export interface BrokerFigures {
   readonly liveBytes: number;
   readonly checkpoints: number;
   readonly cleanedBytes: number;
+  /** Messages and events set aside since the start because their stored bytes are damaged. Default: 0. */
+  readonly damagedMessages?: number;
   /** Why sends are refused now; undefined when they are not. */
   readonly shortage: string | undefined;
   /** Why consumers cannot be served now; undefined when they can, as during a disk or memory alarm. */

@@ -131,6 +131,11 @@ function brokerGauges(gauge: DefineGauge, figures: () => BrokerFigures): void {
     (now) => now.cleanedBytes,
   );
   one(
+    'damaged_messages',
+    'Number of messages that were set aside since the broker started because their stored bytes are damaged.',
+    (now) => now.damagedMessages ?? 0,
+  );
+  one(
     'sends_refused',
     '1 while the broker rejects sends because disk space or memory is low, otherwise 0.',
     (now) => (now.shortage === undefined ? 0 : 1),

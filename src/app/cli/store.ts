@@ -1,7 +1,7 @@
 import type { Command } from 'commander';
 import { pathOf, reasonOf } from '../../base/file-fault.js';
 import { SystemIds } from '../../base/ids.js';
-import { silentLog } from '../../base/log.js';
+import { silentLog, type Log } from '../../base/log.js';
 import { BrokerError } from '../../core/errors.js';
 import type { PortableFigures } from '../../core/partition/portable.js';
 import { repairStore, verifyStore, type RepairStep, type StoreReport } from '../../journal/disk/index.js';
@@ -25,8 +25,8 @@ export function storeCommand(program: Command, terminal: Terminal): void {
     });
   group
     .command('repair <directory>')
-    .description('list the damaged data that must be dropped for the store to open again')
-    .option('--apply', 'drop that data, after saving a copy in files named torn-*')
+    .description('list the damaged data, and whether it can be corrected or must be dropped')
+    .option('--apply', 'correct or drop that data, after saving a copy in files named torn-*')
     .action(async (directory: string, options: { apply?: boolean }) => {
       await repair(directory, options.apply === true, terminal);
     });
@@ -65,10 +65,23 @@ async function carry(
   },
 ): Promise<void> {
   const { config } = await configOf(command, terminal);
-  const parts = { config, clock: terminal.clock, ids: new SystemIds(), log: silentLog };
+  const parts = { config, clock: terminal.clock, ids: new SystemIds(), log: errorLog(terminal) };
   const figures = await orFailure(() => work.act(parts), work.refused);
   const { messages, events, bodies, bytes } = figures;
   terminal.out(`${work.done} ${messages} messages and ${events} events: ${bodies} bodies, ${size(bytes)}\n`);
+}
+
+/** Shows errors only, such as the damaged messages that an export leaves out. */
+function errorLog(terminal: Terminal): Log {
+  const log: Log = {
+    debug: (message) => silentLog.debug(message),
+    info: (message) => silentLog.info(message),
+    warn: (message) => silentLog.warn(message),
+    error: (message, fields) =>
+      terminal.error(`${message}${fields === undefined ? '' : ` ${JSON.stringify(fields)}`}\n`),
+    child: () => log,
+  };
+  return log;
 }
 
 async function verify(directory: string, terminal: Terminal): Promise<void> {
@@ -121,7 +134,9 @@ async function repair(directory: string, apply: boolean, terminal: Terminal): Pr
 
 function lineOf(step: RepairStep, applied: boolean): string {
   const kept = step.keptIn === undefined ? '' : `, ${applied ? 'kept' : 'to be kept'} in ${step.keptIn}`;
-  return `${applied ? 'dropped' : 'would drop'} ${step.bytes} bytes of ${step.path} from offset ${step.offset}: ${step.what}${kept}`;
+  const [done, planned] =
+    step.corrected === true ? ['corrected', 'would correct'] : ['dropped', 'would drop'];
+  return `${applied ? done : planned} ${step.bytes} bytes of ${step.path} from offset ${step.offset}: ${step.what}${kept}`;
 }
 
 /** Reading a store that a broker is writing would report damage where there is none. */

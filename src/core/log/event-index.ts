@@ -91,6 +91,11 @@ export class EventIndex {
     this.#chunk(sequence).positions[(sequence - this.#base) & IN_CHUNK] = position;
   }
 
+  /** Leaves an event without a message: its length becomes 0, and readers skip it. */
+  clear(sequence: number): void {
+    this.#chunk(sequence).lengths[(sequence - this.#base) & IN_CHUNK] = 0;
+  }
+
   /** Moves the positions of `[first, end)` by `base`. */
   shift(first: number, end: number, base: number): void {
     for (let s = first; s < end; s++) {

@@ -5,9 +5,10 @@ import { NOT_HELD_RETRY_MS, type CoreContext } from '../core-context.js';
 import { BrokerError } from '../errors.js';
 import type { OutgoingMessage } from '../message.js';
 import { MessageView, mintIdOf } from '../message-codec.js';
+import { readOrDamage, setAsideEvent } from '../partition/damaged-bodies.js';
 import { EntryWriter } from '../partition/entry-writer.js';
 import { ChannelKind, RecordType, writeOpenChannel } from '../partition/records.js';
-import { readStored } from '../partition/stored-bytes.js';
+import { DamagedBytes } from '../ports/journal.js';
 import type { EventsAlong } from '../queue/along.js';
 import type { QueueService } from '../queue/queue-service.js';
 import { Appends } from './appends.js';
@@ -249,11 +250,23 @@ export class LogService {
     let sequence = Math.max(from, log.index.first);
     while (out.length < limits.max && sequence <= log.committed) {
       const length = log.index.length(sequence);
+      if (length === 0) {
+        // Set aside as damaged.
+        sequence++;
+        continue;
+      }
       if (out.length > 0 && bytes + length > limits.maxBytes) break;
       const storedAt = log.index.storedAt(sequence);
       const position = log.index.position(sequence);
       const payload =
-        this.#core.journal.peek(position, length) ?? (await readStored(this.#core, position, length));
+        this.#core.journal.peek(position, length) ?? (await readOrDamage(this.#core, position, length));
+      if (payload instanceof DamagedBytes) {
+        setAsideEvent(this.#core, { log, sequence, position }, payload);
+        // Looked at again: it is empty now, gone, or has been copied to another place.
+        sequence = Math.max(sequence, log.index.first);
+        if (log.deleted) break;
+        continue;
+      }
       out.push({
         channel: log.name,
         sequence,

@@ -218,8 +218,10 @@ export class RewindWork {
     const storedAt = log.index.storedAt(event);
     // Settled since it was decided about.
     if (slot >= 0 && !request.wants(event, storedAt, false)) return undefined;
-    this.#restored++;
     const length = log.index.length(event);
+    // Set aside as damaged.
+    if (length === 0) return undefined;
+    this.#restored++;
     return {
       held: 0,
       channel,

@@ -43,12 +43,13 @@ export class Subscription implements LogSubscription {
       if (this.#closed) return [];
       // What retention took meanwhile is passed over.
       const from = Math.max(this.#next, this.#log.index.first);
+      const end = this.#log.committed + 1;
       const events = await this.#host.read(this.#log, from, { max, maxBytes: NEXT_BYTES_MAX });
       // It may have been deposed while the disk was read.
       if (!this.#host.mayAnswer()) continue;
       const last = events[events.length - 1];
-      this.#next = last === undefined ? from : last.sequence + 1;
-      // Retention took all that it had not read: no events would say that it is closed.
+      this.#next = last === undefined ? Math.max(from, max > 0 ? end : 0) : last.sequence + 1;
+      // All that it had not read was damaged or taken by retention: no events would say that it is closed.
       if (last === undefined && max > 0) continue;
       return events;
     }

@@ -54,7 +54,10 @@ export function writeCheckpoint(
   writeExtras(w, core);
   writeLogs(w, logs);
   writeNames(w, queues, registry);
-  w.varint(table.end);
+  // The table never shrinks in memory, but a drained backlog must not leave large checkpoints behind.
+  let end = table.end;
+  while (end > 0 && table.state(end - 1) === State.free) end--;
+  w.varint(end);
   writeShared(w, core);
   writeRetired(w, core);
   const head = new ByteWriter(HEAD_BYTES);
@@ -63,7 +66,9 @@ export function writeCheckpoint(
   head.u64(w.length);
   const padding = new Uint8Array((8 - (w.length % 8)) % 8);
   const parts: Uint8Array[] = [head.buffer.subarray(0, HEAD_BYTES), w.buffer.subarray(0, w.length), padding];
-  table.chunks.forEach((chunk, i) => parts.push(...usedOf(chunk, table.end - i * CHUNK_SLOTS, blanks)));
+  table.chunks.forEach((chunk, i) => {
+    if (i * CHUNK_SLOTS < end) parts.push(...usedOf(chunk, end - i * CHUNK_SLOTS, blanks));
+  });
   return parts;
 }
 

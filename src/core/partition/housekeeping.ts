@@ -1,11 +1,14 @@
 import { nextTurn } from '../../base/turn.js';
 import { BrokerError } from '../errors.js';
 import type { EventLog } from '../log/event-log.js';
+import { DamagedBytes } from '../ports/journal.js';
 import { State } from '../queue/message-table.js';
 import type { Changes } from '../registry/changes.js';
 import type { PartitionState } from './checkpoint.js';
 import { writeCheckpoint } from './checkpoint.js';
+import { readOrDamage, setAsideEvent, setAsideWaiting } from './damaged-bodies.js';
 import { EntryWriter } from './entry-writer.js';
+import { Reclaimer } from './reclaimer.js';
 import { RecordType } from './records.js';
 import { SparseExtents } from './sparse-extents.js';
 import { blankChunk } from './table-image.js';
@@ -44,6 +47,7 @@ export class Housekeeping {
   readonly #state: PartitionState;
   readonly #changes: Changes;
   readonly #sparse: SparseExtents;
+  readonly #reclaimer: Reclaimer;
   readonly #writer = new EntryWriter(CLEAN_ENTRY_BYTES + 64 * 1024);
   /** Made ahead of the one turn in which the table is copied. */
   readonly #blanks: Uint8Array[] = [];
@@ -55,7 +59,6 @@ export class Housekeeping {
   /** Since then. */
   #commits: number;
   #failedAt = -Infinity;
-  #roomAgainAt = -Infinity;
   #cleans = true;
   #rests = false;
   checkpoints = 0;
@@ -66,6 +69,11 @@ export class Housekeeping {
     this.#state = state;
     this.#changes = changes;
     this.#sparse = new SparseExtents(state);
+    this.#reclaimer = new Reclaimer(state.core, {
+      checkpoint: () => this.#checkpoint(),
+      clean: (bytes) => this.#clean(bytes),
+      discard: () => this.#discard(),
+    });
     this.#checkpointAt = replayed.from;
     this.#begunAt = replayed.from;
     // Not at once: a new owner has all clients of the old one to take.
@@ -90,30 +98,24 @@ export class Housekeeping {
     void this.run();
   }
 
-  /**
-   * The journal is short of space, and senders are refused: what a checkpoint and the cleaner give up is given up now. Acknowledgements alone may
-   * never write enough for the next one. The last checkpoint but one keeps what is younger, so it may take two rounds.
-   */
+  /** The journal is short of space, and senders are refused: frees whatever can be freed now. */
   makeRoom(): void {
-    const { clock } = this.#state.core;
-    if (!this.#mayBegin || clock.now() < this.#roomAgainAt || !this.#hasRoomToMake()) return;
-    const began = clock.now();
-    void this.run().then(() => {
-      const now = clock.now();
-      this.#roomAgainAt = now + Math.max(RETRY_AFTER_MS, (now - began) * ROOM_PAUSE);
+    if (this.#mayBegin) this.#occupy(this.#reclaimer.whenShort());
+  }
+
+  /** Time has passed: frees the space of consumed messages, even if nothing is being written. */
+  tick(): void {
+    if (this.#mayBegin) this.#occupy(this.#reclaimer.atRest());
+  }
+
+  #occupy(work: Promise<void> | undefined): void {
+    this.#running = work?.finally(() => {
+      this.#running = undefined;
     });
   }
 
   get #mayBegin(): boolean {
     return !this.#rests && this.#running === undefined && this.#state.logs.rewinds.active === 0;
-  }
-
-  /** Whether there is an extent behind the newest that is worth copying, or empty. */
-  #hasRoomToMake(): boolean {
-    const { journal, queues, limits } = this.#state.core;
-    const boundary = Math.floor(journal.position / journal.extentBytes);
-    const few = journal.extentBytes * limits.cleanBelowShare;
-    return journal.extents().some((extent) => extent < boundary && queues.live.of(extent) < few);
   }
 
   /** Resolves when nothing of it is at work. */
@@ -137,9 +139,17 @@ export class Housekeeping {
   }
 
   async #round(): Promise<void> {
-    const { log, clock } = this.#state.core;
+    const { log, clock, limits, journal } = this.#state.core;
     try {
-      if (await this.#checkpoint()) await this.#clean();
+      if (!(await this.#checkpoint())) return;
+      this.#reclaimer.checkpointed();
+      // Copies must not take the last free space.
+      await this.#clean(
+        Math.min(
+          limits.cleanBytesPerRound,
+          journal.withRoom === undefined ? Infinity : journal.space().freeBytes / 2,
+        ),
+      );
     } catch (caught) {
       // Nothing is lost without it: the journal stays as it is and the next start replays more.
       this.#failedAt = clock.now();
@@ -197,9 +207,9 @@ export class Housekeeping {
   }
 
   /** Copies the survivors of sparse extents forward; the next checkpoint gives the extents up. */
-  async #clean(): Promise<void> {
+  async #clean(bytesMax: number): Promise<void> {
     const { journal } = this.#state.core;
-    const sparse = this.#sparse.choose(Math.floor(this.#checkpointAt / journal.extentBytes));
+    const sparse = this.#sparse.choose(Math.floor(this.#checkpointAt / journal.extentBytes), bytesMax);
     if (sparse.size === 0) return;
     const survivors = this.#survivors(sparse);
     for (let i = 0; i < survivors.length && this.#cleans;) i = await this.#copy(survivors, i);
@@ -210,7 +220,8 @@ export class Housekeeping {
     const { table } = queues;
     const found = new Map<number, Survivor>();
     const look = (position: number, length: number): Survivor | undefined => {
-      if (position < 0 || !extents.has(Math.floor(position / journal.extentBytes))) return undefined;
+      if (position < 0 || length === 0 || !extents.has(Math.floor(position / journal.extentBytes)))
+        return undefined;
       let survivor = found.get(position);
       if (survivor === undefined) {
         survivor = { position, length, slots: [], events: [] };
@@ -232,19 +243,30 @@ export class Housekeeping {
   /** Copies survivors from index `from` on, about one entry's worth; resolves to the next index when they have their new place. */
   async #copy(survivors: readonly Survivor[], from: number): Promise<number> {
     const { journal, pipeline } = this.#state.core;
+    const copied: Survivor[] = [];
     const payloads: Uint8Array[] = [];
     let bytes = 0;
     let next = from;
     while (next < survivors.length && (bytes === 0 || (bytes < CLEAN_ENTRY_BYTES && this.#cleans))) {
-      const { position, length } = survivors[next++] as Survivor;
-      payloads.push(journal.peek(position, length) ?? (await journal.read(position, length)));
+      const survivor = survivors[next++] as Survivor;
+      const { position, length } = survivor;
+      const payload =
+        journal.peek(position, length) ?? (await readOrDamage(this.#state.core, position, length));
+      // A copy would give the damaged bytes a valid checksum.
+      if (payload instanceof DamagedBytes) {
+        this.#setAside(survivor, payload);
+        continue;
+      }
+      copied.push(survivor);
+      payloads.push(payload);
       bytes += length;
     }
+    if (copied.length === 0) return next;
     const w = this.#writer;
     w.begin(bytes + payloads.length * 16);
     const offsets = payloads.map((payload, i) => {
       w.u8(RecordType.relocate);
-      w.u64((survivors[from + i] as Survivor).position);
+      w.u64((copied[i] as Survivor).position);
       w.u32(payload.length);
       const offset = w.offset;
       w.bytes(payload);
@@ -256,7 +278,7 @@ export class Housekeeping {
         position: -1,
         commit: () => {
           offsets.forEach((offset, i) => {
-            this.#place(survivors[from + i] as Survivor, base + offset);
+            this.#place(copied[i] as Survivor, base + offset);
           });
           this.cleanedBytes += bytes;
           resolve();
@@ -265,6 +287,13 @@ export class Housekeeping {
       });
     });
     return next;
+  }
+
+  /** A message that is in flight stays where it is: its consumer has the body already. */
+  #setAside({ slots, events, position }: Survivor, damage: DamagedBytes): void {
+    const { core } = this.#state;
+    for (const slot of slots) setAsideWaiting(core, slot, position, damage);
+    for (const event of events) setAsideEvent(core, { ...event, position }, damage);
   }
 
   /** Points those who still refer to a body at its new place. */
@@ -282,6 +311,8 @@ export class Housekeeping {
     }
     for (const { log, sequence } of survivor.events) {
       if (log.deleted || sequence < log.index.first || sequence >= log.index.end) continue;
+      // Set aside meanwhile.
+      if (log.index.length(sequence) === 0) continue;
       log.index.setPosition(sequence, place);
       live.remove(position, length);
       live.add(place, length);
@@ -292,13 +323,12 @@ export class Housekeeping {
 
   /** Waits for a running round, then writes a last checkpoint when it is wanted. If not, the next owner waits, and can clean by itself. */
   async close(lastCheckpoint: boolean): Promise<void> {
+    this.#rests = true;
     this.#cleans = lastCheckpoint;
     await this.#running;
     if (lastCheckpoint) await this.run();
   }
 }
 
-/** Pause after a checkpoint that failed, and between those that only make room. */
+/** Pause after a checkpoint that failed. */
 const RETRY_AFTER_MS = 10_000;
-/** Likewise in times of what the last one took: large states are not written all the time. */
-const ROOM_PAUSE = 10;

@@ -78,6 +78,9 @@ export class Pipeline implements JournalListener {
   readonly #lost = new LostEntries();
   /** What to do when the journal is short of space. */
   lacksSpace = NOTHING;
+  /** See `JournalListener`. */
+  tick = NOTHING;
+  recoveryBytes = (): number => 0;
   /** Some of what was lost is being written again. */
   #retrying = false;
 

@@ -1,8 +1,10 @@
 import { BrokerError } from '../errors.js';
+import { DamagedBytes } from '../ports/journal.js';
 import type { Journal, Position } from '../ports/journal.js';
 import { State } from '../queue/message-table.js';
 import { BodyWriter, Losses } from './body-writer.js';
 import { readCheckpoint, writeCheckpoint, type PartitionState } from './checkpoint.js';
+import { readOrDamage, setAsideEvent, setAsidePicked } from './damaged-bodies.js';
 import { Recovery } from './recovery.js';
 import { emptyState, recoveredState, type StoppedParts } from './stopped-state.js';
 
@@ -28,7 +30,34 @@ const CARRIED_FROM = 2 ** 50;
 /** The state of a store as its journal tells it, and a body at a time. Nobody else may use the store meanwhile. */
 export async function* exportState(parts: StoppedParts): AsyncGenerator<PortableItem, PortableFigures> {
   const state = await recoveredState(parts);
+  if (parts.journal.detectsDamage === true) await leaveOutDamaged(state);
   return yield* exportStates([state], () => state);
+}
+
+/** The state is exported before the bodies, so damage has to be found in a pass of its own. Each message that is left out is logged. */
+async function leaveOutDamaged(state: PartitionState): Promise<void> {
+  const { core, logs } = state;
+  const { table } = core.queues;
+  const { lengths } = bodiesOf(state, { messages: 0, events: 0, bodies: 0, bytes: 0 });
+  const damaged = new Map<Position, DamagedBytes>();
+  for (const [position, length] of [...lengths].sort(([a], [b]) => a - b)) {
+    const body = core.journal.peek(position, length) ?? (await readOrDamage(core, position, length));
+    if (body instanceof DamagedBytes) damaged.set(position, body);
+  }
+  if (damaged.size === 0) return;
+  // The removals apply to the exported state alone, not to the store.
+  core.pipeline.close();
+  for (let slot = 0; slot < table.end; slot++) {
+    const damage = table.state(slot) === State.free ? undefined : damaged.get(table.position(slot));
+    if (damage !== undefined) setAsidePicked(core, slot, damage);
+  }
+  for (const log of logs.byId.values()) {
+    for (let sequence = log.index.first; sequence < log.index.end; sequence++) {
+      const position = log.index.position(sequence);
+      const damage = damaged.get(position);
+      if (damage !== undefined) setAsideEvent(core, { log, sequence, position }, damage);
+    }
+  }
 }
 
 /**
@@ -171,6 +200,8 @@ function bodiesOf(state: PartitionState, figures: PortableFigures): Bodies {
   }
   for (const { index } of state.logs.byId.values()) {
     for (let s = index.first; s < index.end; s++) {
+      // Set aside as damaged.
+      if (index.length(s) === 0) continue;
       figures.events++;
       found(index.position(s), index.length(s));
     }

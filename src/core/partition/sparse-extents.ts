@@ -24,8 +24,8 @@ export class SparseExtents {
     this.#state = state;
   }
 
-  /** Those below `boundary` that are worth copying, the emptiest first, as far as the budget goes. */
-  choose(boundary: number): Set<number> {
+  /** Those below `boundary` that are worth copying, the emptiest first, up to `bytesMax` in all. */
+  choose(boundary: number, bytesMax: number): Set<number> {
     const { journal, queues, limits } = this.#state.core;
     const { live } = queues;
     const below = journal.extentBytes * limits.cleanBelowShare;
@@ -44,7 +44,7 @@ export class SparseExtents {
       }
     }
     const chosen = new Set<number>();
-    let budget = limits.cleanBytesPerRound;
+    let budget = bytesMax;
     for (const { extent, bytes } of candidates.sort((a, b) => a.bytes - b.bytes)) {
       budget -= bytes;
       if (budget < 0) break;

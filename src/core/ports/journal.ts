@@ -15,6 +15,23 @@ export function checkEntry(entry: Uint8Array): void {
     throw new BrokerError('invalid-argument', 'A journal entry must leave room for its header');
 }
 
+/** Stored bytes are not what was written, or are missing. Unlike other read errors, this one will not go away on a retry. */
+export class DamagedBytes extends BrokerError {
+  /** Completes the sentence "The message is damaged: ...". */
+  readonly reason: string;
+  /** Where the operator finds a copy of the bytes; undefined when there is none. */
+  readonly kept: { readonly file: string; readonly offset: number } | undefined;
+  /** The bytes as they were found, where they are still at hand. */
+  readonly bytes: Uint8Array | undefined;
+
+  constructor(reason: string, kept?: DamagedBytes['kept'], bytes?: Uint8Array) {
+    super('internal', `A stored message is damaged: ${reason}`);
+    this.reason = reason;
+    this.kept = kept;
+    this.bytes = bytes;
+  }
+}
+
 export interface JournalListener {
   /** Every forced entry with a position below this is durable, every unforced one written. Called in order, once a group. */
   committed(below: Position): void;
@@ -26,6 +43,10 @@ export interface JournalListener {
   lost(from: Position, error: BrokerError): void;
   /** Space is short; said again and again while it is. Whoever can give something up does so now. */
   lacksSpace?(): void;
+  /** Called about once a second while space is not short, by a journal that should shrink when nothing is being written. */
+  tick?(): void;
+  /** An estimate of the bytes that acknowledging every message and then writing a checkpoint would take. */
+  recoveryBytes?(): number;
 }
 
 /** A consistent image of the state after all entries below `position`. */
@@ -69,6 +90,8 @@ export interface Journal {
 
   /** The data of `checkpoint` is the caller's alone, to keep and to change. */
   readonly givesCheckpointAway?: boolean;
+  /** `read` may reject with `DamagedBytes`. */
+  readonly detectsDamage?: boolean;
 
   /** The newest whole checkpoint, or undefined. */
   checkpoint(): Promise<Checkpoint | undefined>;
@@ -92,7 +115,7 @@ export interface Journal {
 
   /** The bytes at [position, position + length) when they are in memory, else undefined. The view is read-only. */
   peek(position: Position, length: number): Uint8Array | undefined;
-  /** Reads bytes from the store, reading ahead so that `peek` finds its neighbours. Rejects with `internal` when they are damaged. */
+  /** Reads bytes from the store, reading ahead so that `peek` finds its neighbours. Never returns bytes that are known to be damaged. */
   read(position: Position, length: number): Promise<Uint8Array>;
 
   /** Resolves when everything appended before is durable. */
@@ -109,6 +132,13 @@ export interface Journal {
    * it still keeps when entries are lost: one of these may say why nothing refers to them. Whoever knows discards them again.
    */
   discard(extents: readonly number[]): void;
+  /** The extents that can only be freed together with this one, itself included. Default: each extent is freed by itself. */
+  extentsFreedWith?(extent: number): readonly number[];
+  /**
+   * Runs `work`, which frees extents while space is short. On a full disk the journal first gives up its reserve, so that `work`
+   * can write. With `newExtent`, the next entry begins a new extent, so that the current one can be freed too.
+   */
+  withRoom?(work: () => Promise<void>, options: { readonly newExtent: boolean }): Promise<void>;
 
   space(): JournalSpace;
   stats(): JournalStats;

@@ -1,7 +1,14 @@
 import type { CoreContext } from '../core-context.js';
+import { readOrDamage } from '../partition/damaged-bodies.js';
 import { readStored } from '../partition/stored-bytes.js';
+import { DamagedBytes } from '../ports/journal.js';
 
 const EMPTY = new Uint8Array(0);
+
+/** Some of the messages that were read together are damaged. The others can be read. */
+export class DamagedSlots extends Error {
+  readonly slots = new Map<number, DamagedBytes>();
+}
 
 /** Finds the bytes of stored messages: in memory when they are fresh, else from the journal. */
 export class Bodies {
@@ -35,15 +42,19 @@ export class Bodies {
     return out;
   }
 
-  /** In order: the journal reads ahead, so that one wait usually serves many of a run. */
+  /** In order: the journal reads ahead, so that one wait usually serves many of a run. May reject with `DamagedSlots`. */
   async readAll(slots: readonly number[]): Promise<Uint8Array[]> {
     const out: Uint8Array[] = [];
     const { table } = this.#core.queues;
+    let damaged: DamagedSlots | undefined;
     for (const slot of slots) {
-      const found = this.peek(slot);
       // The journal itself, not `read`: that would look for it in memory once more.
-      out.push(found ?? (await readStored(this.#core, table.position(slot), table.length(slot))));
+      const body =
+        this.peek(slot) ?? (await readOrDamage(this.#core, table.position(slot), table.length(slot)));
+      if (body instanceof DamagedBytes) (damaged ??= new DamagedSlots()).slots.set(slot, body);
+      else out.push(body);
     }
+    if (damaged !== undefined) throw damaged;
     return out;
   }
 }

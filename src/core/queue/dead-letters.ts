@@ -2,6 +2,8 @@ import type { ChannelName } from '../channel-name.js';
 import type { CoreContext } from '../core-context.js';
 import type { OutgoingMessage } from '../message.js';
 import { encodeMessage, MessageView } from '../message-codec.js';
+import { setAsidePicked } from '../partition/damaged-bodies.js';
+import { DamagedBytes } from '../ports/journal.js';
 import { ByteWriter } from '../../base/bytes.js';
 import type { Bodies } from './bodies.js';
 import { exceeds } from './bounds.js';
@@ -122,6 +124,10 @@ export class DeadLetters {
     return reading.then(
       (read) => this.#routes.send({ queue, slot }, { route, reason, body: read }),
       (caught: unknown) => {
+        if (caught instanceof DamagedBytes) {
+          setAsidePicked(this.#core, slot, caught);
+          return;
+        }
         this.#core.log.error('Failed to read a message for dead-lettering; retrying', {
           channel: queue.name,
           error: String(caught),

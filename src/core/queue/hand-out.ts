@@ -2,7 +2,7 @@ import type { ChannelName } from '../channel-name.js';
 import { NOT_HELD_RETRY_MS, type CoreContext } from '../core-context.js';
 import { BrokerError } from '../errors.js';
 import { isFarBehind, refuseWhenFarBehind } from '../partition/backlog.js';
-import type { Bodies } from './bodies.js';
+import { DamagedSlots, type Bodies } from './bodies.js';
 import type { ConsumePlace } from './channels.js';
 import { Consumers } from './consumers.js';
 import type { DeadLetters } from './dead-letters.js';
@@ -238,10 +238,24 @@ export class HandOut {
       },
       (caught: unknown) => {
         family.reading -= slots.length;
+        if (caught instanceof DamagedSlots) {
+          this.#unreadable.removeDamaged(family, slots, caught);
+          this.#pickAgain(family, waiter);
+          return;
+        }
         this.#waits.refuse(waiter, BrokerError.from(caught));
         this.#unreadable.setAside(family, slots, caught);
       },
     );
+  }
+
+  /** A receive whose messages included damaged ones gets the next that are ready, or an empty answer. */
+  #pickAgain(family: Family, waiter: Waiter): void {
+    const isWanted = !waiter.cancelled && !family.base.deleted;
+    const slots = isWanted ? this.#picker.pick(family, limitsOf(family, waiter.request, waiter.only)) : [];
+    if (slots.length > 0) this.#complete(family, waiter, slots);
+    else this.#waits.answer(waiter, []);
+    this.serveDirty();
   }
 }
 

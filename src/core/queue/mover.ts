@@ -3,9 +3,11 @@ import type { CoreContext } from '../core-context.js';
 import type { OutgoingMessage } from '../message.js';
 import type { MessageView } from '../message-codec.js';
 import { encodeMessage } from '../message-codec.js';
+import { setAsidePicked } from '../partition/damaged-bodies.js';
 import type { PendingOperation } from '../partition/pipeline.js';
 import type { Arrival } from '../partition/records.js';
 import { RecordType, writeArrival, writeSequences } from '../partition/records.js';
+import { DamagedBytes } from '../ports/journal.js';
 import { newArrival, setExtras } from './arrival.js';
 import type { Bodies } from './bodies.js';
 import type { Channels } from './channels.js';
@@ -80,6 +82,10 @@ export class Mover {
         else this.#carry({ queue, slot, target, order, body: read });
       },
       (caught: unknown) => {
+        if (caught instanceof DamagedBytes) {
+          setAsidePicked(this.#core, slot, caught);
+          return;
+        }
         this.#core.log.error('Failed to read a message in order to move it; it stays in its queue', {
           error: String(caught),
         });

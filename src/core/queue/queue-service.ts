@@ -5,7 +5,8 @@ import { BrokerError } from '../errors.js';
 import type { OutgoingMessage } from '../message.js';
 import { isFarBehind, refuseWhenFarBehind } from '../partition/backlog.js';
 import { PurgeBits } from '../partition/records.js';
-import { readStored } from '../partition/stored-bytes.js';
+import { readOrDamage, setAsideWaiting } from '../partition/damaged-bodies.js';
+import { DamagedBytes } from '../ports/journal.js';
 import { notOwner } from '../ports/tenure.js';
 import { Admission } from './admission.js';
 import type { AppendAlong } from './along.js';
@@ -247,12 +248,24 @@ export class QueueService {
       const body = this.bodies.peek(slot);
       const source = { payload: body ?? UNREAD, translators, leaseEndsAt: undefined };
       const out = new MessageOut(queue, slot, table, source);
-      return { out, position: body === undefined ? table.position(slot) : -1, length: table.length(slot) };
+      return {
+        out,
+        slot,
+        position: body === undefined ? table.position(slot) : -1,
+        length: table.length(slot),
+      };
     });
-    for (const { out, position, length } of found) {
-      if (position >= 0) out.fill(await readStored(this.#core, position, length));
+    let isComplete = true;
+    for (const { out, slot, position, length } of found) {
+      if (position < 0) continue;
+      const body = await readOrDamage(this.#core, position, length);
+      if (body instanceof DamagedBytes) {
+        setAsideWaiting(this.#core, slot, position, body);
+        isComplete = false;
+      } else out.fill(body);
     }
-    return found.map(({ out }) => out);
+    // The next messages take the places of the damaged ones.
+    return isComplete ? found.map(({ out }) => out) : this.peek(name, max);
   }
 
   async purge(name: ChannelName, scope: PurgeScope): Promise<PurgeResult> {

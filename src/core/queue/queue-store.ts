@@ -46,6 +46,8 @@ export class QueueStore {
    * not durable yet, and the next one of its sub-channel came meanwhile.
    */
   keepsEmpty = false;
+  /** Messages and events that were set aside because their stored bytes are damaged. */
+  damaged = 0;
 
   constructor(live: LiveExtents) {
     this.live = live;

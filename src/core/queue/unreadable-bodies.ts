@@ -1,5 +1,7 @@
 import type { CoreContext } from '../core-context.js';
 import { BrokerError } from '../errors.js';
+import { setAsidePicked } from '../partition/damaged-bodies.js';
+import { DamagedSlots } from './bodies.js';
 import type { Family } from './family.js';
 import type { Picker } from './picker.js';
 
@@ -19,8 +21,20 @@ export class UnreadableBodies {
     this.#serveDirty = serveDirty;
   }
 
-  /** They are kept, and tried again later; soon when the disk only did not answer. */
+  /** Removes the damaged messages, and puts the others back in their places to be picked again. */
+  removeDamaged(family: Family, slots: readonly number[], { slots: damaged }: DamagedSlots): void {
+    this.#picker.putBack(slots.filter((slot) => !damaged.has(slot)));
+    for (const [slot, damage] of damaged) setAsidePicked(this.#core, slot, damage);
+    this.#core.queues.touch(family);
+  }
+
+  /** Unless they are damaged they are kept, and tried again later; soon when the disk only did not answer. */
   setAside(family: Family, slots: readonly number[], caught: unknown): void {
+    if (caught instanceof DamagedSlots) {
+      this.removeDamaged(family, slots, caught);
+      this.#serveDirty();
+      return;
+    }
     this.#core.log.error('Failed to read messages from the store; retrying later', { error: String(caught) });
     const store = this.#core.queues;
     const isSilence = caught instanceof BrokerError && caught.kind === 'unavailable';

@@ -1,7 +1,8 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { BlockCache, view } from './block-cache.js';
-import type { Segment, SegmentStore } from './segments.js';
+import type { BlockSource } from './block-cache.js';
+import type { Segment } from './segments.js';
 
 const BLOCK_BYTES = 16 << 10;
 const OVERLAP_BYTES = 1 << 10;
@@ -20,18 +21,19 @@ class Scene {
   readonly views: { readonly bytes: Uint8Array; readonly position: number }[] = [];
 
   constructor() {
-    const segments: Pick<SegmentStore, 'at' | 'read'> = {
+    const source: BlockSource = {
       at: () => SEGMENT,
-      read: async (_segment, bytes, offset) => {
+      fill: async (_segment, { bytes, start: offset }, wanted) => {
         // Nothing is known of it before it was read.
         bytes.fill(0xee);
         await Promise.resolve();
         for (let i = 0; i < bytes.byteLength; i++) bytes[i] = byteAt(offset + i);
         this.memory.add(bytes.buffer);
+        return { start: wanted.start, end: offset + bytes.length };
       },
     };
     const sizes = { blockBytes: BLOCK_BYTES, overlapBytes: OVERLAP_BYTES, blocksMax: BLOCKS_MAX };
-    this.cache = new BlockCache(segments as SegmentStore, sizes);
+    this.cache = new BlockCache(source, sizes);
   }
 
   async read(position: number, length: number): Promise<void> {

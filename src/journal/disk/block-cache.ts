@@ -1,25 +1,31 @@
 import type { Position } from '../../core/ports/journal.js';
-import type { Segment, SegmentStore } from './segments.js';
+import type { Segment } from './segments.js';
+import type { VerifiedReads } from './verified-reads.js';
 import { copyOf, isCopied } from '../recent/views.js';
 
 /** Memory of blocks that were given up, kept for the next ones, as a share of the blocks: so many may be on their way at once. */
 const SPARE_SHARE = 1 / 8;
 const NO_BYTES = Buffer.alloc(0);
 
+export type BlockSource = Pick<VerifiedReads, 'at' | 'fill'>;
+
 export interface BlockCacheOptions {
   readonly blockBytes: number;
-  /** A block also holds this much of the next one, so that few messages lie across a border. */
+  /** This much of both neighbours is read with a block, so that few messages and few entries lie across its borders. */
   readonly overlapBytes: number;
   readonly blocksMax: number;
 }
 
 export interface Block {
   readonly number: number;
-  /** Empty once the block was given up: its memory may hold another by then. */
+  /** The verified bytes. Empty once the block was given up: its memory may hold another by then. */
   bytes: Buffer;
   readonly start: Position;
-  /** What `bytes` are the beginning of. */
+  /** How far the disk was read. Between the end of `bytes` and this position, verification failed or was not needed. */
+  readonly readTo: Position;
+  /** What `bytes` are a part of, and where in it they begin. */
   readonly memory: ArrayBufferLike;
+  readonly offset: number;
   /** It was asked for since it was last passed over. */
   used: boolean;
   /** A reader found something in it. */
@@ -33,15 +39,15 @@ export interface Block {
  * generation, and whoever drains a backlog reads hundreds of them a second.
  */
 export class BlockCache {
-  readonly #segments: SegmentStore;
+  readonly #source: BlockSource;
   readonly #o: BlockCacheOptions;
   /** By number, the oldest first. */
   readonly #blocks = new Map<number, Block>();
   readonly #loading = new Map<number, Promise<Block>>();
   readonly #spares: ArrayBufferLike[] = [];
 
-  constructor(segments: SegmentStore, options: BlockCacheOptions) {
-    this.#segments = segments;
+  constructor(source: BlockSource, options: BlockCacheOptions) {
+    this.#source = source;
     this.#o = options;
   }
 
@@ -62,6 +68,15 @@ export class BlockCache {
     return block;
   }
 
+  /** Whether loading a block can provide this range: it must fit in one, which has not failed to verify it already. */
+  canProvide(position: Position, length: number): boolean {
+    const number = this.numberOf(position);
+    const end = position + length;
+    if (end > (number + 1) * this.#o.blockBytes + this.#o.overlapBytes) return false;
+    const block = this.#blocks.get(number);
+    return block === undefined || position < block.start || end > block.readTo;
+  }
+
   /** Reads a block from the segment it lies in. */
   load(number: number, segment: Segment): Promise<Block> {
     const running = this.#loading.get(number);
@@ -74,7 +89,7 @@ export class BlockCache {
   /** Reads a block ahead of time, when all of it is written. */
   prefetch(number: number): void {
     if (this.has(number)) return;
-    const segment = this.#segments.at(number * this.#o.blockBytes);
+    const segment = this.#source.at(number * this.#o.blockBytes);
     if (segment === undefined || segment.end < (number + 1) * this.#o.blockBytes) return;
     // Whoever needs the block asks again, and then sees the error.
     this.load(number, segment).catch(() => undefined);
@@ -93,10 +108,23 @@ export class BlockCache {
     const { blockBytes, overlapBytes, blocksMax } = this.#o;
     const start = Math.max(number * blockBytes, segment.start);
     const end = Math.min((number + 1) * blockBytes + overlapBytes, segment.end);
-    const memory = this.#spares.pop() ?? Buffer.allocUnsafeSlow(blockBytes + overlapBytes).buffer;
-    const bytes = Buffer.from(memory, 0, Math.max(0, end - start));
-    await this.#segments.read(segment, bytes, start - segment.start);
-    const block = { number, bytes, start, memory, used: true, entered: false, shared: false };
+    const lead = Math.min(overlapBytes, start - segment.start);
+    const memory = this.#spares.pop() ?? Buffer.allocUnsafeSlow(blockBytes + 2 * overlapBytes).buffer;
+    const window = { bytes: Buffer.from(memory, 0, lead + Math.max(0, end - start)), start: start - lead };
+    const wanted = { start, end: Math.min((number + 1) * blockBytes, end) };
+    const verified = await this.#source.fill(segment, window, wanted, this.#loading.get(number - 1));
+    const bytes = Buffer.from(memory, lead, verified.end - start);
+    const block = {
+      number,
+      bytes,
+      start,
+      readTo: end,
+      memory,
+      offset: lead,
+      used: true,
+      entered: false,
+      shared: false,
+    };
     const former = this.#blocks.get(number);
     if (former !== undefined) this.#giveUp(former);
     if (this.#blocks.size >= blocksMax) this.#giveUpOne();
@@ -133,7 +161,7 @@ function holds(block: Block, position: Position, length: number): boolean {
 export function view(block: Block, position: Position, length: number): Uint8Array | undefined {
   if (!holds(block, position, length)) return undefined;
   const at = position - block.start;
-  if (isCopied(length)) return copyOf(block.memory, at, length);
+  if (isCopied(length)) return copyOf(block.memory, block.offset + at, length);
   block.shared = true;
   return block.bytes.subarray(at, at + length);
 }

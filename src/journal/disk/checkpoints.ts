@@ -80,6 +80,13 @@ export class Checkpoints {
     await this.#removeOthers();
   }
 
+  /** Deletes all but the newest, to make room. */
+  async dropFallback(): Promise<void> {
+    if (this.#known.length < 2) return;
+    this.#known = this.#known.slice(-1);
+    await this.#removeOthers();
+  }
+
   /** Damaged and left over ones go too, now that there is a newer one. */
   async #removeOthers(): Promise<void> {
     for (const position of await listCheckpoints(this.#files, this.#directory)) {

@@ -29,6 +29,10 @@ export const FILLER: EntryKind = 3;
 export const BEGIN_BYTES = ENTRY_HEADER_BYTES + 8;
 export const END_BYTES = ENTRY_HEADER_BYTES;
 
+/** An entry's checksum covers the bytes after its first field, continuing from the checksum of that field as zeros. */
+export const CHECKSUM_BYTES = 4;
+export const CHECKSUM_SEED = crc32(new Uint8Array(CHECKSUM_BYTES));
+
 const MAGIC = 0xb7;
 const UNKNOWN = 0xffffffff;
 const TWO_32 = 0x1_0000_0000;
@@ -87,21 +91,28 @@ export function restampEntry(
 
 /**
  * Looks at the bytes at `at` for the entry that belongs at `position`. Returns its whole length in bytes, or why there is
- * none. Touches the CRC field of `bytes` while it looks, and leaves it as it was.
+ * none.
  */
 export function inspectEntry(bytes: Buffer, at: number, position: Position, epoch: number): number {
   const available = bytes.length - at;
   if (available < ENTRY_HEADER_BYTES) return SHORT;
-  if (bytes.readUInt32LE(at + 12) !== position >>> 0 || bytes.readUInt32LE(at + 20) !== epoch) return ABSENT;
-  const high = bytes.readUInt32LE(at + 16);
-  if (high >>> 24 !== MAGIC || (high & 0x1fffff) !== Math.floor(position / TWO_32)) return ABSENT;
+  if (!isHeader(bytes, at, position, epoch)) return ABSENT;
   const length = ENTRY_HEADER_BYTES + bytes.readUInt32LE(at + 4);
   if (length > available) return SHORT;
-  const stored = bytes.readUInt32LE(at);
-  bytes.writeUInt32LE(0, at);
-  const computed = crc32(bytes.subarray(at, at + length));
-  bytes.writeUInt32LE(stored, at);
-  return computed === stored ? length : DAMAGED;
+  const content = new Uint8Array(
+    bytes.buffer,
+    bytes.byteOffset + at + CHECKSUM_BYTES,
+    length - CHECKSUM_BYTES,
+  );
+  return crc32(content, CHECKSUM_SEED) === bytes.readUInt32LE(at) ? length : DAMAGED;
+}
+
+/** Whether the bytes at `at` are a header that belongs at `position`, whatever follows it. */
+export function isHeader(bytes: Buffer, at: number, position: Position, epoch: number): boolean {
+  if (bytes.length - at < ENTRY_HEADER_BYTES) return false;
+  if (bytes.readUInt32LE(at + 12) !== position >>> 0 || bytes.readUInt32LE(at + 20) !== epoch) return false;
+  const high = bytes.readUInt32LE(at + 16);
+  return high >>> 24 === MAGIC && (high & 0x1fffff) === Math.floor(position / TWO_32);
 }
 
 /** Whole length in bytes that the header at `at` claims. */

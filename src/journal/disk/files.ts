@@ -65,9 +65,13 @@ export async function writeWhole(
       offset += bytes;
     }
     await syncFile(file);
-  } finally {
-    await file.close();
+  } catch (error) {
+    // On a full disk the unfinished file would keep the last free space.
+    await file.close().catch(() => undefined);
+    await files.remove(temporary).catch(() => undefined);
+    throw error;
   }
+  await file.close();
   await files.rename(temporary, join(directory, name));
   await files.syncDirectory(directory);
 }

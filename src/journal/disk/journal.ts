@@ -16,17 +16,24 @@ import type { DirectoryLock, FileLayer } from './file-layer.js';
 import { Reader } from './reader.js';
 import { RecentBytes } from '../recent/recent-bytes.js';
 import { damageError, scanLog, settleLog } from './recovery.js';
-import { keepReserve } from './reserve.js';
+import { RECOVERY_RESERVE_BYTES_MAX, RecoveryReserve } from './recovery-reserve.js';
+import { isFull, keepReserve } from './reserve.js';
 import type { FoundSegment } from './scan.js';
 import { SegmentStore } from './segments.js';
 import type { Segment } from './segments.js';
 import { SpaceWatch } from './space.js';
+import { VerifiedReads } from './verified-reads.js';
 import { Writer } from './writer.js';
 
 /** Bytes handed in and not yet written beyond which senders are refused. */
 const PENDING_BYTES_MAX = 256 << 20;
 /** Freed segment files kept to be written over. */
 const SPARES_MAX = 8;
+/** Spare files that remain once less than half a segment has been written in `REST_MS`. */
+const SPARES_AT_REST = 1;
+const REST_MS = 10_000;
+/** The share of an extent that the recovery reserve holds for preallocation and compaction, beyond the listener's estimate. */
+const RESERVE_MARGIN_SHARE = 1 / 16;
 
 export interface DiskJournalParts {
   readonly directory: string;
@@ -47,6 +54,7 @@ export interface DiskJournalParts {
 export class DiskJournal implements Journal {
   readonly extentBytes: number;
   readonly givesCheckpointAway = true;
+  readonly detectsDamage = true;
   readonly #o: DiskJournalParts;
   readonly #segments: SegmentStore;
   readonly #recent: RecentBytes;
@@ -54,13 +62,23 @@ export class DiskJournal implements Journal {
   readonly #reader: Reader;
   readonly #checkpoints: Checkpoints;
   readonly #space: SpaceWatch;
+  readonly #reserve: RecoveryReserve;
   /** Undefined until the log was read. */
   #writer: Writer | undefined;
   #logEnd: Position = 0;
   #checkpointing: Promise<void> = Promise.resolve();
   /** Given up, but perhaps needed after a crash: until what was appended before is durable, and the oldest checkpoint is newer. */
   #discarded: { readonly segment: Segment; readonly after: Position }[] = [];
-  #lacksSpace = (): void => undefined;
+  #listener: JournalListener | undefined;
+  /** The last commit, or the last checkpoint, found no room. A quota does that without showing in the free space. */
+  #commitFailed = false;
+  #checkpointFailed = false;
+  /** The reserve is given up and in use: sends must not take its room. */
+  #usesReserve = false;
+  /** When the journal last grew by half a segment, and how many bytes had been written by then. */
+  #busy = { at: 0, bytes: 0 };
+  /** A backlog can grow much within one poll interval, so the reserve is also checked when the journal passes this position. */
+  #reserveDueAt: Position = 0;
   #closing: Promise<void> | undefined;
 
   constructor(parts: DiskJournalParts) {
@@ -69,7 +87,11 @@ export class DiskJournal implements Journal {
     this.extentBytes = extentBytes;
     this.#segments = new SegmentStore({ directory, files, extentBytes, epoch, sparesMax: SPARES_MAX, log });
     this.#recent = new RecentBytes(parts.freshBytesMax, this.#arenas);
-    this.#reader = new Reader(this.#segments, this.#recent, extentBytes);
+    this.#reader = new Reader(
+      new VerifiedReads({ segments: this.#segments, files, directory }),
+      this.#recent,
+      extentBytes,
+    );
     this.#segments.onFreed = (segment) => this.#reader.forget(segment);
     this.#checkpoints = new Checkpoints(files, directory, log);
     this.#space = new SpaceWatch({
@@ -78,9 +100,12 @@ export class DiskJournal implements Journal {
       minFreeBytes,
       clock,
       log,
-      onChange: (low) => this.#segments.keepSpares(!low),
-      onLow: () => this.#lacksSpace(),
+      onChange: (low) => this.#segments.keepSpares(!low && !this.#usesReserve),
+      onLow: () => this.#listener?.lacksSpace?.(),
+      onPolled: () => this.#tick(),
     });
+    this.#reserve = new RecoveryReserve(files, directory);
+    this.#busy.at = clock.now();
   }
 
   get position(): Position {
@@ -107,12 +132,14 @@ export class DiskJournal implements Journal {
     });
     this.#segments.adoptSpares(await files.list(directory));
     let nextExtent = Math.ceil(scan.logEnd / extentBytes);
-    for (const segment of found) {
+    for (const [index, segment] of found.entries()) {
       const adopted = this.#segments.adopt(segment.extent, segment.epoch, segment.size);
       nextExtent = Math.max(nextExtent, adopted.extent + adopted.extents);
       if (scan.empty.includes(segment)) this.#segments.forget(adopted);
-      else if (scan.logEnd > adopted.start && scan.logEnd < adopted.end) adopted.end = scan.logEnd;
+      for (const end of [scan.logEnd, found[index + 1]?.logEnd ?? 0])
+        if (end > adopted.start && end < adopted.end) adopted.end = end;
     }
+    this.#reader.writtenBefore = scan.logEnd;
     this.#logEnd = scan.logEnd;
     this.#writer = new Writer({
       segments: this.#segments,
@@ -126,7 +153,10 @@ export class DiskJournal implements Journal {
       syncIntervalMs: this.#o.syncIntervalMs,
       clock: this.#o.clock,
       log,
-      onFailed: () => this.#space.full(),
+      onFailed: () => {
+        this.#commitFailed = true;
+        this.#space.full();
+      },
     });
     await this.#space.start();
   }
@@ -136,15 +166,17 @@ export class DiskJournal implements Journal {
       throw new BrokerError('internal', 'The journal must be replayed before it starts');
     this.#writer.start({
       committed: (below) => {
+        this.#commitFailed = false;
         listener.committed(below);
         if (this.#discarded.length > 0) this.#freeDiscarded();
+        if (below >= this.#reserveDueAt) this.#growReserve();
       },
       lost: (from, error) => {
         for (const { segment } of this.#discarded.splice(0)) segment.discarded.clear();
         listener.lost(from, error);
       },
     });
-    this.#lacksSpace = () => listener.lacksSpace?.();
+    this.#listener = listener;
   }
 
   arena(bytes: number, former: Buffer): Buffer {
@@ -168,17 +200,28 @@ export class DiskJournal implements Journal {
 
   async flush(): Promise<void> {
     await this.#writer?.flush();
+    if (this.#discarded.length === 0) return;
+    this.#freeDiscarded();
+    // The caller may need the room for its next write.
+    if (this.#usesReserve) await this.#segments.idle();
   }
 
   writeCheckpoint(position: Position, parts: readonly Uint8Array[]): Promise<void> {
     const write = this.#checkpointing.then(async () => {
       await this.flush();
-      await this.#checkpoints.write(position, parts, this.#space.low ? 1 : 2);
+      await this.#checkpoints.write(position, parts, this.#space.low || this.#usesReserve ? 1 : 2);
+      this.#checkpointFailed = false;
       this.#freeDiscarded();
+      // Only now: until a checkpoint covers them, consumed messages still need their part of the reserve.
+      await this.#reserve.shrink(2 * this.#reserveBytes());
       // A start on a full disk may have had to use it.
       await keepReserve(this.#o.files, this.#o.directory);
     });
-    this.#checkpointing = write.catch(() => undefined);
+    this.#checkpointing = write.catch((error: unknown) => {
+      if (!isFull(error)) return;
+      this.#checkpointFailed = true;
+      this.#space.full();
+    });
     return write;
   }
 
@@ -198,6 +241,36 @@ export class DiskJournal implements Journal {
     this.#freeDiscarded();
   }
 
+  extentsFreedWith(extent: number): readonly number[] {
+    const segment = this.#segments.at(extent * this.extentBytes);
+    return segment === undefined
+      ? [extent]
+      : Array.from({ length: segment.extents }, (_, i) => segment.extent + i);
+  }
+
+  async withRoom(work: () => Promise<void>, { newExtent }: { readonly newExtent: boolean }): Promise<void> {
+    this.#usesReserve = this.#isFull(RECOVERY_RESERVE_BYTES_MAX);
+    try {
+      if (this.#usesReserve) {
+        await this.#reserve.shrink(0);
+        this.#checkpointing = this.#checkpointing
+          .then(() => this.#checkpoints.dropFallback())
+          .catch(() => undefined);
+        await this.#checkpointing;
+        this.#segments.keepSpares(false);
+        this.#segments.trimSpares(0);
+        await this.#segments.idle();
+        this.#writer?.resume();
+      }
+      if (newExtent) this.#writer?.endExtent();
+      await work();
+      await this.#segments.idle();
+    } finally {
+      this.#usesReserve = false;
+      this.#segments.keepSpares(!this.#space.low);
+    }
+  }
+
   space(): JournalSpace {
     return {
       freeBytes: this.#space.freeBytes,
@@ -211,7 +284,7 @@ export class DiskJournal implements Journal {
 
   get shortage(): string | undefined {
     if (this.broken) return 'the store has failed after a disk error';
-    if (this.#space.low) return 'the disk is nearly full (see STORE_MIN_FREE_BYTES)';
+    if (this.#space.low || this.#usesReserve) return 'the disk is nearly full (see STORE_MIN_FREE_BYTES)';
     return (this.#writer?.pendingBytes ?? 0) > PENDING_BYTES_MAX
       ? 'the disk cannot keep up with writes'
       : undefined;
@@ -231,8 +304,46 @@ export class DiskJournal implements Journal {
     await this.#checkpointing;
     await this.#writer?.close();
     await this.#space.stop();
+    await this.#reserve.idle();
     await this.#segments.close();
     await this.#o.lock.release();
+  }
+
+  #tick(): void {
+    if (this.#listener === undefined || this.#closing !== undefined || this.broken) return;
+    const now = this.#o.clock.now();
+    const bytes = this.#writer?.bytes ?? 0;
+    if (bytes - this.#busy.bytes >= this.extentBytes / 2) this.#busy = { at: now, bytes };
+    if (now - this.#busy.at >= REST_MS) this.#segments.trimSpares(SPARES_AT_REST);
+    this.#growReserve();
+    if (this.#space.low) return;
+    // Without a free-space threshold, a full disk never counts as low.
+    if (this.#isFull(this.extentBytes * RESERVE_MARGIN_SHARE)) this.#listener.lacksSpace?.();
+    else this.#listener.tick?.();
+  }
+
+  /** Whether a write has just failed, or `bytes` would not fit. */
+  #isFull(bytes: number): boolean {
+    return this.#commitFailed || this.#checkpointFailed || this.#space.freeBytes < bytes;
+  }
+
+  /** The size that the recovery reserve should have. A store that holds next to nothing has nothing to free. */
+  #reserveBytes(): number {
+    const margin = Math.ceil(this.extentBytes * RESERVE_MARGIN_SHARE);
+    const estimate = this.#listener?.recoveryBytes?.();
+    if (estimate === undefined || this.#segments.usedBytes < margin) return 0;
+    return Math.min(RECOVERY_RESERVE_BYTES_MAX, margin + Math.ceil(estimate / margin) * margin);
+  }
+
+  #growReserve(): void {
+    const margin = Math.ceil(this.extentBytes * RESERVE_MARGIN_SHARE);
+    this.#reserveDueAt = this.position + 2 * margin;
+    if (this.#usesReserve || this.#closing !== undefined) return;
+    this.#reserve.grow(this.#reserveBytes(), this.#space.freeBytes - margin).catch((error: unknown) => {
+      this.#o.log.warn('Failed to reserve disk space for recovering from a full disk', {
+        error: String(error),
+      });
+    });
   }
 
   #freeDiscarded(): void {

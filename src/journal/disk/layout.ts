@@ -3,6 +3,8 @@
 export const FORMAT_FILE = 'format';
 /** Room that a start gets when the disk has no other. */
 export const RESERVE_FILE = 'reserve';
+/** Room for the acknowledgements and the checkpoint that free a full disk. */
+export const RECOVERY_RESERVE_FILE = 'reserve-recovery';
 export const TEMPORARY_SUFFIX = '.tmp';
 
 export interface SegmentName {
@@ -36,6 +38,11 @@ export function spareName(number: number): string {
 export function parseSpareName(name: string): number | undefined {
   const match = /^spare-(\d+)$/.exec(name);
   return match === null ? undefined : Number(match[1]);
+}
+
+/** A copy of an entry that failed its checksum when a message was read from it. */
+export function damagedName(position: number): string {
+  return `damaged-${String(position).padStart(16, '0')}`;
 }
 
 /** Bytes that were cut off, kept for whoever wants to look at them. */

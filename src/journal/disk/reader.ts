@@ -1,9 +1,11 @@
 import { BrokerError } from '../../core/errors.js';
+import { DamagedBytes } from '../../core/ports/journal.js';
 import type { Position } from '../../core/ports/journal.js';
 import { BlockCache, view } from './block-cache.js';
 import type { Block } from './block-cache.js';
 import type { RecentBytes } from '../recent/recent-bytes.js';
-import type { Segment, SegmentStore } from './segments.js';
+import type { Segment } from './segments.js';
+import type { VerifiedReads } from './verified-reads.js';
 
 /** What one read brings into memory when a reader walks forward. Extents are whole numbers of these, or smaller than one. */
 export const STREAM_BYTES = 1 << 20;
@@ -21,7 +23,7 @@ const RUN_MIN = 12;
 
 /** Reads the store: what is in memory at once, what lies in order by large blocks ahead of time, everything else by small ones. */
 export class Reader {
-  readonly #segments: SegmentStore;
+  readonly #source: VerifiedReads;
   readonly #recent: RecentBytes;
   readonly #extentBytes: number;
   readonly #streams: BlockCache;
@@ -31,17 +33,19 @@ export class Reader {
   /** The small block that a reader came to last, and how many in a row were each other's neighbours until then. */
   #lastChunk = -1;
   #run = 0;
+  /** Positions below this were written by earlier runs. Above it, a missing range may be a failed write that is retried. */
+  writtenBefore: Position = 0;
 
-  constructor(segments: SegmentStore, recent: RecentBytes, extentBytes: number) {
-    this.#segments = segments;
+  constructor(source: VerifiedReads, recent: RecentBytes, extentBytes: number) {
+    this.#source = source;
     this.#recent = recent;
     this.#extentBytes = extentBytes;
-    this.#streams = new BlockCache(segments, {
+    this.#streams = new BlockCache(source, {
       blockBytes: Math.min(STREAM_BYTES, extentBytes),
       overlapBytes: STREAM_OVERLAP_BYTES,
       blocksMax: STREAM_BLOCKS_MAX,
     });
-    this.#chunks = new BlockCache(segments, {
+    this.#chunks = new BlockCache(source, {
       blockBytes: Math.min(CHUNK_BYTES, extentBytes),
       overlapBytes: CHUNK_OVERLAP_BYTES,
       blocksMax: CHUNKS_MAX,
@@ -59,8 +63,9 @@ export class Reader {
   async read(position: Position, length: number): Promise<Uint8Array> {
     const found = this.peek(position, length);
     if (found !== undefined) return found;
-    const segment = this.#segments.at(position);
+    const segment = this.#source.at(position);
     if (segment === undefined || position + length > segment.end) {
+      if (position < this.writtenBefore) throw new DamagedBytes('its segment file is missing or too short');
       throw new BrokerError(
         'internal',
         `Cannot read ${length} bytes at position ${position}: the store does not contain that range`,
@@ -71,10 +76,12 @@ export class Reader {
     this.#stepTo(chunk);
     const walks =
       this.#run >= RUN_MIN || this.#streams.has(stream) || (this.#last?.number ?? -2) + 1 === stream;
-    const block = await (walks ? this.#streams.load(stream, segment) : this.#chunks.load(chunk, segment));
+    const cache = walks ? this.#streams : this.#chunks;
+    if (!cache.canProvide(position, length)) return this.#source.read(segment, position, length);
+    const block = await cache.load(walks ? stream : chunk, segment);
     const bytes = view(block, position, length);
-    // Larger than a block, or a block of the segment being written that was read when it was shorter.
-    if (bytes === undefined) return this.#readAlone(segment, position, length);
+    // In or behind a damaged entry, or in a block of the segment being written that was read when it was shorter.
+    if (bytes === undefined) return this.#source.read(segment, position, length);
     if (walks) this.#use(block);
     return bytes;
   }
@@ -82,6 +89,7 @@ export class Reader {
   /** Forgets what a segment held that is gone. */
   forget(segment: Segment): void {
     const end = segment.start + segment.extents * this.#extentBytes;
+    this.#source.forget(segment);
     this.#streams.forget(segment, end);
     this.#chunks.forget(segment, end);
     if (this.#last !== undefined && this.#last.start >= segment.start && this.#last.start < end)
@@ -121,11 +129,5 @@ export class Reader {
     if (block === this.#last) return;
     this.#last = block;
     for (let next = block.number + 1; next <= block.number + AHEAD; next++) this.#streams.prefetch(next);
-  }
-
-  async #readAlone(segment: Segment, position: Position, length: number): Promise<Uint8Array> {
-    const bytes = Buffer.allocUnsafeSlow(length);
-    await this.#segments.read(segment, bytes, position - segment.start);
-    return bytes;
   }
 }

@@ -6,7 +6,7 @@ import type { Position } from '../../core/ports/journal.js';
 import { DATA, END, kindOf, syncedBelowOf } from './entry.js';
 import type { FileLayer } from './file-layer.js';
 import { STEP_BYTES, syncFile, writeAt, writeWhole } from './files.js';
-import { TEMPORARY_SUFFIX, tornName } from './layout.js';
+import { tornName } from './layout.js';
 import { evenWhenFull, isFull } from './reserve.js';
 import { searchSegment, walkSegment } from './scan.js';
 import type { FoundSegment } from './scan.js';
@@ -261,7 +261,6 @@ async function setAside(
     return true;
   } catch (error) {
     if (!isFull(error)) throw error;
-    await files.remove(join(directory, name + TEMPORARY_SUFFIX));
     return false;
   } finally {
     await file.close();

@@ -3,6 +3,8 @@ import { BrokerError } from '../../core/errors.js';
 import type { Position } from '../../core/ports/journal.js';
 import { listCheckpoints, readCheckpoint } from './checkpoints.js';
 import { BEGIN_BYTES, beginEntry, FILLER, stampKind } from './entry.js';
+import { diagnoseEntry, withFlip } from './entry-diagnosis.js';
+import type { Diagnosis } from './entry-diagnosis.js';
 import type { FileLayer } from './file-layer.js';
 import { syncFile, writable, writeAt, writeWhole } from './files.js';
 import { readFormat } from './format.js';
@@ -12,14 +14,15 @@ import { patchedFiles } from './patched-files.js';
 import type { Patch } from './patched-files.js';
 import { scanLog } from './recovery.js';
 import type { Damage, LogScan } from './recovery.js';
-import { findSegments, searchSegment } from './scan.js';
+import { findSegments, searchSegment, withSegmentBytes } from './scan.js';
 import type { FoundSegment } from './scan.js';
+import { verifyStore } from './verify.js';
 
 /** Damaged places one call deals with. */
 const STEPS_MAX = 10_000;
 const ENTRY_BYTES_MIN = 24;
 
-/** One thing a repair drops. */
+/** One thing a repair drops or corrects. */
 export interface RepairStep {
   readonly path: string;
   readonly offset: number;
@@ -29,6 +32,8 @@ export interface RepairStep {
   readonly what: string;
   /** Where the bytes are kept. */
   readonly keptIn: string | undefined;
+  /** The bytes are restored to what was written, and nothing is lost. */
+  readonly corrected?: true;
 }
 
 export interface RepairReport {
@@ -80,6 +85,10 @@ async function planRepair(files: FileLayer, directory: string, extentBytes: numb
     const segments = await findSegments(view, directory, extentBytes);
     const scan = await scanLog(view, segments, from, () => undefined);
     if (scan.damage === undefined) {
+      for (const fix of await fixesBeforeCheckpoint(view, directory, segments)) {
+        steps.push(fix.step);
+        patches.push(...fix.patches);
+      }
       const report = { directory, steps, entriesToReplay: scan.entries, applied: false };
       return { report, apply: () => applyPlan(files, directory, { steps, patches, gone }) };
     }
@@ -137,6 +146,54 @@ async function fixFor(
   return segment.logEnd === undefined
     ? rebuildBegin(files, segment, scan.logEnd)
     : bridge(segment, segment.logEnd, scan.logEnd);
+}
+
+/** Fixes for the part of the journal that a start does not replay. The checkpoint refers to message bodies in it. */
+async function fixesBeforeCheckpoint(
+  files: FileLayer,
+  directory: string,
+  segments: readonly FoundSegment[],
+): Promise<Fix[]> {
+  const report = await verifyStore(directory, files);
+  const fixes: Fix[] = [];
+  let logEnd: Position = 0;
+  for (const { path, bytes: validBytes } of report.segments) {
+    const segment = segments.find((one) => one.path === path) as FoundSegment;
+    for (const damage of report.damages.filter((one) => one.path === path)) {
+      const end = Math.min(damage.end ?? Infinity, report.replayFrom);
+      await withSegmentBytes(files, segment, end, async (bytes) => {
+        for (let position = damage.position; position < end;) {
+          const diagnosis = await diagnoseEntry(bytes, position);
+          fixes.push(fixOfEntry(segment, diagnosis, logEnd));
+          position = diagnosis.end;
+        }
+      });
+    }
+    logEnd = segment.start + validBytes;
+  }
+  return fixes;
+}
+
+/** Corrects a single changed byte. Otherwise a filler replaces the entry, and the broker sets its messages aside. */
+function fixOfEntry(segment: FoundSegment, diagnosis: Diagnosis, logEnd: Position): Fix {
+  const { start, end } = diagnosis;
+  const [flip, other] = diagnosis.state === 'located' ? diagnosis.flips : [];
+  if (diagnosis.state === 'located' && flip !== undefined && other === undefined) {
+    const offset = flip.position - segment.start;
+    const at = flip.position - start;
+    const bytes = withFlip(diagnosis.bytes, start, flip).subarray(at, at + 1);
+    const what = `the checksum identifies one changed byte, at offset ${offset}`;
+    return {
+      step: { ...dropped(segment, start, end, what), corrected: true },
+      patches: [{ path: segment.path, offset, bytes }],
+    };
+  }
+  const first = start === segment.start ? start + BEGIN_BYTES : start;
+  const patches = first > start ? [beginPatch(segment, logEnd)] : [];
+  if (end <= first) return { step: dropped(segment, start, end, 'the segment header is rewritten'), patches };
+  const what =
+    'damaged entries are dropped; the broker logs each message that was in them when it reaches it';
+  return { step: dropped(segment, start, end, what), patches: [...patches, filler(segment, first, end)] };
 }
 
 /** A filler takes the place of what is damaged, up to the next whole entry. */

@@ -6,12 +6,14 @@ import {
   BEGIN_BYTES,
   claimedLength,
   inspectEntry,
+  isHeader,
   kindOf,
   logEndOf,
   searchPattern,
   SHORT,
   syncedBelowOf,
 } from './entry.js';
+import type { SegmentBytes } from './entry-diagnosis.js';
 import type { FileLayer, StoreFile } from './file-layer.js';
 import { readChunk, withFile } from './files.js';
 import { parseSegmentName, segmentName } from './layout.js';
@@ -67,6 +69,28 @@ export async function findSegments(
   return found.sort((a, b) => a.extent - b.extent || a.epoch - b.epoch);
 }
 
+/** Gives `use` the bytes of a segment up to `end`. Bytes beyond the end of the file read as zeros. */
+export function withSegmentBytes<T>(
+  files: FileLayer,
+  segment: FoundSegment,
+  end: Position,
+  use: (bytes: SegmentBytes) => Promise<T>,
+): Promise<T> {
+  const { epoch, start, path } = segment;
+  return withFile(files, path, (file) =>
+    use({
+      epoch,
+      start,
+      end,
+      read: async (position, length) => {
+        const bytes = Buffer.alloc(length);
+        await file.read(bytes, position - start);
+        return bytes;
+      },
+    }),
+  );
+}
+
 /** Where a walk stopped, and why. */
 interface Walked {
   readonly end: Position;
@@ -105,7 +129,7 @@ async function walk(chunks: ReadAhead, { segment, from, to, visit }: WalkOptions
         break;
       }
       const nothing =
-        length === ABSENT || (length === SHORT && !holdsHeader(chunk, at, position, segment.epoch));
+        length === ABSENT || (length === SHORT && !isHeader(chunk, at, position, segment.epoch));
       return { end: position, stop: nothing ? 'absent' : 'damaged' };
     }
   }
@@ -164,14 +188,9 @@ async function lengthAt(
   ...[at, position]: [number, Position]
 ): Promise<number> {
   const length = inspectEntry(chunk, at, position, segment.epoch);
-  if (length !== SHORT || !holdsHeader(chunk, at, position, segment.epoch)) return length;
+  if (length !== SHORT || !isHeader(chunk, at, position, segment.epoch)) return length;
   const whole = claimedLength(chunk, at);
   const offset = position - segment.start;
   if (offset + whole > segment.size) return SHORT;
   return inspectEntry(await readChunk(file, offset, whole), 0, position, segment.epoch);
-}
-
-/** True when a header that belongs here stands at `at`, whatever follows it. */
-function holdsHeader(bytes: Buffer, at: number, position: Position, epoch: number): boolean {
-  return bytes.length - at >= 24 && inspectEntry(bytes.subarray(at), 0, position, epoch) !== ABSENT;
 }

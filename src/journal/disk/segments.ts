@@ -223,6 +223,19 @@ export class SegmentStore {
       this.#later(() => this.#options.files.remove(join(this.#options.directory, name)));
   }
 
+  /** Deletes spare files beyond `most`. A file that was prepared for the next segment counts as one. */
+  trimSpares(most: number): void {
+    if (most === 0) this.#dropPrepared();
+    const kept = this.#prepared === undefined ? most : most - 1;
+    for (const name of this.#spares.splice(kept))
+      this.#later(() => this.#options.files.remove(join(this.#options.directory, name)));
+  }
+
+  /** Resolves when the deletions that were asked for so far are done. */
+  idle(): Promise<void> {
+    return this.#housekeeping;
+  }
+
   get spares(): number {
     return this.#spares.length;
   }

@@ -16,6 +16,8 @@ export interface SpaceWatchOptions {
   readonly onChange: (low: boolean) => void;
   /** Told each time it is found low. */
   readonly onLow: () => void;
+  /** Told after each periodic check. */
+  readonly onPolled: () => void;
 }
 
 /** Watches the free space of the store's file system. */
@@ -80,7 +82,10 @@ export class SpaceWatch {
   #arm(): void {
     if (this.#stopped) return;
     this.#timer = this.#o.clock.after(POLL_MS, () => {
-      void this.check().then(() => this.#arm());
+      void this.check().then(() => {
+        this.#arm();
+        if (!this.#stopped) this.#o.onPolled();
+      });
     });
   }
 }

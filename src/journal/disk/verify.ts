@@ -1,7 +1,9 @@
 import { join } from 'node:path';
+import { ENTRY_HEADER_BYTES } from '../../core/ports/journal.js';
 import type { Position } from '../../core/ports/journal.js';
 import { listCheckpoints, readCheckpoint } from './checkpoints.js';
-import { DATA, kindOf } from './entry.js';
+import { claimedLength, DATA, isHeader, kindOf } from './entry.js';
+import { diagnoseEntry } from './entry-diagnosis.js';
 import type { FileLayer } from './file-layer.js';
 import { readFormat } from './format.js';
 import type { StoreFormat } from './format.js';
@@ -9,7 +11,7 @@ import { checkpointName } from './layout.js';
 import { nodeFiles } from './node-files.js';
 import { scanLog } from './recovery.js';
 import type { Damage, LogScan } from './recovery.js';
-import { findSegments, searchSegment, walkSegment } from './scan.js';
+import { findSegments, searchSegment, walkSegment, withSegmentBytes } from './scan.js';
 import type { FoundSegment } from './scan.js';
 
 export interface CheckpointReport {
@@ -55,7 +57,7 @@ export async function verifyStore(directory: string, files: FileLayer = nodeFile
   const segments = await findSegments(files, directory, format?.extentBytes ?? 1);
   const replayFrom = checkpoints.filter((checkpoint) => checkpoint.whole).at(-1)?.position ?? 0;
   const scan = await scanLog(files, segments, replayFrom, () => undefined);
-  const old = new OldSegments(files, segments, scan, replayFrom);
+  const old = new OldSegments(files, segments, { scan, replayFrom, extentBytes: format?.extentBytes ?? 1 });
   for (const segment of segments) await old.walk(segment);
   return {
     directory,
@@ -89,8 +91,14 @@ class OldSegments {
   readonly #segments: readonly FoundSegment[];
   readonly #scan: LogScan;
   readonly #replayFrom: Position;
+  readonly #extentBytes: number;
 
-  constructor(files: FileLayer, segments: readonly FoundSegment[], scan: LogScan, replayFrom: Position) {
+  constructor(
+    files: FileLayer,
+    segments: readonly FoundSegment[],
+    { scan, replayFrom, extentBytes }: { scan: LogScan; replayFrom: Position; extentBytes: number },
+  ) {
+    this.#extentBytes = extentBytes;
     this.#files = files;
     this.#segments = segments;
     this.#scan = scan;
@@ -116,11 +124,12 @@ class OldSegments {
       if (walked.stop === 'end') break;
       const { first } = await searchSegment(this.#files, segment, position + 1);
       const next = first !== undefined && (to === undefined || first < to) ? first : undefined;
-      if (next === undefined && to === undefined) break;
       // Behind the start of the replay the scan has judged already.
       if (position < this.#replayFrom) {
+        const end = next ?? to ?? (await this.#endOfLastEntry(segment, position));
         const offset = position - segment.start;
-        this.damages.push({ path: segment.path, offset, position, end: next ?? to, what: 'a damaged entry' });
+        if (end !== undefined)
+          this.damages.push({ path: segment.path, offset, position, end, what: 'a damaged entry' });
       }
       if (next === undefined) break;
       position = next;
@@ -135,6 +144,26 @@ class OldSegments {
     const end = next?.logEnd;
     if (end === undefined || end <= segment.start) return undefined;
     // Segments between the two were given up: the end it names is that of another one.
-    return end <= segment.start + segment.size ? end : undefined;
+    return this.#covers(segment, end) ? end : undefined;
+  }
+
+  #covers(segment: FoundSegment, end: Position): boolean {
+    return end <= segment.start + Math.max(segment.size, this.#extentBytes);
+  }
+
+  /**
+   * No valid entry follows `position`, and no other segment says where this one ends. Returns the end of the damaged entry
+   * there, or undefined if the bytes look like unused space or like the start of a write that failed.
+   */
+  async #endOfLastEntry(segment: FoundSegment, position: Position): Promise<Position | undefined> {
+    if (this.#covers(segment, this.#replayFrom)) return this.#replayFrom;
+    return withSegmentBytes(this.#files, segment, segment.start + segment.size, async (bytes) => {
+      const diagnosis = await diagnoseEntry(bytes, position);
+      if (diagnosis.state === 'located') return diagnosis.end;
+      const header = await bytes.read(position, ENTRY_HEADER_BYTES);
+      if (!isHeader(header, 0, position, segment.epoch)) return undefined;
+      const end = position + claimedLength(header, 0);
+      return (await bytes.read(end - 1, 1))[0] === 0 ? undefined : end;
+    });
   }
 }

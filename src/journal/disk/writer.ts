@@ -172,6 +172,16 @@ export class Writer implements BatchSource {
     this.#listener = undefined;
   }
 
+  /** Accepts entries again at once after a write failed for lack of space, because room has been made. */
+  resume(): void {
+    this.#endStall();
+  }
+
+  /** Makes the next entry begin a new segment. */
+  endExtent(): void {
+    if (this.#segment !== undefined) this.#limit = 0;
+  }
+
   peek(busy: boolean): Batch | undefined {
     return this.#batches.peek(busy);
   }

@@ -1,0 +1,96 @@
+import type { CoreContext } from '../core-context.js';
+import type { EventLog } from '../log/event-log.js';
+import { MessageView } from '../message-codec.js';
+import { DamagedBytes } from '../ports/journal.js';
+import type { Position } from '../ports/journal.js';
+import { Effects } from '../queue/effects.js';
+import { State } from '../queue/message-table.js';
+import { readStored } from './stored-bytes.js';
+
+/*
+ * What happens to a message whose stored bytes are damaged: it is taken out of its queue or log, logged and counted. The
+ * journal has kept a copy of the bytes by then. An event keeps its sequence number, with a length of 0, which no message has.
+ */
+
+/** A longer id is taken for damage and cut in the log. */
+const LOGGED_ID_CHARS_MAX = 256;
+
+/** Like `readStored`, but returns damage instead of rejecting with it. */
+export function readOrDamage(
+  core: Pick<CoreContext, 'journal' | 'tenure'>,
+  position: Position,
+  length: number,
+): Promise<Uint8Array | DamagedBytes> {
+  return readStored(core, position, length).catch((caught: unknown) => {
+    if (caught instanceof DamagedBytes) return caught;
+    throw caught;
+  });
+}
+
+/** Removes a message that nothing else is using: the caller has picked it, or the broker is stopped. */
+export function setAsidePicked(core: CoreContext, slot: number, damage: DamagedBytes): void {
+  const { queues } = core;
+  const queue = queues.byId.get(queues.table.queue(slot));
+  if (queue === undefined) {
+    queues.discardPicked(slot);
+    return;
+  }
+  const sequence = queues.table.sequence(slot);
+  new Effects(core.pipeline).remove(queue.family, [sequence]);
+  queues.remove(queue, slot);
+  report(core, { queue: queue.name, sequence }, damage);
+}
+
+/** Removes a message that is waiting in its queue, unless it has moved on since its body was read from `position`. */
+export function setAsideWaiting(
+  core: CoreContext,
+  slot: number,
+  position: Position,
+  damage: DamagedBytes,
+): void {
+  const { table } = core.queues;
+  const state = table.state(slot);
+  if ((state === State.ready || state === State.delayed) && table.position(slot) === position)
+    setAsidePicked(core, slot, damage);
+}
+
+/** Makes readers of a log skip an event, unless it has moved on since its body was read from `position`. */
+export function setAsideEvent(
+  core: CoreContext,
+  {
+    log,
+    sequence,
+    position,
+  }: { readonly log: EventLog; readonly sequence: number; readonly position: Position },
+  damage: DamagedBytes,
+): void {
+  const { index } = log;
+  if (log.deleted || sequence < index.first || sequence >= index.end) return;
+  const length = index.length(sequence);
+  if (length === 0 || index.position(sequence) !== position) return;
+  index.clear(sequence);
+  log.bytes -= length;
+  core.queues.live.remove(position, length);
+  report(core, { log: log.name, sequence }, damage);
+}
+
+function report(core: CoreContext, place: Record<string, string | number>, damage: DamagedBytes): void {
+  core.queues.damaged++;
+  const { reason, kept, bytes } = damage;
+  core.log.error('A damaged message was set aside and will not be delivered. Check the disk', {
+    ...place,
+    id: idOf(bytes) ?? 'unreadable',
+    reason,
+    ...(kept === undefined ? { keptIn: 'not saved' } : { keptIn: kept.file, offset: kept.offset }),
+  });
+}
+
+/** The id as it is stored, which may be the damaged part. */
+function idOf(bytes: Uint8Array | undefined): string | undefined {
+  if (bytes === undefined) return undefined;
+  try {
+    return new MessageView(bytes, new Map()).id.slice(0, LOGGED_ID_CHARS_MAX);
+  } catch {
+    return undefined;
+  }
+}
