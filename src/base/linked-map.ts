@@ -68,6 +68,11 @@ export class LinkedMap<K, V> {
       this.delete(entry[0]);
   }
 
+  /** Oldest first. The loop body may delete the current key, but no other. */
+  *keys(): Generator<K> {
+    for (const [key] of this) yield key;
+  }
+
   /** Oldest first. The loop body may delete the current entry, but no other. */
   *[Symbol.iterator](): Generator<Entry<K, V>> {
     for (let link = this.#order.first; link !== undefined;) {

@@ -91,7 +91,7 @@ export interface Broker {
   sequenceAt(channel: ChannelName, time: number): number;
   logStats(channel: ChannelName): LogStats | undefined;
   logs(prefix: string): readonly ChannelName[];
-  /** Replaces a log's fan-out targets. */
+  /** Replaces a log's fan-out targets. The array is not copied: a caller may change it in place and then call this again. */
   setFanOut(channel: ChannelName, targets: readonly FanOutTarget[]): void;
   /** Which events of a log a queue (sub-channels included) still holds its copies of. Throws `not-found`. */
   copiesLeft(queue: ChannelName, log: ChannelName): CopiesLeft;
@@ -112,7 +112,8 @@ export interface Broker {
   resolve(name: ChannelName): ChannelName;
   /** The same, and a sub-channel's name becomes the one of the queue it belongs to. */
   baseOf(name: ChannelName): ChannelName;
-  aliases(): readonly Alias[];
+  /** All aliases, or just the one named `only`. */
+  aliases(only?: ChannelName): readonly Alias[];
 
   // What connectors bring -------------------------------------------------------------------------------------
   registerTranslator(protocol: string, translator: Translator): void;

@@ -188,11 +188,8 @@ export class LocalBroker implements OpenBroker {
     return this.#core.queues.directory.familyOf(real)?.base.name ?? real;
   }
 
-  aliases(): readonly Alias[] {
-    return [...this.#queues.channels.aliases].map(([alias, channel]) => ({
-      alias: alias as ChannelName,
-      channel,
-    }));
+  aliases(only?: ChannelName): readonly Alias[] {
+    return this.#queues.channels.aliases.list(only);
   }
 
   registerTranslator(protocol: string, translator: Translator): void {

@@ -239,8 +239,12 @@ export class ClusterBroker implements Broker {
     return this.#catalog.baseOf(real) ?? real;
   }
 
-  aliases(): readonly Alias[] {
-    return [...this.#catalog.aliases].map(([alias, channel]) => ({ alias, channel }));
+  aliases(only?: ChannelName): readonly Alias[] {
+    const { aliases } = this.#catalog;
+    return (only === undefined ? [...aliases.keys()] : [only]).flatMap((alias) => {
+      const channel = aliases.get(alias);
+      return channel === undefined ? [] : [{ alias, channel }];
+    });
   }
 
   // What connectors bring -------------------------------------------------------------------------------------

@@ -54,7 +54,7 @@ describe('queue URLs', () => {
 describe('pages', () => {
   const letters = ['a', 'b', 'c', 'd', 'e'];
   const page = (token: string | undefined, list = letters): ReturnType<typeof pageOf<string>> =>
-    pageOf(list, (letter) => letter, { token, max: 2 });
+    pageOf({ from: () => list, keyOf: (letter) => letter }, { token, max: 2 });
 
   it('cover everything once, also when the list changes on the way', () => {
     const first = page(undefined);

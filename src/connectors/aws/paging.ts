@@ -1,3 +1,5 @@
+import { readPage, type Listing } from '../kit/listing.js';
+
 /** One page of a sorted list. */
 export interface Page<T> {
   readonly items: readonly T[];
@@ -10,19 +12,15 @@ export interface Page<T> {
  * Undefined when the token is none of ours.
  */
 export function pageOf<T>(
-  sorted: readonly T[],
-  keyOf: (item: T) => string,
-  { token, max }: { readonly token: string | undefined; readonly max: number },
+  listing: Listing<T>,
+  { token = '', max }: { readonly token: string | undefined; readonly max: number },
 ): Page<T> | undefined {
-  let start = 0;
-  if (token !== undefined && token !== '') {
-    const after = Buffer.from(token, 'base64url').toString('utf8');
-    if (Buffer.from(after, 'utf8').toString('base64url') !== token) return undefined;
-    const next = sorted.findIndex((item) => keyOf(item) > after);
-    start = next < 0 ? sorted.length : next;
-  }
-  const items = sorted.slice(start, start + max);
-  const last = items[items.length - 1];
-  const more = last !== undefined && start + max < sorted.length;
-  return { items, nextToken: more ? Buffer.from(keyOf(last), 'utf8').toString('base64url') : undefined };
+  const after = Buffer.from(token, 'base64url').toString('utf8');
+  if (tokenOf(after) !== token) return undefined;
+  const { items, lastKey } = readPage(listing, after, max);
+  return { items, nextToken: lastKey === undefined ? undefined : tokenOf(lastKey) };
+}
+
+function tokenOf(key: string): string {
+  return Buffer.from(key, 'utf8').toString('base64url');
 }

@@ -1,3 +1,4 @@
+import { readPage, type Listing } from '../kit/listing.js';
 import { GCP_LIMITS } from './config.js';
 import { badArgument } from './errors.js';
 
@@ -8,25 +9,24 @@ export interface Page<T> {
   readonly nextPageToken: string;
 }
 
-/**
- * Cuts a page out of everything, which is sorted by `keyOf` in code unit order. A token is the last key of the page before,
- * so that creations and deletions in between neither repeat nor hide the others.
- */
-export function pageOf<T>(
-  all: readonly T[],
-  keyOf: (item: T) => string,
-  request: { readonly pageSize: number; readonly pageToken: string },
-): Page<T> {
+interface PageRequest {
+  readonly pageSize: number;
+  readonly pageToken: string;
+}
+
+/** A page of a short array that is sorted by `keyOf` in code unit order. */
+export function pageOf<T>(all: readonly T[], keyOf: (item: T) => string, request: PageRequest): Page<T> {
+  return pageOfListing({ from: () => all, keyOf }, request);
+}
+
+/** A token is the last key of the page before, so that creations and deletions in between neither repeat nor hide other items. */
+export function pageOfListing<T>(listing: Listing<T>, request: PageRequest): Page<T> {
   const { pageSize, pageToken } = request;
   if (pageSize < 0) throw badArgument('page_size');
   const size = Math.min(pageSize === 0 ? GCP_LIMITS.pageSizeDefault : pageSize, GCP_LIMITS.pageSizeMax);
   const after = pageToken === '' ? '' : readToken(pageToken);
-  const start = after === '' ? 0 : all.findIndex((item) => keyOf(item) > after);
-  if (start < 0) return { items: [], nextPageToken: '' };
-  const items = all.slice(start, start + size);
-  const last = items.at(-1);
-  const more = last !== undefined && start + size < all.length;
-  return { items, nextPageToken: more ? Buffer.from(keyOf(last)).toString('base64url') : '' };
+  const { items, lastKey = '' } = readPage(listing, after, size);
+  return { items, nextPageToken: Buffer.from(lastKey).toString('base64url') };
 }
 
 function readToken(token: string): string {

@@ -5,6 +5,7 @@ import { BrokerError } from '../errors.js';
 import { ChannelKind, writeOpenChannel } from '../partition/records.js';
 import { EntryWriter } from '../partition/entry-writer.js';
 import type { Neighbours } from '../ports/neighbours.js';
+import { AliasTable } from './alias-table.js';
 import type { Family, Queue } from './family.js';
 import type { Post } from './post.js';
 import type { QueueSettings } from './types.js';
@@ -39,8 +40,7 @@ export class Channels {
   readonly ids: ChannelIds;
   // Of its own: a channel may open while another entry is being written.
   readonly #writer = new EntryWriter(OPENING_ARENA_BYTES);
-  /** Alias to channel. */
-  readonly aliases = new Map<string, ChannelName>();
+  readonly aliases = new AliasTable();
   /** Set when there are neighbours. */
   post: Post | undefined;
 

@@ -1,5 +1,6 @@
 import { isDeepStrictEqual } from 'node:util';
 import { IdTable } from '../../base/id-table.js';
+import { LinkedMap } from '../../base/linked-map.js';
 import type { ChannelName } from '../channel-name.js';
 import { mintIdOf } from '../message-codec.js';
 import { Family, Queue } from './family.js';
@@ -25,7 +26,7 @@ export class Directory {
   /** Ids of sub-channels that went, to be used again: there may be many in a day. */
   freeIds: number[] = [];
   /** Next sequences of queues that went: a token of theirs must not fit a later queue of the same name. */
-  readonly retired = new Map<string, number>();
+  readonly retired = new LinkedMap<string, number>();
   /** No process before this one got so far with its numbers. */
   #firstOfLife = 1;
   /** Queues made one after the other mostly have equal settings: one object for all stays in the processor's cache. */
@@ -117,10 +118,6 @@ export class Directory {
     this.retired.delete(name);
     if (family.nextSequence === 1) return;
     this.retired.set(name, family.nextSequence);
-    if (this.retired.size <= RETIRED_MAX) return;
-    for (const oldest of this.retired.keys()) {
-      this.retired.delete(oldest);
-      return;
-    }
+    this.retired.trim(RETIRED_MAX);
   }
 }

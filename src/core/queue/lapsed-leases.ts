@@ -1,3 +1,4 @@
+import { LinkedMap } from '../../base/linked-map.js';
 import type { Family } from './family.js';
 import { State } from './message-table.js';
 import type { QueueStore } from './queue-store.js';
@@ -20,7 +21,7 @@ interface Lapsed {
  */
 export class LapsedLeases {
   readonly #store: QueueStore;
-  readonly #families = new Map<Family, Map<number, Lapsed>>();
+  readonly #families = new LinkedMap<Family, LinkedMap<number, Lapsed>>();
   #count = 0;
 
   constructor(store: QueueStore) {
@@ -30,19 +31,16 @@ export class LapsedLeases {
   /** Notes what is about to get new sequences, the first of which is `newSequence`. */
   note(family: Family, slots: readonly number[], newSequence: number): void {
     if (slots.length === 0) return;
-    const lapsed = this.#families.get(family) ?? new Map<number, Lapsed>();
+    const lapsed = this.#families.get(family) ?? new LinkedMap<number, Lapsed>();
     this.forget(family);
     for (const [i, slot] of slots.entries()) {
       lapsed.set(this.#store.table.sequence(slot), { slot, sequence: newSequence + i });
     }
-    for (const oldest of lapsed.keys()) {
-      if (lapsed.size <= OF_FAMILY_MAX) break;
-      lapsed.delete(oldest);
-    }
+    lapsed.trim(OF_FAMILY_MAX);
     // Behind all others.
     this.#families.set(family, lapsed);
     this.#count += lapsed.size;
-    for (const quietest of this.#families.keys()) {
+    for (const [quietest] of this.#families) {
       if (this.#count <= LAPSED_LEASES_MAX) break;
       this.forget(quietest);
     }

@@ -129,18 +129,17 @@ export class ChangeSteps {
         `Cannot create alias '${alias}': a channel already uses that name`,
       );
     }
-    if (alias === channel || this.#parts.queues.channels.aliases.has(channel)) {
+    if (alias === channel || this.#parts.queues.channels.aliases.get(channel) !== undefined) {
       throw new BrokerError(
         'invalid-argument',
         `Cannot create an alias for '${channel}': it is itself an alias`,
       );
     }
-    for (const target of this.#parts.queues.channels.aliases.values()) {
-      if (target === alias)
-        throw new BrokerError(
-          'invalid-argument',
-          `Cannot create alias '${alias}': other aliases point to that name`,
-        );
+    if (this.#parts.queues.channels.aliases.isTarget(alias)) {
+      throw new BrokerError(
+        'invalid-argument',
+        `Cannot create alias '${alias}': other aliases point to that name`,
+      );
     }
   }
 
@@ -348,7 +347,7 @@ export class ChangeSteps {
         w.text(alias);
         w.text(channel);
       },
-      apply: () => void this.#parts.queues.channels.aliases.set(alias, channel),
+      apply: () => this.#parts.queues.channels.aliases.set(alias, channel),
     };
   }
 
@@ -359,7 +358,7 @@ export class ChangeSteps {
         w.u8(RecordType.aliasRemove);
         w.text(alias);
       },
-      apply: () => void this.#parts.queues.channels.aliases.delete(alias),
+      apply: () => this.#parts.queues.channels.aliases.delete(alias),
     };
   }
 }

@@ -1,5 +1,5 @@
 import { notOwner, type Tenure } from '../ports/tenure.js';
-import type { RegistryEntry, RegistryView } from './types.js';
+import type { RegistryEntry, RegistryIndex, RegistryView } from './types.js';
 
 /** The registry of an owner: while the tenure is not held, another node may have changed what is read here. */
 export class OwnedRegistry implements RegistryView {
@@ -19,6 +19,21 @@ export class OwnedRegistry implements RegistryView {
   list<T>(kind: string): readonly RegistryEntry<T>[] {
     this.#check();
     return this.#registry.list(kind);
+  }
+
+  scan<T>(kind: string, from: string, prefix?: string): Iterable<RegistryEntry<T>> {
+    this.#check();
+    return this.#registry.scan(kind, from, prefix);
+  }
+
+  scanGroup<T>(index: RegistryIndex, group: string, from?: string): Iterable<RegistryEntry<T>> {
+    this.#check();
+    return this.#registry.scanGroup(index, group, from);
+  }
+
+  count(kind: string): number {
+    this.#check();
+    return this.#registry.count(kind);
   }
 
   /** Watchers hear of what was committed, which only an owner does. */

@@ -1,4 +1,6 @@
-import type { RegistryEntry, RegistryView } from './types.js';
+import { SortedKeys } from '../../base/sorted-keys.js';
+import { GroupedKeys } from './grouped-keys.js';
+import type { RegistryEntry, RegistryIndex, RegistryView } from './types.js';
 
 /** What an entry takes beside its value, and how many times as large as its JSON a value is in memory. */
 const ENTRY_BYTES = 256;
@@ -6,9 +8,16 @@ const VALUE_FACTOR = 3;
 
 type Seen = (key: string, entry: RegistryEntry | undefined) => void;
 
+/** The entries of one kind. */
+class Kind {
+  readonly entries = new Map<string, RegistryEntry>();
+  readonly keys = new SortedKeys();
+  readonly indexes = new Map<RegistryIndex, GroupedKeys>();
+}
+
 /** The connectors' resources in memory: what committed changes made of them. */
 export class RegistryStore implements RegistryView {
-  readonly #kinds = new Map<string, Map<string, RegistryEntry>>();
+  readonly #kinds = new Map<string, Kind>();
   readonly #watchers = new Map<string, Set<Seen>>();
   /** JSON bytes of each entry's value. */
   readonly #sizes = new Map<RegistryEntry, number>();
@@ -21,12 +30,34 @@ export class RegistryStore implements RegistryView {
 
   get<T>(kind: string, key: string): RegistryEntry<T> | undefined {
     // The kind's owner is the only writer of it and knows its type.
-    return this.#kinds.get(kind)?.get(key) as RegistryEntry<T> | undefined;
+    return this.#kinds.get(kind)?.entries.get(key) as RegistryEntry<T> | undefined;
   }
 
   list<T>(kind: string): readonly RegistryEntry<T>[] {
-    const entries = [...(this.#kinds.get(kind)?.values() ?? [])] as RegistryEntry<T>[];
-    return entries.sort((a, b) => (a.key < b.key ? -1 : 1));
+    return [...this.scan<T>(kind, '')];
+  }
+
+  *scan<T>(kind: string, from: string, prefix = ''): Generator<RegistryEntry<T>> {
+    for (const key of this.#kinds.get(kind)?.keys.from(from > prefix ? from : prefix) ?? []) {
+      if (!key.startsWith(prefix)) return;
+      yield this.get(kind, key) as RegistryEntry<T>;
+    }
+  }
+
+  *scanGroup<T>(index: RegistryIndex, group: string, from = ''): Generator<RegistryEntry<T>> {
+    const kind = this.#kinds.get(index.kind);
+    if (kind === undefined) return;
+    let grouped = kind.indexes.get(index);
+    if (grouped === undefined) {
+      grouped = new GroupedKeys(index);
+      for (const entry of kind.entries.values()) grouped.put(entry);
+      kind.indexes.set(index, grouped);
+    }
+    for (const key of grouped.keys(group, from)) yield this.get(index.kind, key) as RegistryEntry<T>;
+  }
+
+  count(kind: string): number {
+    return this.#kinds.get(kind)?.entries.size ?? 0;
   }
 
   watch(kind: string, seen: Seen): () => void {
@@ -41,21 +72,23 @@ export class RegistryStore implements RegistryView {
 
   /** `size`: characters of its value as JSON. */
   put(entry: RegistryEntry, size: number): void {
-    let entries = this.#kinds.get(entry.kind);
-    if (entries === undefined) {
-      entries = new Map();
-      this.#kinds.set(entry.kind, entries);
-    }
-    this.#forget(entries.get(entry.key));
+    let kind = this.#kinds.get(entry.kind);
+    if (kind === undefined) this.#kinds.set(entry.kind, (kind = new Kind()));
+    this.#forget(kind.entries.get(entry.key));
     this.#sizes.set(entry, size);
     this.#bytes += size;
-    entries.set(entry.key, entry);
+    kind.entries.set(entry.key, entry);
+    kind.keys.add(entry.key);
+    for (const grouped of kind.indexes.values()) grouped.put(entry);
   }
 
-  remove(kind: string, key: string): void {
-    const entries = this.#kinds.get(kind);
-    this.#forget(entries?.get(key));
-    entries?.delete(key);
+  remove(kindName: string, key: string): void {
+    const kind = this.#kinds.get(kindName);
+    if (kind === undefined) return;
+    this.#forget(kind.entries.get(key));
+    kind.entries.delete(key);
+    kind.keys.delete(key);
+    for (const grouped of kind.indexes.values()) grouped.remove(key);
   }
 
   #forget(entry: RegistryEntry | undefined): void {
@@ -76,6 +109,6 @@ export class RegistryStore implements RegistryView {
   }
 
   *all(): Generator<RegistryEntry> {
-    for (const entries of this.#kinds.values()) yield* entries.values();
+    for (const { entries } of this.#kinds.values()) yield* entries.values();
   }
 }

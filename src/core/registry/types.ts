@@ -50,11 +50,23 @@ export type Change =
   | { readonly do: 'set-alias'; readonly alias: ChannelName; readonly channel: ChannelName }
   | { readonly do: 'remove-alias'; readonly alias: ChannelName };
 
+/** Groups the entries of one kind by something in their value. Define it as a constant: it is built on first use and then kept up to date. */
+export interface RegistryIndex {
+  readonly kind: string;
+  /** Undefined: the entry is in no group. Must not throw. */
+  readonly groupOf: (entry: RegistryEntry) => string | undefined;
+}
+
 /** Read side of the registry. Writes go through `Broker.change`. */
 export interface RegistryView {
   get<T>(kind: string, key: string): RegistryEntry<T> | undefined;
   /** All of a kind, by key in code unit order. */
   list<T>(kind: string): readonly RegistryEntry<T>[];
+  /** The entries whose keys start with `prefix` and are not below `from`, by key. Read them before the next `await`. */
+  scan<T>(kind: string, from: string, prefix?: string): Iterable<RegistryEntry<T>>;
+  /** Likewise the entries of one group of an index. */
+  scanGroup<T>(index: RegistryIndex, group: string, from?: string): Iterable<RegistryEntry<T>>;
+  count(kind: string): number;
   /** Called after each committed write of the kind, also another node's. Value undefined = removed. Returns the un-watch. */
   watch(kind: string, seen: (key: string, entry: RegistryEntry | undefined) => void): () => void;
 }

@@ -85,7 +85,7 @@ export class Policies {
   #set(vhost: Vhost, side: PolicySide, name: string, policy: Policy | undefined): readonly Queue[] {
     if (policy === undefined) vhost.policies.remove(side, name);
     else vhost.policies.put(side, policy);
-    const changed = vhost.applyPolicies();
+    const changed = vhost.applyPolicy(side, name);
     for (const queue of changed) this.#options.onChanged(queue);
     return changed;
   }

@@ -54,6 +54,11 @@ export class PolicySet {
     return [...this.#sides[side].values()].map(({ policy }) => policy);
   }
 
+  /** Whether the pattern of the policy `name` matches a resource. False when there is no such policy. */
+  matches(side: PolicySide, name: string, resource: string): boolean {
+    return this.#sides[side].get(name)?.regexp.test(resource) === true;
+  }
+
   ofQueue(name: string, type: QueueType): AppliedPolicies {
     return this.#applied(
       name,

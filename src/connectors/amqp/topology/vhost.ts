@@ -4,7 +4,7 @@ import { effectiveArguments } from '../mapping/policy-definition.js';
 import { queueTypeOf } from '../mapping/queue-type.js';
 import { BindingTable } from './binding-table.js';
 import { sameTable } from './headers-match.js';
-import { PolicySet } from './policy-set.js';
+import { PolicySet, type PolicySide } from './policy-set.js';
 import type {
   Binding,
   Destination,
@@ -119,14 +119,21 @@ export class Vhost {
     this.version++;
   }
 
-  /** Policies have changed: every queue and exchange is looked at again. Gives the queues that live by something else now. */
-  applyPolicies(): readonly Queue[] {
+  /**
+   * The policy `name` has been put or removed. Resolves again the queues and exchanges that it governed or that it matches now, and returns
+   * the queues whose effective arguments changed.
+   */
+  applyPolicy(side: PolicySide, name: string): readonly Queue[] {
+    const isAffected = (resource: Queue | Exchange): boolean =>
+      resource.policies[side] === name || this.policies.matches(side, name, resource.name);
     const changed: Queue[] = [];
     for (const exchange of this.exchanges.values()) {
+      if (!isAffected(exchange)) continue;
       exchange.policies = this.policies.ofExchange(exchange.name);
       exchange.alternate = alternateOf(exchange, exchange.policies.definition);
     }
     for (const queue of this.queues.values()) {
+      if (!isAffected(queue)) continue;
       const { policies, effective } = this.resolve(queue);
       queue.policies = policies;
       if (sameTable(effective, queue.effective)) continue;

@@ -65,9 +65,7 @@ async function settle(declarer: Declarer, topic: DeclaredTopic, asked: DeclaredS
   const { queue, url = '' } = asked;
   const protocol = queue !== undefined ? 'sqs' : url.startsWith('https:') ? 'https' : 'http';
   const endpoint = queue !== undefined ? queueArn(config, queue) : url;
-  const known = [...topics.subscriptionsOf(topic.name)].find(
-    ({ record }) => record.protocol === protocol && record.endpoint === endpoint,
-  );
+  const known = topics.findByEndpoint({ topic: topic.name, protocol, endpoint });
   if (known !== undefined) {
     await update(declarer, known, asked);
     return;

@@ -7,11 +7,10 @@ const ACCOUNT_POLICIES_MAX = 10_000;
 
 /** Whether one more subscription of the topic may have a filter policy. Throws FilterPolicyLimitExceeded. */
 export function checkFilterCount(
-  topics: Pick<TopicRegistry, 'subscriptionsOf' | 'filterCount'>,
+  topics: Pick<TopicRegistry, 'topicFilterCount' | 'filterCount'>,
   topic: string,
 ): void {
-  let count = 0;
-  for (const { filter } of topics.subscriptionsOf(topic)) if (filter !== undefined) count++;
+  const count = topics.topicFilterCount(topic);
   if (count >= TOPIC_POLICIES_MAX || topics.filterCount >= ACCOUNT_POLICIES_MAX) {
     throw new AwsFault(
       SNS_FAULTS.filterPolicyLimitExceeded,

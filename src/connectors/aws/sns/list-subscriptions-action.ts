@@ -11,10 +11,14 @@ export const listSubscriptions = operation({
   output: subscriptionList,
   run(call) {
     const { topics, config } = call.services;
-    const all = topics
-      .subscriptions()
-      .filter(({ record }) => call.client?.sees('queue', topicResource(record.topic)) !== false);
-    const page = snsPage(all, ({ key }) => key, call.input);
+    const page = snsPage(
+      {
+        from: (key: string) => topics.subscriptions(key),
+        keyOf: ({ key }) => key,
+        includes: ({ record }) => call.client?.sees('queue', topicResource(record.topic)) !== false,
+      },
+      call.input,
+    );
     return {
       Subscriptions: page.items.map((item) => subscriptionItem(config, item)),
       ...(page.nextToken !== undefined && { NextToken: page.nextToken }),

@@ -12,8 +12,10 @@ export const listSubscriptionsByTopic = operation({
   run(call) {
     const { topics, config } = call.services;
     const topic = topicOf(call, call.input);
-    const sorted = [...topics.subscriptionsOf(topic.name)].sort((a, b) => (a.key < b.key ? -1 : 1));
-    const page = snsPage(sorted, ({ key }) => key, call.input);
+    const page = snsPage(
+      { from: (key: string) => topics.subscriptions(key, topic.name), keyOf: ({ key }) => key },
+      call.input,
+    );
     return {
       Subscriptions: page.items.map((item) => subscriptionItem(config, item)),
       ...(page.nextToken !== undefined && { NextToken: page.nextToken }),

@@ -1,3 +1,4 @@
+import type { Listing } from '../../kit/listing.js';
 import { topicResource } from '../access.js';
 import { invalidSnsParameter } from '../errors.js';
 import { optionalText } from '../input.js';
@@ -7,6 +8,7 @@ import { operation } from '../operation.js';
 import { pageOf } from '../paging.js';
 import type { Page } from '../paging.js';
 import { memberList, scalar, scalars, structure } from '../wire/shape.js';
+import { TOPIC_KIND } from './topic-registry.js';
 
 const PAGE_ITEMS = 100;
 
@@ -16,19 +18,25 @@ export const listTopics = operation({
   input: structure({ NextToken: scalar }),
   output: structure({ Topics: memberList(scalars('TopicArn')), NextToken: scalar }),
   run(call) {
-    const { topics, config } = call.services;
-    const names = topics.list().filter((name) => call.client?.sees('queue', topicResource(name)) !== false);
-    const page = snsPage(names, (name) => name, call.input);
+    const { broker, config } = call.services;
+    const page = snsPage(
+      {
+        from: (name: string) => broker.registry.scan(TOPIC_KIND, name),
+        keyOf: ({ key }) => key,
+        includes: ({ key }) => call.client?.sees('queue', topicResource(key)) !== false,
+      },
+      call.input,
+    );
     return {
-      Topics: page.items.map((name) => ({ TopicArn: topicArn(config, name) })),
+      Topics: page.items.map(({ key }) => ({ TopicArn: topicArn(config, key) })),
       ...(page.nextToken !== undefined && { NextToken: page.nextToken }),
     };
   },
 });
 
 /** The page a listing of SNS asks for. Throws InvalidParameter. */
-export function snsPage<T>(sorted: readonly T[], keyOf: (item: T) => string, input: Input): Page<T> {
-  const page = pageOf(sorted, keyOf, { token: optionalText(input, 'NextToken'), max: PAGE_ITEMS });
+export function snsPage<T>(listing: Listing<T>, input: Input): Page<T> {
+  const page = pageOf(listing, { token: optionalText(input, 'NextToken'), max: PAGE_ITEMS });
   if (page === undefined) throw invalidSnsParameter('NextToken');
   return page;
 }

@@ -130,18 +130,14 @@ const DEFAULTS: Readonly<Record<string, string>> = {
 
 /** The subscription that is there already. Throws InvalidParameter when its attributes differ. */
 function existing(call: Call, topic: string, asked: Asked): Subscription | undefined {
-  for (const subscription of call.services.topics.subscriptionsOf(topic)) {
-    const { record } = subscription;
-    if (record.protocol !== asked.protocol || record.endpoint !== asked.endpoint) continue;
-    for (const [name, value] of Object.entries(asked.attributes)) {
-      const mine = record.attributes[name] ?? DEFAULTS[name];
-      if (mine !== value) {
-        throw invalidSnsParameter('Attributes Reason: Subscription already exists with different attributes');
-      }
-    }
-    return subscription;
+  const { protocol, endpoint } = asked;
+  const subscription = call.services.topics.findByEndpoint({ topic, protocol, endpoint });
+  if (subscription === undefined) return undefined;
+  for (const [name, value] of Object.entries(asked.attributes)) {
+    if ((subscription.record.attributes[name] ?? DEFAULTS[name]) !== value)
+      throw invalidSnsParameter('Attributes Reason: Subscription already exists with different attributes');
   }
-  return undefined;
+  return subscription;
 }
 
 function readProtocol(input: Input, fifo: boolean): string {

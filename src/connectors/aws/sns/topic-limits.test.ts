@@ -24,7 +24,7 @@ it.each([
 });
 
 it('a topic of few filter policies has no more when there are ten thousand in all', () => {
-  const countOfAll = (filterCount: number) => ({ subscriptionsOf: () => [], filterCount });
+  const countOfAll = (filterCount: number) => ({ topicFilterCount: () => 0, filterCount });
   checkFilterCount(countOfAll(9_999), 't');
   expect(() => checkFilterCount(countOfAll(10_000), 't')).toThrow('10000 across all topics.');
 });

@@ -1,5 +1,5 @@
 import type { Broker } from '../../../core/broker-api.js';
-import type { RegistryEntry } from '../../../core/registry/types.js';
+import type { RegistryEntry, RegistryIndex } from '../../../core/registry/types.js';
 import { FIFO_SUFFIX } from '../names.js';
 import { archivedMs } from './archive.js';
 import { readSubscription } from './subscription.js';
@@ -30,6 +30,26 @@ export interface Topic {
   readonly dedupPerGroup: boolean;
   /** What is published is kept in its archive. */
   readonly archives: boolean;
+}
+
+const BY_ENDPOINT: RegistryIndex = {
+  kind: SUBSCRIPTION_KIND,
+  groupOf: ({ value }) => endpointKey(value as SubscriptionRecord),
+};
+
+const FILTERED_BY_TOPIC: RegistryIndex = {
+  kind: SUBSCRIPTION_KIND,
+  groupOf: ({ value }) => {
+    const { topic, attributes } = value as SubscriptionRecord;
+    return attributes['FilterPolicy'] === undefined ? undefined : topic;
+  },
+};
+
+/** What makes a subscription unique. */
+type Endpoint = Pick<SubscriptionRecord, 'topic' | 'protocol' | 'endpoint'>;
+
+function endpointKey({ topic, protocol, endpoint }: Endpoint): string {
+  return `${topic} ${protocol} ${endpoint}`;
 }
 
 /** Told of subscriptions as they come, change (`subscription` is the new state) and go (undefined). */
@@ -95,11 +115,6 @@ export class TopicRegistry {
     return topic;
   }
 
-  /** All, by name. */
-  list(): readonly string[] {
-    return this.#broker.registry.list(TOPIC_KIND).map(({ key }) => key);
-  }
-
   topicCount(fifo: boolean): number {
     return this.#namesOf(fifo).size;
   }
@@ -117,12 +132,31 @@ export class TopicRegistry {
     return this.#byTopic.get(topic)?.size ?? 0;
   }
 
-  /** All, by topic and id. */
-  subscriptions(): readonly Subscription[] {
-    return this.#broker.registry
-      .list(SUBSCRIPTION_KIND)
-      .map(({ key }) => this.findSubscription(key))
-      .filter((subscription) => subscription !== undefined);
+  /** The subscription of a topic with this protocol and endpoint. */
+  findByEndpoint(endpoint: Endpoint): Subscription | undefined {
+    const [found] = this.#subscriptionsOf(
+      this.#broker.registry.scanGroup(BY_ENDPOINT, endpointKey(endpoint)),
+    );
+    return found;
+  }
+
+  /** Number of subscriptions of the topic that have a filter policy. */
+  topicFilterCount(topic: string): number {
+    const entries = this.#broker.registry.scanGroup(FILTERED_BY_TOPIC, topic);
+    return [...this.#subscriptionsOf(entries)].filter(({ filter }) => filter !== undefined).length;
+  }
+
+  /** By topic and id, starting at the key `from`: all of them, or those of one topic. */
+  subscriptions(from = '', topic?: string): Iterable<Subscription> {
+    const prefix = topic === undefined ? '' : `${topic}:`;
+    return this.#subscriptionsOf(this.#broker.registry.scan(SUBSCRIPTION_KIND, from, prefix));
+  }
+
+  *#subscriptionsOf(entries: Iterable<RegistryEntry>): Generator<Subscription> {
+    for (const { key } of entries) {
+      const subscription = this.findSubscription(key);
+      if (subscription !== undefined) yield subscription;
+    }
   }
 
   #namesOf(fifo: boolean): Set<string> {

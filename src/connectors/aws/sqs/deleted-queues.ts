@@ -1,4 +1,5 @@
 import type { Change } from '../../../core/registry/types.js';
+import { readPage } from '../../kit/listing.js';
 import { SQS_FAULTS } from '../errors.js';
 import type { AwsServices } from '../operation.js';
 import { AwsFault } from '../wire/fault.js';
@@ -6,18 +7,27 @@ import { AwsFault } from '../wire/fault.js';
 /** Names whose queues are gone, under the name, for as long as they cannot be used again. */
 export const DELETED_KIND = 'aws.deleted-queue';
 
+/** Names that one deletion checks for expiry. The next deletion continues behind them. */
+const SWEPT_NAMES_MAX = 16;
+
 interface DeletedQueue {
   /** Unix ms. */
   readonly deletedAt: number;
 }
 
 /** What goes with a queue's deletion so that its name rests; names that have rested long enough are forgotten. */
-export function restName({ broker, config, clock }: AwsServices, name: string): readonly Change[] {
+export function restName({ broker, config, clock, queues }: AwsServices, name: string): readonly Change[] {
   if (config.recreateWaitSeconds === 0) return [];
   const now = clock.now();
-  const old = broker.registry
-    .list<DeletedQueue>(DELETED_KIND)
-    .filter(({ key, value }) => key !== name && value.deletedAt + config.recreateWaitSeconds * 1000 <= now);
+  const { items, lastKey } = readPage(
+    { from: (key: string) => broker.registry.scan<DeletedQueue>(DELETED_KIND, key), keyOf: ({ key }) => key },
+    queues.deletedNamesCursor,
+    SWEPT_NAMES_MAX,
+  );
+  queues.deletedNamesCursor = lastKey ?? '';
+  const old = items.filter(
+    ({ key, value }) => key !== name && value.deletedAt + config.recreateWaitSeconds * 1000 <= now,
+  );
   return [
     ...old.map(({ key }) => ({ do: 'remove', kind: DELETED_KIND, key }) as const),
     { do: 'put', kind: DELETED_KIND, key: name, value: { deletedAt: now } satisfies DeletedQueue },

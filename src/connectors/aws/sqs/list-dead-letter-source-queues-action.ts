@@ -1,11 +1,12 @@
 import { invalidParameterValue } from '../errors.js';
+import { queueChannel } from '../names.js';
 import { operation } from '../operation.js';
 import { pageOf } from '../paging.js';
 import { queueUrl } from '../urls.js';
 import { flatList, scalar, structure } from '../wire/shape.js';
+import { deadLetterSources } from './dead-letter-sources.js';
 import { readPaging } from './list-queues-action.js';
 import { queueOf } from './queue-registry.js';
-import { deadLetterQueueOf } from './redrive-policy.js';
 
 /** ListDeadLetterSourceQueues: the queues whose RedrivePolicy names this one. */
 export const listDeadLetterSourceQueues = operation({
@@ -15,15 +16,18 @@ export const listDeadLetterSourceQueues = operation({
   run(call) {
     const queue = queueOf(call);
     const paging = readPaging(call.input);
-    const { queues, config } = call.services;
-    const sources = queues
-      .list()
-      .filter((source) => deadLetterQueueOf(source) === queue.name)
-      .filter(({ channel }) => call.client?.sees('queue', channel) !== false);
-    const page = pageOf(sources, ({ name }) => name, paging);
+    const { config } = call.services;
+    const page = pageOf(
+      {
+        from: (name: string) => deadLetterSources(call.services, queue.name, name),
+        keyOf: ({ key }) => key,
+        includes: ({ key }) => call.client?.sees('queue', queueChannel(key)) !== false,
+      },
+      paging,
+    );
     if (page === undefined) throw invalidParameterValue('Invalid NextToken value.');
     return {
-      queueUrls: page.items.map(({ name }) => queueUrl(call.origin, config, name)),
+      queueUrls: page.items.map(({ key }) => queueUrl(call.origin, config, key)),
       ...(page.nextToken !== undefined && paging.asked && { NextToken: page.nextToken }),
     };
   },

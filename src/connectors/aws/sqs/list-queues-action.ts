@@ -1,10 +1,12 @@
 import { invalidParameterValue, invalidValue } from '../errors.js';
 import { optionalInteger, optionalText } from '../input.js';
 import type { Input } from '../input.js';
+import { queueChannel } from '../names.js';
 import { operation } from '../operation.js';
 import { pageOf } from '../paging.js';
 import { queueUrl } from '../urls.js';
 import { flatList, scalar, structure } from '../wire/shape.js';
+import { QUEUE_KIND } from './queue-registry.js';
 
 const RESULTS_MAX = 1_000;
 
@@ -16,16 +18,18 @@ export const listQueues = operation({
   run(call) {
     const prefix = optionalText(call.input, 'QueueNamePrefix') ?? '';
     const paging = readPaging(call.input);
-    const names = call.services.queues
-      .list()
-      .filter(({ channel }) => call.client?.sees('queue', channel) !== false)
-      .map(({ name }) => name)
-      .filter((name) => name.startsWith(prefix));
-    const page = pageOf(names, (name) => name, paging);
+    const page = pageOf(
+      {
+        from: (name: string) => call.services.broker.registry.scan(QUEUE_KIND, name, prefix),
+        keyOf: ({ key }) => key,
+        includes: ({ key }) => call.client?.sees('queue', queueChannel(key)) !== false,
+      },
+      paging,
+    );
     if (page === undefined) throw invalidParameterValue('Invalid NextToken value.');
     return {
       ...(page.items.length > 0 && {
-        QueueUrls: page.items.map((name) => queueUrl(call.origin, call.services.config, name)),
+        QueueUrls: page.items.map(({ key }) => queueUrl(call.origin, call.services.config, key)),
       }),
       ...(page.nextToken !== undefined && paging.asked && { NextToken: page.nextToken }),
     };

@@ -41,6 +41,8 @@ export class QueueRegistry {
   /** Read-out forms by name, good for as long as the registry holds the same value. */
   readonly #read = new Map<string, Queue>();
   readonly #purgedAt = new Map<string, number>();
+  /** Where the next sweep over the names of deleted queues continues. */
+  deletedNamesCursor = '';
 
   constructor(broker: Broker) {
     this.#broker = broker;
@@ -63,14 +65,6 @@ export class QueueRegistry {
   forget(name: string): void {
     this.#read.delete(name);
     this.#purgedAt.delete(name);
-  }
-
-  /** All, by name. */
-  list(): readonly Queue[] {
-    return this.#broker.registry
-      .list<QueueRecord>(QUEUE_KIND)
-      .map((entry) => this.find(entry.key))
-      .filter((queue) => queue !== undefined);
   }
 
   /** Notes a purge, or says that the last one was less than `cooldownMs` ago. */

@@ -1,3 +1,4 @@
+import { LinkedMap } from '../../../base/linked-map.js';
 import type { Delivery, LeaseToken } from '../../../core/queue/types.js';
 
 /** How long the answer of a receive can be had again. */
@@ -28,7 +29,7 @@ interface Attempt {
  */
 export class ReceiveAttempts {
   /** In the order they were made, so in the order they end. */
-  readonly #attempts = new Map<string, Attempt>();
+  readonly #attempts = new LinkedMap<string, Attempt>();
   readonly #keyOfMessage = new Map<string, string>();
   #bytes = 0;
 
@@ -53,7 +54,7 @@ export class ReceiveAttempts {
     }
     this.#bytes += bytes;
     this.#attempts.set(key, { until: now + REPLAY_MS, bytes, received });
-    for (const oldest of this.#attempts.keys()) {
+    for (const [oldest] of this.#attempts) {
       if (this.#attempts.size <= ATTEMPTS_MAX && this.#bytes <= BYTES_MAX) break;
       this.#forget(oldest);
     }
@@ -73,7 +74,7 @@ export class ReceiveAttempts {
 
   /** Forgets the attempts of all other queues. */
   keepOnly(isKept: (queue: string) => boolean): void {
-    for (const key of this.#attempts.keys()) if (!isKept(key.slice(0, key.indexOf(' ')))) this.#forget(key);
+    for (const [key] of this.#attempts) if (!isKept(key.slice(0, key.indexOf(' ')))) this.#forget(key);
   }
 
   #forgetOld(now: number): void {

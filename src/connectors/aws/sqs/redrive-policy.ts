@@ -97,7 +97,7 @@ export function checkDeadLetterQueue(
 }
 
 /** Name of the queue that a queue's RedrivePolicy sends dead letters to. */
-export function deadLetterQueueOf({ record }: Queue): string | undefined {
+export function deadLetterQueueOf({ record }: Pick<Queue, 'record'>): string | undefined {
   const policy = record.attributes['RedrivePolicy'];
   if (policy === undefined) return undefined;
   const { deadLetterTargetArn } = JSON.parse(policy) as { deadLetterTargetArn: string };

@@ -4,7 +4,7 @@ import { queueArn } from '../names.js';
 import { operation } from '../operation.js';
 import { scalar, structure } from '../wire/shape.js';
 import { moveTaskHandle, queueOfArn } from './move-task-handle.js';
-import { deadLetterQueueOf } from './redrive-policy.js';
+import { deadLetterSources } from './dead-letter-sources.js';
 
 const RATE_MAX = 500;
 
@@ -30,7 +30,9 @@ export const startMessageMoveTask = operation({
         `Must be between 1 and ${RATE_MAX}, if provided.`,
       );
     }
-    const origins = queues.list().filter((queue) => deadLetterQueueOf(queue) === source.name);
+    const origins = [...deadLetterSources(services, source.name)].flatMap(
+      ({ key }) => queues.find(key) ?? [],
+    );
     if (origins.length === 0) {
       throw invalidParameterValue('Source queue must be configured as a Dead Letter Queue.');
     }

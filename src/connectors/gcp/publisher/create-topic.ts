@@ -25,7 +25,7 @@ export function createTopic(services: GcpServices): Operation<Topic, Topic> {
       {
         do: 'create-log',
         channel: topicChannel(id),
-        settings: { retentionMs: logRetentionMs(topic, []) },
+        settings: { retentionMs: logRetentionMs(topic, 0) },
         ifMissing: true,
       },
       { do: 'put', kind: TOPIC_KIND, key: id, value: topicRecord(topic, createdAt), expected: 0 },
@@ -44,8 +44,7 @@ export async function keepLog({ catalog }: Pick<GcpServices, 'catalog'>, topicId
   const topic = catalog.topic(topicId);
   const kept = catalog.broker.logStats(channel)?.settings.retentionMs ?? 0;
   if (topic === undefined || kept === 0) return;
-  const subscriptions = catalog.subscriptionsOf(topicId).map(({ resource }) => resource);
-  const retentionMs = logRetentionMs(topic.resource, subscriptions);
+  const retentionMs = logRetentionMs(topic.resource, catalog.longestRetentionMs(topicId));
   if (retentionMs === kept) return;
   await catalog.broker.change([{ do: 'update-log', channel, settings: { retentionMs } }]);
 }

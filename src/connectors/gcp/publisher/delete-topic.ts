@@ -1,8 +1,14 @@
 import { create } from '@bufbuild/protobuf';
 import { EmptySchema, type Empty } from '@bufbuild/protobuf/wkt';
-import type { Change } from '../../../core/registry/types.js';
+import type { Change, RegistryIndex } from '../../../core/registry/types.js';
 import { forgetPolicy } from '../iam/policies.js';
-import { SUBSCRIPTION_KIND, TOPIC_KIND, withResource, type SubscriptionInfo } from '../registry/records.js';
+import {
+  SUBSCRIPTION_KIND,
+  subscriptionInfo,
+  TOPIC_KIND,
+  withResource,
+  type SubscriptionInfo,
+} from '../registry/records.js';
 import { queueSettings } from '../registry/subscription-rules.js';
 import { DELETED_TOPIC, parseResourceName, subscriptionChannel } from '../resource-names.js';
 import type { GcpServices } from '../services.js';
@@ -14,6 +20,11 @@ import {
   type Subscription,
 } from '../wire/gen/google/pubsub/v1/pubsub_pb.js';
 
+const BY_DEAD_LETTER_TOPIC: RegistryIndex = {
+  kind: SUBSCRIPTION_KIND,
+  groupOf: (entry) => deadLetterTopicId(subscriptionInfo(entry).resource),
+};
+
 /**
  * Deletes a topic. Its subscriptions stay, with their backlog, and belong to no topic any more, not even to a new one of
  * the same name; those that sent it their dead letters keep them. Its log stays for its readers until its retention empties it.
@@ -23,10 +34,12 @@ export function deleteTopic({ catalog }: GcpServices): Operation<DeleteTopicRequ
   return async (request) => {
     const { id, version } = catalog.requireTopic(request.topic);
     const changes: Change[] = [{ do: 'remove', kind: TOPIC_KIND, key: id, expected: version }];
-    for (const info of catalog.subscriptions()) {
+    const senders = [...broker.registry.scanGroup(BY_DEAD_LETTER_TOPIC, id)].map(subscriptionInfo);
+    const others = senders.filter(({ record }) => record.topicId !== id);
+    for (const info of [...catalog.subscriptionsOf(id), ...others]) {
       const isOrphan = info.record.topicId === id;
       const losesLetters = deadLetterTopicId(info.resource) === id;
-      if (isOrphan || losesLetters) changes.push(...changesOf(info, { isOrphan, losesLetters }));
+      changes.push(...changesOf(info, { isOrphan, losesLetters }));
     }
     changes.push(...forgetPolicy(broker, 'topics', id));
     await broker.change(changes);

@@ -1,6 +1,6 @@
 import { create } from '@bufbuild/protobuf';
 import type { ChannelName } from '../../../core/channel-name.js';
-import { pageOf } from '../paging.js';
+import { pageOfListing } from '../paging.js';
 import { parseResourceName, resourceName } from '../resource-names.js';
 import type { GcpServices } from '../services.js';
 import type { Operation } from '../unary.js';
@@ -19,13 +19,15 @@ export function listTopicSnapshots({
   return (request) => {
     const { id, record } = catalog.requireTopic(request.topic);
     const { project } = parseResourceName(request.topic, 'topics');
-    const ids = snapshots
-      .list()
-      .filter((info) => info.record.topicId === id && info.record.topicCreatedAt === record.createdAt)
-      .map((info) => info.id)
-      .filter((own) => client?.sees('queue', `gcp.snapshot.${own}` as ChannelName) !== false);
-    const { items, nextPageToken } = pageOf(ids, (item) => item, request);
-    const names = items.map((item) => resourceName(project, 'snapshots', item));
+    const { items, nextPageToken } = pageOfListing(
+      {
+        from: (first: string) => snapshots.ofTopic(id, record.createdAt, first),
+        keyOf: (info) => info.id,
+        includes: (info) => client?.sees('queue', `gcp.snapshot.${info.id}` as ChannelName) !== false,
+      },
+      request,
+    );
+    const names = items.map((item) => resourceName(project, 'snapshots', item.id));
     return create(ListTopicSnapshotsResponseSchema, { snapshots: names, nextPageToken });
   };
 }

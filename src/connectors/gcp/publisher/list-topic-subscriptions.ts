@@ -1,5 +1,5 @@
 import { create } from '@bufbuild/protobuf';
-import { pageOf } from '../paging.js';
+import { pageOfListing } from '../paging.js';
 import { parseResourceName, resourceName, subscriptionChannel } from '../resource-names.js';
 import type { GcpServices } from '../services.js';
 import type { Operation } from '../unary.js';
@@ -17,14 +17,16 @@ export function listTopicSubscriptions({
   return (request) => {
     const { id } = catalog.requireTopic(request.topic);
     const { project } = parseResourceName(request.topic, 'topics');
-    const ids = catalog
-      .subscriptionsOf(id)
-      .filter(({ resource }) => !resource.detached)
-      .map((info) => info.id)
-      .filter((own) => client?.sees('queue', subscriptionChannel(own)) !== false)
-      .sort();
-    const { items, nextPageToken } = pageOf(ids, (item) => item, request);
-    const subscriptions = items.map((item) => resourceName(project, 'subscriptions', item));
+    const { items, nextPageToken } = pageOfListing(
+      {
+        from: (first: string) => catalog.subscriptionsOf(id, first),
+        keyOf: (info) => info.id,
+        includes: (info) =>
+          !info.resource.detached && client?.sees('queue', subscriptionChannel(info.id)) !== false,
+      },
+      request,
+    );
+    const subscriptions = items.map((item) => resourceName(project, 'subscriptions', item.id));
     return create(ListTopicSubscriptionsResponseSchema, { subscriptions, nextPageToken });
   };
 }

@@ -1,5 +1,5 @@
 import { create } from '@bufbuild/protobuf';
-import { pageOf } from '../paging.js';
+import { pageOfListing } from '../paging.js';
 import { TOPIC_KIND, topicInfo } from '../registry/records.js';
 import { parseProject, resourceName, topicChannel } from '../resource-names.js';
 import type { GcpServices } from '../services.js';
@@ -15,10 +15,14 @@ export function listTopics(services: GcpServices): Operation<ListTopicsRequest, 
   const { registry } = services.broker;
   return (request) => {
     const project = parseProject(request.project);
-    const seen = registry
-      .list(TOPIC_KIND)
-      .filter(({ key }) => services.client?.sees('log', topicChannel(key)) !== false);
-    const { items, nextPageToken } = pageOf(seen, (entry) => entry.key, request);
+    const { items, nextPageToken } = pageOfListing(
+      {
+        from: (first: string) => registry.scan(TOPIC_KIND, first),
+        keyOf: ({ key }) => key,
+        includes: ({ key }) => services.client?.sees('log', topicChannel(key)) !== false,
+      },
+      request,
+    );
     const topics = items.map((entry) => ({
       ...topicInfo(entry).resource,
       name: resourceName(project, 'topics', entry.key),

@@ -22,6 +22,8 @@ import {
   type SubscriptionInfo,
   type TopicInfo,
 } from './records.js';
+import { retentionMs } from './topic-rules.js';
+import { TopicSubscriptions } from './topic-subscriptions.js';
 
 /**
  * The topics and subscriptions of the registry, decoded, and the fan-out that follows from them. Follows every committed
@@ -33,8 +35,8 @@ export class Catalog {
   readonly births = new Births();
   readonly #topics = new Map<string, TopicInfo>();
   readonly #subscriptions = new Map<string, SubscriptionInfo>();
-  /** Subscription ids by topic id. */
-  readonly #byTopic = new Map<string, Set<string>>();
+  /** By topic id. */
+  readonly #byTopic = new Map<string, TopicSubscriptions>();
   readonly #changed = new Set<(id: string, info: SubscriptionInfo | undefined) => void>();
   readonly #unwatch: (() => void)[] = [];
 
@@ -103,13 +105,17 @@ export class Catalog {
     return this.#subscriptions.values();
   }
 
-  subscriptionsOf(topicId: string): readonly SubscriptionInfo[] {
-    const infos: SubscriptionInfo[] = [];
-    for (const id of this.#byTopic.get(topicId) ?? []) {
+  /** The subscriptions of a topic by id, starting at the id `from`. */
+  *subscriptionsOf(topicId: string, from = ''): Generator<SubscriptionInfo> {
+    for (const id of this.#byTopic.get(topicId)?.ids.from(from) ?? []) {
       const info = this.#subscriptions.get(id);
-      if (info !== undefined) infos.push(info);
+      if (info !== undefined) yield info;
     }
-    return infos;
+  }
+
+  /** The longest message retention among the subscriptions of a topic; 0 when it has none. */
+  longestRetentionMs(topicId: string): number {
+    return this.#byTopic.get(topicId)?.longestRetentionMs ?? 0;
   }
 
   /** `seen` is called after each change of a subscription; undefined = removed. */
@@ -142,24 +148,22 @@ export class Catalog {
   #remember(info: SubscriptionInfo): void {
     this.#subscriptions.set(info.id, info);
     const { topicId } = info.record;
-    const ids = this.#byTopic.get(topicId) ?? new Set();
-    this.#byTopic.set(topicId, ids.add(info.id));
+    // Its topic was deleted.
+    if (topicId === '') return;
+    const ofTopic = this.#byTopic.get(topicId) ?? new TopicSubscriptions();
+    ofTopic.add(info.id, retentionMs(info.resource), info.resource.detached ? undefined : this.#target(info));
+    this.#byTopic.set(topicId, ofTopic);
   }
 
   #forget(info: SubscriptionInfo): void {
     this.#subscriptions.delete(info.id);
-    const ids = this.#byTopic.get(info.record.topicId);
-    ids?.delete(info.id);
-    if (ids?.size === 0) this.#byTopic.delete(info.record.topicId);
+    const ofTopic = this.#byTopic.get(info.record.topicId);
+    ofTopic?.remove(info.id, retentionMs(info.resource));
+    if (ofTopic?.ids.isEmpty === true) this.#byTopic.delete(info.record.topicId);
   }
 
   #setFanOut(topicId: string): void {
-    if (!this.#topics.has(topicId)) return;
-    const infos = this.subscriptionsOf(topicId);
-    this.#fanOut(
-      topicId,
-      infos.filter(({ resource }) => !resource.detached).map((info) => this.#target(info)),
-    );
+    if (this.#topics.has(topicId)) this.#fanOut(topicId, this.#byTopic.get(topicId)?.targets ?? []);
   }
 
   #target(info: SubscriptionInfo): FanOutTarget {

@@ -1,6 +1,6 @@
 import type { Clock } from '../../../base/clock.js';
 import type { Broker } from '../../../core/broker-api.js';
-import type { Change } from '../../../core/registry/types.js';
+import type { Change, RegistryEntry, RegistryIndex } from '../../../core/registry/types.js';
 import { forgetPolicy } from '../iam/policies.js';
 import { missingResource, parseResourceName } from '../resource-names.js';
 import {
@@ -16,6 +16,14 @@ interface PartRecord {
   readonly text: string;
 }
 
+const BY_TOPIC: RegistryIndex = {
+  kind: SNAPSHOT_KIND,
+  groupOf: ({ value }) => {
+    const { topicId, topicCreatedAt } = value as SnapshotRecord;
+    return `${topicId} ${topicCreatedAt}`;
+  },
+};
+
 /** The snapshots of the registry. One that has expired is not there any more, whenever it is swept away. */
 export class Snapshots {
   readonly #broker: Broker;
@@ -26,10 +34,22 @@ export class Snapshots {
     this.#clock = clock;
   }
 
-  /** All that live, by id. */
-  list(): readonly SnapshotInfo[] {
+  /** Those that have not expired, by id, starting at the id `from`. */
+  list(from: string): Iterable<SnapshotInfo> {
+    return this.#unexpired(this.#broker.registry.scan(SNAPSHOT_KIND, from));
+  }
+
+  /** Likewise those of one topic. Its creation time tells it from an earlier topic of the same name. */
+  ofTopic(topicId: string, createdAt: number, from: string): Iterable<SnapshotInfo> {
+    return this.#unexpired(this.#broker.registry.scanGroup(BY_TOPIC, `${topicId} ${createdAt}`, from));
+  }
+
+  *#unexpired(entries: Iterable<RegistryEntry>): Generator<SnapshotInfo> {
     const now = this.#clock.now();
-    return this.#all().filter((info) => expiresAt(info) > now);
+    for (const entry of entries) {
+      const info = snapshotInfo(entry);
+      if (expiresAt(info) > now) yield info;
+    }
   }
 
   #all(): readonly SnapshotInfo[] {
@@ -37,7 +57,7 @@ export class Snapshots {
   }
 
   get count(): number {
-    return this.list().length;
+    return [...this.list('')].length;
   }
 
   find(id: string): SnapshotInfo | undefined {

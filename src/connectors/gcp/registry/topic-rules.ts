@@ -20,10 +20,8 @@ export function checkTopic(topic: Topic): void {
 }
 
 /** How long a topic's log must keep its messages: as long as the topic or one of its subscriptions may look back. */
-export function logRetentionMs(topic: Topic, subscriptions: Iterable<Subscription>): number {
-  let longest = Math.max(LOG_RETENTION_MS, retentionMs(topic));
-  for (const subscription of subscriptions) longest = Math.max(longest, retentionMs(subscription));
-  return longest;
+export function logRetentionMs(topic: Topic, longestOfSubscriptionsMs: number): number {
+  return Math.max(LOG_RETENTION_MS, retentionMs(topic), longestOfSubscriptionsMs);
 }
 
 /** The message retention of a topic or subscription; 0 when it has none. */

@@ -1,6 +1,6 @@
 import { create } from '@bufbuild/protobuf';
 import { EmptySchema, type Empty } from '@bufbuild/protobuf/wkt';
-import type { Change } from '../../../core/registry/types.js';
+import type { Change, RegistryIndex } from '../../../core/registry/types.js';
 import { TOPIC_KIND, topicInfo, topicRecord, type TopicInfo } from '../registry/records.js';
 import type { Operation } from '../unary.js';
 import type { DeleteSchemaRequest } from '../wire/gen/google/pubsub/v1/schema_pb.js';
@@ -8,17 +8,16 @@ import { DELETED_SCHEMA, parseSchemaName } from './names.js';
 import { DEFINITION_KIND, definitionKey, SCHEMA_KIND, type SchemaInfo } from './records.js';
 import { changeSchema, type SchemaServices } from './revisions.js';
 
+const BY_SCHEMA: RegistryIndex = { kind: TOPIC_KIND, groupOf: (entry) => schemaIdOf(topicInfo(entry)) };
+
 /** Deletes a schema and its revisions. Topics that use it say `_deleted-schema_` from then on and take no messages. */
 export function deleteSchema(services: SchemaServices): Operation<DeleteSchemaRequest, Empty> {
   const { broker, schemas } = services;
   return async (request) => {
     const { id } = parseSchemaName(request.name);
     const info = schemas.require(id);
-    const topics = broker.registry.list(TOPIC_KIND).map(topicInfo);
-    await changeSchema(services, id, [
-      ...removals(info),
-      ...topics.filter((topic) => usesSchema(topic, id)).map(withoutSchema),
-    ]);
+    const topics = [...broker.registry.scanGroup(BY_SCHEMA, id)].map(topicInfo);
+    await changeSchema(services, id, [...removals(info), ...topics.map(withoutSchema)]);
     return create(EmptySchema);
   };
 }
@@ -34,9 +33,9 @@ function removals({ id, version, revisions }: SchemaInfo): readonly Change[] {
   ];
 }
 
-function usesSchema({ resource }: TopicInfo, schemaId: string): boolean {
+function schemaIdOf({ resource }: TopicInfo): string | undefined {
   const schema = resource.schemaSettings?.schema ?? DELETED_SCHEMA;
-  return schema !== DELETED_SCHEMA && parseSchemaName(schema).id === schemaId;
+  return schema === DELETED_SCHEMA ? undefined : parseSchemaName(schema).id;
 }
 
 function withoutSchema({ id, version, resource, record }: TopicInfo): Change {

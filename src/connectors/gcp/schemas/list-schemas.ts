@@ -1,6 +1,6 @@
 import { create } from '@bufbuild/protobuf';
 import type { ChannelName } from '../../../core/channel-name.js';
-import { pageOf } from '../paging.js';
+import { pageOfListing } from '../paging.js';
 import { parseProject } from '../resource-names.js';
 import type { Operation } from '../unary.js';
 import {
@@ -19,10 +19,14 @@ export function listSchemas({
 }: SchemaServices): Operation<ListSchemasRequest, ListSchemasResponse> {
   return (request) => {
     const project = parseProject(request.parent);
-    const seen = schemas
-      .list()
-      .filter(({ id }) => client?.sees('log', `gcp.schema.${id}` as ChannelName) !== false);
-    const { items, nextPageToken } = pageOf(seen, ({ id }) => id, request);
+    const { items, nextPageToken } = pageOfListing(
+      {
+        from: (first: string) => schemas.list(first),
+        keyOf: (info) => info.id,
+        includes: ({ id }) => client?.sees('log', `gcp.schema.${id}` as ChannelName) !== false,
+      },
+      request,
+    );
     const isFull = request.view === SchemaView.FULL;
     return create(ListSchemasResponseSchema, {
       schemas: items.map((info) =>

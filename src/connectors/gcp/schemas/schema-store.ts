@@ -28,7 +28,7 @@ export class SchemaStore {
   }
 
   get count(): number {
-    return this.#broker.registry.list(SCHEMA_KIND).length;
+    return this.#broker.registry.count(SCHEMA_KIND);
   }
 
   get(id: string): SchemaInfo | undefined {
@@ -43,9 +43,9 @@ export class SchemaStore {
     return info;
   }
 
-  /** All schemas by id. */
-  list(): readonly SchemaInfo[] {
-    return this.#broker.registry.list(SCHEMA_KIND).map(schemaInfo);
+  /** The schemas by id, starting at the id `from`. */
+  *list(from: string): Generator<SchemaInfo> {
+    for (const entry of this.#broker.registry.scan(SCHEMA_KIND, from)) yield schemaInfo(entry);
   }
 
   /** The revision a name stands for, the latest when it names none; throws `not-found`. */

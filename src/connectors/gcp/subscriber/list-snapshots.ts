@@ -1,6 +1,6 @@
 import { create } from '@bufbuild/protobuf';
 import type { ChannelName } from '../../../core/channel-name.js';
-import { pageOf } from '../paging.js';
+import { pageOfListing } from '../paging.js';
 import { parseProject, resourceName } from '../resource-names.js';
 import type { GcpServices } from '../services.js';
 import type { Operation } from '../unary.js';
@@ -18,10 +18,14 @@ export function listSnapshots({
   return (request) => {
     const project = parseProject(request.project);
     // To the access rules a snapshot is a queue of this name.
-    const seen = snapshots
-      .list()
-      .filter(({ id }) => client?.sees('queue', `gcp.snapshot.${id}` as ChannelName) !== false);
-    const { items, nextPageToken } = pageOf(seen, ({ id }) => id, request);
+    const { items, nextPageToken } = pageOfListing(
+      {
+        from: (first: string) => snapshots.list(first),
+        keyOf: (info) => info.id,
+        includes: (info) => client?.sees('queue', `gcp.snapshot.${info.id}` as ChannelName) !== false,
+      },
+      request,
+    );
     const shown = items.map(({ id, resource }) => ({
       ...resource,
       name: resourceName(project, 'snapshots', id),

@@ -1,5 +1,5 @@
 import { create } from '@bufbuild/protobuf';
-import { pageOf } from '../paging.js';
+import { pageOfListing } from '../paging.js';
 import { SUBSCRIPTION_KIND, subscriptionInfo } from '../registry/records.js';
 import { parseProject, subscriptionChannel } from '../resource-names.js';
 import type { GcpServices } from '../services.js';
@@ -18,10 +18,14 @@ export function listSubscriptions(
   const { registry } = services.broker;
   return (request) => {
     const project = parseProject(request.project);
-    const all = registry
-      .list(SUBSCRIPTION_KIND)
-      .filter(({ key }) => services.client?.sees('queue', subscriptionChannel(key)) !== false);
-    const { items, nextPageToken } = pageOf(all, (entry) => entry.key, request);
+    const { items, nextPageToken } = pageOfListing(
+      {
+        from: (first: string) => registry.scan(SUBSCRIPTION_KIND, first),
+        keyOf: ({ key }) => key,
+        includes: ({ key }) => services.client?.sees('queue', subscriptionChannel(key)) !== false,
+      },
+      request,
+    );
     const subscriptions = items.map((entry) => shownSubscription(services, subscriptionInfo(entry), project));
     return create(ListSubscriptionsResponseSchema, { subscriptions, nextPageToken });
   };

@@ -1,3 +1,5 @@
+import { LinkedMap } from '../../../base/linked-map.js';
+
 /** How long an acknowledgement may be repeated: clients try again for so long. */
 const REPEAT_MS = 10 * 60 * 1000;
 const IDS_MAX = 100_000;
@@ -8,10 +10,9 @@ const IDS_MAX = 100_000;
  */
 export class RecentAcks {
   /** By the end of their time, the oldest first. */
-  readonly #until = new Map<string, number>();
+  readonly #until = new LinkedMap<string, number>();
 
   add(ackId: string, now: number): void {
-    this.#until.delete(ackId);
     this.#until.set(ackId, now + REPEAT_MS);
     for (const [id, until] of this.#until) {
       if (until > now && this.#until.size <= IDS_MAX) return;
