@@ -2,11 +2,13 @@
 // machine, and the only one that downloads anything.
 import { spawnSync, type SpawnSyncOptions } from 'node:child_process';
 import { cpSync, existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import {
+  CURRENT_NATS,
   foreignTools,
   lookAgain,
   missingDebianPackages,
+  natsVersion,
   program,
   TOOLS,
   WINDOWS_NODE,
@@ -61,6 +63,18 @@ function installCondaPackages(): void {
   run('micromamba', [verb, '-y', '-p', TOOLS, '-c', 'conda-forge', ...wanted]);
 }
 
+function buildCurrentNats(): void {
+  const { version, path } = CURRENT_NATS;
+  if (natsVersion(path) === version) return;
+  const go = program('go', 'version');
+  if (go !== undefined) {
+    console.log(`Building NATS ${version} into .cache/tools`);
+    const env = { ...process.env, GOBIN: dirname(path), CGO_ENABLED: '0' };
+    if (run(go, ['install', `github.com/nats-io/nats-server/v2@v${version}`], { env, shell: false })) return;
+  }
+  console.log(`Cannot build NATS ${version}, which needs Go 1.26. Tests will use the nats-server on PATH.`);
+}
+
 function installWindowsNode(): void {
   if (existsSync(WINDOWS_NODE) || process.platform !== 'linux' || process.arch !== 'x64') return;
   console.log('Installing the Windows build of Node.js into .cache/tools');
@@ -94,6 +108,7 @@ function fillNpmCache(): boolean {
 
 installDebianPackages();
 installCondaPackages();
+buildCurrentNats();
 installWindowsNode();
 const isCached = fillNpmCache();
 

@@ -2,8 +2,9 @@ import { existsSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
 import { PRODUCT_FLAGS, REPOSITORY, workFolder } from '../harness/paths.js';
-import { Child, findProgram, freePort, listening } from '../harness/process.js';
+import { Child, freePort, listening } from '../harness/process.js';
 import { limitToShare, shareAbsent } from '../harness/share.js';
+import { natsProgram } from './nats.js';
 import type { Contender, Ports, Server } from './server.js';
 
 const MAIN = join(REPOSITORY, 'dist', 'app', 'main.js');
@@ -39,7 +40,7 @@ async function startNats(tries = NATS_TRIES_MAX): Promise<Nats> {
       `cluster { name: bench, listen: "127.0.0.1:${String(ports[SERVERS + i])}", routes: [${routes.join(', ')}] }`,
     ];
     writeFileSync(file, lines.join('\n'));
-    const child = new Child({ command: findProgram('nats-server') ?? 'nats-server', args: ['-c', file] });
+    const child = new Child({ command: natsProgram() ?? 'nats-server', args: ['-c', file] });
     children.push(child);
   }
   const stop = async (): Promise<void> => {
@@ -63,7 +64,7 @@ async function startNats(tries = NATS_TRIES_MAX): Promise<Nats> {
 }
 
 function absent(): string | undefined {
-  if (findProgram('nats-server') === undefined) return 'nats-server is not installed';
+  if (natsProgram() === undefined) return 'nats-server is not installed';
   return existsSync(MAIN) ? undefined : 'the product is not built: npm run build';
 }
 

@@ -26,6 +26,7 @@ x-polymq: &polymq
   environment:
     STORE_ENGINE: nats
     NATS_URL: nats-1:4222,nats-2:4222,nats-3:4222
+    NATS_MONITOR_URL: http://nats-1:8222,http://nats-2:8222,http://nats-3:8222
     NATS_REPLICAS: '3'
   depends_on:
     nats-1: { condition: service_healthy }

@@ -5,6 +5,8 @@ import type { Bus, Coordinator, MemberAbout } from '../cluster/contract.js';
 import { openNatsBus } from '../cluster/nats/bus.js';
 import { connectNats } from '../cluster/nats/connection.js';
 import { openNatsCoordinator } from '../cluster/nats/coordinator.js';
+import { explainDenial, requirePermissions } from '../cluster/nats/permissions.js';
+import { checkSyncInterval } from '../cluster/nats/sync-check.js';
 import { connectSubjects } from '../cluster/nats/subjects/connection.js';
 import { BrokerError } from '../core/errors.js';
 import { HOME } from '../core/ports/neighbours.js';
@@ -13,9 +15,8 @@ import {
   natsStreamExists,
   natsStreamNames,
   partitionCount,
-  openNatsStream,
-  type JetStreamJournalOptions,
 } from '../journal/jetstream/index.js';
+import { bucketName, planClusterStreams, type Streams } from './cluster-streams.js';
 import { natsFiles, requireNatsFiles } from './nats-files.js';
 import { CLAIM } from './partition.js';
 import type { Config } from './settings.js';
@@ -23,7 +24,7 @@ import type { Config } from './settings.js';
 /** Renewals within a lease. */
 const BEATS_PER_LEASE = 5;
 
-export type Streams = Pick<JetStreamJournalOptions, 'names' | 'stream' | 'checkpoints'>;
+export type { Streams };
 
 /** A node's membership in a cluster. */
 export interface Cluster {
@@ -38,6 +39,14 @@ export interface Cluster {
   close(): Promise<void>;
 }
 
+/** A membership on real NATS servers. */
+export interface NatsCluster extends Cluster {
+  /** Creates the missing streams of all configured partitions. Rejects with `precondition` when NATS refuses one. */
+  createStreams(): Promise<void>;
+  /** Logs a warning unless the servers are known to sync every write. */
+  checkSyncInterval(): Promise<void>;
+}
+
 /** Joins the cluster that the configuration names. Rejects when NATS cannot be used, naming why. */
 export async function joinCluster(parts: {
   readonly config: Config;
@@ -49,22 +58,28 @@ export async function joinCluster(parts: {
   readonly isRetry?: boolean;
   readonly clock: Clock;
   readonly log: Log;
-}): Promise<Cluster> {
+}): Promise<NatsCluster> {
   const { id, about, clock, log } = parts;
   const { nats } = parts.config;
   requireNatsFiles(nats);
   const inOrder = nats.inOrder && parts.isRetry !== true;
   const nc = await connectNats({ ...natsAccess(parts.config), inOrder, name: `polymq ${id}`, log });
+  const serverVersion = nc.info?.version ?? '';
   try {
+    await requirePermissions(nc, nats.name);
     if (parts.mustExist === true && !(await natsStreamExists(nc, journalNames(nats.name, HOME).stream)))
       throw new BrokerError('not-found', `NATS_NAME: there is no cluster named ${nats.name}`);
+    // An existing cluster is read as it is, whatever NATS_PARTITIONS says.
+    const partitions = parts.mustExist === true ? 0 : nats.partitions;
+    const streams = await planClusterStreams({ nc, config: parts.config, partitions, clock });
     const identity = { ...natsAccess(parts.config), name: `polymq ${id} bus` };
     const subjects = await connectSubjects({ beside: nc, identity, clock, log });
     const coordinator = await openNatsCoordinator({
       nc,
       id,
       about,
-      bucket: `${nats.name}-cluster`,
+      bucket: bucketName(parts.config),
+      bytesMax: streams.bucketBytes,
       replicas: nats.replicas,
       times: { leaseMs: nats.leaseMs, beatMs: nats.leaseMs / BEATS_PER_LEASE },
       clock,
@@ -82,16 +97,11 @@ export async function joinCluster(parts: {
       bus,
       connections: new ForwardedConnections({ coordinator, bus, claim: CLAIM, clock, log }),
       partitionCount: async () => partitionCount(nats.name, await natsStreamNames(nc)),
-      openStreams: async (partition = HOME) => {
-        const names = journalNames(nats.name, partition);
-        const { replicas, maxBytes, compression: compresses } = nats;
-        const shared = { nc, clock, replicas, compresses };
-        const bytesMax = maxBytes > 0 ? maxBytes : undefined;
-        const [stream, checkpoints] = await Promise.all([
-          openNatsStream({ ...shared, name: names.stream, subject: names.all, bytesMax }),
-          openNatsStream({ ...shared, name: names.checkpoints, subject: names.allCheckpoints }),
-        ]);
-        return { names, stream, checkpoints };
+      openStreams: (partition = HOME) => streams.open(partition),
+      createStreams: () => streams.createMissing(),
+      checkSyncInterval: () => {
+        const monitorUrls = listOf(nats.monitorUrl).filter((url) => url !== '');
+        return checkSyncInterval({ serverVersion, monitorUrls, log });
       },
       close: async () => {
         await bus.close();
@@ -101,7 +111,7 @@ export async function joinCluster(parts: {
     };
   } catch (error) {
     await nc.close();
-    throw error;
+    throw explainDenial(error);
   }
 }
 
@@ -109,10 +119,15 @@ export async function joinCluster(parts: {
 export function natsAccess({ nats }: Config): Omit<Parameters<typeof connectNats>[0], 'name' | 'log'> {
   const given = (text: string): string | undefined => (text === '' ? undefined : text);
   return {
-    servers: nats.url.split(',').map((server) => server.trim()),
+    servers: listOf(nats.url),
     user: given(nats.user),
     password: given(nats.password),
     token: given(nats.token),
+    handshakeFirst: nats.tlsHandshakeFirst,
     ...natsFiles(nats),
   };
+}
+
+function listOf(commaSeparated: string): readonly string[] {
+  return commaSeparated.split(',').map((item) => item.trim());
 }

@@ -32,6 +32,10 @@ export function createOwnership(parts: InstanceParts, serving: Serving, among?: 
       });
       try {
         requirePartitions(config, await cluster.partitionCount());
+        // Now, so that a node never reports ready and then finds that a partition's streams cannot be created.
+        if (!config.nats.gateway) await cluster.createStreams();
+        // A patient node has started before in this process.
+        if (!isPatient) await cluster.checkSyncInterval();
       } catch (error) {
         await cluster.close();
         throw error;

@@ -50,7 +50,7 @@ export async function createNode(parts: InstanceParts, cluster: Cluster): Promis
   const openJournal = async ({ partition, ...request }: JournalRequest): Promise<Journal> => {
     const found = streams.get(partition) ?? (await cluster.openStreams(partition));
     streams.set(partition, found);
-    const minFreeBytes = minFreeBytesOf(config);
+    const minFreeBytes = Math.max(minFreeBytesOf(config), found.accountReserveBytes ?? 0);
     const own = { clock: clusterClock, monotonicMs, log: log.child({ partition }) };
     return openJetStreamJournal({ ...found, ...sizes, ...request, minFreeBytes, ...own });
   };

@@ -241,7 +241,7 @@ export class Ownership {
       ...streams,
       ...this.#p.journal,
       claim: this.#claim?.epoch ?? this.#claimed.then(({ epoch }) => epoch),
-      minFreeBytes,
+      minFreeBytes: Math.max(minFreeBytes, streams.accountReserveBytes ?? 0),
       clock,
       monotonicMs,
       log,

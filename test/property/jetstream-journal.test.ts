@@ -21,7 +21,7 @@ const PAYLOAD_BYTES_MAX = 4096;
 const OPEN_TRIES = 30;
 const names = journalNames('sim', 0);
 
-type Servers = 'sound' | 'old' | 'differing';
+type Servers = 'sound' | 'old' | 'differing' | 'current-differing';
 
 /** One owner, and what it was told. */
 class Owner {
@@ -116,8 +116,9 @@ async function run(seed: number, servers: Servers): Promise<void> {
   const random = randomFrom(seed);
   const clock = new ManualClock();
   const stream = new SimulatedStream();
-  stream.isOld = servers !== 'sound';
-  stream.wrongShare = servers === 'differing' ? 0.1 : 0;
+  stream.isOld = servers === 'old' || servers === 'differing';
+  stream.isReplicated = servers !== 'sound';
+  stream.wrongShare = servers.endsWith('differing') ? 0.1 : 0;
   const connect = (): SimulatedConnection =>
     new SimulatedConnection({ stream, clock, random, payloadBytesMax: PAYLOAD_BYTES_MAX });
   const owners: Owner[] = [];
@@ -175,6 +176,7 @@ describe.each<[string, Servers]>([
   ['refuses a message that expects another sequence', 'sound'],
   ['stores a message whatever it expects', 'old'],
   ['has a replica with lost messages in the place of stored ones', 'differing'],
+  ['has such a replica, and refuses a message that expects another sequence', 'current-differing'],
 ])('the journal with lost, late and doubled messages, on a stream that %s', (_how, servers) => {
   it(`keeps what it confirmed and fences who it must, ${SEEDS} seeds`, { timeout: TIMEOUT_MS }, async () => {
     for (let seed = FIRST_SEED; seed < FIRST_SEED + SEEDS; seed++) {

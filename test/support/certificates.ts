@@ -29,9 +29,9 @@ export class TestAuthority {
     return new TestAuthority({ certificate: made.cert, key: made.private });
   }
 
-  /** For a server on this machine. */
-  server(): Promise<Certificate> {
-    return this.#sign('localhost', true);
+  /** For a server on this machine: valid for `name` and for 127.0.0.1. */
+  server(name = 'localhost'): Promise<Certificate> {
+    return this.#sign(name, true);
   }
 
   /** For a client of this name. */

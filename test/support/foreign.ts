@@ -8,6 +8,12 @@ export const TOOLS = join(import.meta.dirname, '../../.cache/tools');
 /** The Windows build of Node.js, which the tests run under Wine. */
 export const WINDOWS_NODE = join(TOOLS, 'windows/package/bin/node.exe');
 
+/** The NATS release that tests use by default. `npm run test:setup` builds it from its Go module. */
+export const CURRENT_NATS = {
+  version: '2.14.10',
+  path: join(TOOLS, 'nats', process.platform === 'win32' ? 'nats-server.exe' : 'nats-server'),
+} as const;
+
 /** A client or server that is not an npm package: where it is, or undefined. */
 export interface ForeignTool {
   readonly name: string;
@@ -58,6 +64,26 @@ export function amqpTools(): string | undefined {
   return program('amqp-publish', '');
 }
 
+/** The current NATS server if it has been built, otherwise the one on `PATH`. */
+export function natsServer(): string | undefined {
+  return existsSync(CURRENT_NATS.path) ? CURRENT_NATS.path : program('nats-server');
+}
+
+/** The NATS server on `PATH`, if it is 2.9: the oldest supported release, and the one in Debian 12. */
+export function oldNatsServer(): string | undefined {
+  const path = program('nats-server');
+  return path !== undefined && natsVersion(path)?.startsWith('2.9.') === true ? path : undefined;
+}
+
+/** The version of the NATS server at `path`, such as `2.9.10`. */
+export function natsVersion(path: string): string | undefined {
+  return once(`nats-version:${path}`, () => {
+    if (!existsSync(path)) return undefined;
+    const { stdout } = spawnSync(path, ['--version'], { encoding: 'utf8', timeout: 20_000 });
+    return /v(\d+\.\d+\.\d+)/.exec(stdout)?.[1];
+  });
+}
+
 /** Path of a program, or undefined when it is missing or does not start. */
 export function program(name: string, versionFlag = '--version'): string | undefined {
   return once(`program:${name}`, () => {
@@ -87,7 +113,8 @@ export function foreignTools(): readonly ForeignTool[] {
       debianPackages: ['python3-kombu', 'python3-boto3', 'python3-pycurl'],
     },
     { name: 'AWS CLI', found: program('aws'), debianPackages: ['awscli'] },
-    { name: 'NATS server', found: program('nats-server'), debianPackages: ['nats-server'] },
+    { name: 'NATS server', found: natsServer(), debianPackages: ['nats-server'] },
+    { name: 'NATS server 2.9', found: oldNatsServer(), debianPackages: ['nats-server'] },
     { name: 'Chromium', found: program('chromium'), debianPackages: ['chromium'] },
     // Not started to ask its version: that takes Erlang seconds.
     { name: 'RabbitMQ', found: program('rabbitmq-server', ''), debianPackages: ['rabbitmq-server'] },

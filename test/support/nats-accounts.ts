@@ -39,8 +39,8 @@ export interface NatsOperator {
   readonly credentials: string;
 }
 
-/** An operator with one account that has JetStream, and a user of it. */
-export function createOperator(): NatsOperator {
+/** An operator with one account that has JetStream, and a user of it. `tiers` replaces the account's JetStream limits. */
+export function createOperator(tiers?: Readonly<Record<string, object>>): NatsOperator {
   const operator = nkeys.createOperator();
   const [system, account, user] = [nkeys.createAccount(), nkeys.createAccount(), nkeys.createUser()];
   const { mem_storage, disk_storage, streams, consumer, ...plain } = UNLIMITED;
@@ -50,7 +50,10 @@ export function createOperator(): NatsOperator {
       account,
       token(operator, account, {
         type: 'account',
-        limits: { ...plain, mem_storage, disk_storage, streams, consumer },
+        limits: {
+          ...plain,
+          ...(tiers ? { tiered_limits: tiers } : { mem_storage, disk_storage, streams, consumer }),
+        },
       }),
     ],
   ] as const;

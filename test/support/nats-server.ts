@@ -4,18 +4,33 @@ import { join } from 'node:path';
 import { jetstreamManager } from '@nats-io/jetstream';
 import { connect } from '@nats-io/transport-node';
 import { temporaryFolder } from './folder.js';
-import { program } from './foreign.js';
+import { natsServer, natsVersion, oldNatsServer } from './foreign.js';
 import { freePorts } from './free-port.js';
 
 /** Why tests with a real NATS server cannot run here, or undefined. */
 export const natsMissing: string | undefined =
-  program('nats-server') === undefined ? 'nats-server is not installed' : undefined;
+  natsServer() === undefined ? 'nats-server is not installed' : undefined;
+
+/** The server that tests use by default, or NATS 2.9. */
+export type NatsRelease = 'current' | 'old';
+
+/** For tests that run against each release. NATS 2.9 is left out when it is missing, or is the default server anyway. */
+export const NATS_RELEASES: readonly NatsRelease[] =
+  oldNatsServer() === undefined || oldNatsServer() === natsServer() ? ['current'] : ['current', 'old'];
+
+/** Whether the default server is release 2.`minor` or later. */
+export function natsIsAtLeast(minor: number): boolean {
+  return Number(natsVersion(natsServer() ?? '')?.split('.')[1]) >= minor;
+}
 
 const READY_TIMEOUT_MS = 30_000;
 
 export interface NatsOptions {
   /** One process, or a cluster of three. */
   readonly servers?: 1 | 3;
+  readonly release?: NatsRelease;
+  /** More lines for the `jetstream` block. */
+  readonly jetstream?: string;
   /** More lines of configuration, for every server. */
   readonly config?: string;
   /** Client options a connection needs, when `config` asks for credentials or TLS. */
@@ -38,6 +53,7 @@ export interface NatsServers {
 interface Node {
   readonly name: string;
   readonly port: number;
+  readonly program: string;
   readonly configFile: string;
   process: ChildProcess | undefined;
   output: string;
@@ -48,9 +64,12 @@ process.on('exit', () => {
   for (const child of living) child.kill('SIGKILL');
 });
 
-/** Starts Debian's nats-server with JetStream on loopback, ports from the system, data in a temporary folder. */
+/** Starts nats-server with JetStream on loopback, ports from the system, data in a temporary folder. */
 export async function startNats(options: NatsOptions = {}): Promise<NatsServers> {
-  const { servers = 1, config = '' } = options;
+  const { servers = 1, release = 'current', jetstream = '', config = '' } = options;
+  const program = release === 'old' ? oldNatsServer() : natsServer();
+  if (program === undefined)
+    throw new Error(`The ${release} NATS server is not installed. Run npm run test:setup`);
   const folder = temporaryFolder();
   const ports = await freePorts(servers * 2);
   const routes = ports.slice(servers).map((port) => `nats-route://127.0.0.1:${port}`);
@@ -60,7 +79,7 @@ export async function startNats(options: NatsOptions = {}): Promise<NatsServers>
     const lines = [
       `server_name: ${name}`,
       `listen: "127.0.0.1:${ports[i]}"`,
-      `jetstream { store_dir: "${join(folder.path, name)}" }`,
+      `jetstream { store_dir: "${join(folder.path, name)}"\n${jetstream}\n}`,
       config,
     ];
     if (servers > 1) {
@@ -69,7 +88,7 @@ export async function startNats(options: NatsOptions = {}): Promise<NatsServers>
       );
     }
     writeFileSync(configFile, lines.join('\n'));
-    return { name, port: ports[i] as number, configFile, process: undefined, output: '' };
+    return { name, port: ports[i] as number, program, configFile, process: undefined, output: '' };
   });
   const kill = async (index: number): Promise<void> => {
     const child = nodes[index]?.process;
@@ -105,7 +124,7 @@ export async function startNats(options: NatsOptions = {}): Promise<NatsServers>
 }
 
 function launch(node: Node): void {
-  const child = spawn('nats-server', ['-c', node.configFile], { stdio: ['ignore', 'ignore', 'pipe'] });
+  const child = spawn(node.program, ['-c', node.configFile], { stdio: ['ignore', 'ignore', 'pipe'] });
   living.add(child);
   child.once('close', () => living.delete(child));
   child.stderr.setEncoding('utf8').on('data', (text: string) => {

@@ -45,6 +45,8 @@ export class SimulatedStream {
   #behind: Replica | undefined;
   /** As the journal has it before NATS 2.12: a message is stored whatever last sequence it expects, and replicas may differ. */
   isOld = false;
+  /** Replicas may differ, in any NATS version. */
+  isReplicated = false;
   /** What one replica of three shows in the place of what was stored, by sequence; and whether that one leads. */
   readonly wrong = new Map<number, StoredMessage>();
   wrongOneLeads = false;
@@ -161,7 +163,7 @@ export class SimulatedConnection implements FencedStream {
   }
 
   get mayDiffer(): boolean {
-    return this.#stream.isOld;
+    return this.#stream.isOld || this.#stream.isReplicated;
   }
 
   /** The process is gone: what it sent may still arrive, nothing comes back. */

@@ -5,7 +5,7 @@ import { describe, expect, it, onTestFinished } from 'vitest';
 import { parse } from 'yaml';
 import { ascending, deployedConfig, openPorts } from '../support/deployed-settings.js';
 import { temporaryFolder } from '../support/folder.js';
-import { program } from '../support/foreign.js';
+import { natsServer, oldNatsServer, program } from '../support/foreign.js';
 
 interface Service {
   readonly build?: string;
@@ -19,7 +19,6 @@ interface Service {
 
 const folder = join(import.meta.dirname, '../../deploy/compose');
 const compose = program('docker-compose', 'version');
-const natsServer = program('nats-server');
 
 function servicesOf(file: string, prefix: string): readonly (Service & { readonly name: string })[] {
   const { services } = parse(readFileSync(join(folder, file), 'utf8'), { merge: true }) as {
@@ -99,10 +98,17 @@ describe('the NATS servers of cluster.yaml', () => {
     }
   });
 
-  it.skipIf(natsServer === undefined)('have a configuration that nats-server accepts', () => {
-    const run = (...args: string[]) => spawnSync(natsServer ?? '', args, { encoding: 'utf8' });
+  it('have a monitoring port on which every node checks their sync_interval', async () => {
+    const port = /^http_port: (\d+)$/m.exec(natsConf)?.[1];
+    const monitorUrl = servers.map(({ name }) => `http://${name}:${port}`).join(',');
+    for (const { environment = {} } of servicesOf('cluster.yaml', 'polymq'))
+      expect(await deployedConfig(environment)).toMatchObject({ nats: { monitorUrl } });
+  });
+
+  it.skipIf(natsServer() === undefined)('have a configuration that nats-server accepts', () => {
+    const run = (...args: string[]) => spawnSync(natsServer() ?? '', args, { encoding: 'utf8' });
     // NATS 2.9, which Debian 12 ships, does not know sync_interval. It checks the rest.
-    const isOld = run('--version').stdout.includes('v2.9.');
+    const isOld = natsServer() === oldNatsServer();
     const scratch = temporaryFolder();
     onTestFinished(() => scratch.remove());
     const file = join(scratch.path, 'nats.conf');

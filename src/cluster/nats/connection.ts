@@ -4,11 +4,12 @@ import {
   nkeyAuthenticator,
   type Authenticator,
   type NatsConnection,
-  type TlsOptions,
 } from '@nats-io/transport-node';
 import type { Log } from '../../base/log.js';
 import { BrokerError } from '../../core/errors.js';
+import { handshakeOptions } from './client-transport.js';
 import { reconnectToLeastRecent } from './server-pool.js';
+import { tlsPolicyOf, type TlsSettings } from './tls.js';
 
 /** How the connection behaves; none of it depends on who uses it. */
 export const NATS_CONNECTION_LIMITS = {
@@ -24,7 +25,7 @@ export const NATS_CONNECTION_LIMITS = {
 } as const;
 
 /** Who a client is, and whom it trusts. */
-export interface NatsIdentity extends NatsFiles {
+export interface NatsIdentity extends NatsFiles, TlsSettings {
   /** Shown by the server's monitoring. */
   readonly name: string;
   readonly user?: string | undefined;
@@ -38,8 +39,7 @@ export interface NatsFiles {
   readonly credentials?: (() => string) | undefined;
   /** The seed of a user NKey. */
   readonly nkeySeed?: (() => string) | undefined;
-  /** PEM text. */
-  readonly tls?: Readonly<Record<'ca' | 'cert' | 'key', (() => string) | undefined>> | undefined;
+  readonly tls?: TlsSettings['tls'];
 }
 
 export interface NatsConnectionOptions extends NatsIdentity {
@@ -55,10 +55,11 @@ export interface NatsConnectionOptions extends NatsIdentity {
  * `precondition` when the first attempt fails, naming why.
  */
 export async function connectNats(options: NatsConnectionOptions): Promise<NatsConnection> {
-  const { servers, log, tls } = options;
+  const { servers, log } = options;
   const defined = <T>(key: string, value: T | undefined): Record<string, T> =>
     value === undefined ? {} : { [key]: value };
   let nc: NatsConnection;
+  let refusal: string | undefined;
   try {
     nc = await connect({
       servers: [...servers],
@@ -76,24 +77,42 @@ export async function connectNats(options: NatsConnectionOptions): Promise<NatsC
       ...defined('pass', options.password),
       ...defined('token', options.token),
       ...defined('authenticator', authenticatorOf(options)),
-      ...defined('tls', tls && tlsOptionsOf(tls)),
+      ...handshakeOptions({ tls: tlsPolicyOf(options), onRefusal: (reason) => (refusal = reason) }),
     });
   } catch (error) {
-    const why = error instanceof Error ? error.message : String(error);
+    const why = withAdvice(refusal ?? (error instanceof Error ? error.message : String(error)));
     throw new BrokerError('precondition', `no NATS server of ${servers.join(', ')} can be used: ${why}`, {
       cause: error,
     });
   }
   reconnectToLeastRecent(nc);
+  // The account's own max_payload arrives in a second INFO, after the handshake.
+  await nc.flush().catch(() => undefined);
   const { payloadBytesMin } = NATS_CONNECTION_LIMITS;
   if ((nc.info?.max_payload ?? payloadBytesMin) < payloadBytesMin) {
     await nc.close();
-    const least = `the max_payload of the NATS servers must be at least ${payloadBytesMin} bytes, better 1 MiB`;
+    const least = `The max_payload of the NATS servers and of the account must be at least ${payloadBytesMin} bytes, better 1 MiB`;
     throw new BrokerError('precondition', least);
   }
   log.info('connected to NATS', { server: nc.getServer(), serverVersion: nc.info?.version });
   void report(nc, log);
   return nc;
+}
+
+/** Whether the server or the account has reached its `max_connections`. */
+export function isConnectionLimit(reason: string): boolean {
+  return /maximum (account active )?connections exceeded/i.test(reason);
+}
+
+/** Adds what to change to the reason why a connection failed, where that is known. */
+export function withAdvice(reason: string): string {
+  if (isConnectionLimit(reason))
+    return `${reason}. Each node needs two connections. Raise max_connections in NATS`;
+  if (reason === 'timeout')
+    return `${reason}. If the servers use handshake_first, set NATS_TLS_HANDSHAKE_FIRST=true`;
+  if (reason.includes('wrong version number'))
+    return 'the server did not answer the TLS handshake. Turn on handshake_first in NATS, or unset NATS_TLS_HANDSHAKE_FIRST';
+  return reason;
 }
 
 async function report(nc: NatsConnection, log: Log): Promise<void> {
@@ -113,12 +132,4 @@ export function credentialsOf(identity: NatsIdentity, nonce: string | undefined)
 function authenticatorOf({ credentials, nkeySeed }: NatsFiles): Authenticator | undefined {
   if (credentials !== undefined) return credsAuthenticator(Buffer.from(credentials()));
   return nkeySeed && nkeyAuthenticator(Buffer.from(nkeySeed()));
-}
-
-/** The properties are getters, so that the client reads renewed certificates when it reconnects. */
-function tlsOptionsOf(files: NonNullable<NatsFiles['tls']>): TlsOptions {
-  const options: TlsOptions = {};
-  for (const [name, get] of Object.entries(files))
-    if (get !== undefined) Object.defineProperty(options, name, { get, enumerable: true });
-  return options;
 }

@@ -1,19 +1,24 @@
-import { jetstream, jetstreamManager } from '@nats-io/jetstream';
+import { jetstream, JetStreamApiError, jetstreamManager } from '@nats-io/jetstream';
 import { Kvm, type KV, type KvWatchEntry } from '@nats-io/kv';
 import type { NatsConnection } from '@nats-io/transport-node';
 import type { Clock, Timer } from '../../base/clock.js';
+import { deferred } from '../../base/deferred.js';
 import type { Log } from '../../base/log.js';
 import { BrokerError } from '../../core/errors.js';
 import type { Claim, Coordinator, Member, MemberAbout } from '../contract.js';
 import { CLAIMS, memberKey, MEMBERS, type LeaseBucket } from './bucket.js';
+import { watchBucket } from './bucket-watch.js';
 import { Claims } from './claims.js';
 import { BLIND_AFTER_BEATS, Members } from './members.js';
 import { OwnLease, type CoordinatorTimes, type Server } from './own-lease.js';
+import { explainDenial } from './permissions.js';
 import { knownServers } from './server-pool.js';
 
 const DEFAULT_TIMES: CoordinatorTimes = { leaseMs: 2_000, beatMs: 400 };
 const FORGET_AFTER_MS = 60_000;
 const REQUEST_TIMEOUT_MS = 1_000;
+/** JetStream's codes for: the account has too many streams, and there is not enough storage. Waiting does not help with these. */
+const NO_STORAGE: ReadonlySet<number> = new Set([10027, 10047]);
 
 export interface CoordinatorOptions {
   /** Unique in the cluster; letters, digits, `-` and `_`. */
@@ -32,6 +37,8 @@ export interface NatsCoordinatorOptions extends CoordinatorOptions {
   /** Name of the KV bucket, one a cluster. */
   readonly bucket: string;
   readonly replicas: number;
+  /** The size limit of a new bucket. */
+  readonly bytesMax?: number | undefined;
 }
 
 export interface BucketAccess {
@@ -39,22 +46,55 @@ export interface BucketAccess {
   readonly server: Server;
 }
 
-/** Members and claims in a JetStream KV bucket: one lease for each member, on which all its claims depend (docs/adr/0021). */
+/**
+ * Members and claims in a JetStream KV bucket: one lease for each member, on which all its claims depend (docs/adr/0021). Rejects with
+ * `precondition` when a limit or a missing permission keeps this node from watching the bucket.
+ */
 export async function openNatsCoordinator(options: NatsCoordinatorOptions): Promise<Coordinator> {
   const { nc } = options;
-  const kv = await new Kvm(jetstream(nc, { timeout: REQUEST_TIMEOUT_MS })).create(options.bucket, {
-    replicas: options.replicas,
-    history: 1,
-    // Reads ask the leader: a replica may lag behind a claim that was just made.
-    allow_direct: false,
-  });
-  // What members left behind that are long gone. Nobody waits for it: it may take as long as it likes.
-  forgetLeavers(kv, options).catch(() => undefined);
+  const bucket = await openBucket(options);
+  const firstWatch = deferred<unknown>();
+  const kv: LeaseBucket = {
+    get: bucket.get.bind(bucket),
+    create: bucket.create.bind(bucket),
+    update: bucket.update.bind(bucket),
+    delete: bucket.delete.bind(bucket),
+    watch: () => {
+      const watch = watchBucket(bucket, options);
+      watch.then(() => firstWatch.resolve(undefined), firstWatch.resolve);
+      return watch;
+    },
+  };
   const leave = (): void => {
     if (knownServers(nc).length > 1) nc.reconnect().catch(() => undefined);
   };
   const server = { ping: async () => nc.rtt(), leave };
-  return startCoordinator({ kv, server }, options);
+  const coordinator = await startCoordinator({ kv, server }, options);
+  // Other failures of a watch are temporary, and the coordinator tries again.
+  const failure = explainDenial(await firstWatch.promise);
+  if (failure instanceof BrokerError && failure.kind === 'precondition') {
+    await coordinator.close();
+    throw failure;
+  }
+  // What members left behind that are long gone. Nobody waits for it: it may take as long as it likes.
+  forgetLeavers(bucket, options).catch(() => undefined);
+  return coordinator;
+}
+
+async function openBucket({ nc, bucket, replicas, bytesMax }: NatsCoordinatorOptions): Promise<KV> {
+  try {
+    return await new Kvm(jetstream(nc, { timeout: REQUEST_TIMEOUT_MS })).create(bucket, {
+      replicas,
+      history: 1,
+      // Reads ask the leader: a replica may lag behind a claim that was just made.
+      allow_direct: false,
+      ...(bytesMax !== undefined && { max_bytes: bytesMax }),
+    });
+  } catch (error) {
+    if (!(error instanceof JetStreamApiError)) throw error;
+    const why = `Cannot open the NATS stream KV_${bucket} with ${replicas} replicas: ${error.message}. Check NATS_REPLICAS and the JetStream limits`;
+    throw new BrokerError(NO_STORAGE.has(error.code) ? 'precondition' : 'unavailable', why, { cause: error });
+  }
 }
 
 /** One by one, not by a purge: a replica of NATS 2.9 that restarts would repeat that on all keys, and forget the epochs of claims. */

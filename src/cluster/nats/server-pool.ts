@@ -11,7 +11,10 @@ export interface KnownServer {
   readonly listen: string;
   readonly hostname: string;
   readonly port: number;
+  /** For an address that a host name resolved to: that name. */
   readonly tlsName: string;
+  /** The cluster announced it; it is not in the configuration. */
+  readonly gossiped: boolean;
   /** When it was last dialled; 0 if it never was. */
   readonly lastConnect: number;
 }

@@ -197,7 +197,10 @@ export class Committer {
       }
       if (first.state === 'full' && !mayBeThere) {
         this.#giveUp(
-          new BrokerError('unavailable', "the journal's NATS stream is full (see NATS_MAX_BYTES)"),
+          new BrokerError(
+            'unavailable',
+            "the journal's NATS stream is full (see NATS_MAX_BYTES and the NATS account's max_file)",
+          ),
         );
         return;
       }

@@ -259,7 +259,8 @@ export class JetStreamJournal implements Journal {
   get shortage(): string | undefined {
     const refusal = this.#writer?.refusal;
     if (refusal !== undefined) return refusal;
-    if (this.#space.isLow) return "the journal's NATS stream is nearly full (see NATS_MAX_BYTES)";
+    if (this.#space.isLow)
+      return "the journal's NATS stream is nearly full (see NATS_MAX_BYTES and the NATS account's max_file)";
     const isSlow = this.#committer?.overdue === true || (this.#writer?.pendingBytes ?? 0) > PENDING_BYTES_MAX;
     return isSlow ? 'NATS cannot keep up with writes' : undefined;
   }

@@ -22,10 +22,12 @@ import { withoutRefusals } from './without-refusals.js';
 
 const REQUEST_TIMEOUT_MS = 2_000;
 /** JetStream's codes for: no space in the stream, in the account, on the server. */
-const FULL: ReadonlySet<number> = new Set([10077, 10047, 10023, 10028, 10122]);
+const FULL: ReadonlySet<number> = new Set([10077, 10002, 10047, 10023, 10028, 10122]);
 
 /** JetStream's codes for: no such sequence, and a deletion that failed, which is what a replicated stream says to that. */
 const NOT_DELETED: ReadonlySet<number> = new Set([10043, 10057]);
+/** JetStream's code while its servers have no leader. */
+const TEMPORARILY_UNAVAILABLE = 10008;
 const HEDGE_MS = 300;
 
 interface Version {
@@ -38,8 +40,8 @@ interface Version {
  * it (nats-server, issue 4196). Deletions of single messages are repeated as they were.
  */
 const REPLAYS_PURGES_RIGHT: Version = { major: 2, minor: 10 };
-/** Before that replicas come to differ: see `withoutRefusals` and `byVote`. */
-const KEEPS_REPLICAS_ALIKE: Version = { major: 2, minor: 12 };
+/** Before that, a message that replicas refuse makes them differ: see `withoutRefusals`. */
+const REFUSES_SAFELY: Version = { major: 2, minor: 12 };
 
 export interface NatsStreamOptions {
   readonly nc: NatsConnection;
@@ -50,14 +52,16 @@ export interface NatsStreamOptions {
   readonly replicas: number;
   /** Bytes the stream may hold; undefined = whatever the servers have. */
   readonly bytesMax?: number | undefined;
+  /** Reads the free storage of the account, where that is limited. */
+  readonly accountFreeBytes?: (() => Promise<number | undefined>) | undefined;
   /** Large messages are stored compressed. */
   readonly compresses?: boolean;
 }
 
-/** Opens a stream, making it when there is none. Rejects with `precondition` when it cannot be as asked. */
+/** Opens a stream, making it when there is none. Rejects with `precondition` when NATS refuses that, and with `unavailable` when it does not answer. */
 export async function openNatsStream(options: NatsStreamOptions): Promise<FencedStream> {
   const { nc, name, subject, replicas, bytesMax } = options;
-  const jsm = await jetstreamManager(nc, { timeout: REQUEST_TIMEOUT_MS * 2 });
+  const jsm = await jetstreamManager(nc, { timeout: REQUEST_TIMEOUT_MS * 2, checkAPI: false });
   let info = await infoOf(jsm, name);
   if (info === undefined) {
     try {
@@ -72,10 +76,11 @@ export async function openNatsStream(options: NatsStreamOptions): Promise<Fenced
         ...(bytesMax === undefined ? {} : { max_bytes: bytesMax }),
       });
     } catch (refused) {
-      const why = refused instanceof Error ? refused.message : String(refused);
+      if (!(refused instanceof JetStreamApiError) || refused.code === TEMPORARILY_UNAVAILABLE)
+        throw failed(refused);
       throw new BrokerError(
         'precondition',
-        `Cannot create the NATS stream ${name} with ${replicas} replicas: ${why}. Check NATS_REPLICAS, NATS_MAX_BYTES and the JetStream limits`,
+        `Cannot create the NATS stream ${name} with ${replicas} replicas: ${refused.message}. Check NATS_REPLICAS, NATS_MAX_BYTES, NATS_PARTITIONS and the JetStream limits of the servers and the account`,
         {
           cause: refused,
         },
@@ -83,7 +88,8 @@ export async function openNatsStream(options: NatsStreamOptions): Promise<Fenced
     }
   }
   const stream = new NatsStream(options, jsm, info);
-  const fenced = stream.mayDiffer ? withoutRefusals(stream, info.config.max_bytes > 0) : stream;
+  const isRefusalHarmful = info.config.num_replicas > 1 && !isAtLeast(nc, REFUSES_SAFELY);
+  const fenced = isRefusalHarmful ? withoutRefusals(stream, info.config.max_bytes > 0) : stream;
   return withCompression(fenced, options.compresses === true);
 }
 
@@ -129,12 +135,19 @@ class NatsStream implements FencedStream {
   readonly #nc: NatsConnection;
   readonly #name: string;
   readonly #isReplicated: boolean;
+  readonly #accountFreeBytes: NatsStreamOptions['accountFreeBytes'];
 
-  constructor({ nc, clock }: NatsStreamOptions, jsm: JetStreamManager, { config }: StreamInfo) {
+  constructor(
+    { nc, clock, accountFreeBytes }: NatsStreamOptions,
+    jsm: JetStreamManager,
+    { config }: StreamInfo,
+  ) {
     this.#nc = nc;
     this.#clock = clock;
     this.#isReplicated = config.num_replicas > 1;
-    this.mayDiffer = this.#isReplicated && !isAtLeast(nc, KEEPS_REPLICAS_ALIKE);
+    // In every NATS version, a power failure or a damaged file can leave one replica with other messages (docs/adr/0024).
+    this.mayDiffer = this.#isReplicated;
+    this.#accountFreeBytes = accountFreeBytes;
     this.#jsm = jsm;
     this.#js = jetstream(nc, { timeout: REQUEST_TIMEOUT_MS });
     this.#name = config.name;
@@ -220,7 +233,9 @@ class NatsStream implements FencedStream {
 
   async freeBytes(): Promise<number | undefined> {
     const { config, state } = await answered(this.#jsm.streams.info(this.#name));
-    return config.max_bytes > 0 ? Math.max(0, config.max_bytes - state.bytes) : undefined;
+    const inStream = config.max_bytes > 0 ? Math.max(0, config.max_bytes - state.bytes) : undefined;
+    const inAccount = await answered(Promise.resolve(this.#accountFreeBytes?.()));
+    return inAccount === undefined ? inStream : Math.min(inAccount, inStream ?? Infinity);
   }
 }
 

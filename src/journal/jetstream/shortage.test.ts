@@ -98,11 +98,15 @@ describe('what the journal in JetStream is short of', () => {
   it('is space, before the bound of the stream and at it', async () => {
     freeBytes = MIN_FREE_BYTES - 1;
     await pass(SPACE_MS);
-    expect(journal.shortage).toBe("the journal's NATS stream is nearly full (see NATS_MAX_BYTES)");
+    expect(journal.shortage).toBe(
+      "the journal's NATS stream is nearly full (see NATS_MAX_BYTES and the NATS account's max_file)",
+    );
     stream.failNext = true;
     append();
     await pass(20);
-    expect(journal.shortage).toBe("the journal's NATS stream is full (see NATS_MAX_BYTES)");
+    expect(journal.shortage).toBe(
+      "the journal's NATS stream is full (see NATS_MAX_BYTES and the NATS account's max_file)",
+    );
     freeBytes = MIN_FREE_BYTES;
     await pass(SPACE_MS);
     expect(journal.shortage).toBeUndefined();
@@ -114,14 +118,18 @@ describe('what the journal in JetStream is short of', () => {
     expect(journal.shortage).toBeUndefined();
     for (let i = 0; i < 5; i++) append();
     await finish(journal.flush());
-    expect(journal.shortage).toBe("the journal's NATS stream is nearly full (see NATS_MAX_BYTES)");
+    expect(journal.shortage).toBe(
+      "the journal's NATS stream is nearly full (see NATS_MAX_BYTES and the NATS account's max_file)",
+    );
   });
 
   it('is space from the beginning, and who can give something up is told', async () => {
     freeBytes = MIN_FREE_BYTES - 1;
     journal = await open(1);
     await pass(1);
-    expect(journal.shortage).toBe("the journal's NATS stream is nearly full (see NATS_MAX_BYTES)");
+    expect(journal.shortage).toBe(
+      "the journal's NATS stream is nearly full (see NATS_MAX_BYTES and the NATS account's max_file)",
+    );
     const before = told;
     await pass(SPACE_MS);
     expect(told).toBeGreaterThan(before);

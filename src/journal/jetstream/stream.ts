@@ -39,7 +39,7 @@ export interface FencedStream {
   /** Bytes of one message. */
   readonly payloadBytesMax: number;
   /**
-   * A server that led and was cut off may show, under a few sequences, what it was sent then in the place of what was stored: ask `byVote`
+   * A replica that was cut off or lost power may show, under a few sequences, other messages than the ones that were stored: ask `byVote`
    * before anything depends on it.
    */
   readonly mayDiffer?: boolean;
@@ -60,7 +60,7 @@ export interface FencedStream {
   purge(subject: string, below?: number, known?: readonly number[]): Promise<void>;
   /** Subjects that hold messages, as far as the server knows. */
   subjects(): Promise<readonly string[]>;
-  /** Bytes the stream may still take; undefined = no bound of its own. */
+  /** Bytes the stream may still take; undefined when neither it nor its account has a limit. */
   freeBytes(): Promise<number | undefined>;
 }
 

@@ -13,7 +13,16 @@ export const natsSettings = v.object({
     filledText,
     '127.0.0.1:4222',
     'Comma-separated servers of one NATS cluster, each as `host:port`, `nats://…` or `tls://…`. Used when ' +
-      '`STORE_ENGINE` is `nats`.',
+      '`STORE_ENGINE` is `nats`. One `tls://` entry makes TLS mandatory for every server.',
+  ),
+  monitorUrl: commaListSetting(
+    textLike(
+      /^$|^https?:\/\/[^\s,@]+(\s*,\s*https?:\/\/[^\s,@]+)*$/,
+      'comma-separated http:// or https:// URLs without a user name',
+    ),
+    '',
+    'Comma-separated monitoring URLs of the NATS servers, such as `http://nats-1:8222`. A node reads them at start ' +
+      'and warns about each server that does not use `sync_interval: always`.',
   ),
   name: setting(
     textLike(/^[A-Za-z0-9_-]{1,32}$/, '1 to 32 letters, digits, hyphens or underscores'),
@@ -48,7 +57,8 @@ export const natsSettings = v.object({
   maxBytes: wholeSetting(
     [0],
     0,
-    'Maximum bytes of a newly created journal stream in JetStream. 0 leaves the limit to the NATS servers.',
+    'Maximum bytes of a newly created journal stream in JetStream. 0 leaves the limit to the NATS servers. ' +
+      'A NATS account with `max_bytes_required` needs a value, which then also limits each checkpoint stream.',
   ),
   leaseMs: wholeSetting(
     [500, 60_000],
@@ -66,6 +76,9 @@ export const natsSettings = v.object({
   caFilename: textSetting(
     '',
     'PEM file with the CA certificates that verify the NATS servers. Setting it enables TLS to NATS.',
+  ),
+  tlsHandshakeFirst: switchSetting(
+    'Start TLS before the NATS greeting, for servers with `handshake_first`. Setting it enables TLS to NATS.',
   ),
   certFilename: textSetting('', 'PEM file with the client certificate, for NATS servers that require one.'),
   keyFilename: textSetting('', 'PEM file with the private key of `NATS_CERT_FILENAME`.'),

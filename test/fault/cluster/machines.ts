@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import { jetstreamManager } from '@nats-io/jetstream';
 import { connect, type NatsConnection } from '@nats-io/transport-node';
 import { temporaryFolder } from '../../support/folder.js';
+import { natsServer } from '../../support/foreign.js';
 import { programArguments } from '../../support/process.js';
 import { Patience, sleep } from '../exercise.js';
 import { Machine } from './machine.js';
@@ -228,7 +229,11 @@ export class Machines {
       `cluster { name: faults, listen: "${address}:${ROUTE_PORT}", routes: [${routes.join(', ')}] }`,
     ];
     writeFileSync(file, lines.join('\n'));
-    return new Machine(name, [...this.network.on(name), 'nats-server', '-c', file], process.env);
+    return new Machine(
+      name,
+      [...this.network.on(name), natsServer() ?? 'nats-server', '-c', file],
+      process.env,
+    );
   }
 
   #node(name: string): Machine {

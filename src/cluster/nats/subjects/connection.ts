@@ -1,12 +1,11 @@
-import { isIP } from 'node:net';
 import type { NatsConnection } from '@nats-io/transport-node';
 import type { Clock, Timer } from '../../../base/clock.js';
 import type { Log } from '../../../base/log.js';
 import { BrokerError } from '../../../core/errors.js';
-import { NATS_CONNECTION_LIMITS, type NatsIdentity } from '../connection.js';
+import { isConnectionLimit, NATS_CONNECTION_LIMITS, withAdvice, type NatsIdentity } from '../connection.js';
 import type { SubjectListener, Subjects } from './contract.js';
-import { Session, type ServerAddress } from './session.js';
-import { knownServers } from '../server-pool.js';
+import { Session } from './session.js';
+import { knownServers, type KnownServer } from '../server-pool.js';
 
 /** After so many attempts in a row the other connection leaves its server, too: a node that keeps its lease must be reachable. */
 const DIALS_MAX = 5;
@@ -23,8 +22,8 @@ export interface SubjectsOptions {
 }
 
 /**
- * A connection for the bus alone (docs/adr/0023), which stays connected. Rejects with `unavailable` when the first attempt fails,
- * naming why.
+ * A connection for the bus alone (docs/adr/0023), which stays connected. Rejects when the first attempt fails, naming why: with
+ * `precondition` when NATS allows no more connections, otherwise with `unavailable`.
  */
 export async function connectSubjects(options: SubjectsOptions): Promise<Subjects> {
   const subjects = new SubjectsConnection(options);
@@ -32,8 +31,9 @@ export async function connectSubjects(options: SubjectsOptions): Promise<Subject
     await subjects.start();
   } catch (error) {
     await subjects.close();
-    const why = `Cannot open a second connection to the NATS server ${options.beside.getServer()}: ${BrokerError.from(error).message}`;
-    throw new BrokerError('unavailable', why, { cause: error });
+    const reason = BrokerError.from(error).message;
+    const why = `Cannot open a second connection to the NATS server ${options.beside.getServer()}: ${withAdvice(reason)}`;
+    throw new BrokerError(isConnectionLimit(reason) ? 'precondition' : 'unavailable', why, { cause: error });
   }
   return subjects;
 }
@@ -147,9 +147,8 @@ class SubjectsConnection implements Subjects {
   }
 }
 
-function serverOf(nc: NatsConnection): ServerAddress {
+function serverOf(nc: NatsConnection): KnownServer {
   const server = knownServers(nc).find(({ listen }) => listen === nc.getServer());
   if (server === undefined) throw new BrokerError('unavailable', 'Not connected to NATS');
-  const { hostname, port, tlsName } = server;
-  return { hostname, port, tlsName: isIP(hostname) === 0 ? hostname : tlsName };
+  return server;
 }

@@ -7,6 +7,8 @@ import { deferred, type Deferred } from '../../../base/deferred.js';
 import { WriterPool } from '../../../base/writer-pool.js';
 import { BrokerError } from '../../../core/errors.js';
 import { credentialsOf, NATS_CONNECTION_LIMITS, type NatsIdentity } from '../connection.js';
+import type { KnownServer } from '../server-pool.js';
+import { NO_TLS, offersTls, tlsPolicyOf, type TlsPolicy } from '../tls.js';
 import type { SubjectListener } from './contract.js';
 import { ProtocolReader, writeLine, writePublish } from './protocol.js';
 
@@ -16,15 +18,8 @@ const FIRST_WRITER_BYTES = 16 << 10;
 /** How large a buffer may be that is kept for the next writes. */
 const SPARE_BYTES_MAX = 1 << 20;
 
-export interface ServerAddress {
-  readonly hostname: string;
-  readonly port: number;
-  /** The name that its certificate must have. */
-  readonly tlsName: string;
-}
-
 export interface SessionParts extends Pick<SubjectListener, 'message' | 'unheard'> {
-  readonly server: ServerAddress;
+  readonly server: KnownServer;
   readonly identity: NatsIdentity;
   /** Attempts that have failed in a row. */
   readonly attempt: number;
@@ -43,6 +38,7 @@ interface ServerInfo {
 /** One TCP connection to a NATS server, from its handshake to its end. */
 export class Session {
   readonly #p: SessionParts;
+  readonly #tls: TlsPolicy;
   readonly #reader: ProtocolReader;
   #socket: Socket;
   readonly #writers = new WriterPool(FIRST_WRITER_BYTES, SPARE_BYTES_MAX);
@@ -58,9 +54,13 @@ export class Session {
 
   constructor(parts: SessionParts) {
     this.#p = parts;
+    this.#tls = tlsPolicyOf(parts.identity);
     const reader = new ProtocolReader(READ_BYTES, {
       info: (json) => this.#greet(json),
-      message: parts.message,
+      message: (bytes) => {
+        // Anyone on the network could have added a message to the plaintext greeting.
+        if (this.#state === 'open') parts.message(bytes);
+      },
       noResponders: parts.unheard,
       ping: () => this.say('PONG'),
       pong: () => this.#pongs.shift()?.resolve(),
@@ -73,6 +73,8 @@ export class Session {
     const onread = { buffer: () => reader.room, callback };
     this.#socket = this.#watched(connect({ ...where, noDelay: true, onread }));
     this.#timer = parts.clock.after(NATS_CONNECTION_LIMITS.timeoutMs, () => this.end('no answer in time'));
+    if (this.#tls.handshakeFirst)
+      this.#socket.once('connect', () => this.#guarded(() => this.#startTls(() => undefined)));
   }
 
   /** Resolves when the server has let this client in; rejects with `unavailable`, naming why not. */
@@ -141,19 +143,16 @@ export class Session {
   #greet(json: string): void {
     if (this.#state !== 'dialling') return;
     this.#state = 'greeted';
-    const { server, identity } = this.#p;
     const info = JSON.parse(json) as ServerInfo;
-    const isSecure = info.tls_required === true || info.tls_available === true;
-    if (!isSecure) {
-      if (identity.tls === undefined) this.#introduce(info, false);
-      else this.end('the server has no TLS');
-      return;
-    }
-    const [ca, cert, key] = [identity.tls?.ca?.(), identity.tls?.cert?.(), identity.tls?.key?.()];
-    const options = { socket: this.#socket, servername: server.tlsName, rejectUnauthorized: true };
-    this.#socket = this.#watched(
-      connectTls({ ...options, ca, cert, key }, () => this.#introduce(info, true)),
-    );
+    if (this.#tls.handshakeFirst) this.#introduce(info, true);
+    else if (offersTls(info)) this.#startTls(() => this.#introduce(info, true));
+    else if (this.#tls.isRequired) this.end(NO_TLS);
+    else this.#introduce(info, false);
+  }
+
+  #startTls(secured: () => void): void {
+    const options = { ...this.#tls.optionsFor(this.#p.server), socket: this.#socket };
+    this.#socket = this.#watched(connectTls(options, secured));
     this.#socket.on('data', (chunk: Buffer) => this.#read(() => this.#reader.push(chunk)));
   }
 

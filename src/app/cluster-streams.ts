@@ -1,0 +1,103 @@
+import { jetstreamManager } from '@nats-io/jetstream';
+import type { NatsConnection } from '@nats-io/transport-node';
+import type { Clock } from '../base/clock.js';
+import { planStreams, storageOf, type AccountInfo } from '../cluster/nats/account-limits.js';
+import { explainDenial } from '../cluster/nats/permissions.js';
+import {
+  journalNames,
+  natsStreamNames,
+  openNatsStream,
+  type JetStreamJournalOptions,
+} from '../journal/jetstream/index.js';
+import type { Config } from './settings.js';
+
+const ACCOUNT_INFO_TIMEOUT_MS = 4_000;
+/** Partitions whose streams are created together. Each new stream waits for an election. */
+const CREATIONS_AT_ONCE = 16;
+/** The share of an account's storage limit that is kept free, so that consumers and leases can still write. */
+const ACCOUNT_RESERVE_SHARE = 1 / 10;
+
+export interface Streams extends Pick<JetStreamJournalOptions, 'names' | 'stream' | 'checkpoints'> {
+  /** With less free space than this, sends are refused. Set when the NATS account has a storage limit. */
+  readonly accountReserveBytes?: number;
+}
+
+/** A cluster's streams in its NATS account. */
+export interface ClusterStreams {
+  /** The size limit for a new key-value bucket, if the account requires one. */
+  readonly bucketBytes: number | undefined;
+  /** Opens the streams of a partition, and creates those that are missing. */
+  open(partition: number): Promise<Streams>;
+  /** Creates the missing streams of all partitions. */
+  createMissing(): Promise<void>;
+}
+
+export function bucketName({ nats }: Config): string {
+  return `${nats.name}-cluster`;
+}
+
+/** Creates nothing yet. Rejects with `precondition` when the account's limits leave no room for the streams of so many partitions. */
+export async function planClusterStreams(parts: {
+  readonly nc: NatsConnection;
+  readonly config: Config;
+  readonly partitions: number;
+  readonly clock: Clock;
+}): Promise<ClusterStreams> {
+  const { nc, config, clock } = parts;
+  const { name, replicas, maxBytes, compression: compresses } = config.nats;
+  const manager = await jetstreamManager(nc, { timeout: ACCOUNT_INFO_TIMEOUT_MS, checkAPI: false });
+  const readAccount = (): Promise<AccountInfo> => manager.getAccountInfo();
+  // In this order, a stream that another node creates meanwhile is not counted both as used and as missing.
+  const account = await readAccount();
+  const existing = new Set(await natsStreamNames(nc));
+  const all = Array.from({ length: parts.partitions }, (_, partition) => journalNames(name, partition));
+  const countMissing = (streams: readonly string[]): number =>
+    streams.filter((one) => !existing.has(one)).length;
+  const missing = {
+    buckets: countMissing([`KV_${bucketName(config)}`]),
+    journals: countMissing(all.map(({ stream }) => stream)),
+    checkpoints: countMissing(all.map(({ checkpoints }) => checkpoints)),
+  };
+  const sizes = planStreams(account, { replicas, maxBytes, missing });
+  const storage = storageOf(account, replicas);
+  const accountFreeBytes = storage && (async () => storageOf(await readAccount(), replicas)?.freeBytes);
+  const reserve = storage && {
+    accountReserveBytes: Math.min(config.store.minFreeBytes, storage.limitBytes * ACCOUNT_RESERVE_SHARE),
+  };
+  const shared = { nc, clock, replicas, compresses };
+
+  const open = async (partition: number): Promise<Streams> => {
+    const names = journalNames(name, partition);
+    try {
+      // The journal comes last, because a partition counts as existing once it has one.
+      const checkpoints = await openNatsStream({
+        ...shared,
+        name: names.checkpoints,
+        subject: names.allCheckpoints,
+        bytesMax: sizes.checkpoints,
+      });
+      const stream = await openNatsStream({
+        ...shared,
+        name: names.stream,
+        subject: names.all,
+        bytesMax: sizes.journal,
+        accountFreeBytes,
+      });
+      return { names, stream, checkpoints, ...reserve };
+    } catch (error) {
+      throw explainDenial(error);
+    }
+  };
+  return {
+    bucketBytes: sizes.bucket,
+    open,
+    createMissing: async () => {
+      const incomplete = all.flatMap(({ stream, checkpoints }, partition) =>
+        countMissing([stream, checkpoints]) > 0 ? [partition] : [],
+      );
+      // A server may refuse to reserve the space. In order, NATS_PARTITIONS can then still be lowered to the number that fitted.
+      const atOnce = sizes.journal === undefined ? CREATIONS_AT_ONCE : 1;
+      while (incomplete.length > 0) await Promise.all(incomplete.splice(0, atOnce).map(open));
+    },
+  };
+}
