@@ -3,25 +3,34 @@ import type { Vhost } from '../topology/vhost.js';
 import type { Api } from './api.js';
 import { badRequest, notFound } from './http-error.js';
 import { Input, propertiesOf } from './json-input.js';
-import { listedBindings, paged } from './lists.js';
+import { listedBindings, pagedResources } from './lists.js';
 import type { ApiAnswer, ApiCall, Route } from './routes.js';
 import { route } from './routes.js';
-import { defaultBinding } from './views.js';
+import { sortedByName, sortedExchanges } from './sorted-resources.js';
+import { defaultBinding, type Json } from './views.js';
+
+interface ExchangeRow {
+  readonly name: string;
+  readonly vhost: Vhost;
+  /** Undefined: the default exchange. */
+  readonly exchange: Exchange | undefined;
+}
 
 /** Exchanges: list, look, declare, delete, publish. */
 export function exchangeRoutes(api: Api): readonly Route[] {
   const { views } = api;
-  const all = (call: ApiCall, vhosts: readonly Vhost[]): ApiAnswer => ({
-    body: paged(
-      vhosts.flatMap((vhost) => [
-        views.defaultExchange(vhost),
-        ...[...vhost.exchanges.values()]
-          .filter(({ name }) => api.seesResource(vhost, call.identity, name))
-          .map((exchange) => views.exchange(vhost, exchange)),
-      ]),
-      call.query,
-    ),
-  });
+  const view = ({ vhost, exchange }: ExchangeRow): Json =>
+    exchange === undefined ? views.defaultExchange(vhost) : views.exchange(vhost, exchange);
+  const all = (call: ApiCall, vhosts: readonly Vhost[]): ApiAnswer => {
+    const rows: ExchangeRow[] = [];
+    for (const vhost of sortedByName(vhosts)) {
+      rows.push({ name: '', vhost, exchange: undefined });
+      for (const exchange of sortedExchanges(vhost))
+        if (api.seesResource(vhost, call.identity, exchange.name))
+          rows.push({ name: exchange.name, vhost, exchange });
+    }
+    return { body: pagedResources(rows, view, call.query) };
+  };
   const bindings = (call: ApiCall, side: 'source' | 'destination'): ApiAnswer => {
     const { vhost, name } = exchangeOf(api, call);
     const found: readonly Binding[] =

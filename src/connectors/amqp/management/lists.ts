@@ -18,6 +18,10 @@ const ORDER_OF_BINDINGS = [
 ];
 const ORDER_OF_PERMISSIONS = ['vhost', 'user', 'exchange'];
 
+interface Named {
+  readonly name?: unknown;
+}
+
 /** An item, or, as in RabbitMQ, an empty list where it has none of the columns. */
 type Row = Json | readonly never[];
 
@@ -36,9 +40,26 @@ export function listedPermissions(items: readonly Json[], query: URLSearchParams
 
 /** A list that has pages, too: with `page`, and `page_size`, `name` filters (`use_regex`) and one page is shown. */
 export function paged(items: readonly Json[], query: URLSearchParams): unknown {
+  return pageOfSorted(sort(items, query, ORDER), (item) => item, query);
+}
+
+/** Likewise for resources that are sorted by virtual host and name. Unless another order is asked for, only one page of views is built. */
+export function pagedResources<T extends Named>(
+  sorted: readonly T[],
+  view: (resource: T) => Json,
+  query: URLSearchParams,
+): unknown {
+  if (!['', 'vhost'].includes(query.get('sort') ?? '')) return paged(sorted.map(view), query);
+  return pageOfSorted(query.get('sort_reverse') === 'true' ? [...sorted].reverse() : sorted, view, query);
+}
+
+function pageOfSorted<T extends Named>(
+  sorted: readonly T[],
+  view: (item: T) => Json,
+  query: URLSearchParams,
+): unknown {
   const page = pageOf(query);
-  const sorted = sort(items, query, ORDER);
-  if (page === undefined) return columnsOf(sorted, query);
+  if (page === undefined) return columnsOf(sorted.map(view), query);
   const { number, size } = page;
   const filtered = filter(sorted, query);
   const before = (number - 1) * size;
@@ -50,11 +71,11 @@ export function paged(items: readonly Json[], query: URLSearchParams): unknown {
   return {
     filtered_count: filtered.length,
     item_count: cut.length,
-    items: columnsOf(cut, query),
+    items: columnsOf(cut.map(view), query),
     page: number,
     page_count: Math.ceil(filtered.length / size),
     page_size: size,
-    total_count: items.length,
+    total_count: sorted.length,
   };
 }
 
@@ -78,18 +99,18 @@ function invalidPages(): HttpError {
 }
 
 /** In either case, letters great and small are the same. */
-function filter(items: readonly Json[], query: URLSearchParams): readonly Json[] {
+function filter<T extends Named>(items: readonly T[], query: URLSearchParams): readonly T[] {
   const name = query.get('name') ?? '';
   if (name === '') return items;
   if (query.get('use_regex') !== 'true') {
-    return items.filter((item) => String(item['name']).toLowerCase().includes(name.toLowerCase()));
+    return items.filter((item) => String(item.name).toLowerCase().includes(name.toLowerCase()));
   }
   if (name.length > EXPRESSION_CHARS_MAX)
     throw badRequest(
       `the name filter is too long: a regular expression may have at most ${EXPRESSION_CHARS_MAX} characters`,
     );
   const expression = expressionOf(name);
-  return items.filter((item) => expression.test(String(item['name'])));
+  return items.filter((item) => expression.test(String(item.name)));
 }
 
 function expressionOf(text: string): RegExp {

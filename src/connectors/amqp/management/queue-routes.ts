@@ -11,9 +11,10 @@ import { decodeProperties } from '../wire/properties.js';
 import type { Api } from './api.js';
 import { badRequest, notFound } from './http-error.js';
 import { propertiesToJson } from './json-input.js';
-import { listedBindings, paged } from './lists.js';
+import { listedBindings, pagedResources } from './lists.js';
 import type { ApiAnswer, ApiCall, Route } from './routes.js';
 import { route } from './routes.js';
+import { sortedByName, sortedQueues } from './sorted-resources.js';
 import type { Json } from './views.js';
 import { defaultBinding } from './views.js';
 
@@ -26,12 +27,18 @@ export function queueRoutes(api: Api): readonly Route[] {
   const { views } = api;
   const all = (call: ApiCall, vhosts: readonly Vhost[]): ApiAnswer => {
     const served = views.servedAlone();
-    const queues = vhosts.flatMap((vhost) =>
-      [...vhost.queues.values()]
-        .filter(({ name }) => api.seesResource(vhost, call.identity, name))
-        .map((queue) => views.queue(vhost, queue, served.get(queue))),
-    );
-    return { body: paged(queues, call.query) };
+    const rows: { readonly name: string; readonly vhost: Vhost; readonly queue: Queue }[] = [];
+    for (const vhost of sortedByName(vhosts)) {
+      for (const queue of sortedQueues(vhost))
+        if (api.seesResource(vhost, call.identity, queue.name)) rows.push({ name: queue.name, vhost, queue });
+    }
+    return {
+      body: pagedResources(
+        rows,
+        ({ vhost, queue }) => views.queue(vhost, queue, served.get(queue)),
+        call.query,
+      ),
+    };
   };
   return [
     route('GET', 'queues', (call) => all(call, api.vhosts(call.identity))),
