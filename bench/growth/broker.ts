@@ -1,0 +1,40 @@
+// The broker under test. It runs in a process of its own, so that its CPU time excludes the client's.
+import { startPolymq, type RunningBroker } from '../../src/app/index.js';
+import type { BrokerReport, BrokerRequest } from './broker-process.js';
+
+let running: RunningBroker | undefined;
+
+function start(path: string): Promise<RunningBroker> {
+  return startPolymq({
+    config: {
+      host: '127.0.0.1',
+      api: { port: 0 },
+      store: { path },
+      grpc: { enable: false },
+      rest: { enable: false },
+      connectors: {
+        aws: { enable: true, port: 0 },
+        gcp: { enable: true },
+        pubSub: { port: 0 },
+        amqp: { enable: true, port: 0, managementEnable: true, managementPort: 0 },
+      },
+    },
+  });
+}
+
+async function answer({ open }: BrokerRequest): Promise<BrokerReport> {
+  if (open !== undefined) {
+    await running?.stop();
+    running = await start(open);
+  }
+  const port = (name: string): number => running?.address(name).port ?? 0;
+  const { user, system } = process.cpuUsage();
+  const ports = { api: port('api'), aws: port('aws'), gcp: port('gcp'), amqp: port('amqp-management') };
+  return { cpuMs: (user + system) / 1000, ports };
+}
+
+process.on(
+  'message',
+  (request: BrokerRequest) => void answer(request).then((report) => process.send?.(report)),
+);
+process.on('disconnect', () => process.exit());
