@@ -55,6 +55,8 @@ export class LocalAccess implements Omit<
   readonly #broker: Broker;
   readonly #configured: ReadonlyMap<string, string>;
   readonly #users = new Map<string, UserRecord>();
+  /** User names by registry key. */
+  readonly #names = new Map<string, string>();
   /** By registry key. */
   readonly #rules = new Map<string, Rules>();
   readonly #unwatch: (() => void)[] = [];
@@ -152,12 +154,12 @@ export class LocalAccess implements Omit<
   get users(): readonly UserRecord[] {
     const configured = [...this.#configured.keys()]
       .filter((name) => !this.#users.has(name))
-      .map((name) => ({ name, passwordHash: '', hashing: '', tags: ['administrator'] }));
+      .map(configuredUser);
     return [...configured, ...this.#users.values()];
   }
 
   user(name: string): UserRecord | undefined {
-    return this.users.find((user) => user.name === name);
+    return this.#users.get(name) ?? (this.#configured.has(name) ? configuredUser(name) : undefined);
   }
 
   get permissions(): readonly PermissionRecord[] {
@@ -185,9 +187,8 @@ export class LocalAccess implements Omit<
   async removeUser(name: string): Promise<void> {
     if (!this.#users.has(name)) return;
     const changes: Change[] = [{ do: 'remove', kind: USER_KIND, key: percentEncode(name) }];
-    for (const [key, { record }] of this.#rules) {
-      if (record.user === name) changes.push({ do: 'remove', kind: PERMISSION_KIND, key });
-    }
+    for (const { key } of this.#broker.registry.scan(PERMISSION_KIND, '', permissionKey(name, '')))
+      changes.push({ do: 'remove', kind: PERMISSION_KIND, key });
     await this.#broker.change(changes);
     await this.topics.removeAll(({ user }) => user === name);
   }
@@ -207,13 +208,14 @@ export class LocalAccess implements Omit<
     this.version++;
     if (entry !== undefined) {
       this.#users.set(entry.value.name, entry.value);
+      this.#names.set(key, entry.value.name);
       return;
     }
-    for (const name of this.#users.keys()) {
-      if (percentEncode(name) !== key) continue;
-      this.#users.delete(name);
-      if (!this.#configured.has(name)) this.#sendAway(name);
-    }
+    const name = this.#names.get(key);
+    if (name === undefined) return;
+    this.#names.delete(key);
+    this.#users.delete(name);
+    if (!this.#configured.has(name)) this.#sendAway(name);
   }
 
   #sendAway(name: string): void {
@@ -229,6 +231,10 @@ export class LocalAccess implements Omit<
     if (entry === undefined) this.#rules.delete(key);
     else this.#rules.set(key, rulesOf(entry.value));
   }
+}
+
+function configuredUser(name: string): UserRecord {
+  return { name, passwordHash: '', hashing: '', tags: ['administrator'] };
 }
 
 function permissionKey(user: string, vhost: string): string {

@@ -1,5 +1,6 @@
 import type { Binding, Destination } from '../topology/types.js';
 import type { Vhost } from '../topology/vhost.js';
+import { EMPTY_TABLE } from '../wire/field-table.js';
 import type { Api } from './api.js';
 import { notFound } from './http-error.js';
 import { listedBindings } from './lists.js';
@@ -75,12 +76,24 @@ function between({ vhost, source, destination }: Ends): readonly Binding[] {
   return source === '' && queue !== undefined ? [defaultBinding(queue)] : bindings;
 }
 
+/** Finds a binding without visiting the other bindings of its destination. */
+function exactly(
+  { vhost, source, destination }: Ends,
+  routingKey: string,
+  table: Binding['arguments'],
+): Binding | undefined {
+  return vhost.findBinding({ source, destination, routingKey, arguments: table, durable: false });
+}
+
 function named(ends: Ends, call: ApiCall): Binding {
   const key = call.parameters[3] ?? '';
-  const found = between(ends).find((binding) => {
+  const hasKey = (binding: Binding): boolean => {
     const own = propertiesKey(ends.vhost.name, binding);
     return own === key || decodeURIComponent(own) === key;
-  });
+  };
+  // The key of a binding without arguments is its routing key.
+  const plain = exactly(ends, key, EMPTY_TABLE);
+  const found = plain !== undefined && hasKey(plain) ? plain : between(ends).find(hasKey);
   if (found === undefined) throw notFound();
   return found;
 }
@@ -96,7 +109,7 @@ async function bind(api: Api, call: ApiCall, ends: Ends): Promise<ApiAnswer> {
   } else {
     await client.call('exchange.bind', { ...common, destination: destination.name, source });
   }
-  const made = between(ends).find((binding) => binding.routingKey === routingKey);
+  const made = exactly(ends, routingKey, table);
   const key = made === undefined ? '~' : propertiesKey(ends.vhost.name, made);
   // Relative to the request's own path, as RabbitMQ's: clients take the key from its second segment.
   return {
