@@ -47,7 +47,8 @@ describe.skipIf(natsMissing !== undefined)('when NATS takes less than clients se
         nodes.ended,
         Promise.all(Array.from({ length: clients }, () => publish(port, messages))),
       ]);
-      expect(troubles).toEqual([]);
+      // Each node warns at start that it cannot check sync_interval.
+      expect(troubles.filter((message) => !message.includes('sync_interval'))).toEqual([]);
       expect(nodes.broker.queueStats(channelName('amqp.default.q'))?.ready).toBe(clients * messages);
     },
   );
