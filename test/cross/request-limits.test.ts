@@ -144,10 +144,11 @@ describe('limits on counts and depth', () => {
     ['native-grpc', '/kubemq.kubemq/SendEvent', 0x3a, 2_000_000, /^grpc 8 .*fields/],
     ['native-grpc', '/kubemq.kubemq/QueuesDownstream', 0x48, 200_000, /^grpc 8 .*100000 fields/],
     ['native-grpc', '/grpc.health.v1.Health/Check', 0x0a, 2_000_000, /^grpc 8 .*fields/],
-    ['gcp', PUBLISH, 0x12, 2_000_000, /^grpc 3 .*more than 400000 fields/],
+    ['gcp', PUBLISH, 0x12, 2_000_000, /^grpc 3 .*more than 330000 fields/],
     ['gcp', '/google.pubsub.v1.Subscriber/StreamingPull', 0x12, 2_000_000, /^grpc 3 .*fields/],
     ['gcp', '/google.pubsub.v1.Publisher/CreateTopic', 0x12, 100_000, /^grpc 3 .*more than 25000 fields/],
-  ])('%s refuses %s with the field %i repeated %i times', async (name, path, tag, count, answer) => {
+  ])('%s refuses %s with the field %i repeated %i times', async (...row) => {
+    const [name, path, tag, count, answer] = row;
     expect(await call(name, path, emptyFields(tag, count))).toMatch(answer);
   });
 

@@ -36,7 +36,7 @@ export function openHttp(
     stream.on('response', (response: IncomingMessage) => {
       text(response).then(
         (body) => resolve(`${response.statusCode} ${body}`),
-        (error: Error) => resolve(error.message),
+        (error: unknown) => resolve(String(error)),
       );
     });
   });
@@ -75,7 +75,7 @@ export function openHttp2(port: number, path: string, headers: Headers = {}): Op
       fields['grpc-status'] === undefined
         ? `${String(fields[':status'])} ${body}`
         : `grpc ${String(fields['grpc-status'])} ${decodeURIComponent(String(fields['grpc-message'] ?? ''))}${body}`,
-    (error: Error) => error.message,
+    (error: unknown) => String(error),
   );
   return { stream, answer };
 }

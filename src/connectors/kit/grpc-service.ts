@@ -8,7 +8,7 @@ import {
 import { requireFewFields } from './bodies/protobuf-limits.js';
 
 /** Fields of a request, at all levels together. A hand-made codec spends far less on each than a generated one. */
-export const REQUEST_FIELDS_MAX = { generated: 25_000, handMade: 400_000 } as const;
+export const REQUEST_FIELDS_MAX = { generated: 25_000, handMade: 330_000 } as const;
 
 /** A pair of pure functions between a message and its bytes. `decode` throws on bytes that are no such message. */
 export interface MessageCodec<T> {

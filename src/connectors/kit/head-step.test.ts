@@ -20,14 +20,17 @@ const decide: HeadStep = (request) => {
   if (request.url === '/closed') request.reply(401, [], '<refused>');
   return undefined;
 };
-const mark: HeadStep = (request) => void request.addHeaders(['X-Seen', 'yes']);
+const mark: HeadStep = (request) => {
+  request.addHeaders(['X-Seen', 'yes']);
+  return undefined;
+};
 const later: HeadStep = () => new Promise((resolve) => setImmediate(resolve));
 const STEPS = [
   ['a synchronous step', inOrder(mark, decide)],
   ['an asynchronous step', inOrder(inOrder(mark, later), decide)],
 ] as const;
 
-async function http1(head: HeadStep): Promise<{ socket: Socket; until(text: string): Promise<string> }> {
+async function http1(head: HeadStep): Promise<{ socket: Socket; until: (text: string) => Promise<string> }> {
   const listener = new HttpListener({ ...common, ...handlers, limits: DEFAULT_HTTP_LIMITS, head });
   onTestFinished(() => listener.stop());
   const socket = connect((await listener.start()).port, '127.0.0.1').on('error', () => undefined);

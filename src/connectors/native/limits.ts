@@ -20,7 +20,7 @@ export const NATIVE_LIMITS = {
   /** Sequence numbers in one list. */
   sequencesMax: 100_000,
   /** The structure of one REST request or WebSocket message. A full batch has up to four objects for each message. */
-  json: { valuesMax: 500_000, containersMax: 50_000 },
+  json: { valuesMax: 500_000, containersMax: 50_000, itemsMax: 20_000 },
 
   /** Messages of one Get without a bound of its own, and of one with a larger one. */
   getItemsMax: 4096,
@@ -53,8 +53,6 @@ export const NATIVE_LIMITS = {
   /** Channels of one list, length of its search pattern, and time that matching it may take, each time it is tried. */
   listedChannelsMax: 50_000,
   searchLengthMax: 256,
-  searchMs: 200,
-  searchAttemptsMax: 5,
   /** How long after its last message a channel counts as active. */
   activeMs: 10_000,
 } as const;

@@ -5,7 +5,7 @@ import { jsonLimitFault, type JsonLimits } from '../../connectors/kit/bodies/jso
 import { BrokerError } from '../../core/errors.js';
 
 /** The largest request has 1,000 messages with their tags. */
-const JSON_LIMITS: JsonLimits = { valuesMax: 250_000, containersMax: 25_000 };
+const JSON_LIMITS: JsonLimits = { valuesMax: 110_000, containersMax: 10_000, itemsMax: 10_000 };
 /** Shorter bodies are not counted: the number of connections bounds them. */
 const UNCOUNTED_BYTES_MAX = 16 * 1024;
 

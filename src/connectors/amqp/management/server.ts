@@ -14,7 +14,7 @@ import { RouteTable } from './routes.js';
 const BODY_BYTES_MAX = 128 * 1024 * 1024;
 /** Definitions describe a whole broker; every other request describes one thing. */
 const DEFINITIONS_JSON_LIMITS: JsonLimits = { valuesMax: 5_000_000, containersMax: 1_000_000 };
-const JSON_LIMITS: JsonLimits = { valuesMax: 25_000, containersMax: 25_000 };
+const JSON_LIMITS: JsonLimits = { valuesMax: 10_000, containersMax: 10_000 };
 
 const JSON_TYPE = ['Content-Type', 'application/json'];
 const CHALLENGE = ['WWW-Authenticate', 'Basic realm="RabbitMQ Management"'];

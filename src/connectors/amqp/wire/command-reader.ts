@@ -130,14 +130,17 @@ export class CommandReader implements FrameSink {
       this.#host?.running !== false
     ) {
       const publish = this.#publishMethod(buffer, start, end);
-      this.#pending.set(channel, {
+      const pending = {
         publish,
         properties: undefined,
         size: 0,
         received: 0,
         body: undefined,
         claim: undefined,
-      });
+      };
+      this.#pending.set(channel, pending);
+      // Every channel number could begin a publish whose content never comes.
+      if (this.#pending.size > 1) this.#chargeBudget(pending);
       return;
     }
     this.#sink.onMethod(channel, decodeMethod(buffer, start, end));
@@ -160,7 +163,6 @@ export class CommandReader implements FrameSink {
     pending.size = buffer.readUInt32BE(start + 4) * 0x1_0000_0000 + buffer.readUInt32BE(start + 8);
     pending.properties = this.#propertyBytes(buffer, start + CONTENT_HEADER_FIXED_BYTES, end);
     if (pending.size === 0) this.#complete(channel, pending, pending.properties, Buffer.alloc(0));
-    // Every channel could hold a frame of properties whose body never comes.
     else if (this.#pending.size > 1) this.#chargeBudget(pending);
   }
 

@@ -11,6 +11,9 @@ import type { FieldViolation } from './json-fault.js';
 /** Levels of a request's JSON; no request of the API has more than a few. */
 const DEPTH_MAX = 64;
 
+/** Characters of a field mask; one that names every field of a resource has a few hundred. */
+const MASK_CHARS_MAX = 16 * 1024;
+
 /** Longest part of a wrong value that an error repeats. */
 const SHOWN_CHARS_MAX = 200;
 
@@ -108,6 +111,8 @@ class JsonChecker {
       case 'google.protobuf.Duration':
         return typeof json === 'string' ? json : this.#invalid(path, typeUrl(message), json);
       case 'google.protobuf.FieldMask':
+        if (typeof json === 'string' && json.length > MASK_CHARS_MAX)
+          return this.#invalid(path, typeUrl(message), `longer than ${MASK_CHARS_MAX} characters`);
         return typeof json === 'string' ? camelMask(json) : this.#invalid(path, typeUrl(message), json);
       default:
         return json;

@@ -168,6 +168,12 @@ describe('a REST request', () => {
       { body: `{"labels":${'['.repeat(200_000)}${']'.repeat(200_000)}}` },
       'nested too deeply',
     ],
+    [
+      'too long a mask',
+      UpdateSubscriptionRequestSchema,
+      { body: { updateMask: 'a,'.repeat(10_000) } },
+      'longer than',
+    ],
     ['no JSON', TopicSchema, { body: '{' }, 'Invalid JSON payload received. '],
     ['no object', TopicSchema, { body: [] }, 'must be an object'],
     ['no time', SeekRequestSchema, { body: { time: 'yesterday' } }, 'Invalid JSON payload received. '],

@@ -25,7 +25,7 @@ export interface RestRequest {
 }
 
 /** A publish request has up to 1,000 messages with 100 attributes each. The longest list of any other is that of ack ids. */
-const PUBLISH_JSON_LIMITS: JsonLimits = { valuesMax: 110_000, containersMax: 10_000 };
+const PUBLISH_JSON_LIMITS: JsonLimits = { valuesMax: 110_000, containersMax: 10_000, itemsMax: 5_000 };
 const JSON_LIMITS: JsonLimits = { valuesMax: 50_000, containersMax: 10_000 };
 const PUBLISH_REQUEST = 'google.pubsub.v1.PublishRequest';
 

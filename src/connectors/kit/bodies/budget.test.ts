@@ -38,11 +38,14 @@ describe('the budget for request bodies', () => {
     expect(sender('small').hold(MIB)).toBe(true);
   });
 
-  it('fills up with very many tiny bodies', () => {
-    const { sender } = rig();
+  it('fills up with very many tiny bodies, and soon drops them for a new one', () => {
+    const { clock, events, sender } = rig();
     let accepted = 0;
     while (sender('tiny').hold(1)) accepted++;
     expect(accepted).toBe(Math.floor((16 * MIB) / (BUDGET_LIMITS.overheadBytes + 1)));
+    clock.advance(BUDGET_LIMITS.floodSlowMs);
+    expect(sender('new').hold(100_000)).toBe(true);
+    expect(events).toHaveLength(accepted);
   });
 
   it('drops a trickling body when another needs its room, but not one that makes progress', () => {

@@ -11,6 +11,8 @@ export const BUDGET_LIMITS = {
   progressPart: 1 / 64,
   /** Without progress for this long, a body is dropped when another one needs its room. */
   slowMs: 10_000,
+  /** The same for a small body when small ones have filled the budget, which only a flood of half-sent requests does. */
+  floodSlowMs: 1_000,
   /** Without progress for this long, it is dropped in any case. HTTP/1.1's own timeout comes just before. */
   stalledMs: 65_000,
   sweepMs: 1_000,
@@ -165,11 +167,12 @@ export class BodyBudget {
   #makeRoom(claim: BodyClaim): boolean {
     if (this.#hasSearched) return false;
     this.#hasSearched = true;
-    this.#evictIdle(BUDGET_LIMITS.slowMs, claim.sender);
+    const { slowMs, floodSlowMs } = BUDGET_LIMITS;
+    this.#evictIdle(slowMs, isSmall(claim.bytes) ? floodSlowMs : slowMs, claim.sender);
     return this.#fits(claim);
   }
 
-  #evictIdle(idleMs: number, spared?: BodySender): void {
+  #evictIdle(largeIdleMs: number, smallIdleMs: number, spared?: BodySender): void {
     const now = this.#clock.now();
     for (const claim of this.#claims) {
       const { sender } = claim;
@@ -178,6 +181,7 @@ export class BodyBudget {
         const excusedAt = sender.resume === undefined ? now - BUDGET_LIMITS.slowMs : now;
         claim.progressAt = Math.max(claim.progressAt, excusedAt);
       }
+      const idleMs = isSmall(claim.bytes) ? smallIdleMs : largeIdleMs;
       if (now - claim.progressAt < idleMs || sender === spared) continue;
       this.remove(claim);
       sender.evict();
@@ -196,7 +200,8 @@ export class BodyBudget {
   #onSweep(): void {
     this.#sweep = undefined;
     this.#hasSearched = false;
-    this.#evictIdle(this.#waiting.size > 0 ? BUDGET_LIMITS.slowMs : BUDGET_LIMITS.stalledMs);
+    const idleMs = this.#waiting.size > 0 ? BUDGET_LIMITS.slowMs : BUDGET_LIMITS.stalledMs;
+    this.#evictIdle(idleMs, idleMs);
     this.#wake();
     if (this.#claims.size > 0)
       this.#sweep ??= this.#clock.after(BUDGET_LIMITS.sweepMs, () => this.#onSweep());

@@ -5,7 +5,7 @@ import { describe, expect, it } from 'vitest';
 import { ManualClock } from '../../../base/clock.js';
 import { BodyBudget } from './budget.js';
 import { inflate } from './inflate.js';
-import { jsonLimitFault } from './json-limits.js';
+import { closingQuote, jsonLimitFault } from './json-limits.js';
 import { requireFewFields } from './protobuf-limits.js';
 
 describe('limits on JSON', () => {
@@ -22,9 +22,31 @@ describe('limits on JSON', () => {
     expect(fault('['.repeat(101))).toContain('nested too deeply');
   });
 
+  it('count the items of each array on their own', () => {
+    const limits = { valuesMax: 5000, containersMax: 10, itemsMax: 1000 };
+    expect(jsonLimitFault(list(list('1', 1000), 2), limits)).toBeUndefined();
+    expect(jsonLimitFault(list(list('1', 1001), 2), limits)).toContain('1000 items in one array');
+  });
+
   it('do not look into strings, whatever is escaped in them', () => {
     expect(fault(JSON.stringify(['\\', `"${'[{,'.repeat(1000)}`]))).toBeUndefined();
     expect(fault(`["\\\\",${'['.repeat(100)}`)).toContain('nested too deeply');
+  });
+});
+
+describe('the end of a JSON string', () => {
+  it('is found behind every mix of quotes and backslashes', () => {
+    for (let mix = 0; mix < 3 ** 6; mix++) {
+      const literal = JSON.stringify(
+        Array.from(mix.toString(3), (digit) => 'a"\\'.charAt(Number(digit))).join(''),
+      );
+      expect(closingQuote(`${literal},"x"`, 0)).toBe(literal.length - 1);
+    }
+  });
+
+  it('is found behind millions of backslashes', () => {
+    const literal = JSON.stringify(`${'\\'.repeat(10_000_000)}"`);
+    expect(closingQuote(literal, 0)).toBe(literal.length - 1);
   });
 });
 

@@ -1,16 +1,34 @@
 import { ScalarType, type DescField, type DescMessage } from '@bufbuild/protobuf';
-import { BinaryReader, WireType } from '@bufbuild/protobuf/wire';
 import { GrpcFault, status } from '../grpc-status.js';
 
 /** Messages inside each other; protobuf's own default. */
 const DEPTH_MAX = 100;
 
+const VARINT = 0;
+const FIXED64 = 1;
+const DELIMITED = 2;
+const FIXED32 = 5;
+
+/** The fields of a message or a map entry by number, as far as counting needs them. */
+type Layout = (FieldLayout | undefined)[];
+
+interface FieldLayout {
+  readonly wireType: number;
+  /** Of a message or a map entry. */
+  readonly inner: Layout | undefined;
+  /** A map entry has a key and a value even when they are left out. */
+  readonly innerFieldsMin: number;
+  readonly mayBePacked: boolean;
+}
+
+const layouts = new WeakMap<DescMessage, Layout>();
+
 /**
  * Counts the fields of an encoded message at all levels, before anything is built from them. Throws GrpcFault when there are more
- * than `fieldsMax`, and Error when the bytes are malformed. A message too short to reach the limit is not scanned.
+ * than `fieldsMax`, and Error when the bytes are malformed. A message of at most `fieldsMax` bytes is not scanned.
  */
 export function requireFewFields(schema: DescMessage, bytes: Uint8Array, fieldsMax: number): void {
-  if (bytes.length > fieldsMax) new FieldCounter(bytes, fieldsMax).message(schema, bytes.length, 0);
+  if (bytes.length > fieldsMax) new FieldCounter(bytes, fieldsMax).message(layoutOf(schema), bytes.length, 0);
 }
 
 /** The sentence that tells a client about the limit. */
@@ -18,101 +36,92 @@ export function tooManyFieldsText(fieldsMax: number): string {
   return `The request has more than ${fieldsMax} fields, counting list items and map entries. Send less in one request.`;
 }
 
+/** It reads varints itself because every large publish passes through it, and the library's reader allocates for each field. */
 class FieldCounter {
-  readonly #reader: BinaryReader;
+  readonly #bytes: Uint8Array;
   readonly #fieldsMax: number;
   #fields = 0;
+  #at = 0;
 
   constructor(bytes: Uint8Array, fieldsMax: number) {
-    this.#reader = new BinaryReader(bytes);
+    this.#bytes = bytes;
     this.#fieldsMax = fieldsMax;
   }
 
-  message(schema: DescMessage, end: number, depth: number): void {
+  message(layout: Layout, end: number, depth: number): void {
     if (depth > DEPTH_MAX) throw new GrpcFault(status.INVALID_ARGUMENT, 'The request is nested too deeply.');
-    const reader = this.#reader;
-    while (reader.pos < end) {
-      const [number, wireType] = this.#tag();
-      const field = fieldOf(schema, number);
-      if (field === undefined) reader.skip(wireType);
-      else if (field.fieldKind === 'map') this.#entry(field, this.#end(wireType), depth);
-      else if (field.message !== undefined) this.message(field.message, this.#end(wireType), depth + 1);
-      else if (
-        field.fieldKind === 'list' &&
-        wireType === WireType.LengthDelimited &&
-        !isDelimited(field.scalar)
-      )
-        this.#packed(this.#end(wireType));
-      else this.#scalar(field.scalar, wireType);
+    while (this.#at < end) {
+      const tag = this.#varint();
+      const wireType = tag & 7;
+      const field = layout[tag >>> 3];
+      const isPacked = field?.mayBePacked === true && wireType === DELIMITED;
+      // A decoder may read a known field by its declared type, so another wire type could hide fields from this count.
+      if (field !== undefined && field.wireType !== wireType && !isPacked) throw malformed();
+      const length = this.#length(wireType);
+      if (length > end - this.#at) throw malformed();
+      const before = this.#fields;
+      if (field?.inner === undefined) this.#at += length;
+      else this.message(field.inner, this.#at + length, depth + 1);
+      // Each byte of a packed list may be an item.
+      this.#fields = 1 + Math.max(this.#fields, before + (isPacked ? length : (field?.innerFieldsMin ?? 0)));
+      if (this.#fields > this.#fieldsMax)
+        throw new GrpcFault(status.INVALID_ARGUMENT, tooManyFieldsText(this.#fieldsMax));
     }
-    this.#expectAt(end);
   }
 
-  #entry(field: DescField & { readonly fieldKind: 'map' }, end: number, depth: number): void {
-    while (this.#reader.pos < end) {
-      const [number, wireType] = this.#tag();
-      if (number === 1) this.#scalar(field.mapKey, wireType);
-      else if (number !== 2) this.#reader.skip(wireType);
-      else if (field.message === undefined) this.#scalar(field.scalar, wireType);
-      else this.message(field.message, this.#end(wireType), depth + 1);
+  /** Reads up to the bytes of a field's value, and gives how many of them remain. */
+  #length(wireType: number): number {
+    if (wireType === DELIMITED) return this.#varint();
+    if (wireType === FIXED64) return 8;
+    if (wireType === FIXED32) return 4;
+    if (wireType !== VARINT) throw malformed();
+    this.#varint();
+    return 0;
+  }
+
+  /** The low 32 bits. */
+  #varint(): number {
+    let value = 0;
+    for (let shift = 0; shift < 70; shift += 7) {
+      const byte = this.#bytes[this.#at++] ?? 0;
+      if (shift < 32) value |= (byte & 0x7f) << shift;
+      if (byte < 0x80) return value >>> 0;
     }
-    this.#expectAt(end);
-  }
-
-  /** Each byte may be an item. */
-  #packed(end: number): void {
-    this.#count(end - this.#reader.pos);
-    this.#reader.pos = end;
-  }
-
-  /** A decoder reads a known field by its declared type, so any other wire type could hide fields from this count. */
-  #scalar(type: ScalarType | undefined, wireType: WireType): void {
-    if (wireType !== wireTypeOf(type)) throw malformed();
-    this.#reader.skip(wireType);
-  }
-
-  #tag(): [number, WireType] {
-    this.#count(1);
-    const tag = this.#reader.tag();
-    if (tag[1] === WireType.StartGroup) throw malformed();
-    return tag;
-  }
-
-  #end(wireType: WireType): number {
-    if (wireType !== WireType.LengthDelimited) throw malformed();
-    const end = this.#reader.uint32() + this.#reader.pos;
-    if (end > this.#reader.len) throw malformed();
-    return end;
-  }
-
-  #expectAt(end: number): void {
-    if (this.#reader.pos !== end) throw malformed();
-  }
-
-  #count(fields: number): void {
-    this.#fields += fields;
-    if (this.#fields > this.#fieldsMax)
-      throw new GrpcFault(status.INVALID_ARGUMENT, tooManyFieldsText(this.#fieldsMax));
+    throw malformed();
   }
 }
 
-function fieldOf(schema: DescMessage, number: number): DescField | undefined {
-  for (const field of schema.fields) if (field.number === number) return field;
-  return undefined;
+function layoutOf(schema: DescMessage): Layout {
+  let layout = layouts.get(schema);
+  if (layout !== undefined) return layout;
+  layout = [];
+  // Stored before it is filled, because a message may contain itself.
+  layouts.set(schema, layout);
+  for (const field of schema.fields) layout[field.number] = fieldLayoutOf(field);
+  return layout;
 }
 
-function isDelimited(type: ScalarType | undefined): boolean {
-  return type === ScalarType.STRING || type === ScalarType.BYTES;
+function fieldLayoutOf(field: DescField): FieldLayout {
+  const value = valueLayoutOf(field.scalar, field.message);
+  if (field.fieldKind === 'list') return { ...value, mayBePacked: value.wireType !== DELIMITED };
+  if (field.fieldKind !== 'map') return value;
+  const inner = [undefined, valueLayoutOf(field.mapKey, undefined), value];
+  return { wireType: DELIMITED, inner, innerFieldsMin: 2, mayBePacked: false };
 }
 
-/** An undefined type is an enum. */
-function wireTypeOf(type: ScalarType | undefined): WireType {
-  if (isDelimited(type)) return WireType.LengthDelimited;
+/** With neither a scalar type nor a message, the value is an enum. */
+function valueLayoutOf(scalar: ScalarType | undefined, message: DescMessage | undefined): FieldLayout {
+  const wireType = message === undefined ? wireTypeOf(scalar) : DELIMITED;
+  return { wireType, inner: message && layoutOf(message), innerFieldsMin: 0, mayBePacked: false };
+}
+
+function wireTypeOf(type: ScalarType | undefined): number {
+  if (type === ScalarType.STRING || type === ScalarType.BYTES) return DELIMITED;
   if (type === ScalarType.DOUBLE || type === ScalarType.FIXED64 || type === ScalarType.SFIXED64)
-    return WireType.Bit64;
+    return FIXED64;
   if (type === ScalarType.FLOAT || type === ScalarType.FIXED32 || type === ScalarType.SFIXED32)
-    return WireType.Bit32;
-  return WireType.Varint;
+    return FIXED32;
+  return VARINT;
 }
 
 function malformed(): Error {

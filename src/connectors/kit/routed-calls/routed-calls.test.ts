@@ -6,7 +6,7 @@ import { BrokerError } from '../../../core/errors.js';
 import { FakeSites } from '../../../../test/support/fake-sites.js';
 import type { ServiceHandlers } from '../grpc-call.js';
 import type { ServiceDefinition } from '../grpc-service.js';
-import { status, type GrpcStatus } from '../grpc-status.js';
+import { GrpcFault, status, type GrpcStatus } from '../grpc-status.js';
 import type { CallMetadata } from '../grpc/handlers.js';
 import { NO_IDENTITY, type Identity } from '../identity.js';
 import { RoutedCalls } from './index.js';
@@ -14,7 +14,11 @@ import { ROUTED_LIMITS, type Bidi, type Unary } from './methods.js';
 
 const text = {
   encode: (value: string) => Buffer.from(value),
-  decode: (bytes: Uint8Array) => Buffer.from(bytes).toString(),
+  decode: (bytes: Uint8Array) => {
+    const value = Buffer.from(bytes).toString();
+    if (value === 'over a limit') throw new GrpcFault(status.INVALID_ARGUMENT, value);
+    return value;
+  },
 };
 const definition: ServiceDefinition = {
   ask: { path: '/t/ask', kind: 'unary', request: text, response: text },
@@ -130,6 +134,11 @@ describe('a unary call', () => {
     await turns();
     expect([client.written, client.outcome]).toEqual([['answer'], 'ok']);
     expect((await call('ask', { request: 'nowhere' })).server.node).toBe('near');
+  });
+
+  it('is refused with the status of a limit that the other node meets while decoding', async () => {
+    const { client } = await (await twoNodes()).call('ask', { request: 'over a limit' });
+    expect(client.outcome).toEqual({ code: status.INVALID_ARGUMENT, details: 'over a limit' });
   });
 
   it('ends with the status and the trailers of its handler', async () => {

@@ -1,9 +1,18 @@
 import { BrokerError } from '../../../core/errors.js';
 import type { NodeStream, Placement, Site } from '../../../core/ports/placement.js';
-import type { GrpcStatus } from '../grpc-status.js';
+import { GrpcFault, type GrpcStatus } from '../grpc-status.js';
 import type { Bidi, RoutedMethod, RoutingOptions, Subscription } from './methods.js';
 import { RecordStream } from './record-stream.js';
-import { decodeHead, Kind, metadataOf, RecordReader, type CallRecord, type Head } from './records.js';
+import {
+  decodeHead,
+  encodeStatus,
+  joinRecords,
+  Kind,
+  metadataOf,
+  RecordReader,
+  type CallRecord,
+  type Head,
+} from './records.js';
 import { ServedStream, ServedUnary, type ServedParts } from './served-calls.js';
 
 export interface SiteServerOptions {
@@ -71,7 +80,14 @@ export class SiteServer {
     const [head, request] = new RecordReader().push(body);
     if (head === undefined || request === undefined)
       throw new BrokerError('internal', 'A forwarded call has no request message');
-    const parts = this.#partsOf(decodeHead(head.bytes), request);
+    let parts: ServedParts;
+    try {
+      parts = this.#partsOf(decodeHead(head.bytes), request);
+    } catch (caught) {
+      // A request that came as JSON meets the limit on protobuf fields only here.
+      if (caught instanceof GrpcFault) return joinRecords([Kind.status, encodeStatus(caught.status)]);
+      throw caught;
+    }
     await this.#options.placement.current();
     signal.throwIfAborted();
     return new Promise((resolve) => {
