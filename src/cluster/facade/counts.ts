@@ -1,3 +1,4 @@
+import { LinkedMap } from '../../base/linked-map.js';
 import type { ChannelName } from '../../core/channel-name.js';
 import type { LogStats } from '../../core/log/types.js';
 import type { QueueStats } from '../../core/queue/types.js';
@@ -38,7 +39,7 @@ export interface CountsParts {
 export class Counts {
   readonly #p: CountsParts;
   readonly #said = { queue: new Map<ChannelName, QueueStats>(), log: new Map<ChannelName, LogStats>() };
-  readonly #subChannels = new Map<ChannelName, QueueStats>();
+  readonly #subChannels = new LinkedMap<ChannelName, QueueStats>();
 
   constructor(parts: CountsParts) {
     this.#p = parts;
@@ -113,9 +114,6 @@ export class Counts {
     }
     for (const stats of logs)
       if (catalog.channels.log.has(stats.channel)) this.#said.log.set(stats.channel, stats);
-    for (const oldest of this.#subChannels.keys()) {
-      if (this.#subChannels.size <= SUB_CHANNELS_MAX) break;
-      this.#subChannels.delete(oldest);
-    }
+    this.#subChannels.trim(SUB_CHANNELS_MAX);
   }
 }

@@ -1,4 +1,5 @@
 import type { Clock } from '../../base/clock.js';
+import { LinkedMap } from '../../base/linked-map.js';
 import { LIVE_LIMITS } from './limits.js';
 import type { LiveReply } from './types.js';
 
@@ -15,7 +16,7 @@ const ENTRY_BYTES = 256;
 export class QueryCache {
   readonly #clock: Clock;
   /** In the order of their last use. */
-  readonly #kept = new Map<string, Kept>();
+  readonly #kept = new LinkedMap<string, Kept>();
   #bytes = 0;
 
   constructor(clock: Clock) {

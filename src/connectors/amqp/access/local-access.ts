@@ -1,4 +1,5 @@
 import { createHash, timingSafeEqual } from 'node:crypto';
+import { BoundedRegex, requireRegex } from '../../../base/regex/bounded-regex.js';
 import { percentEncode } from '../../../base/percent.js';
 import type { Broker } from '../../../core/broker-api.js';
 import type { Change, RegistryEntry } from '../../../core/registry/types.js';
@@ -41,7 +42,7 @@ interface Login {
 
 interface Rules {
   readonly record: PermissionRecord;
-  readonly compiled: Readonly<Record<Permission, RegExp>>;
+  readonly compiled: Readonly<Record<Permission, BoundedRegex>>;
 }
 
 /**
@@ -158,6 +159,11 @@ export class LocalAccess implements Omit<
     return [...configured, ...this.#users.values()];
   }
 
+  /** The length of `users`. */
+  get userCount(): number {
+    return this.#users.size + this.configured.filter((name) => !this.#users.has(name)).length;
+  }
+
   user(name: string): UserRecord | undefined {
     return this.#users.get(name) ?? (this.#configured.has(name) ? configuredUser(name) : undefined);
   }
@@ -195,7 +201,7 @@ export class LocalAccess implements Omit<
 
   /** Throws SyntaxError for a pattern that is no regular expression. */
   async putPermission(record: PermissionRecord): Promise<void> {
-    rulesOf(record);
+    for (const pattern of [record.configure, record.write, record.read]) requireRegex(pattern);
     await this.#broker.change([permissionChange(record)]);
   }
 
@@ -247,7 +253,7 @@ function permissionChange(record: PermissionRecord): Change {
 
 function rulesOf(record: PermissionRecord): Rules {
   // Without any pattern, only the empty name is allowed, as in RabbitMQ.
-  const compile = (pattern: string): RegExp => new RegExp(pattern === '' ? '^$' : pattern);
+  const compile = (pattern: string): BoundedRegex => new BoundedRegex(pattern === '' ? '^$' : pattern);
   const { configure, write, read } = record;
   return {
     record,

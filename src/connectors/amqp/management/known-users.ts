@@ -18,8 +18,14 @@ export function usersSeenBy({ context, users }: Api, { identity }: ApiCall): rea
   return [{ name: identity.user, passwordHash: '', hashing: '', tags: identity.tags }];
 }
 
+/** One of `usersSeenBy`, by name. */
+export function userSeenBy(api: Api, call: ApiCall, name: string): UserRecord | undefined {
+  if (api.context.access.enforced) return api.users.user(name);
+  return usersSeenBy(api, call).find((user) => user.name === name);
+}
+
 export function knowsUser(api: Api, call: ApiCall, name: string): boolean {
-  return usersSeenBy(api, call).some((user) => user.name === name);
+  return userSeenBy(api, call, name) !== undefined;
 }
 
 /** Permissions that were given, and those of users who need none. */

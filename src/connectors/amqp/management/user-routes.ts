@@ -5,7 +5,14 @@ import { badRequest, notFound } from './http-error.js';
 import type { Input } from './json-input.js';
 import { listed } from './lists.js';
 import type { ApiAnswer, ApiCall, Handler, Route } from './routes.js';
-import { SALT_BYTES, keepUser, knowsUser, permissionsSeenBy, usersSeenBy } from './known-users.js';
+import {
+  SALT_BYTES,
+  keepUser,
+  knowsUser,
+  permissionsSeenBy,
+  userSeenBy,
+  usersSeenBy,
+} from './known-users.js';
 import { route } from './routes.js';
 import type { Json } from './views.js';
 
@@ -76,7 +83,7 @@ function userJson(api: Api, { name, passwordHash, hashing, tags }: UserRecord): 
 }
 
 function userNamed(api: Api, call: ApiCall): UserRecord {
-  const user = usersSeenBy(api, call).find(({ name }) => name === call.parameters[0]);
+  const user = userSeenBy(api, call, call.parameters[0] ?? '');
   if (user === undefined) throw notFound();
   return user;
 }
@@ -120,7 +127,7 @@ async function putUser(api: Api, call: ApiCall): Promise<ApiAnswer> {
 /** Without any user nobody is checked: the last one stays. */
 async function removeUser(api: Api, call: ApiCall): Promise<ApiAnswer> {
   const { name } = userNamed(api, call);
-  if (usersSeenBy(api, call).length === 1)
+  if (!api.context.access.enforced || api.users.userCount === 1)
     throw badRequest(
       'the last user cannot be removed: without any user, passwords would no longer be checked',
     );
