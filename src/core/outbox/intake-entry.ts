@@ -138,7 +138,7 @@ export class IntakeEntry {
     const at = core.clock.now();
     for (const copy of copies) {
       const message = copyOf(view, copy, false);
-      const handling = { priority: message.priority };
+      const handling = { priority: message.priority, reRoutedFrom: copy.reRoutedFrom };
       const toLog = copy.toLog === true;
       const address = toLog ? addresses.forEvent(copy.channel) : addresses.forMove(copy.channel, true);
       if (address !== undefined) this.#store(address.outbox, addresses.enter(address, handling, at), message);

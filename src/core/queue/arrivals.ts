@@ -232,9 +232,13 @@ export class Arrivals {
     const { maxLength, maxLengthBytes } = settings;
     if (maxLength === 0 && maxLengthBytes === 0) return;
     const taken = this.#taken.get(base) ?? { messages: 0, bytes: 0 };
+    const held = this.#core.queues.heldLetters.of(queue.family);
     const full =
-      exceeds(maxLength, base.ready + base.arriving + taken.messages + 1) ||
-      exceeds(maxLengthBytes, base.readyBytes + base.arrivingBytes + taken.bytes + message.body.length);
+      exceeds(maxLength, base.ready + base.arriving + (held?.bySlot.size ?? 0) + taken.messages + 1) ||
+      exceeds(
+        maxLengthBytes,
+        base.readyBytes + base.arrivingBytes + (held?.bodyBytes ?? 0) + taken.bytes + message.body.length,
+      );
     if (!full) {
       taken.messages++;
       taken.bytes += message.body.length;

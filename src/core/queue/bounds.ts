@@ -1,3 +1,4 @@
+import type { Queue } from './family.js';
 import type { QueueSettings } from './types.js';
 
 /** As a bound of a queue, whose 0 means none: nothing may stay, and what comes is for whoever waits for it. */
@@ -11,6 +12,23 @@ export function exceeds(bound: number, amount: number): boolean {
 /** Whether what is too much leaves from the front. */
 export function dropsHead({ overflow, maxLength, maxLengthBytes }: QueueSettings): boolean {
   return overflow === 'drop-head' && (maxLength !== 0 || maxLengthBytes !== 0);
+}
+
+/**
+ * Whether a queue refuses a dead letter with a body of this size. Its own held dead letters do not count: two full queues that dead-letter
+ * to each other would wait for ever.
+ */
+export function refusesDeadLetter({ family }: Queue, bodyBytes: number): boolean {
+  const { settings, base, consumers } = family;
+  if (settings.overflow === 'drop-head') return false;
+  if (settings.maxLength === 0 && settings.maxLengthBytes === 0) return false;
+  // Messages that expire together arrive together. Those that consumers take at once never wait in the queue.
+  const taken = base.ready > 0 ? 0 : consumers.reduce((sum, { credit }) => sum + Math.max(credit, 0), 0);
+  if (base.arriving < taken) return false;
+  return (
+    exceeds(settings.maxLength, base.ready + base.arriving - taken + 1) ||
+    exceeds(settings.maxLengthBytes, base.readyBytes + base.arrivingBytes + bodyBytes)
+  );
 }
 
 /** When a life ends that begins at `from`, by the message's own bound and its queue's; 0 = never. */

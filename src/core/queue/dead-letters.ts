@@ -10,6 +10,7 @@ import { exceeds } from './bounds.js';
 import type { Channels } from './channels.js';
 import type { Effects } from './effects.js';
 import type { Family, Queue } from './family.js';
+import { HeldLetterRetries } from './held-letter-retries.js';
 import { LetterRoutes, type LetterLogs } from './letter-routes.js';
 import type { LettersUnderWay } from './letters-under-way.js';
 import type { Mover } from './mover.js';
@@ -26,6 +27,7 @@ export class DeadLetters {
   readonly #mover: Mover;
   readonly #underWay: LettersUnderWay;
   readonly #routes: LetterRoutes;
+  readonly #held: HeldLetterRetries;
   /** Of each queue the last letter whose body is waited for: later ones leave behind it, also those that are in memory. */
   readonly #reads = new Map<Queue, Promise<Uint8Array>>();
 
@@ -45,6 +47,20 @@ export class DeadLetters {
     this.#mover = parts.mover;
     this.#underWay = parts.underWay;
     this.#routes = new LetterRoutes(core, parts, ({ queue, slot }) => this.#keep(queue, slot));
+    this.#held = new HeldLetterRetries(core, {
+      ...parts,
+      routes: this.#routes,
+      release: (queue, { slot, reason }) => {
+        const target = this.#targetOf(queue, slot, reason);
+        if (target === undefined) this.drop(queue, slot);
+        else void this.#sendTo(target, queue, slot, reason);
+      },
+    });
+  }
+
+  /** After recovery: dead letters that were waiting for their target are retried. */
+  resume(): void {
+    this.#held.resume();
   }
 
   /** Letters may go to these logs from now on. */
@@ -102,11 +118,22 @@ export class DeadLetters {
     }
     family.deadLettered++;
     const leaving =
-      'channel' in target
-        ? this.#send(queue, slot, target.channel, reason)
-        : this.#sendBy(target.route, queue, slot, reason);
+      'route' in target && family.settings.deadLetter?.atLeastOnce === true
+        ? this.#held.hold(queue, slot, { reason, at: this.#core.clock.now() })
+        : this.#sendTo(target, queue, slot, reason);
     if (leaving !== undefined) this.#underWay.leavesAfter(leaving);
     return leaving;
+  }
+
+  #sendTo(
+    target: DeadLetterTarget,
+    queue: Queue,
+    slot: number,
+    reason: DeadLetterReason,
+  ): Promise<void> | undefined {
+    return 'channel' in target
+      ? this.#send(queue, slot, target.channel, reason)
+      : this.#sendBy(target.route, queue, slot, reason);
   }
 
   #sendBy(route: string, queue: Queue, slot: number, reason: DeadLetterReason): Promise<void> | undefined {
@@ -169,7 +196,8 @@ export class DeadLetters {
   /** A picked message that cannot leave now stays in its queue, out of sight for a while. */
   #keep(queue: Queue, slot: number): void {
     if (queue.deleted) this.#core.queues.discardPicked(slot);
-    else this.#core.queues.putDelayed(queue, slot, this.#core.clock.now() + RETRY_MS);
+    else if (!this.#held.holdAgain(queue, slot))
+      this.#core.queues.putDelayed(queue, slot, this.#core.clock.now() + RETRY_MS);
     this.#core.scheduler.poke();
   }
 

@@ -1,13 +1,22 @@
+import { ByteWriter } from '../../base/bytes.js';
 import { BrokerError } from '../errors.js';
 import type { ChannelName } from '../channel-name.js';
 import type { CoreContext } from '../core-context.js';
 import type { OutgoingMessage } from '../message.js';
-import { MessageView } from '../message-codec.js';
+import { encodeMessage, MessageView } from '../message-codec.js';
+import { refusesDeadLetter } from './bounds.js';
 import type { Channels } from './channels.js';
 import type { Queue } from './family.js';
+import type { Death, HeldLetter } from './held-letters.js';
 import type { LettersUnderWay } from './letters-under-way.js';
 import { copyOf, type Mover } from './mover.js';
 import type { DeadLetterCopy, DeadLetterReason } from './types.js';
+
+/** Most full queues that pass one dead letter on to their own dead-letter targets; further ones drop it. */
+const REFUSALS_MAX = 64;
+
+/** What became of a held dead letter. `unavailable`: no other message of its queue can be forwarded now either. */
+export type Forwarding = 'left' | 'waits' | 'unavailable';
 
 /** Where letters to logs go. */
 export interface LetterLogs {
@@ -29,6 +38,14 @@ export interface LetterLogs {
 export interface LetterPlace {
   readonly queue: Queue;
   readonly slot: number;
+}
+
+/** A dead letter that is about to be routed. */
+interface Routable extends Death {
+  readonly queue: Queue;
+  readonly view: MessageView;
+  readonly receiveCount: number;
+  readonly reRoutedFrom: string;
 }
 
 interface PartedCopies {
@@ -63,17 +80,113 @@ export class LetterRoutes {
     from: LetterPlace,
     letter: { route: string; reason: DeadLetterReason; body: Uint8Array },
   ): Promise<void> | undefined {
-    const { queue, slot } = from;
-    const view = new MessageView(letter.body, this.#core.translators);
-    const receiveCount = this.#core.queues.table.receives(slot);
-    const copies = this.#resolve(letter.route, { queue, reason: letter.reason, view, receiveCount });
+    const routable = this.#routable(from, { reason: letter.reason, at: this.#core.clock.now() }, letter.body);
+    const copies = this.#resolve(letter.route, routable);
     if (copies === undefined) {
       this.#keep(from);
       return undefined;
     }
+    return this.#leave(from, routable.view, this.#withinBounds(routable.view, copies, from.queue));
+  }
+
+  /**
+   * Sends a held dead letter to those of its targets that have room; it leaves its queue with the last copy. `full` has the targets that
+   * earlier letters wait for, and gets the ones that this letter waits for.
+   */
+  sendHeld(
+    queue: Queue,
+    letter: HeldLetter,
+    { route, body, full }: { route: string; body: Uint8Array; full: Set<ChannelName> },
+  ): Forwarding {
+    const from = { queue, slot: letter.slot };
+    const routable = this.#routable(from, letter, body);
+    const routed = this.#resolve(route, routable);
+    if (routed === undefined) return 'unavailable';
+    if (routed.length === 0 && letter.delivered === undefined) return 'waits';
+    const { view } = routable;
+    const copies = routed.filter(({ channel }) => letter.delivered?.has(channel) !== true);
+    for (const copy of copies) if (this.#refusing(copy, view) !== undefined) full.add(copy.channel);
+    const free = copies.filter(({ channel }) => !full.has(channel));
+    if (free.length === copies.length) {
+      this.#core.queues.pick(queue, letter.slot);
+      const leaving = this.#leave(from, view, copies);
+      if (leaving !== undefined) this.#underWay.leavesAfter(leaving);
+      return this.#core.queues.heldLetters.of(queue.family)?.bySlot.has(letter.slot) === true
+        ? 'waits'
+        : 'left';
+    }
+    // A write to a log may fail later, so logs get their copy in the last step.
+    const early = parted(free).toQueues.map((copy) => ({ ...copy, reRoutedFrom: queue.name }));
+    if (early.length > 0 && this.#trying(undefined, () => this.#mover.resend(view, early, undefined)))
+      for (const { channel } of early) (letter.delivered ??= new Set()).add(channel);
+    return 'waits';
+  }
+
+  #routable({ queue, slot }: LetterPlace, { reason, at }: Death, body: Uint8Array): Routable {
+    const { table } = this.#core.queues;
+    const view = new MessageView(body, this.#core.translators);
+    const reRoutedFrom = table.extras.get(slot)?.reRoutedFrom ?? '';
+    return { queue, reason, at, view, receiveCount: table.receives(slot), reRoutedFrom };
+  }
+
+  /** The target of a copy when it has no room. The length of a queue in another partition is not known: it takes the copy. */
+  #refusing({ channel, toLog }: DeadLetterCopy, view: MessageView): Queue | undefined {
+    const target = toLog === true ? undefined : this.#channels.find(channel);
+    return target !== undefined && refusesDeadLetter(target, view.bodyBytes) ? target : undefined;
+  }
+
+  /** The copies that their targets take. A full queue drops its copy, or passes it on when it dead-letters what it refuses. */
+  #withinBounds(
+    view: MessageView,
+    copies: readonly DeadLetterCopy[],
+    source: Queue,
+    budget = { refusals: REFUSALS_MAX },
+  ): readonly DeadLetterCopy[] {
+    return copies.flatMap((copy) => {
+      const target = this.#refusing(copy, view);
+      if (target === undefined) return [copy];
+      const { overflow, deadLetter } = target.family.settings;
+      if (overflow !== 'reject-dead-letter' || deadLetter?.reasons.includes('overflow') !== true) return [];
+      if (budget.refusals-- <= 0) return [];
+      target.family.deadLettered++;
+      if ('channel' in deadLetter.target)
+        return [{ ...copy, channel: deadLetter.target.channel, reRoutedFrom: target.name }];
+      const w = new ByteWriter(view.payload.length + (copy.originBytes?.length ?? 0));
+      encodeMessage(w, copyOf(view, copy, true), target.family.mintId, 0);
+      const refused = new MessageView(w.buffer.subarray(0, w.length), this.#core.translators);
+      const onward = this.#routeRefused(target, deadLetter.target.route, refused, source.name);
+      if (onward === undefined) return [copy];
+      return this.#withinBounds(refused, onward, target, budget).map((next) => ({
+        ...copy,
+        toLog: false,
+        ...next,
+      }));
+    });
+  }
+
+  #routeRefused(
+    queue: Queue,
+    route: string,
+    view: MessageView,
+    reRoutedFrom: string,
+  ): readonly DeadLetterCopy[] | undefined {
+    const at = this.#core.clock.now();
+    const copies = this.#resolve(route, {
+      queue,
+      reason: 'overflow',
+      at,
+      view,
+      receiveCount: 0,
+      reRoutedFrom,
+    });
+    return copies?.map((copy) => ({ ...copy, reRoutedFrom: queue.name }));
+  }
+
+  /** Writes the copies and removes the picked message. */
+  #leave(from: LetterPlace, view: MessageView, copies: readonly DeadLetterCopy[]): Promise<void> | undefined {
     const { toQueues, toLogs } = parted(copies);
     if (toLogs.length > 0 && toQueues.length > 0)
-      return this.#sendToBoth(from, letter.body, { toQueues, toLogs });
+      return this.#sendToBoth(from, view.payload, { toQueues, toLogs });
     this.#trying(from, () => {
       if (toLogs.length === 0) this.#mover.resend(view, toQueues, from);
       else
@@ -86,7 +199,8 @@ export class LetterRoutes {
 
   /** Undefined when nobody can say. */
   copiesOfRefused(queue: Queue, route: string, view: MessageView): readonly DeadLetterCopy[] | undefined {
-    return this.#resolve(route, { queue, reason: 'overflow', view, receiveCount: 0 });
+    const copies = this.#routeRefused(queue, route, view, '');
+    return copies === undefined ? undefined : this.#withinBounds(view, copies, queue);
   }
 
   /** Sends on what was refused at the door of a queue, as the route says. */
@@ -121,7 +235,7 @@ export class LetterRoutes {
   }
 
   /** As with a move, only a bound of the core refuses: nothing has changed then, and the letter is tried again. */
-  #trying(from: LetterPlace, move: () => void): boolean {
+  #trying(from: LetterPlace | undefined, move: () => void): boolean {
     try {
       move();
       return true;
@@ -129,7 +243,7 @@ export class LetterRoutes {
       this.#core.log.error('Failed to move a message to its dead-letter target; retrying', {
         error: String(caught),
       });
-      this.#keep(from);
+      if (from !== undefined) this.#keep(from);
       return false;
     }
   }
@@ -167,10 +281,7 @@ export class LetterRoutes {
   }
 
   /** Where a route says the message goes; undefined when nobody can say. */
-  #resolve(
-    route: string,
-    letter: { queue: Queue; reason: DeadLetterReason; view: MessageView; receiveCount: number },
-  ): readonly DeadLetterCopy[] | undefined {
+  #resolve(route: string, letter: Routable): readonly DeadLetterCopy[] | undefined {
     const colon = route.indexOf(':');
     const router = this.#core.routers.get(route.slice(0, colon));
     if (router === undefined) {
@@ -187,7 +298,8 @@ export class LetterRoutes {
         channel: letter.queue.name,
         reason: letter.reason,
         receiveCount: letter.receiveCount,
-        now: this.#core.clock.now(),
+        reRoutedFrom: letter.reRoutedFrom,
+        now: letter.at,
       });
       return copies.filter((copy) => this.#exists(copy));
     } catch (caught) {

@@ -7,6 +7,7 @@ import { DedupWindows } from './dedup-windows.js';
 import { Directory } from './directory.js';
 import { EarlyDeliveries } from './early-deliveries.js';
 import type { Family, Queue } from './family.js';
+import { deathOf, HeldLetters, isHeld } from './held-letters.js';
 import { MessageTable, State, type Stored } from './message-table.js';
 import type { SlotList } from './slot-list.js';
 import type { QueueSettings } from './types.js';
@@ -29,6 +30,7 @@ export class QueueStore {
   /** By base id: when the family's retention should next be looked at. */
   readonly retention = new DeadlineHeap();
   readonly dedupIds = new DedupWindows();
+  readonly heldLetters = new HeldLetters();
   readonly directory = new Directory();
   readonly byId = this.directory.byId;
   readonly byName = this.directory.byName;
@@ -104,6 +106,7 @@ export class QueueStore {
       member.ready = 0;
     }
     this.#releaseList(family.delayed);
+    this.heldLetters.clear(family);
     for (const slot of family.inFlight.values()) this.#release(slot);
     family.inFlight.clear();
     family.ready = 0;
@@ -233,6 +236,8 @@ export class QueueStore {
     queue.delayedCount++;
     if (this.wasOut(slot)) queue.held++;
     this.deadlines.set(slot, until);
+    if (isHeld(until))
+      this.heldLetters.add(queue.family, { ...deathOf(until), slot, bodyBytes: this.table.bodyBytes(slot) });
   }
 
   /** A message's place among those of its priority is its sequence, whatever it went through: so it is the same after a restart. */
@@ -299,6 +304,7 @@ export class QueueStore {
       family.ready--;
     } else if (state === State.delayed) {
       family.delayed.remove(table, slot);
+      this.heldLetters.remove(family, slot);
       queue.delayedCount--;
       if (this.wasOut(slot)) queue.held--;
     } else if (state === State.inFlight) {

@@ -19,6 +19,11 @@ export interface DeadLetterSettings {
    * batch has come back, else at the next hand-out.
    */
   readonly inOrder?: boolean;
+  /**
+   * For a route: a dead letter stays in its queue, hidden from consumers, until the route names a target and every target has room.
+   * Without it, a dead letter is dropped when the route names no target or the target refuses it.
+   */
+  readonly atLeastOnce?: boolean | undefined;
 }
 
 /** How long a message that was given back, or whose lease ran out, waits until it is handed out again. */
@@ -298,6 +303,8 @@ export interface QueueStats {
   readonly acknowledged: number;
   readonly expired: number;
   readonly deadLettered: number;
+  /** How many of `delayed` are dead letters that wait for their target. Absent: none. */
+  readonly heldDeadLetters?: number | undefined;
 }
 
 /** What a route says: copies for these channels, made in the same entry that removes the dead letter. */
@@ -309,6 +316,8 @@ export interface DeadLetterCopy {
   readonly originProtocol?: string;
   /** The channel is a log. */
   readonly toLog?: boolean;
+  /** Set by the core on the copy of a message that a full queue refused: that queue. */
+  readonly reRoutedFrom?: string;
 }
 
 export interface DeadLetter {
@@ -316,6 +325,9 @@ export interface DeadLetter {
   readonly channel: ChannelName;
   readonly reason: DeadLetterReason;
   readonly receiveCount: number;
+  /** The channel from which it was dead-lettered or moved to `channel`; '' = a client sent it there. */
+  readonly reRoutedFrom: string;
+  /** Unix ms of its death. */
   readonly now: number;
 }
 

@@ -12,6 +12,8 @@ const OURS: Readonly<Record<string, (text: string) => string | undefined>> = {
   // RabbitMQ before 4.2 returns what it has delivered.
   'direct reply-to: request and reply': (text) =>
     text.includes('"mandatory"') && text.startsWith('basic.return') ? undefined : text,
+  // RabbitMQ 4 starts a new history for a message that a client publishes with an x-death header.
+  'dead letters: published again and rejected again': (text) => text.replace('count:l2', 'count:l1'),
   // An internal error there, until 3.13 saw that the request is at fault.
   'default queue type: there is none of that name': (text) => text.replace('HTTP 500', 'HTTP 400'),
   // RabbitMQ sets both bits of every nack it sends, which says nothing: the tag is a single one's.

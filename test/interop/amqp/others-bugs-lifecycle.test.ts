@@ -108,7 +108,7 @@ describe('deaths', () => {
     expect(got).toMatch(/^get-ok #2 d\.later\/d\.end /);
   });
 
-  it('keep the first one, and count on when a client publishes what it got', async () => {
+  it('keep the first one, and start again when a client publishes what it got', async () => {
     await raw.declare('d.end');
     await raw.declare('d.two', { arguments: table(toQueue('d.end')) });
     await raw.declare('d.one', { arguments: table(toQueue('d.two')) });
@@ -134,14 +134,10 @@ describe('deaths', () => {
     ]);
     raw.publish('d.two', 'again', withHeaders(headers));
     await rejectNext('d.two');
-    expect(deathsOf(await until(raw, 'd.end'))).toEqual([
-      'd.two rejected 2',
-      'd.one rejected 4',
-      'first d.one',
-    ]);
+    expect(deathsOf(await until(raw, 'd.end'))).toEqual(['d.two rejected 1', 'first d.two']);
   });
 
-  it('go on being counted when a client put nonsense into them', async () => {
+  it('are replaced when a client put nonsense into them', async () => {
     await raw.declare('d.end');
     await raw.declare('d.odd', { arguments: table(toQueue('d.end')) });
     const entry: FieldValue = {
@@ -162,7 +158,7 @@ describe('deaths', () => {
       await rejectNext('d.odd');
       const got = await until(raw, 'd.end');
       expect(got).toContain(`"dies ${String(death)}"`);
-      expect(deathsOf(got)).toContain(`d.odd rejected ${String(death)}`);
+      expect(deathsOf(got)).toEqual(['d.odd rejected 1', 'first d.odd']);
       const own: FieldValue = {
         tag: 'F',
         value: new Map<string, FieldValue>([

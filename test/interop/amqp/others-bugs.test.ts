@@ -164,7 +164,7 @@ const CASES: readonly Case[] = [
           .join(' '),
       );
     },
-    expected: ['count:l2 queue:S"b.olds"', 'count:l3 queue:S"one"', 'queue:S"two"'],
+    expected: ['count:l1 queue:S"b.olds"'],
   },
 ];
 

@@ -114,16 +114,16 @@ const EXPIRY_AND_DEATH: readonly Report[] = [
     probe('dead letters: rejected, expired, overflowed'),
   ),
   about(
-    'deaths are counted on when a client publishes again, the first one stays',
+    'deaths are counted again, as in RabbitMQ 4, when a client publishes again, the first one stays',
     'rabbitmq/rabbitmq-server#11331, #10709, #11339, #15385',
-    life('keep the first one, and count on when a client publishes what it got'),
+    life('keep the first one, and start again when a client publishes what it got'),
     probe('dead letters: published again and rejected again'),
   ),
   about(
     'an x-death that a client made up ends nothing',
     'rabbitmq/rabbitmq-server#216, #161',
     bug('x-death that a client made up'),
-    life('go on being counted when a client put nonsense into them'),
+    life('are replaced when a client put nonsense into them'),
   ),
   about(
     'x-death never outgrows a frame',

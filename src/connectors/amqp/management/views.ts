@@ -1,3 +1,4 @@
+import { isAtLeastOnce } from '../mapping/queue-arguments.js';
 import type { ConnectionContext } from '../connection/context.js';
 import type { ConnectionInfo } from '../connection/connection-info.js';
 import type { AmqpChannel } from '../channel/amqp-channel.js';
@@ -77,9 +78,10 @@ export class Views {
       return this.#figures(key, { ready: messages, unacked: 0, bytes: stats?.bytes ?? 0, counters });
     }
     const stats = broker.queueStats(queue.channel);
-    const { delivered = 0, acknowledged = 0, sent = 0 } = stats ?? {};
+    const { delivered = 0, acknowledged = 0, sent = 0, heldDeadLetters: held = 0 } = stats ?? {};
     return this.#figures(key, {
-      ready: (stats?.ready ?? 0) + (stats?.delayed ?? 0),
+      ready: (stats?.ready ?? 0) + (stats?.delayed ?? 0) - held,
+      ...(isAtLeastOnce(queue.effective) && { held }),
       unacked: stats?.inFlight ?? 0,
       bytes: stats?.bytes ?? 0,
       counters: {
@@ -98,9 +100,15 @@ export class Views {
 
   #figures(
     key: string,
-    of: { ready: number; unacked: number; bytes: number; counters: Readonly<Record<string, number>> },
+    of: {
+      ready: number;
+      unacked: number;
+      held?: number;
+      bytes: number;
+      counters: Readonly<Record<string, number>>;
+    },
   ): Json {
-    const depth = [of.ready + of.unacked, of.ready, of.unacked];
+    const depth = [of.ready + of.unacked + (of.held ?? 0), of.ready, of.unacked];
     const [all = 0, ready = 0, unacked = 0] = this.#rates.of(`${key} depth`, depth);
     return {
       messages: depth[0],
@@ -109,6 +117,7 @@ export class Views {
       messages_ready_details: { rate: ready },
       messages_unacknowledged: of.unacked,
       messages_unacknowledged_details: { rate: unacked },
+      ...(of.held !== undefined && { messages_dlx: of.held }),
       messages_persistent: depth[0],
       messages_ram: 0,
       message_bytes: of.bytes,

@@ -38,29 +38,17 @@ export function deathsOf(headers: FieldTable): readonly DeathEntry[] {
 
 /** The deaths with `death` in front: a new entry, or that of the same queue and reason counted up. */
 export function withDeath(deaths: readonly DeathEntry[], death: Death): readonly DeathEntry[] {
-  const grouped = groupedByCause(deaths);
-  const key = causeKey(death.queue, death.reason);
-  const known = grouped.get(key);
-  grouped.delete(key);
+  const known = deaths.find(
+    (entry) => textOf(entry, 'queue') === death.queue && textOf(entry, 'reason') === death.reason,
+  );
   const newest = known === undefined ? newEntry(death) : withCount(known, countOf(known) + 1);
-  return [newest, ...grouped.values()].slice(0, DEATHS_MAX);
+  return [newest, ...deaths.filter((entry) => entry !== known)].slice(0, DEATHS_MAX);
 }
 
-/**
- * One entry a queue and reason, in the order of their first; what others put there may have several (RabbitMQ before 3.5 had
- * one for each death, without a count).
- */
-function groupedByCause(deaths: readonly DeathEntry[]): Map<string, DeathEntry> {
-  const grouped = new Map<string, DeathEntry>();
-  for (const entry of deaths) {
-    const key = causeKey(textOf(entry, 'queue'), textOf(entry, 'reason'));
-    const first = grouped.get(key);
-    grouped.set(key, first === undefined ? entry : withCount(first, countOf(first) + countOf(entry)));
-  }
-  return grouped;
+/** The queue of the newest death. */
+export function lastQueueOf([newest]: readonly DeathEntry[]): string | undefined {
+  return newest === undefined ? undefined : textOf(newest, 'queue');
 }
-
-const causeKey = (queue = '', reason = ''): string => `${reason}\0${queue}`;
 
 /** An entry without a count is one death; so is one whose count cannot be counted on. */
 function countOf(entry: DeathEntry): number {
@@ -88,7 +76,7 @@ function newEntry(death: Death): DeathEntry {
 }
 
 /**
- * The headers of a dead letter: `x-death`, the first death (kept for ever) and the last one. `keepCc` false: its new key
+ * The headers of a dead letter: `x-death`, the first death of that history and the last one. `keepCc` false: its new key
  * replaces all its keys.
  */
 export function deathHeaders(
@@ -97,6 +85,7 @@ export function deathHeaders(
   deaths: readonly DeathEntry[],
   keepCc: boolean,
 ): FieldTable {
+  const isFirst = deaths.length === 1 && deaths.every((entry) => countOf(entry) === 1);
   const out = new Map(headers);
   if (!keepCc) out.delete('CC');
   out.set('x-death', { tag: 'A', value: deaths });
@@ -105,7 +94,7 @@ export function deathHeaders(
     ['queue', death.queue],
     ['reason', death.reason],
   ] as const) {
-    if (!out.has(`x-first-death-${key}`)) out.set(`x-first-death-${key}`, stringField(value));
+    if (isFirst || !out.has(`x-first-death-${key}`)) out.set(`x-first-death-${key}`, stringField(value));
     out.set(`x-last-death-${key}`, stringField(value));
   }
   return out;

@@ -37,6 +37,7 @@ export const COMPARED_QUEUE_ARGUMENTS: readonly string[] = [
   'x-queue-type',
   'x-single-active-consumer',
   'x-delivery-limit',
+  'x-dead-letter-strategy',
 ];
 
 /** Where a queue's dead letters go, as the route of `DeadLetterSettings`. */
@@ -49,6 +50,7 @@ export interface DeadLetterRoute extends QueueContext {
 /** Refuses arguments with values that are none; 406 with RabbitMQ's texts. */
 export function checkQueueArguments(table: FieldTable, context: QueueContext): void {
   queueSettings(table, context);
+  if (queueTypeOf(table) === 'quorum') new ArgumentCheck(table, context).strategy();
   if (queueTypeOf(table) === 'stream') streamSettings(table, context);
 }
 
@@ -85,6 +87,7 @@ export function queueSettings(table: FieldTable, context: QueueContext): Partial
       target: { route: `amqp:${JSON.stringify(route)}` },
       reasons: DEAD_LETTER_REASONS,
       maxReceiveCount,
+      ...(isAtLeastOnce(table) && { atLeastOnce: true }),
     };
   } else if (maxReceiveCount !== undefined) {
     const route: DeadLetterRoute = { ...context, exchange: '', routingKey: '' };
@@ -95,6 +98,20 @@ export function queueSettings(table: FieldTable, context: QueueContext): Partial
     };
   }
   return settings;
+}
+
+/** As in RabbitMQ, the strategy takes effect only on a quorum queue with a dead-letter exchange and `reject-publish`. */
+export function isAtLeastOnce(table: FieldTable): boolean {
+  const says = (name: string, text: string): boolean => {
+    const field = table.get(name);
+    return field?.tag === 'S' && Buffer.from(field.value).toString('utf8') === text;
+  };
+  return (
+    says('x-dead-letter-strategy', 'at-least-once') &&
+    says('x-overflow', 'reject-publish') &&
+    table.has('x-dead-letter-exchange') &&
+    queueTypeOf(table) === 'quorum'
+  );
 }
 
 /** The core's 0 means no bound. */
@@ -155,6 +172,12 @@ class ArgumentCheck {
     const overflow = Object.hasOwn(OVERFLOW, text) ? OVERFLOW[text] : undefined;
     if (overflow === undefined) throw this.invalid('x-overflow', 'invalid_overflow');
     return overflow;
+  }
+
+  strategy(): void {
+    const text = this.text('x-dead-letter-strategy');
+    if (text === undefined || text === 'at-most-once' || text === 'at-least-once') return;
+    throw this.invalid('x-dead-letter-strategy', 'invalid_dlx_strategy');
   }
 
   flag(name: string): void {

@@ -1,13 +1,15 @@
 import type { Broker } from '../../../core/broker-api.js';
+import { channelName, type ChannelName } from '../../../core/channel-name.js';
 import { DEFAULT_LOG_SETTINGS } from '../../../core/log/types.js';
 import type { LogSettings } from '../../../core/log/types.js';
 import { DEFAULT_QUEUE_SETTINGS } from '../../../core/queue/types.js';
 import type { QueueSettings } from '../../../core/queue/types.js';
 import type { Change } from '../../../core/registry/types.js';
-import { queueSettings, streamSettings } from '../mapping/queue-arguments.js';
+import { isAtLeastOnce, queueSettings, streamSettings } from '../mapping/queue-arguments.js';
 import type { FieldTable } from '../wire/field-table.js';
 import { delayQueueChanges, delayQueueOf } from './stream-delays.js';
 import type { Queue, QueueDefinition, QueueType } from './types.js';
+import type { Vhost } from './vhost.js';
 
 /** What arguments and policies decide; the rest of a channel's settings is left as it is. */
 const QUEUE_DEFAULTS: Partial<QueueSettings> = {
@@ -25,6 +27,19 @@ function settingsOf(vhost: string, name: string, effective: FieldTable): Partial
 
 function logSettingsOf(vhost: string, name: string, effective: FieldTable): Partial<LogSettings> {
   return { ...DEFAULT_LOG_SETTINGS, ...streamSettings(effective, { vhost, queue: name }) };
+}
+
+/**
+ * The channel for a new queue: `wanted`, or `wanted:2` and so on when another AMQP queue has it. That happens only to a queue stored under
+ * other settings for strict names or the default virtual host. No queue name maps to a channel with a colon.
+ */
+export function unusedChannel(broker: Broker, vhosts: readonly Vhost[], wanted: ChannelName): ChannelName {
+  const isUsed = (channel: ChannelName): boolean =>
+    (broker.queueStats(channel) ?? broker.logStats(channel)) !== undefined &&
+    vhosts.some(({ queues }) => [...queues.values()].some((queue) => queue.channel === channel));
+  let channel = wanted;
+  for (let n = 2; isUsed(channel); n++) channel = channelName(`${wanted}:${String(n)}`);
+  return channel;
 }
 
 /** Makes the channel behind a queue, a stream's log or a queue channel, unless it is there. */
@@ -63,6 +78,13 @@ export function updateOf(broker: Broker, vhost: string, queue: Queue): readonly 
   if (type === 'stream')
     return [{ do: 'update-log', channel, settings: logSettingsOf(vhost, name, effective) }];
   return [{ do: 'update-queue', channel, settings: settingsOf(vhost, name, effective) }];
+}
+
+/** The update for a queue that asks for at-least-once dead-lettering and was stored by a version that ignored it. */
+export function strategyUpdateOf(broker: Broker, vhost: string, queue: Queue): readonly Change[] {
+  if (!isAtLeastOnce(queue.effective)) return [];
+  const stored = broker.queueStats(queue.channel)?.settings.deadLetter;
+  return stored === undefined || stored.atLeastOnce === true ? [] : updateOf(broker, vhost, queue);
 }
 
 /** Whether a queue outlives a restart: then it is in the registry. */

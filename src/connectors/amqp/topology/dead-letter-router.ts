@@ -1,7 +1,14 @@
 import type { Origin } from '../../../core/message.js';
 import type { DeadLetter, DeadLetterRouter } from '../../../core/queue/types.js';
-import type { Death } from '../mapping/death-headers.js';
-import { DEATH_REASONS, deathHeaders, deathsOf, isCycle, withDeath } from '../mapping/death-headers.js';
+import type { Death, DeathEntry } from '../mapping/death-headers.js';
+import {
+  DEATH_REASONS,
+  deathHeaders,
+  deathsOf,
+  isCycle,
+  lastQueueOf,
+  withDeath,
+} from '../mapping/death-headers.js';
 import { foreignParts } from '../mapping/foreign-message.js';
 import { decodeRoute, encodeOrigin, encodeRoute, partsOf } from '../mapping/message-origin.js';
 import type { MessageParts } from '../mapping/message-origin.js';
@@ -12,6 +19,7 @@ import type { Properties } from '../wire/properties.js';
 import { decodeProperties, encodeProperties } from '../wire/properties.js';
 import type { Topology } from './topology.js';
 import type { Queue } from './types.js';
+import type { Vhost } from './vhost.js';
 
 /** Frames any client takes: headers of dead letters from other protocols are made to fit in them. */
 const FOREIGN_FRAME_BYTES = 4096;
@@ -58,7 +66,7 @@ function routed(topology: Topology, route: DeadLetterRoute, letter: DeadLetter, 
     time: letter.now,
     originalExpiration: properties.expiration,
   };
-  const deaths = withDeath(deathsOf(headers), death);
+  const deaths = withDeath(historyOf(vhost, letter, headers), death);
   const newHeaders = deathHeaders(headers, death, deaths, route.routingKey === undefined);
   // BCC routes again and is never told: not to consumers, and not in the trail.
   const keys = route.routingKey === undefined ? [...ownKeys, ...(parts.bcc ?? [])] : [route.routingKey];
@@ -71,6 +79,17 @@ function routed(topology: Topology, route: DeadLetterRoute, letter: DeadLetter, 
     .route(exchange, keys, () => ({ ...properties, headers: newHeaders }))
     .filter((queue) => letter.reason === 'rejected' || !isCycle(deaths, queue.name));
   return { queues, origin };
+}
+
+/**
+ * The earlier deaths of a message. As in RabbitMQ 4, its `x-death` header counts only when the broker wrote it on the way to this queue.
+ * A message that a client publishes, or an operator moves, starts a new history.
+ */
+function historyOf(vhost: Vhost, { reRoutedFrom }: DeadLetter, headers: FieldTable): readonly DeathEntry[] {
+  if (reRoutedFrom === '') return [];
+  const deaths = deathsOf(headers);
+  const previous = vhost.queues.get(lastQueueOf(deaths) ?? '');
+  return previous === undefined || previous.channel === reRoutedFrom ? deaths : [];
 }
 
 function readable(bytes: Uint8Array): Properties {

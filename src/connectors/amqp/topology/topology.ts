@@ -5,7 +5,7 @@ import type { Change } from '../../../core/registry/types.js';
 import type { QueueChannelMapping } from '../mapping/queue-channel.js';
 import { AMQP_LIMITS } from '../config.js';
 import { ReplyError } from '../wire/reply.js';
-import { creationOf, deletionOf, isDurable, updateOf } from './channel-settings.js';
+import { creationOf, deletionOf, isDurable, strategyUpdateOf, updateOf } from './channel-settings.js';
 import { IdleQueues, isInUse } from './idle-queues.js';
 import { sameTable } from './headers-match.js';
 import { followResources, followVhosts } from './followed-records.js';
@@ -92,6 +92,16 @@ export class Topology {
       .map(({ channel }) => delayQueueChanges(this.#broker, channel))
       .filter((changes) => changes.length > 0);
     await Promise.all(lacking.map((changes) => this.#broker.change(changes)));
+  }
+
+  /** Turns at-least-once dead-lettering on for the queues of an older store that ask for it. */
+  async completeStrategies(): Promise<void> {
+    const updates = this.vhosts
+      .flatMap(({ name, queues }) =>
+        [...queues.values()].map((queue) => strategyUpdateOf(this.#broker, name, queue)),
+      )
+      .filter((changes) => changes.length > 0);
+    await Promise.all(updates.map((changes) => this.#broker.change(changes)));
   }
 
   stop(): void {

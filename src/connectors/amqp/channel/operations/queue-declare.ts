@@ -2,6 +2,7 @@ import type { AmqpConfig } from '../../config.js';
 import { Equivalence } from '../../mapping/equivalence.js';
 import { checkQueueArguments, COMPARED_QUEUE_ARGUMENTS } from '../../mapping/queue-arguments.js';
 import { checkQueueType, checkServerNamed, saysClassic, withDefaultType } from '../../mapping/queue-type.js';
+import { unusedChannel } from '../../topology/channel-settings.js';
 import type { Queue, QueueDefinition, QueueType } from '../../topology/types.js';
 import type { FieldValue } from '../../wire/field-table.js';
 import type { MethodArgs } from '../../wire/methods.js';
@@ -91,7 +92,7 @@ async function declare(channel: AmqpChannel, asked: Args): Promise<Queue> {
 /** What a queue of that name would be; 406 when it cannot be that. */
 function definitionOf({ host }: AmqpChannel, name: string, args: Args): QueueDefinition {
   const context = { vhost: host.vhost.name, queue: name };
-  const channel = host.topology.channelOf(host.vhost, name);
+  const channel = unusedChannel(host.broker, host.topology.vhosts, host.topology.channelOf(host.vhost, name));
   checkQueueArguments(args.arguments, context);
   if (args.queue === '') checkServerNamed(args.arguments);
   checkQueueType(args.arguments, context, args);
