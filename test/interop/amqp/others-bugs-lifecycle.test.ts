@@ -108,7 +108,7 @@ describe('deaths', () => {
     expect(got).toMatch(/^get-ok #2 d\.later\/d\.end /);
   });
 
-  it('keep the first one, and start again when a client publishes what it got', async () => {
+  it('keep the first one, but start again when a client publishes what it got', async () => {
     await raw.declare('d.end');
     await raw.declare('d.two', { arguments: table(toQueue('d.end')) });
     await raw.declare('d.one', { arguments: table(toQueue('d.two')) });

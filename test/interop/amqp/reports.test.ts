@@ -114,9 +114,9 @@ const EXPIRY_AND_DEATH: readonly Report[] = [
     probe('dead letters: rejected, expired, overflowed'),
   ),
   about(
-    'deaths are counted again, as in RabbitMQ 4, when a client publishes again, the first one stays',
+    'the history of deaths starts again when a client republishes, as in RabbitMQ 4',
     'rabbitmq/rabbitmq-server#11331, #10709, #11339, #15385',
-    life('keep the first one, and start again when a client publishes what it got'),
+    life('keep the first one, but start again when a client publishes what it got'),
     probe('dead letters: published again and rejected again'),
   ),
   about(
