@@ -88,10 +88,12 @@ describe('a broker loads what is on', () => {
     );
   });
 
-  it('and with every connector no package that only schemas, push tokens or WebSockets need', () => {
+  it('and with every connector no package that only schemas, transforms, push tokens or WebSockets need', () => {
     const all = ['amqp', 'aws', 'gcp', 'native'].map((name) => `src/connectors/${name}/index.ts`);
     const packages = packagesOf(loadedWith([...SERVE, ...all]));
-    expect(['avsc', 'protobufjs', 'jose', 'ws'].filter((name) => packages.has(name))).toEqual([]);
+    expect(
+      ['avsc', 'protobufjs', 'jose', 'ws', 'quickjs-emscripten-core'].filter((name) => packages.has(name)),
+    ).toEqual([]);
   });
 
   it('and before the configuration is read no connector at all', () => {

@@ -16,6 +16,7 @@ describe('settings of Pub/Sub', () => {
       pushAllowHttp: false,
       maxSeekReplay: 1_000_000,
       streamCloseSeconds: 1800,
+      transforms: true,
       topics: [],
       subscriptions: [],
     });

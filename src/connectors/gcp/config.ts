@@ -42,6 +42,10 @@ export const gcpConfigSchema = v.object({
     1800,
     'Seconds after which a StreamingPull stream is closed. Client libraries reconnect automatically.',
   ),
+  transforms: switchSetting(
+    'Run JavaScript message transforms. When off, new transforms are refused, topics that have one refuse publishes, and subscriptions that have one keep their messages.',
+    true,
+  ),
   topics: declaredTopics,
   subscriptions: declaredSubscriptions,
 });

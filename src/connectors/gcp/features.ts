@@ -27,7 +27,7 @@ export class Features {
     this.#schemas = new SchemaStore(broker);
     this.#signer = new TokenSigner(broker, clock);
     this.#push = new PushWorkers(services, this.#signer, log);
-    this.#sandbox = new Sandbox(clock);
+    this.#sandbox = new Sandbox(clock, { enabled: config.transforms, dataBytesMax: config.maxMessageBytes });
     extensions.topicChecks.push(checkTopicSchema(this.#schemas), checkTransforms(this.#sandbox));
     extensions.subscriptionChecks.push(checkPush(config.pushAllowHttp), checkTransforms(this.#sandbox));
     // What subscribers get is what the schema was asked about.
@@ -70,8 +70,8 @@ export class Features {
 
   /** Ends everything at once. Idempotent. */
   async stop(): Promise<void> {
-    await this.#push.stop();
-    await this.#sandbox.stop();
+    // Both at once, because pushes wait for their transforms.
+    await Promise.all([this.#push.stop(), this.#sandbox.stop()]);
   }
 
   /** Live figures, for the connector's status. */

@@ -9,4 +9,9 @@ const require = createRequire(import.meta.url);
 
 export const avro = (): typeof Avro => require('avsc') as typeof Avro;
 export const protobufjs = (): typeof Protobuf => require('protobufjs') as typeof Protobuf;
+/** The entry files of QuickJS. Only the worker thread that runs Pub/Sub transforms loads them. */
+export const quickJsPaths = (): { readonly core: string; readonly variant: string } => ({
+  core: require.resolve('quickjs-emscripten-core'),
+  variant: require.resolve('@jitl/quickjs-wasmfile-release-sync'),
+});
 export const webSockets = (): typeof WebSockets => require('ws') as typeof WebSockets;

@@ -4,6 +4,7 @@ import { parseAllowList } from '../../kit/outgoing/allow-list.js';
 import { OutgoingHttp } from '../../kit/outgoing/http-client.js';
 import type { SubscriptionInfo } from '../registry/records.js';
 import type { GcpServices } from '../services.js';
+import { isHeldByTransforms } from '../transforms/transforms-off.js';
 import { subscriptionSite } from '../sites.js';
 import { isPush } from './push-endpoint.js';
 import { PushPump, type PushContext, type PushCounters } from './push-pump.js';
@@ -88,7 +89,10 @@ export class PushWorkers {
     const isSame = running?.createdAt === info?.record.createdAt;
     const { placement } = this.#services;
     const isOurs =
-      info !== undefined && isPush(info.resource) && placement?.owns(subscriptionSite(id)) !== false;
+      info !== undefined &&
+      isPush(info.resource) &&
+      !isHeldByTransforms(this.#services.config, info) &&
+      placement?.owns(subscriptionSite(id)) !== false;
     if (running !== undefined && isOurs && isSame) {
       running.pump.info = info;
       return;

@@ -5,6 +5,7 @@ import { GCP_LIMITS } from '../config.js';
 import { badArgument, resourceNotFound } from '../errors.js';
 import { hasTransforms } from '../hand-over.js';
 import type { GcpServices } from '../services.js';
+import { requireDeliverable } from '../transforms/transforms-off.js';
 import type { CallEvents, Operation } from '../unary.js';
 import type { PullRequestView } from '../wire/acknowledge.js';
 import { encodeDeliveries, transformed } from './received.js';
@@ -22,6 +23,7 @@ export function pull(services: GcpServices): Operation<PullRequestView, Buffer> 
     const live = subscriptions.require(request.subscription);
     if (request.maxMessages < 1) throw badArgument('max_messages');
     live.requirePullable();
+    requireDeliverable(services.config, live.info);
     live.used(clock.now());
     const deliveries = await receive(services, live, request, call).catch((caught: unknown) => {
       throw isNotFound(caught) ? resourceNotFound(live.id) : caught;

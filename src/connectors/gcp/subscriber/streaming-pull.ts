@@ -3,6 +3,7 @@ import { requireAccess } from '../access.js';
 import { GCP_LIMITS } from '../config.js';
 import { badAckDeadline, invalidArgument, statusOf } from '../errors.js';
 import type { GcpServices } from '../services.js';
+import { requireDeliverable } from '../transforms/transforms-off.js';
 import { ackIdCount, type AckIdList } from '../wire/acknowledge.js';
 import type { StreamingPullRequestView } from '../wire/streaming-pull.js';
 import { acknowledgeConfirmation, modifyConfirmation } from './confirmations.js';
@@ -64,6 +65,7 @@ class StreamSession {
     if (client !== undefined) requireAccess(client, 'streamingPull', first);
     const subscription = this.#services.subscriptions.require(first.subscription);
     subscription.requirePullable();
+    requireDeliverable(this.#services.config, subscription.info);
     const seconds = first.streamAckDeadlineSeconds;
     if (seconds === 0) throw invalidArgument('The first message must set stream_ack_deadline_seconds.');
     checkStreamDeadline(seconds);

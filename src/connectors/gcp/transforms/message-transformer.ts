@@ -63,7 +63,7 @@ async function transformOnce(
   const result = await sandbox.run({ fn: { name, code }, input });
   if (result.kind === 'failed') return failed(result.reason);
   try {
-    const value = resultOf(result.json, attributes);
+    const value = resultOf(result, attributes);
     return value === undefined ? { kind: 'filtered' } : { kind: 'message', message: value };
   } catch (error) {
     return failed(error instanceof Error ? error.message : String(error));
@@ -85,7 +85,10 @@ function metadataOf({
 }
 
 /** Reads what a function returned; undefined = filtered. Attributes that it left out altogether stay as they were. */
-function resultOf(json: string, before: ReadonlyMap<string, string>): TransformedParts | undefined {
+function resultOf(
+  { json, data: text }: { readonly json: string; readonly data: string },
+  before: ReadonlyMap<string, string>,
+): TransformedParts | undefined {
   // `JSON.stringify(undefined)` of the thread.
   if (json === 'undefined') throw new Error('it must return a message or null');
   const value = JSON.parse(json) as unknown;
@@ -94,7 +97,7 @@ function resultOf(json: string, before: ReadonlyMap<string, string>): Transforme
   const { data, attributes } = value as { readonly data?: unknown; readonly attributes?: unknown };
   if (typeof data !== 'string') throw new Error("it must return a message whose 'data' is a string");
   const parts = {
-    data: Buffer.from(data),
+    data: Buffer.from(text),
     attributes: attributes === undefined ? before : attributesOf(attributes),
   };
   if (parts.data.length === 0 && parts.attributes.size === 0) throw new Error('it returned an empty message');

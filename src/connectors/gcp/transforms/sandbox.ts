@@ -1,125 +1,204 @@
 import { Worker } from 'node:worker_threads';
 import type { Clock, Timer } from '../../../base/clock.js';
 import { BrokerError } from '../../../core/errors.js';
+import { quickJsPaths } from '../../kit/on-demand.js';
 import { TRANSFORM_LIMITS } from './limits.js';
-import { SANDBOX_SOURCE, type SandboxRequest, type SandboxResult } from './sandbox-thread.js';
+import {
+  SANDBOX_SOURCE,
+  type SandboxRequest,
+  type SandboxResult,
+  type ThreadMessage,
+} from './sandbox-thread.js';
+import { transformsOff } from './transforms-off.js';
+
+const MIB = 1024 * 1024;
+
+export interface SandboxOptions {
+  /** False refuses every request. */
+  readonly enabled: boolean;
+  /** Maximum size of the data that a function returns. */
+  readonly dataBytesMax: number;
+}
 
 interface Job {
   readonly request: SandboxRequest;
-  readonly done: (result: SandboxResult) => void;
+  readonly timeMs: number;
+  readonly resolve: (result: SandboxResult) => void;
+  readonly reject: (error: Error) => void;
 }
 
-interface Answer {
-  readonly result: SandboxResult;
-  /** The thread is to be replaced. */
-  readonly spent: boolean;
+interface Thread {
+  readonly worker: Worker;
+  ready: boolean;
+  /** Whether an earlier job has run here and may still hold memory. */
+  used: boolean;
 }
 
-const OUT_OF_MEMORY = 'ERR_WORKER_OUT_OF_MEMORY';
+const shuttingDown = (): Error => new BrokerError('draining', 'The server is shutting down');
 
 /**
- * Runs users' functions in a thread of their own, one after the other. What runs away is stopped inside the thread; should the
- * thread itself hang or run out of memory, it is ended, the function that ran counts as failed, and the others go on in a new one.
+ * Runs users' functions one at a time in QuickJS, in a worker thread that starts on first use. If a function exceeds its time
+ * or memory, only its own job fails: the thread is terminated and the other jobs continue in a new one.
  */
 export class Sandbox {
   readonly #clock: Clock;
-  readonly #waiting: Job[] = [];
+  readonly #options: SandboxOptions;
+  /** Jobs by the function's code. Functions take turns, so the backlog of a slow one does not starve the others. */
+  readonly #waiting = new Map<string, Job[]>();
+  #waitingCount = 0;
   #running: Job | undefined;
-  #thread: Worker | undefined;
+  #thread: Thread | undefined;
   #timer: Timer | undefined;
   #stopped = false;
 
-  constructor(clock: Clock) {
+  constructor(clock: Clock, options: SandboxOptions) {
     this.#clock = clock;
+    this.#options = options;
   }
 
-  /** Runs a function on an input, or only looks for it. Rejects with `limit` when too much waits, and `draining` at the end. */
+  get enabled(): boolean {
+    return this.#options.enabled;
+  }
+
+  /**
+   * Runs a function on an input, or only checks that it exists. Rejects with `limit` when too many jobs wait, with
+   * `precondition` when transforms are turned off, and with `draining` during shutdown.
+   */
   run(request: SandboxRequest): Promise<SandboxResult> {
-    if (this.#stopped) return Promise.reject(new BrokerError('draining', 'The server is shutting down'));
-    if (this.#waiting.length >= TRANSFORM_LIMITS.queuedMax) {
+    if (this.#stopped) return Promise.reject(shuttingDown());
+    if (!this.enabled) return Promise.reject(transformsOff('Cannot run a message transform'));
+    if (this.#waitingCount >= TRANSFORM_LIMITS.queuedMax) {
       return Promise.reject(
         new BrokerError('limit', 'Too many messages are waiting to be transformed. Try again later.'),
       );
     }
-    return new Promise((done) => {
-      this.#waiting.push({ request, done });
+    const mib = Math.floor((request.input?.length ?? 0) / MIB);
+    const timeMs = TRANSFORM_LIMITS.timeMs + mib * TRANSFORM_LIMITS.timePerMibMs;
+    return new Promise((resolve, reject) => {
+      const jobs = this.#waiting.get(request.fn.code) ?? [];
+      jobs.push({ request, timeMs, resolve, reject });
+      this.#waiting.set(request.fn.code, jobs);
+      this.#waitingCount++;
       this.#next();
     });
   }
 
-  /** Ends the thread; whatever waits has failed. Idempotent. */
+  /** Terminates the thread and rejects all jobs with `draining`. Idempotent. */
   async stop(): Promise<void> {
     this.#stopped = true;
     this.#timer?.cancel();
-    const jobs = [...(this.#running === undefined ? [] : [this.#running]), ...this.#waiting.splice(0)];
+    for (const job of [this.#running, ...[...this.#waiting.values()].flat()]) job?.reject(shuttingDown());
     this.#running = undefined;
-    for (const job of jobs) job.done({ kind: 'failed', reason: 'the server is shutting down' });
+    this.#waiting.clear();
     const thread = this.#thread;
     this.#thread = undefined;
-    await thread?.terminate();
+    await thread?.worker.terminate();
   }
 
   #next(): void {
     if (this.#running !== undefined || this.#stopped) return;
-    this.#timer?.cancel();
-    const job = this.#waiting.shift();
-    if (job === undefined) {
-      if (this.#thread !== undefined)
-        this.#timer = this.#clock.after(TRANSFORM_LIMITS.idleMs, () => this.#end());
-      return;
-    }
-    this.#running = job;
-    this.#thread ??= this.#start();
-    this.#thread.postMessage(job.request);
-    // Its own limits end a function long before; this is for what they cannot end.
-    this.#timer = this.#clock.after(2 * TRANSFORM_LIMITS.timeMs + TRANSFORM_LIMITS.silenceMs, () => {
-      this.#lost('it could not be stopped in time');
-    });
+    this.#running = this.#takeJob();
+    if (this.#running !== undefined) this.#dispatch(this.#running);
+    else if (this.#thread === undefined) this.#timer?.cancel();
+    else this.#setTimer(TRANSFORM_LIMITS.idleMs, () => this.#terminate());
   }
 
-  #start(): Worker {
-    const thread = new Worker(SANDBOX_SOURCE, {
+  #takeJob(): Job | undefined {
+    const [first] = this.#waiting;
+    if (first === undefined) return undefined;
+    const [code, jobs] = first;
+    this.#waiting.delete(code);
+    if (jobs.length > 1) this.#waiting.set(code, jobs);
+    this.#waitingCount--;
+    return jobs.shift();
+  }
+
+  #dispatch(job: Job): void {
+    try {
+      this.#thread ??= this.#start();
+    } catch (caught) {
+      this.#lost(String(caught));
+      return;
+    }
+    if (!this.#thread.ready) {
+      this.#setTimer(TRANSFORM_LIMITS.startMs, () => this.#lost('it timed out'));
+      return;
+    }
+    this.#thread.worker.postMessage({ ...job.request, timeMs: job.timeMs });
+    this.#watch(job);
+  }
+
+  /** QuickJS stops most functions on time, but it does not check the time inside its built-in functions. */
+  #watch({ timeMs }: Job): void {
+    this.#setTimer(timeMs + TRANSFORM_LIMITS.terminateGraceMs, () =>
+      this.#lost(`it ran longer than ${timeMs} ms`),
+    );
+  }
+
+  #setTimer(ms: number, action: () => void): void {
+    this.#timer?.cancel();
+    this.#timer = this.#clock.after(ms, action);
+  }
+
+  #start(): Thread {
+    const worker = new Worker(SANDBOX_SOURCE, {
       eval: true,
       env: {},
       execArgv: [],
       stdout: true,
       stderr: true,
-      resourceLimits: { maxOldGenerationSizeMb: TRANSFORM_LIMITS.heapMb, maxYoungGenerationSizeMb: 16 },
+      workerData: { paths: quickJsPaths(), dataBytesMax: this.#options.dataBytesMax },
+      resourceLimits: { stackSizeMb: TRANSFORM_LIMITS.threadStackMb },
     });
-    // It lives as long as the server needs it, and keeps no process alive.
-    thread.unref();
-    thread.on('message', ({ result, spent }: Answer) => {
-      if (thread !== this.#thread) return;
-      if (spent) this.#end();
-      this.#finish(result);
+    const thread = { worker, ready: false, used: false };
+    // Events of a thread that has been replaced are ignored.
+    worker.on('message', (message: ThreadMessage) => {
+      if (thread === this.#thread) this.#onMessage(thread, message);
     });
-    thread.on('error', (error: NodeJS.ErrnoException) => {
-      if (thread !== this.#thread) return;
-      this.#lost(error.code === OUT_OF_MEMORY ? 'it used too much memory' : 'its thread failed');
+    worker.on('error', (error: Error) => {
+      if (thread === this.#thread) this.#lost(`its thread failed: ${error.message}`);
     });
-    thread.on('exit', () => {
+    worker.on('exit', () => {
       if (thread === this.#thread) this.#lost('its thread ended');
     });
+    worker.unref();
     return thread;
   }
 
-  /** The thread is of no use any more, and what ran in it has failed. */
-  #lost(reason: string): void {
-    this.#end();
-    this.#finish({ kind: 'failed', reason });
-  }
-
-  #end(): void {
-    const thread = this.#thread;
-    this.#thread = undefined;
-    // Nobody waits for it: its events are passed over from here on.
-    thread?.terminate().catch(() => undefined);
-  }
-
-  #finish(result: SandboxResult): void {
+  #onMessage(thread: Thread, message: ThreadMessage): void {
     const job = this.#running;
+    thread.ready = true;
+    if (job === undefined) return;
+    if (message.kind !== 'answer') {
+      if (message.kind === 'ready') this.#dispatch(job);
+      else this.#watch(job);
+      return;
+    }
+    if (message.broken !== undefined) this.#terminate();
+    // Earlier functions may hold the memory, so the job gets a second attempt with all of it.
+    if (message.broken === 'memory' && thread.used) {
+      this.#dispatch(job);
+      return;
+    }
+    thread.used = true;
     this.#running = undefined;
-    job?.done(result);
+    job.resolve(message.result);
     this.#next();
+  }
+
+  /** Gives up the thread. The running job has failed, unless the thread never started: that is not the function's fault. */
+  #lost(reason: string): void {
+    const job = this.#running;
+    if (this.#thread?.ready === true) job?.resolve({ kind: 'failed', reason });
+    else
+      job?.reject(new BrokerError('internal', `Failed to start the interpreter for transforms: ${reason}`));
+    this.#terminate();
+    this.#running = undefined;
+    this.#next();
+  }
+
+  #terminate(): void {
+    this.#thread?.worker.terminate().catch(() => undefined);
+    this.#thread = undefined;
   }
 }

@@ -3,18 +3,33 @@ import type { ResourceCheck } from '../extensions.js';
 import type { JavaScriptUDF, MessageTransform } from '../wire/gen/google/pubsub/v1/pubsub_pb.js';
 import { TRANSFORM_LIMITS } from './limits.js';
 import type { Sandbox } from './sandbox.js';
+import { transformsOff } from './transforms-off.js';
 
 const IDENTIFIER = /^[A-Za-z_$][\w$]*$/;
-/** `import(…)` and `import.meta`, with whatever may stand between. Calls from inside a context would come back with Node's objects. */
-const IMPORT = /\bimport\b(?:\s|\/\*[\s\S]*?\*\/|\/\/[^\n]*\n)*[(.]/;
+/** Reports `import(…)` and `import.meta` early. The interpreter has no modules, so any other spelling fails when it runs. */
+const IMPORT = /\bimport\s*(?:\/\*[^*]{0,200}\*\/\s*)?[(.]/;
 
 /** Checks the message transforms of a topic or subscription that is about to be stored. */
 export function checkTransforms(
   sandbox: Sandbox,
 ): ResourceCheck<{ readonly messageTransforms: readonly MessageTransform[] }> {
-  return async ({ messageTransforms }) => {
+  return async ({ messageTransforms }, before) => {
+    if (!sandbox.enabled) {
+      const stored = before?.messageTransforms ?? [];
+      if (messageTransforms.every((transform) => isKept(transform, stored))) return;
+      throw transformsOff('Cannot add or enable a message transform');
+    }
     await requireTransforms(sandbox, messageTransforms);
   };
+}
+
+/** Whether the transform is a stored one, either unchanged or newly disabled. */
+function isKept(transform: MessageTransform, stored: readonly MessageTransform[]): boolean {
+  const { functionName, code } = udfOf(transform);
+  return stored.some((old) => {
+    const udf = udfOf(old);
+    return udf.functionName === functionName && udf.code === code && (transform.disabled || !old.disabled);
+  });
 }
 
 /** Throws `invalid-argument` unless all of them can be run. */

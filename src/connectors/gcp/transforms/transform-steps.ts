@@ -6,21 +6,23 @@ import type { AttributeView, PublishedMessage } from '../wire/publish.js';
 import type { MessageTransform } from '../wire/gen/google/pubsub/v1/pubsub_pb.js';
 import { transformSteps, type TransformedParts } from './message-transformer.js';
 import type { Sandbox } from './sandbox.js';
+import { transformsOff } from './transforms-off.js';
 
 /** Transforms the messages of a Publish. One that fails refuses them all; one that is filtered is dropped, and has an id all the same. */
 export function transformPublished(sandbox: Sandbox, bytesMax: number): PublishStep {
-  return async ({ resource }, messages) => {
+  return async ({ id, resource }, messages) => {
     const transforms = resource.messageTransforms;
     if (transforms.every(({ disabled }) => disabled)) return messages;
+    if (!sandbox.enabled) throw transformsOff(`Cannot publish to topic '${id}'`);
     const transformed: (PublishedMessage | undefined)[] = [];
     let bytes = 0;
     for (const message of messages) {
       const result = message === undefined ? undefined : await published(sandbox, transforms, message);
       bytes += result?.data.length ?? 0;
+      if (bytes > bytesMax) {
+        throw invalidArgument(`The transformed messages have ${bytes} bytes, more than ${bytesMax}.`);
+      }
       transformed.push(result);
-    }
-    if (bytes > bytesMax) {
-      throw invalidArgument(`The transformed messages have ${bytes} bytes, more than ${bytesMax}.`);
     }
     return transformed;
   };

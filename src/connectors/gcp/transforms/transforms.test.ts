@@ -1,3 +1,4 @@
+import { runInNewContext } from 'node:vm';
 import { create } from '@bufbuild/protobuf';
 import { afterAll, describe, expect, it } from 'vitest';
 import { SystemClock } from '../../../base/clock.js';
@@ -6,7 +7,8 @@ import { transformSteps, type TransformOutcome } from './message-transformer.js'
 import { Sandbox } from './sandbox.js';
 import { requireTransforms } from './transform-check.js';
 
-const sandbox = new Sandbox(new SystemClock());
+const OPTIONS = { enabled: true, dataBytesMax: 10 * 1024 * 1024 };
+const sandbox = new Sandbox(new SystemClock(), OPTIONS);
 afterAll(() => sandbox.stop());
 
 const udf = (code: string, functionName = 'f', disabled = false) =>
@@ -102,7 +104,7 @@ describe('a function', () => {
     ['too long an attribute', 'return { data: "x", attributes: { a: "x".repeat(2000) } };', 'too long'],
     ['a reserved attribute', 'return { data: "x", attributes: { "goog-x": "" } };', 'begins with "goog"'],
     ['an empty message', 'return { data: "", attributes: {} };', 'an empty message'],
-    ['what has no JSON', 'const a = {}; a.a = a; return a;', 'circular'],
+    ['what has no JSON', 'const a = {}; a.attributes = a; return a;', 'circular'],
   ])('fails when it returns %s', async (_, body, reason) => {
     expect(await one(body)).toContain(reason);
   });
@@ -142,17 +144,9 @@ describe('the sandbox', () => {
       `try { ${thrown} } catch (e) { return { data: e.constructor.constructor("return process")() }; }`;
     expect(await one(probe('null.x'))).toContain('Code generation');
     expect(await one(probe('(function r() { r(); })()'))).toContain('Code generation');
-    const frames = await one(`
-      Error.prepareStackTrace = (_, frames) => frames;
-      const isOwn = (value) => value === undefined || value === globalThis || value instanceof Object;
-      const frames = new Error().stack;
-      return { data: String(frames.every((frame) => isOwn(frame.getThis()) && isOwn(frame.getFunction()))), attributes: {} };
-    `);
-    expect(frames).toEqual(['true', {}]);
   });
 
   it('stops what runs away, and goes on with the next', async () => {
-    const began = performance.now();
     const outcomes = await Promise.all([
       one('for (;;);'),
       one('return message;'),
@@ -167,7 +161,6 @@ describe('the sandbox', () => {
       expect.stringContaining('longer than 500 ms'),
       ['hello', { a: '1' }],
     ]);
-    expect(performance.now() - began).toBeGreaterThan(1400);
   });
 
   it('stops promises that run away', async () => {
@@ -187,11 +180,77 @@ describe('the sandbox', () => {
     expect(outcomes[2]).toEqual(['hello', { a: '1' }]);
   });
 
+  it.each([
+    ['a huge string', 'message.data = "x".repeat(2e8); return message;', 'too much memory'],
+    [
+      'a loop in a built-in function',
+      'Array.prototype.indexOf.call({ length: 2 ** 40 }, 1);',
+      'longer than 500 ms',
+    ],
+    ['endless recursion', '(function r() { r(); })();', 'stack overflow'],
+    ['deeply nested JSON', 'JSON.parse("[".repeat(1e6));', 'stack overflow'],
+    ['too much data', 'return { data: "x".repeat(11 * 2 ** 20) };', 'more than 10485760 bytes'],
+    ['huge attributes', 'return { data: "x", attributes: { a: "x".repeat(2 ** 20) } };', 'too long'],
+    ['a huge Intl argument', '"x".repeat(1e5).localeCompare("y");', 'at most 65536 characters'],
+  ])('fails only the message whose function has %s', async (_, body, reason) => {
+    expect(await Promise.all([one(body), one('return message;')])).toEqual([
+      expect.stringContaining(reason),
+      ['hello', { a: '1' }],
+    ]);
+  });
+
+  it('does not fail a function because another one holds the memory', async () => {
+    const hold = (name: string) =>
+      one(`globalThis.${name} = new ArrayBuffer(100 * 2 ** 20); return message;`);
+    expect([await hold('first'), await hold('second')]).toEqual([
+      ['hello', { a: '1' }],
+      ['hello', { a: '1' }],
+    ]);
+  });
+
+  it('lets functions take turns', async () => {
+    const order: string[] = [];
+    const run = async (name: string): Promise<void> => {
+      await sandbox.run({ fn: { name, code: `function ${name}() {}` }, input: undefined });
+      order.push(name);
+    };
+    await Promise.all(['a', 'a', 'a', 'a', 'b'].map(run));
+    expect(order).toEqual(['a', 'a', 'b', 'a', 'a']);
+  });
+
+  it('keeps working after more functions than it caches', async () => {
+    for (let i = 0; i < 70; i++) expect(await one(`return { data: '${i}' };`)).toEqual([`${i}`, { a: '1' }]);
+  });
+
+  it('passes NUL and astral characters through unchanged', async () => {
+    expect(await transform(['const NAME = (m) => m;'], '\ufeffa\0b😀', { k: '\0é' })).toEqual([
+      ['\ufeffa\0b😀', { k: '\0é' }],
+    ]);
+  });
+
+  it.each([
+    '(1234567.891).toLocaleString("de-DE")',
+    'new Date(0).toLocaleString("en-GB", { timeZone: "Asia/Tokyo" })',
+    'new Intl.NumberFormat("en-US", { style: "currency", currency: "EUR" }).format(12n)',
+    'Intl.DateTimeFormat("fr", { dateStyle: "long", timeZone: "UTC" }).formatToParts(new Date(0))',
+    '["b", "a10", "A2"].sort(new Intl.Collator("en", { numeric: true }).compare)',
+    '["b", "C", "a"].sort((x, y) => x.localeCompare(y))',
+    '[...new Intl.Segmenter().segment("a👍🏽")].map((one) => one.segment)',
+    'new Intl.Locale("ja").maximize().region',
+    '[3, 1, 2].toSorted().findLast((n) => n < 3) ?? Object.hasOwn({}, "a")',
+    '"é1".normalize("NFD").match(/(?<=^)(?<letter>\\p{L})/u).groups.letter',
+    '[Date.parse("Tue, 14 Nov 2023 22:13:20 GMT"), Date.parse("2023-11-14 22:13:20Z"), Date.parse("11/14/2023")]',
+    'new (class extends Error { #x = 1; constructor() { super(); Error.captureStackTrace(this); } })() instanceof Error',
+    '[(() => 1) instanceof Function, escape("ü"), (function depth(n) { return n && 1 + depth(n - 1); })(5000)]',
+  ])('evaluates %s as Node.js does', async (expression) => {
+    const expected = runInNewContext(`JSON.stringify(${expression})`) as string;
+    expect(await one(`return { data: JSON.stringify(${expression}) };`)).toEqual([expected, { a: '1' }]);
+  });
+
   it('ends with what waits', async () => {
-    const ended = new Sandbox(new SystemClock());
+    const ended = new Sandbox(new SystemClock(), OPTIONS);
     const waiting = ended.run({ fn: { name: 'f', code: 'function f() {}' }, input: undefined });
-    await ended.stop();
-    expect(await waiting).toEqual({ kind: 'failed', reason: 'the server is shutting down' });
+    await Promise.all([expect(waiting).rejects.toMatchObject({ kind: 'draining' }), ended.stop()]);
     await expect(ended.run({ fn: { name: 'f', code: '' }, input: undefined })).rejects.toMatchObject({
       kind: 'draining',
     });
