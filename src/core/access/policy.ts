@@ -1,3 +1,4 @@
+import { BoundedRegex } from '../../base/regex/bounded-regex.js';
 import type { Access, ResourceKind } from './resource.js';
 import { ACCESSES, RESOURCE_KINDS } from './resource.js';
 
@@ -16,8 +17,8 @@ const REMEMBERED_CHANNELS_MAX = 10_000;
 const REMEMBERED_CLIENTS_MAX = 10_000;
 
 interface CompiledRule {
-  readonly client: RegExp;
-  readonly channel: RegExp;
+  readonly client: BoundedRegex;
+  readonly channel: BoundedRegex;
   readonly grants: number;
 }
 
@@ -83,8 +84,9 @@ export class AccessPolicy {
 
 /**
  * A regular expression for a whole name. A `*` right behind a letter, a digit, `_` or `-` stands for any text, as the
- * documentation of this rule format has it: `client*` is every name that begins so. Throws SyntaxError.
+ * documentation of this rule format has it: `client*` is every name that begins so. Clients choose the names, so
+ * matching is bounded, and a name that exceeds the bound does not match. Throws SyntaxError.
  */
-export function compilePattern(pattern: string): RegExp {
-  return new RegExp(`^(?:${pattern.replace(/(?<=[\p{L}\p{N}_-])\*/gu, '.*')})$`, 'su');
+export function compilePattern(pattern: string): BoundedRegex {
+  return new BoundedRegex(`^(?:${pattern.replace(/(?<=[\p{L}\p{N}_-])\*/gu, '.*')})$`, 'su');
 }

@@ -316,7 +316,7 @@ describe('channel management', () => {
     expect(await names('b(')).toEqual(['b(1']);
     expect(await names('')).toHaveLength(3);
     await client.send({ Channel: `${'a'.repeat(60)}!`, Body });
-    const slow = await manage('list-channels', { channel_type: 'queues', channel_search: '^(a+)+$' });
+    const slow = await manage('list-channels', { channel_type: 'queues', channel_search: '^(a+)+\\1$' });
     expect(slow).toMatchObject({ Executed: false, Error: OWN_TEXTS.searchTooSlow });
   });
 

@@ -1,3 +1,4 @@
+import { BoundedRegex, requireRegex } from '../../../base/regex/bounded-regex.js';
 import { percentEncode } from '../../../base/percent.js';
 import type { Broker } from '../../../core/broker-api.js';
 import type { RegistryEntry } from '../../../core/registry/types.js';
@@ -15,7 +16,7 @@ export interface TopicPermissionRecord {
 
 interface Rules {
   readonly record: TopicPermissionRecord;
-  readonly compiled: Readonly<Record<'write' | 'read', RegExp>>;
+  readonly compiled: Readonly<Record<'write' | 'read', BoundedRegex>>;
 }
 
 /** What users may publish to topic exchanges, and bind to them. A user without a record for an exchange may do both. */
@@ -57,7 +58,7 @@ export class TopicPermissions {
 
   /** Throws SyntaxError for a pattern that is no regular expression. */
   async put(record: TopicPermissionRecord): Promise<void> {
-    rulesOf(record);
+    for (const pattern of [record.write, record.read]) requireRegex(expanded(pattern, record));
     await this.#broker.change([{ do: 'put', kind: KIND, key: keyOf(record), value: record }]);
   }
 
@@ -84,14 +85,14 @@ function keyOf({
 }
 
 function rulesOf(record: TopicPermissionRecord): Rules {
-  const literal = (text: string): string => text.replaceAll(/[\\^$.*+?()[\]{}|]/g, String.raw`\$&`);
-  const compile = (pattern: string): RegExp =>
-    new RegExp(
-      pattern === ''
-        ? '^$'
-        : pattern
-            .replaceAll('{username}', () => literal(record.user))
-            .replaceAll('{vhost}', () => literal(record.vhost)),
-    );
+  const compile = (pattern: string): BoundedRegex => new BoundedRegex(expanded(pattern, record));
   return { record, compiled: { write: compile(record.write), read: compile(record.read) } };
+}
+
+/** The expression with its variables replaced. An empty pattern allows only the empty routing key. */
+function expanded(pattern: string, record: TopicPermissionRecord): string {
+  if (pattern === '') return '^$';
+  const literal = (text: string): string => text.replaceAll(/[\\^$.*+?()[\]{}|]/g, String.raw`\$&`);
+  const [user, vhost] = [literal(record.user), literal(record.vhost)];
+  return pattern.replaceAll('{username}', () => user).replaceAll('{vhost}', () => vhost);
 }

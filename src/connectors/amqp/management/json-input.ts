@@ -1,3 +1,4 @@
+import { isJsonTooDeep, JSON_DEPTH_MAX } from '../../../base/json-depth.js';
 import { isObject, tableFromJson } from '../mapping/json-headers.js';
 import type { FieldTable } from '../wire/field-table.js';
 import { EMPTY_TABLE } from '../wire/field-table.js';
@@ -7,9 +8,11 @@ import { badRequest } from './http-error.js';
 /** The body of a request, as an object; no body is an empty one. 400 when it is not JSON or something else. */
 export function parseInput(body: Buffer): Record<string, unknown> {
   if (body.length === 0) return {};
+  const text = body.toString('utf8');
+  if (isJsonTooDeep(text)) throw badRequest(`the body is nested deeper than ${JSON_DEPTH_MAX} levels`);
   let value: unknown;
   try {
-    value = JSON.parse(body.toString('utf8'));
+    value = JSON.parse(text);
   } catch {
     throw badRequest('the body is not JSON');
   }

@@ -1,8 +1,11 @@
+import { BoundedRegex, listBudget } from '../../../base/regex/bounded-regex.js';
+import { StepLimitError } from '../../../base/step-budget.js';
 import { HttpError, badRequest } from './http-error.js';
 import type { Json } from './views.js';
 
 const PAGE_SIZE_DEFAULT = 100;
 const PAGE_SIZE_MAX = 500;
+const COLUMN_PARTS_MAX = 200;
 /** Expressions of clients are compiled: longer ones are refused. */
 const EXPRESSION_CHARS_MAX = 200;
 
@@ -110,12 +113,18 @@ function filter<T extends Named>(items: readonly T[], query: URLSearchParams): r
       `the name filter is too long: a regular expression may have at most ${EXPRESSION_CHARS_MAX} characters`,
     );
   const expression = expressionOf(name);
-  return items.filter((item) => expression.test(String(item.name)));
+  const budget = listBudget(items.length);
+  try {
+    return items.filter((item) => expression.testWithin(String(item.name), budget));
+  } catch (caught) {
+    if (!(caught instanceof StepLimitError)) throw caught;
+    throw badRequest(`the name filter is too complex: ${caught.message}`);
+  }
 }
 
-function expressionOf(text: string): RegExp {
+function expressionOf(text: string): BoundedRegex {
   try {
-    return new RegExp(text, 'i');
+    return new BoundedRegex(text, 'i');
   } catch {
     throw invalidPages();
   }
@@ -154,7 +163,7 @@ function rank(value: unknown): number {
 function at(item: unknown, path: readonly string[]): unknown {
   let value = item;
   for (const part of path) {
-    if (typeof value !== 'object' || value === null) return undefined;
+    if (typeof value !== 'object' || value === null || !Object.hasOwn(value, part)) return undefined;
     value = (value as Json)[part];
   }
   return value;
@@ -163,6 +172,11 @@ function at(item: unknown, path: readonly string[]): unknown {
 function columnsOf(items: readonly Json[], query: URLSearchParams): readonly Row[] {
   const columns = query.get('columns') ?? '';
   if (columns === '') return items;
+  if (columns.split(/[,.]/).length > COLUMN_PARTS_MAX) {
+    throw badRequest(
+      `columns may have at most ${COLUMN_PARTS_MAX} names, counting each part of a dotted path`,
+    );
+  }
   const paths = columns.split(',').map((column) => column.split('.'));
   return items.map((item) => {
     const out: Record<string, unknown> = {};

@@ -1,3 +1,5 @@
+import { isJsonTooDeep, JSON_DEPTH_MAX } from '../../../base/json-depth.js';
+import { requireRegex } from '../../../base/regex/bounded-regex.js';
 import { definitionFault, erlangTerm } from '../mapping/policy-definition.js';
 import { isObject } from '../mapping/json-headers.js';
 import type { ApplyTo, Policy, PolicySide } from '../topology/policy-set.js';
@@ -104,7 +106,7 @@ const refused = (why: string): Error => badRequest(`Validation failed\n\n${why}\
 function patternOf(value: unknown): string {
   if (typeof value !== 'string') throw refused(`pattern should be a binary but was ${erlangTerm(value)}`);
   try {
-    new RegExp(value);
+    requireRegex(value);
   } catch (caught) {
     const why = (caught as Error).message;
     throw refused(`pattern should be regular expression but is invalid: ${why}`);
@@ -116,6 +118,7 @@ function patternOf(value: unknown): string {
 function definitionOf(value: unknown): Readonly<Record<string, unknown>> {
   let definition = value;
   if (typeof value === 'string') {
+    if (isJsonTooDeep(value)) throw refused(`definition is nested deeper than ${JSON_DEPTH_MAX} levels`);
     try {
       definition = JSON.parse(value);
     } catch {

@@ -48,10 +48,16 @@ export class HeadersIndex {
 
   match(headers: FieldTable): Iterable<Binding> {
     const found = new Set<Binding>(this.#buckets.get(ALWAYS));
+    // An `any` binding is listed under each of its conditions, but is compared only once.
+    let rejected: Set<Binding> | undefined;
     for (const [key, value] of headers) {
       for (const bucket of [this.#buckets.get(presence(key)), this.#buckets.get(equality(key, value))]) {
         if (bucket === undefined) continue;
-        for (const binding of bucket) if (headersMatch(binding.arguments, headers)) found.add(binding);
+        for (const binding of bucket) {
+          if (found.has(binding) || rejected?.has(binding) === true) continue;
+          if (headersMatch(binding.arguments, headers)) found.add(binding);
+          else (rejected ??= new Set()).add(binding);
+        }
       }
     }
     return found;

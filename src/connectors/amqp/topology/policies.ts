@@ -1,3 +1,5 @@
+import { BoundedRegex, listBudget } from '../../../base/regex/bounded-regex.js';
+import { StepLimitError } from '../../../base/step-budget.js';
 import type { Broker } from '../../../core/broker-api.js';
 import type { Change, RegistryEntry } from '../../../core/registry/types.js';
 import { updateOf } from './channel-settings.js';
@@ -19,6 +21,21 @@ export interface PoliciesOptions {
   readonly vhost: (name: string) => Vhost;
   /** The queue lives by something else now. */
   readonly onChanged: (queue: Queue) => void;
+}
+
+/** Throws RangeError if matching the pattern against the existing names would block the broker. */
+function requireAffordable({ queues, exchanges }: Vhost, { name, pattern }: Policy): void {
+  const regexp = new BoundedRegex(pattern);
+  const budget = listBudget(queues.size + exchanges.size);
+  try {
+    for (const one of [...queues.values(), ...exchanges.values()]) regexp.testWithin(one.name, budget);
+  } catch (cause) {
+    if (!(cause instanceof StepLimitError)) throw cause;
+    throw new RangeError(
+      `Cannot match the pattern of policy '${name}' against the existing queues and exchanges: ${cause.message}. Simplify it, or anchor it with ^.`,
+      { cause },
+    );
+  }
 }
 
 /**
@@ -48,6 +65,7 @@ export class Policies {
   }
 
   async put(vhost: Vhost, side: PolicySide, policy: Policy): Promise<void> {
+    if (vhost.policies.get(side, policy.name)?.pattern !== policy.pattern) requireAffordable(vhost, policy);
     const [kind, key] = [KINDS[side], resourceKey(vhost.name, policy.name)];
     const value = policyRecord(vhost.name, policy);
     await this.#change(vhost, { do: 'put', kind, key, value }, { side, name: policy.name, policy });

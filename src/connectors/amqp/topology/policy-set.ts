@@ -1,3 +1,5 @@
+import { BoundedRegex, REGEX_LIMITS } from '../../../base/regex/bounded-regex.js';
+import { StepBudget } from '../../../base/step-budget.js';
 import { appliesToType, mergedDefinition } from '../mapping/policy-definition.js';
 import type { AppliedPolicies, PolicyDefinition, QueueType } from './types.js';
 
@@ -20,8 +22,12 @@ export type PolicySide = 'user' | 'operator';
 
 interface Compiled {
   readonly policy: Policy;
-  readonly regexp: RegExp;
+  readonly regexp: BoundedRegex;
+  /** Results that were expensive to compute, by name. Every change of a policy matches all names again. */
+  readonly costly: Map<string, { readonly matches: boolean; readonly steps: number }>;
 }
+
+const COSTLY_RESULTS_MAX = 20_000;
 
 const OF_TYPE: Readonly<Record<QueueType, ApplyTo>> = {
   classic: 'classic_queues',
@@ -38,12 +44,22 @@ export class PolicySet {
     operator: new Map(),
   };
 
+  /** The policies of each side, strongest first. Sorted on first use after a change. */
+  readonly #ranked = new Map<PolicySide, readonly Compiled[]>();
+
   put(side: PolicySide, policy: Policy): void {
-    this.#sides[side].set(policy.name, { policy, regexp: new RegExp(policy.pattern) });
+    const before = this.#sides[side].get(policy.name);
+    const compiled: Compiled =
+      before?.policy.pattern === policy.pattern
+        ? { ...before, policy }
+        : { policy, regexp: new BoundedRegex(policy.pattern), costly: new Map() };
+    this.#sides[side].set(policy.name, compiled);
+    this.#ranked.delete(side);
   }
 
   remove(side: PolicySide, name: string): void {
     this.#sides[side].delete(name);
+    this.#ranked.delete(side);
   }
 
   get(side: PolicySide, name: string): Policy | undefined {
@@ -80,17 +96,32 @@ export class PolicySet {
     return { user: user?.name, operator: operator?.name, definition };
   }
 
-  /** Of equally strong ones the first by name, so that every node chooses the same. */
+  /** All policies of a side share one step budget for the name. A policy that is not decided within it does not apply. */
   #strongest(side: PolicySide, name: string, isFor: (policy: Policy) => boolean): Policy | undefined {
-    let best: Policy | undefined;
-    for (const { policy, regexp } of this.#sides[side].values()) {
-      if (!isFor(policy) || !regexp.test(name)) continue;
-      const stronger =
-        best === undefined ||
-        policy.priority > best.priority ||
-        (policy.priority === best.priority && policy.name < best.name);
-      if (stronger) best = policy;
-    }
-    return best;
+    if (this.#sides[side].size === 0) return undefined;
+    const ranked = this.#ranked.get(side) ?? [...this.#sides[side].values()].sort(strongestFirst);
+    this.#ranked.set(side, ranked);
+    const budget = new StepBudget(REGEX_LIMITS.matchSteps);
+    return ranked.find((one) => budget.left > 0 && isFor(one.policy) && matches(one, name, budget))?.policy;
   }
+}
+
+/** Equal priorities are ordered by name, so that every node chooses the same policy. */
+function strongestFirst({ policy: a }: Compiled, { policy: b }: Compiled): number {
+  return b.priority - a.priority || (a.name < b.name ? -1 : 1);
+}
+
+function matches({ regexp, costly }: Compiled, name: string, budget: StepBudget): boolean {
+  let result = costly.get(name);
+  if (result === undefined) {
+    // Half of the budget, so that one costly pattern does not keep the other policies from applying.
+    const own = new StepBudget(budget.limit / 2);
+    result = { matches: regexp.test(name, own), steps: Math.min(own.spent, own.limit) };
+    if (result.steps > REGEX_LIMITS.listStepsPerName) {
+      if (costly.size >= COSTLY_RESULTS_MAX) costly.clear();
+      costly.set(name, result);
+    }
+  }
+  budget.spend(Math.min(result.steps, budget.left));
+  return result.matches;
 }

@@ -5,15 +5,23 @@ function wordsOf(text: string): readonly string[] {
   return text === '' ? [] : text.split('.');
 }
 
+/**
+ * The words of a binding's pattern. A run of wildcards is reduced to its `*`s and at most one `#`, which matches the same
+ * keys, so that `#.#.#` costs no more than `#`.
+ */
+function patternOf({ routingKey }: Binding): readonly string[] {
+  const words: string[] = [];
+  for (const word of wordsOf(routingKey)) {
+    if (words.at(-1) !== '#' || (word !== '#' && word !== '*')) words.push(word);
+    else if (word === '*') words.splice(-1, 0, word);
+  }
+  return words;
+}
+
 /** A place in the trie of patterns: the words that led here. */
 class Node {
-  readonly id: number;
   readonly children = new Map<string, Node>();
   readonly bindings = new Set<Binding>();
-
-  constructor(id: number) {
-    this.id = id;
-  }
 
   get empty(): boolean {
     return this.children.size === 0 && this.bindings.size === 0;
@@ -25,18 +33,13 @@ class Node {
  * words. A look costs what matches, not what is bound.
  */
 export class TopicTrie {
-  #ids = 0;
-  readonly #root = this.#node();
-
-  #node(): Node {
-    return new Node(this.#ids++);
-  }
+  readonly #root = new Node();
 
   add(binding: Binding): void {
     let node = this.#root;
-    for (const word of wordsOf(binding.routingKey)) {
+    for (const word of patternOf(binding)) {
       let child = node.children.get(word);
-      if (child === undefined) node.children.set(word, (child = this.#node()));
+      if (child === undefined) node.children.set(word, (child = new Node()));
       node = child;
     }
     node.bindings.add(binding);
@@ -45,7 +48,7 @@ export class TopicTrie {
   remove(binding: Binding): void {
     const path: (readonly [Node, string])[] = [];
     let node: Node | undefined = this.#root;
-    for (const word of wordsOf(binding.routingKey)) {
+    for (const word of patternOf(binding)) {
       path.push([node, word]);
       node = node.children.get(word);
       if (node === undefined) return;
@@ -61,8 +64,8 @@ export class TopicTrie {
   match(key: string): Iterable<Binding> {
     const words = wordsOf(key);
     const found = new Set<Binding>();
-    // What `#` has tried: patterns with several of them would else be walked again and again.
-    const tried = new Set<number>();
+    // For each `#`, the first word from which all positions have been walked. Each node is visited once per position.
+    let triedFrom: Map<Node, number> | undefined;
     const walk = (node: Node, at: number): void => {
       const word = words[at];
       if (word === undefined) {
@@ -76,12 +79,16 @@ export class TopicTrie {
       }
       const rest = node.children.get('#');
       if (rest === undefined) return;
-      for (let from = at; from <= words.length; from++) {
-        const state = rest.id * (words.length + 1) + from;
-        if (tried.has(state)) continue;
-        tried.add(state);
-        walk(rest, from);
+      // A `#` that ends all of its patterns matches whatever is left.
+      if (rest.children.size === 0) {
+        if (triedFrom?.has(rest) !== true) for (const binding of rest.bindings) found.add(binding);
+        (triedFrom ??= new Map()).set(rest, 0);
+        return;
       }
+      const end = triedFrom?.get(rest) ?? words.length + 1;
+      if (at >= end) return;
+      (triedFrom ??= new Map()).set(rest, at);
+      for (let from = at; from < end; from++) walk(rest, from);
     };
     walk(this.#root, 0);
     return found;

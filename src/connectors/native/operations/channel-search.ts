@@ -1,44 +1,18 @@
-import { Script } from 'node:vm';
+import { BoundedRegex, listBudget } from '../../../base/regex/bounded-regex.js';
+import { StepLimitError } from '../../../base/step-budget.js';
 import { OWN_TEXTS } from '../error-texts.js';
 import { NATIVE_LIMITS } from '../limits.js';
 
-const filter = new Script('names.filter((name) => pattern.test(name))');
-
-/** Throws when it takes longer than it may. */
-type Match = (names: readonly string[], pattern: RegExp) => readonly string[];
-
-const matchInTime: Match = (names, pattern) =>
-  filter.runInNewContext({ names, pattern }, { timeout: NATIVE_LIMITS.searchMs }) as string[];
-
-function cpuMsOfProcess(): number {
-  const { user, system } = process.cpuUsage();
-  return (user + system) / 1000;
-}
-
-/**
- * Names that a pattern matches, or that hold it when it is none. A pattern must not keep the broker busy; its time can only be
- * bounded by the clock on the wall, so one that had little of the processor meanwhile is tried again.
- */
-export function searched(
-  names: readonly string[],
-  search: string,
-  match = matchInTime,
-  cpuMs = cpuMsOfProcess,
-): readonly string[] | string {
+/** The names that match a regular expression, or that contain `search` if it is not one. A string is an error text. */
+export function searched(names: readonly string[], search: string): readonly string[] | string {
   if (search.length > NATIVE_LIMITS.searchLengthMax) return OWN_TEXTS.searchTooLong;
-  let pattern: RegExp;
   try {
-    pattern = new RegExp(search, 'u');
-  } catch {
-    return names.filter((name) => name.includes(search));
+    const pattern = new BoundedRegex(search, 'u');
+    const budget = listBudget(names.length);
+    return names.filter((name) => pattern.testWithin(name, budget));
+  } catch (caught) {
+    if (caught instanceof SyntaxError) return names.filter((name) => name.includes(search));
+    if (caught instanceof StepLimitError) return OWN_TEXTS.searchTooSlow;
+    throw caught;
   }
-  for (let attempt = 0; attempt < NATIVE_LIMITS.searchAttemptsMax; attempt++) {
-    const before = cpuMs();
-    try {
-      return match(names, pattern);
-    } catch {
-      if (cpuMs() - before >= NATIVE_LIMITS.searchMs / 2) break;
-    }
-  }
-  return OWN_TEXTS.searchTooSlow;
 }
