@@ -1,4 +1,5 @@
 import { isIP } from 'node:net';
+import { isJsonTooDeep } from '../../../base/json-depth.js';
 import { AttributeFault } from './attribute-fault.js';
 import { alternativesOf, isObject } from './filter-policy.js';
 import type { FilterScope } from './filter-policy.js';
@@ -7,6 +8,8 @@ const POLICY_BYTES_MAX = 262_144;
 const KEYS_MAX = 5;
 /** Values of all keys multiplied, each times its depth. */
 const COMBINATIONS_MAX = 150;
+/** Keys with a single value inside `$or` do not add combinations, so they need their own limit. */
+const RULES_MAX = 1000;
 const DEPTH_MAX = 100;
 const WILDCARDS_MAX = 3;
 
@@ -23,6 +26,7 @@ function refuse(what: string): never {
 export function checkFilterPolicy(text: string, scope: FilterScope): string {
   if (text === '') return '';
   if (Buffer.byteLength(text) > POLICY_BYTES_MAX) refuse('Filter policy is too large');
+  if (isJsonTooDeep(text)) refuse('Filter policy is too complex');
   const policy = parse(text);
   if (!isObject(policy)) refuse('Filter is not an object');
   const keys = Object.keys(policy).length;
@@ -31,6 +35,7 @@ export function checkFilterPolicy(text: string, scope: FilterScope): string {
   const rules: unknown[] = [];
   const combinations = collect(policy, { depth: 1, combinations: 1, scope, rules });
   if (combinations > COMBINATIONS_MAX) refuse('Filter policy is too complex');
+  if (rules.length > RULES_MAX) refuse(`Filter policy can not have more than ${RULES_MAX} match values`);
   for (const rule of rules) checkRule(rule);
   return text;
 }
@@ -70,6 +75,7 @@ function collect(policy: Json, walk: Walk): number {
     if (list.length === 0) refuse('Empty arrays are not allowed');
     const alternatives = alternativesOf(key, list);
     if (alternatives === undefined) {
+      if (list.length > COMBINATIONS_MAX) refuse('Filter policy is too complex');
       walk.rules.push(...list);
       combinations *= list.length * walk.depth;
     } else {

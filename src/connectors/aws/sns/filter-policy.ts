@@ -1,4 +1,5 @@
 import { BlockList, isIP } from 'node:net';
+import type { StepBudget } from '../../../base/step-budget.js';
 
 /** What a filter looks at: a scalar of JSON. */
 export type Leaf = string | number | boolean | null;
@@ -25,6 +26,9 @@ interface Condition {
   readonly path: number;
   readonly exact: ReadonlySet<Leaf>;
   readonly tests: readonly Test[];
+  /** Steps that the tests take for a value, and for each 16 characters of it. */
+  readonly stepsPerValue: number;
+  readonly stepsPerChunk: number;
   readonly whenPresent: boolean;
   readonly whenAbsent: boolean;
 }
@@ -33,6 +37,10 @@ interface Condition {
 type Test = (value: string | number | boolean) => boolean;
 
 type Json = Readonly<Record<string, unknown>>;
+
+const ADDRESS_CHARS_MAX = 100;
+const CIDR_STEPS = 100;
+const WILDCARD_STEPS = 4;
 
 /** Names of the operators: objects with such a key are rules, not alternatives of `$or`. */
 const OPERATORS: ReadonlySet<string> = new Set([
@@ -93,8 +101,8 @@ function compileGroup(policy: Json, above: string, paths: string[]): Group {
     const path = above === '' ? key : `${above}.${key}`;
     if (isObject(value)) {
       const inner = compileGroup(value, path, paths);
-      conditions.push(...inner.conditions);
-      choices.push(...inner.choices);
+      for (const condition of inner.conditions) conditions.push(condition);
+      for (const choice of inner.choices) choices.push(choice);
     } else {
       conditions.push(compileCondition(value as readonly unknown[], indexOf(paths, path)));
     }
@@ -121,7 +129,11 @@ function compileCondition(rules: readonly unknown[], path: number): Condition {
       tests.push(compileRule(rule));
     }
   }
-  return { path, exact, tests, whenPresent, whenAbsent };
+  const count = (operator: string): number =>
+    rules.filter((rule) => isObject(rule) && operator in rule).length;
+  const stepsPerValue = 1 + tests.length + count('cidr') * CIDR_STEPS;
+  const stepsPerChunk = count('wildcard') * WILDCARD_STEPS + count('equals-ignore-case');
+  return { path, exact, tests, stepsPerValue, stepsPerChunk, whenPresent, whenAbsent };
 }
 
 function compileRule(rule: Json): Test {
@@ -135,7 +147,8 @@ function compileRule(rule: Json): Test {
       return textTest(operand, (value, wanted) => value.endsWith(wanted));
     case 'equals-ignore-case': {
       const wanted = String(operand).toLowerCase();
-      return (value) => typeof value === 'string' && value.toLowerCase() === wanted;
+      return (value) =>
+        typeof value === 'string' && value.length <= wanted.length && value.toLowerCase() === wanted;
     }
     case 'wildcard':
       return wildcard(String(operand));
@@ -190,7 +203,11 @@ function inNetwork(cidr: string): Test {
   const version = isIP(address) === 6 ? 'ipv6' : 'ipv4';
   const network = new BlockList();
   network.addSubnet(address, Number(bits), version);
-  return (value) => typeof value === 'string' && isIP(value) > 0 && network.check(value, versionOf(value));
+  return (value) =>
+    typeof value === 'string' &&
+    value.length <= ADDRESS_CHARS_MAX &&
+    isIP(value) > 0 &&
+    network.check(value, versionOf(value));
 }
 
 function versionOf(address: string): 'ipv4' | 'ipv6' {
@@ -220,33 +237,44 @@ function wildcard(pattern: string): Test {
 
 /**
  * Whether the values that were found under the paths of a filter, by index, satisfy it; numbers are `comparable`. `anyKey`: the
- * message has some key.
+ * message has some key. Throws `StepLimitError`.
  */
 export function satisfies(
   filter: FilterPolicy,
   values: readonly (readonly Leaf[] | undefined)[],
   anyKey: boolean,
+  budget: StepBudget,
 ): boolean {
-  return groupHolds(filter.root, values, anyKey);
+  return groupHolds(filter.root, values, anyKey, budget);
 }
 
 function groupHolds(
   group: Group,
   values: readonly (readonly Leaf[] | undefined)[],
   anyKey: boolean,
+  budget: StepBudget,
 ): boolean {
   for (const condition of group.conditions) {
-    if (!conditionHolds(condition, values[condition.path], anyKey)) return false;
+    if (!conditionHolds(condition, values[condition.path], anyKey, budget)) return false;
   }
   for (const alternatives of group.choices) {
-    if (!alternatives.some((one) => groupHolds(one, values, anyKey))) return false;
+    if (!alternatives.some((one) => groupHolds(one, values, anyKey, budget))) return false;
   }
   return true;
 }
 
-function conditionHolds(condition: Condition, values: readonly Leaf[] | undefined, anyKey: boolean): boolean {
+function conditionHolds(
+  condition: Condition,
+  values: readonly Leaf[] | undefined,
+  anyKey: boolean,
+  budget: StepBudget,
+): boolean {
   if (values === undefined || values.length === 0) return condition.whenAbsent && anyKey;
   for (const value of values) {
+    budget.spend(
+      condition.stepsPerValue +
+        (typeof value === 'string' ? (value.length >> 4) * condition.stepsPerChunk : 0),
+    );
     if (condition.exact.has(value)) return true;
     if (value === null) continue;
     if (condition.whenPresent && value !== '') return true;

@@ -7,7 +7,7 @@ import { fromBase64 } from '../wire/text.js';
 
 const NAME_CHARS_MAX = 256;
 const TYPE = /^(String|Number|Binary)(\..{1,249})?$/;
-const NUMBER = /^[+-]?(\d+\.?\d*|\.\d+)([eE][+-]?\d{1,4})?$/;
+const NUMBER = /^[+-]?(\d+(?:\.\d*)?|\.\d+)([eE][+-]?\d{1,4})?$/;
 const NOT_NAME = /[^A-Za-z0-9_.-]/u;
 const RESERVED = /^(aws|amazon)\./i;
 

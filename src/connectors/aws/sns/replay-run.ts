@@ -1,3 +1,4 @@
+import { StepBudget } from '../../../base/step-budget.js';
 import { BrokerError } from '../../../core/errors.js';
 import type { OutgoingMessage } from '../../../core/message.js';
 import type { LogEvent } from '../../../core/log/types.js';
@@ -153,8 +154,9 @@ export class ReplayRun {
       const content = archivedContent(message);
       if (content === undefined || content.timestamp < from || content.timestamp > until) continue;
       const { filter } = subscription;
-      if (filter !== undefined && !new FilterValues(content.attributes).passes(filter, content.text))
-        continue;
+      // The message was accepted when it was published, so it cannot be refused for its cost now.
+      const values = new FilterValues(content.attributes, new StepBudget(Infinity));
+      if (filter !== undefined && !values.passes(filter, content.text)) continue;
       const copy = copyOrLetter(this.#services, subscription, content);
       if (copy !== undefined) copies.push(copy);
     }

@@ -1,3 +1,4 @@
+import { isJsonTooDeep, JSON_DEPTH_MAX } from '../../../base/json-depth.js';
 import { invalidSnsParameter } from '../errors.js';
 import { topicArn } from '../names.js';
 import type { AwsConfig } from '../config.js';
@@ -25,6 +26,8 @@ const SHARED_ACTIONS: ReadonlySet<string> = new Set([...ACTIONS, 'Receive']);
 export function readTopicPolicy(text: string): string {
   if (Buffer.byteLength(text) > POLICY_BYTES_MAX)
     throw new AttributeFault('the policy is over the allowed size');
+  if (isJsonTooDeep(text))
+    throw new AttributeFault(`the policy is nested deeper than ${JSON_DEPTH_MAX} levels`);
   if (jsonMap(text) === undefined) throw new AttributeFault('failed to parse JSON.');
   return text;
 }
@@ -58,7 +61,7 @@ export function withPermission(
   },
 ): string {
   const { label, accounts, actions, arn } = statement;
-  const document = jsonMap(policy) ?? {};
+  const document = storedPolicy(policy);
   const statements = statementsOf(document);
   if (statements.some((one) => one['Sid'] === label)) throw invalidSnsParameter('Statement already exists');
   if (statements.length >= STATEMENTS_MAX) throw invalidSnsParameter('Policy Reason: too many statements');
@@ -79,9 +82,16 @@ export function withPermission(
 
 /** A policy without the statement of that label; one that is not there is fine. */
 export function withoutPermission(policy: string, label: string): string {
-  const document = jsonMap(policy) ?? {};
+  const document = storedPolicy(policy);
   const kept = statementsOf(document).filter((one) => one['Sid'] !== label);
   return JSON.stringify({ ...document, Statement: kept });
+}
+
+/** A stored policy may predate the limit on nesting. Treating it as empty would drop its statements. */
+function storedPolicy(text: string): Json {
+  if (isJsonTooDeep(text))
+    throw invalidSnsParameter(`Policy Reason: nested deeper than ${JSON_DEPTH_MAX} levels`);
+  return jsonMap(text) ?? {};
 }
 
 /** The policy language allows one statement to stand without a list. */
@@ -95,8 +105,9 @@ function oneOrMany(values: readonly string[]): string | readonly string[] | unde
   return values.length === 1 ? values[0] : values;
 }
 
-/** The JSON object a text is; undefined when it is none. */
+/** The JSON object a text is; undefined when it is none, or is nested too deeply. */
 export function jsonMap(text: string): Json | undefined {
+  if (isJsonTooDeep(text)) return undefined;
   try {
     const value: unknown = JSON.parse(text);
     return typeof value === 'object' && value !== null && !Array.isArray(value) ? (value as Json) : undefined;

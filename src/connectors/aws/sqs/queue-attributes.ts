@@ -1,3 +1,4 @@
+import { isJsonTooDeep } from '../../../base/json-depth.js';
 import type { QueueSettings } from '../../../core/queue/types.js';
 import { invalidParameterValue, SQS_FAULTS } from '../errors.js';
 import { GROUP_MARK, queueChannel, queueNameOfArn } from '../names.js';
@@ -47,6 +48,7 @@ function policy(value: string): string | undefined {
       'Invalid value for the parameter Policy. Reason: Submitted policy is over max allowed size.',
     );
   }
+  if (isJsonTooDeep(value)) return undefined;
   let parsed: unknown;
   try {
     parsed = JSON.parse(value);

@@ -1,3 +1,4 @@
+import { isJsonTooDeep } from '../../../base/json-depth.js';
 import { invalidValue, queueDoesNotExist } from '../errors.js';
 import { queueNameOfArn } from '../names.js';
 import type { Queue } from './queue-registry.js';
@@ -105,6 +106,7 @@ export function deadLetterQueueOf({ record }: Pick<Queue, 'record'>): string | u
 }
 
 function jsonMap(text: string): Record<string, unknown> | undefined {
+  if (isJsonTooDeep(text)) return undefined;
   try {
     const value: unknown = JSON.parse(text);
     return typeof value === 'object' && value !== null && !Array.isArray(value)

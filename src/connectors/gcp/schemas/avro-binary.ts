@@ -1,26 +1,37 @@
+import type { StepBudget } from '../../../base/step-budget.js';
 import type { AvroNode } from './avro-node.js';
+import { SCHEMA_LIMITS } from './limits.js';
+import type { MessageData } from './message-data.js';
 import { SchemaFault } from './schema-fault.js';
 
 /** A long has 64 bits, seven a byte. */
 const VARINT_BYTES_MAX = 10;
 
-/**
- * Walks over a value in Avro's binary encoding without making it; throws `SchemaFault` when the bytes end before it does or it
- * claims more than they can hold. The library's reader goes on behind the end, as often as a count in the data says.
- */
-export function checkAvroBinary(type: AvroNode, data: Uint8Array): void {
-  new Walk(data).value(type);
+/** Checks a value in Avro's binary encoding without building it; throws `SchemaFault`. */
+export function checkAvroBinary(type: AvroNode, data: MessageData): void {
+  new Walk(data).all(type);
 }
 
 class Walk {
   readonly #data: Uint8Array;
+  readonly #budget: StepBudget;
   #at = 0;
 
-  constructor(data: Uint8Array) {
-    this.#data = data;
+  constructor({ bytes, budget }: MessageData) {
+    this.#data = bytes;
+    this.#budget = budget;
   }
 
-  value(type: AvroNode): void {
+  all(type: AvroNode): void {
+    this.#value(type, 0);
+    if (this.#at < this.#data.length) throw new SchemaFault('the data continues after the end of the value');
+  }
+
+  #value(type: AvroNode, depth: number): void {
+    this.#budget.spend(1);
+    if (depth > SCHEMA_LIMITS.avroBinaryDepthMax) {
+      throw new SchemaFault(`the data is nested deeper than ${SCHEMA_LIMITS.avroBinaryDepthMax} levels`);
+    }
     switch (type.typeName) {
       case 'null':
         return;
@@ -41,33 +52,36 @@ class Walk {
         this.#skip(this.#long());
         return;
       case 'record':
-      case 'error':
-        for (const field of type.fields) this.value(field.type);
+        for (const field of type.encodedFields) this.#value(field, depth + 1);
         return;
       case 'array':
-        this.#blocks(() => this.value(type.itemsType));
-        return;
       case 'map':
-        this.#blocks(() => {
-          this.#skip(this.#long());
-          this.value(type.valuesType);
-        });
+        this.#blocks(type, depth + 1);
         return;
-      case 'union:wrapped': {
+      case 'enum':
+        this.#symbol(type);
+        return;
+      case 'union': {
         const branch = type.types[this.#long()];
         if (branch === undefined)
           throw new SchemaFault('the data selects a union branch that the schema does not have');
-        this.value(branch);
+        this.#value(branch, depth);
         return;
       }
       default:
-        // Numbers and enums: one long each.
         this.#long();
     }
   }
 
+  #symbol(type: AvroNode): void {
+    const index = this.#long();
+    if (index < 0 || index >= type.symbols.size) {
+      throw new SchemaFault('the data selects an enum symbol that the schema does not have');
+    }
+  }
+
   /** Items come in blocks until one is empty. A negative count is followed by the block's size. */
-  #blocks(item: () => void): void {
+  #blocks({ typeName, types }: AvroNode, depth: number): void {
     for (let count = this.#long(); count !== 0; count = this.#long()) {
       if (count < 0) this.#long();
       const items = Math.abs(count);
@@ -75,7 +89,10 @@ class Walk {
       if (items > this.#data.length - this.#at) {
         throw new SchemaFault('the data declares more items than it contains');
       }
-      for (let left = items; left > 0; left--) item();
+      for (let left = items; left > 0; left--) {
+        if (typeName === 'map') this.#skip(this.#long());
+        this.#value(types[0] as AvroNode, depth);
+      }
     }
   }
 

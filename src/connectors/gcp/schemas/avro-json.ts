@@ -1,39 +1,116 @@
+import type { StepBudget } from '../../../base/step-budget.js';
 import type { AvroNode } from './avro-node.js';
 import { SCHEMA_LIMITS } from './limits.js';
+import { isObject } from './message-data.js';
 
 const INT_MIN = -(2 ** 31);
 const INT_MAX = 2 ** 31 - 1;
 const LONG_BOUND = 2 ** 63;
+/** Steps for one key of an object. */
+const KEY_STEPS = 8;
 
 /**
- * What keeps a JSON value from being one of the type in Avro's JSON encoding, or undefined: unions as `{"string": "x"}`, bytes as
- * strings of the characters U+0000 to U+00FF. Fields with a default may be missing; those the schema does not name are ignored.
+ * Why a JSON value is not of the type in Avro's JSON encoding, or undefined: unions as `{"string": "x"}`, bytes as strings of
+ * the characters U+0000 to U+00FF. Fields with a default may be missing; those the schema does not name are ignored.
  */
-export function avroJsonFault(type: AvroNode, value: unknown): string | undefined {
-  return fault(type, value, { path: '', depth: 0 });
+export function avroJsonFault(type: AvroNode, value: unknown, budget: StepBudget): string | undefined {
+  return new Walk(budget, false).fault(type, value);
 }
 
-interface Place {
-  readonly path: string;
-  readonly depth: number;
+/** The same for a field's default, where a union has a bare value of its first branch. */
+export function avroDefaultFault(type: AvroNode, value: unknown, budget: StepBudget): string | undefined {
+  return new Walk(budget, true).fault(type, value);
 }
 
-function fault(type: AvroNode, value: unknown, place: Place): string | undefined {
-  if (place.depth > SCHEMA_LIMITS.depthMax) {
-    return `the data is nested deeper than ${SCHEMA_LIMITS.depthMax} levels`;
+class Walk {
+  readonly #budget: StepBudget;
+  readonly #isDefault: boolean;
+  /** Keys from the top to the current value. After a fault it leads to the faulty value. */
+  readonly #path: (string | number)[] = [];
+
+  constructor(budget: StepBudget, isDefault: boolean) {
+    this.#budget = budget;
+    this.#isDefault = isDefault;
   }
-  switch (type.typeName) {
-    case 'record':
-    case 'error':
-      return recordFault(type, value, place);
-    case 'array':
-      return arrayFault(type, value, place);
-    case 'map':
-      return mapFault(type, value, place);
-    case 'union:wrapped':
-      return unionFault(type, value, place);
-    default:
-      return isScalar(type, value) ? undefined : mismatch(type, place);
+
+  fault(type: AvroNode, value: unknown): string | undefined {
+    const fault = this.#value(type, value);
+    if (fault === undefined || this.#path.length > SCHEMA_LIMITS.depthMax) return fault;
+    return `${this.#path.join('.') || 'the value'}: ${fault}`;
+  }
+
+  #below(key: string | number, type: AvroNode, value: unknown): string | undefined {
+    if (this.#path.push(key) > SCHEMA_LIMITS.depthMax) {
+      return `the data is nested deeper than ${SCHEMA_LIMITS.depthMax} levels`;
+    }
+    const fault = this.#value(type, value);
+    if (fault === undefined) this.#path.pop();
+    return fault;
+  }
+
+  #value(type: AvroNode, value: unknown): string | undefined {
+    this.#budget.spend(1);
+    switch (type.typeName) {
+      case 'record':
+      case 'map':
+        return isObject(value) ? this.#object(type, value) : mismatch(type);
+      case 'array':
+        return Array.isArray(value) ? this.#items(type.types[0] as AvroNode, value) : mismatch(type);
+      case 'union':
+        return this.#isDefault ? this.#value(type.types[0] as AvroNode, value) : this.#union(type, value);
+      case 'bytes':
+      case 'fixed':
+        if (typeof value !== 'string') return mismatch(type);
+        this.#budget.spend(value.length >> 4);
+        if (type.typeName === 'fixed' && value.length !== type.size) return mismatch(type);
+        return this.#isDefault || !/[\u0100-\uffff]/.test(value) ? undefined : mismatch(type);
+      default:
+        return isScalar(type, value) || (this.#isDefault && isLongText(type, value))
+          ? undefined
+          : mismatch(type);
+    }
+  }
+
+  #items(type: AvroNode, items: readonly unknown[]): string | undefined {
+    for (let index = 0; index < items.length; index++) {
+      const fault = this.#below(index, type, items[index]);
+      if (fault !== undefined) return fault;
+    }
+    return undefined;
+  }
+
+  /** Goes through the value's keys, not the record's fields: `{}` is cheap however many fields have defaults. */
+  #object(type: AvroNode, value: Record<string, unknown>): string | undefined {
+    const keys = Object.keys(value);
+    this.#budget.spend(keys.length * KEY_STEPS);
+    let required = 0;
+    for (const key of keys) {
+      const field = type.fields.get(key);
+      if (field !== undefined && field.defaultJson === undefined) required++;
+      const inner = field?.type ?? type.types[0];
+      const fault = inner === undefined ? undefined : this.#below(key, inner, value[key]);
+      if (fault !== undefined) return fault;
+    }
+    if (required === type.requiredCount) return undefined;
+    this.#budget.spend(type.fields.size);
+    for (const [name, { defaultJson }] of type.fields) {
+      if (defaultJson !== undefined || Object.hasOwn(value, name)) continue;
+      this.#path.push(name);
+      break;
+    }
+    return 'the field is missing';
+  }
+
+  #union(type: AvroNode, value: unknown): string | undefined {
+    if (value === null) return type.branches.has('null') ? undefined : mismatch(type);
+    if (!isObject(value)) return 'a union value must name its type, as in {"string": …}';
+    const keys = Object.keys(value);
+    this.#budget.spend(keys.length * KEY_STEPS);
+    const [name = ''] = keys;
+    const branch = type.branches.get(name);
+    return keys.length !== 1 || branch === undefined
+      ? mismatch(type)
+      : this.#below(name, branch, value[name]);
   }
 }
 
@@ -46,7 +123,6 @@ function isScalar(type: AvroNode, value: unknown): boolean {
     case 'int':
       return isWhole(value) && value >= INT_MIN && value <= INT_MAX;
     case 'long':
-    case 'abstract:long':
       // JSON numbers are doubles here: the largest longs round to the bound itself.
       return isWhole(value) && Math.abs(value) <= LONG_BOUND;
     case 'float':
@@ -54,80 +130,20 @@ function isScalar(type: AvroNode, value: unknown): boolean {
       return typeof value === 'number';
     case 'string':
       return typeof value === 'string';
-    case 'bytes':
-      return isBytes(value);
-    case 'fixed':
-      return isBytes(value) && value.length === type.size;
-    case 'enum':
-      return typeof value === 'string' && type.symbols.includes(value);
     default:
-      return false;
+      return typeof value === 'string' && type.symbols.has(value);
   }
 }
 
-function recordFault(type: AvroNode, value: unknown, place: Place): string | undefined {
-  if (!isObject(value)) return mismatch(type, place);
-  for (const field of type.fields) {
-    const inner = below(place, field.name);
-    if (!Object.hasOwn(value, field.name)) {
-      if (field.defaultValue() === undefined) return `${inner.path}: the field is missing`;
-      continue;
-    }
-    const found = fault(field.type, value[field.name], inner);
-    if (found !== undefined) return found;
-  }
-  return undefined;
+/** The default of a long may be quoted, because a JSON number cannot hold every long exactly. */
+function isLongText(type: AvroNode, value: unknown): boolean {
+  return type.typeName === 'long' && typeof value === 'string' && Number.isInteger(Number(value));
 }
 
-function arrayFault(type: AvroNode, value: unknown, place: Place): string | undefined {
-  if (!Array.isArray(value)) return mismatch(type, place);
-  for (const [index, item] of value.entries()) {
-    const found = fault(type.itemsType, item, below(place, String(index)));
-    if (found !== undefined) return found;
-  }
-  return undefined;
-}
-
-function mapFault(type: AvroNode, value: unknown, place: Place): string | undefined {
-  if (!isObject(value)) return mismatch(type, place);
-  for (const [key, item] of Object.entries(value)) {
-    const found = fault(type.valuesType, item, below(place, key));
-    if (found !== undefined) return found;
-  }
-  return undefined;
-}
-
-function unionFault(type: AvroNode, value: unknown, place: Place): string | undefined {
-  const { types } = type;
-  if (value === null)
-    return types.some(({ typeName }) => typeName === 'null') ? undefined : mismatch(type, place);
-  if (!isObject(value))
-    return `${place.path || 'the value'}: a union value must name its type, as in {"string": …}`;
-  const [branchName, ...others] = Object.keys(value);
-  const branch = types.find((each) => each.branchName === branchName);
-  if (branchName === undefined || others.length > 0 || branch === undefined) return mismatch(type, place);
-  return fault(branch, value[branchName], below(place, branchName));
-}
-
-function mismatch(type: AvroNode, { path }: Place): string {
-  const name =
-    type.typeName === 'abstract:long' ? 'long' : (type.name ?? type.typeName.replace(':wrapped', ''));
-  return `${path || 'the value'}: not of type ${name}`;
-}
-
-function below({ path, depth }: Place, name: string): Place {
-  return { path: path === '' ? name : `${path}.${name}`, depth: depth + 1 };
+function mismatch(type: AvroNode): string {
+  return `not of type ${type.name ?? type.typeName}`;
 }
 
 function isWhole(value: unknown): value is number {
   return typeof value === 'number' && Number.isInteger(value);
-}
-
-function isBytes(value: unknown): value is string {
-  // eslint-disable-next-line no-control-regex -- any byte is one character of the string
-  return typeof value === 'string' && /^[\u0000-\u00ff]*$/u.test(value);
-}
-
-function isObject(value: unknown): value is Record<string, unknown> {
-  return typeof value === 'object' && value !== null && !Array.isArray(value);
 }

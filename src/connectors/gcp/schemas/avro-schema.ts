@@ -1,96 +1,78 @@
-import { isUtf8 } from 'node:buffer';
-import type { Schema, Type } from 'avsc';
+import type { Schema } from 'avsc';
+import { StepBudget } from '../../../base/step-budget.js';
 import { avro } from '../../kit/on-demand.js';
 import { checkAvroBinary } from './avro-binary.js';
-import { avroJsonFault } from './avro-json.js';
-import { avroNode, type AvroNode } from './avro-node.js';
-import type { CompiledSchema, DataEncoding } from './compiled-schema.js';
+import { avroDefaultFault, avroJsonFault } from './avro-json.js';
+import { avroNodes, type AvroNode } from './avro-node.js';
+import { resolutionFault } from './avro-resolution.js';
+import type { CompiledSchema, DataEncoding, SchemaOrigin } from './compiled-schema.js';
 import { SCHEMA_LIMITS } from './limits.js';
+import { isObject, type MessageData } from './message-data.js';
 import { faultOf, SchemaFault } from './schema-fault.js';
 
-/** Understands an Avro definition (Avro 1.11); throws `SchemaFault`. */
-export function compileAvro(definition: string): CompiledSchema {
-  return new AvroSchema(definition);
+/**
+ * Compiles an Avro definition (Avro 1.11); throws `SchemaFault`. The library only checks the definition and resolves its
+ * names. It would expand shared records for defaults and data, at a cost that grows exponentially.
+ */
+export function compileAvro(definition: string, origin: SchemaOrigin): CompiledSchema {
+  let json: unknown;
+  try {
+    json = JSON.parse(definition);
+  } catch (error) {
+    throw new SchemaFault(`the definition is not valid JSON: ${faultOf(error)}`);
+  }
+  checkDepth(json, 0);
+  const size = { total: 0, nameChars: 0 };
+  const bare = withoutDefaults(json, size);
+  if (origin === 'request' && size.total > SCHEMA_LIMITS.avroSizeMax) {
+    throw new SchemaFault(
+      `the definition has too many types, fields and symbols: its size is ${size.total}, and the limit is ${SCHEMA_LIMITS.avroSizeMax}`,
+    );
+  }
+  if (origin === 'request' && size.nameChars > SCHEMA_LIMITS.nameCharsMax) {
+    throw new SchemaFault(`the definition has a name of more than ${SCHEMA_LIMITS.nameCharsMax} characters`);
+  }
+  try {
+    const options = { noAnonymousTypes: true, omitRecordMethods: true, wrapUnions: true };
+    const nodes = avroNodes(avro().Type.forSchema(bare as Schema, options), json);
+    if (origin === 'request') checkNodes(nodes);
+    return new AvroSchema(nodes[0]);
+  } catch (error) {
+    throw new SchemaFault(faultOf(error));
+  }
 }
 
 class AvroSchema implements CompiledSchema {
   readonly type = 'AVRO';
-  readonly #type: Type;
+  readonly #root: AvroNode;
 
-  constructor(definition: string) {
-    let schema: unknown;
-    try {
-      schema = JSON.parse(definition);
-    } catch (error) {
-      throw new SchemaFault(`the definition is not valid JSON: ${faultOf(error)}`);
-    }
-    checkDepth(schema, 0);
-    try {
-      this.#type = avro().Type.forSchema(schema as Schema, {
-        registry: { long: exactLong() },
-        noAnonymousTypes: true,
-        omitRecordMethods: true,
-        wrapUnions: true,
-      });
-    } catch (error) {
-      throw new SchemaFault(faultOf(error));
-    }
-    checkItems(avroNode(this.#type), new Set());
+  constructor(root: AvroNode) {
+    this.#root = root;
   }
 
-  check(data: Uint8Array, encoding: DataEncoding): void {
-    if (encoding === 'JSON') this.#checkJson(data);
-    else this.#checkBinary(data);
+  check(data: MessageData, encoding: DataEncoding): void {
+    if (encoding === 'BINARY') {
+      checkAvroBinary(this.#root, data);
+      return;
+    }
+    const fault = avroJsonFault(this.#root, data.json().value, data.budget);
+    if (fault !== undefined) throw new SchemaFault(fault);
   }
 
   checkFollows(before: CompiledSchema): void {
     if (!(before instanceof AvroSchema)) throw new SchemaFault('the earlier revision is not an Avro schema');
+    const budget = new StepBudget(SCHEMA_LIMITS.definitionSteps);
+    let fault: string | undefined;
     try {
-      // Either must be able to read what the other wrote (Avro's schema resolution).
-      this.#type.createResolver(before.#type);
-      before.#type.createResolver(this.#type);
+      // Each must be able to read what the other wrote.
+      fault =
+        resolutionFault(this.#root, before.#root, budget) ??
+        resolutionFault(before.#root, this.#root, budget);
     } catch (error) {
-      throw new SchemaFault(faultOf(error));
+      fault = `the revisions cannot be compared: ${faultOf(error)}`;
     }
-  }
-
-  #checkJson(data: Uint8Array): void {
-    if (!isUtf8(data)) throw new SchemaFault('the data is not valid UTF-8');
-    let value: unknown;
-    try {
-      value = JSON.parse(Buffer.from(data.buffer, data.byteOffset, data.byteLength).toString());
-    } catch (error) {
-      throw new SchemaFault(`the data is not valid JSON: ${faultOf(error)}`);
-    }
-    const fault = avroJsonFault(avroNode(this.#type), value);
     if (fault !== undefined) throw new SchemaFault(fault);
   }
-
-  #checkBinary(data: Uint8Array): void {
-    try {
-      checkAvroBinary(avroNode(this.#type), data);
-      this.#type.fromBuffer(Buffer.from(data.buffer, data.byteOffset, data.byteLength));
-    } catch (error) {
-      if (error instanceof SchemaFault) throw error;
-      throw new SchemaFault(`the data cannot be decoded: ${faultOf(error)}`);
-    }
-  }
-}
-
-/** Longs as bigints: the library's own refuses those that a double cannot hold. */
-function exactLong(): Type {
-  return avro().types.LongType.__with({
-    fromBuffer: (bytes: Buffer) => bytes.readBigInt64LE(),
-    toBuffer: (value: bigint) => {
-      const bytes = Buffer.alloc(8);
-      bytes.writeBigInt64LE(value);
-      return bytes;
-    },
-    fromJSON: BigInt,
-    toJSON: Number,
-    isValid: (value: unknown) => typeof value === 'bigint',
-    compare: (a: bigint, b: bigint) => (a === b ? 0 : a < b ? -1 : 1),
-  });
 }
 
 function checkDepth(value: unknown, depth: number): void {
@@ -101,34 +83,41 @@ function checkDepth(value: unknown, depth: number): void {
   for (const part of Object.values(value)) checkDepth(part, depth + 1);
 }
 
-/** Items without a byte would let a few bytes of data stand for any number of them. */
-function checkItems(type: AvroNode, seen: Set<AvroNode>): void {
-  if (seen.has(type)) return;
-  seen.add(type);
-  switch (type.typeName) {
-    case 'array':
-      if (isEmpty(type.itemsType, new Set()))
-        throw new SchemaFault('arrays of items that encode to zero bytes, such as null, are not supported');
-      checkItems(type.itemsType, seen);
-      break;
-    case 'map':
-      checkItems(type.valuesType, seen);
-      break;
-    case 'record':
-    case 'error':
-      for (const field of type.fields) checkItems(field.type, seen);
-      break;
-    case 'union:wrapped':
-      for (const branch of type.types) checkItems(branch, seen);
-      break;
+/** A copy of a type's JSON without the defaults of fields. Adds the cost of compiling it to `size`. */
+function withoutDefaults(json: unknown, size: { total: number; nameChars: number }): unknown {
+  size.total++;
+  if (Array.isArray(json)) {
+    size.total += json.length;
+    return json.map((branch) => withoutDefaults(branch, size));
   }
+  if (!isObject(json)) return json;
+  const copy = { ...json };
+  const { name, namespace, symbols, aliases, fields } = json;
+  for (const text of [name, namespace])
+    if (typeof text === 'string') size.nameChars = Math.max(size.nameChars, text.length);
+  if (name !== undefined) size.total += SCHEMA_LIMITS.avroRecordWeight;
+  for (const list of [symbols, aliases]) if (Array.isArray(list)) size.total += list.length;
+  for (const key of ['items', 'values']) if (key in json) copy[key] = withoutDefaults(json[key], size);
+  if (Array.isArray(fields)) {
+    copy['fields'] = fields.map((field: unknown) =>
+      isObject(field) ? { ...field, default: undefined, type: withoutDefaults(field['type'], size) } : field,
+    );
+  }
+  return copy;
 }
 
-/** Whether values of the type may take no byte at all. */
-function isEmpty(type: AvroNode, seen: Set<AvroNode>): boolean {
-  if (type.typeName === 'null') return true;
-  if (type.typeName === 'fixed') return type.size === 0;
-  if ((type.typeName !== 'record' && type.typeName !== 'error') || seen.has(type)) return false;
-  seen.add(type);
-  return type.fields.every((field) => isEmpty(field.type, seen));
+function checkNodes(nodes: readonly AvroNode[]): void {
+  const budget = new StepBudget(SCHEMA_LIMITS.definitionSteps);
+  for (const node of nodes) {
+    // A few bytes of data could stand for any number of such items.
+    if (node.typeName === 'array' && node.types[0]?.isEmpty === true) {
+      throw new SchemaFault('arrays of items that encode to zero bytes, such as null, are not supported');
+    }
+    for (const [name, { type, defaultJson }] of node.fields) {
+      const fault = defaultJson === undefined ? undefined : avroDefaultFault(type, defaultJson, budget);
+      if (fault === undefined) continue;
+      const hint = type.typeName === 'union' ? '; the default of a union must match its first branch' : '';
+      throw new SchemaFault(`the default of field '${name}' is invalid (${fault})${hint}`);
+    }
+  }
 }

@@ -1,3 +1,4 @@
+import { nextTurn } from '../../../base/turn.js';
 import { invalidArgument } from '../errors.js';
 import type { Operation } from '../unary.js';
 import type { CommitSchemaRequest, Schema } from '../wire/gen/google/pubsub/v1/schema_pb.js';
@@ -20,14 +21,20 @@ export function commitSchema(services: SchemaServices): Operation<CommitSchemaRe
     if (compiled.type !== info.record.type) {
       throw invalidArgument(`The type of a schema cannot change: it is ${info.record.type}.`);
     }
-    checkFollowsAll(services, info, compiled);
+    await checkFollowsAll(services, info, compiled);
     const revision = await addRevision(services, info, definition);
     return schemaView({ project, info, revision, definition });
   };
 }
 
-function checkFollowsAll({ schemas }: SchemaServices, info: SchemaInfo, compiled: CompiledSchema): void {
+async function checkFollowsAll(
+  { schemas }: SchemaServices,
+  info: SchemaInfo,
+  compiled: CompiledSchema,
+): Promise<void> {
   for (const { id } of info.revisions) {
+    // A stored revision may have to be compiled first, so other requests get a turn between revisions.
+    if (info.revisions.length > 1) await nextTurn();
     try {
       compiled.checkFollows(schemas.compiled(info, id));
     } catch (caught) {

@@ -1,7 +1,9 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
+import { StepBudget, StepLimitError } from '../../../base/step-budget.js';
 import { Schema_Type } from '../wire/gen/google/pubsub/v1/schema_pb.js';
 import { compileSchema, type DataEncoding } from './compiled-schema.js';
+import { MessageData } from './message-data.js';
 import { SchemaFault } from './schema-fault.js';
 
 const avro = (schema: unknown) =>
@@ -11,7 +13,7 @@ const record = (...fields: object[]) => ({ type: 'record', name: 'R', fields });
 
 type Compiled = ReturnType<typeof avro>;
 const ok = (schema: Compiled, data: string | Uint8Array, encoding: DataEncoding = 'JSON'): void =>
-  schema.check(Buffer.from(data), encoding);
+  schema.check(new MessageData(Buffer.from(data)), encoding);
 const no = (schema: Compiled, data: string | Uint8Array, encoding: DataEncoding = 'JSON'): void => {
   expect(() => ok(schema, data, encoding)).toThrow(SchemaFault);
 };
@@ -83,7 +85,7 @@ describe('Avro', () => {
     // 2^44 items, and as many in a block that says its size.
     for (const count of ['808080808080 08', 'ffffffffffff07 02']) {
       const data = Buffer.from(`${count}026102610261`.replaceAll(' ', ''), 'hex');
-      expect(() => schema.check(data, 'BINARY')).toThrow('more items than it contains');
+      expect(() => schema.check(new MessageData(data), 'BINARY')).toThrow('more items than it contains');
     }
   });
 
@@ -228,7 +230,7 @@ it('ends on anything with a fault or without', () => {
           const schema = compileSchema(type, definition);
           for (const encoding of ['JSON', 'BINARY'] as const) {
             try {
-              schema.check(Buffer.from(data), encoding);
+              schema.check(new MessageData(Buffer.from(data)), encoding);
             } catch (caught) {
               expect(caught).toBeInstanceOf(SchemaFault);
             }
@@ -264,7 +266,7 @@ it('takes or refuses any data for schemas that are whole', () => {
     '{"n":{"long":1},"list":[{"a":1.5}],"kind":"A","fixed":"abcd","next":null}',
     '{"n":["1","-2"],"m":{"a":"aGk="},"next":{"d":1},"kind":"B","f":[1]}',
   ] as const;
-  schemas.forEach((schema, i) => schema.check(Buffer.from(good[i]!), 'JSON'));
+  schemas.forEach((schema, i) => schema.check(new MessageData(Buffer.from(good[i]!)), 'JSON'));
   const names = fc.constantFrom('n', 'list', 'kind', 'fixed', 'next', 'm', 'd', 'f', 'long', 'x');
   const { tree } = fc.letrec((tie) => ({
     tree: fc.oneof(fc.jsonValue(), fc.dictionary(names, tie('tree')), fc.array(tie('tree'))),
@@ -287,7 +289,7 @@ it('takes or refuses any data for schemas that are whole', () => {
       data,
       (schema, encoding, bytes) => {
         try {
-          schema.check(bytes, encoding);
+          schema.check(new MessageData(bytes), encoding);
         } catch (caught) {
           expect(caught).toBeInstanceOf(SchemaFault);
         }
@@ -295,4 +297,59 @@ it('takes or refuses any data for schemas that are whole', () => {
     ),
     { seed: 6, numRuns: 400 },
   );
+});
+
+describe('the cost of a schema', () => {
+  const within = (steps: number, schema: Compiled, data: string | Uint8Array, encoding: DataEncoding): void =>
+    schema.check(new MessageData(Buffer.from(data), new StepBudget(steps)), encoding);
+  const many = <T>(count: number, make: (i: number) => T): T[] =>
+    Array.from({ length: count }, (_, i) => make(i));
+
+  it.each([{}, { default: {} }])('does not double with each shared Avro record (%j)', (more) => {
+    let type: object = { type: 'record', name: 'R0', fields: [] };
+    for (let i = 1; i <= 30; i++) {
+      const fields = [
+        { name: 'a', type, ...more },
+        { name: 'b', type: `R${i - 1}`, ...more },
+      ];
+      type = { type: 'record', name: `R${i}`, fields };
+    }
+    const definition = record({ name: 'shared', type }, { name: 'n', type: 'int' });
+    within(10, avro(definition), Uint8Array.of(2), 'BINARY');
+    avro(definition).checkFollows(avro(definition));
+  });
+
+  it('does not depend on the fields that a message leaves out', () => {
+    const items = record(...many(500, (i) => ({ name: `f${i}`, type: 'int', default: 0 })));
+    within(2000, avro({ type: 'array', items }), JSON.stringify(many(1000, () => ({}))), 'JSON');
+    const fields = many(500, (i) => `int32 f${i} = ${i + 2};`).join('');
+    const wide = proto(`syntax = "proto3"; message M { repeated M m = 1; ${fields} }`);
+    within(3000, wide, Buffer.from('0a00'.repeat(1000), 'hex'), 'BINARY');
+    expect(() => ok(wide, JSON.stringify({ m: many(10_000, () => ({})) }))).toThrow(StepLimitError);
+  });
+
+  it('is limited for deep data', () => {
+    const list = avro(record({ name: 'next', type: ['null', 'R'] }));
+    expect(() => ok(list, Buffer.alloc(100_000, 2), 'BINARY')).toThrow('nested deeper than 2000');
+    expect(() => ok(avro(record({ name: 'self', type: 'R' })), 'x', 'BINARY')).toThrow('nested deeper');
+    const message = proto('message M { optional int32 n = 2; }');
+    expect(() => ok(message, Buffer.alloc(100_000, 0x0b), 'BINARY')).toThrow('nested deeper');
+    expect(() => ok(message, '['.repeat(100_000))).toThrow('nested deeper');
+  });
+
+  it.each([
+    [
+      Schema_Type.AVRO,
+      JSON.stringify({ type: 'enum', name: 'E', symbols: many(11_000, (i) => `S${i}`) }),
+      '"S1"',
+    ],
+    [
+      Schema_Type.PROTOCOL_BUFFER,
+      `message M { ${many(2100, (i) => `optional bool f${i} = ${i + 1};`).join('')} }`,
+      '{}',
+    ],
+  ])('is limited for a new definition, but not for a stored one (%#)', (type, definition, data) => {
+    expect(() => compileSchema(type, definition)).toThrow(/the limit is|more than/);
+    ok(compileSchema(type, definition, 'store'), data);
+  });
 });

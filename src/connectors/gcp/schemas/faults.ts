@@ -1,8 +1,10 @@
+import { StepLimitError } from '../../../base/step-budget.js';
 import { invalidArgument } from '../errors.js';
 import { status } from '../../kit/grpc-status.js';
 import { statusWithInfo } from '../status-details.js';
 import type { Schema_Type } from '../wire/gen/google/pubsub/v1/schema_pb.js';
 import { compileSchema, type CompiledSchema, type DataEncoding } from './compiled-schema.js';
+import type { MessageData } from './message-data.js';
 import { SchemaFault } from './schema-fault.js';
 
 /** Understands the definition of a request; throws `invalid-argument`. */
@@ -15,6 +17,24 @@ export function compileRequested(schema: {
   } catch (caught) {
     if (!(caught instanceof SchemaFault)) throw caught;
     throw invalidArgument(`Invalid schema definition: ${caught.message}.`);
+  }
+}
+
+/** Validates data. Returns why it does not fit the schema; throws `invalid-argument` when the step budget is used up. */
+export function dataFault(
+  schema: CompiledSchema,
+  data: MessageData,
+  encoding: DataEncoding,
+): string | undefined {
+  try {
+    schema.check(data, encoding);
+    return undefined;
+  } catch (caught) {
+    if (caught instanceof SchemaFault) return caught.message;
+    if (!(caught instanceof StepLimitError)) throw caught;
+    throw invalidArgument(
+      `Cannot validate the messages against their schema: ${caught.message}. Send fewer or smaller messages in one request, or allow fewer revisions.`,
+    );
   }
 }
 

@@ -1,7 +1,5 @@
-import { isUtf8 } from 'node:buffer';
 import {
   createFileRegistry,
-  fromBinary,
   fromJsonString,
   ScalarType,
   toBinary,
@@ -10,7 +8,6 @@ import {
   type DescMessage,
 } from '@bufbuild/protobuf';
 import {
-  FieldDescriptorProto_Label,
   file_google_protobuf_any,
   file_google_protobuf_duration,
   file_google_protobuf_empty,
@@ -20,7 +17,11 @@ import {
   file_google_protobuf_wrappers,
 } from '@bufbuild/protobuf/wkt';
 import { protobufjs } from '../../kit/on-demand.js';
-import type { CompiledSchema, DataEncoding } from './compiled-schema.js';
+import type { CompiledSchema, DataEncoding, SchemaOrigin } from './compiled-schema.js';
+import { SCHEMA_LIMITS } from './limits.js';
+import type { MessageData } from './message-data.js';
+import { checkProtobufBinary, isRequired } from './protobuf-binary.js';
+import { chargeProtobufJson } from './protobuf-json-cost.js';
 import { fileDescriptor } from './protobuf-descriptor.js';
 import { faultOf, SchemaFault } from './schema-fault.js';
 
@@ -38,15 +39,35 @@ const WELL_KNOWN: ReadonlyMap<string, DescFile> = new Map(
 );
 
 /** Understands a Protocol Buffers definition of one message (proto2 or proto3); throws `SchemaFault`. */
-export function compileProtobuf(definition: string): CompiledSchema {
+export function compileProtobuf(definition: string, origin: SchemaOrigin): CompiledSchema {
+  if (origin === 'request') checkSize(definition);
   return new ProtobufSchema(definition);
+}
+
+/** Comments and strings, terminated or not. */
+const NOT_CODE = /\/\/[^\n]*|\/\*[^]*?(?:\*\/|$)|"(?:[^"\\]|\\[^])*"?|'(?:[^'\\]|\\[^])*'?/g;
+
+/** The parser's time grows faster than the number of fields, options and reserved ranges, and than the length of names. */
+function checkSize(definition: string): void {
+  const code = definition.replace(NOT_CODE, ' ');
+  const { protobufStatementsMax, nameCharsMax } = SCHEMA_LIMITS;
+  if (Math.max(code.split(/[;,{]/).length - 1, code.split(/[=:]/).length / 2) > protobufStatementsMax) {
+    throw new SchemaFault(
+      `the definition has more than ${protobufStatementsMax} fields, values, types and options`,
+    );
+  }
+  if (code.split(/[^\w.]+/).some((name) => name.length > nameCharsMax)) {
+    throw new SchemaFault(`the definition has a name of more than ${nameCharsMax} characters`);
+  }
 }
 
 class ProtobufSchema implements CompiledSchema {
   readonly type = 'PROTOCOL_BUFFER';
   readonly #message: DescMessage;
+  readonly #mayRequireFields: boolean;
 
   constructor(definition: string) {
+    this.#mayRequireFields = definition.includes('required');
     try {
       this.#message = messageOf(definition);
     } catch (error) {
@@ -54,18 +75,18 @@ class ProtobufSchema implements CompiledSchema {
     }
   }
 
-  check(data: Uint8Array, encoding: DataEncoding): void {
+  check(data: MessageData, encoding: DataEncoding): void {
+    if (encoding === 'BINARY') {
+      checkProtobufBinary(this.#message, data);
+      return;
+    }
+    const { text, value } = data.json();
+    data.budget.spend(text.length >> 2);
+    chargeProtobufJson(this.#message, value, data.budget);
     try {
-      if (encoding === 'JSON' && !isUtf8(data)) throw new SchemaFault('the data is not valid UTF-8');
-      const value =
-        encoding === 'JSON'
-          ? fromJsonString(
-              this.#message,
-              Buffer.from(data.buffer, data.byteOffset, data.byteLength).toString(),
-            )
-          : fromBinary(this.#message, data);
+      const message = fromJsonString(this.#message, text);
       // Decoding does not mind missing required fields; encoding does.
-      toBinary(this.#message, value);
+      if (this.#mayRequireFields) toBinary(this.#message, message);
     } catch (error) {
       throw new SchemaFault(faultOf(error));
     }
@@ -75,7 +96,11 @@ class ProtobufSchema implements CompiledSchema {
     if (!(before instanceof ProtobufSchema)) {
       throw new SchemaFault('the earlier revision is not a Protocol Buffers schema');
     }
-    checkMessageFollows(before.#message, this.#message, new Set());
+    try {
+      checkMessageFollows(before.#message, this.#message, new Set());
+    } catch (error) {
+      throw new SchemaFault(faultOf(error));
+    }
   }
 }
 
@@ -156,8 +181,4 @@ function shapeOf(field: DescField): string {
     field.message?.typeName ?? '',
     field.enum?.typeName ?? '',
   ].join(' ');
-}
-
-function isRequired(field: DescField): boolean {
-  return field.proto.label === FieldDescriptorProto_Label.REQUIRED;
 }

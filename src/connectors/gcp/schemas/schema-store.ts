@@ -66,12 +66,16 @@ export class SchemaStore {
     return entry.value.definition;
   }
 
+  isCompiled(info: SchemaInfo, revisionId: string): boolean {
+    return this.#compiled.has(definitionKey(info.id, revisionId));
+  }
+
   compiled(info: SchemaInfo, revisionId: string): CompiledSchema {
     const key = definitionKey(info.id, revisionId);
     const known = this.#compiled.get(key);
     this.#compiled.delete(key);
     const schema =
-      known ?? compileSchema(Schema_Type[info.record.type], this.definition(info.id, revisionId));
+      known ?? compileSchema(Schema_Type[info.record.type], this.definition(info.id, revisionId), 'store');
     this.#compiled.set(key, schema);
     for (const oldest of this.#compiled.keys()) {
       if (this.#compiled.size <= COMPILED_MAX) break;

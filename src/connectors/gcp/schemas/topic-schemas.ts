@@ -1,3 +1,5 @@
+import type { StepBudget } from '../../../base/step-budget.js';
+import { nextTurn } from '../../../base/turn.js';
 import { BrokerError } from '../../../core/errors.js';
 import { invalidArgument } from '../errors.js';
 import type { PublishStep, ResourceCheck } from '../extensions.js';
@@ -6,10 +8,10 @@ import type { SchemaSettings, Topic } from '../wire/gen/google/pubsub/v1/pubsub_
 import { attributeView } from '../wire/attribute-view.js';
 import type { AttributeView, PublishedMessage } from '../wire/publish.js';
 import type { CompiledSchema, DataEncoding } from './compiled-schema.js';
-import { invalidData } from './faults.js';
+import { dataFault, invalidData } from './faults.js';
+import { MessageData, validationBudget } from './message-data.js';
 import { DELETED_SCHEMA, parseSchemaName } from './names.js';
 import type { RevisionRecord, SchemaInfo } from './records.js';
-import { SchemaFault } from './schema-fault.js';
 import type { SchemaStore } from './schema-store.js';
 import { dataEncoding } from './validate-message.js';
 
@@ -41,7 +43,7 @@ export function checkTopicSchema(schemas: SchemaStore): ResourceCheck<Topic> {
 
 /** Checks every message of a Publish, and adds the attributes that say against which revision. All are refused for one. */
 export function validatePublished(schemas: SchemaStore): PublishStep {
-  return ({ resource }, messages) => {
+  return async ({ resource }, messages) => {
     const settings = resource.schemaSettings;
     if (settings === undefined) return messages;
     const encoding = dataEncoding(settings.encoding);
@@ -51,12 +53,18 @@ export function validatePublished(schemas: SchemaStore): PublishStep {
     const { project, id } = parseSchemaName(settings.schema);
     const info = schemas.require(id);
     // The newest first: it is what most publishers write.
-    const candidates = revisionRange(info, settings).map((revision) => ({
-      schema: schemas.compiled(info, revision.id),
-      attributes: schemaAttributes({ name: resourceName(project, 'schemas', id), encoding, revision }),
-    }));
+    const candidates: Candidate[] = [];
+    for (const revision of revisionRange(info, settings)) {
+      // Compiling all revisions after a restart must not hold up other requests.
+      if (candidates.length > 0 && !schemas.isCompiled(info, revision.id)) await nextTurn();
+      candidates.push({
+        schema: schemas.compiled(info, revision.id),
+        attributes: schemaAttributes({ name: resourceName(project, 'schemas', id), encoding, revision }),
+      });
+    }
+    const budget = validationBudget(messages.reduce((sum, message) => sum + (message?.data.length ?? 0), 0));
     return messages.map((message) =>
-      message === undefined ? undefined : checked(message, { id, encoding, candidates }),
+      message === undefined ? undefined : checked(message, { id, encoding, candidates, budget }),
     );
   };
 }
@@ -72,19 +80,19 @@ function checked(
     readonly id: string;
     readonly encoding: DataEncoding;
     readonly candidates: readonly Candidate[];
+    readonly budget: StepBudget;
   },
 ): PublishedMessage {
-  const { id, encoding, candidates } = parts;
-  let fault: SchemaFault | undefined;
+  const { id, encoding, candidates, budget } = parts;
+  const data = new MessageData(message.data, budget);
+  let fault: string | undefined;
   for (const { schema, attributes } of candidates) {
-    try {
-      schema.check(message.data, encoding);
+    const found = dataFault(schema, data, encoding);
+    if (found === undefined) {
       return { ...message, attributes: [...message.attributes.filter(isNotSchemaAttribute), ...attributes] };
-    } catch (caught) {
-      if (!(caught instanceof SchemaFault)) throw caught;
-      // What the newest revision says is what the publisher can use.
-      fault ??= caught;
     }
+    // What the newest revision says is what the publisher can use.
+    fault ??= found;
   }
   const schema = candidates[0]?.schema;
   if (schema === undefined)
@@ -92,7 +100,7 @@ function checked(
       'precondition',
       `Schema '${id}' has no revision in the range that the topic's schema_settings allow.`,
     );
-  throw invalidData({ schema, encoding, fault: fault?.message ?? '', revisionInfo: id });
+  throw invalidData({ schema, encoding, fault: fault ?? '', revisionInfo: id });
 }
 
 /** The revisions that the settings allow, the newest first. Bounds may have been deleted since: their places count. */

@@ -9,11 +9,11 @@ import {
   type ValidateMessageResponse,
 } from '../wire/gen/google/pubsub/v1/schema_pb.js';
 import type { CompiledSchema, DataEncoding } from './compiled-schema.js';
-import { compileRequested, invalidData } from './faults.js';
+import { compileRequested, dataFault, invalidData } from './faults.js';
+import { MessageData } from './message-data.js';
 import { parseSchemaName } from './names.js';
 import { definitionKey } from './records.js';
 import type { SchemaServices } from './revisions.js';
-import { SchemaFault } from './schema-fault.js';
 
 /** Checks data against a stored schema or one that the request brings. */
 export function validateMessage(
@@ -24,12 +24,8 @@ export function validateMessage(
     const encoding = dataEncoding(request.encoding);
     if (encoding === undefined) throw badArgument('encoding');
     const { schema, revisionInfo } = schemaOf(services, request);
-    try {
-      schema.check(request.message, encoding);
-    } catch (caught) {
-      if (!(caught instanceof SchemaFault)) throw caught;
-      throw invalidData({ schema, encoding, fault: caught.message, revisionInfo });
-    }
+    const fault = dataFault(schema, new MessageData(request.message), encoding);
+    if (fault !== undefined) throw invalidData({ schema, encoding, fault, revisionInfo });
     return create(ValidateMessageResponseSchema);
   };
 }
