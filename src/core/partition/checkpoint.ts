@@ -57,6 +57,8 @@ export function writeCheckpoint(
   // The table never shrinks in memory, but a drained backlog must not leave large checkpoints behind.
   let end = table.end;
   while (end > 0 && table.state(end - 1) === State.free) end--;
+  // A message that was delivered early can be gone before its entry is durable.
+  for (const slot of arriving) end = Math.max(end, slot + 1);
   w.varint(end);
   writeShared(w, core);
   writeRetired(w, core);

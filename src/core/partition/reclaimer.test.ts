@@ -124,3 +124,25 @@ describe('a disk with enough space', () => {
     expect(broker.figures().checkpoints).toBe(checkpoints);
   });
 });
+
+it('opens a checkpoint that was taken while an acknowledged early delivery was not yet durable', async () => {
+  const store = storeWith(0);
+  const broker = await withBacklog(store, 0);
+  const bodies: string[] = [];
+  broker.consume({
+    channel: QUEUE,
+    handOut: { kind: 'auto' },
+    credit: 1,
+    early: true,
+    onDeliveries: (deliveries) =>
+      bodies.push(...deliveries.map(({ message }) => Buffer.from(message.body).toString())),
+    onCancel: () => undefined,
+  });
+  await store.pass(250);
+  await Promise.all([
+    broker.send([{ channel: QUEUE, body: Buffer.from('early') }], { early: true }),
+    broker.checkpoint(),
+  ]);
+  expect(bodies).toEqual(['early']);
+  expect((await store.start()).figures().messages).toBe(0);
+});

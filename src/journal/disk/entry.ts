@@ -115,6 +115,46 @@ export function isHeader(bytes: Buffer, at: number, position: Position, epoch: n
   return high >>> 24 === MAGIC && (high & 0x1fffff) === Math.floor(position / TWO_32);
 }
 
+/**
+ * Verifies consecutive entries with one checksum call, which for small entries costs a fraction of a call each. Takes the entries
+ * from offset `from` on that end at or before `to`, up to the first filler or missing header. `base` is the position of offset
+ * 0. Returns the offset at which they end, or `from` if any of them is damaged.
+ *
+ * Each checksum field is replaced with the previous entry's for the duration of the call. After an intact entry, that returns
+ * the CRC register to its initial state, so the whole run has the checksum of its last entry.
+ */
+export function verifyRun(
+  bytes: Buffer,
+  { from, to }: { from: number; to: number },
+  base: Position,
+  epoch: number,
+): number {
+  const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
+  let previous = 0;
+  let end = from;
+  while (end + ENTRY_HEADER_BYTES <= to) {
+    const position = base + end;
+    const high = view.getInt32(end + 16, true);
+    const next = end + ENTRY_HEADER_BYTES + view.getUint32(end + 4, true);
+    const isPlaced =
+      view.getInt32(end + 12, true) === (position | 0) &&
+      (high & 0x1fffff) === Math.floor(position / TWO_32) &&
+      view.getUint32(end + 20, true) === epoch;
+    if (!isPlaced || high >>> 24 !== MAGIC || ((high >>> 21) & 7) === FILLER || next > to) break;
+    const stored = view.getInt32(end, true);
+    view.setInt32(end, previous, true);
+    previous = stored;
+    end = next;
+  }
+  const isIntact = (crc32(bytes.subarray(from, end)) | 0) === previous;
+  for (let at = from; at < end;) {
+    const next = at + ENTRY_HEADER_BYTES + view.getUint32(at + 4, true);
+    view.setInt32(at, next < end ? view.getInt32(next, true) : previous, true);
+    at = next;
+  }
+  return isIntact ? end : from;
+}
+
 /** Whole length in bytes that the header at `at` claims. */
 export function claimedLength(bytes: Buffer, at: number): number {
   return ENTRY_HEADER_BYTES + bytes.readUInt32LE(at + 4);

@@ -2,7 +2,7 @@ import { crc32 } from '../../base/hash/crc32.js';
 import { ENTRY_HEADER_BYTES } from '../../core/ports/journal.js';
 import type { Position } from '../../core/ports/journal.js';
 import { CHECKSUM_BYTES, CHECKSUM_SEED, claimedLength, FILLER, inspectEntry } from './entry.js';
-import { isHeader, kindOf, searchPattern, SHORT } from './entry.js';
+import { isHeader, kindOf, searchPattern, SHORT, verifyRun } from './entry.js';
 import { diagnoseEntry } from './entry-diagnosis.js';
 import type { Diagnosis, SegmentBytes, Span } from './entry-diagnosis.js';
 import { STEP_BYTES } from './files.js';
@@ -50,7 +50,14 @@ export class SegmentVerifier {
     const { epoch } = this.#segment;
     let position = first ?? (await this.#entryAt(window, wanted.start));
     if (position === undefined) return { start: wanted.start, end: wanted.start };
+    let isRunTried = false;
     while (position < wanted.end) {
+      if (!isRunTried && position >= base) {
+        // If the run fails, the entries are verified one by one below.
+        isRunTried = true;
+        position = base + verifyRun(bytes, { from: position - base, to: wanted.end - base }, base, epoch);
+        continue;
+      }
       const at: number = position - base;
       const length: number =
         at < 0 || isLargeAndCrosses(window, position, wanted.end)

@@ -5,7 +5,7 @@ import { seedOr } from '../../../test/support/switches.js';
 import { unpackFolder } from '../../../test/upgrade/archive.js';
 import { DamagedBytes, ENTRY_HEADER_BYTES } from '../../core/ports/journal.js';
 import type { Journal } from '../../core/ports/journal.js';
-import { stampEntry } from './entry.js';
+import { stampEntry, verifyRun } from './entry.js';
 import type { FileLayer } from './file-layer.js';
 import { repairStore, verifyStore } from './index.js';
 import { nodeFiles } from './node-files.js';
@@ -230,4 +230,26 @@ describe('reads from an intact segment', () => {
       expect(readBytes).toBeLessThan(2.5 * 8 * MIB);
     },
   );
+});
+
+describe('verifyRun', () => {
+  const base = 2 ** 33 - 100;
+  const ends = [24, 100, 1200, 1300];
+  const run = Buffer.alloc(1300, 'payload');
+  ends.forEach((end, i) => stampEntry(run.subarray(ends[i - 1] ?? 0, end), base + (ends[i - 1] ?? 0), 3, 0));
+
+  it('accepts intact entries up to the limit, and leaves their bytes unchanged', () => {
+    const bytes = Buffer.from(run);
+    expect(verifyRun(bytes, { from: 0, to: 1300 }, base, 3)).toBe(1300);
+    expect(verifyRun(bytes, { from: 24, to: 1299 }, base, 3)).toBe(1200);
+    expect(bytes).toEqual(run);
+  });
+
+  it('never accepts a changed byte', () => {
+    for (let at = 0; at < run.length; at++) {
+      const bytes = Buffer.from(run);
+      bytes.writeUInt8(bytes.readUInt8(at) ^ (1 << (at % 8)), at);
+      expect(verifyRun(bytes, { from: 0, to: 1300 }, base, 3)).toBeLessThanOrEqual(at);
+    }
+  });
 });
