@@ -50,7 +50,7 @@ export const NATIVE_LIMITS = {
   /** How often peers of WebSockets are asked whether they are there; silent ones are cut the next time. */
   webSocketPingMs: 30_000,
 
-  /** Channels of one list, length of its search pattern, and time that matching it may take, each time it is tried. */
+  /** Channels of one list, and length of its search pattern. */
   listedChannelsMax: 50_000,
   searchLengthMax: 256,
   /** How long after its last message a channel counts as active. */

@@ -65,7 +65,7 @@ class Walk {
         if (type.typeName === 'fixed' && value.length !== type.size) return mismatch(type);
         return this.#isDefault || !/[\u0100-\uffff]/.test(value) ? undefined : mismatch(type);
       default:
-        return isScalar(type, value) || (this.#isDefault && isLongText(type, value))
+        return isScalar(type, value) || (this.#isDefault && convertsToLong(type, value))
           ? undefined
           : mismatch(type);
     }
@@ -135,9 +135,9 @@ function isScalar(type: AvroNode, value: unknown): boolean {
   }
 }
 
-/** The default of a long may be quoted, because a JSON number cannot hold every long exactly. */
-function isLongText(type: AvroNode, value: unknown): boolean {
-  return type.typeName === 'long' && typeof value === 'string' && Number.isInteger(Number(value));
+/** The default of a long may be anything that converts to an integer, such as a quoted number. */
+function convertsToLong(type: AvroNode, value: unknown): boolean {
+  return type.typeName === 'long' && value !== null && !isObject(value) && Number.isInteger(Number(value));
 }
 
 function mismatch(type: AvroNode): string {

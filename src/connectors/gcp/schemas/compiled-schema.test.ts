@@ -178,6 +178,12 @@ describe('Protocol Buffers', () => {
     no(everything, Uint8Array.from([0x07]), 'BINARY');
   });
 
+  it('merges the occurrences of a message field before it checks required fields', () => {
+    const schema = proto('message M { optional I i = 1; message I { required int32 n = 1; } }');
+    ok(schema, Buffer.from('0a000a020801', 'hex'), 'BINARY');
+    no(schema, Buffer.from('0a000a00', 'hex'), 'BINARY');
+  });
+
   it('wants what proto2 requires', () => {
     const schema = proto('message M { required string a = 1; optional int32 b = 2 [default = 5]; }');
     ok(schema, '{"a":"x"}');

@@ -10,7 +10,7 @@ import { SchemaFault } from './schema-fault.js';
 const VARINT_BYTES_MAX = 10;
 /** Steps to check that a string with non-ASCII bytes is UTF-8, and to track the required fields of one message. */
 const UTF8_STEPS = 10;
-const REQUIRED_STEPS = 6;
+const REQUIRED_STEPS = 10;
 
 const WIRE_TYPES: Readonly<Partial<Record<ScalarType, WireType>>> = {
   [ScalarType.DOUBLE]: WireType.Bit64,
@@ -34,6 +34,18 @@ interface FieldLayout {
 interface Layout {
   readonly fields: ReadonlyMap<number, FieldLayout>;
   readonly required: readonly DescField[];
+}
+
+/** The fields seen in a message. Several occurrences of a singular message field are merged, so they share one of these. */
+interface Presence {
+  readonly layout: Layout;
+  readonly fields: Map<number, Presence | undefined>;
+}
+
+function checkRequired({ layout, fields }: Presence): void {
+  const missing = layout.required.find(({ number }) => !fields.has(number));
+  if (missing !== undefined) throw new SchemaFault(`required field '${missing.name}' is not set`);
+  for (const inner of fields.values()) if (inner !== undefined) checkRequired(inner);
 }
 
 const UNKNOWN_GROUP: Layout = { fields: new Map(), required: [] };
@@ -70,63 +82,78 @@ function fieldLayout(field: DescField): FieldLayout {
     fields: new Map<number, FieldLayout>().set(1, value(field.mapKey)).set(2, own),
     required: [],
   };
-  return { ...value(ScalarType.BYTES), inner: () => entry };
+  return { ...value(ScalarType.BYTES), isList: true, inner: () => entry };
 }
 
 /**
  * Checks a message in the binary encoding without building it; throws `SchemaFault`. Building it would cost as much as its
  * type has fields, even for two bytes of data.
  */
-export function checkProtobufBinary(message: DescMessage, data: MessageData): void {
-  new Walk(data).message(layoutOf(message), data.bytes.length, 0);
+export function checkProtobufBinary(
+  message: DescMessage,
+  data: MessageData,
+  mayRequireFields: boolean,
+): void {
+  new Walk(data, mayRequireFields).message(layoutOf(message), data.bytes.length, 0);
 }
 
 class Walk {
   readonly #bytes: Uint8Array;
   readonly #budget: StepBudget;
+  readonly #mayRequireFields: boolean;
   #at = 0;
   #depth = 0;
 
-  constructor({ bytes, budget }: MessageData) {
+  constructor({ bytes, budget }: MessageData, mayRequireFields: boolean) {
+    this.#mayRequireFields = mayRequireFields;
     this.#bytes = bytes;
     this.#budget = budget;
   }
 
   /** Reads fields up to `end`, or up to the end tag of the group with the number `group` if that is not 0. */
-  message({ fields, required }: Layout, end: number, group: number): void {
+  message(layout: Layout, end: number, group: number, merged?: Presence): void {
     if (++this.#depth > 2 * SCHEMA_LIMITS.depthMax) {
       throw new SchemaFault(`the data is nested deeper than ${2 * SCHEMA_LIMITS.depthMax} levels`);
     }
-    const seen = required.length === 0 ? undefined : new Set<number>();
+    const presence = merged ?? this.#newPresence(layout);
     while (group !== 0 || this.#at < end) {
       const tag = this.#varint(end);
       const number = tag >>> 3;
       if (number === 0 || tag >= 2 ** 32) throw new SchemaFault('the data has an invalid field number');
       const wireType: WireType = tag & 7;
       if (wireType === WireType.EndGroup && number === group) break;
-      seen?.add(number);
-      this.#field(fields.get(number), number, wireType, end);
+      const field = layout.fields.get(number);
+      if (field !== undefined && presence?.fields.has(number) === false) {
+        presence.fields.set(number, field.isList ? undefined : this.#newPresence(field.inner?.()));
+      }
+      this.#field(field, tag, end, presence?.fields.get(number));
     }
     this.#depth--;
-    if (seen === undefined) return;
-    this.#budget.spend(REQUIRED_STEPS);
-    const missing = required.find(({ number }) => !seen.has(number));
-    if (missing !== undefined) throw new SchemaFault(`required field '${missing.name}' is not set`);
+    if (merged === undefined && presence !== undefined) checkRequired(presence);
   }
 
-  #field(field: FieldLayout | undefined, number: number, wireType: WireType, end: number): void {
+  #newPresence(layout: Layout | undefined): Presence | undefined {
+    if (!this.#mayRequireFields || layout === undefined) return undefined;
+    this.#budget.spend(REQUIRED_STEPS);
+    return { layout, fields: new Map() };
+  }
+
+  #field(field: FieldLayout | undefined, tag: number, end: number, merged: Presence | undefined): void {
+    const number = tag >>> 3;
+    const wireType: WireType = tag & 7;
     const isPacked = field?.isList === true && field.inner === undefined && field.wireType !== wireType;
     if (field !== undefined && wireType !== (isPacked ? WireType.LengthDelimited : field.wireType)) {
       throw new SchemaFault(`field ${number} has the wrong wire type`);
     }
-    if (wireType === WireType.StartGroup) this.message(field?.inner?.() ?? UNKNOWN_GROUP, end, number);
-    else if (wireType === WireType.LengthDelimited) this.#delimited(field, this.#varint(end), end);
+    if (wireType === WireType.StartGroup)
+      this.message(field?.inner?.() ?? UNKNOWN_GROUP, end, number, merged);
+    else if (wireType === WireType.LengthDelimited)
+      this.#delimited(field, this.#after(this.#varint(end), end), merged);
     else this.#number(wireType, end);
   }
 
-  #delimited(field: FieldLayout | undefined, length: number, outerEnd: number): void {
-    const end = this.#after(length, outerEnd);
-    if (field?.inner !== undefined) this.message(field.inner(), end, 0);
+  #delimited(field: FieldLayout | undefined, end: number, merged: Presence | undefined): void {
+    if (field?.inner !== undefined) this.message(field.inner(), end, 0, merged);
     else if (field?.isUtf8 === true) this.#text(end);
     else if (field !== undefined && field.wireType !== WireType.LengthDelimited) {
       while (this.#at < end) this.#number(field.wireType, end);

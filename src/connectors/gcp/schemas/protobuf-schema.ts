@@ -77,7 +77,7 @@ class ProtobufSchema implements CompiledSchema {
 
   check(data: MessageData, encoding: DataEncoding): void {
     if (encoding === 'BINARY') {
-      checkProtobufBinary(this.#message, data);
+      checkProtobufBinary(this.#message, data, this.#mayRequireFields);
       return;
     }
     const { text, value } = data.json();
