@@ -23,6 +23,21 @@ const WIRE_TYPES: Readonly<Partial<Record<ScalarType, WireType>>> = {
   [ScalarType.BYTES]: WireType.LengthDelimited,
 };
 
+const WIRE_TYPE_BY_NUMBER = [
+  WireType.Varint,
+  WireType.Bit64,
+  WireType.LengthDelimited,
+  WireType.StartGroup,
+  WireType.EndGroup,
+  WireType.Bit32,
+];
+
+function wireTypeOf(tag: number): WireType {
+  const wireType = WIRE_TYPE_BY_NUMBER[tag & 7];
+  if (wireType === undefined) throw new SchemaFault('the data has an invalid wire type');
+  return wireType;
+}
+
 interface FieldLayout {
   readonly wireType: WireType;
   readonly isUtf8: boolean;
@@ -120,7 +135,7 @@ class Walk {
       const tag = this.#varint(end);
       const number = tag >>> 3;
       if (number === 0 || tag >= 2 ** 32) throw new SchemaFault('the data has an invalid field number');
-      const wireType: WireType = tag & 7;
+      const wireType = wireTypeOf(tag);
       if (wireType === WireType.EndGroup && number === group) break;
       const field = layout.fields.get(number);
       if (field !== undefined && presence?.fields.has(number) === false) {
@@ -140,7 +155,7 @@ class Walk {
 
   #field(field: FieldLayout | undefined, tag: number, end: number, merged: Presence | undefined): void {
     const number = tag >>> 3;
-    const wireType: WireType = tag & 7;
+    const wireType = wireTypeOf(tag);
     const isPacked = field?.isList === true && field.inner === undefined && field.wireType !== wireType;
     if (field !== undefined && wireType !== (isPacked ? WireType.LengthDelimited : field.wireType)) {
       throw new SchemaFault(`field ${number} has the wrong wire type`);
