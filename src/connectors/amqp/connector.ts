@@ -132,11 +132,20 @@ export class AmqpConnector implements Connector {
     if (!this.#started) {
       this.#started = true;
       registerAmqpTranslator(this.#context.broker);
-      this.#context.broker.registerRouter(ORIGIN_PROTOCOL, deadLetterRouter(topology));
       this.#context.broker.registerRouter(DUE_SCHEME, dueRouter);
       this.#local.start();
       this.#shared.limits.start();
       topology.start();
+      // Before the router exists: without it, messages that expired while the broker was down stay in their queues.
+      await topology
+        .completeStrategies()
+        .catch((error: unknown) =>
+          this.#shared.log.warn(
+            'Failed to turn on at-least-once dead-lettering for stored AMQP queues; they use at-most-once until the next start',
+            { error },
+          ),
+        );
+      this.#context.broker.registerRouter(ORIGIN_PROTOCOL, deadLetterRouter(topology));
       // A store that is short of room has to be served all the same.
       await topology
         .completeStreams()

@@ -229,7 +229,7 @@ export class Mover {
       const target = targets[i] as Queue;
       const message = copyOf(view, copy, from !== undefined);
       const address = addresses[i];
-      const reRoutedFrom = from?.queue.name ?? '';
+      const reRoutedFrom = copy.reRoutedFrom ?? from?.queue.name ?? '';
       const arrival =
         post === undefined || address === undefined
           ? { ...newArrival(target, message, clock.now()), reRoutedFrom }

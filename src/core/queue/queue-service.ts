@@ -134,6 +134,7 @@ export class QueueService {
 
   /** After a restart: leases without an end had a holder that is gone. They go back to their places; the delivery counts. */
   returnEndless(): void {
+    this.deadLetters.resume();
     const { byId, deadlines } = this.#core.queues;
     for (const queue of byId.values()) {
       if (queue.isSubChannel || queue.family.inFlight.size === 0) continue;
@@ -384,6 +385,7 @@ export class QueueService {
       acknowledged: family.acknowledged,
       expired: family.expired,
       deadLettered: family.deadLettered,
+      heldDeadLetters: this.#core.queues.heldLetters.of(family)?.bySlot.size,
     };
     // It takes a look at every member: of many, for who asks for it only.
     return isSmall

@@ -149,9 +149,7 @@ export class QueueModel {
   #refuse(one: ModelSend): void {
     const { overflow, deadLetter } = this.settings(one.channel);
     if (overflow !== 'reject-dead-letter' || deadLetter?.reasons.includes('overflow') !== true) return;
-    const m = this.#accept(one);
-    this.bury(m, 'overflow');
-    m.reRoutedFrom = '';
+    this.bury(this.#accept(one), 'overflow');
   }
 
   #full(one: ModelSend, taken: { messages: number; bytes: number }): boolean {
