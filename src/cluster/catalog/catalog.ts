@@ -3,6 +3,7 @@ import type { ChannelName } from '../../core/channel-name.js';
 import { HOME, type Neighbours } from '../../core/ports/neighbours.js';
 import type { Site } from '../../core/ports/placement.js';
 import { RegistryStore } from '../../core/registry/registry-store.js';
+import { queueOfSubChannel, resolveAlias, type AliasedNames } from '../../core/sub-channel-names.js';
 import type { RegistryEntry } from '../../core/registry/types.js';
 import { CHANNEL_KINDS, FIRST_CHANNEL_ID, type ChannelKind, type ChannelRecord } from './records.js';
 
@@ -32,6 +33,12 @@ export class Catalog {
   } as const;
   /** Sub-channel marks in use, with the number of queues that have them. */
   readonly #marks = new Map<string, number>();
+  readonly #names: AliasedNames = {
+    marks: () => this.#marks.keys(),
+    hasMark: (name, mark) => this.channels.queue.get(name)?.settings.subChannelMarks.includes(mark) === true,
+    aliasTarget: (alias) => this.aliases.get(alias),
+    exists: (name) => this.channels.queue.has(name) || this.channels.log.has(name),
+  };
   readonly #watchers = new Set<(news: ChannelNews) => void>();
   readonly #log: Log;
   /** Called when a name has come to mean another channel. */
@@ -43,28 +50,12 @@ export class Catalog {
 
   /** The real name behind an alias; a sub-channel of an alias is a sub-channel of what it stands for. */
   resolve(name: ChannelName): ChannelName {
-    if (this.aliases.size === 0) return name;
-    const direct = this.aliases.get(name);
-    if (direct !== undefined) return direct;
-    for (const mark of this.#marks.keys()) {
-      const at = name.indexOf(mark);
-      const base = at <= 0 ? undefined : this.aliases.get(name.slice(0, at) as ChannelName);
-      if (base !== undefined) return (base + name.slice(at)) as ChannelName;
-    }
-    return name;
+    return this.aliases.size === 0 ? name : resolveAlias(name, this.#names);
   }
 
   /** The queue that a real name means, or is a sub-channel of; undefined when there is none. */
   baseOf(real: ChannelName): ChannelName | undefined {
-    const { queue } = this.channels;
-    if (queue.has(real)) return real;
-    for (const mark of this.#marks.keys()) {
-      const at = real.indexOf(mark);
-      if (at <= 0) continue;
-      const base = real.slice(0, at) as ChannelName;
-      if (queue.get(base)?.settings.subChannelMarks.includes(mark) === true) return base;
-    }
-    return undefined;
+    return this.channels.queue.has(real) ? real : queueOfSubChannel(real, this.#names);
   }
 
   /** Of a real name. */

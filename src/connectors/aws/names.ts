@@ -1,5 +1,6 @@
 import { channelName } from '../../core/channel-name.js';
 import type { ChannelName } from '../../core/channel-name.js';
+import { TAKEN_SUFFIX } from '../../core/sub-channel-names.js';
 import { percentDecode, percentEncode } from '../../base/percent.js';
 import type { AwsConfig } from './config.js';
 
@@ -24,7 +25,10 @@ export function groupChannel(queue: ChannelName, groupId: string): ChannelName {
 /** The group a sub-channel of `queue` stands for; undefined for the queue itself and for other names. */
 export function groupOfChannel(queue: string, channel: string): string | undefined {
   const mark = queue + GROUP_MARK;
-  return channel.startsWith(mark) ? percentDecode(channel.slice(mark.length)) : undefined;
+  if (!channel.startsWith(mark)) return undefined;
+  let end = channel.length;
+  while (channel[end - 1] === TAKEN_SUFFIX) end--;
+  return percentDecode(channel.slice(mark.length, end));
 }
 
 /**

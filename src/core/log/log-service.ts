@@ -47,6 +47,7 @@ export class LogService {
     this.#queues = queues;
     this.#appends = new Appends(core, queues, this);
     this.rewinds = new Rewinds(core, queues, this);
+    queues.channels.logs = this.byName;
     queues.connectLogs(
       {
         has: (name) => this.find(name) !== undefined,

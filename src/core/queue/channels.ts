@@ -5,6 +5,7 @@ import { BrokerError } from '../errors.js';
 import { ChannelKind, writeOpenChannel } from '../partition/records.js';
 import { EntryWriter } from '../partition/entry-writer.js';
 import type { Neighbours } from '../ports/neighbours.js';
+import { resolveAlias, type AliasedNames } from '../sub-channel-names.js';
 import { AliasTable } from './alias-table.js';
 import type { Family, Queue } from './family.js';
 import type { Post } from './post.js';
@@ -43,26 +44,25 @@ export class Channels {
   readonly aliases = new AliasTable();
   /** Set when there are neighbours. */
   post: Post | undefined;
+  /** The logs by their real names; set by their service. */
+  logs: ReadonlyMap<string, unknown> | undefined;
+  readonly #names: AliasedNames;
 
   constructor(core: CoreContext, ids: ChannelIds) {
     this.#core = core;
     this.ids = ids;
+    this.#names = {
+      ...core.queues.directory.names,
+      aliasTarget: (alias) => this.aliases.get(alias),
+      exists: (name) => core.queues.byName.get(name)?.isSubChannel === false || this.logs?.has(name) === true,
+    };
   }
 
   /** The real name behind an alias; a sub-channel of an alias is a sub-channel of what it stands for. */
   resolve(name: ChannelName): ChannelName {
     const { neighbours } = this.#core;
     if (neighbours !== undefined) return neighbours.resolve(name);
-    if (this.aliases.size === 0) return name;
-    const direct = this.aliases.get(name);
-    if (direct !== undefined) return direct;
-    for (const mark of this.#core.queues.directory.marks.keys()) {
-      const at = name.indexOf(mark);
-      if (at <= 0) continue;
-      const base = this.aliases.get(name.slice(0, at));
-      if (base !== undefined) return (base + name.slice(at)) as ChannelName;
-    }
-    return name;
+    return this.aliases.size === 0 ? name : resolveAlias(name, this.#names);
   }
 
   find(name: ChannelName): Queue | undefined {

@@ -3,6 +3,7 @@ import { IdTable } from '../../base/id-table.js';
 import { LinkedMap } from '../../base/linked-map.js';
 import type { ChannelName } from '../channel-name.js';
 import { mintIdOf } from '../message-codec.js';
+import { queueOfSubChannel, TAKEN_SUFFIX, type ChannelNames } from '../sub-channel-names.js';
 import { Family, Queue } from './family.js';
 import type { QueueSettings } from './types.js';
 
@@ -23,6 +24,15 @@ export class Directory {
   families = 0;
   /** Sub-channel marks in use, with the number of families that have them. */
   readonly marks = new Map<string, number>();
+  readonly names: ChannelNames = {
+    marks: () => this.marks.keys(),
+    hasMark: (name, mark) => {
+      const queue = this.byName.get(name);
+      return queue?.isSubChannel === false && queue.family.settings.subChannelMarks.includes(mark);
+    },
+  };
+  /** Sub-channels with a second mark in their names, by the queue that would have a better claim to those names. */
+  readonly #contested = new Map<string, Set<Queue>>();
   /** Ids of sub-channels that went, to be used again: there may be many in a day. */
   freeIds: number[] = [];
   /** Next sequences of queues that went: a token of theirs must not fit a later queue of the same name. */
@@ -55,12 +65,21 @@ export class Directory {
     this.#adopt(family.base);
     this.families++;
     this.#countMarks(settings.subChannelMarks, 1);
+    this.#claimNames(name);
     return family.base;
   }
 
   createSubChannel(id: number, name: ChannelName, family: Family): Queue {
     const member = new Queue(id, name, family);
     this.#adopt(member);
+    // An encoded group has no dots, so its mark holds the last one.
+    const groupAt = family.base.name.length + (family.settings.subChannelMarks[0]?.length ?? 0);
+    if (!name.includes('.', groupAt)) return member;
+    const claimants = this.#claimants(member);
+    for (const queue of claimants)
+      this.#contested.set(queue, (this.#contested.get(queue) ?? new Set<Queue>()).add(member));
+    for (const queue of claimants)
+      if (this.byName.get(queue)?.isSubChannel === false) this.#claimNames(queue);
     return member;
   }
 
@@ -74,6 +93,7 @@ export class Directory {
     this.#countMarks(family.settings.subChannelMarks, -1);
     family.settings = settings;
     this.#countMarks(settings.subChannelMarks, 1);
+    this.#claimNames(family.base.name);
   }
 
   #countMarks(marks: readonly string[], by: number): void {
@@ -84,15 +104,52 @@ export class Directory {
     }
   }
 
-  /** The family `name` would be a sub-channel of, by the marks of existing queues. */
+  /** The family that `name` is, or would be, a sub-channel of. Undefined for the name of a queue. */
   familyOf(name: string): Family | undefined {
-    for (const mark of this.marks.keys()) {
-      const at = name.indexOf(mark);
-      if (at <= 0) continue;
-      const base = this.byName.get(name.slice(0, at));
-      if (base?.family.settings.subChannelMarks.includes(mark) === true) return base.family;
+    const known = this.byName.get(name);
+    if (known !== undefined) return known.isSubChannel ? known.family : undefined;
+    return this.#familyByName(name);
+  }
+
+  #familyByName(name: string): Family | undefined {
+    const queue = queueOfSubChannel(name, this.names);
+    return queue === undefined ? undefined : this.byName.get(queue)?.family;
+  }
+
+  /** The queues, existing or not, that have a better claim to the name of this sub-channel than its own. */
+  #claimants({ name, family }: Queue): readonly string[] {
+    const { length } = family.base.name;
+    return family.settings.subChannelMarks
+      .map((mark) => name.slice(0, Math.max(name.lastIndexOf(mark), 0)))
+      .filter((queue) => queue.length > length);
+  }
+
+  /**
+   * Renames the sub-channels of other queues whose names now belong to this one. Earlier versions stored messages for `x.k` in such
+   * sub-channels of `x`; they stay in `x`. Replay repeats the renaming, so it needs no record.
+   */
+  #claimNames(queue: string): void {
+    for (const member of [...(this.#contested.get(queue) ?? [])]) {
+      if (this.#familyByName(member.name) === member.family) continue;
+      const { base, settings } = member.family;
+      const mark =
+        settings.subChannelMarks.find((one) => member.name.startsWith(one, base.name.length)) ?? '';
+      const groupAt = base.name.length + mark.length;
+      let name = member.name.slice(0, groupAt) + member.name.slice(groupAt).replaceAll('.', '%2E');
+      while (this.byName.has(name)) name += TAKEN_SUFFIX;
+      this.#dropName(member);
+      member.name = name as ChannelName;
+      this.byName.set(name, member);
     }
-    return undefined;
+  }
+
+  #dropName(queue: Queue): void {
+    if (this.byName.get(queue.name) === queue) this.byName.delete(queue.name);
+    if (this.#contested.size === 0) return;
+    for (const claimant of this.#claimants(queue)) {
+      const members = this.#contested.get(claimant);
+      if (members?.delete(queue) === true && members.size === 0) this.#contested.delete(claimant);
+    }
   }
 
   /** A family that holds nothing any more goes. */
@@ -109,7 +166,7 @@ export class Directory {
     if (this.byId.get(queue.id) === queue) this.byId.delete(queue.id);
     // While a message of it is still on its way, its id must not mean another channel.
     if (queue.isSubChannel && queue.arriving + queue.picked === 0) this.freeIds.push(queue.id);
-    if (this.byName.get(queue.name) === queue) this.byName.delete(queue.name);
+    this.#dropName(queue);
     queue.family.members.delete(queue);
   }
 

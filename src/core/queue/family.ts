@@ -25,7 +25,8 @@ const LOUD_PART = 10;
 /** One channel's messages: a queue, or a sub-channel of one. Kept lean, there may be hundreds of thousands. */
 export class Queue {
   readonly id: number;
-  readonly name: ChannelName;
+  /** Changes only for a sub-channel whose name turns out to belong to another queue. */
+  name: ChannelName;
   readonly family: Family;
   /** Ready messages of priority 0: most have no other. */
   readonly #lowest = new SlotList();

@@ -8,6 +8,7 @@ import type { PendingOperation } from '../partition/pipeline.js';
 import type { Arrival } from '../partition/records.js';
 import { RecordType, writeArrival, writeSequences } from '../partition/records.js';
 import { DamagedBytes } from '../ports/journal.js';
+import { TAKEN_SUFFIX } from '../sub-channel-names.js';
 import { newArrival, setExtras } from './arrival.js';
 import type { Bodies } from './bodies.js';
 import type { Channels } from './channels.js';
@@ -108,7 +109,10 @@ export class Mover {
     const settings =
       post === undefined ? this.#channels.find(target)?.family.settings : post.settingsOf(target);
     const marks = settings?.subChannelMarks ?? [];
-    return marks.some((mark) => suffix.startsWith(mark)) ? ((target + suffix) as ChannelName) : target;
+    if (!marks.some((mark) => suffix.startsWith(mark))) return target;
+    let place = target + suffix;
+    while (this.#channels.find(place as ChannelName)?.isSubChannel === false) place += TAKEN_SUFFIX;
+    return place as ChannelName;
   }
 
   /** What `#arrival` makes of a message, for the partition of its target. */

@@ -1,5 +1,5 @@
-import type { Broker } from '../../../core/broker-api.js';
 import type { ChannelName } from '../../../core/channel-name.js';
+import { subChannelOf, type QueueLookup } from '../../../core/sub-channel-names.js';
 import { groupChannel } from '../names.js';
 
 /**
@@ -7,11 +7,10 @@ import { groupChannel } from '../names.js';
  * standard queue's fairness. The queue of another protocol, behind an alias, has neither: there it is the queue itself.
  */
 export function groupPlace(
-  broker: Pick<Broker, 'baseOf'>,
+  broker: QueueLookup,
   queue: ChannelName,
   groupId: string | undefined,
 ): ChannelName {
   if (groupId === undefined) return queue;
-  const channel = groupChannel(queue, groupId);
-  return broker.baseOf(channel) === queue ? channel : queue;
+  return subChannelOf(broker, queue, groupChannel(queue, groupId));
 }

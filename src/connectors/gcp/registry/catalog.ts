@@ -1,5 +1,6 @@
 import type { Broker } from '../../../core/broker-api.js';
 import type { ChannelName } from '../../../core/channel-name.js';
+import { subChannelOf } from '../../../core/sub-channel-names.js';
 import type { FanOutTarget } from '../../../core/log/types.js';
 import type { StoredMessage } from '../../../core/message.js';
 import type { Placement } from '../../../core/ports/placement.js';
@@ -203,9 +204,9 @@ function orderedPlace(broker: Broker, queue: ChannelName): (message: StoredMessa
     const key = messageOrderingKey(message);
     // The queue behind an alias is another protocol's, which knows no sub-channels of ours.
     if (key === '' || broker.resolve(queue) !== queue) return queue;
-    if (key !== lastKey) {
+    if (key !== lastKey || broker.baseOf(lastChannel) !== queue) {
       lastKey = key;
-      lastChannel = (queue + orderingKeySuffix(key)) as ChannelName;
+      lastChannel = subChannelOf(broker, queue, queue + orderingKeySuffix(key));
     }
     return lastChannel;
   };

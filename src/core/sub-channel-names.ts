@@ -1,0 +1,82 @@
+import { channelName, type ChannelName } from './channel-name.js';
+
+/*
+ * A sub-channel is named `{queue}{mark}{group}`, and a queue's own name may end in a part of a mark: `x.k.k.a` is group `a` of queue `x.k`,
+ * and also group `k.a` of queue `x`. Connectors encode the dots in a group, so the longest queue that exists is the one they mean.
+ */
+
+/** Appended to the name of a sub-channel that is taken. No encoded group ends with it. */
+export const TAKEN_SUFFIX = '%';
+
+/** What names are resolved against: one broker's channels, or the catalog of a cluster. */
+export interface ChannelNames {
+  /** The sub-channel marks in use. */
+  marks(): Iterable<string>;
+  /** Whether a queue of exactly this name has sub-channels with this mark. */
+  hasMark(queue: ChannelName, mark: string): boolean;
+}
+
+export interface AliasedNames extends ChannelNames {
+  aliasTarget(alias: ChannelName): ChannelName | undefined;
+  /** Whether a queue or log, not a sub-channel, has exactly this name. */
+  exists(name: ChannelName): boolean;
+}
+
+/** The longest queue that `name` can be a sub-channel of. Only the last and the first place of each mark are tried. */
+export function queueOfSubChannel(name: string, names: ChannelNames): ChannelName | undefined {
+  let longest: ChannelName | undefined;
+  for (const mark of names.marks()) {
+    const last = name.lastIndexOf(mark);
+    if (last <= (longest?.length ?? 0)) continue;
+    const queue = name.slice(0, last) as ChannelName;
+    if (names.hasMark(queue, mark)) {
+      longest = queue;
+      continue;
+    }
+    const first = name.indexOf(mark);
+    if (first === last || first <= (longest?.length ?? 0)) continue;
+    const shorter = name.slice(0, first) as ChannelName;
+    if (names.hasMark(shorter, mark)) longest = shorter;
+  }
+  return longest;
+}
+
+/** The real name behind an alias. A sub-channel of an alias is a sub-channel of its target, unless the name belongs to another channel. */
+export function resolveAlias(name: ChannelName, names: AliasedNames): ChannelName {
+  const direct = names.aliasTarget(name);
+  if (direct !== undefined) return direct;
+  let resolved = name;
+  let longest = 0;
+  for (const mark of names.marks()) {
+    const first = name.indexOf(mark);
+    if (first < 0) continue;
+    for (const at of [name.lastIndexOf(mark), first]) {
+      const target = at > longest ? names.aliasTarget(name.slice(0, at) as ChannelName) : undefined;
+      if (target === undefined) continue;
+      const real = (target + name.slice(at)) as ChannelName;
+      // Earlier versions created channels under the resolved name even when the target had no such mark.
+      if (!names.hasMark(target, mark) && !names.exists(real)) continue;
+      resolved = real;
+      longest = at;
+    }
+  }
+  if (longest === 0 || names.exists(name)) return name;
+  return (queueOfSubChannel(name, names)?.length ?? 0) > longest ? name : resolved;
+}
+
+/** The part of a broker that `subChannelOf` needs. */
+export interface QueueLookup {
+  baseOf(name: ChannelName): ChannelName;
+  queueStats(name: ChannelName): unknown;
+}
+
+/**
+ * The sub-channel of a group of `queue`: its `usual` name, or another one when a separate queue has that name.
+ * Returns `queue` when it has no such sub-channels.
+ */
+export function subChannelOf(broker: QueueLookup, queue: ChannelName, usual: string): ChannelName {
+  for (let name = usual as ChannelName; ; name = channelName(name + TAKEN_SUFFIX)) {
+    if (broker.baseOf(name) === queue) return name;
+    if (broker.queueStats(name) === undefined) return queue;
+  }
+}
