@@ -5,6 +5,8 @@ export interface BenchOptions {
   readonly only: readonly string[];
   /** Names of the peers to compare with. */
   readonly peers: readonly string[];
+  /** Folder of another built checkout of Polymq to compare with. */
+  readonly baseline: string | undefined;
   readonly seconds: number;
   readonly runs: number;
   readonly help: boolean;
@@ -16,6 +18,7 @@ export const HELP = `npm run bench -- [options]
                    native, cluster, memory, latency … (default: all)
   --peers LIST     rabbitmq, fauxqs, fauxqs-sqlite, emulator, nats, nats-r3, nats-r3-raw,
                    cluster-owner, one-node, one-partition, or none (default: all that are installed)
+  --baseline DIR   also measure the build in DIR/dist on every throughput row; we must reach 90 % of it
   --seconds N      length of a timed phase (default 5)
   --runs N         timed runs; figures are their medians (default 3)
 `;
@@ -30,6 +33,7 @@ export function parseOptions(args: readonly string[]): BenchOptions {
         default:
           'rabbitmq,fauxqs,fauxqs-sqlite,emulator,nats,nats-r3,nats-r3-raw,cluster-owner,one-node,one-partition',
       },
+      baseline: { type: 'string' },
       seconds: { type: 'string', default: '5' },
       runs: { type: 'string', default: '3' },
       help: { type: 'boolean', default: false },
@@ -38,6 +42,7 @@ export function parseOptions(args: readonly string[]): BenchOptions {
   return {
     only: list(values.only),
     peers: list(values.peers),
+    baseline: values.baseline,
     seconds: positive('--seconds', values.seconds),
     runs: positive('--runs', values.runs),
     help: values.help,

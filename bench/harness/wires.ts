@@ -1,12 +1,16 @@
+import { resolve } from 'node:path';
 import { latency, measure, noteOf, rate, type Measured, type MeasureRequest } from './measure.js';
 import type { BenchOptions } from './options.js';
 import type { Row } from './report.js';
 import type { LATENCY_MEASURES, WireMeasure } from './wire-measures.js';
 import { polymq } from '../server/polymq.js';
-import type { Contender } from '../server/server.js';
+import type { Contender, Server } from '../server/server.js';
 
 /** How long a peer's drain may take: its rate shows soon, and losses are our promise, not its. */
 const PEER_DRAIN_SECONDS_MAX = 6;
+
+const BASELINE = 'baseline';
+const BASELINE_RATIO_MIN = 0.9;
 
 const LATENCY_P50_MS_MAX = 2;
 const LATENCY_P99_MS_MAX = 10;
@@ -16,12 +20,24 @@ export interface Measurement {
   readonly details: readonly Measured[];
 }
 
-export async function measureWire(wire: WireMeasure, options: BenchOptions): Promise<Measurement> {
+/** Adds another build of Polymq, run in the same way as ours, to what a measure is compared with. */
+function withBaseline(wire: WireMeasure, folder: string): WireMeasure {
+  const ours = wire.ours ?? polymq;
+  const start = (): Promise<Server> => ours.start(resolve(folder, 'dist/app/main.js'));
+  const contender: Contender = { ...ours, name: BASELINE, start };
+  const phases = wire.phases.map((_, phase) => ({ contender, phase, atLeast: BASELINE_RATIO_MIN }));
+  return { ...wire, against: [...wire.against, ...phases] };
+}
+
+export async function measureWire(given: WireMeasure, options: BenchOptions): Promise<Measurement> {
+  const wire = options.baseline === undefined ? given : withBaseline(given, options.baseline);
   const common = { wire: wire.wire, options, messagesMax: wire.messagesMax };
   const others = new Map<Contender, MeasureRequest>();
   for (const { contender, load = wire.load } of wire.against) {
     const drainSecondsMax = contender.isCeiling === true ? 0 : PEER_DRAIN_SECONDS_MAX;
-    if (wanted(contender, options)) others.set(contender, { ...common, contender, load, drainSecondsMax });
+    if (contender.name === BASELINE) others.set(contender, { ...common, contender, load });
+    else if (wanted(contender, options))
+      others.set(contender, { ...common, contender, load, drainSecondsMax });
   }
   const details = await measure([
     ...others.values(),

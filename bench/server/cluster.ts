@@ -92,7 +92,7 @@ interface Shape {
 }
 
 /** Those that run, and how many contenders use each: two ways into one cluster are compared in the same processes. */
-const running = new Map<Shape, { readonly server: Server; users: number }>();
+const running = new Map<string, { readonly server: Server; users: number }>();
 
 /** `asked`: the nodes that clients come to. */
 function cluster(name: string, shape: Shape, asked: readonly number[]): Contender {
@@ -101,14 +101,15 @@ function cluster(name: string, shape: Shape, asked: readonly number[]): Contende
     absent: () => absent() ?? (shape.isLimited === true ? shareAbsent() : undefined),
     isCluster: true,
     warmUpSeconds: shape.isLimited === true ? LIMITED_WARM_UP_SECONDS : WARM_UP_SECONDS,
-    start: async () => {
-      const used = running.get(shape) ?? { server: await startCluster(shape), users: 0 };
-      running.set(shape, used);
+    start: async (main = MAIN) => {
+      const key = JSON.stringify([shape, main]);
+      const used = running.get(key) ?? { server: await startCluster(shape, main), users: 0 };
+      running.set(key, used);
       used.users++;
       const nodes = asked.map((at) => used.server.nodes?.[at] ?? {});
       const stop = async (): Promise<void> => {
         if (--used.users > 0) return;
-        running.delete(shape);
+        running.delete(key);
         await used.server.stop();
       };
       return { pid: used.server.pid, ports: nodes[0] ?? {}, nodes, stop };
@@ -137,7 +138,7 @@ export const onePartition = cluster(
 );
 export const twoNodes = cluster('two-nodes', { ...TWO_OWNERS, isLimited: true }, [0, 1]);
 
-async function startCluster(shape: Shape): Promise<Server> {
+async function startCluster(shape: Shape, main: string): Promise<Server> {
   const nats = await startNats();
   const servers = nats.ports.map((port) => `127.0.0.1:${String(port)}`);
   const env = {
@@ -156,7 +157,7 @@ async function startCluster(shape: Shape): Promise<Server> {
     API_PORT: '0',
     LOG_FORMAT: 'json',
   };
-  const args = [...PRODUCT_FLAGS, MAIN, 'serve', '--all'];
+  const args = [...PRODUCT_FLAGS, main, 'serve', '--all'];
   const nodes: { readonly child: Child; readonly ports: Ports }[] = [];
   for (const [at, role] of shape.nodes.entries()) {
     const first = shape.isApart === true ? at : 0;

@@ -11,24 +11,26 @@ const MAIN = join(REPOSITORY, 'dist', 'app', 'main.js');
 export const polymq: Contender = {
   name: 'polymq',
   absent: () => (existsSync(MAIN) ? undefined : 'the product is not built: npm run build'),
-  start: () => start(['--all']),
+  start: (main = MAIN) => start(main, ['--all']),
 };
 
 /** The same, and SQS and SNS take nothing that the generator's key did not sign. */
 export const polymqSigned: Contender = {
   ...polymq,
   name: 'polymq-signed',
-  start: () => start(['--all'], { CONNECTORS_AWS_CREDENTIALS: `${ACCESS_KEY}=${SECRET_KEY}` }),
+  start: (main = MAIN) =>
+    start(main, ['--all'], { CONNECTORS_AWS_CREDENTIALS: `${ACCESS_KEY}=${SECRET_KEY}` }),
 };
 
 /** The same as a server of AMQP alone. */
 export const polymqAmqpOnly: Contender = {
   ...polymq,
   name: 'polymq-amqp',
-  start: () => start(['--connectors-amqp-enable']),
+  start: (main = MAIN) => start(main, ['--connectors-amqp-enable']),
 };
 
 async function start(
+  main: string,
   connectors: readonly string[],
   settings: Readonly<Record<string, string>> = {},
 ): Promise<Server> {
@@ -46,7 +48,7 @@ async function start(
     LOG_FORMAT: 'json',
     ...settings,
   };
-  const args = [...PRODUCT_FLAGS, MAIN, 'serve', ...connectors];
+  const args = [...PRODUCT_FLAGS, main, 'serve', ...connectors];
   const child = new Child({ command: process.execPath, args, core: SERVER_CORE, env, cwd: folder });
   const [line] = await child.says(/^.*"message":"ready".*$/m);
   return {

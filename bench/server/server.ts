@@ -21,5 +21,6 @@ export interface Contender {
   readonly warmUpSeconds?: number;
   /** Of several processes: that others than its first are busy is no disturbance. */
   readonly isCluster?: boolean;
-  start(): Promise<Server>;
+  /** `main`: the `dist/app/main.js` of another build of Polymq, which other servers ignore. */
+  start(main?: string): Promise<Server>;
 }
