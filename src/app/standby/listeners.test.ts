@@ -252,6 +252,14 @@ describe('while nobody owns the channels', () => {
 });
 
 describe('the API of a node that owns nothing', () => {
+  it('refuses foreign web pages and serves those on localhost', async () => {
+    await start();
+    const ask = (origin: string) => fetch(standby.url('api', '/api/v1/cluster'), { headers: { origin } });
+    expect((await ask('https://foreign.example')).status).toBe(403);
+    const { status, headers } = await ask('http://localhost:3000');
+    expect([status, headers.get('access-control-allow-origin')]).toEqual([200, 'http://localhost:3000']);
+  });
+
   it('tells of itself', async () => {
     await start();
     const health = await fetch(standby.url('api', '/health'));

@@ -67,6 +67,7 @@ export class AmqpConnector implements Connector {
       version,
       tls,
       bodies: context.bodies,
+      browserOrigins: context.browserOrigins,
       config,
       log: context.log.child({ connector: this.name }),
       topology: new Topology(broker, mapping, clock, supervise),

@@ -1,9 +1,13 @@
 import type { Socket } from 'node:net';
 import type { Placement } from '../../core/ports/placement.js';
+import { browserGuard } from '../kit/browser-guard.js';
 import type { Address, Connector, ConnectorContext, ConnectorStatus } from '../kit/connector.js';
+import { inOrder } from '../kit/head-step.js';
+import type { HttpExchange } from '../kit/http-listener.js';
 import { DEFAULT_HTTP_LIMITS, HttpListener } from '../kit/http-listener.js';
 import type { ResourceDirectory } from '../kit/resources.js';
 import { Authentication } from './authentication.js';
+import { kindOfAwsGet } from './browser-links.js';
 import type { AwsConfig } from './config.js';
 import { Declarer } from './declared/declarer.js';
 import { declareQueues } from './declared/queues.js';
@@ -88,7 +92,9 @@ export class AwsConnector implements Connector {
       log,
       tls,
       bodies: context.bodies,
-      head: (exchange) => this.#endpoint.head(exchange),
+      head: inOrder<HttpExchange>(browserGuard(context, { kindOfGet: kindOfAwsGet }), (exchange) =>
+        this.#endpoint.head(exchange),
+      ),
       handle: (exchange) => this.#endpoint.handle(exchange),
       refuseOversize: (exchange) => this.#endpoint.refuseOversize(exchange),
       refuseOverBudget: (exchange) => this.#endpoint.refuseOverBudget(exchange),

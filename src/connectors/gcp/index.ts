@@ -133,6 +133,7 @@ class GcpConnector implements Connector {
       services: this.#served,
       pages: this.#features.pages(tls === undefined ? 'http' : 'https'),
       maxMessageBytes: config.maxMessageBytes,
+      browsers: context,
       bodies,
       check,
       clock,

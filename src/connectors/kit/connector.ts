@@ -78,6 +78,8 @@ export interface ConnectorContext {
   readonly log: Log;
   /** Address listeners bind to; default `0.0.0.0` in the product, `127.0.0.1` in tests. */
   readonly host: string;
+  /** `BROWSER_ALLOWED_ORIGINS`, for the browser guard of every HTTP port. Absent: none. */
+  readonly browserOrigins?: string | undefined;
   /** Version of the product, for greetings. */
   readonly version: string;
 }

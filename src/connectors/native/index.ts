@@ -116,6 +116,7 @@ class NativeConnector implements Connector {
       check: credentialCheck(identity, nativeStatus),
       config,
       host,
+      browserOrigins: this.#context.browserOrigins,
       tls,
       clock,
       log,

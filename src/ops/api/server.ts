@@ -3,6 +3,7 @@ import type { Socket } from 'node:net';
 import type { Address } from '../../connectors/kit/connector.js';
 import { TcpListener } from '../../connectors/kit/tcp-listener.js';
 import type { AdminApi, AdminOptions } from './admin.js';
+import { apiBrowserGuard } from './browser-guard.js';
 import { findPage, mayBePage } from './pages.js';
 import { answerProbe, type ProbeOptions } from './probes.js';
 
@@ -16,6 +17,8 @@ const CONNECTIONS_MAX = 1_000;
 export interface ApiOptions extends AdminOptions, ProbeOptions {
   readonly host: string;
   readonly port: number;
+  /** `BROWSER_ALLOWED_ORIGINS`. Absent: none. */
+  readonly browserOrigins?: string | undefined;
   /** Where the built dashboard lies. */
   readonly pages: string;
 }
@@ -31,6 +34,7 @@ export interface ApiServer {
 export function createApiServer(options: ApiOptions): ApiServer {
   const { host, port, clock, log, tls } = options;
   const admin = new LazyAdmin(options);
+  const admits = apiBrowserGuard(options);
   const showPage = async (
     path: string,
     request: IncomingMessage,
@@ -47,6 +51,7 @@ export function createApiServer(options: ApiOptions): ApiServer {
   const server = createServer(
     { requestTimeout: REQUEST_TIMEOUT_MS, keepAliveTimeout: KEEP_ALIVE_MS },
     (request, response) => {
+      if (!admits(request, response)) return;
       const isRead = request.method === 'GET' || request.method === 'HEAD';
       const path = request.url?.split('?')[0] ?? '';
       const answer = isRead ? answerProbe(options, path) : undefined;

@@ -251,8 +251,11 @@ describe('events, commands and queries', () => {
 });
 
 describe('pages of other origins', () => {
-  it('may call, unless the settings say otherwise', async () => {
+  it('may call a loopback address only if the settings allow it', async () => {
     const headers = { origin: 'http://page.example' };
+    expect((await call('/ping', undefined, { headers })).status).toBe(403);
+    await server.stop();
+    server = await startNativeServer({ rest: { corsAllowOrigins: '*' } });
     expect((await call('/ping', undefined, { headers })).headers.get('access-control-allow-origin')).toBe(
       '*',
     );

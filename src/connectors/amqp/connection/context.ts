@@ -27,6 +27,8 @@ export interface ConnectionContext {
   readonly limits: Limits;
   readonly tls: TlsSource | undefined;
   readonly bodies: BodyBudget;
+  /** `BROWSER_ALLOWED_ORIGINS`. Absent: none. */
+  readonly browserOrigins?: string | undefined;
   readonly replies: DirectReplies;
   /** Counters of the connector; connections add to them when they end. */
   readonly counters: AmqpCounters;

@@ -1,5 +1,8 @@
+import { unescape } from 'node:querystring';
 import { OVER_BUDGET_TEXT } from '../../kit/bodies/budget.js';
 import { jsonLimitFault, type JsonLimits } from '../../kit/bodies/json-limits.js';
+import { browserGuard, type GetKind } from '../../kit/browser-guard.js';
+import { inOrder } from '../../kit/head-step.js';
 import { HttpListener, DEFAULT_HTTP_LIMITS } from '../../kit/http-listener.js';
 import type { HttpExchange } from '../../kit/http-listener.js';
 import type { Identity } from '../access/access-policy.js';
@@ -39,7 +42,8 @@ export class ManagementServer {
   constructor(api: Api, host: string, port: number) {
     this.#api = api;
     this.#routes = new RouteTable(allRoutes(api));
-    const { clock, log, tls, bodies } = api.context;
+    const { clock, log, tls, bodies, browserOrigins } = api.context;
+    const guard = browserGuard({ browserOrigins, host, log }, { kindOfGet });
     this.listener = new HttpListener({
       host,
       port,
@@ -48,7 +52,7 @@ export class ManagementServer {
       tls,
       limits: { ...DEFAULT_HTTP_LIMITS, bodyBytesMax: BODY_BYTES_MAX },
       bodies,
-      head: (exchange) => this.#logIn(exchange),
+      head: inOrder<HttpExchange>(guard, (exchange) => this.#logIn(exchange)),
       handle: (exchange) => this.#handle(exchange),
       refuseOverBudget: (exchange) => refuse(exchange, new HttpError(503, 'unavailable', OVER_BUDGET_TEXT)),
       refuseOversize: (exchange) =>
@@ -140,6 +144,11 @@ export class ManagementServer {
 function requireWithin(body: Buffer, limits: JsonLimits): void {
   const fault = jsonLimitFault(body.toString('latin1'), limits);
   if (fault !== undefined) throw badRequest(fault);
+}
+
+/** The aliveness test declares a queue and publishes to it. Every other GET only reads. */
+function kindOfGet(url: string): GetKind {
+  return unescape(url).includes('aliveness-test') ? 'action' : 'read';
 }
 
 /** Who asks, by HTTP's basic authentication (RFC 7617). */

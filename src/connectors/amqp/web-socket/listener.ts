@@ -2,6 +2,7 @@ import type { IncomingMessage } from 'node:http';
 import type { Socket } from 'node:net';
 import { WebSocketServer } from 'ws';
 import { budgetWebSocket } from '../../kit/bodies/web-socket-budget.js';
+import { browserGuard } from '../../kit/browser-guard.js';
 import type { HttpExchange } from '../../kit/http-listener.js';
 import { DEFAULT_HTTP_LIMITS, HttpListener } from '../../kit/http-listener.js';
 import type { PeerConnection } from '../../kit/tcp-listener.js';
@@ -54,6 +55,7 @@ export class WebSocketListener {
       tls,
       bodies: context.bodies,
       limits: { ...DEFAULT_HTTP_LIMITS, connectionsMax, bodyBytesMax: BODY_BYTES_MAX },
+      head: browserGuard({ browserOrigins: context.browserOrigins, host, log }),
       handle: (exchange) => this.#handle(exchange),
       refuseOversize: (exchange) => exchange.reply(413, [], ''),
     });

@@ -2,6 +2,7 @@ import type { Socket } from 'node:net';
 import type { Clock } from '../../../base/clock.js';
 import type { Log } from '../../../base/log.js';
 import type { BodyBudget } from '../../kit/bodies/budget.js';
+import { browserGuard, type BrowserSettings } from '../../kit/browser-guard.js';
 import type { GrpcStatus } from '../../kit/grpc-status.js';
 import type { PlainRequests } from '../../kit/grpc/plain-request.js';
 import type { HeadRequest } from '../../kit/head-step.js';
@@ -29,6 +30,7 @@ export interface RestServerOptions {
   readonly bodies: BodyBudget;
   /** Undefined: authentication is off. */
   readonly check: CredentialCheck<GrpcStatus> | undefined;
+  readonly browsers: BrowserSettings;
   readonly clock: Clock;
   readonly log: Log;
 }
@@ -36,6 +38,7 @@ export interface RestServerOptions {
 /** REST on the gRPC port: connections of HTTP/1.1, and what comes over HTTP/2 beside gRPC. */
 export class RestServer {
   readonly #options: RestServerOptions;
+  readonly #guard: (request: HeadRequest) => void;
   readonly #gateway: RestGateway;
   readonly #bodyBytesMax: number;
   /** Serves connections that show no certificate. */
@@ -48,6 +51,7 @@ export class RestServer {
   constructor(options: RestServerOptions) {
     const { services, maxMessageBytes, bodies, check, pages = new Map<string, Page>() } = options;
     this.#options = options;
+    this.#guard = browserGuard(options.browsers, { kindOfGet: () => 'read' });
     this.#bodyBytesMax = Math.ceil(maxMessageBytes * BODY_GROWTH) + BODY_MARGIN_BYTES;
     this.#gateway = new RestGateway({
       services,
@@ -102,7 +106,8 @@ export class RestServer {
 
   #head(request: HeadRequest, peerName: string | undefined): Promise<void> | undefined {
     this.requests++;
-    return this.#gateway.head(request, peerName);
+    this.#guard(request);
+    return request.answered ? undefined : this.#gateway.head(request, peerName);
   }
 
   #handle(request: WholeRequest, peerName: string | undefined): Promise<void> {

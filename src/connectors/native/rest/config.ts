@@ -14,9 +14,9 @@ export const restConfigSchema = v.object({
   subBuffSize: subBuffSize(),
   corsAllowOrigins: commaListSetting(
     v.string(),
-    '*',
-    'Comma-separated origins whose web pages may call the REST API (CORS). `*` allows all; an empty value in the file ' +
-      'allows none.',
+    'auto',
+    'Comma-separated origins whose web pages may call the REST API (CORS), besides `BROWSER_ALLOWED_ORIGINS`. `*` allows all; ' +
+      'an empty value in the file allows none. `auto` allows all, but on a loopback address only pages from `localhost`.',
   ),
   corsAllowMethods: commaListSetting(
     v.string(),

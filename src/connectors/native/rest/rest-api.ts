@@ -6,8 +6,10 @@ import type { Clock, Timer } from '../../../base/clock.js';
 import type { Log } from '../../../base/log.js';
 import { OVER_BUDGET_TEXT, type BodyBudget } from '../../kit/bodies/budget.js';
 import { budgetWebSocket } from '../../kit/bodies/web-socket-budget.js';
+import { browserGuard } from '../../kit/browser-guard.js';
 import type { AnyHandler } from '../../kit/grpc-call.js';
 import type { GrpcStatus } from '../../kit/grpc-status.js';
+import { inOrder } from '../../kit/head-step.js';
 import { DEFAULT_HTTP_LIMITS, HttpListener, type HttpExchange } from '../../kit/http-listener.js';
 import { ANONYMOUS_BODY_BYTES_MAX, whenRefused, type CredentialCheck } from '../../kit/identity.js';
 import { peerNameOf, type TlsSource } from '../../kit/tls-gate.js';
@@ -15,7 +17,7 @@ import { OPEN_METHODS, type NativeApi } from '../grpc/api.js';
 import { NATIVE_LIMITS } from '../limits.js';
 import type { JsonValue } from '../wire/json-text.js';
 import type { RestConfig } from './config.js';
-import { Cors } from './cors.js';
+import { guardedPort } from './cors.js';
 import { envelope, httpStatus, routerError } from './envelope.js';
 import { RestMetadata } from './metadata.js';
 import { openApiDocument } from './openapi.js';
@@ -32,6 +34,8 @@ export interface RestApiOptions {
   readonly check: CredentialCheck<GrpcStatus> | undefined;
   readonly config: RestConfig;
   readonly host: string;
+  /** `BROWSER_ALLOWED_ORIGINS`. Absent: none. */
+  readonly browserOrigins?: string | undefined;
   readonly tls: TlsSource | undefined;
   readonly clock: Clock;
   readonly log: Log;
@@ -46,7 +50,6 @@ const JSON_TYPE = ['Content-Type', 'application/json; charset=UTF-8'];
 export class RestApi {
   readonly #options: RestApiOptions;
   readonly #listener: HttpListener;
-  readonly #cors: Cors;
   readonly #socketOptions: ServerOptions;
   #sockets: WebSocketServer | undefined;
   /** Open WebSockets; false: asked whether they are there, and silent since. */
@@ -60,7 +63,6 @@ export class RestApi {
   constructor(options: RestApiOptions) {
     this.#options = options;
     const { config, host, tls, clock, log, hostName, version, bodies } = options;
-    this.#cors = new Cors(config);
     for (const route of ROUTES) this.#routes.set(route.path, route);
     this.#headers = ['Broker', hostName, 'X-Powered-By', `Polymq ${version}`];
     this.#version = version;
@@ -79,7 +81,9 @@ export class RestApi {
       log,
       tls,
       bodies,
-      head: (exchange) => this.#checkCredentials(exchange),
+      head: inOrder<HttpExchange>(browserGuard(options, guardedPort(config)), (exchange) =>
+        this.#checkCredentials(exchange),
+      ),
       handle: (exchange) => this.#handle(exchange),
       refuseOversize: (exchange) => this.#tooLarge(exchange),
       refuseOverBudget: (exchange) =>
@@ -141,7 +145,7 @@ export class RestApi {
   #handle(exchange: HttpExchange): void {
     const { path, query } = split(exchange.url);
     if (exchange.method === 'OPTIONS') {
-      this.#reply(exchange, 204, '', this.#cors.preflightHeadersFor(exchange));
+      this.#reply(exchange, 204, '');
       return;
     }
     if (path === '/') this.#plain(exchange, ['Content-Type', 'text/plain; charset=UTF-8'], 'hi');
@@ -267,7 +271,7 @@ export class RestApi {
 
   #plain(exchange: HttpExchange, type: readonly string[], body: string): void {
     if (!takes(exchange, 'GET')) this.#notAllowed(exchange, 'GET');
-    else exchange.reply(200, [...this.#headers, ...type, ...this.#cors.headersFor(exchange)], body);
+    else exchange.reply(200, [...this.#headers, ...type], body);
   }
 
   #notAllowed(exchange: HttpExchange, verb: string): void {
@@ -275,8 +279,7 @@ export class RestApi {
   }
 
   #reply(exchange: HttpExchange, code: number, body: string, more: readonly string[] = []): void {
-    const cors = exchange.method === 'OPTIONS' ? [] : this.#cors.headersFor(exchange);
-    exchange.reply(code, [...this.#headers, ...(body === '' ? [] : JSON_TYPE), ...cors, ...more], body);
+    exchange.reply(code, [...this.#headers, ...(body === '' ? [] : JSON_TYPE), ...more], body);
   }
 }
 
