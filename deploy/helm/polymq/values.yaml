@@ -69,7 +69,7 @@ tls:
   # Also accept connections without TLS.
   allowPlain: false
 
-# The broker uses about one core. Keep the memory limit well above STORE_MEMORY_MAX_BYTES, which is 1 GiB by default.
+# The broker uses about one core. Its own memory bounds follow the limit: STORE_MEMORY_MAX_BYTES is a quarter of it, at most 1 GiB.
 resources:
   requests: { cpu: 500m, memory: 1Gi }
   limits: { memory: 2Gi }
