@@ -112,8 +112,8 @@ export interface Broker {
   resolve(name: ChannelName): ChannelName;
   /** The same, and a sub-channel's name becomes the one of the queue it belongs to. */
   baseOf(name: ChannelName): ChannelName;
-  /** All aliases, or just the one named `only`. */
-  aliases(only?: ChannelName): readonly Alias[];
+  /** All aliases, or only those that are called `name` or point to it. */
+  aliases(name?: ChannelName): readonly Alias[];
 
   // What connectors bring -------------------------------------------------------------------------------------
   registerTranslator(protocol: string, translator: Translator): void;

@@ -188,8 +188,8 @@ export class LocalBroker implements OpenBroker {
     return this.#core.queues.directory.familyOf(real)?.base.name ?? real;
   }
 
-  aliases(only?: ChannelName): readonly Alias[] {
-    return this.#queues.channels.aliases.list(only);
+  aliases(name?: ChannelName): readonly Alias[] {
+    return this.#queues.channels.aliases.list(name);
   }
 
   registerTranslator(protocol: string, translator: Translator): void {

@@ -13,7 +13,7 @@ export async function setAlias(
   const alias = channelName(names.alias);
   const channel = channelName(names.channel);
   await broker.refresh([]);
-  const [known] = broker.aliases(alias);
+  const known = broker.aliases(alias).find((one) => one.alias === alias);
   if (known?.channel === broker.resolve(channel)) return;
   if (known !== undefined && names.replace !== true) {
     throw new BrokerError(

@@ -136,7 +136,7 @@ export function contentsOf(state: PartitionState): unknown {
     queues: Object.fromEntries(families),
     logs: Object.fromEntries(logs),
     registry: [...state.registry.all()].filter(({ kind }) => kind !== FIRST_CHANNEL_ID.kind),
-    aliases: state.queues.channels.aliases,
+    aliases: new Map(state.queues.channels.aliases),
     retired: queues.directory.retired,
     liveBytes: queues.live.total,
   };

@@ -2,6 +2,7 @@ import type { Log } from '../../base/log.js';
 import type { ChannelName } from '../../core/channel-name.js';
 import { HOME, type Neighbours } from '../../core/ports/neighbours.js';
 import type { Site } from '../../core/ports/placement.js';
+import { AliasTable } from '../../core/queue/alias-table.js';
 import { RegistryStore } from '../../core/registry/registry-store.js';
 import { queueOfSubChannel, resolveAlias, type AliasedNames } from '../../core/sub-channel-names.js';
 import type { RegistryEntry } from '../../core/registry/types.js';
@@ -26,7 +27,7 @@ export interface ChannelNews {
 /** What a node knows of the whole cluster: the registry, the aliases, and which channel is where. */
 export class Catalog {
   readonly registry = new RegistryStore();
-  readonly aliases = new Map<ChannelName, ChannelName>();
+  readonly aliases = new AliasTable();
   readonly channels = {
     queue: new Map<ChannelName, ChannelRecord<'queue'>>(),
     log: new Map<ChannelName, ChannelRecord<'log'>>(),
@@ -121,7 +122,7 @@ export class Catalog {
 
   *facts(): Generator<Fact> {
     for (const of of CHANNEL_KINDS) for (const [key, is] of this.channels[of]) yield { of, key, is };
-    for (const [key, is] of this.aliases) yield { of: 'alias', key, is };
+    for (const { alias, channel } of this.aliases.list()) yield { of: 'alias', key: alias, is: channel };
     for (const entry of this.registry.all()) yield recordFact(entry);
   }
 

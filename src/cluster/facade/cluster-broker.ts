@@ -239,12 +239,8 @@ export class ClusterBroker implements Broker {
     return this.#catalog.baseOf(real) ?? real;
   }
 
-  aliases(only?: ChannelName): readonly Alias[] {
-    const { aliases } = this.#catalog;
-    return (only === undefined ? [...aliases.keys()] : [only]).flatMap((alias) => {
-      const channel = aliases.get(alias);
-      return channel === undefined ? [] : [{ alias, channel }];
-    });
+  aliases(name?: ChannelName): readonly Alias[] {
+    return this.#catalog.aliases.list(name);
   }
 
   // What connectors bring -------------------------------------------------------------------------------------

@@ -300,10 +300,10 @@ export class AuthorizedBroker implements Broker {
     return this.#broker.baseOf(name);
   }
 
-  aliases(only?: ChannelName): readonly Alias[] {
+  aliases(name?: ChannelName): readonly Alias[] {
     const sees = (channel: ChannelName): boolean =>
       this.#client.sees('queue', channel) || this.#client.sees('log', channel);
-    return this.#broker.aliases(only).filter(({ channel }) => sees(channel));
+    return this.#broker.aliases(name).filter(({ channel }) => sees(channel));
   }
 
   // What connectors bring -------------------------------------------------------------------------------------

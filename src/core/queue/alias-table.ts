@@ -3,8 +3,7 @@ import type { ChannelName } from '../channel-name.js';
 /** Maps aliases to channels, and knows which channels have an alias. */
 export class AliasTable {
   readonly #channels = new Map<string, ChannelName>();
-  /** Number of aliases by channel. */
-  readonly #counts = new Map<ChannelName, number>();
+  readonly #aliasesByChannel = new Map<ChannelName, Set<string>>();
 
   get size(): number {
     return this.#channels.size;
@@ -14,9 +13,11 @@ export class AliasTable {
     return this.#channels.get(alias);
   }
 
-  /** All aliases, or just the one named `only`. */
-  list(only?: ChannelName): readonly { readonly alias: ChannelName; readonly channel: ChannelName }[] {
-    return (only === undefined ? [...this.#channels.keys()] : [only]).flatMap((alias) => {
+  /** All aliases, or only those that are called `name` or point to it. */
+  list(name?: ChannelName): readonly { readonly alias: ChannelName; readonly channel: ChannelName }[] {
+    const aliases =
+      name === undefined ? [...this.#channels.keys()] : [name, ...(this.#aliasesByChannel.get(name) ?? [])];
+    return aliases.flatMap((alias) => {
       const channel = this.#channels.get(alias);
       return channel === undefined ? [] : [{ alias: alias as ChannelName, channel }];
     });
@@ -24,29 +25,37 @@ export class AliasTable {
 
   /** Whether some alias points to the channel. */
   isTarget(channel: ChannelName): boolean {
-    return this.#counts.has(channel);
+    return this.#aliasesByChannel.has(channel);
   }
 
   set(alias: string, channel: ChannelName): void {
-    this.#uncount(alias);
+    this.#unlink(alias);
     this.#channels.set(alias, channel);
-    this.#counts.set(channel, (this.#counts.get(channel) ?? 0) + 1);
+    this.#aliasesByChannel.set(
+      channel,
+      (this.#aliasesByChannel.get(channel) ?? new Set<string>()).add(alias),
+    );
   }
 
   delete(alias: string): void {
-    this.#uncount(alias);
+    this.#unlink(alias);
     this.#channels.delete(alias);
+  }
+
+  clear(): void {
+    this.#channels.clear();
+    this.#aliasesByChannel.clear();
   }
 
   [Symbol.iterator](): Iterator<[string, ChannelName]> {
     return this.#channels.entries();
   }
 
-  #uncount(alias: string): void {
+  #unlink(alias: string): void {
     const channel = this.#channels.get(alias);
     if (channel === undefined) return;
-    const left = (this.#counts.get(channel) ?? 0) - 1;
-    if (left > 0) this.#counts.set(channel, left);
-    else this.#counts.delete(channel);
+    const aliases = this.#aliasesByChannel.get(channel);
+    aliases?.delete(alias);
+    if (aliases?.size === 0) this.#aliasesByChannel.delete(channel);
   }
 }

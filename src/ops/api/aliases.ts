@@ -33,7 +33,7 @@ export function aliasRoutes(app: FastifyInstance, clients: ApiClients): void {
     const broker = clients.brokerOf(request);
     const alias = channelName(request.params.alias);
     await broker.refresh([]);
-    if (broker.aliases(alias).length === 0) {
+    if (!broker.aliases(alias).some((known) => known.alias === alias)) {
       throw new BrokerError('not-found', `Alias '${alias}' does not exist.`);
     }
     await broker.change([{ do: 'remove-alias', alias }]);

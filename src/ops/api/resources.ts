@@ -108,7 +108,7 @@ export class Resources {
   /** The real channel behind a name, and all aliases of that channel. */
   #namesOf(channel: ChannelName): readonly ChannelName[] {
     const real = this.#broker.baseOf(channel);
-    const aliases = this.#broker.aliases().filter((one) => one.channel === real);
+    const aliases = this.#broker.aliases(real).filter((one) => one.channel === real);
     return [real, ...aliases.map(({ alias }) => alias)];
   }
 
