@@ -58,6 +58,7 @@ export class Http2Connection implements FrameSink, StreamPort {
   initialSendWindow = DEFAULT_WINDOW_BYTES;
   sendWindow = DEFAULT_WINDOW_BYTES;
   pendingBytes = 0;
+  owesTableSizeUpdate = false;
   readonly #options: Http2ConnectionOptions;
   readonly #socket: Socket;
   readonly #parser: FrameParser;
@@ -332,7 +333,9 @@ export class Http2Connection implements FrameSink, StreamPort {
     }
     this.#countControl();
     this.#hasSettings = true;
-    this.initialSendWindow = readSettings(payload) ?? this.initialSendWindow;
+    const { windowBytes, lowersHeaderTable } = readSettings(payload);
+    this.initialSendWindow = windowBytes ?? this.initialSendWindow;
+    if (lowersHeaderTable) this.owesTableSizeUpdate = true;
     this.outbox.append(SETTINGS_ACK);
     this.#pump();
   }

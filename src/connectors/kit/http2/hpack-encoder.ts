@@ -18,6 +18,11 @@ const INDEXED_STATUS: Readonly<Record<string, number>> = {
   '500': 14,
 };
 
+/** Prefixes a block with a dynamic table size update to 0 (section 6.3), which satisfies any limit of the peer. */
+export function withTableSizeUpdate(block: Uint8Array): Buffer {
+  return Buffer.concat([integer(0, 5, 0x20), block]);
+}
+
 /** A block of the fields given, in order. Names in lower case; values one byte a character. */
 export function encodeHeaders(fields: readonly (readonly [name: string, value: string])[]): Buffer {
   const parts: Buffer[] = [];

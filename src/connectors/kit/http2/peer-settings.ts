@@ -10,17 +10,28 @@ import {
 
 const SETTING_BYTES = 6;
 
-/**
- * Reads a SETTINGS payload (RFC 9113, section 6.5). Returns the new initial window of streams, or undefined when it stays.
- * The others need nothing of us: frames sent here are never larger than every peer takes, and blocks use no table.
- */
-export function readSettings(payload: Buffer): number | undefined {
+/** The initial value of SETTINGS_HEADER_TABLE_SIZE. */
+const DEFAULT_HEADER_TABLE_BYTES = 4096;
+
+/** The settings that affect this server. The frames it sends are never larger than every peer must accept. */
+export interface PeerSettings {
+  /** The new initial window of streams, or undefined if it is unchanged. */
+  readonly windowBytes: number | undefined;
+  readonly lowersHeaderTable: boolean;
+}
+
+/** Reads a SETTINGS payload (RFC 9113, section 6.5). */
+export function readSettings(payload: Buffer): PeerSettings {
   if (payload.length % SETTING_BYTES !== 0)
     throw new ConnectionError(ErrorCode.frameSizeError, 'SETTINGS length is not a multiple of 6');
   let windowBytes: number | undefined;
+  let lowersHeaderTable = false;
   for (let at = 0; at < payload.length; at += SETTING_BYTES) {
     const value = uint32(payload, at + 2);
     switch (payload.readUInt16BE(at)) {
+      case Setting.headerTableSize:
+        if (value < DEFAULT_HEADER_TABLE_BYTES) lowersHeaderTable = true;
+        break;
       case Setting.enablePush:
         if (value > 1) throw new ConnectionError(ErrorCode.protocolError, 'ENABLE_PUSH is neither 0 nor 1');
         break;
@@ -37,5 +48,5 @@ export function readSettings(payload: Buffer): number | undefined {
         break;
     }
   }
-  return windowBytes;
+  return { windowBytes, lowersHeaderTable };
 }

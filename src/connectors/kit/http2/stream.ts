@@ -1,4 +1,5 @@
 import { encodeRstStream, encodeWindowUpdate, writeFrameHead } from './frames.js';
+import { withTableSizeUpdate } from './hpack-encoder.js';
 import type { Http2Limits } from './limits.js';
 import type { Outbox } from './outbox.js';
 import {
@@ -34,6 +35,8 @@ export interface StreamPort {
   sendWindow: number;
   /** Bytes that wait in all streams. */
   pendingBytes: number;
+  /** The peer lowered its header table size, so the next header block must start with a size update (RFC 7541, section 4.2). */
+  owesTableSizeUpdate: boolean;
   /** Streams that have something to send and cannot. */
   readonly blocked: Set<Http2Stream>;
   consumed(bytes: number): void;
@@ -221,7 +224,9 @@ export class Http2Stream {
     this.#finished();
   }
 
-  #sendHeaders(block: Uint8Array, isEnd: boolean): void {
+  #sendHeaders(fields: Uint8Array, isEnd: boolean): void {
+    const block = this.#port.owesTableSizeUpdate ? withTableSizeUpdate(fields) : fields;
+    this.#port.owesTableSizeUpdate = false;
     const first = Math.min(block.length, DEFAULT_FRAME_BYTES);
     const isWhole = first === block.length;
     const flags = (isEnd ? Flag.endStream : 0) | (isWhole ? Flag.endHeaders : 0);
