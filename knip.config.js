@@ -8,7 +8,7 @@ export default {
     'examples/**/*.ts',
     'test/**/*.test.ts',
     'test/**/*.contract.ts',
-    'test/{fault,cross,interop,upgrade}/**/*.ts',
+    'test/{fault,cross,fuzz,interop,upgrade}/**/*.ts',
     'web/src/main.tsx',
     'web/vite.config.ts',
   ],

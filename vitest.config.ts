@@ -112,7 +112,7 @@ export default defineConfig({
       {
         name: 'fast:process',
         ...real,
-        include: ['test/{system,upgrade}/**/*.test.ts', ...ALONE],
+        include: ['test/{system,upgrade,fuzz}/**/*.test.ts', ...ALONE],
         exclude: foreignServers,
       },
       {

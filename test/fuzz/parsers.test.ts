@@ -1,0 +1,31 @@
+import { describe, expect, it } from 'vitest';
+import { scaled, seedOr } from '../support/switches.js';
+import { runFuzzer } from './run-fuzzer.js';
+
+/** Below this many cases, the share of accepted inputs says nothing. */
+const SAMPLE_MIN = 500;
+
+const FUZZERS = [
+  { file: 'http1', name: 'http1Requests', usualCases: 2000 },
+  { file: 'http2', name: 'http2Frames', usualCases: 2000 },
+  { file: 'http2', name: 'http2NodeClient', usualCases: 60 },
+  { file: 'hpack', name: 'hpackBlocks', usualCases: 2000 },
+  { file: 'grpc', name: 'grpcMessages', usualCases: 3000 },
+  { file: 'protobuf', name: 'nativeProtobuf', usualCases: 3000 },
+  { file: 'protobuf', name: 'pubSubProtobuf', usualCases: 3000 },
+  { file: 'amqp', name: 'amqpCommands', usualCases: 2000 },
+].map((fuzzer) => ({ ...fuzzer, seed: seedOr(1), cases: scaled(fuzzer.usualCases) }));
+
+describe('parser fuzzing', () => {
+  it.each(FUZZERS)(
+    '$name passes $cases cases from seed $seed',
+    async (run) => {
+      const accepted = await runFuzzer(run);
+      if (run.cases < SAMPLE_MIN) return;
+      // A generator whose inputs are all accepted, or all refused, tests only half of the parser.
+      expect(accepted / run.cases).toBeGreaterThan(0.3);
+      expect(accepted / run.cases).toBeLessThan(0.97);
+    },
+    Math.max(120_000, scaled(120_000)),
+  );
+});
