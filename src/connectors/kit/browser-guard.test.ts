@@ -35,7 +35,7 @@ function send(headers: Headers, options: Case = {}, guard = guardOf(options)) {
   guard({
     method: options.method ?? (options.kind === undefined ? 'POST' : 'GET'),
     url: '/',
-    socket: { remoteAddress, localAddress, localPort: 8080 } as Socket,
+    socket: { remoteAddress, localAddress, localPort: 8080 } as unknown as Socket,
     answered: false,
     header: (name) => all[name],
     addHeaders,

@@ -124,9 +124,10 @@ describe('subscriptions', () => {
     expect(server.connector.status().counters['open_streams']).toBe(0);
   });
 
-  it('may be begun by a page of any origin', async () => {
+  it('may be begun by a page on localhost, but not by a foreign one', async () => {
     const path = '/subscribe/events?subscribe_type=events&client_id=c&channel=e';
-    await new Peer(path, 'http://page.example').opened();
+    await expect(new Peer(path, 'http://page.example').opened()).rejects.toThrow('403');
+    await new Peer(path, 'http://localhost:3000').opened();
     await subscribers(1);
   });
 

@@ -141,32 +141,30 @@ describe("AMQP's management API", () => {
   };
   const fromQueue = [queue('secret-q', 'Read'), exchange('mine-x', 'Write')];
   it.each([
-    ['a dead-letter policy', 'PUT', 'policies/%2F/p', policy(toMine), fromQueue],
+    ['a dead-letter policy', 'PUT policies/%2F/p', policy(toMine), fromQueue],
     [
       'a dead-letter policy through the default exchange',
-      'PUT',
-      'policies/%2F/p',
+      'PUT policies/%2F/p',
       policy({ 'dead-letter-exchange': '', 'dead-letter-routing-key': 'mine-q' }),
       [queue('secret-q', 'Read'), queue('mine-q', 'Write')],
     ],
     [
       'an alternate-exchange policy',
-      'PUT',
-      'policies/%2F/p',
+      'PUT policies/%2F/p',
       policy({ 'alternate-exchange': 'mine-x' }),
       [exchange('secret-x', 'Read'), exchange('mine-x', 'Write')],
     ],
-    ['an imported policy', 'POST', 'definitions', { policies: [policy(toMine)] }, fromQueue],
+    ['an imported policy', 'POST definitions', { policies: [policy(toMine)] }, fromQueue],
     [
       'an imported binding',
-      'POST',
-      'definitions',
+      'POST definitions',
       { bindings: [binding] },
       [exchange('secret-x', 'Read'), queue('mine-q', 'Write')],
     ],
   ])(
     '%s needs Read on the source and Write on the target, even for an administrator',
-    async (_, method, path, body, needs) => {
+    async (_, line, body, needs) => {
+      const [method = '', path = ''] = line.split(' ');
       server().allowAll();
       for (const name of ['secret', 'mine']) {
         await ask('PUT', `queues/%2F/${name}-q`, {});
