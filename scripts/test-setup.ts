@@ -18,6 +18,8 @@ import { temporaryFolder } from '../test/support/folder.js';
 const root = join(import.meta.dirname, '..');
 const STEP_MS_MAX = 600_000;
 const WINDOWS_NODE_VERSION = '20.20.2';
+/** The newest release that Go can install as a module. */
+const H2SPEC_VERSION = '2.2.1+incompatible';
 /** Packages of conda-forge, with the command that each brings. */
 const CONDA_PACKAGES = { 'kubernetes-helm': 'helm', 'docker-compose': 'docker-compose' };
 /** Debian asks this script before a package starts its service. */
@@ -75,6 +77,18 @@ function buildCurrentNats(): void {
   console.log(`Cannot build NATS ${version}, which needs Go 1.26. Tests will use the nats-server on PATH.`);
 }
 
+function buildH2spec(): void {
+  if (program('h2spec') !== undefined) return;
+  const go = program('go', 'version');
+  if (go !== undefined) {
+    console.log('Building h2spec into .cache/tools');
+    const env = { ...process.env, GOBIN: join(TOOLS, 'bin'), CGO_ENABLED: '0' };
+    const source = `github.com/summerwind/h2spec/cmd/h2spec@v${H2SPEC_VERSION}`;
+    if (run(go, ['install', source], { env, shell: false })) return;
+  }
+  console.log('Cannot build h2spec, which needs Go. The HTTP/2 conformance test will be skipped.');
+}
+
 function installWindowsNode(): void {
   if (existsSync(WINDOWS_NODE) || process.platform !== 'linux' || process.arch !== 'x64') return;
   console.log('Installing the Windows build of Node.js into .cache/tools');
@@ -109,6 +123,7 @@ function fillNpmCache(): boolean {
 installDebianPackages();
 installCondaPackages();
 buildCurrentNats();
+buildH2spec();
 installWindowsNode();
 const isCached = fillNpmCache();
 

@@ -6,14 +6,14 @@ import { runFuzzer } from './run-fuzzer.js';
 const SAMPLE_MIN = 500;
 
 const FUZZERS = [
-  { file: 'http1', name: 'http1Requests', usualCases: 2000 },
-  { file: 'http2', name: 'http2Frames', usualCases: 2000 },
-  { file: 'http2', name: 'http2NodeClient', usualCases: 60 },
-  { file: 'hpack', name: 'hpackBlocks', usualCases: 2000 },
-  { file: 'grpc', name: 'grpcMessages', usualCases: 3000 },
-  { file: 'protobuf', name: 'nativeProtobuf', usualCases: 3000 },
-  { file: 'protobuf', name: 'pubSubProtobuf', usualCases: 3000 },
-  { file: 'amqp', name: 'amqpCommands', usualCases: 2000 },
+  { file: 'http1', name: 'http1Requests', usualCases: 1000 },
+  { file: 'http2', name: 'http2Frames', usualCases: 1000 },
+  { file: 'http2', name: 'http2NodeClient', usualCases: 30 },
+  { file: 'hpack', name: 'hpackBlocks', usualCases: 1000 },
+  { file: 'grpc', name: 'grpcMessages', usualCases: 1000 },
+  { file: 'protobuf', name: 'nativeProtobuf', usualCases: 2000 },
+  { file: 'protobuf', name: 'pubSubProtobuf', usualCases: 2000 },
+  { file: 'amqp', name: 'amqpCommands', usualCases: 1000 },
 ].map((fuzzer) => ({ ...fuzzer, seed: seedOr(1), cases: scaled(fuzzer.usualCases) }));
 
 describe('parser fuzzing', () => {

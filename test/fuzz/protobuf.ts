@@ -37,6 +37,9 @@ const NATIVE_TYPES = Object.entries<unknown>(nativeMessages).filter(
     entry[1] instanceof MessageType && NATIVE.lookup(`kubemq.${entry[0]}`) !== null,
 );
 
+/** A varint that may have bits beyond the 64th. The decoders drop those bits, whereas protobufjs lets them make a bool true. */
+const OVERFLOWING_VARINT = /[\x80-\xff]{9}[^\x80-\xff]/;
+
 function varint(m: Mutator, value: number): Buffer {
   const bytes = protobuf.Writer.create()
     .int64(value < 0 ? value : m.damageNumber(value, 32))
@@ -132,6 +135,7 @@ function compare(
     ok(m.isDamaged, ours);
     return false;
   }
+  if (m.isDamaged && OVERFLOWING_VARINT.test(bytes.toString('latin1'))) return true;
   const theirs = attempt(Error, () => type.decode(bytes));
   if (theirs instanceof Error) ok(m.isDamaged, theirs);
   else

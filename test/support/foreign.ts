@@ -115,6 +115,7 @@ export function foreignTools(): readonly ForeignTool[] {
     { name: 'AWS CLI', found: program('aws'), debianPackages: ['awscli'] },
     { name: 'NATS server', found: natsServer(), debianPackages: ['nats-server'] },
     { name: 'NATS server 2.9', found: oldNatsServer(), debianPackages: ['nats-server'] },
+    { name: 'h2spec', found: program('h2spec'), debianPackages: [] },
     { name: 'Chromium', found: program('chromium'), debianPackages: ['chromium'] },
     // Not started to ask its version: that takes Erlang seconds.
     { name: 'RabbitMQ', found: program('rabbitmq-server', ''), debianPackages: ['rabbitmq-server'] },
