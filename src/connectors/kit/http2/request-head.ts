@@ -35,6 +35,7 @@ export function requestHead(list: HeaderList): RequestHead | undefined {
   for (; fields[at]?.startsWith(':') === true; at += 2) {
     const place = PSEUDO.indexOf(fields[at] ?? '');
     if (place < 0 || pseudo[place] !== undefined) return undefined;
+    if (BAD_VALUE.test(fields[at + 1] ?? '')) return undefined;
     pseudo[place] = fields[at + 1];
   }
   const [method, scheme, path, authority] = pseudo;
