@@ -50,7 +50,7 @@ export async function runFuzzer(run: FuzzerRun): Promise<number> {
     if (child.exitCode === 0) return Number(output);
     const failedSeed = readFileSync(progressPath, 'utf8');
     if (failedSeed === '') throw new Error(`Fuzzer ${name} did not start:\n${errors}`);
-    const verb = child.killed ? 'hung' : 'failed';
+    const verb = child.killed ? 'hung' : `failed (exit status ${child.exitCode ?? child.signalCode})`;
     throw new Error(`Fuzzer ${name} ${verb}. Repeat with ${repeatAlone(Number(failedSeed))}\n${errors}`);
   } finally {
     clearInterval(watchdog);

@@ -14,7 +14,7 @@ const CASES = 146;
 
 const PORTS = [
   { listener: 'native-grpc', skipped: [] },
-  // h2spec skips this case when the response to `GET /` is too short to exhaust a window. The other port covers it.
+  // h2spec skips this case when the response to `GET /` has fewer than 5 bytes. The other port covers it.
   { listener: 'gcp', skipped: ['Sends a SETTINGS frame for window size to be negative'] },
 ];
 
