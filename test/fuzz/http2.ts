@@ -23,6 +23,7 @@ function memorySocket(onWrite: (bytes: Buffer) => void): Socket {
     onWrite(Buffer.from(chunk));
     done();
   };
+  // eslint-disable-next-line @typescript-eslint/no-unsafe-class-instance-assignment -- only the methods of a stream are used
   return new Duplex({ read: () => undefined, write }) as Socket;
 }
 
