@@ -100,7 +100,7 @@ export class ManagementServer {
     if (identity === undefined) throw notAuthorised('Login failed');
     const [path = '', query = ''] = exchange.url.split('?', 2);
     const [root, ...segments] = path
-      .replace(/^\/+|\/+$/g, '')
+      .replace(/^\/+|(?<!\/)\/+$/g, '')
       .split('/')
       .map(decodeURIComponent);
     if (root !== 'api') throw notFound();
