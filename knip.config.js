@@ -30,7 +30,6 @@ export default {
     'epmd',
     'mount',
     'umount',
-    'nats-server',
     'ip',
     'systemd-analyze',
     'tc',

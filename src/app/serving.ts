@@ -1,5 +1,5 @@
 import type { Socket } from 'node:net';
-import { BodyBudget } from '../connectors/kit/bodies/budget.js';
+import { BodyBudget } from '../base/body-budget.js';
 import type { Address, Connector } from '../connectors/kit/connector.js';
 import type { Gatekeeper } from '../core/access/gatekeeper.js';
 import type { Broker } from '../core/broker-api.js';

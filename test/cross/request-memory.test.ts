@@ -3,7 +3,7 @@ import { afterAll, afterEach, beforeAll, describe, expect, it, onTestFinished, v
 import { WebSocket } from 'ws';
 import type { RunningBroker } from '../../src/app/index.js';
 import { ManualClock } from '../../src/base/clock.js';
-import { BodyBudget, BUDGET_LIMITS } from '../../src/connectors/kit/bodies/budget.js';
+import { BodyBudget, BUDGET_LIMITS } from '../../src/base/body-budget.js';
 import { contentFrames, methodFrame, RawAmqp } from '../support/raw-amqp.js';
 import { grpcMessage, openHttp, openHttp2, sendHttp } from '../support/raw-requests.js';
 import { startServer } from '../support/server.js';

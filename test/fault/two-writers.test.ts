@@ -35,7 +35,9 @@ it('two machines that share a store never both confirm a message', async () => {
   onTestFinished(() => store.remove());
   const start = async (): Promise<BrokerProcess> => {
     const broker = await spawnBroker({ folder: store.path, args: [] });
-    onTestFinished(async () => void (await broker.kill()));
+    onTestFinished(async () => {
+      await broker.kill();
+    });
     return broker;
   };
   const first = await start();

@@ -1,5 +1,5 @@
 import { SystemClock } from '../../src/base/clock.js';
-import { BodyBudget } from '../../src/connectors/kit/bodies/budget.js';
+import { BodyBudget } from '../../src/base/body-budget.js';
 import { NO_IDENTITY } from '../../src/connectors/kit/identity.js';
 import { OpenGate } from '../../src/core/access/gatekeeper.js';
 import type { Broker } from '../../src/core/broker-api.js';

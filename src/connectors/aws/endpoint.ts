@@ -1,5 +1,5 @@
 import { LinkedList } from '../../base/linked-list.js';
-import { OVER_BUDGET_TEXT } from '../kit/bodies/budget.js';
+import { OVER_BUDGET_TEXT } from '../../base/body-budget.js';
 import type { HttpExchange } from '../kit/http-listener.js';
 import { Lockstep } from '../kit/lockstep.js';
 import { AccessDenied } from '../../core/access/resource.js';

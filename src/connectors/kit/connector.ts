@@ -5,7 +5,7 @@ import type { Placement } from '../../core/ports/placement.js';
 import type { Clock } from '../../base/clock.js';
 import type { IdSource } from '../../base/ids.js';
 import type { Log } from '../../base/log.js';
-import type { BodyBudget } from './bodies/budget.js';
+import type { BodyBudget } from '../../base/body-budget.js';
 import type { Identity } from './identity.js';
 import type { ResourceDirectory } from './resources.js';
 import type { TlsSource } from './tls-gate.js';

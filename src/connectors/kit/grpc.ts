@@ -1,7 +1,7 @@
 import { createServer, type AddressInfo, type Server as NetServer, type Socket } from 'node:net';
 import type { Clock, Timer } from '../../base/clock.js';
 import type { Log } from '../../base/log.js';
-import { BodyBudget } from './bodies/budget.js';
+import { BodyBudget } from '../../base/body-budget.js';
 import type { GrpcStatus } from './grpc-status.js';
 import type { PlainRequests } from './grpc/plain-request.js';
 import { GrpcServer } from './grpc/server.js';

@@ -1,7 +1,7 @@
 import type { Socket } from 'node:net';
 import type { Clock } from '../../base/clock.js';
 import type { Log } from '../../base/log.js';
-import type { BodyBudget } from './bodies/budget.js';
+import type { BodyBudget } from '../../base/body-budget.js';
 import type { HeadStep } from './head-step.js';
 import type { HttpExchange } from './http1/exchange.js';
 import type { HttpLimits } from './http1/limits.js';

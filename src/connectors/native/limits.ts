@@ -1,3 +1,5 @@
+import { DECODING_LIMITS } from './wire/limits.js';
+
 /** Bounds of the native API that are no settings. Those of the first group are part of its contract. */
 export const NATIVE_LIMITS = {
   messagesPerReceiveMax: 1024,
@@ -13,14 +15,7 @@ export const NATIVE_LIMITS = {
   getWaitMsMin: 1000,
   getWaitMsMax: 3_600_000,
 
-  /** Messages in one batch, as in the core. A longer list is not decoded beyond the message that proves it too long. */
-  batchMessagesMax: 10_000,
-  /** Fields of one gRPC request at all levels together; a tag counts as three. */
-  requestFieldsMax: 1_000_000,
-  /** Sequence numbers in one list. */
-  sequencesMax: 100_000,
-  /** The structure of one REST request or WebSocket message. A full batch has up to four objects for each message. */
-  json: { valuesMax: 500_000, containersMax: 50_000, itemsMax: 20_000 },
+  ...DECODING_LIMITS,
 
   /** Messages of one Get without a bound of its own, and of one with a larger one. */
   getItemsMax: 4096,

@@ -1,5 +1,5 @@
 import { fastify, type FastifyError, type FastifyInstance } from 'fastify';
-import type { BodyBudget } from '../../connectors/kit/bodies/budget.js';
+import type { BodyBudget } from '../../base/body-budget.js';
 import { CHANNEL_NAME_BYTES_MAX } from '../../core/channel-name.js';
 import { channelName } from '../../core/channel-name.js';
 import { BrokerError } from '../../core/errors.js';

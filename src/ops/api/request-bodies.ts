@@ -1,7 +1,7 @@
 import { Transform, type Readable } from 'node:stream';
 import type { FastifyInstance, FastifyRequest } from 'fastify';
-import { OVER_BUDGET_TEXT, type BodyBudget } from '../../connectors/kit/bodies/budget.js';
-import { jsonLimitFault, type JsonLimits } from '../../connectors/kit/bodies/json-limits.js';
+import { OVER_BUDGET_TEXT, type BodyBudget } from '../../base/body-budget.js';
+import { jsonLimitFault, type JsonLimits } from '../../base/json-limits.js';
 import { BrokerError } from '../../core/errors.js';
 
 /** The largest request has 1,000 messages with their tags. */

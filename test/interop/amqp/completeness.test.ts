@@ -33,7 +33,9 @@ describe('a publish to more queues than one batch of the store holds', () => {
         arguments: new Map(),
       });
     }
-    expect(await raw.call(1, 'confirm.select', { nowait: false })).toBe('confirm.select-ok');
+    raw.send(1, 'confirm.select', { nowait: false });
+    // The answer comes after 24,000 declarations and bindings.
+    expect(await raw.answer(60_000)).toBe('confirm.select-ok');
     raw.publish('', 'to all', { exchange: 'amq.fanout' });
     raw.publish('', 'again', { exchange: 'amq.fanout' });
     const acks = await raw.rest(2_000);

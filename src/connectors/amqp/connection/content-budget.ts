@@ -1,4 +1,4 @@
-import type { BodyBudget, BodyClaim, BodySender } from '../../kit/bodies/budget.js';
+import type { BodyBudget, BodyClaim, BodySender } from '../../../base/body-budget.js';
 import type { ContentHost } from '../wire/command-reader.js';
 import type { MethodName } from '../wire/methods.js';
 import { ReplyError } from '../wire/reply.js';

@@ -3,7 +3,7 @@ import type { IdSource } from '../../../base/ids.js';
 import type { Log } from '../../../base/log.js';
 import type { Broker } from '../../../core/broker-api.js';
 import type { Placement } from '../../../core/ports/placement.js';
-import type { BodyBudget } from '../../kit/bodies/budget.js';
+import type { BodyBudget } from '../../../base/body-budget.js';
 import type { TlsSource } from '../../kit/tls-gate.js';
 import type { AccessPolicy } from '../access/access-policy.js';
 import type { Limits } from '../access/limits.js';

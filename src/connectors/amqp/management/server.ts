@@ -1,6 +1,6 @@
 import { unescape } from 'node:querystring';
-import { OVER_BUDGET_TEXT } from '../../kit/bodies/budget.js';
-import { jsonLimitFault, type JsonLimits } from '../../kit/bodies/json-limits.js';
+import { OVER_BUDGET_TEXT } from '../../../base/body-budget.js';
+import { jsonLimitFault, type JsonLimits } from '../../../base/json-limits.js';
 import { browserGuard, type GetKind } from '../../kit/browser-guard.js';
 import { inOrder } from '../../kit/head-step.js';
 import { HttpListener, DEFAULT_HTTP_LIMITS } from '../../kit/http-listener.js';

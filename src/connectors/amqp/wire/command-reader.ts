@@ -1,6 +1,6 @@
 import { NumberMap } from '../../../base/number-map.js';
-import type { BodyClaim } from '../../kit/bodies/budget.js';
-import { GrowingBuffer } from '../../kit/bodies/growing-buffer.js';
+import type { BodyClaim } from '../../../base/body-budget.js';
+import { GrowingBuffer } from '../../../base/growing-buffer.js';
 import { CLASS_BASIC, CONTENT_HEADER_FIXED_BYTES } from './frames.js';
 import type { FrameSink } from './frame-parser.js';
 import { decodeMethod } from './method-codec.js';

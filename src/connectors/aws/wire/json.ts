@@ -1,5 +1,5 @@
 import { isAscii, isUtf8 } from 'node:buffer';
-import { jsonLimitFault, type JsonLimits } from '../../kit/bodies/json-limits.js';
+import { jsonLimitFault, type JsonLimits } from '../../../base/json-limits.js';
 import type { AwsFault } from './fault.js';
 import { faultSide } from './fault.js';
 import { cutStrings } from './plain-json.js';

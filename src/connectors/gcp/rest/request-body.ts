@@ -1,4 +1,4 @@
-import { OVER_BUDGET_TEXT, type BodyBudget } from '../../kit/bodies/budget.js';
+import { OVER_BUDGET_TEXT, type BodyBudget } from '../../../base/body-budget.js';
 import { inflate, InflateError } from '../../kit/bodies/inflate.js';
 import { status } from '../../kit/grpc-status.js';
 import type { HeadRequest } from '../../kit/head-step.js';

@@ -7,7 +7,7 @@ import {
   type JsonValue,
   type Message,
 } from '@bufbuild/protobuf';
-import { jsonLimitFault, type JsonLimits } from '../../kit/bodies/json-limits.js';
+import { jsonLimitFault, type JsonLimits } from '../../../base/json-limits.js';
 import { invalidArgument } from '../errors.js';
 import { checkMessageJson, fieldNamed, isObject } from './json-check.js';
 import { badJson, type FieldViolation } from './json-fault.js';

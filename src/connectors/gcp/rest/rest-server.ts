@@ -1,7 +1,7 @@
 import type { Socket } from 'node:net';
 import type { Clock } from '../../../base/clock.js';
 import type { Log } from '../../../base/log.js';
-import type { BodyBudget } from '../../kit/bodies/budget.js';
+import type { BodyBudget } from '../../../base/body-budget.js';
 import { browserGuard, type BrowserSettings } from '../../kit/browser-guard.js';
 import type { GrpcStatus } from '../../kit/grpc-status.js';
 import type { PlainRequests } from '../../kit/grpc/plain-request.js';

@@ -3,9 +3,9 @@ import { fromJson, toBinary } from '@bufbuild/protobuf';
 import { FileDescriptorProtoSchema, StructSchema } from '@bufbuild/protobuf/wkt';
 import { describe, expect, it } from 'vitest';
 import { ManualClock } from '../../../base/clock.js';
-import { BodyBudget } from './budget.js';
+import { BodyBudget } from '../../../base/body-budget.js';
 import { inflate } from './inflate.js';
-import { closingQuote, jsonLimitFault } from './json-limits.js';
+import { closingQuote, jsonLimitFault } from '../../../base/json-limits.js';
 import { requireFewFields } from './protobuf-limits.js';
 
 describe('limits on JSON', () => {

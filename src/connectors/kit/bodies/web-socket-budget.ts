@@ -1,7 +1,7 @@
 import type { Socket } from 'node:net';
 import type { WebSocket } from 'ws';
 import type { Clock } from '../../../base/clock.js';
-import type { BodyBudget } from './budget.js';
+import type { BodyBudget } from '../../../base/body-budget.js';
 
 /** Bytes of an unfinished message that are not counted: one read from the socket, which may hold whole messages only. */
 const UNCOUNTED_BYTES = 64 * 1024;

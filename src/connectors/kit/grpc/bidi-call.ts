@@ -1,4 +1,4 @@
-import { GrowingBuffer } from '../bodies/growing-buffer.js';
+import { GrowingBuffer } from '../../../base/growing-buffer.js';
 import { status } from '../grpc-status.js';
 import { DEFAULT_FRAME_BYTES } from '../http2/protocol.js';
 import { Call } from './call.js';

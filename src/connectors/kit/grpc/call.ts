@@ -1,4 +1,4 @@
-import { OVER_BUDGET_TEXT, type BodyClaim, type BodySender } from '../bodies/budget.js';
+import { OVER_BUDGET_TEXT, type BodyClaim, type BodySender } from '../../../base/body-budget.js';
 import { inflate, InflateError } from '../bodies/inflate.js';
 import { GrpcFault, status, type GrpcStatus } from '../grpc-status.js';
 import { fieldOf, type RequestHead } from '../http2/request-head.js';

@@ -1,6 +1,6 @@
 import type { Socket } from 'node:net';
 import type { Log } from '../../../base/log.js';
-import type { BodyBudget } from '../bodies/budget.js';
+import type { BodyBudget } from '../../../base/body-budget.js';
 import type { Deadlines } from './deadlines.js';
 
 /** What the calls of one connection share. */

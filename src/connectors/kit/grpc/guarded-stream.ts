@@ -1,4 +1,4 @@
-import { GrowingBuffer } from '../bodies/growing-buffer.js';
+import { GrowingBuffer } from '../../../base/growing-buffer.js';
 import type { GrpcStatus } from '../grpc-status.js';
 import type { Http2Stream, StreamServer } from '../http2/stream.js';
 import { statusOnly } from './header-blocks.js';

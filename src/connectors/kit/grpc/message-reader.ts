@@ -1,4 +1,4 @@
-import { GrowingBuffer } from '../bodies/growing-buffer.js';
+import { GrowingBuffer } from '../../../base/growing-buffer.js';
 import { GrpcFault, status } from '../grpc-status.js';
 
 /** Flag and length before each message. */

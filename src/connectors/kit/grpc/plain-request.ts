@@ -1,7 +1,7 @@
 import type { Socket } from 'node:net';
 import type { Log } from '../../../base/log.js';
-import type { BodyBudget, BodyClaim, BodySender } from '../bodies/budget.js';
-import { GrowingBuffer } from '../bodies/growing-buffer.js';
+import type { BodyBudget, BodyClaim, BodySender } from '../../../base/body-budget.js';
+import { GrowingBuffer } from '../../../base/growing-buffer.js';
 import { replyOverBudget, type HeadRequest, type HeadStep } from '../head-step.js';
 import { encodeHeaders } from '../http2/hpack-encoder.js';
 import { fieldOf, type RequestHead } from '../http2/request-head.js';

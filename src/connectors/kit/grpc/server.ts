@@ -1,7 +1,7 @@
 import type { Socket } from 'node:net';
 import type { Clock } from '../../../base/clock.js';
 import type { Log } from '../../../base/log.js';
-import type { BodyBudget } from '../bodies/budget.js';
+import type { BodyBudget } from '../../../base/body-budget.js';
 import type { ServiceDefinition } from '../grpc-service.js';
 import type { GrpcStatus } from '../grpc-status.js';
 import { fieldOf, type RequestHead } from '../http2/request-head.js';

@@ -1,4 +1,4 @@
-import { GrowingBuffer } from '../bodies/growing-buffer.js';
+import { GrowingBuffer } from '../../../base/growing-buffer.js';
 import { CLASS_OF_BYTE, CR, FIELD, LF, SEMICOLON } from './characters.js';
 import { CHUNKED } from './framing.js';
 import { HttpRefusal } from './refusal.js';

@@ -1,6 +1,6 @@
 import type { Socket } from 'node:net';
 import type { Clock } from '../../../base/clock.js';
-import type { BodyBudget, BodyClaim, BodySender } from '../bodies/budget.js';
+import type { BodyBudget, BodyClaim, BodySender } from '../../../base/body-budget.js';
 import { HttpExchange } from './exchange.js';
 import type { Detached, ExchangeConnection } from './exchange.js';
 import type { HttpLimits } from './limits.js';

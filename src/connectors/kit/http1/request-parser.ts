@@ -1,4 +1,4 @@
-import { GrowingBuffer } from '../bodies/growing-buffer.js';
+import { GrowingBuffer } from '../../../base/growing-buffer.js';
 import { BodyReader } from './body-reader.js';
 import { CHUNKED, framingOf } from './framing.js';
 import type { Framing } from './framing.js';

@@ -2,7 +2,7 @@ import type { Socket } from 'node:net';
 import type { Clock, Timer } from '../../../base/clock.js';
 import type { Log } from '../../../base/log.js';
 import { nextTurn } from '../../../base/turn.js';
-import { BodyBudget } from '../bodies/budget.js';
+import { BodyBudget } from '../../../base/body-budget.js';
 import { replyOverBudget, type HeadStep } from '../head-step.js';
 import { Http1Connection } from './connection.js';
 import type { ConnectionHost } from './connection.js';

@@ -4,7 +4,7 @@ import type { ServerOptions, WebSocket, WebSocketServer } from 'ws';
 import { webSockets } from '../../kit/on-demand.js';
 import type { Clock, Timer } from '../../../base/clock.js';
 import type { Log } from '../../../base/log.js';
-import { OVER_BUDGET_TEXT, type BodyBudget } from '../../kit/bodies/budget.js';
+import { OVER_BUDGET_TEXT, type BodyBudget } from '../../../base/body-budget.js';
 import { budgetWebSocket } from '../../kit/bodies/web-socket-budget.js';
 import { browserGuard } from '../../kit/browser-guard.js';
 import type { AnyHandler } from '../../kit/grpc-call.js';

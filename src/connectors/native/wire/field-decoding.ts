@@ -1,5 +1,5 @@
 import { isUtf8 } from 'node:buffer';
-import { NATIVE_LIMITS } from '../limits.js';
+import { DECODING_LIMITS } from './limits.js';
 import { DELIMITED, NO_LIST, NO_MAP, type Slot, type Values } from './field-slot.js';
 import { TooManyFields, WireError, type Source } from './varint.js';
 
@@ -70,8 +70,8 @@ function readCounts(
   do {
     if (end !== undefined && source.at >= end) break;
     source.varint(end ?? limit);
-    if (list.push(source.number) > NATIVE_LIMITS.sequencesMax)
-      throw new TooManyFields(NATIVE_LIMITS.sequencesMax);
+    if (list.push(source.number) > DECODING_LIMITS.sequencesMax)
+      throw new TooManyFields(DECODING_LIMITS.sequencesMax);
   } while (end !== undefined);
   return list;
 }

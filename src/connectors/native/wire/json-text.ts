@@ -1,4 +1,4 @@
-import { closingQuote } from '../../kit/bodies/json-limits.js';
+import { closingQuote } from '../../../base/json-limits.js';
 
 /** A parsed value. Integers that a double may not hold are texts. */
 export type JsonValue =

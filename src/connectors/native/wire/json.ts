@@ -1,5 +1,5 @@
-import { jsonLimitFault } from '../../kit/bodies/json-limits.js';
-import { NATIVE_LIMITS } from '../limits.js';
+import { jsonLimitFault } from '../../../base/json-limits.js';
+import { DECODING_LIMITS } from './limits.js';
 import { protoFiles } from './descriptor.js';
 import { DEFAULTS, type Kind, type Slot, type Values } from './field-slot.js';
 import { fromBase64 } from './base64.js';
@@ -74,7 +74,7 @@ export class JsonType<F extends Fields> {
   /** Throws JsonError for text that is no such message. Empty text is an empty one. */
   decode(text: string): Decoded<F> {
     if (text.trim() === '') return this.read({});
-    const fault = jsonLimitFault(text, NATIVE_LIMITS.json);
+    const fault = jsonLimitFault(text, DECODING_LIMITS.json);
     if (fault !== undefined) throw new JsonError(fault);
     let parsed: JsonValue;
     try {

@@ -1,4 +1,4 @@
-import { NATIVE_LIMITS } from '../limits.js';
+import { DECODING_LIMITS } from './limits.js';
 import {
   bool,
   bytes,
@@ -171,7 +171,7 @@ export const SendQueueMessageResult = message(
 export type SendQueueMessageResult = EncodableOf<typeof SendQueueMessageResult>;
 
 /** One message more than a batch may have is kept, so that the operation sees that it is too long. */
-const batch = (number: number) => repeated(number, QueueMessage, NATIVE_LIMITS.batchMessagesMax + 1);
+const batch = (number: number) => repeated(number, QueueMessage, DECODING_LIMITS.batchMessagesMax + 1);
 
 export const QueueMessagesBatchRequest = message({ batchId: string(1), messages: batch(2) });
 export type QueueMessagesBatchRequest = DecodedOf<typeof QueueMessagesBatchRequest>;

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import { configFrom, type ConfigOverrides } from '../../app/read-config.js';
-import { silentLog } from '../../base/log.js';
-import { warnIfExposed } from './exposure.js';
+import { configFrom, type ConfigOverrides } from './read-config.js';
+import { silentLog } from '../base/log.js';
+import { warnIfExposed } from '../ops/security/exposure.js';
 
 function warningsOf(overrides: ConfigOverrides): readonly string[] {
   const warnings: string[] = [];
