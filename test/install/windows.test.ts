@@ -72,7 +72,7 @@ function ready(started: { output(): string }): Promise<Addresses> {
 
 /** Kills every Windows process of this test, as a power cut would. */
 function crash(): void {
-  spawnSync('wineserver', ['--kill=9'], { env });
+  spawnSync('wineserver', ['--kill'], { env });
   spawnSync('wineserver', ['--wait'], { env });
 }
 
