@@ -1,4 +1,5 @@
 import { expect, it, onTestFinished } from 'vitest';
+import { SystemClock } from '../../src/base/clock.js';
 import { startServer } from '../support/server.js';
 import { readGolden } from './archive.js';
 import { missingFrom, surface, type Load } from './surface.js';
@@ -6,10 +7,22 @@ import { missingFrom, surface, type Load } from './surface.js';
 /** The default is now `auto`: like `*`, except that a public page cannot call a loopback address. */
 const CHANGED_ON_PURPOSE = ['setting rest.corsAllowOrigins = "*"'];
 
+/** The machine's clock, which a test can set ahead. */
+class OffsetClock extends SystemClock {
+  offsetMs = 0;
+
+  override now() {
+    return super.now() + this.offsetMs;
+  }
+}
+
 it('keeps every export, setting, default, command, flag, route, JSON field and metric of version 0.1.0', async () => {
   const amqp = { managementEnable: true, managementPort: 0 };
-  const broker = await startServer({ alone: true, config: { connectors: { amqp } } });
+  const clock = new OffsetClock();
+  const broker = await startServer({ alone: true, clock, config: { connectors: { amqp } } });
   onTestFinished(() => broker.stop());
+  // `/ping` leaves out an uptime of 0 seconds.
+  clock.offsetMs = 1_000;
   const load: Load = (path) =>
     import(/* @vite-ignore */ new URL(`../../src/${path}.ts`, import.meta.url).href);
   const now = await surface(load, (listener) => broker.address(listener).port);
