@@ -1,33 +1,43 @@
 import type { Connector, ConnectorContext } from '../connectors/kit/connector.js';
+import type { ConnectorDescriptor, SettingsSchema, StoredData } from '../connectors/kit/descriptor.js';
+import type { Broker } from '../core/broker-api.js';
+import { CONNECTORS } from './connector-list.js';
 import type { Config } from './settings.js';
 
-type Makers = Map<string, (context: ConnectorContext) => Connector>;
+export type Descriptor = ConnectorDescriptor<SettingsSchema, Config>;
 
-/**
- * Loads the connectors that the configuration turns on; gives what makes them, by name, in the order they start. One that is off is not
- * loaded: its code and its packages would stay in memory for nothing.
- */
-export async function loadConnectors({ grpc, rest, connectors }: Config): Promise<Makers> {
-  const makers: Makers = new Map();
-  if (grpc.enable || rest.enable) {
-    const { createNativeConnector } = await import('../connectors/native/index.js');
-    makers.set('native', (context) => createNativeConnector(context, grpc, rest));
-  }
-  if (connectors.aws.enable) {
-    const { createAwsConnector } = await import('../connectors/aws/index.js');
-    makers.set('aws', (context) => createAwsConnector(context, connectors.aws));
-  }
-  if (connectors.gcp.enable) {
-    const { createGcpConnector } = await import('../connectors/gcp/index.js');
-    makers.set('gcp', (context) =>
-      createGcpConnector(context, connectors.pubSub, connectors.gcp.enableReflection),
-    );
-  }
-  if (connectors.amqp.enable) {
-    const { createAmqpConnector } = await import('../connectors/amqp/index.js');
-    makers.set('amqp', (context) => createAmqpConnector(context, connectors.amqp));
-  }
-  return makers;
+export const DESCRIPTORS: readonly Descriptor[] = CONNECTORS;
+
+/** Channels with these prefixes are always in the controller partition. */
+export const CONTROLLER_PREFIXES: readonly string[] = DESCRIPTORS.filter(
+  ({ runsOn }) => runsOn === 'controller',
+).flatMap(({ channels }) => channels.map(({ prefix }) => prefix));
+
+/** The value at a path of nested objects. */
+export function valueAt(root: unknown, path: readonly string[]): unknown {
+  return path.reduce((at, name) => (at as Record<string, unknown> | undefined)?.[name], root);
+}
+
+/** The connectors that the configuration enables, in the order in which they start. */
+export function enabledConnectors(config: Config): readonly Descriptor[] {
+  return DESCRIPTORS.filter(({ switches }) =>
+    switches.some((key) => valueAt(config, key.split('.')) === true),
+  );
+}
+
+/** Whether, in a cluster, the connector of this name runs only on the leader of the controller partition. */
+export function runsOnController(name: string): boolean {
+  return DESCRIPTORS.some((one) => one.name === name && one.runsOn === 'controller');
+}
+
+/** Imports the code of the enabled connectors and returns their factories by name. A disabled connector takes no memory. */
+export async function loadConnectors(
+  config: Config,
+): Promise<ReadonlyMap<string, (context: ConnectorContext) => Connector>> {
+  const factories = new Map<string, (context: ConnectorContext) => Connector>();
+  for (const descriptor of enabledConnectors(config))
+    factories.set(descriptor.name, await descriptor.load(config));
+  return factories;
 }
 
 export async function createConnectors(
@@ -35,6 +45,19 @@ export async function createConnectors(
   config: Config,
   wanted: (name: string) => boolean,
 ): Promise<readonly Connector[]> {
-  const makers = [...(await loadConnectors(config))].filter(([name]) => wanted(name));
-  return makers.map(([component, make]) => make({ ...context, log: context.log.child({ component }) }));
+  const factories = [...(await loadConnectors(config))].filter(([name]) => wanted(name));
+  return factories.map(([component, create]) =>
+    create({ ...context, log: context.log.child({ component }) }),
+  );
+}
+
+export function registerTranslators(broker: Broker, { translators }: StoredData): void {
+  for (const [protocol, translator] of Object.entries(translators))
+    broker.registerTranslator(protocol, translator);
+}
+
+/** Lets every node of a cluster read the messages of the enabled connectors that run only on the controller. */
+export async function registerControllerTranslators(broker: Broker, config: Config): Promise<void> {
+  for (const descriptor of enabledConnectors(config))
+    if (descriptor.runsOn === 'controller') registerTranslators(broker, await descriptor.loadStored());
 }

@@ -49,9 +49,9 @@ function packagesOf(files: ReadonlySet<string>): ReadonlySet<string> {
   return new Set([...files].flatMap((file) => /node_modules\/((?:@[^/]+\/)?[^/]+)\//.exec(file)?.[1] ?? []));
 }
 
-/** Settings of all connectors are known, whatever is on; the rest of a connector is its own affair. */
+/** The connectors whose code is among the files. Descriptors and settings do not count: they are always loaded. */
 function connectorsIn(files: ReadonlySet<string>): readonly string[] {
-  const own = [...files].filter((file) => !/\/(config|schema)\.ts$/.test(file));
+  const own = [...files].filter((file) => !/\/(descriptor|config|schema)\.ts$/.test(file));
   return [...new Set(own.flatMap((file) => /^src\/connectors\/([^/]+)\//.exec(file)?.[1] ?? []))].sort();
 }
 

@@ -2,6 +2,7 @@ import { FileError, readTextFile } from '../connectors/kit/files/read-file.js';
 import { ConfigError, loadConfig, type Loaded } from '../ops/config/load.js';
 import { environmentSource, flagSource, valuesSource, type Source } from '../ops/config/source.js';
 import { findUnknownVariables, type UnknownVariable } from '../ops/config/unknown-variables.js';
+import { valueAt } from './connectors.js';
 import { memoryDefaults } from './memory-limit.js';
 import { CONNECTOR_SWITCHES, crossFaults, SETTINGS, settingsSchema, type Config } from './settings.js';
 
@@ -45,10 +46,7 @@ type Overrides<T> = T extends readonly unknown[]
 export function configFrom(overrides: ConfigOverrides): Config {
   const values = new Map<string, unknown>();
   for (const { key, path } of SETTINGS) {
-    const value = path.reduce<unknown>(
-      (at, name) => (at as Record<string, unknown> | undefined)?.[name],
-      overrides,
-    );
+    const value = valueAt(overrides, path);
     if (value !== undefined) values.set(key, value);
   }
   return checked(

@@ -1,10 +1,5 @@
 import * as v from 'valibot';
-import { amqpConfigSchema } from '../connectors/amqp/config.js';
-import { awsConfigSchema } from '../connectors/aws/config.js';
-import { gcpConfigSchema } from '../connectors/gcp/config.js';
-import { alsoAt, mistakenAt, switchSetting } from '../connectors/kit/shapes/settings.js';
-import { nativeConfigSchema } from '../connectors/native/config.js';
-import { restConfigSchema } from '../connectors/native/rest/config.js';
+import type { SettingsSchema } from '../connectors/kit/descriptor.js';
 import {
   aliasesSetting,
   apiSettings,
@@ -17,10 +12,11 @@ import { natsSettings } from '../ops/config/nats.js';
 import { requestSettings } from '../ops/config/requests.js';
 import { authenticationSettings, authorizationSettings, securitySettings } from '../ops/config/security.js';
 import { settingsOf } from '../ops/config/setting.js';
+import type { CONNECTORS } from './connector-list.js';
+import { DESCRIPTORS, enabledConnectors } from './connectors.js';
 import { portSettings } from './listeners.js';
 
-/** Everything that can be set, in the order of the reference page. Names follow from the places. */
-export const settingsSchema = v.object({
+const brokerSettings = v.object({
   host: hostSetting,
   api: apiSettings,
   requests: requestSettings,
@@ -32,43 +28,41 @@ export const settingsSchema = v.object({
   security: securitySettings,
   authentication: authenticationSettings,
   authorization: authorizationSettings,
-  // KubeMQ's servers have these two groups in either place.
-  grpc: alsoAt(nativeConfigSchema, 'connectors.grpc'),
-  rest: alsoAt(restConfigSchema, 'connectors.rest'),
-  connectors: v.object({
-    aws: awsConfigSchema,
-    gcp: mistakenAt(
-      v.object({
-        enable: switchSetting(
-          'Serve the Google Cloud Pub/Sub API. Its other settings are under `connectors.pubSub`.',
-        ),
-        enableReflection: switchSetting(
-          'Serve gRPC reflection on the Pub/Sub port, for tools such as grpcurl.',
-        ),
-      }),
-      'connectors.pubSub',
-    ),
-    pubSub: mistakenAt(gcpConfigSchema, 'connectors.gcp'),
-    amqp: amqpConfigSchema,
-  }),
 });
 
-export type Config = v.InferOutput<typeof settingsSchema>;
+/** Turns `A | B` into `A & B`. */
+type AllOf<Union> = (Union extends unknown ? (member: Union) => void : never) extends (all: infer All) => void
+  ? All
+  : never;
+
+export type Config = v.InferOutput<typeof brokerSettings> &
+  AllOf<v.InferOutput<(typeof CONNECTORS)[number]['settings']>>;
+
+/** Everything that can be set, in the order of the reference page. A setting's names follow from its path. */
+export const settingsSchema = DESCRIPTORS.map(({ settings }) => settings).reduce(
+  merged,
+  brokerSettings,
+) as SettingsSchema & v.GenericSchema<unknown, Config>;
 
 export const SETTINGS = settingsOf(settingsSchema);
 
 /** Keys of the switches that `serve --all` turns on unless something says otherwise. */
-export const CONNECTOR_SWITCHES = [
-  'grpc.enable',
-  'rest.enable',
-  'connectors.aws.enable',
-  'connectors.gcp.enable',
-  'connectors.amqp.enable',
-] as const;
+export const CONNECTOR_SWITCHES: readonly string[] = DESCRIPTORS.flatMap(({ switches }) => switches);
+
+/** Joins two schemas, and the groups that both have, such as `connectors`. */
+function merged(first: SettingsSchema, second: SettingsSchema): SettingsSchema {
+  const entries = { ...first.entries };
+  for (const [name, group] of Object.entries(second.entries)) {
+    const shared = entries[name];
+    entries[name] = shared === undefined ? group : merged(shared as SettingsSchema, group as SettingsSchema);
+  }
+  return v.object(entries);
+}
 
 /** Errors in the combination of settings, one line each. */
 export function crossFaults(config: Config): readonly string[] {
-  return [...portFaults(config), ...securityFaults(config), ...natsFaults(config)];
+  const connectorFaults = enabledConnectors(config).flatMap((descriptor) => descriptor.check?.(config) ?? []);
+  return [...portFaults(config), ...securityFaults(config), ...connectorFaults, ...natsFaults(config)];
 }
 
 function portFaults(config: Config): string[] {
@@ -107,7 +101,7 @@ function natsFaults({ nats }: Config): string[] {
 }
 
 /** Settings that the enabled security features need but do not have. */
-function securityFaults({ security, authentication, authorization, connectors }: Config): string[] {
+function securityFaults({ security, authentication, authorization }: Config): string[] {
   const faults: string[] = [];
   const given = (...texts: readonly string[]): boolean => texts.some((text) => text !== '');
   const certificate = given(security.certFilename, security.certData);
@@ -125,11 +119,6 @@ function securityFaults({ security, authentication, authorization, connectors }:
   if (authentication.enable && !given(key, filePath)) {
     faults.push(
       'AUTHENTICATION_JWT_CONFIG_KEY: authentication is enabled, but there is no key to verify tokens with. Set this or AUTHENTICATION_JWT_CONFIG_FILE_PATH',
-    );
-  }
-  if (authentication.enable && connectors.aws.enable && connectors.aws.credentials.length === 0) {
-    faults.push(
-      'CONNECTORS_AWS_CREDENTIALS: authentication is enabled, but without access keys the AWS port would accept everyone. Add a key, or disable the AWS connector',
     );
   }
   if (authorization.enable && !given(authorization.policyData, authorization.filePath)) {

@@ -2,12 +2,12 @@ import { createServer, type Server } from 'node:http';
 import type { Socket } from 'node:net';
 import type { Clock } from '../../base/clock.js';
 import type { Log } from '../../base/log.js';
+import type { TryAgain } from '../../connectors/kit/descriptor.js';
 import { statusOnly } from '../../connectors/kit/grpc/header-blocks.js';
 import { status } from '../../connectors/kit/grpc-status.js';
 import { Http2Connection } from '../../connectors/kit/http2/connection.js';
 import { HTTP2_LIMITS } from '../../connectors/kit/http2/limits.js';
 import { PrefaceReader } from '../../connectors/kit/http2/preface.js';
-import type { ListenerPlan } from '../listeners.js';
 
 /** The error that clients get while the cluster has no leader. */
 export const NO_LEADER =
@@ -15,11 +15,18 @@ export const NO_LEADER =
 /** A refused connection that is still open after this time is closed. */
 const REFUSAL_MS = 5_000;
 
+type HttpAnswer = Exclude<TryAgain, string>;
+
+const jsonAnswer: HttpAnswer = (message) => ({
+  contentType: 'application/json',
+  body: JSON.stringify({ error: 'unavailable', message }),
+});
+
 /** Answers clients that cannot be served now with their protocol's retryable error: HTTP 503, gRPC UNAVAILABLE, or a closed connection. */
 export class Refusals {
   readonly #clock: Clock;
   readonly #log: Log;
-  readonly #servers = { aws: awsServer(), http: httpServer() };
+  readonly #servers = new Map<HttpAnswer, Server>();
 
   constructor(clock: Clock, log: Log) {
     this.#clock = clock;
@@ -27,7 +34,7 @@ export class Refusals {
   }
 
   /** Takes over a socket that was paused. */
-  take(kind: ListenerPlan['refusal'], socket: Socket): void {
+  take(kind: TryAgain, socket: Socket): void {
     if (kind === 'close') {
       socket.destroy();
       return;
@@ -35,7 +42,7 @@ export class Refusals {
     const timer = this.#clock.after(REFUSAL_MS, () => socket.destroy());
     socket.once('close', () => timer.cancel());
     if (kind === 'grpc') this.#takeEither(socket);
-    else this.#servers[kind].emit('connection', socket);
+    else this.#refuseRequests(socket, kind === 'http' ? jsonAnswer : kind);
     socket.resume();
   }
 
@@ -52,10 +59,16 @@ export class Refusals {
       }
       socket.pause();
       socket.unshift(greeting.bytes);
-      this.#servers.http.emit('connection', socket);
+      this.#refuseRequests(socket, jsonAnswer);
       socket.resume();
     };
     socket.on('data', read);
+  }
+
+  #refuseRequests(socket: Socket, answer: HttpAnswer): void {
+    const server = this.#servers.get(answer) ?? unavailableServer(answer);
+    this.#servers.set(answer, server);
+    server.emit('connection', socket);
   }
 
   #refuseCalls(socket: Socket, rest: Buffer): void {
@@ -78,27 +91,11 @@ export class Refusals {
   }
 }
 
-function httpServer(): Server {
+function unavailableServer(answer: HttpAnswer): Server {
   return createServer((request, response) => {
     request.resume();
-    response.writeHead(503, { 'content-type': 'application/json', 'retry-after': '1', connection: 'close' });
-    response.end(JSON.stringify({ error: 'unavailable', message: NO_LEADER }));
-  });
-}
-
-function awsServer(): Server {
-  return createServer((request, response) => {
-    request.resume();
-    const isJson = request.headers['content-type']?.startsWith('application/x-amz-json') === true;
-    response.writeHead(503, {
-      'content-type': isJson ? 'application/x-amz-json-1.0' : 'text/xml',
-      'retry-after': '1',
-      connection: 'close',
-    });
-    response.end(
-      isJson
-        ? JSON.stringify({ __type: 'com.amazonaws.sqs#ServiceUnavailable', message: NO_LEADER })
-        : `<ErrorResponse><Error><Type>Receiver</Type><Code>ServiceUnavailable</Code><Message>${NO_LEADER}</Message></Error></ErrorResponse>`,
-    );
+    const { contentType, body } = answer(NO_LEADER, request.headers['content-type'] ?? '');
+    response.writeHead(503, { 'content-type': contentType, 'retry-after': '1', connection: 'close' });
+    response.end(body);
   });
 }

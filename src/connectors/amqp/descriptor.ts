@@ -1,0 +1,42 @@
+import * as v from 'valibot';
+import type { ConnectorDescriptor } from '../kit/descriptor.js';
+import { amqpConfigSchema } from './config.js';
+
+const settings = v.object({ connectors: v.object({ amqp: amqpConfigSchema }) });
+
+const AMQP = { alpn: [], tryAgain: 'close' } as const;
+const HTTP = { alpn: ['http/1.1'], tryAgain: 'http' } as const;
+
+/** AMQP 0-9-1 in RabbitMQ's dialect, and RabbitMQ's management API. */
+export const amqpDescriptor: ConnectorDescriptor<typeof settings> = {
+  name: 'amqp',
+  settings,
+  switches: ['connectors.amqp.enable'],
+  listeners: ({ connectors: { amqp } }) => [
+    { ...AMQP, name: 'amqp', port: amqp.port, variable: 'CONNECTORS_AMQP_PORT', tls: 'never' },
+    { ...AMQP, name: 'amqps', port: amqp.tlsPort, variable: 'CONNECTORS_AMQP_TLS_PORT', tls: 'only' },
+    {
+      ...HTTP,
+      name: 'amqp-websocket',
+      port: amqp.webSocketPort,
+      variable: 'CONNECTORS_AMQP_WEB_SOCKET_PORT',
+      isEnabled: amqp.webSocketEnable,
+    },
+    {
+      ...HTTP,
+      name: 'amqp-management',
+      port: amqp.managementPort,
+      variable: 'CONNECTORS_AMQP_MANAGEMENT_PORT',
+      isEnabled: amqp.managementEnable,
+    },
+  ],
+  channels: [{ prefix: 'amqp.', type: 'AMQP queue' }],
+  // A connection can affect every queue and connection of its virtual host, and a policy can give any queue a dead-letter route
+  // that only this connector resolves.
+  runsOn: 'controller',
+  async load({ connectors }) {
+    const { createAmqpConnector } = await import('./index.js');
+    return (context) => createAmqpConnector(context, connectors.amqp);
+  },
+  loadStored: async () => (await import('./stored.js')).stored,
+};

@@ -1,0 +1,40 @@
+import * as v from 'valibot';
+import type { ConnectorDescriptor } from '../kit/descriptor.js';
+import { awsConfigSchema } from './config.js';
+
+const settings = v.object({ connectors: v.object({ aws: awsConfigSchema }) });
+
+/** Amazon SQS and SNS, on one port. */
+export const awsDescriptor: ConnectorDescriptor<typeof settings> = {
+  name: 'aws',
+  settings,
+  switches: ['connectors.aws.enable'],
+  check: ({ authentication, connectors: { aws } }) =>
+    authentication.enable && aws.credentials.length === 0
+      ? [
+          'CONNECTORS_AWS_CREDENTIALS: authentication is enabled, but without access keys the AWS port would accept everyone. Add a key, or disable the AWS connector',
+        ]
+      : [],
+  listeners: ({ connectors: { aws } }) => [
+    { name: 'aws', port: aws.port, variable: 'CONNECTORS_AWS_PORT', alpn: ['http/1.1'], tryAgain },
+  ],
+  channels: [
+    { prefix: 'sqs.', type: 'SQS queue' },
+    { prefix: 'sns.', type: 'SNS topic' },
+  ],
+  runsOn: 'every-node',
+  async load({ connectors }) {
+    const { createAwsConnector } = await import('./index.js');
+    return (context) => createAwsConnector(context, connectors.aws);
+  },
+  loadStored: async () => (await import('./stored.js')).stored,
+};
+
+function tryAgain(message: string, requestContentType: string): { contentType: string; body: string } {
+  if (requestContentType.startsWith('application/x-amz-json')) {
+    const body = JSON.stringify({ __type: 'com.amazonaws.sqs#ServiceUnavailable', message });
+    return { contentType: 'application/x-amz-json-1.0', body };
+  }
+  const error = `<Type>Receiver</Type><Code>ServiceUnavailable</Code><Message>${message}</Message>`;
+  return { contentType: 'text/xml', body: `<ErrorResponse><Error>${error}</Error></ErrorResponse>` };
+}

@@ -1,0 +1,44 @@
+import * as v from 'valibot';
+import type { ConnectorDescriptor } from '../kit/descriptor.js';
+import { mistakenAt, switchSetting } from '../kit/shapes/settings.js';
+import { gcpConfigSchema } from './config.js';
+
+const switches = v.object({
+  enable: switchSetting(
+    'Serve the Google Cloud Pub/Sub API. Its other settings are under `connectors.pubSub`.',
+  ),
+  enableReflection: switchSetting('Serve gRPC reflection on the Pub/Sub port, for tools such as grpcurl.'),
+});
+
+const settings = v.object({
+  connectors: v.object({
+    gcp: mistakenAt(switches, 'connectors.pubSub'),
+    pubSub: mistakenAt(gcpConfigSchema, 'connectors.gcp'),
+  }),
+});
+
+/** Google Cloud Pub/Sub, with gRPC and REST on one port. */
+export const gcpDescriptor: ConnectorDescriptor<typeof settings> = {
+  name: 'gcp',
+  settings,
+  switches: ['connectors.gcp.enable'],
+  listeners: ({ connectors: { pubSub } }) => [
+    {
+      name: 'gcp',
+      port: pubSub.port,
+      variable: 'CONNECTORS_PUB_SUB_PORT',
+      alpn: ['h2', 'http/1.1'],
+      tryAgain: 'grpc',
+    },
+  ],
+  channels: [
+    { prefix: 'gcp.sub.', type: 'Pub/Sub subscription' },
+    { prefix: 'gcp.', type: 'Pub/Sub topic' },
+  ],
+  runsOn: 'every-node',
+  async load({ connectors: { gcp, pubSub } }) {
+    const { createGcpConnector } = await import('./index.js');
+    return (context) => createGcpConnector(context, pubSub, gcp.enableReflection);
+  },
+  loadStored: async () => (await import('./stored.js')).stored,
+};

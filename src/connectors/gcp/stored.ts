@@ -1,0 +1,43 @@
+import type { Broker } from '../../core/broker-api.js';
+import type { ChannelName } from '../../core/channel-name.js';
+import type { FanOutTarget } from '../../core/log/types.js';
+import type { StoredData } from '../kit/descriptor.js';
+import { GCP_PROTOCOL, translateOrigin } from './message-mapping.js';
+import { routeOf } from './registry/catalog.js';
+import { SUBSCRIPTION_KIND, subscriptionInfo, type SubscriptionRecord } from './registry/records.js';
+import { subscriptionChannel, topicChannel } from './resource-names.js';
+import { gcpResources } from './resources.js';
+
+export const stored: StoredData = {
+  translators: { [GCP_PROTOCOL]: translateOrigin },
+  resources: ({ registry }) => gcpResources(registry),
+
+  // A subscription's queue is in the partition of its topic's log.
+  placement(registry) {
+    const sites = new Map<ChannelName, { readonly log: ChannelName }>();
+    for (const { key, value } of registry.list<SubscriptionRecord>(SUBSCRIPTION_KIND))
+      if (value.topicId !== '') sites.set(subscriptionChannel(key), { log: topicChannel(value.topicId) });
+    return (kind, channel) => (kind === 'queue' ? sites.get(channel) : undefined);
+  },
+
+  // A dead letter for a topic has to reach the topic's subscriptions.
+  restoreRouting(brokers) {
+    for (const [log, targets] of fanOutsOf(brokers[0]))
+      for (const broker of brokers) if (broker.logStats(log) !== undefined) broker.setFanOut(log, targets);
+  },
+};
+
+/** The subscriptions of each topic, by the topic's log. */
+function fanOutsOf(broker: Broker): ReadonlyMap<ChannelName, readonly FanOutTarget[]> {
+  const fanOuts = new Map<ChannelName, FanOutTarget[]>();
+  for (const info of broker.registry.list(SUBSCRIPTION_KIND).map(subscriptionInfo)) {
+    if (info.record.topicId === '' || info.resource.detached) continue;
+    const log = topicChannel(info.record.topicId);
+    const targets = fanOuts.get(log) ?? [];
+    const queue = subscriptionChannel(info.id);
+    const route = routeOf(broker, info);
+    targets.push(route === undefined ? { queue } : { queue, route });
+    fanOuts.set(log, targets);
+  }
+  return fanOuts;
+}

@@ -1,0 +1,86 @@
+import type * as v from 'valibot';
+import type { Broker } from '../../core/broker-api.js';
+import type { ChannelName } from '../../core/channel-name.js';
+import type { Translator } from '../../core/message.js';
+import type { Site } from '../../core/ports/placement.js';
+import type { RegistryView } from '../../core/registry/types.js';
+import type { Connector, ConnectorContext } from './connector.js';
+import type { ResourceDirectory } from './resources.js';
+
+/** A connector's part of the configuration, from the root: usually one group under `connectors`. */
+export type SettingsSchema = v.ObjectSchema<v.ObjectEntries, undefined>;
+
+/**
+ * Everything that the rest of the broker knows about a connector. Every process loads all descriptors, so a descriptor imports
+ * only its settings. The connector's code is behind `load` and `loadStored`.
+ */
+export interface ConnectorDescriptor<
+  Schema extends SettingsSchema = SettingsSchema,
+  Settings = v.InferOutput<Schema>,
+> {
+  /** Appears in logs, metrics and the admin API. */
+  readonly name: string;
+  readonly settings: Schema;
+  /** Keys of the boolean settings that enable the connector. One is enough, and `serve --all` turns on all of them. */
+  readonly switches: readonly string[];
+  /** Errors in the combination of settings, one line each. Called only when the connector is enabled. */
+  check?(settings: Settings & { readonly authentication: { readonly enable: boolean } }): readonly string[];
+  /** Called only when the connector is enabled. */
+  listeners(settings: Settings): readonly ListenerDescription[];
+  /** The channel names that belong to the connector. Of two prefixes that overlap, the longer one comes first. */
+  readonly channels: readonly ChannelPrefix[];
+  /**
+   * Where it runs in a cluster. With `controller`, it runs on the leader of the controller partition, all its channels are in
+   * that partition, and the other nodes forward its connections.
+   */
+  readonly runsOn: 'every-node' | 'controller';
+  /** Imports the connector's code. */
+  load(settings: Settings): Promise<(context: ConnectorContext) => Connector>;
+  /** Imports the code that reads the connector's data where the connector is not running. */
+  loadStored(): Promise<StoredData>;
+}
+
+export interface ListenerDescription {
+  /** The name of the address that `Connector.start` returns for it. */
+  readonly name: string;
+  readonly port: number;
+  /** The environment variable that sets the port, for error messages. */
+  readonly variable: string;
+  /** Default: true. */
+  readonly isEnabled?: boolean;
+  /**
+   * By default the port speaks TLS when a certificate is configured. An `only` port is open only with a certificate. A `never` port
+   * is open only without one, or when unencrypted connections are allowed.
+   */
+  readonly tls?: 'only' | 'never';
+  /** The protocols that TLS offers by ALPN. */
+  readonly alpn: readonly string[];
+  readonly tryAgain: TryAgain;
+}
+
+/**
+ * How a node that cannot serve a connection tells the client to retry: by closing it, with gRPC's UNAVAILABLE, or with HTTP 503.
+ * A function gives the 503 a body in the protocol's own format.
+ */
+export type TryAgain =
+  | 'close'
+  | 'grpc'
+  | 'http'
+  | ((reason: string, requestContentType: string) => { readonly contentType: string; readonly body: string });
+
+export interface ChannelPrefix {
+  readonly prefix: string;
+  /** The type of resource that has such names, such as `SQS queue`. */
+  readonly type: string;
+}
+
+/** A store can hold the data of a connector that is disabled or runs on another node. Export, import and the admin API use this. */
+export interface StoredData {
+  /** Let other protocols read the connector's messages, by the protocol name in a message's origin. */
+  readonly translators: Readonly<Record<string, Translator>>;
+  resources(broker: Broker): ResourceDirectory;
+  /** Where an import into a cluster must put a channel. Undefined: in any partition. */
+  placement?(registry: RegistryView): (kind: 'queue' | 'log', channel: ChannelName) => Site | undefined;
+  /** Sets up the routing that an export needs to deliver outbox messages. The controller partition's broker comes first. */
+  restoreRouting?(brokers: readonly [Broker, ...Broker[]]): void;
+}
