@@ -119,20 +119,32 @@ class Run {
       either.delete(number);
       fate.seenOn.add(subscription);
     }
-    const keys = pulled.map(({ key }) => key).filter((key) => key !== '');
-    if (subscription !== 'plain') expect(new Set(keys).size).toBe(keys.length);
+    for (const key of subscription === 'plain' ? [] : KEYS) {
+      const own = pulled.filter((one) => one.key === key).map(({ data }) => Number(data));
+      expect(own).toEqual([...own].sort((a, b) => a - b));
+      // The last batch of the key is over.
+      if (own.length > 0) expect(this.#live(consumer).filter((one) => one.key === key)).toEqual([]);
+    }
     return pulled;
   }
 
-  /** Deliveries whose lease is surely not over. */
-  #held({ out }: Consumer, max: number): Held[] {
+  /** Deliveries whose lease is surely not over. An expired message takes the later ones of its ordering key with it. */
+  #live(consumer: Consumer): Held[] {
     const now = this.#world.clock.now();
-    return out.splice(0, max).filter(({ leaseEndsAt }) => leaseEndsAt > now);
+    for (const one of consumer.out) if (one.leaseEndsAt <= now) this.#recall(consumer, one);
+    return consumer.out;
+  }
+
+  #recall(consumer: Consumer, first: Held): void {
+    const isOrdered = consumer.subscription !== 'plain' && first.key !== '';
+    const follows = ({ key, data }: Held): boolean =>
+      isOrdered && key === first.key && Number(data) > Number(first.data);
+    consumer.out = consumer.out.filter((one) => one !== first && !follows(one));
   }
 
   async #ack(consumer: Consumer): Promise<void> {
     const { subscription, gone, acked, either } = consumer;
-    const some = this.#held(consumer, 1 + this.#random.below(4));
+    const some = this.#live(consumer).splice(0, 1 + this.#random.below(4));
     if (some.length === 0) return;
     const numbers = some.map(({ data }) => Number(data));
     for (const number of numbers) either.add(number);
@@ -145,16 +157,22 @@ class Run {
   }
 
   async #nack(consumer: Consumer): Promise<void> {
-    const some = this.#held(consumer, 1);
-    if (some.length > 0) await this.#world.nack(consumer.subscription, ...some);
+    const one = this.#anyLive(consumer);
+    if (one === undefined) return;
+    this.#recall(consumer, one);
+    await this.#world.nack(consumer.subscription, one);
   }
 
   async #extend(consumer: Consumer): Promise<void> {
-    const some = this.#held(consumer, 1);
-    if (some.length === 0) return;
-    await this.#world.modify(consumer.subscription, EXTENSION_MS / 1000, ...some);
-    for (const one of some) one.leaseEndsAt = this.#world.clock.now() + EXTENSION_MS;
-    consumer.out.push(...some);
+    const one = this.#anyLive(consumer);
+    if (one === undefined) return;
+    await this.#world.modify(consumer.subscription, EXTENSION_MS / 1000, one);
+    one.leaseEndsAt = this.#world.clock.now() + EXTENSION_MS;
+  }
+
+  #anyLive(consumer: Consumer): Held | undefined {
+    const live = this.#live(consumer);
+    return live[this.#random.below(Math.max(live.length, 1))];
   }
 
   /** A power cut, perhaps with publishes and acknowledgements on their way. */

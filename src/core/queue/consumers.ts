@@ -149,6 +149,10 @@ export class Consumers {
       max,
       maxBytes: consumer.creditBytes,
       perSubChannelMax: consumer.request.perSubChannelMax ?? Infinity,
+      batchRoom:
+        consumer.request.groupBatches === true
+          ? Math.min(consumer.credit, this.#core.limits.deliveriesPerTurnMax)
+          : 0,
     });
     if (slots.length === 0) return false;
     consumer.credit -= slots.length;

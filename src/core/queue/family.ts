@@ -3,6 +3,7 @@ import { LinkedMap } from '../../base/linked-map.js';
 import { NumberMap } from '../../base/number-map.js';
 import type { ChannelName } from '../channel-name.js';
 import type { ConsumerState } from './consumer-rotation.js';
+import type { OrderedBatch } from './ordered-batches.js';
 import type { Waiter } from './waits.js';
 import { SlotList } from './slot-list.js';
 import type { QueueSettings } from './types.js';
@@ -43,6 +44,8 @@ export class Queue {
   held = 0;
   /** Durable acknowledgements that are not on disk yet: an ordered sub-channel waits for them. See `GroupHold`. */
   unsyncedAcks = 0;
+  /** The last batch of an ordered group, if its consumer asked for `groupBatches`. */
+  batch: OrderedBatch | undefined;
   readyBytes = 0;
   arrivingBytes = 0;
   inRing = false;
@@ -133,6 +136,8 @@ export class Family {
   // Members that may hand out, served in turn.
   #ringHead: Queue | undefined;
   #ringTail: Queue | undefined;
+  /** How many of them wait for their turn. */
+  ringSize = 0;
   /** Members whose turn came while they were loud: they have it when nobody else does. */
   #loud: Set<Queue> | undefined;
 
@@ -186,6 +191,7 @@ export class Family {
     if (this.#ringTail === undefined) this.#ringHead = member;
     else this.#ringTail.ringNext = member;
     this.#ringTail = member;
+    this.ringSize++;
   }
 
   /** Takes the member whose turn it is; undefined when none may hand out. */
@@ -195,6 +201,7 @@ export class Family {
       const member = this.#ringHead;
       if (member === undefined) return this.#loud === undefined ? undefined : this.#leastLoud(this.#loud);
       this.#ringHead = member.ringNext;
+      this.ringSize--;
       if (this.#ringHead === undefined) this.#ringTail = undefined;
       member.ringNext = undefined;
       member.inRing = false;

@@ -261,9 +261,12 @@ export class HandOut {
 
 function limitsOf(family: Family, request: ReceiveRequest, only: ChannelName | undefined): PickLimits {
   const { max, inFlightMax } = request;
+  const room =
+    inFlightMax === undefined ? max : Math.min(max, inFlightMax - family.inFlight.size - family.reading);
   return {
     only,
-    max: inFlightMax === undefined ? max : Math.min(max, inFlightMax - family.inFlight.size - family.reading),
+    max: room,
+    batchRoom: request.groupBatches === true ? room : 0,
     maxBytes: request.maxBytes ?? Infinity,
     perSubChannelMax: request.perSubChannelMax ?? Infinity,
   };

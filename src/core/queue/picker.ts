@@ -2,6 +2,7 @@ import type { ChannelName } from '../channel-name.js';
 import type { CoreContext } from '../core-context.js';
 import type { DeadLetters } from './dead-letters.js';
 import type { Family, Queue } from './family.js';
+import { orderedBatch, type OrderedBatch } from './ordered-batches.js';
 
 /** How much one look takes, and from where. */
 export interface PickLimits {
@@ -9,6 +10,13 @@ export interface PickLimits {
   readonly max: number;
   readonly maxBytes: number;
   readonly perSubChannelMax: number;
+  /** Room that the ready ordered groups share equally, as one batch each. A batch may exceed `max`. 0: no such batches. */
+  readonly batchRoom: number;
+}
+
+/** How many slots a pick may have after this member's turn, when it had `picked` before. */
+function mostOf(member: Queue, { max, perSubChannelMax }: PickLimits, picked: number): number {
+  return member.isSubChannel ? Math.min(max, picked + perSubChannelMax) : max;
 }
 
 /** Chooses what is handed out next: by turns over the members of a family, by priority and place within one. */
@@ -31,10 +39,11 @@ export class Picker {
     while (slots.length < limits.max && bytes < limits.maxBytes) {
       const member = only ?? family.nextMember();
       if (member === undefined) break;
-      const most = member.isSubChannel
-        ? Math.min(limits.max, slots.length + limits.perSubChannelMax)
-        : limits.max;
       const before = slots.length;
+      const isBatch = limits.batchRoom > 0 && member.isOrdered;
+      const most = isBatch
+        ? before + Math.ceil((limits.batchRoom - before) / (family.ringSize + 1))
+        : mostOf(member, limits, before);
       while (slots.length < most) {
         const slot = this.#takeFront(member);
         if (slot < 0) break;
@@ -47,10 +56,18 @@ export class Picker {
         slots.push(slot);
         bytes += length;
       }
+      member.batch = isBatch ? this.#batchOf(slots, before) : undefined;
       family.enroll(member);
       if (only !== undefined || (slots.length === before && member.ready > 0)) break;
     }
     return slots;
+  }
+
+  /** The slots from `start` on as a batch. One message alone needs none. */
+  #batchOf(slots: readonly number[], start: number): OrderedBatch | undefined {
+    if (slots.length - start < 2) return undefined;
+    const { table } = this.#core.queues;
+    return orderedBatch(slots.slice(start).map((slot) => table.sequence(slot)));
   }
 
   /** Picks the front message; -1 when there is none that lives. */

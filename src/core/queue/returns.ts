@@ -5,6 +5,7 @@ import type { DeadLetters } from './dead-letters.js';
 import type { Effects } from './effects.js';
 import type { Family, Queue } from './family.js';
 import type { LapsedLeases } from './lapsed-leases.js';
+import { recallBatches } from './ordered-batches.js';
 import type { BackoffSettings, Settlement } from './types.js';
 
 /** Where messages go back to; see `GiveBack`. */
@@ -30,12 +31,13 @@ export class Returns {
   /** Leases go back to their queue; those over their limit or past their life are dead-lettered instead. */
   giveBack(
     family: Family,
-    slots: readonly number[],
+    leases: readonly number[],
     how: Settlement & { kind: 'nack' },
     later: Promise<void>[] = [],
   ): void {
     const store = this.#core.queues;
     const now = this.#core.clock.now();
+    const slots = family.members.size > 1 ? this.#recallFollowing(family, leases, now) : leases;
     const back: number[] = [];
     let ordered: Set<Queue> | undefined;
     // By sequence, so that those that leave together arrive elsewhere in the order of their queue.
@@ -55,6 +57,13 @@ export class Returns {
     if (dropsHead(family.settings) && family.paused === 0) this.#trim(back);
     for (const queue of ordered ?? [])
       if (queue.eligible && family.paused === 0) this.#buryFront(queue, later);
+  }
+
+  /** Requeues the messages that follow these in their ordered batches. Returns the leases that are to go back themselves. */
+  #recallFollowing(family: Family, slots: readonly number[], now: number): readonly number[] {
+    const { returned, following } = recallBatches(this.#core.queues, family, { slots, now });
+    this.place(family, following, { newSequence: 0, delayedTo: 0, uncounted: true });
+    return returned;
   }
 
   #buryFront(queue: Queue, later: Promise<void>[]): void {

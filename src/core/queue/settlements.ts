@@ -10,8 +10,9 @@ import type { Family } from './family.js';
 import { GroupHold } from './group-holds.js';
 import type { LapsedLeases } from './lapsed-leases.js';
 import type { Mover } from './mover.js';
+import { acknowledgeInOrder, restoreBatches } from './ordered-batches.js';
 import { note, type Returns } from './returns.js';
-import type { LeaseToken, SettleRequest, SettleResult, Settlement } from './types.js';
+import type { LeaseToken, SettleRequest, SettleResult } from './types.js';
 
 /** Leases of one family that a call settles. */
 interface Batch {
@@ -117,7 +118,7 @@ export class Settlements {
         continue;
       }
       if (batch?.family !== family) {
-        if (batch !== undefined) this.#apply(batch, settlement, later);
+        if (batch !== undefined) this.#apply(batch, request, later);
         const hold = isDurableAck && hasDurableGroups(family) ? new GroupHold(this.#core) : undefined;
         batch = { family, slots: [], rising: true, last: -1, hold };
         durable ||= family.settings.durable;
@@ -128,7 +129,11 @@ export class Settlements {
       batch.last = sequence;
     }
     // A token named twice owns its message once: the batch is applied slot by slot and skips what is settled already.
-    if (batch !== undefined) this.#apply(batch, settlement, later);
+    if (batch !== undefined) this.#apply(batch, request, later);
+    if (request.inOrder === 'refuse' && settlement.kind === 'ack') {
+      for (const [i, token] of tokens.entries()) if (this.slotOf(token) >= 0) refused.push(i);
+      refused.sort((a, b) => a - b);
+    }
     const result = refused.length === 0 ? NOTHING_REFUSED : this.#refusal(tokens, refused, isDurableAck);
     if (request.durable !== true) return Promise.resolve(result);
     // What a refused token owned is settled already: that may not be on disk yet, and its holder takes this for the answer.
@@ -178,14 +183,18 @@ export class Settlements {
   }
 
   /** `later` gets what ends only when a body was read from the disk. */
-  #apply(batch: Batch, settlement: Settlement, later: Promise<void>[]): void {
+  #apply(batch: Batch, { settlement, inOrder }: SettleRequest, later: Promise<void>[]): void {
     const store = this.#core.queues;
     const { family } = batch;
     const slots = batch.rising ? batch.slots : [...new Set(batch.slots)];
+    if (inOrder !== undefined) restoreBatches(store, family, slots);
     switch (settlement.kind) {
-      case 'ack':
-        this.#ack(family, slots, batch.hold);
+      case 'ack': {
+        const refuse = inOrder === 'refuse';
+        const acked = inOrder === undefined ? slots : acknowledgeInOrder(store, family, { slots, refuse });
+        this.#ack(family, acked, batch.hold);
         return;
+      }
       case 'nack':
         this.#returns.giveBack(family, slots, settlement, later);
         return;

@@ -182,6 +182,11 @@ export interface ReceiveRequest {
   readonly handOut: HandOut;
   /** Most messages of one sub-channel in one answer. Absent: no bound of its own. */
   readonly perSubChannelMax?: number;
+  /**
+   * Each ready ordered group gives one batch, an equal share of `max`, whatever `perSubChannelMax` says. A message that is released
+   * or whose lease ends takes the later messages of its batch back with it, and that delivery does not count for them.
+   */
+  readonly groupBatches?: boolean;
   /** It gets no more than brings the family to so many leases, and waits for room as for messages. Absent: no bound. */
   readonly inFlightMax?: number;
   readonly createMissing?: boolean;
@@ -203,6 +208,8 @@ export interface ConsumeRequest {
   /** Of the consumers that say so one is served, and the others stand by: the first, then the first of the highest priority. */
   readonly single?: boolean;
   readonly perSubChannelMax?: number;
+  /** As in `ReceiveRequest`. The groups share the credit. */
+  readonly groupBatches?: boolean;
   /** Takes messages before they are durable, from senders that say `early`, too; while all who consume the queue do. */
   readonly early?: boolean;
   /** At least one delivery. Called from the broker's turn: it must not throw and should only queue bytes. */
@@ -250,6 +257,11 @@ export interface SettleRequest {
    * memory goes: a restart forgets it.
    */
   readonly late?: boolean;
+  /**
+   * For deliveries that were taken with `groupBatches`. An `ack` that overtakes an earlier message of its batch either waits for that
+   * message (`wait`), or is refused and keeps its lease (`refuse`).
+   */
+  readonly inOrder?: 'wait' | 'refuse' | undefined;
 }
 
 export interface SettleResult {

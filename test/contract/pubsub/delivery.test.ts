@@ -85,9 +85,9 @@ describe('retry policy', () => {
     await world.subscription('sub', 'top', { enableMessageOrdering: true, retryPolicy: {} });
     await world.publish('top', '1@a', '2@a', '1@b');
     const pulled = await world.pull('sub');
-    expect(pulled.map(({ data, key }) => data + key)).toEqual(['1a', '1b']);
+    expect(pulled.map(({ data, key }) => data + key)).toEqual(['1a', '2a', '1b']);
     await world.nack('sub', pulled[0]!);
-    await world.ack('sub', pulled[1]!);
+    await world.ack('sub', pulled[2]!);
     expect(await world.pull('sub')).toEqual([]);
     world.clock.advance(10 * SECOND);
     expect(await world.drain('sub')).toEqual(['1', '2']);

@@ -111,9 +111,9 @@ describe('ordering', () => {
     for (let n = 0; n < 100; n++) {
       await turns();
       const all = stream.responses.flatMap(({ receivedMessages }) => receivedMessages);
-      expect(all).toHaveLength(n + 1);
-      await world.modify('sub', 60, all.at(-1)!.ackId);
-      await world.ack('sub', all.at(-1)!.ackId);
+      expect(all).toHaveLength(100);
+      await world.modify('sub', 60, all[n]!.ackId);
+      await world.ack('sub', all[n]!.ackId);
     }
     expect(stream.texts).toEqual(numbers(100));
   });
@@ -139,10 +139,11 @@ describe('ordering', () => {
     }
   });
 
-  it('never has two messages of a key in one Pull (cloudemu#1063)', async () => {
+  it('never has two batches of a key outstanding (cloudemu#1063)', async () => {
     await world.subscription('sub', 'top', ordered);
-    await world.publish('top', 'a@k', 'b@k', 'c@other', 'd@k');
-    expect((await world.pull('sub')).map(({ data }) => data).sort()).toEqual(['a', 'c']);
+    await world.publish('top', 'a@k', 'b@k', 'c@other');
+    expect((await world.pull('sub')).map(({ data }) => data)).toEqual(['a', 'b', 'c']);
+    await world.publish('top', 'd@k');
     expect(await world.pull('sub')).toEqual([]);
   });
 });

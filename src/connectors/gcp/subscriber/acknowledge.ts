@@ -10,7 +10,7 @@ export function acknowledge(services: GcpServices): Operation<AcknowledgeRequest
     const live = services.subscriptions.require(subscription);
     requireAckIds(ackIds);
     const outcome = await acknowledgeIds(services, live, { ackIds, room: namedMax(ackIds) });
-    if (outcome.invalid.length > 0) throw ackFailure(ackIds, outcome);
+    if (outcome.invalid.length + outcome.unordered.length > 0) throw ackFailure(ackIds, outcome);
     return create(EmptySchema);
   };
 }

@@ -5,7 +5,10 @@ import type { SettleOutcome } from './settle.js';
 
 /** The fields of a StreamingPullResponse that say what became of acknowledgements. */
 export function acknowledgeConfirmation(ackIds: AckIdList, outcome: SettleOutcome): Uint8Array {
-  const acknowledgeConfirmation = named(ackIds, outcome);
+  const acknowledgeConfirmation = {
+    ...named(ackIds, outcome),
+    unorderedAckIds: outcome.unordered.map((i) => ackIdText(ackIds, i)),
+  };
   return toBinary(
     StreamingPullResponseSchema,
     create(StreamingPullResponseSchema, { acknowledgeConfirmation }),

@@ -8,20 +8,14 @@ export interface CreditHolder {
   released(bytes: number): void;
 }
 
-interface Held {
+interface Held extends LeaseToken {
   readonly holder: CreditHolder;
-  readonly sequence: number;
-  readonly attempt: number;
   readonly bytes: number;
   /** Unix ms. */
   readonly takenAt: number;
   leaseEndsAt: number;
   /** Its lease was extended: the client has seen it. */
   isSeen: boolean;
-}
-
-interface HeldBy<Key> extends Iterable<[Key, Held]> {
-  delete(key: Key): unknown;
 }
 
 /** A delivery that a stream took. */
@@ -39,8 +33,8 @@ export interface TakenDelivery extends LeaseToken {
 export class HeldDeliveries {
   /** Of the subscription's own channel, by sequence. */
   readonly #plain = new NumberMap<Held>();
-  /** Of its ordered sub-channels, each of which has one delivery in flight. */
-  readonly #ordered = new Map<ChannelName, Held>();
+  /** Of its ordering keys, by sequence. */
+  readonly #ordered = new NumberMap<Held>();
   /** Those whose clients extend leases. */
   readonly #confirming = new Set<CreditHolder>();
   /** No lease ends before this. Unix ms. */
@@ -61,9 +55,17 @@ export class HeldDeliveries {
     // The message's former delivery is over, or it would not have come again.
     const former = this.#take(channel, delivery);
     former?.holder.released(former.bytes);
-    const held: Held = { holder, sequence, attempt, bytes, takenAt, leaseEndsAt, isSeen: false };
-    if (delivery.channel === channel) this.#plain.set(sequence, held);
-    else this.#ordered.set(delivery.channel, held);
+    const held: Held = {
+      holder,
+      channel: delivery.channel,
+      sequence,
+      attempt,
+      bytes,
+      takenAt,
+      leaseEndsAt,
+      isSeen: false,
+    };
+    this.#mapOf(channel, delivery).set(sequence, held);
     this.#expireBy(leaseEndsAt);
   }
 
@@ -71,8 +73,29 @@ export class HeldDeliveries {
   release(channel: ChannelName, tokens: readonly LeaseToken[]): void {
     for (const token of tokens) {
       const held = this.#find(channel, token);
-      if (held?.attempt !== token.attempt || held.sequence !== token.sequence) continue;
+      if (held === undefined) continue;
       this.#take(channel, token);
+      held.holder.released(held.bytes);
+    }
+  }
+
+  /** These are returned, and the later messages of their ordering keys with them. */
+  recall(channel: ChannelName, tokens: readonly LeaseToken[]): void {
+    const current = tokens.filter(
+      (token) => token.channel !== channel && this.#find(channel, token) !== undefined,
+    );
+    this.#releaseKeysFrom(current);
+    this.release(channel, tokens);
+  }
+
+  #releaseKeysFrom(tokens: readonly LeaseToken[]): void {
+    if (tokens.length === 0) return;
+    const firstOfKey = new Map<ChannelName, number>();
+    for (const { channel, sequence } of tokens)
+      firstOfKey.set(channel, Math.min(sequence, firstOfKey.get(channel) ?? Infinity));
+    for (const held of this.#ordered.values()) {
+      if (held.sequence < (firstOfKey.get(held.channel) ?? Infinity)) continue;
+      this.#ordered.delete(held.sequence);
       held.holder.released(held.bytes);
     }
   }
@@ -90,7 +113,7 @@ export class HeldDeliveries {
   extend(channel: ChannelName, tokens: readonly LeaseToken[], leaseEndsAt: number): void {
     for (const token of tokens) {
       const held = this.#find(channel, token);
-      if (held?.attempt !== token.attempt || held.sequence !== token.sequence) continue;
+      if (held === undefined) continue;
       held.leaseEndsAt = leaseEndsAt;
       held.isSeen = true;
       this.#confirming.add(held.holder);
@@ -103,7 +126,8 @@ export class HeldDeliveries {
     if (now < this.#nextExpiry) return;
     this.#nextExpiry = Infinity;
     let next = Infinity;
-    for (const map of [this.#plain, this.#ordered] as readonly HeldBy<unknown>[]) {
+    this.#releaseKeysFrom(this.#ordered.values().filter(({ leaseEndsAt }) => leaseEndsAt <= now));
+    for (const map of [this.#plain, this.#ordered]) {
       for (const [key, held] of map) {
         if (held.leaseEndsAt > now) {
           next = Math.min(next, held.leaseEndsAt);
@@ -129,29 +153,35 @@ export class HeldDeliveries {
   forget(channel: ChannelName, holder: CreditHolder, since: number): readonly LeaseToken[] {
     const unseen: LeaseToken[] = [];
     let confirms = this.#confirming.delete(holder);
-    const forgetIn = <Key>(map: HeldBy<Key>, channelOf: (key: Key) => ChannelName): void => {
+    for (const map of [this.#plain, this.#ordered]) {
       for (const [key, held] of map) {
         if (held.holder !== holder) continue;
         map.delete(key);
         if (held.isSeen) continue;
         if (held.takenAt < since) confirms = false;
-        unseen.push({ channel: channelOf(key), sequence: held.sequence, attempt: held.attempt });
+        unseen.push({
+          channel: map === this.#plain ? channel : held.channel,
+          sequence: held.sequence,
+          attempt: held.attempt,
+        });
       }
-    };
-    forgetIn(this.#plain, () => channel);
-    forgetIn(this.#ordered, (key) => key);
+    }
     return confirms ? unseen : [];
   }
 
   #find(channel: ChannelName, token: LeaseToken): Held | undefined {
-    return token.channel === channel ? this.#plain.get(token.sequence) : this.#ordered.get(token.channel);
+    const held = this.#mapOf(channel, token).get(token.sequence);
+    return held?.attempt === token.attempt ? held : undefined;
+  }
+
+  #mapOf(channel: ChannelName, token: LeaseToken): NumberMap<Held> {
+    return token.channel === channel ? this.#plain : this.#ordered;
   }
 
   #take(channel: ChannelName, token: LeaseToken): Held | undefined {
-    const held = this.#find(channel, token);
-    if (held === undefined) return undefined;
-    if (token.channel === channel) this.#plain.delete(token.sequence);
-    else this.#ordered.delete(token.channel);
+    const map = this.#mapOf(channel, token);
+    const held = map.get(token.sequence);
+    if (held !== undefined) map.delete(token.sequence);
     return held;
   }
 }

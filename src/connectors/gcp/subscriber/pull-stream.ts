@@ -141,6 +141,7 @@ export class PullStream implements CreditHolder, SubscriptionStream {
       credit: this.#creditMessages,
       creditBytes: this.#creditBytes,
       perSubChannelMax: 1,
+      groupBatches: this.#subscription.batchesKeys,
       onDeliveries: (deliveries) => this.#deliver(deliveries),
       onCancel: (reason) =>
         this.end(reason.kind === 'not-found' ? resourceNotFound(this.#subscription.id) : reason),

@@ -75,6 +75,7 @@ async function receive(
       waitMs: request.returnImmediately ? 0 : waitMs(call),
       handOut: { kind: 'lease', leaseMs: live.info.resource.ackDeadlineSeconds * 1000 },
       perSubChannelMax: 1,
+      groupBatches: live.batchesKeys,
       signal: giveUp.signal,
     });
   } finally {

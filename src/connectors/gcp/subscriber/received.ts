@@ -5,6 +5,7 @@ import { handOver, refusalOf } from '../hand-over.js';
 import { messageFields } from '../message-mapping.js';
 import type { GcpServices } from '../services.js';
 import { encodeReceivedMessages, receivedLength, type ReceivedParts } from '../wire/received-messages.js';
+import { settle } from './settle.js';
 import type { LiveSubscription } from './subscriptions.js';
 
 /** Deliveries and what they are handed out as. */
@@ -59,6 +60,8 @@ export async function transformed(
   const kept: Delivery[] = [];
   const messages: HandedMessage[] = [];
   for (const delivery of deliveries) {
+    // A refused message has taken the later ones of its ordering key back with it.
+    if (subscription.batchesKeys && !services.broker.holds(delivery)) continue;
     const verdict = await handOver(services, subscription.info, delivery);
     if (typeof verdict !== 'string') {
       kept.push(delivery);
@@ -67,9 +70,7 @@ export async function transformed(
     }
     const settlement =
       verdict === 'drop' ? ({ kind: 'ack' } as const) : refusalOf(subscription.info, delivery);
-    const settled = services.broker.settle({ tokens: [delivery], settlement });
-    subscription.held.release(subscription.channel(), [delivery]);
-    await settled;
+    await settle(services, subscription, { tokens: [delivery], settlement });
   }
   return { deliveries: kept, messages };
 }

@@ -1,22 +1,24 @@
 import type { ChannelName } from '../../../core/channel-name.js';
-import type { LeaseToken, Settlement } from '../../../core/queue/types.js';
+import type { LeaseToken, Settlement, SettleRequest, SettleResult } from '../../../core/queue/types.js';
 import { status } from '../../kit/grpc-status.js';
 import { GCP_LIMITS } from '../config.js';
-import { badAckDeadline, badAckId, invalidArgument, shortAckDeadline } from '../errors.js';
+import { badAckDeadline, badAckId, invalidArgument, shortAckDeadline, StatusError } from '../errors.js';
 import type { GcpServices } from '../services.js';
 import { statusWithInfo } from '../status-details.js';
 import { ackIdCount, ackIdText, type AckIdList } from '../wire/acknowledge.js';
 import { readAckId } from '../wire/ack-id.js';
 import type { LiveSubscription } from './subscriptions.js';
 
-/** What became of ack ids, by their place in the request. Both lists are empty where nobody is told. */
+/** What became of ack ids, by their place in the request. The lists are empty where nobody is told. */
 export interface SettleOutcome {
   readonly settled: readonly number[];
   /** Not theirs any more, or never were. */
   readonly invalid: readonly number[];
+  /** Acknowledged before an earlier message of their ordering key. They keep their lease, and the client tries again. */
+  readonly unordered: readonly number[];
 }
 
-const UNTOLD: SettleOutcome = { settled: [], invalid: [] };
+const UNTOLD: SettleOutcome = { settled: [], invalid: [], unordered: [] };
 
 /**
  * Acknowledges. Ids whose lease is over are passed over silently: without exactly-once delivery an acknowledgement is best
@@ -52,8 +54,9 @@ export async function acknowledgeIds(
     tokens,
     settlement: { kind: 'ack' },
     durable: true,
+    inOrder: 'refuse',
   });
-  const outcome = outcomeOf(ackIds, sorted, { settled, refused });
+  const outcome = outcomeOf(services, ackIds, sorted, { settled, refused });
   for (const i of outcome.settled) subscription.recentAcks.add(ackIdText(ackIds, i), now);
   counters.acknowledged += tokens.length - refused.length;
   return outcome;
@@ -79,7 +82,7 @@ export async function modifyAckDeadlines(
   const settled = within(sorted, request.room);
   const tokens = settled.flatMap((i) => sorted.tokens[i] ?? []);
   const { refused } = await settle(services, subscription, { tokens, settlement });
-  return outcomeOf(ackIds, sorted, { settled, refused });
+  return outcomeOf(services, ackIds, sorted, { settled, refused });
 }
 
 /**
@@ -87,16 +90,23 @@ export async function modifyAckDeadlines(
  * the tokens of `settled`; an id that a request names twice is refused once and settled all the same.
  */
 function outcomeOf(
+  { broker }: GcpServices,
   ackIds: AckIdList,
   { tokens, invalid }: SortedIds,
   { settled, refused }: { readonly settled: readonly number[]; readonly refused: readonly number[] },
 ): SettleOutcome {
-  if (refused.length === 0) return { settled, invalid };
+  if (refused.length === 0) return { settled, invalid, unordered: [] };
   const places = new Set(refused);
   const taken = settled.filter((i) => tokens[i] !== undefined).filter((_, place) => !places.has(place));
   const takenIds = new Set(taken.map((i) => ackIdText(ackIds, i)));
   const isLost = (i: number): boolean => tokens[i] !== undefined && !takenIds.has(ackIdText(ackIds, i));
-  return { settled: settled.filter((i) => !isLost(i)), invalid: [...invalid, ...settled.filter(isLost)] };
+  const lost = settled.filter(isLost);
+  const isLeased = (i: number): boolean => broker.holds(tokens[i] as LeaseToken);
+  return {
+    settled: settled.filter((i) => !isLost(i)),
+    invalid: [...invalid, ...lost.filter((i) => !isLeased(i))],
+    unordered: lost.filter(isLeased),
+  };
 }
 
 /** Throws `invalid-argument` for what ModifyAckDeadline does not take: less than 10 seconds, but for 0, or more than 600. */
@@ -112,6 +122,8 @@ export function requireAckIds(ackIds: AckIdList): void {
 /** Most characters of ack ids that one error names: peers refuse longer trailers. */
 const NAMED_CHARS_MAX = 1600;
 const CODE_CHARS = 48;
+const OUT_OF_ORDER =
+  'Some acknowledgement ids in the request were sent out of order. Acknowledge the earlier messages of the ordering key first.';
 
 /** How many ids of a request an error can name. */
 export function namedMax(ackIds: AckIdList): number {
@@ -123,11 +135,19 @@ export function namedMax(ackIds: AckIdList): number {
  * What a call with invalid ids is answered with: which they are. Those that were settled are told to try again, as clients take
  * ids that are not named for failed; tried again, they succeed. Clients read one or the other of the two details.
  */
-export function ackFailure(ackIds: AckIdList, { settled, invalid }: SettleOutcome): Error {
+export function ackFailure(ackIds: AckIdList, { settled, invalid, unordered }: SettleOutcome): Error {
   const metadata: Record<string, string> = {};
   const most = namedMax(ackIds);
+  // Too many to name: this status makes clients repeat the whole call, in which the settled ids succeed again.
+  if (unordered.length > 0 && settled.length + invalid.length + unordered.length > most)
+    return new StatusError(status.UNAVAILABLE, OUT_OF_ORDER);
+  for (const i of unordered) metadata[ackIdText(ackIds, i)] = 'TRANSIENT_FAILURE_UNORDERED_ACK_ID';
   for (const i of invalid.slice(0, most)) metadata[ackIdText(ackIds, i)] = 'PERMANENT_FAILURE_INVALID_ACK_ID';
   for (const i of settled) metadata[ackIdText(ackIds, i)] = 'TRANSIENT_FAILURE_SERVICE_UNAVAILABLE';
+  if (invalid.length === 0)
+    return statusWithInfo(status.FAILED_PRECONDITION, OUT_OF_ORDER, [
+      { reason: 'EXACTLY_ONCE_ACKID_FAILURE', metadata },
+    ]);
   return statusWithInfo(
     status.FAILED_PRECONDITION,
     'Some acknowledgement ids in the request were invalid. This could be because the acknowledgement ids have expired or ' +
@@ -173,19 +193,22 @@ function within({ valid, invalid }: SortedIds, room = Infinity): readonly number
   return invalid.length === 0 ? valid : valid.slice(0, Math.max(room - invalid.length, 0));
 }
 
-async function settle(
+/** Settles deliveries in the core, and gives their room back to the streams that hold them. */
+export async function settle(
   { broker, clock }: GcpServices,
   subscription: LiveSubscription,
-  request: {
-    readonly tokens: readonly LeaseToken[];
-    readonly settlement: Settlement;
-    readonly durable?: boolean;
-  },
-): Promise<{ readonly refused: readonly number[] }> {
+  request: SettleRequest,
+): Promise<SettleResult> {
   const { tokens, settlement } = request;
   if (tokens.length === 0) return { refused: [] };
-  const settled = broker.settle(request);
   const channel = subscription.channel();
+  const inOrder = subscription.batchesKeys ? (request.inOrder ?? 'wait') : undefined;
+  if (inOrder !== undefined && settlement.kind === 'nack') {
+    subscription.held.recall(channel, tokens);
+    // The streams ask for more in a microtask. Waiting for it lets the returned messages go out as one batch.
+    await Promise.resolve();
+  }
+  const settled = broker.settle({ ...request, inOrder });
   if (settlement.kind === 'extend') {
     subscription.held.extend(channel, tokens, clock.now() + settlement.leaseMs);
   } else {

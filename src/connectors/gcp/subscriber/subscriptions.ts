@@ -74,6 +74,11 @@ export class LiveSubscription {
     return this.info.resource.enableExactlyOnceDelivery;
   }
 
+  /** Whether an ordering key is delivered in batches. Keys have no effect through an alias, whose groups go one message at a time. */
+  get batchesKeys(): boolean {
+    return this.info.resource.enableMessageOrdering && this.channel() === this.name;
+  }
+
   /** Somebody uses it now: its expiration starts again. */
   used(now: number): void {
     this.#usedAt = now;
