@@ -15,10 +15,9 @@ import {
 import type { NatsConnection } from '@nats-io/transport-node';
 import type { Clock } from '../../base/clock.js';
 import { BrokerError } from '../../core/errors.js';
+import { withWorkarounds, type ServerStream } from './compat/index.js';
 import { withCompression } from './compression.js';
-import { deleteEach, type DeleteParts } from './delete-each.js';
 import { PublishError, type Expected, type FencedStream, type StoredMessage } from './stream.js';
-import { withoutRefusals } from './without-refusals.js';
 
 const REQUEST_TIMEOUT_MS = 2_000;
 /** JetStream's codes for: no space in the stream, in the account, on the server. */
@@ -29,19 +28,6 @@ const NOT_DELETED: ReadonlySet<number> = new Set([10043, 10057]);
 /** JetStream's code while its servers have no leader. */
 const TEMPORARILY_UNAVAILABLE = 10008;
 const HEDGE_MS = 300;
-
-interface Version {
-  readonly major: number;
-  readonly minor: number;
-}
-
-/**
- * A replica of 2.9.17 or older that restarts repeats a purge without its subject and bound, and so loses everything that was stored before
- * it (nats-server, issue 4196). Deletions of single messages are repeated as they were.
- */
-const REPLAYS_PURGES_RIGHT: Version = { major: 2, minor: 10 };
-/** Before that, a message that replicas refuse makes them differ: see `withoutRefusals`. */
-const REFUSES_SAFELY: Version = { major: 2, minor: 12 };
 
 export interface NatsStreamOptions {
   readonly nc: NatsConnection;
@@ -87,16 +73,8 @@ export async function openNatsStream(options: NatsStreamOptions): Promise<Fenced
       );
     }
   }
-  const stream = new NatsStream(options, jsm, info);
-  const isRefusalHarmful = info.config.num_replicas > 1 && !isAtLeast(nc, REFUSES_SAFELY);
-  const fenced = isRefusalHarmful ? withoutRefusals(stream, info.config.max_bytes > 0) : stream;
-  return withCompression(fenced, options.compresses === true);
-}
-
-/** Of the server that this node is connected to. */
-function isAtLeast(nc: NatsConnection, since: Version): boolean {
-  const [major = 0, minor = 0] = (nc.info?.version ?? '0').split('.').map(Number);
-  return major > since.major || (major === since.major && minor >= since.minor);
+  const stream = withWorkarounds(new NatsStream(options, jsm, info), options.clock);
+  return withCompression(stream, options.compresses === true);
 }
 
 /** Whether there is a stream of that name. Rejects with `unavailable` when JetStream does not say. */
@@ -126,32 +104,32 @@ async function infoOf(jsm: JetStreamManager, name: string): Promise<StreamInfo |
   }
 }
 
-class NatsStream implements FencedStream {
+class NatsStream implements ServerStream {
   readonly payloadBytesMax: number;
   readonly mayDiffer: boolean;
-  readonly #clock: Clock;
+  readonly isReplicated: boolean;
+  readonly isBounded: boolean;
   readonly #jsm: JetStreamManager;
   readonly #js: JetStreamClient;
   readonly #nc: NatsConnection;
   readonly #name: string;
-  readonly #isReplicated: boolean;
   readonly #accountFreeBytes: NatsStreamOptions['accountFreeBytes'];
 
-  constructor(
-    { nc, clock, accountFreeBytes }: NatsStreamOptions,
-    jsm: JetStreamManager,
-    { config }: StreamInfo,
-  ) {
+  constructor({ nc, accountFreeBytes }: NatsStreamOptions, jsm: JetStreamManager, { config }: StreamInfo) {
     this.#nc = nc;
-    this.#clock = clock;
-    this.#isReplicated = config.num_replicas > 1;
+    this.isBounded = config.max_bytes > 0;
+    this.isReplicated = config.num_replicas > 1;
     // In every NATS version, a power failure or a damaged file can leave one replica with other messages (docs/adr/0024).
-    this.mayDiffer = this.#isReplicated;
+    this.mayDiffer = this.isReplicated;
     this.#accountFreeBytes = accountFreeBytes;
     this.#jsm = jsm;
     this.#js = jetstream(nc, { timeout: REQUEST_TIMEOUT_MS });
     this.#name = config.name;
     this.payloadBytesMax = nc.info?.max_payload ?? 1 << 20;
+  }
+
+  get serverVersion(): string | undefined {
+    return this.#nc.info?.version;
   }
 
   async publish(subject: string, payload: Uint8Array, expected: Expected): Promise<number> {
@@ -183,7 +161,7 @@ class NatsStream implements FencedStream {
 
   /** Asked when a replica did not know: whoever leads is likelier to. */
   async next(seq: number): Promise<StoredMessage | undefined> {
-    return this.#askLeader({ seq, next_by_subj: '>' });
+    return this.find('>', seq);
   }
 
   async last(subject: string): Promise<StoredMessage | undefined> {
@@ -200,25 +178,18 @@ class NatsStream implements FencedStream {
     return (await hedged(() => answered(this.#jsm.streams.info(this.#name)))).state.last_seq;
   }
 
-  async purge(subject: string, below?: number, known: readonly number[] = []): Promise<void> {
+  async purge(subject: string, below?: number): Promise<void> {
     // The server takes 0 and 1 for no bound at all.
     if (below !== undefined && below <= 1) return;
-    if (this.#isReplicated && !isAtLeast(this.#nc, REPLAYS_PURGES_RIGHT)) {
-      const parts: DeleteParts = {
-        stream: this,
-        clock: this.#clock,
-        find: (seq) => this.#askLeader({ seq, next_by_subj: subject }),
-        remove: (seq) => this.#delete(seq),
-      };
-      await deleteEach(parts, below ?? Infinity, known);
-      return;
-    }
     const bound = below === undefined ? {} : { seq: below };
     await answered(this.#jsm.streams.purge(this.#name, { filter: subject, ...bound }));
   }
 
-  /** One that is gone already is fine. */
-  async #delete(seq: number): Promise<void> {
+  find(subject: string, seq: number): Promise<StoredMessage | undefined> {
+    return this.#askLeader({ seq, next_by_subj: subject });
+  }
+
+  async remove(seq: number): Promise<void> {
     try {
       await this.#jsm.streams.deleteMessage(this.#name, seq, false);
     } catch (error) {

@@ -1,15 +1,15 @@
-import { decorated, PublishError, type Expected, type FencedStream } from './stream.js';
+import { decorated, PublishError, type Expected, type FencedStream } from '../stream.js';
 
-/** What a server stores beside a payload, at most: subject, headers, sequence, time and check. */
-const BESIDE_PAYLOAD_BYTES = 512;
+/** The most that a server stores in addition to a payload: subject, headers, sequence, time and checksum. */
+const OVERHEAD_BYTES = 512;
 
 /**
- * A stream that is sent nothing which its replicas would refuse. Before NATS 2.12 they refuse a message only after they have agreed on it, each for
- * itself, and count that in memory alone. One that restarts has forgotten the count, stores the last messages once more, and from then on holds
- * other messages under the same sequences; a leader that is chosen again drops as many without an answer (docs/adr/0024).
+ * Avoids publishing anything that the replicas would reject. Before NATS 2.12, each replica rejects a message only after it has been
+ * replicated, and counts the rejections in memory. A replica that restarts loses the count, stores the last messages again, and from then
+ * on holds different messages under the same sequences (docs/adr/0024).
  *
- * So the expected last sequence is left out, and the publisher compares it with the sequence in the answer. `isBounded`: the stream had a bound
- * when it was opened; whether a message fits is decided here.
+ * So the expected last sequence is not sent, and the writer compares it with the sequence in the acknowledgement. If the stream has a size
+ * limit (`isBounded`), this wrapper decides whether a message fits.
  */
 export function withoutRefusals(stream: FencedStream, isBounded: boolean): FencedStream {
   const publisher = new Publisher(stream, isBounded);
@@ -21,11 +21,11 @@ export function withoutRefusals(stream: FencedStream, isBounded: boolean): Fence
 
 class Publisher {
   readonly #stream: FencedStream;
-  /** Bytes ever published here; those of them that had their answer; and how many it may become, by the stream's last word. */
+  /** Totals since the start: bytes published, bytes answered, and the limit that follows from the last reported free space. */
   #sentBytes = 0;
   #answeredBytes = 0;
   #sentBytesMax: number;
-  /** Messages wait for this, so that they go out in their order. */
+  /** A pending request for the free space. All messages wait for it, which keeps them in order. */
   #asking: Promise<unknown> | undefined;
 
   constructor(stream: FencedStream, isBounded: boolean) {
@@ -34,14 +34,14 @@ class Publisher {
   }
 
   async publish(subject: string, payload: Uint8Array, { lastSubjectSeq }: Expected): Promise<number> {
-    const bytes = payload.byteLength + BESIDE_PAYLOAD_BYTES;
-    // A writer begins: others may have written since the stream was asked.
+    const bytes = payload.byteLength + OVERHEAD_BYTES;
+    // A new writer is starting, and other writers may have used space since the last report.
     if (lastSubjectSeq !== undefined && this.#sentBytesMax < Infinity) this.#sentBytesMax = 0;
     if (this.#asking !== undefined || !this.#fits(bytes)) await (this.#asking ??= this.#ask());
     if (!this.#fits(bytes)) throw new PublishError('full', 'The NATS stream has no room for the message');
     this.#sentBytes += bytes;
     try {
-      // The leader compares this one before it asks the replicas.
+      // The stream's leader checks the subject's last sequence before replicating, so that rejection is safe.
       return await this.#stream.publish(
         subject,
         payload,

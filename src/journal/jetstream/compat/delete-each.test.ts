@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
-import { ManualClock } from '../../base/clock.js';
+import { ManualClock } from '../../../base/clock.js';
 import { deleteEach } from './delete-each.js';
-import type { StoredMessage } from './stream.js';
+import type { StoredMessage } from '../stream.js';
 
 const messages = (subjects: readonly string[]): readonly StoredMessage[] =>
   subjects.map((subject, i) => ({ seq: i + 1, subject, payload: Buffer.from(subject) }));
@@ -9,12 +9,12 @@ const messages = (subjects: readonly string[]): readonly StoredMessage[] =>
 it('deletes no message in whose place the leader alone has one of the subject', async () => {
   const [leader, others] = [messages(['goes', 'goes', 'goes']), messages(['goes', 'stays', 'goes'])];
   const removed: number[] = [];
-  const parts = {
-    stream: { mayDiffer: true, get: (seq: number) => Promise.resolve(others[seq - 1]) },
-    clock: new ManualClock(),
-    find: (seq: number) => Promise.resolve(leader[seq - 1]),
+  const stream = {
+    mayDiffer: true,
+    get: (seq: number) => Promise.resolve(others[seq - 1]),
+    find: (_subject: string, seq: number) => Promise.resolve(leader[seq - 1]),
     remove: (seq: number) => Promise.resolve(void removed.push(seq)),
   };
-  await deleteEach(parts, Infinity, []);
+  await deleteEach({ stream, clock: new ManualClock() }, { subject: 'goes', below: Infinity, known: [] });
   expect(removed).toEqual([1, 3]);
 });

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import type { Expected, FencedStream, PublishError } from './stream.js';
+import type { Expected, FencedStream, PublishError } from '../stream.js';
 import { withoutRefusals } from './without-refusals.js';
 
 const KIB = 1024;
