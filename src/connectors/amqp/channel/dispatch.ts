@@ -1,5 +1,4 @@
-import { queueLock } from '../topology/lock-names.js';
-import type { Queue } from '../topology/types.js';
+import { exchangeLock, queueLock } from '../topology/lock-names.js';
 import type { Method, MethodArgs, MethodName } from '../wire/methods.js';
 import type { AmqpChannel } from './amqp-channel.js';
 import { accessRequest } from './operations/access-request.js';
@@ -86,40 +85,42 @@ export function isInOrder(
 }
 
 /**
- * Carries out an operation when the queue it looks into is as its answer is to show it, as in RabbitMQ: a deletion under way is over,
- * and dead letters that left other queues before are there.
+ * Runs an operation once its answer is certain to hold, as in RabbitMQ: no creation or deletion of the queue or exchange is under way, and dead
+ * letters that have left other queues have arrived.
  */
 export function runSettled(
   operation: Operation<MethodName>,
   channel: AmqpChannel,
   method: Method,
 ): Promise<void> | undefined {
-  const run = (): void | Promise<void> => operation.run(channel, method.args as never);
-  const settles = operation.looksInto === true ? queueSettles(channel, method.args) : undefined;
-  if (settles === undefined) return run() ?? undefined;
-  return settles.then(() => (channel.closed ? undefined : run()));
-}
-
-function queueSettles(channel: AmqpChannel, args: Method['args']): Promise<void> | undefined {
-  const queue = namedQueue(channel, args);
-  if (queue === undefined) return undefined;
   const { broker, topology, vhost } = channel.host;
-  const changed = topology.settles(queueLock(vhost, queue.name));
-  return changed?.then(() => queueSettles(channel, args)) ?? broker.lettersInto(queue.channel);
+  const queue = operation.looksInto === true ? namedQueue(channel, method.args) : undefined;
+  let lock = queue === undefined ? undefined : queueLock(vhost, queue);
+  if (method.name === 'exchange.declare') lock = exchangeLock(vhost, cleanName(method.args.exchange));
+
+  const attempt = (lettersArrived: boolean): Promise<void> | undefined => {
+    const after = (wait: Promise<void>, arrived: boolean): Promise<void> =>
+      wait.then(() => (channel.closed ? undefined : attempt(arrived)));
+    // Checked after every wait, in the same tick as the operation starts.
+    const change = lock === undefined ? undefined : topology.settles(lock);
+    if (change !== undefined) return after(change, lettersArrived);
+    const target = queue === undefined || lettersArrived ? undefined : vhost.queues.get(queue);
+    const letters = target === undefined ? undefined : broker.lettersInto(target.channel);
+    if (letters !== undefined) return after(letters, true);
+    return operation.run(channel, method.args as never) ?? undefined;
+  };
+  return attempt(false);
 }
 
-/** The queue that a method names, when there is one. */
-function namedQueue(channel: AmqpChannel, args: Method['args']): Queue | undefined {
+/** The name of the queue that a method is about. */
+function namedQueue(channel: AmqpChannel, args: Method['args']): string {
   const name = 'queue' in args ? cleanName(args.queue) : '';
-  return channel.host.vhost.queues.get(name === '' ? channel.lastQueue : name);
+  return name === '' ? channel.lastQueue : name;
 }
 
-/** Where a stream ends says where its reader begins; and nobody begins to read a queue that goes. */
+/** A stream's end decides where its consumer starts, and no consumer may start on a queue that is being deleted. */
 function consumesInOrder(channel: AmqpChannel, args: MethodArgs<'basic.consume'>): boolean {
-  const queue = namedQueue(channel, args);
+  const name = namedQueue(channel, args);
   const { topology, vhost } = channel.host;
-  return (
-    queue !== undefined &&
-    (queue.type === 'stream' || topology.settles(queueLock(vhost, queue.name)) !== undefined)
-  );
+  return vhost.queues.get(name)?.type === 'stream' || topology.settles(queueLock(vhost, name)) !== undefined;
 }

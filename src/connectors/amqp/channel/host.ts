@@ -8,7 +8,6 @@ import type { AccessPolicy, Identity } from '../access/access-policy.js';
 import type { Limits } from '../access/limits.js';
 import type { AmqpConfig } from '../config.js';
 import type { Topology } from '../topology/topology.js';
-import type { Queue } from '../topology/types.js';
 import type { Vhost } from '../topology/vhost.js';
 import type { FrameWriter } from '../wire/frame-writer.js';
 import type { ReplyError } from '../wire/reply.js';
@@ -44,8 +43,6 @@ export interface ChannelHost {
   readonly access: AccessPolicy;
   readonly limits: Limits;
   readonly capabilities: ClientCapabilities;
-  /** Queues that go with this connection. */
-  readonly exclusiveQueues: Set<Queue>;
   /** Writes out what the writer holds at the end of this turn. */
   flushSoon(): void;
   /** Settles a delivery, with others of this turn in one call. */

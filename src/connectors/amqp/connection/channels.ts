@@ -96,7 +96,7 @@ export class Channels {
     if (open !== undefined) this.#take(open, { kind: 'oversize', publish, size });
   }
 
-  /** Ends every channel: what was not acknowledged goes back, auto-delete queues go. */
+  /** Ends every channel, requeues unacknowledged messages, and deletes exclusive and unused auto-delete queues. */
   async endAll(): Promise<void> {
     const all = [...this.#open.values()];
     this.#open.clear();
@@ -107,10 +107,11 @@ export class Channels {
       return channel.end();
     });
     this.#host.flushSettlements();
-    await Promise.all(all.map(({ channel }) => channel.publishesDone() ?? Promise.resolve()));
-    // What they make may be this connection's, and is to go with it.
-    await Promise.all(this.#slow.values());
-    await deleteUnused(this.#host, left);
+    await Promise.all([
+      deleteUnused(this.#host, left, this.#host.connectionId),
+      ...all.flatMap(({ channel }) => channel.publishesDone() ?? []),
+      ...this.#slow.values(),
+    ]);
   }
 
   /** Resolves when every publish so far has its outcome. */
@@ -187,7 +188,10 @@ export class Channels {
         return undefined;
       case 'oversize': {
         const { maxMessageSize } = this.#host.config;
-        throw new ReplyError(406, `message size ${command.size} is larger than max size ${maxMessageSize}`);
+        throw new ReplyError(
+          406,
+          `message size ${command.size} is larger than configured max size ${maxMessageSize}`,
+        );
       }
       case 'method':
         return this.#runMethod(open, command.method);
@@ -215,8 +219,7 @@ export class Channels {
     queue.clear();
     const left = channel.end();
     this.#host.flushSettlements();
-    await channel.publishesDone();
-    await deleteUnused(this.#host, left);
+    await Promise.all([deleteUnused(this.#host, left), channel.publishesDone() ?? Promise.resolve()]);
     this.#host.writer.method(channel.number, 'channel.close-ok', {});
     this.#host.flushSoon();
   }

@@ -15,7 +15,6 @@ import type { AmqpConfig } from '../config.js';
 import { AMQP_LIMITS } from '../config.js';
 import { isPassing, replyErrorOf } from '../errors.js';
 import type { Topology } from '../topology/topology.js';
-import type { Queue } from '../topology/types.js';
 import type { Vhost } from '../topology/vhost.js';
 import type { FieldTable } from '../wire/field-table.js';
 import type { FrameWriter } from '../wire/frame-writer.js';
@@ -64,7 +63,6 @@ export class OpenSession implements ChannelsHost, PublisherHost {
   readonly connectionId: number;
   readonly frameMax: number;
   readonly writer: FrameWriter;
-  readonly exclusiveQueues = new Set<Queue>();
   readonly heldBytes = new HeldBytes();
   readonly publisher: Publisher;
   readonly channels: Channels;
@@ -186,7 +184,7 @@ export class OpenSession implements ChannelsHost, PublisherHost {
 
   /** Gives back and deletes what was this connection's. Once. */
   end(): Promise<void> {
-    this.#ended ??= this.#endOnce().catch((caught: unknown) => this.#onEndFailed(caught));
+    this.#ended ??= this.channels.endAll().catch((caught: unknown) => this.#onEndFailed(caught));
     return this.#ended;
   }
 
@@ -196,11 +194,6 @@ export class OpenSession implements ChannelsHost, PublisherHost {
     this.#line.context.log.warn('Failed to release the resources of a closed AMQP connection', {
       error: caught,
     });
-  }
-
-  async #endOnce(): Promise<void> {
-    await this.channels.endAll();
-    for (const queue of this.exclusiveQueues) await this.topology.deleteQueue(this.vhost, queue);
   }
 
   /** The socket is gone: nothing more is sent, and the figures go to the connector's. */

@@ -69,14 +69,6 @@ export function queueTypeOf(table: FieldTable): QueueType {
   return text === 'quorum' || text === 'stream' ? text : 'classic';
 }
 
-/** Whether arguments name the classic type, or none. */
-export function saysClassic(table: FieldTable): boolean {
-  const field = table.get('x-queue-type');
-  return (
-    field === undefined || (field.tag === 'S' && Buffer.from(field.value).toString('utf8') === 'classic')
-  );
-}
-
 /** False for arguments that only queues of other types know. */
 export function isArgumentOf(type: QueueType, name: string): boolean {
   return KNOWN_ARGUMENTS[type].has(name) || !Object.values(KNOWN_ARGUMENTS).some((names) => names.has(name));

@@ -80,11 +80,22 @@ export function updateOf(broker: Broker, vhost: string, queue: Queue): readonly 
   return [{ do: 'update-queue', channel, settings: settingsOf(vhost, name, effective) }];
 }
 
-/** The update for a queue that asks for at-least-once dead-lettering and was stored by a version that ignored it. */
-export function strategyUpdateOf(broker: Broker, vhost: string, queue: Queue): readonly Change[] {
-  if (!isAtLeastOnce(queue.effective)) return [];
-  const stored = broker.queueStats(queue.channel)?.settings.deadLetter;
-  return stored === undefined || stored.atLeastOnce === true ? [] : updateOf(broker, vhost, queue);
+/**
+ * The update for a stored quorum queue whose dead-letter settings are out of date: an earlier version ignored the at-least-once strategy, or
+ * the default delivery limit has changed since the last start.
+ */
+export function deadLetterUpdateOf(broker: Broker, vhost: string, queue: Queue): readonly Change[] {
+  const { name, channel, type, effective } = queue;
+  const settings = type === 'quorum' ? broker.queueStats(channel)?.settings : undefined;
+  if (settings === undefined || broker.resolve(channel) !== channel) return [];
+  const stored = settings.deadLetter;
+  // A target that is no route was set through another protocol.
+  if (stored !== undefined && 'channel' in stored.target) return [];
+  const { deadLetter } = settingsOf(vhost, name, effective);
+  const lacksStrategy = stored !== undefined && stored.atLeastOnce !== true && isAtLeastOnce(effective);
+  const hasOldLimit =
+    !queue.arguments.has('x-delivery-limit') && stored?.maxReceiveCount !== deadLetter?.maxReceiveCount;
+  return lacksStrategy || hasOldLimit ? [{ do: 'update-queue', channel, settings: { deadLetter } }] : [];
 }
 
 /** Whether a queue outlives a restart: then it is in the registry. */

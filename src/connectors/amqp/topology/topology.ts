@@ -5,7 +5,7 @@ import type { Change } from '../../../core/registry/types.js';
 import type { QueueChannelMapping } from '../mapping/queue-channel.js';
 import { AMQP_LIMITS } from '../config.js';
 import { ReplyError } from '../wire/reply.js';
-import { creationOf, deletionOf, isDurable, strategyUpdateOf, updateOf } from './channel-settings.js';
+import { creationOf, deletionOf, isDurable, deadLetterUpdateOf, updateOf } from './channel-settings.js';
 import { IdleQueues, isInUse } from './idle-queues.js';
 import { sameTable } from './headers-match.js';
 import { followResources, followVhosts } from './followed-records.js';
@@ -31,6 +31,13 @@ import { delayQueueChanges } from './stream-delays.js';
 import type { Binding, Exchange, ExchangeDefinition, Queue, QueueDefinition } from './types.js';
 import { Vhost } from './vhost.js';
 
+interface QueueDeletion {
+  /** Selects among the named queues. Evaluated again once they are locked. */
+  readonly where: (queue: Queue) => boolean;
+  readonly check?: (() => void) | undefined;
+  readonly ifEmpty?: boolean;
+}
+
 /**
  * Exchanges, queues and bindings of all virtual hosts. Durable ones are registry entries, written in the same change as
  * the channel they belong to, and followed by watching the registry; others live in this process only.
@@ -44,6 +51,7 @@ export class Topology {
 
   readonly #idle: IdleQueues;
   readonly policies: Policies;
+  #quorumDeliveryLimit = -1;
 
   /** `supervise` gets what is done without anybody waiting for it. */
   constructor(
@@ -69,8 +77,9 @@ export class Topology {
     });
   }
 
-  /** Reads the registry and follows it from then on. */
-  start(): void {
+  /** Reads the registry and follows it from then on. `quorumDeliveryLimit` is the default of quorum queues; -1 means none. */
+  start(quorumDeliveryLimit = -1): void {
+    this.#quorumDeliveryLimit = quorumDeliveryLimit;
     const { registry } = this.#broker;
     this.#unwatch.push(...followVhosts(registry, (name) => this.#vhost(name)));
     this.#vhost('/');
@@ -94,11 +103,11 @@ export class Topology {
     await Promise.all(lacking.map((changes) => this.#broker.change(changes)));
   }
 
-  /** Turns at-least-once dead-lettering on for the queues of an older store that ask for it. */
+  /** Updates the dead-letter settings of stored quorum queues: the at-least-once strategy and the default delivery limit. */
   async completeStrategies(): Promise<void> {
     const updates = this.vhosts
       .flatMap(({ name, queues }) =>
-        [...queues.values()].map((queue) => strategyUpdateOf(this.#broker, name, queue)),
+        [...queues.values()].map((queue) => deadLetterUpdateOf(this.#broker, name, queue)),
       )
       .filter((changes) => changes.length > 0);
     await Promise.all(updates.map((changes) => this.#broker.change(changes)));
@@ -140,7 +149,7 @@ export class Topology {
 
   /** Deletes a virtual host with all its queues and exchanges. `/` is emptied only. */
   async deleteVhost(vhost: Vhost): Promise<void> {
-    for (const queue of [...vhost.queues.values()]) await this.deleteQueue(vhost, queue);
+    await this.deleteQueues(vhost, [...vhost.queues.keys()], { where: () => true });
     for (const exchange of [...vhost.exchanges.values()]) {
       if (!exchange.name.startsWith('amq.')) await this.deleteExchange(vhost, exchange);
     }
@@ -162,7 +171,7 @@ export class Topology {
 
   #vhost(name: string): Vhost {
     let vhost = this.#vhosts.get(name);
-    if (vhost === undefined) this.#vhosts.set(name, (vhost = new Vhost(name)));
+    if (vhost === undefined) this.#vhosts.set(name, (vhost = new Vhost(name, this.#quorumDeliveryLimit)));
     return vhost;
   }
 
@@ -172,18 +181,28 @@ export class Topology {
   }
 
   /**
-   * Makes a queue and its channel, unless it is there by now; gives the queue that is there afterwards. `define` says what it
-   * is, or refuses it, knowing how many queues there are, with those that are being made. Messages and settings of an existing
-   * channel (an alias, or made by another protocol) are left alone.
+   * Creates a queue and its channel unless the queue exists by now, and returns the queue that has the name afterwards. `define` gets the
+   * number of queues, including those being created, and returns the definition or throws. `owner` is the connection of an exclusive queue.
+   * The messages and settings of an existing channel (an alias, or one of another protocol) are left alone.
    */
-  async createQueue(vhost: Vhost, name: string, define: (queues: number) => QueueDefinition): Promise<Queue> {
-    return this.#locks.run({ alone: [queueLock(vhost, name)] }, async () => {
-      const known = vhost.queues.get(name);
-      if (known !== undefined) return known;
-      const definition = define(vhost.queueCount);
-      const release = vhost.expectQueue(name);
-      return this.#makeQueue(vhost, definition).finally(release);
-    });
+  async createQueue(
+    vhost: Vhost,
+    { name, owner }: Pick<QueueDefinition, 'name' | 'owner'>,
+    define: (queues: number) => QueueDefinition,
+  ): Promise<Queue> {
+    // Listed before it exists, because its connection may end at any moment.
+    vhost.exclusiveNames.add(owner, name);
+    try {
+      return await this.#locks.run({ alone: [queueLock(vhost, name)] }, async () => {
+        const known = vhost.queues.get(name);
+        if (known !== undefined) return known;
+        const definition = define(vhost.queueCount);
+        const release = vhost.expectQueue(name);
+        return this.#makeQueue(vhost, definition).finally(release);
+      });
+    } finally {
+      if (vhost.queues.get(name)?.owner !== owner) vhost.exclusiveNames.delete(owner, name);
+    }
   }
 
   async #makeQueue(vhost: Vhost, definition: QueueDefinition): Promise<Queue> {
@@ -208,30 +227,43 @@ export class Topology {
   }
 
   /**
-   * Deletes a queue with its messages and bindings, and auto-delete exchanges that lose their last binding. `check` may refuse when it is
-   * its turn; `ifEmpty`: rejects with `precondition` when there are messages by then.
+   * Deletes a queue. `check` runs once the queue is locked and may throw to refuse. With `ifEmpty`, the call rejects with `precondition` if
+   * the queue has messages by then.
    */
   async deleteQueue(
     vhost: Vhost,
     queue: Queue,
     { check, ifEmpty = false }: { readonly check?: () => void; readonly ifEmpty?: boolean } = {},
   ): Promise<void> {
-    const bindings = (): Iterable<Binding> => vhost.bindingsTo({ kind: 'queue', name: queue.name });
-    const own = { alone: [queueLock(vhost, queue.name)] };
+    await this.deleteQueues(vhost, [queue.name], { where: (found) => found === queue, check, ifEmpty });
+  }
+
+  /**
+   * Deletes queues in one change, with their messages, their bindings and the auto-delete exchanges that lose their last binding. All names are
+   * locked before this returns, so a later declaration waits for the deletion and then creates a new queue.
+   */
+  async deleteQueues(vhost: Vhost, names: readonly string[], options: QueueDeletion): Promise<void> {
+    if (names.length === 0) return;
+    const { where, check, ifEmpty = false } = options;
+    const selected = (): Queue[] =>
+      [...new Set(names)].flatMap((name) => vhost.queues.get(name) ?? []).filter(where);
+    const bindings = (): Binding[] =>
+      selected().flatMap(({ name }) => [...vhost.bindingsTo({ kind: 'queue', name })]);
+    const own = { alone: names.map((name) => queueLock(vhost, name)) };
     await this.#remove(
       vhost,
       own,
       () => removalOf(vhost, bindings()),
       async (gone) => {
-        if (!queue.alive) return;
+        const queues = selected();
+        if (queues.length === 0) return;
         check?.();
-        const changes = [...deletionOf(this.#broker, queue, ifEmpty)];
-        if (isDurable(queue)) {
-          changes.push({ do: 'remove', kind: QUEUE_KIND, key: resourceKey(vhost.name, queue.name) });
-        }
+        const changes = queues.flatMap((queue) => deletionOf(this.#broker, queue, ifEmpty));
+        for (const { name } of queues.filter(isDurable))
+          changes.push({ do: 'remove', kind: QUEUE_KIND, key: resourceKey(vhost.name, name) });
         await this.#broker.change([...changes, ...gone.changes]);
         gone.apply();
-        vhost.removeQueue(queue.name);
+        for (const { name } of queues) vhost.removeQueue(name);
       },
     );
   }
@@ -293,8 +325,8 @@ export class Topology {
   }
 
   /**
-   * Removes what `removal` says, holding `own` and the exchanges that lose bindings. Once they are held it is asked again: by then it may
-   * need more of them.
+   * Locks `own` and the exchanges that lose bindings, then removes what `removal` returns. If the removal has grown while it waited for the
+   * locks, it queues up again before it releases them, so that no declaration finds the names unlocked in between.
    */
   async #remove(
     vhost: Vhost,
@@ -302,14 +334,14 @@ export class Topology {
     removal: () => Removal,
     remove: (gone: Removal) => Promise<void>,
   ): Promise<void> {
-    for (let done = false; !done;) {
-      const held = removalNames(vhost, own, removal());
-      await this.#locks.run(held, async () => {
-        const gone = removal();
-        done = covers(held, removalNames(vhost, own, gone));
-        if (done) await remove(gone);
-      });
-    }
+    const held = removalNames(vhost, own, removal());
+    let retry: Promise<void> | undefined;
+    await this.#locks.run(held, async () => {
+      const gone = removal();
+      if (covers(held, removalNames(vhost, own, gone))) await remove(gone);
+      else retry = this.#remove(vhost, own, removal, remove);
+    });
+    await retry;
   }
 
   #putQueue(vhost: Vhost, definition: QueueDefinition): Queue {

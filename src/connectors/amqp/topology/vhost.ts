@@ -3,6 +3,7 @@ import type { Properties } from '../wire/properties.js';
 import { effectiveArguments } from '../mapping/policy-definition.js';
 import { queueTypeOf } from '../mapping/queue-type.js';
 import { BindingTable } from './binding-table.js';
+import { ExclusiveNames } from './exclusive-names.js';
 import { sameTable } from './headers-match.js';
 import { PolicySet, type PolicySide } from './policy-set.js';
 import type {
@@ -43,6 +44,8 @@ export class Vhost {
   readonly exchanges = new Map<string, Exchange>();
   readonly queues = new Map<string, Queue>();
   readonly policies = new PolicySet();
+  readonly exclusiveNames = new ExclusiveNames();
+  readonly #quorumDeliveryLimit: number;
   /** What its queues become that name no type; undefined: nobody has said. */
   defaultQueueType: QueueType | undefined;
   /** Names of queues that are being made. */
@@ -53,8 +56,10 @@ export class Vhost {
   /** Goes up with every change: routes remembered for another version are stale. */
   version = 0;
 
-  constructor(name: string) {
+  /** `quorumDeliveryLimit` applies to quorum queues that have no limit of their own; negative means none. */
+  constructor(name: string, quorumDeliveryLimit = -1) {
     this.name = name;
+    this.#quorumDeliveryLimit = quorumDeliveryLimit;
     for (const [exchange, type, internal] of SYSTEM_EXCHANGES) {
       this.putExchange({
         name: exchange,
@@ -98,13 +103,18 @@ export class Vhost {
   resolve(definition: QueueDefinition): Pick<Queue, 'type' | 'policies' | 'effective'> {
     const type = queueTypeOf(definition.arguments);
     const policies = this.policies.ofQueue(definition.name, type);
-    return { type, policies, effective: effectiveArguments(definition.arguments, policies.definition) };
+    const effective = effectiveArguments(definition.arguments, policies.definition);
+    if (type !== 'quorum' || this.#quorumDeliveryLimit < 0 || effective.has('x-delivery-limit'))
+      return { type, policies, effective };
+    const limit = { tag: 'I', value: this.#quorumDeliveryLimit } as const;
+    return { type, policies, effective: new Map(effective).set('x-delivery-limit', limit) };
   }
 
   removeQueue(name: string): void {
     const queue = this.queues.get(name);
     if (queue === undefined) return;
     queue.alive = false;
+    this.exclusiveNames.delete(queue.owner, name);
     this.queues.delete(name);
     this.version++;
   }

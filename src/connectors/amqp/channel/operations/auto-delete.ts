@@ -1,14 +1,19 @@
 import type { Queue } from '../../topology/types.js';
 import type { ChannelHost } from '../host.js';
 
-/** Deletes those of the queues a consumer just left that are auto-delete and have no consumer any more. */
-export async function deleteUnused(
-  host: Pick<ChannelHost, 'topology' | 'vhost'>,
+/**
+ * Deletes the auto-delete queues among `left` that have lost their last consumer, and the exclusive queues of `endedConnection`. Call it in the
+ * tick in which the consumers ended: a client that reconnects must not be able to declare a queue that is deleted afterwards.
+ */
+export function deleteUnused(
+  { topology, vhost }: Pick<ChannelHost, 'topology' | 'vhost'>,
   left: readonly Queue[],
+  endedConnection?: number,
 ): Promise<void> {
-  for (const queue of new Set(left)) {
-    if (queue.autoDelete && queue.alive && queue.consumers === 0) {
-      await host.topology.deleteQueue(host.vhost, queue);
-    }
-  }
+  const unused = new Set(left.filter((queue) => queue.autoDelete && queue.alive && queue.consumers === 0));
+  const exclusive = endedConnection === undefined ? [] : vhost.exclusiveNames.of(endedConnection);
+  const where = (queue: Queue): boolean =>
+    (unused.has(queue) && queue.consumers === 0) ||
+    (queue.owner !== undefined && queue.owner === endedConnection);
+  return topology.deleteQueues(vhost, [...[...unused].map(({ name }) => name), ...exclusive], { where });
 }

@@ -2,7 +2,6 @@ import { erlangType } from '../../mapping/publish-properties.js';
 import { Equivalence } from '../../mapping/equivalence.js';
 import type { ExchangeDefinition, ExchangeType } from '../../topology/types.js';
 import { checkHashArguments } from '../../topology/consistent-hash.js';
-import { exchangeLock } from '../../topology/lock-names.js';
 import { delayedTypeOf, EXCHANGE_TYPES } from '../../topology/types.js';
 import type { MethodArgs } from '../../wire/methods.js';
 import { ReplyError } from '../../wire/reply.js';
@@ -37,12 +36,9 @@ export async function exchangeDeclare(
     };
     checkTypeArguments(wanted);
     requireDeclaration(channel, wanted);
-    const known = host.vhost.exchanges.has(name);
-    if (!known && name.startsWith('amq.')) {
-      throw new ReplyError(403, `exchange name '${name}' contains reserved prefix 'amq.*'`);
-    }
-    // One that is going is made again.
-    if (!known || host.topology.settles(exchangeLock(host.vhost, name)) !== undefined) {
+    if (!host.vhost.exchanges.has(name)) {
+      if (name.startsWith('amq.'))
+        throw new ReplyError(403, `exchange name '${name}' contains reserved prefix 'amq.*'`);
       await host.topology.createExchange(host.vhost, wanted);
     }
     checkEquivalent(existingExchange(channel, name), wanted, host.vhost.name);
@@ -68,7 +64,7 @@ function requireDeclaration({ host }: AmqpChannel, { name, arguments: table }: E
 function exchangeType(text: string): ExchangeType {
   const type = EXCHANGE_TYPES.find((known) => known === text);
   if (type !== undefined) return type;
-  throw new ReplyError(503, text === '' ? "invalid exchange type ''" : `unknown exchange type '${text}'`);
+  throw new ReplyError(406, text === '' ? "invalid exchange type ''" : `unknown exchange type '${text}'`);
 }
 
 function checkTypeArguments({ type, arguments: table }: ExchangeDefinition): void {

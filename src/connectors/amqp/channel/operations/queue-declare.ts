@@ -1,10 +1,11 @@
 import type { AmqpConfig } from '../../config.js';
 import { Equivalence } from '../../mapping/equivalence.js';
 import { checkQueueArguments, COMPARED_QUEUE_ARGUMENTS } from '../../mapping/queue-arguments.js';
-import { checkQueueType, checkServerNamed, saysClassic, withDefaultType } from '../../mapping/queue-type.js';
+import { checkQueueType, checkServerNamed, withDefaultType } from '../../mapping/queue-type.js';
 import { unusedChannel } from '../../topology/channel-settings.js';
 import type { Queue, QueueDefinition, QueueType } from '../../topology/types.js';
-import type { FieldValue } from '../../wire/field-table.js';
+import type { FieldTable, FieldValue } from '../../wire/field-table.js';
+import { stringField } from '../../wire/field-table.js';
 import type { MethodArgs } from '../../wire/methods.js';
 import { ReplyError } from '../../wire/reply.js';
 import type { AmqpChannel } from '../amqp-channel.js';
@@ -23,8 +24,6 @@ import { recount } from './remote-queue.js';
 import { checkReplyName } from './reply-consumer.js';
 
 type Args = MethodArgs<'queue.declare'>;
-
-const COMPARED_WITHOUT_TYPE = COMPARED_QUEUE_ARGUMENTS.filter((name) => name !== 'x-queue-type');
 
 /** queue.declare: makes a queue, or checks that the one that is there is the same; `passive` only looks. */
 export async function queueDeclare(channel: AmqpChannel, args: Args): Promise<void> {
@@ -76,11 +75,11 @@ async function declare(channel: AmqpChannel, asked: Args): Promise<Queue> {
   if (name.startsWith('amq.') && args.queue !== '') {
     throw new ReplyError(403, `queue name '${name}' contains reserved prefix 'amq.*'`);
   }
-  const queue = await topology.createQueue(vhost, name, (queues) => {
+  const owner = args.exclusive ? host.connectionId : undefined;
+  const queue = await topology.createQueue(vhost, { name, owner }, (queues) => {
     host.limits.requireQueue(vhost.name, queues, name);
     return definitionOf(channel, name, args);
   });
-  if (queue.owner === host.connectionId) host.exclusiveQueues.add(queue);
   // Another connection may have been first.
   checkEquivalent(channel, queue, args);
   // Its channel may have been there, with messages.
@@ -144,8 +143,10 @@ function checkEquivalent(channel: AmqpChannel, queue: Queue, args: Args): void {
   // An exclusive queue lives as long as its connection, whatever it was declared as.
   if (queue.owner === undefined) same.same('durable', args.durable, queue.durable);
   same.same('auto_delete', args.autoDelete, queue.autoDelete);
-  // Classic and no type at all are the same.
-  const bothClassic = saysClassic(args.arguments) && saysClassic(queue.arguments);
-  const compared = bothClassic ? COMPARED_WITHOUT_TYPE : COMPARED_QUEUE_ARGUMENTS;
-  same.sameArguments(compared, args.arguments, queue.arguments);
+  same.sameArguments(COMPARED_QUEUE_ARGUMENTS, withType(args.arguments), withType(queue.arguments));
+}
+
+/** A queue without `x-queue-type` is a classic queue. */
+function withType(table: FieldTable): FieldTable {
+  return table.has('x-queue-type') ? table : new Map(table).set('x-queue-type', stringField('classic'));
 }
