@@ -114,6 +114,16 @@ export const amqpConfigSchema = v.object({
     'classic',
     'Type of durable queues that are declared without `x-queue-type`, unless their virtual host has its own default.',
   ),
+  quorumDeliveryLimit: wholeSetting(
+    [-1, 1_000_000],
+    -1,
+    'Number of redeliveries after which a quorum queue drops or dead-letters a message, unless an argument or a policy ' +
+      'sets its delivery limit. -1 means no limit. RabbitMQ 4 uses 20.',
+  ),
+  rabbitmq4Strict: switchSetting(
+    'Follow RabbitMQ 4 where that can break programs written for RabbitMQ 3: refuse a `frame_max` below 8192, omit ' +
+      '`x-delivery-count` from a first `basic.get`, and do not return a mandatory direct reply whose requester has left.',
+  ),
   exchanges: declaredExchanges,
   queues: declaredQueues,
   bindings: declaredBindings,

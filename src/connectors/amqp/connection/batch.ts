@@ -3,6 +3,7 @@ import type { LeaseToken } from '../../../core/queue/types.js';
 import type { AmqpChannel } from '../channel/amqp-channel.js';
 import { isAppended } from '../topology/stream-delays.js';
 import type { Queue } from '../topology/types.js';
+import type { Content } from '../wire/frame-writer.js';
 
 /** In place of a count: the publish reached nothing, so nothing can go wrong with it. */
 export const UNROUTED = -1;
@@ -23,6 +24,8 @@ export class Batch {
   readonly numbers: number[] = [];
   /** How many of the messages are this publish's: one for each queue it reached, streams apart. */
   readonly counts: number[] = [];
+  /** Returns of unroutable publishes that wait for the end of a resource alarm. */
+  returns: { readonly channel: AmqpChannel; readonly content: Content }[] | undefined;
   bytes = 0;
   /** Bytes of bodies and properties, counted once for each queue. */
   sentBytes = 0;

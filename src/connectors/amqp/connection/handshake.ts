@@ -28,6 +28,9 @@ export interface HandshakeContext {
   readonly onLoginEnded: (failure: unknown) => void;
 }
 
+/** The smallest `frame_max` that RabbitMQ accepts since 4.1. The protocol allows 4096, which older clients ask for. */
+const RABBITMQ_4_FRAME_MIN_SIZE = 8192;
+
 /** What a finished handshake has settled. */
 export interface Session {
   readonly vhost: Vhost;
@@ -124,9 +127,10 @@ export class Handshake {
   }
 
   #onTuneOk(args: MethodArgs<'connection.tune-ok'>): void {
-    const { channelMax, maxFrameSize } = this.#context.config;
+    const { channelMax, maxFrameSize, rabbitmq4Strict } = this.#context.config;
+    const frameMin = rabbitmq4Strict ? RABBITMQ_4_FRAME_MIN_SIZE : FRAME_MIN_SIZE;
     refuseOutside('channel_max', args.channelMax, 1, channelMax);
-    refuseOutside('frame_max', args.frameMax, FRAME_MIN_SIZE, maxFrameSize);
+    refuseOutside('frame_max', args.frameMax, frameMin, maxFrameSize);
     this.#channelMax = args.channelMax;
     this.#expected = 'connection.open';
     this.#context.onTuned(args.frameMax, args.heartbeat);

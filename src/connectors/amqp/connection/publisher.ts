@@ -8,14 +8,14 @@ import type { AmqpChannel } from '../channel/amqp-channel.js';
 import type { DirectReplies } from '../channel/direct-replies.js';
 import { REPLY_QUEUE } from '../channel/direct-replies.js';
 import type { Transaction } from '../channel/transaction.js';
-import { AMQP_LIMITS } from '../config.js';
+import { AMQP_LIMITS, type AmqpConfig } from '../config.js';
 import type { PublishProperties } from '../mapping/publish-properties.js';
 import { forStream } from '../topology/stream-delays.js';
 import type { Topology } from '../topology/topology.js';
 import type { Queue } from '../topology/types.js';
 import type { Vhost } from '../topology/vhost.js';
 import type { PublishMethod } from '../wire/command-reader.js';
-import type { FrameWriter } from '../wire/frame-writer.js';
+import type { Content, FrameWriter } from '../wire/frame-writer.js';
 import { decodeProperties, encodeProperties } from '../wire/properties.js';
 import { ReplyError } from '../wire/reply.js';
 import type { Spread } from './batch.js';
@@ -26,6 +26,7 @@ import { keysOf, PublishRouter } from './publish-router.js';
 export interface PublisherHost {
   readonly broker: Broker;
   readonly clock: Clock;
+  readonly config: AmqpConfig;
   readonly topology: Topology;
   readonly vhost: Vhost;
   readonly identity: Identity;
@@ -103,8 +104,12 @@ export class Publisher {
     const content = { publish, read, body };
     this.published++;
     if (channel.transaction !== undefined) {
-      if (replied && queues.length === 0) return;
-      this.#holdBack(channel.transaction, queues, content);
+      if (!replied || queues.length > 0) this.#holdBack(channel.transaction, queues, content);
+      if (this.#batch.channels.length === 0 && this.#alarm() !== undefined) {
+        // Nothing is stored before the commit. An empty entry in the batch blocks the connection now.
+        this.#batch.add(channel, 0, [], []);
+        channel.publishesInFlight++;
+      }
       return;
     }
     const number = channel.confirms?.take() ?? 0;
@@ -162,10 +167,12 @@ export class Publisher {
   #reply(publish: PublishMethod, read: PublishProperties, body: Buffer): boolean {
     const { exchange, routingKey } = publish.args;
     if (exchange !== '') return false;
-    const { replies, vhost } = this.#host;
+    const { config, replies, vhost } = this.#host;
     let taken = false;
     for (const key of read.extraKeys.length === 0 ? [routingKey] : new Set([routingKey, ...read.extraKeys])) {
       const consumer = replies.find(vhost, key);
+      // RabbitMQ 4 does not check whether the requester is still there.
+      if (config.rabbitmq4Strict && key.startsWith(`${REPLY_QUEUE}.`)) taken = true;
       if (consumer?.deliver({ route: publish.route, properties: read.bytes, body }) === true) taken = true;
     }
     return taken;
@@ -251,13 +258,22 @@ export class Publisher {
 
   #send(batch: Batch): void {
     if (batch.messages.length === 0 && batch.events.length === 0) {
-      this.#done(batch, []);
+      const alarm = this.#alarm();
+      if (alarm === undefined) this.#onOutcomes(batch, []);
+      // Deferred, so that the batch is held behind those that the broker is refusing in this tick.
+      else setImmediate(() => this.#onRefused(batch, new BrokerError('unavailable', alarm)));
       return;
     }
     this.#store(batch).then(
       (outcomes) => this.#onOutcomes(batch, outcomes),
       (caught: unknown) => this.#onRefused(batch, caught),
     );
+  }
+
+  /** The reason for `connection.blocked` during a resource alarm. As in RabbitMQ, a publish that stores nothing blocks too. */
+  #alarm(): string | undefined {
+    const short = this.#host.broker.shortages();
+    return short.length === 0 ? undefined : `low on ${short.join(' & ')}`;
   }
 
   /** Queues, streams and the acknowledgements of a transaction: one entry. */
@@ -313,7 +329,9 @@ export class Publisher {
     if (batch.ended) return;
     batch.ended = true;
     this.#pendingBytes -= batch.bytes;
-    const { channels, numbers, counts, spread } = batch;
+    const { channels, numbers, counts, spread, returns } = batch;
+    if (returns !== undefined)
+      for (const { channel, content } of returns) this.#writeReturn(channel, content);
     if (spread !== undefined) {
       if (outcomes?.every((outcome) => outcome.ok) !== true) spread.stored = false;
       if (--spread.parts > 0) return;
@@ -347,6 +365,11 @@ export class Publisher {
   #return(channel: AmqpChannel, publish: PublishMethod, read: PublishProperties, body: Buffer): void {
     this.returned++;
     const content = { route: publish.route, properties: read.bytes, body };
-    this.#host.writer.return(channel.number, 312, 'NO_ROUTE', content);
+    if (this.#alarm() === undefined) this.#writeReturn(channel, content);
+    else (this.#batch.returns ??= []).push({ channel, content });
+  }
+
+  #writeReturn(channel: AmqpChannel, content: Content): void {
+    if (!channel.closed) this.#host.writer.return(channel.number, 312, 'NO_ROUTE', content);
   }
 }
