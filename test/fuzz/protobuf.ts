@@ -3,11 +3,10 @@ import { join } from 'node:path';
 import protobuf, { type Field, type Type } from 'protobufjs';
 import { ackIdCount, ackIdText, type AckIdList } from '../../src/connectors/gcp/wire/acknowledge.js';
 import { HOT_CODECS } from '../../src/connectors/gcp/wire/hot-codecs.js';
-import { MalformedMessage } from '../../src/connectors/gcp/wire/protobuf.js';
+import { MalformedMessage } from '../../src/base/protobuf/reader.js';
 import type { AttributeView } from '../../src/connectors/gcp/wire/publish.js';
 import * as nativeMessages from '../../src/connectors/native/wire/messages.js';
 import { MessageType, type Fields } from '../../src/connectors/native/wire/protobuf.js';
-import { WireError } from '../../src/connectors/native/wire/varint.js';
 import { attempt, type FuzzCase, type Mutator } from './mutator.js';
 
 type Values = Readonly<Record<string, unknown>>;
@@ -154,7 +153,7 @@ export const nativeProtobuf: FuzzCase = (m) => {
   return compare(
     m,
     [type, bytes],
-    attempt(WireError, () => own.decode(bytes)),
+    attempt(MalformedMessage, () => own.decode(bytes)),
     own,
   );
 };

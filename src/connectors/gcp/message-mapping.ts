@@ -1,10 +1,10 @@
+import { ProtobufWriter } from '../../base/protobuf/writer.js';
 import type { ChannelName } from '../../core/channel-name.js';
 import type { NeutralView, OutgoingMessage, StoredMessage } from '../../core/message.js';
 import {
   decodeMessageFields,
   encodeMessageFields,
   encodePublishTime,
-  messageFieldsLength,
   orderingKeyOf,
   writeMessageFields,
 } from './wire/message-fields.js';
@@ -24,6 +24,8 @@ export const PUBLISH_TIME_TAG = '_pubsub_publish_time';
 export const ORDERING_KEY_TAG = '_pubsub_ordering_key';
 const RESERVED_TAGS: ReadonlySet<string> = new Set([MESSAGE_ID_TAG, PUBLISH_TIME_TAG, ORDERING_KEY_TAG]);
 const RESERVED_PREFIX = Buffer.from('_pubsub_');
+/** An estimate for a message id, its field header and that of the ordering key. */
+const ID_AND_HEADERS_BYTES = 25;
 
 export interface PublishBatch {
   readonly channel: ChannelName;
@@ -37,26 +39,18 @@ export interface PublishBatch {
 /** The messages of one Publish, their origin bytes side by side in one buffer. */
 export function outgoingMessages(batch: PublishBatch): readonly OutgoingMessage[] {
   const publishTime = encodePublishTime(batch.publishTime);
-  const sizes = batch.messages.map((message, i) => {
-    const rest = publishTime.length + attributeBytes(message.attributes);
-    return messageFieldsLength(message.orderingKey.length, batch.messageIds[i]?.length ?? 0, rest);
-  });
-  const origins = Buffer.allocUnsafe(sizes.reduce((sum, size) => sum + size, 0));
-  let at = 0;
+  let capacity = 0;
+  for (const { orderingKey, attributes } of batch.messages)
+    capacity += ID_AND_HEADERS_BYTES + publishTime.length + orderingKey.length + attributeBytes(attributes);
+  const writer = new ProtobufWriter(capacity);
   return batch.messages.map(({ data, attributes, orderingKey }, i) => {
-    const start = at;
-    const messageId = batch.messageIds[i] ?? '';
-    at = writeMessageFields(origins, start, {
+    const bytes = writeMessageFields(writer, {
       orderingKey,
-      messageId,
+      messageId: batch.messageIds[i] ?? '',
       publishTime,
       attributes: attributes.length === 0 ? attributes : attributes.filter(isOwnAttribute),
     });
-    return {
-      channel: batch.channel,
-      body: data,
-      origin: { protocol: GCP_PROTOCOL, bytes: origins.subarray(start, at) },
-    };
+    return { channel: batch.channel, body: data, origin: { protocol: GCP_PROTOCOL, bytes } };
   });
 }
 

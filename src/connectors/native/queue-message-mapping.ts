@@ -1,4 +1,4 @@
-import { md5OfAll } from '../../base/hash/md5.js';
+import type { ProtobufWriter } from '../../base/protobuf/writer.js';
 import type { ChannelName } from '../../core/channel-name.js';
 import { MessageView, MINTED_ID_CHARS } from '../../core/message-codec.js';
 import type { MessagePolicy, OutgoingMessage, StoredMessage, Tags } from '../../core/message.js';
@@ -12,7 +12,6 @@ import type {
   QueueMessagePolicy,
   SendQueueMessageResult,
 } from './wire/messages.js';
-import type { Sink } from './wire/sink.js';
 
 const NS_PER_MS = 1_000_000n;
 
@@ -91,37 +90,24 @@ type Seen = Pick<
 
 /** A message on its way out, under the channel name the reader knows it by. A foreign message shows its neutral view. */
 export function deliveredQueueMessage(seen: Seen, channel: string): OutgoingQueueMessage {
-  const [message] = deliveredQueueMessages([seen], () => channel);
-  return message as OutgoingQueueMessage;
+  return new BrokerMessage(seen, channel);
 }
 
-/** The same of many. */
 export function deliveredQueueMessages<T extends Seen>(
   all: readonly T[],
   channelOf: (seen: T) => string,
 ): OutgoingQueueMessage[] {
-  const bodies = all.map(({ message }) => message.body);
-  const together = { bodies, digests: md5OfAll(bodies) };
-  return all.map((seen, place) => {
-    const message = new Shown(seen, channelOf(seen), together, place);
-    message.sequence = seen.sequence;
-    return message;
-  });
+  return all.map((seen) => new BrokerMessage(seen, channelOf(seen)));
 }
 
-/** What is handed out together. */
-interface Together {
-  readonly bodies: readonly Uint8Array[];
-  readonly digests: Buffer;
-}
-
-/** A message as the core hands it out. */
-class Shown extends DeliveredQueueMessage {
+/** Presents a message from the core in the native API's terms. */
+class BrokerMessage extends DeliveredQueueMessage {
   readonly seen: Seen;
 
-  constructor(seen: Seen, channel: string, { bodies, digests }: Together, place: number) {
-    super(channel, bodies[place] as Uint8Array, digests, place);
+  constructor(seen: Seen, channel: string) {
+    super(channel, seen.message.body);
     this.seen = seen;
+    this.sequence = seen.sequence;
   }
 
   get messageId(): string {
@@ -168,13 +154,15 @@ class Shown extends DeliveredQueueMessage {
     return { maxReceiveCount, maxReceiveQueue: message.policy.maxReceiveQueue ?? '' };
   }
 
-  protected putId(sink: Sink): boolean {
+  protected writeId(tag: number, writer: ProtobufWriter): void {
     const { message } = this.seen;
-    if (!(message instanceof MessageView) || message.hasOwnId) return false;
-    sink.room(MINTED_ID_CHARS);
-    message.putMintedId(sink.bytes, sink.at);
-    sink.small(MINTED_ID_CHARS);
-    return true;
+    if (message instanceof MessageView && !message.hasOwnId) {
+      // An id that the broker generated is written without building a string.
+      const mark = writer.length;
+      const at = writer.reserve(MINTED_ID_CHARS);
+      message.putMintedId(writer.buffer, at);
+      writer.header(tag, mark);
+    } else if (message.id !== '') writer.string(tag, message.id);
   }
 }
 

@@ -4,7 +4,7 @@ import { afterEach, beforeEach, expect, it } from 'vitest';
 import { ManualClock } from '../../../src/base/clock.js';
 import * as messages from '../../../src/connectors/native/wire/messages.js';
 import { MessageType, type Fields } from '../../../src/connectors/native/wire/protobuf.js';
-import { WireError } from '../../../src/connectors/native/wire/varint.js';
+import { MalformedMessage } from '../../../src/base/protobuf/reader.js';
 import { GrpcLane } from '../../support/grpc-lane.js';
 import { randomFrom } from '../../support/random.js';
 import { scaled, seedOr } from '../../support/switches.js';
@@ -186,7 +186,7 @@ it(
         const again = type.decode(type.encode(value));
         if (at % 16 === 0) expect(again).toEqual(value);
       } catch (caught) {
-        if (!(caught instanceof WireError))
+        if (!(caught instanceof MalformedMessage))
           throw new Error(`${at} of seed ${SEED}: ${bytes.toString('hex')}`, { cause: caught });
         refused++;
       }

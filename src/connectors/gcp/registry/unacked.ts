@@ -1,5 +1,6 @@
 import { deflateRawSync, inflateRawSync } from 'node:zlib';
-import { ProtobufReader, varintLength, writeVarint } from '../wire/protobuf.js';
+import { ByteWriter } from '../../../base/bytes.js';
+import { ProtobufReader } from '../../../base/protobuf/reader.js';
 
 /** Characters of one part of an encoded list; a registry value holds 1 MiB. */
 const PART_CHARS = 700_000;
@@ -11,30 +12,21 @@ const RUNS_BYTES_MAX = 1024 * 1024 * 1024;
  * of the one before and its length, as varints, deflated, in base64.
  */
 export function encodeRuns(runs: readonly number[]): readonly string[] {
-  let bytes = 0;
-  eachStep(runs, (gap, length) => (bytes += varintLength(gap) + varintLength(length)));
-  const out = Buffer.alloc(bytes);
-  let at = 0;
-  eachStep(runs, (gap, length) => {
-    at = writeVarint(out, at, gap);
-    at = writeVarint(out, at, length);
-  });
-  const text = deflateRawSync(out).toString('base64');
+  const writer = new ByteWriter();
+  let end = 0;
+  for (let i = 0; i < runs.length; i += 2) {
+    const first = runs[i] ?? 0;
+    const length = runs[i + 1] ?? 0;
+    writer.varint(first - end);
+    writer.varint(length);
+    end = first + length;
+  }
+  const text = deflateRawSync(writer.buffer.subarray(0, writer.length)).toString('base64');
   const parts: string[] = [];
   for (let from = 0; from === 0 || from < text.length; from += PART_CHARS) {
     parts.push(text.slice(from, from + PART_CHARS));
   }
   return parts;
-}
-
-function eachStep(runs: readonly number[], step: (gap: number, length: number) => void): void {
-  let end = 0;
-  for (let i = 0; i < runs.length; i += 2) {
-    const first = runs[i] ?? 0;
-    const length = runs[i + 1] ?? 0;
-    step(first - end, length);
-    end = first + length;
-  }
 }
 
 /** The other way round. */

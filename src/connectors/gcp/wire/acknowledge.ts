@@ -1,4 +1,5 @@
-import { ProtobufReader, requireUtf8, tagOf, WIRE_LENGTH, WIRE_VARINT } from './protobuf.js';
+import { ProtobufReader } from '../../../base/protobuf/reader.js';
+import { tagOf, WIRE_LENGTH, WIRE_VARINT } from '../../../base/protobuf/tags.js';
 
 /** Codecs of google.pubsub.v1.AcknowledgeRequest, ModifyAckDeadlineRequest and PullRequest. */
 
@@ -74,9 +75,7 @@ export function decodePullRequest(bytes: Uint8Array): PullRequestView {
 
 /** Reads a string field into a list of spans. */
 export function readAckIdSpan(reader: ProtobufReader, spans: number[]): void {
-  const length = reader.length();
-  requireUtf8(reader.bytes, reader.at, reader.at + length);
-  spans.push(reader.at, (reader.at += length));
+  spans.push(reader.utf8Span(), reader.at);
 }
 
 export function ackIdCount(list: AckIdList): number {

@@ -2,6 +2,8 @@ import { create, fromBinary, toBinary } from '@bufbuild/protobuf';
 import { BinaryWriter, WireType } from '@bufbuild/protobuf/wire';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
+import { MalformedMessage } from '../../../base/protobuf/reader.js';
+import { ProtobufWriter } from '../../../base/protobuf/writer.js';
 import { ackId, ackIdLength, ackIdSeed, readAckId } from './ack-id.js';
 import {
   ackIdCount,
@@ -26,11 +28,9 @@ import {
   decodeMessageFields,
   encodeMessageFields,
   encodePublishTime,
-  messageFieldsLength,
   orderingKeyOf,
   writeMessageFields,
 } from './message-fields.js';
-import { MalformedMessage } from './protobuf.js';
 import { decodePublishRequest, encodePublishResponse } from './publish.js';
 import { encodeReceivedMessages, encodeSubscriptionProperties, receivedLength } from './received-messages.js';
 import { decodeStreamingPullRequest } from './streaming-pull.js';
@@ -317,12 +317,11 @@ describe('received messages', () => {
         });
         const read = decodePublishRequest(toBinary(PublishRequestSchema, request)).messages[0]!;
         const publishTime = encodePublishTime(sent.publishTime);
-        const rest = read.attributes.reduce((sum, { field }) => sum + field.length, publishTime.length);
-        const length = messageFieldsLength(read.orderingKey.length, sent.messageId.length, rest);
-        const out = Buffer.alloc(length + 1);
-        const end = writeMessageFields(out, 1, { ...read, messageId: sent.messageId, publishTime });
-        expect(end).toBe(out.length);
-        expect(decodeMessageFields(out.subarray(1))).toEqual({
+        const writer = new ProtobufWriter(1);
+        writer.raw(Uint8Array.of(0xff));
+        const written = writeMessageFields(writer, { ...read, messageId: sent.messageId, publishTime });
+        expect(written.length).toBe(writer.length - 1);
+        expect(decodeMessageFields(written)).toEqual({
           ...sent,
           attributes: new Map(Object.entries(request.messages[0]!.attributes)),
         });

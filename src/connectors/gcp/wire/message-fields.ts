@@ -1,13 +1,7 @@
-import { readAttribute, type AttributeView } from './publish.js';
-import {
-  ProtobufReader,
-  tagOf,
-  utf8,
-  varintLength,
-  WIRE_LENGTH,
-  writeAscii,
-  writeVarint,
-} from './protobuf.js';
+import { ProtobufReader } from '../../../base/protobuf/reader.js';
+import { tagOf, WIRE_LENGTH, WIRE_VARINT } from '../../../base/protobuf/tags.js';
+import { ProtobufWriter } from '../../../base/protobuf/writer.js';
+import type { AttributeView } from './publish.js';
 
 /**
  * A PubsubMessage without its data, encoded: what the connector keeps of a message next to the body and writes back
@@ -18,8 +12,8 @@ const ATTRIBUTES = tagOf(2, WIRE_LENGTH);
 const MESSAGE_ID = tagOf(3, WIRE_LENGTH);
 const PUBLISH_TIME = tagOf(4, WIRE_LENGTH);
 const ORDERING_KEY = tagOf(5, WIRE_LENGTH);
-const TIME_SECONDS = tagOf(1, 0);
-const TIME_NANOS = tagOf(2, 0);
+const TIME_SECONDS = tagOf(1, WIRE_VARINT);
+const TIME_NANOS = tagOf(2, WIRE_VARINT);
 
 export interface MessageFields {
   readonly messageId: string;
@@ -33,76 +27,47 @@ export interface MessageFields {
 export function encodePublishTime(timeMs: number): Uint8Array {
   const seconds = Math.floor(timeMs / 1000);
   const nanos = Math.floor(timeMs - seconds * 1000) * 1_000_000;
-  const inner = Buffer.alloc(16);
-  let at = 0;
-  inner[at++] = TIME_SECONDS;
-  at = writeVarint(inner, at, seconds);
-  if (nanos > 0) {
-    inner[at++] = TIME_NANOS;
-    at = writeVarint(inner, at, nanos);
-  }
-  return Buffer.concat([Uint8Array.of(PUBLISH_TIME, at), inner.subarray(0, at)]);
-}
-
-/** Bytes of the fields of one message; attributes are whole `attributes` fields. */
-export function messageFieldsLength(
-  orderingKeyBytes: number,
-  messageIdBytes: number,
-  restBytes: number,
-): number {
-  const key = orderingKeyBytes === 0 ? 0 : 1 + varintLength(orderingKeyBytes) + orderingKeyBytes;
-  return key + 1 + varintLength(messageIdBytes) + messageIdBytes + restBytes;
+  const writer = new ProtobufWriter(16);
+  if (nanos > 0) writer.int(TIME_NANOS, nanos);
+  writer.int(TIME_SECONDS, seconds);
+  writer.header(PUBLISH_TIME, 0);
+  return writer.view();
 }
 
 export interface MessageFieldParts {
   readonly orderingKey: Uint8Array;
-  /** ASCII. */
   readonly messageId: string;
   /** The encoded `publish_time` field. */
   readonly publishTime: Uint8Array;
   readonly attributes: readonly AttributeView[];
 }
 
-/** Writes the fields of one message; returns the place behind them. */
-export function writeMessageFields(out: Buffer, start: number, parts: MessageFieldParts): number {
-  let at = start;
-  if (parts.orderingKey.length > 0) {
-    out[at++] = ORDERING_KEY;
-    at = writeVarint(out, at, parts.orderingKey.length);
-    out.set(parts.orderingKey, at);
-    at += parts.orderingKey.length;
-  }
-  out[at++] = MESSAGE_ID;
-  at = writeVarint(out, at, parts.messageId.length);
-  at = writeAscii(out, at, parts.messageId);
-  out.set(parts.publishTime, at);
-  at += parts.publishTime.length;
-  for (const { field } of parts.attributes) {
-    out.set(field, at);
-    at += field.length;
-  }
-  return at;
+/** Writes the fields of one message and returns a view of them. */
+export function writeMessageFields(writer: ProtobufWriter, parts: MessageFieldParts): Buffer {
+  const { attributes, orderingKey } = parts;
+  const mark = writer.length;
+  for (let i = attributes.length - 1; i >= 0; i--) writer.raw((attributes[i] as AttributeView).field);
+  writer.raw(parts.publishTime);
+  writer.string(MESSAGE_ID, parts.messageId);
+  if (orderingKey.length > 0) writer.bytes(ORDERING_KEY, orderingKey);
+  return writer.view(mark);
 }
 
-/** Encodes fields given as text: messages of other protocols. Not the hot path. */
+/** Encodes fields that are given as text, for messages from other protocols. */
 export function encodeMessageFields(fields: MessageFields): Buffer {
-  const chunks: Uint8Array[] = [];
-  if (fields.orderingKey !== '') chunks.push(textField(ORDERING_KEY, fields.orderingKey));
-  chunks.push(textField(MESSAGE_ID, fields.messageId), encodePublishTime(fields.publishTime));
-  for (const [key, value] of fields.attributes) {
-    const entry = Buffer.concat([
-      textField(tagOf(1, WIRE_LENGTH), key),
-      textField(tagOf(2, WIRE_LENGTH), value),
-    ]);
-    chunks.push(lengthField(ATTRIBUTES, entry));
-  }
-  return Buffer.concat(chunks);
+  const writer = new ProtobufWriter();
+  writer.stringMap(ATTRIBUTES, fields.attributes);
+  writer.raw(encodePublishTime(fields.publishTime));
+  writer.string(MESSAGE_ID, fields.messageId);
+  if (fields.orderingKey !== '') writer.string(ORDERING_KEY, fields.orderingKey);
+  return writer.view();
 }
 
-/** The ordering key of encoded fields, or ''. Looks at the front only. */
+/** The ordering key of encoded fields, or ''. Reads only the first field. */
 export function orderingKeyOf(fields: Uint8Array): string {
   if (fields[0] !== ORDERING_KEY) return '';
-  const reader = new ProtobufReader(fields, 1);
+  const reader = new ProtobufReader(fields);
+  reader.tag();
   return reader.string();
 }
 
@@ -112,15 +77,10 @@ export function decodeMessageFields(fields: Uint8Array): MessageFields {
   let messageId = '';
   let publishTime = 0;
   let orderingKey = '';
-  for (;;) {
-    const start = reader.at;
-    const tag = reader.tag();
-    if (tag === 0) break;
-    if (tag === ATTRIBUTES) {
-      const { key, value } = readAttribute(reader, start);
-      attributes.set(utf8(key, 0, key.length), utf8(value, 0, value.length));
-    } else if (tag === MESSAGE_ID) messageId = reader.string();
-    else if (tag === PUBLISH_TIME) publishTime = decodeTime(reader.view());
+  for (let tag = reader.tag(); tag !== 0; tag = reader.tag()) {
+    if (tag === ATTRIBUTES) reader.stringMapEntry(attributes);
+    else if (tag === MESSAGE_ID) messageId = reader.string();
+    else if (tag === PUBLISH_TIME) publishTime = decodeTime(reader.bytes());
     else if (tag === ORDERING_KEY) orderingKey = reader.string();
     else reader.skip(tag);
   }
@@ -137,15 +97,4 @@ function decodeTime(bytes: Uint8Array): number {
     else reader.skip(tag);
   }
   return seconds * 1000 + Math.floor(nanos / 1_000_000);
-}
-
-function textField(tag: number, text: string): Buffer {
-  return lengthField(tag, Buffer.from(text));
-}
-
-function lengthField(tag: number, bytes: Uint8Array): Buffer {
-  const head = Buffer.alloc(1 + varintLength(bytes.length));
-  head[0] = tag;
-  writeVarint(head, 1, bytes.length);
-  return Buffer.concat([head, bytes]);
 }

@@ -1,12 +1,6 @@
-import {
-  ProtobufReader,
-  requireUtf8,
-  tagOf,
-  varintLength,
-  WIRE_LENGTH,
-  writeAscii,
-  writeVarint,
-} from './protobuf.js';
+import { ProtobufReader } from '../../../base/protobuf/reader.js';
+import { MAP_KEY, MAP_VALUE, tagOf, WIRE_LENGTH } from '../../../base/protobuf/tags.js';
+import { ProtobufWriter } from '../../../base/protobuf/writer.js';
 
 /** Codec of google.pubsub.v1.PublishRequest and PublishResponse. Bodies and attributes stay where they arrived. */
 
@@ -38,8 +32,6 @@ const REQUEST_MESSAGES = tagOf(2, WIRE_LENGTH);
 const MESSAGE_DATA = tagOf(1, WIRE_LENGTH);
 const MESSAGE_ATTRIBUTES = tagOf(2, WIRE_LENGTH);
 const MESSAGE_ORDERING_KEY = tagOf(5, WIRE_LENGTH);
-const ENTRY_KEY = tagOf(1, WIRE_LENGTH);
-const ENTRY_VALUE = tagOf(2, WIRE_LENGTH);
 const RESPONSE_MESSAGE_IDS = tagOf(1, WIRE_LENGTH);
 
 const NO_BYTES: Uint8Array = new Uint8Array(0);
@@ -58,54 +50,44 @@ export function decodePublishRequest(bytes: Uint8Array): PublishRequestView {
 }
 
 /** Reads a length-delimited PubsubMessage. */
-function readMessage(outer: ProtobufReader): PublishedMessage {
-  const length = outer.length();
-  const reader = new ProtobufReader(outer.bytes, outer.at, outer.at + length);
-  outer.at += length;
+function readMessage(reader: ProtobufReader): PublishedMessage {
+  const outerEnd = reader.enter();
   let data = NO_BYTES;
   let orderingKey = NO_BYTES;
   let attributes: AttributeView[] | undefined;
-  for (;;) {
+  while (reader.at < reader.end) {
     const start = reader.at;
     const tag = reader.tag();
-    if (tag === 0) break;
-    if (tag === MESSAGE_DATA) data = reader.view();
+    if (tag === MESSAGE_DATA) data = reader.bytes();
     else if (tag === MESSAGE_ATTRIBUTES) (attributes ??= []).push(readAttribute(reader, start));
-    else if (tag === MESSAGE_ORDERING_KEY) {
-      orderingKey = reader.view();
-      requireUtf8(orderingKey, 0, orderingKey.length);
-    } else reader.skip(tag);
+    else if (tag === MESSAGE_ORDERING_KEY) orderingKey = readUtf8(reader);
+    else reader.skip(tag);
   }
+  reader.leave(outerEnd);
   return { data, attributes: attributes ?? NO_ATTRIBUTES, orderingKey };
 }
 
 /** Reads a map entry whose tag has been read; `start` is where the tag began. */
-export function readAttribute(outer: ProtobufReader, start: number): AttributeView {
-  const length = outer.length();
-  const reader = new ProtobufReader(outer.bytes, outer.at, outer.at + length);
-  outer.at += length;
+function readAttribute(reader: ProtobufReader, start: number): AttributeView {
+  const outerEnd = reader.enter();
   let key = NO_BYTES;
   let value = NO_BYTES;
   for (let tag = reader.tag(); tag !== 0; tag = reader.tag()) {
-    if (tag === ENTRY_KEY) key = reader.view();
-    else if (tag === ENTRY_VALUE) value = reader.view();
+    if (tag === MAP_KEY) key = readUtf8(reader);
+    else if (tag === MAP_VALUE) value = readUtf8(reader);
     else reader.skip(tag);
   }
-  requireUtf8(key, 0, key.length);
-  requireUtf8(value, 0, value.length);
-  return { field: outer.bytes.subarray(start, outer.at), key, value };
+  reader.leave(outerEnd);
+  return { field: reader.buffer.subarray(start, reader.at), key, value };
 }
 
-/** Message ids are ASCII digits, shorter than 128 characters. */
+function readUtf8(reader: ProtobufReader): Uint8Array {
+  return reader.buffer.subarray(reader.utf8Span(), reader.at);
+}
+
 export function encodePublishResponse(messageIds: readonly string[]): Buffer {
-  let length = 0;
-  for (const id of messageIds) length += 1 + varintLength(id.length) + id.length;
-  const out = Buffer.allocUnsafe(length);
-  let at = 0;
-  for (const id of messageIds) {
-    out[at++] = RESPONSE_MESSAGE_IDS;
-    at = writeVarint(out, at, id.length);
-    at = writeAscii(out, at, id);
-  }
-  return out;
+  const writer = new ProtobufWriter(messageIds.reduce((sum, id) => sum + 2 + id.length, 0));
+  for (let i = messageIds.length - 1; i >= 0; i--)
+    writer.string(RESPONSE_MESSAGE_IDS, messageIds[i] as string);
+  return writer.view();
 }

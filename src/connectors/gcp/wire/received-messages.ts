@@ -1,5 +1,6 @@
+import { tagOf, WIRE_LENGTH, WIRE_VARINT } from '../../../base/protobuf/tags.js';
+import { ProtobufWriter, varintLength } from '../../../base/protobuf/writer.js';
 import { ackIdLength, writeAckId, type AckToken } from './ack-id.js';
-import { tagOf, varintLength, WIRE_LENGTH, WIRE_VARINT, writeVarint } from './protobuf.js';
 
 /** Codec of the `received_messages` of google.pubsub.v1.PullResponse and StreamingPullResponse (field 1 in both). */
 
@@ -32,8 +33,14 @@ export function encodeSubscriptionProperties(exactlyOnce: boolean, ordering: boo
 
 /** Bytes one message adds to a response. */
 export function receivedLength(parts: ReceivedParts): number {
-  const inner = innerLength(parts);
-  return 1 + varintLength(inner) + inner;
+  const { data, fields, token, deliveryAttempt } = parts;
+  const message = fields.length + (data.length === 0 ? 0 : fieldLength(data.length));
+  const attempt = deliveryAttempt === 0 ? 0 : 1 + varintLength(deliveryAttempt);
+  return fieldLength(fieldLength(ackIdLength(token.suffix)) + fieldLength(message) + attempt);
+}
+
+function fieldLength(valueLength: number): number {
+  return 1 + varintLength(valueLength) + valueLength;
 }
 
 /**
@@ -47,53 +54,23 @@ export function encodeReceivedMessages(
 ): Buffer {
   let length = trailer.length;
   for (const parts of messages) length += receivedLength(parts);
-  const out = Buffer.allocUnsafe(length);
-  let at = 0;
-  for (const parts of messages) at = writeReceived(out, at, parts, seed);
-  out.set(trailer, at);
-  return out;
+  const writer = new ProtobufWriter(length);
+  writer.raw(trailer);
+  for (let i = messages.length - 1; i >= 0; i--) writeReceived(writer, messages[i] as ReceivedParts, seed);
+  return writer.view();
 }
 
-function messageLength(parts: ReceivedParts): number {
-  const { data, fields } = parts;
-  return fields.length + (data.length === 0 ? 0 : 1 + varintLength(data.length) + data.length);
-}
-
-function innerLength(parts: ReceivedParts): number {
-  const idChars = ackIdLength(parts.token.suffix);
-  const message = messageLength(parts);
-  return (
-    1 +
-    varintLength(idChars) +
-    idChars +
-    1 +
-    varintLength(message) +
-    message +
-    (parts.deliveryAttempt === 0 ? 0 : 1 + varintLength(parts.deliveryAttempt))
-  );
-}
-
-function writeReceived(out: Buffer, start: number, parts: ReceivedParts, seed: number): number {
-  const { data, fields, token } = parts;
-  let at = start;
-  out[at++] = RECEIVED_MESSAGES;
-  at = writeVarint(out, at, innerLength(parts));
-  out[at++] = RECEIVED_ACK_ID;
-  at = writeVarint(out, at, ackIdLength(token.suffix));
-  at = writeAckId(out, at, seed, token);
-  out[at++] = RECEIVED_MESSAGE;
-  at = writeVarint(out, at, messageLength(parts));
-  if (data.length > 0) {
-    out[at++] = MESSAGE_DATA;
-    at = writeVarint(out, at, data.length);
-    out.set(data, at);
-    at += data.length;
-  }
-  out.set(fields, at);
-  at += fields.length;
-  if (parts.deliveryAttempt !== 0) {
-    out[at++] = RECEIVED_ATTEMPT;
-    at = writeVarint(out, at, parts.deliveryAttempt);
-  }
-  return at;
+function writeReceived(writer: ProtobufWriter, parts: ReceivedParts, seed: number): void {
+  const { data, fields, token, deliveryAttempt } = parts;
+  const received = writer.length;
+  if (deliveryAttempt !== 0) writer.int(RECEIVED_ATTEMPT, deliveryAttempt);
+  const message = writer.length;
+  writer.raw(fields);
+  if (data.length > 0) writer.bytes(MESSAGE_DATA, data);
+  writer.header(RECEIVED_MESSAGE, message);
+  const ackId = writer.length;
+  const at = writer.reserve(ackIdLength(token.suffix));
+  writeAckId(writer.buffer, at, seed, token);
+  writer.header(RECEIVED_ACK_ID, ackId);
+  writer.header(RECEIVED_MESSAGES, received);
 }

@@ -1,5 +1,6 @@
+import { ProtobufReader } from '../../../base/protobuf/reader.js';
+import { tagOf, WIRE_LENGTH, WIRE_VARINT } from '../../../base/protobuf/tags.js';
 import { readAckIdSpan, type AckIdList } from './acknowledge.js';
-import { MalformedMessage, ProtobufReader, tagOf, WIRE_LENGTH, WIRE_VARINT } from './protobuf.js';
 
 /** Codec of google.pubsub.v1.StreamingPullRequest. */
 export interface StreamingPullRequestView {
@@ -58,8 +59,7 @@ export function decodeStreamingPullRequest(bytes: Uint8Array): StreamingPullRequ
 }
 
 function readPackedInt32(reader: ProtobufReader, into: number[]): void {
-  const length = reader.length();
-  const end = reader.at + length;
-  while (reader.at < end) into.push(reader.int32());
-  if (reader.at !== end) throw new MalformedMessage('packed field exceeds its declared length');
+  const outerEnd = reader.enter();
+  while (reader.at < reader.end) into.push(reader.int32());
+  reader.leave(outerEnd);
 }

@@ -1,13 +1,16 @@
 import { ScalarType, type DescField, type DescMessage } from '@bufbuild/protobuf';
+import { MalformedMessage, ProtobufReader } from '../../../base/protobuf/reader.js';
+import {
+  WIRE_FIXED32,
+  WIRE_FIXED64,
+  WIRE_GROUP,
+  WIRE_LENGTH,
+  WIRE_VARINT,
+} from '../../../base/protobuf/tags.js';
 import { GrpcFault, status } from '../grpc-status.js';
 
 /** Messages inside each other; protobuf's own default. */
 const DEPTH_MAX = 100;
-
-const VARINT = 0;
-const FIXED64 = 1;
-const DELIMITED = 2;
-const FIXED32 = 5;
 
 /** The fields of a message or a map entry by number, as far as counting needs them. */
 type Layout = (FieldLayout | undefined)[];
@@ -25,10 +28,10 @@ const layouts = new WeakMap<DescMessage, Layout>();
 
 /**
  * Counts the fields of an encoded message at all levels, before anything is built from them. Throws GrpcFault when there are more
- * than `fieldsMax`, and Error when the bytes are malformed. A message of at most `fieldsMax` bytes is not scanned.
+ * than `fieldsMax`, and MalformedMessage when the bytes are malformed. A message of at most `fieldsMax` bytes is not scanned.
  */
 export function requireFewFields(schema: DescMessage, bytes: Uint8Array, fieldsMax: number): void {
-  if (bytes.length > fieldsMax) new FieldCounter(bytes, fieldsMax).message(layoutOf(schema), bytes.length, 0);
+  if (bytes.length > fieldsMax) new FieldCounter(bytes, fieldsMax).message(layoutOf(schema), 0);
 }
 
 /** The sentence that tells a client about the limit. */
@@ -36,58 +39,42 @@ export function tooManyFieldsText(fieldsMax: number): string {
   return `The request has more than ${fieldsMax} fields, counting list items and map entries. Send less in one request.`;
 }
 
-/** It reads varints itself because every large publish passes through it, and the library's reader allocates for each field. */
 class FieldCounter {
-  readonly #bytes: Uint8Array;
+  readonly #reader: ProtobufReader;
   readonly #fieldsMax: number;
   #fields = 0;
-  #at = 0;
 
   constructor(bytes: Uint8Array, fieldsMax: number) {
-    this.#bytes = bytes;
+    this.#reader = new ProtobufReader(bytes);
     this.#fieldsMax = fieldsMax;
   }
 
-  message(layout: Layout, end: number, depth: number): void {
+  message(layout: Layout, depth: number): void {
     if (depth > DEPTH_MAX) throw new GrpcFault(status.INVALID_ARGUMENT, 'The request is nested too deeply.');
-    while (this.#at < end) {
-      const tag = this.#varint();
-      const wireType = tag & 7;
-      const field = layout[tag >>> 3];
-      const isPacked = field?.mayBePacked === true && wireType === DELIMITED;
-      // A decoder may read a known field by its declared type, so another wire type could hide fields from this count.
-      if (field !== undefined && field.wireType !== wireType && !isPacked) throw malformed();
-      const length = this.#length(wireType);
-      if (length > end - this.#at) throw malformed();
-      const before = this.#fields;
-      if (field?.inner === undefined) this.#at += length;
-      else this.message(field.inner, this.#at + length, depth + 1);
+    const reader = this.#reader;
+    for (let tag = reader.tag(); tag !== 0; tag = reader.tag()) this.#field(layout[tag >>> 3], tag, depth);
+  }
+
+  #field(field: FieldLayout | undefined, tag: number, depth: number): void {
+    const reader = this.#reader;
+    const wireType = tag & 7;
+    const before = this.#fields;
+    if (field?.mayBePacked === true && wireType === WIRE_LENGTH) {
       // Each byte of a packed list may be an item.
-      this.#fields = 1 + Math.max(this.#fields, before + (isPacked ? length : (field?.innerFieldsMin ?? 0)));
-      if (this.#fields > this.#fieldsMax)
-        throw new GrpcFault(status.INVALID_ARGUMENT, tooManyFieldsText(this.#fieldsMax));
+      const start = reader.span();
+      this.#fields += reader.at - start;
+    } else if (field === undefined ? wireType === WIRE_GROUP : wireType !== field.wireType) {
+      // A decoder may read a known field by its declared type, so another wire type could hide fields from this count.
+      throw new MalformedMessage('a field has the wrong wire type');
+    } else if (field?.inner === undefined) reader.skip(tag);
+    else {
+      const outerEnd = reader.enter();
+      this.message(field.inner, depth + 1);
+      reader.leave(outerEnd);
+      this.#fields = Math.max(this.#fields, before + field.innerFieldsMin);
     }
-  }
-
-  /** Reads up to the bytes of a field's value, and gives how many of them remain. */
-  #length(wireType: number): number {
-    if (wireType === DELIMITED) return this.#varint();
-    if (wireType === FIXED64) return 8;
-    if (wireType === FIXED32) return 4;
-    if (wireType !== VARINT) throw malformed();
-    this.#varint();
-    return 0;
-  }
-
-  /** The low 32 bits. */
-  #varint(): number {
-    let value = 0;
-    for (let shift = 0; shift < 70; shift += 7) {
-      const byte = this.#bytes[this.#at++] ?? 0;
-      if (shift < 32) value |= (byte & 0x7f) << shift;
-      if (byte < 0x80) return value >>> 0;
-    }
-    throw malformed();
+    if (++this.#fields > this.#fieldsMax)
+      throw new GrpcFault(status.INVALID_ARGUMENT, tooManyFieldsText(this.#fieldsMax));
   }
 }
 
@@ -103,27 +90,23 @@ function layoutOf(schema: DescMessage): Layout {
 
 function fieldLayoutOf(field: DescField): FieldLayout {
   const value = valueLayoutOf(field.scalar, field.message);
-  if (field.fieldKind === 'list') return { ...value, mayBePacked: value.wireType !== DELIMITED };
+  if (field.fieldKind === 'list') return { ...value, mayBePacked: value.wireType !== WIRE_LENGTH };
   if (field.fieldKind !== 'map') return value;
   const inner = [undefined, valueLayoutOf(field.mapKey, undefined), value];
-  return { wireType: DELIMITED, inner, innerFieldsMin: 2, mayBePacked: false };
+  return { wireType: WIRE_LENGTH, inner, innerFieldsMin: 2, mayBePacked: false };
 }
 
 /** With neither a scalar type nor a message, the value is an enum. */
 function valueLayoutOf(scalar: ScalarType | undefined, message: DescMessage | undefined): FieldLayout {
-  const wireType = message === undefined ? wireTypeOf(scalar) : DELIMITED;
+  const wireType = message === undefined ? wireTypeOf(scalar) : WIRE_LENGTH;
   return { wireType, inner: message && layoutOf(message), innerFieldsMin: 0, mayBePacked: false };
 }
 
 function wireTypeOf(type: ScalarType | undefined): number {
-  if (type === ScalarType.STRING || type === ScalarType.BYTES) return DELIMITED;
+  if (type === ScalarType.STRING || type === ScalarType.BYTES) return WIRE_LENGTH;
   if (type === ScalarType.DOUBLE || type === ScalarType.FIXED64 || type === ScalarType.SFIXED64)
-    return FIXED64;
+    return WIRE_FIXED64;
   if (type === ScalarType.FLOAT || type === ScalarType.FIXED32 || type === ScalarType.SFIXED32)
-    return FIXED32;
-  return VARINT;
-}
-
-function malformed(): Error {
-  return new Error('a field has the wrong wire type or length');
+    return WIRE_FIXED32;
+  return WIRE_VARINT;
 }

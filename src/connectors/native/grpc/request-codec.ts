@@ -1,8 +1,8 @@
+import { TooManyFields } from '../../../base/protobuf/reader.js';
 import { tooManyFieldsText } from '../../kit/bodies/protobuf-limits.js';
 import type { MessageCodec } from '../../kit/grpc-service.js';
 import { GrpcFault, status } from '../../kit/grpc-status.js';
 import { NATIVE_LIMITS } from '../limits.js';
-import { TooManyFields } from '../wire/varint.js';
 
 /** A message type whose decoder can count fields. */
 export interface CountingCodec<T> extends MessageCodec<T> {

@@ -1,97 +1,57 @@
-import { isUtf8 } from 'node:buffer';
+import { TooManyFields, type ProtobufReader } from '../../../base/protobuf/reader.js';
+import { WIRE_VARINT } from '../../../base/protobuf/tags.js';
+import { NO_LIST, NO_MAP, type Nested, type Slot, type Values } from './field-slot.js';
 import { DECODING_LIMITS } from './limits.js';
-import { DELIMITED, NO_LIST, NO_MAP, type Slot, type Values } from './field-slot.js';
-import { TooManyFields, WireError, type Source } from './varint.js';
 
-const KEY_TAG = (1 << 3) | DELIMITED;
-const VALUE_TAG = (2 << 3) | DELIMITED;
-
-export function readText(source: Source, limit: number): string {
-  const end = source.part(limit);
-  const start = source.at;
-  if (start === end) return '';
-  const text = source.bytes.toString('utf8', start, end);
-  source.at = end;
-  // Decoding puts U+FFFD for bytes that are no UTF-8; proto3 wants those refused, and data is never changed silently.
-  if (text.includes('\ufffd') && !isUtf8(source.bytes.subarray(start, end)))
-    throw new WireError('text is not valid UTF-8');
-  return text;
-}
-
-/** Reads a field behind its tag; gives its new value, given the one before. */
-export function readField(slot: Slot, before: unknown, source: Source, tag: number, limit: number): unknown {
+/** Reads the value that follows `tag`. Lists, maps and messages are merged into their value so far, `before`. */
+export function readField(slot: Slot, before: unknown, reader: ProtobufReader, tag: number): unknown {
   switch (slot.kind) {
     case 'string':
-      return readText(source, limit);
-    case 'bytes': {
-      const end = source.part(limit);
-      const view = source.bytes.subarray(source.at, end);
-      source.at = end;
-      return view;
-    }
+      return reader.string();
+    case 'bytes':
+      return reader.bytes();
     case 'bool':
-      source.varint(limit);
-      return source.low !== 0 || source.high !== 0;
+      return reader.bool();
     case 'int32':
-      source.varint(limit);
-      return source.low | 0;
+      return reader.int32();
     case 'int64':
-      source.varint(limit);
-      return source.big;
+      return reader.bigInt64();
     case 'count':
-      source.varint(limit);
-      return source.number;
+      return reader.int64();
     case 'counts':
-      return readCounts(before as readonly number[], source, tag, limit);
+      return readCounts(before === NO_LIST ? [] : (before as number[]), reader, tag);
     case 'map':
-      return readEntry(before as Map<string, string>, source, limit);
-    case 'message': {
-      const end = source.part(limit);
-      return slot.type?.read(source, end, (before as Values | undefined) ?? slot.type.empty());
-    }
+      return readEntry(before as Map<string, string>, reader);
+    case 'message':
+      return readNested(slot.type as Nested, before as Values | undefined, reader);
     case 'messages': {
-      const end = source.part(limit);
       const list = before === NO_LIST ? [] : (before as unknown[]);
-      if (list.length < slot.keptMax) list.push(slot.type?.read(source, end, slot.type.empty()));
-      else source.at = end;
+      if (list.length < slot.keptMax) list.push(readNested(slot.type as Nested, undefined, reader));
+      else reader.span();
       return list;
     }
   }
 }
 
-function readCounts(
-  before: readonly number[],
-  source: Source,
-  tag: number,
-  limit: number,
-): readonly number[] {
-  const list = before === NO_LIST ? [] : (before as number[]);
-  const end = (tag & 7) === DELIMITED ? source.part(limit) : undefined;
-  do {
-    if (end !== undefined && source.at >= end) break;
-    source.varint(end ?? limit);
-    if (list.push(source.number) > DECODING_LIMITS.sequencesMax)
-      throw new TooManyFields(DECODING_LIMITS.sequencesMax);
-  } while (end !== undefined);
+function readCounts(list: number[], reader: ProtobufReader, tag: number): readonly number[] {
+  const { sequencesMax } = DECODING_LIMITS;
+  if ((tag & 7) === WIRE_VARINT) list.push(reader.int64());
+  else {
+    const outerEnd = reader.enter();
+    while (reader.at < reader.end && list.length <= sequencesMax) list.push(reader.int64());
+    reader.leave(outerEnd);
+  }
+  if (list.length > sequencesMax) throw new TooManyFields(sequencesMax);
   return list;
 }
 
-export function readEntry(
-  before: ReadonlyMap<string, string>,
-  source: Source,
-  limit: number,
-): Map<string, string> {
-  const end = source.part(limit);
-  const map = before === NO_MAP ? new Map<string, string>() : (before as Map<string, string>);
-  let key = '';
-  let value = '';
-  while (source.at < end) {
-    source.varint(end);
-    const tag = source.low;
-    if (source.high !== 0 || tag < 8) throw new WireError('field number out of range');
-    if (tag === KEY_TAG) key = readText(source, end);
-    else if (tag === VALUE_TAG) value = readText(source, end);
-    else source.skip(tag, end);
-  }
-  return map.set(key, value);
+export function readEntry(before: ReadonlyMap<string, string>, reader: ProtobufReader): Map<string, string> {
+  return reader.stringMapEntry(before === NO_MAP ? new Map() : (before as Map<string, string>));
+}
+
+export function readNested(type: Nested, before: Values | undefined, reader: ProtobufReader): Values {
+  const outerEnd = reader.enter();
+  const values = type.read(reader, before ?? type.empty());
+  reader.leave(outerEnd);
+  return values;
 }

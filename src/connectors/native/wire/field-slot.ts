@@ -1,5 +1,6 @@
-import type { Sink } from './sink.js';
-import type { Source } from './varint.js';
+import type { ProtobufReader } from '../../../base/protobuf/reader.js';
+import { WIRE_LENGTH, WIRE_VARINT } from '../../../base/protobuf/tags.js';
+import type { ProtobufWriter } from '../../../base/protobuf/writer.js';
 
 /** How a field is written. */
 export type Kind =
@@ -11,12 +12,13 @@ export type Values = Record<string, unknown>;
 /** What the fields of a message need to know of another message type. */
 export interface Nested {
   /** Writes the fields, the last one first. */
-  write(value: Values, sink: Sink): void;
-  read(source: Source, end: number, into: Values): Values;
+  write(value: Values, writer: ProtobufWriter): void;
+  /** Reads fields up to the reader's end. */
+  read(reader: ProtobufReader, into: Values): Values;
   empty(): Values;
 }
 
-/** A codec by hand in the place of a declared one: of all it does, or of writing alone. */
+/** A hand-written codec that replaces the declared one, either entirely or for writing only. */
 export type OwnCodec = Pick<Nested, 'write'> &
   (Nested | { readonly read?: undefined; readonly empty?: undefined });
 
@@ -45,17 +47,15 @@ export const DEFAULTS: Readonly<Record<Kind, unknown>> = {
   message: undefined,
   messages: NO_LIST,
 };
-export const VARINT = 0;
-export const DELIMITED = 2;
 export const WIRE_KINDS: Readonly<Record<Kind, number>> = {
-  string: DELIMITED,
-  bytes: DELIMITED,
-  bool: VARINT,
-  int32: VARINT,
-  int64: VARINT,
-  count: VARINT,
-  counts: DELIMITED,
-  map: DELIMITED,
-  message: DELIMITED,
-  messages: DELIMITED,
+  string: WIRE_LENGTH,
+  bytes: WIRE_LENGTH,
+  bool: WIRE_VARINT,
+  int32: WIRE_VARINT,
+  int64: WIRE_VARINT,
+  count: WIRE_VARINT,
+  counts: WIRE_LENGTH,
+  map: WIRE_LENGTH,
+  message: WIRE_LENGTH,
+  messages: WIRE_LENGTH,
 };

@@ -2,9 +2,9 @@ import { fileURLToPath } from 'node:url';
 import { loadSync, type MessageTypeDefinition, type MethodDefinition } from '@grpc/proto-loader';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
+import { MalformedMessage } from '../../../base/protobuf/reader.js';
 import * as messages from './messages.js';
 import { message, type Fields, type MessageType } from './protobuf.js';
-import { WireError } from './varint.js';
 
 /** Protobuf.js reading the contract's own text is the oracle: what it writes we read, what we write it reads. */
 const definition = loadSync(fileURLToPath(new URL('./kubemq.proto', import.meta.url)), {
@@ -136,7 +136,7 @@ describe('messages of the contract, against protobuf.js', () => {
           try {
             ours.decode(bytes);
           } catch (error) {
-            expect(error).toBeInstanceOf(WireError);
+            expect(error).toBeInstanceOf(MalformedMessage);
           }
         }
       }),
@@ -188,7 +188,7 @@ describe('messages of the contract, against protobuf.js', () => {
     for (let length = 0; length < whole.length; length++) {
       const cut = whole.subarray(0, length);
       if (ends.has(length)) expect(() => messages.QueueMessage.decode(cut)).not.toThrow();
-      else expect(() => messages.QueueMessage.decode(cut), String(length)).toThrow(WireError);
+      else expect(() => messages.QueueMessage.decode(cut), String(length)).toThrow(MalformedMessage);
     }
   });
 });
@@ -212,7 +212,7 @@ describe('messages', () => {
   });
 
   it('refuse text that is not UTF-8 but keep a real U+FFFD', () => {
-    expect(() => messages.PingResult.decode(Buffer.from([0x0a, 0x01, 0xff]))).toThrow(WireError);
+    expect(() => messages.PingResult.decode(Buffer.from([0x0a, 0x01, 0xff]))).toThrow(MalformedMessage);
     const text = messages.PingResult.encode({ host: 'a\ufffdb' });
     expect(messages.PingResult.decode(text).host).toBe('a\ufffdb');
   });

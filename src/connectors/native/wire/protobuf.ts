@@ -1,8 +1,10 @@
+import { ANY_FIELD_COUNT, ProtobufReader } from '../../../base/protobuf/reader.js';
+import { tagOf, WIRE_VARINT } from '../../../base/protobuf/tags.js';
+import { ProtobufWriter } from '../../../base/protobuf/writer.js';
 import { readField } from './field-decoding.js';
 import { writeField } from './field-encoding.js';
 import {
   DEFAULTS,
-  VARINT,
   WIRE_KINDS,
   type Kind,
   type Nested,
@@ -10,8 +12,6 @@ import {
   type Slot,
   type Values,
 } from './field-slot.js';
-import { Sink } from './sink.js';
-import { ANY_FIELD_COUNT, Source, WireError } from './varint.js';
 
 /**
  * Protobuf (proto3) messages from a declaration. Small and quick for what this contract uses: scalars, string maps, nested
@@ -74,8 +74,12 @@ export function message<F extends Fields>(fields: F, own?: OwnCodec): MessageTyp
   return new MessageType(fields, own);
 }
 
-/** One for all types: a message is encoded in one go. */
-const sink = new Sink();
+/** The initial size of the shared buffer, and the largest size that is kept from one message to the next. */
+const BUFFER_BYTES = 64 * 1024;
+const BUFFER_KEPT_BYTES_MAX = 2 * 1024 * 1024;
+
+/** All types share one writer, because encoding is synchronous. */
+let shared = new ProtobufWriter(BUFFER_BYTES);
 
 /** A message type: a pair of pure functions between values and bytes. */
 export class MessageType<F extends Fields> implements Nested {
@@ -89,7 +93,7 @@ export class MessageType<F extends Fields> implements Nested {
     this.fields = fields;
     this.#own = own;
     this.#slots = Object.entries(fields).map(([name, field]) => {
-      const tag = (field.number << 3) | WIRE_KINDS[field.kind];
+      const tag = tagOf(field.number, WIRE_KINDS[field.kind]);
       return { name, kind: field.kind, type: field.type, tag, keptMax: field.keptMax ?? ANY_FIELD_COUNT };
     });
     for (const slot of this.#slots) {
@@ -104,41 +108,39 @@ export class MessageType<F extends Fields> implements Nested {
 
   /** The same without a copy: good until the next message of any type is encoded. */
   lend(value: Encodable<F>): Buffer {
-    sink.begin();
-    this.write(value, sink);
-    return sink.view();
+    const writer = shared;
+    writer.reset();
+    this.write(value, writer);
+    if (writer.buffer.length > BUFFER_KEPT_BYTES_MAX) shared = new ProtobufWriter(BUFFER_BYTES);
+    return writer.view();
   }
 
-  /** Throws WireError for bytes that are no such message, and TooManyFields above `fieldsMax`. Fields of no known number are stepped over. */
+  /** Throws MalformedMessage for invalid input, and TooManyFields above `fieldsMax`. Unknown fields are skipped. */
   decode(input: Uint8Array, fieldsMax?: number): Decoded<F> {
-    const source = new Source(input, fieldsMax);
-    return this.read(source, source.bytes.length, this.empty()) as Decoded<F>;
+    return this.read(new ProtobufReader(input, fieldsMax), this.empty()) as Decoded<F>;
   }
 
-  write(value: Values, to: Sink): void {
+  write(value: Values, writer: ProtobufWriter): void {
     if (this.#own !== undefined) {
-      this.#own.write(value, to);
+      this.#own.write(value, writer);
       return;
     }
     for (let at = this.#slots.length - 1; at >= 0; at--) {
       const slot = this.#slots[at] as Slot;
       const part = value[slot.name];
       if (part === undefined || part === DEFAULTS[slot.kind]) continue;
-      writeField(slot, part, to);
+      writeField(slot, part, writer);
     }
   }
 
-  read(source: Source, end: number, into: Values): Values {
-    if (this.#own?.read !== undefined) return this.#own.read(source, end, into);
-    while (source.at < end) {
-      source.varint(end);
-      const tag = source.low;
-      if (source.high !== 0 || tag < 8) throw new WireError('field number out of range');
+  read(reader: ProtobufReader, into: Values): Values {
+    if (this.#own?.read !== undefined) return this.#own.read(reader, into);
+    for (let tag = reader.tag(); tag !== 0; tag = reader.tag()) {
       const slot = this.#byNumber[tag >>> 3];
       // Packed lists may also come one by one.
-      if (slot !== undefined && (slot.tag === tag || (slot.kind === 'counts' && (tag & 7) === VARINT))) {
-        into[slot.name] = readField(slot, into[slot.name], source, tag, end);
-      } else source.skip(tag, end);
+      if (slot !== undefined && (slot.tag === tag || (slot.kind === 'counts' && (tag & 7) === WIRE_VARINT))) {
+        into[slot.name] = readField(slot, into[slot.name], reader, tag);
+      } else reader.skip(tag);
     }
     return into;
   }

@@ -1,17 +1,16 @@
-import { readText, readEntry } from './field-decoding.js';
-import { writeBig, writeMap, writeNumber } from './field-encoding.js';
-import { DELIMITED, NO_BYTES, NO_MAP, VARINT, type Nested, type OwnCodec } from './field-slot.js';
-import type { Sink } from './sink.js';
-import { WireError, type Source } from './varint.js';
+import type { ProtobufReader } from '../../../base/protobuf/reader.js';
+import { tagOf, WIRE_LENGTH, WIRE_VARINT } from '../../../base/protobuf/tags.js';
+import type { ProtobufWriter } from '../../../base/protobuf/writer.js';
+import { readEntry, readNested } from './field-decoding.js';
+import { NO_BYTES, NO_MAP, type Nested, type OwnCodec, type Values } from './field-slot.js';
 
-/**
- * The codecs of a queue's message and of the result of sending one, by hand: field by field, without a look at their
- * declarations, because a stream carries many thousands a second. The declared codec beside them (messages.ts) says what
- * they have to do.
+/*
+ * Hand-written codecs for a queue message and its send result, which a stream carries many thousand times a second. Tests
+ * compare them with the codecs that are derived from the declarations in messages.ts.
  */
 
-export const text = (field: number): number => (field << 3) | DELIMITED;
-export const number = (field: number): number => (field << 3) | VARINT;
+export const text = (field: number): number => tagOf(field, WIRE_LENGTH);
+export const number = (field: number): number => tagOf(field, WIRE_VARINT);
 
 const TEXT_1 = text(1);
 const TEXT_2 = text(2);
@@ -34,28 +33,20 @@ const NUMBER_8 = number(8);
 const NUMBER_9 = number(9);
 const NUMBER_10 = number(10);
 
-export function putText(tag: number, value: string | undefined, sink: Sink): void {
-  if (value === undefined || value.length === 0) return;
-  sink.text(value);
-  sink.small(tag);
+export function putText(tag: number, value: string | undefined, writer: ProtobufWriter): void {
+  if (value !== undefined && value.length > 0) writer.string(tag, value);
 }
 
-export function putNumber(tag: number, value: number | undefined, sink: Sink): void {
-  if (value === undefined || value === 0) return;
-  writeNumber(value, sink);
-  sink.small(tag);
+export function putNumber(tag: number, value: number | undefined, writer: ProtobufWriter): void {
+  if (value !== undefined && value !== 0) writer.int(tag, value);
 }
 
-export function putBig(tag: number, value: bigint | undefined, sink: Sink): void {
-  if (value === undefined || value === 0n) return;
-  writeBig(value, sink);
-  sink.small(tag);
+export function putBig(tag: number, value: bigint | undefined, writer: ProtobufWriter): void {
+  if (value !== undefined && value !== 0n) writer.bigInt(tag, value);
 }
 
-export function putBool(tag: number, value: boolean | undefined, sink: Sink): void {
-  if (value !== true) return;
-  sink.small(1);
-  sink.small(tag);
+export function putBool(tag: number, value: boolean | undefined, writer: ProtobufWriter): void {
+  if (value === true) writer.int(tag, 1);
 }
 
 interface Attributes {
@@ -69,15 +60,15 @@ interface Attributes {
   readonly delayedTo?: bigint | undefined;
 }
 
-function writeAttributes(value: Attributes, sink: Sink): void {
-  putBig(NUMBER_8, value.delayedTo, sink);
-  putBig(NUMBER_7, value.expirationAt, sink);
-  putText(TEXT_6, value.reRoutedFromQueue, sink);
-  putBool(NUMBER_5, value.reRouted, sink);
-  putNumber(NUMBER_4, value.receiveCount, sink);
-  putText(TEXT_3, value.md5OfBody, sink);
-  putNumber(NUMBER_2, value.sequence, sink);
-  putBig(NUMBER_1, value.timestamp, sink);
+function writeAttributes(value: Attributes, writer: ProtobufWriter): void {
+  putBig(NUMBER_8, value.delayedTo, writer);
+  putBig(NUMBER_7, value.expirationAt, writer);
+  putText(TEXT_6, value.reRoutedFromQueue, writer);
+  putBool(NUMBER_5, value.reRouted, writer);
+  putNumber(NUMBER_4, value.receiveCount, writer);
+  putText(TEXT_3, value.md5OfBody, writer);
+  putNumber(NUMBER_2, value.sequence, writer);
+  putBig(NUMBER_1, value.timestamp, writer);
 }
 
 export interface Policy {
@@ -87,11 +78,11 @@ export interface Policy {
   readonly maxReceiveQueue?: string | undefined;
 }
 
-export function writePolicy(value: Policy, sink: Sink): void {
-  putText(TEXT_4, value.maxReceiveQueue, sink);
-  putNumber(NUMBER_3, value.maxReceiveCount, sink);
-  putNumber(NUMBER_2, value.delaySeconds, sink);
-  putNumber(NUMBER_1, value.expirationSeconds, sink);
+export function writePolicy(value: Policy, writer: ProtobufWriter): void {
+  putText(TEXT_4, value.maxReceiveQueue, writer);
+  putNumber(NUMBER_3, value.maxReceiveCount, writer);
+  putNumber(NUMBER_2, value.delaySeconds, writer);
+  putNumber(NUMBER_1, value.expirationSeconds, writer);
 }
 
 interface Outgoing {
@@ -110,39 +101,34 @@ interface Outgoing {
 
 /** A message that writes itself, in less time than field by field; the fields are there all the same. */
 export interface WritesItself {
-  writeTo(sink: Sink): void;
+  writeTo(writer: ProtobufWriter): void;
 }
 
-function writeMessage(value: Outgoing & Partial<WritesItself>, sink: Sink): void {
+function writeMessage(value: Outgoing & Partial<WritesItself>, writer: ProtobufWriter): void {
   if (value.writeTo !== undefined) {
-    value.writeTo(sink);
+    value.writeTo(writer);
     return;
   }
-  putText(TEXT_11, value.partitionKey, sink);
-  putNumber(NUMBER_10, value.partition, sink);
-  putText(TEXT_9, value.topic, sink);
+  putText(TEXT_11, value.partitionKey, writer);
+  putNumber(NUMBER_10, value.partition, writer);
+  putText(TEXT_9, value.topic, writer);
   const { policy, attributes, tags, body } = value;
   if (policy !== undefined) {
-    const end = sink.length;
-    writePolicy(policy, sink);
-    sink.small(sink.length - end);
-    sink.small(TEXT_8);
+    const mark = writer.length;
+    writePolicy(policy, writer);
+    writer.header(TEXT_8, mark);
   }
   if (attributes !== undefined) {
-    const end = sink.length;
-    writeAttributes(attributes, sink);
-    sink.small(sink.length - end);
-    sink.small(TEXT_7);
+    const mark = writer.length;
+    writeAttributes(attributes, writer);
+    writer.header(TEXT_7, mark);
   }
-  if (tags !== undefined) writeMap(TEXT_6, tags, sink);
-  if (body !== undefined && body.byteLength > 0) {
-    sink.block(body);
-    sink.small(TEXT_5);
-  }
-  putText(TEXT_4, value.metadata, sink);
-  putText(TEXT_3, value.channel, sink);
-  putText(TEXT_2, value.clientId, sink);
-  putText(TEXT_1, value.messageId, sink);
+  if (tags !== undefined) writer.stringMap(TEXT_6, tags);
+  if (body !== undefined && body.byteLength > 0) writer.bytes(TEXT_5, body);
+  putText(TEXT_4, value.metadata, writer);
+  putText(TEXT_3, value.channel, writer);
+  putText(TEXT_2, value.clientId, writer);
+  putText(TEXT_1, value.messageId, writer);
 }
 
 /** A decoded message: all fields are there. */
@@ -153,46 +139,41 @@ class Incoming {
   metadata = '';
   body: Uint8Array = NO_BYTES;
   tags: ReadonlyMap<string, string> = NO_MAP;
-  attributes: object | undefined = undefined;
-  policy: object | undefined = undefined;
+  attributes: Values | undefined = undefined;
+  policy: Values | undefined = undefined;
   topic = '';
   partition = 0;
   partitionKey = '';
 }
 
-/** Longer texts are not remembered. */
-const KNOWN_TEXT_BYTES_MAX = 256;
+/** Longer strings are not cached. */
+const CACHED_STRING_BYTES_MAX = 256;
 
-/** Names that come with every message of a stream: bytes like the ones before give the text made of those. */
-class KnownText {
+/** Reads a name that repeats in every message of a stream. It is decoded again only when its bytes change. */
+class CachedString {
   #text = '';
   #bytes = NO_BYTES;
 
-  read(source: Source, limit: number): string {
-    const start = source.at;
-    const end = source.part(limit);
-    const from = source.at;
-    const known = this.#bytes;
-    if (end - from === known.length) {
-      const { bytes } = source;
+  read(reader: ProtobufReader): string {
+    const { buffer, at: fieldStart } = reader;
+    const start = reader.span();
+    const cached = this.#bytes;
+    if (reader.at - start === cached.length) {
       let at = 0;
-      while (at < known.length && bytes[from + at] === known[at]) at++;
-      if (at === known.length) {
-        source.at = end;
-        return this.#text;
-      }
+      while (at < cached.length && buffer[start + at] === cached[at]) at++;
+      if (at === cached.length) return this.#text;
     }
-    source.at = start;
-    const text = readText(source, limit);
-    if (end - from <= KNOWN_TEXT_BYTES_MAX) {
+    reader.at = fieldStart;
+    const text = reader.string();
+    if (reader.at - start <= CACHED_STRING_BYTES_MAX) {
       this.#text = text;
-      this.#bytes = new Uint8Array(source.bytes.subarray(from, end));
+      this.#bytes = new Uint8Array(buffer.subarray(start, reader.at));
     }
     return text;
   }
 }
 
-/** Of nested messages the declared types; they seldom come. */
+/** The declared types of the nested messages, which are rare in requests. */
 export interface QueueMessageParts {
   readonly attributes: Nested;
   readonly policy: Nested;
@@ -200,62 +181,51 @@ export interface QueueMessageParts {
 
 /** QueueMessage. */
 export function queueMessageCodec(parts: QueueMessageParts): OwnCodec {
-  const clientIds = new KnownText();
-  const channels = new KnownText();
-  const read = (source: Source, end: number, into: Incoming): Incoming => {
-    while (source.at < end) {
-      source.varint(end);
-      if (source.high !== 0 || source.low < 8) throw new WireError('field number out of range');
-      switch (source.low) {
+  const clientIds = new CachedString();
+  const channels = new CachedString();
+  const read = (reader: ProtobufReader, into: Incoming): Incoming => {
+    for (let tag = reader.tag(); tag !== 0; tag = reader.tag()) {
+      switch (tag) {
         case TEXT_1:
-          into.messageId = readText(source, end);
+          into.messageId = reader.string();
           break;
         case TEXT_2:
-          into.clientId = clientIds.read(source, end);
+          into.clientId = clientIds.read(reader);
           break;
         case TEXT_3:
-          into.channel = channels.read(source, end);
+          into.channel = channels.read(reader);
           break;
         case TEXT_4:
-          into.metadata = readText(source, end);
+          into.metadata = reader.string();
           break;
-        case TEXT_5: {
-          const bodyEnd = source.part(end);
-          into.body = source.bytes.subarray(source.at, bodyEnd);
-          source.at = bodyEnd;
+        case TEXT_5:
+          into.body = reader.bytes();
           break;
-        }
         case TEXT_6:
-          into.tags = readEntry(into.tags, source, end);
+          into.tags = readEntry(into.tags, reader);
           break;
         case TEXT_7:
-          into.attributes = readNested(parts.attributes, into.attributes, source, end);
+          into.attributes = readNested(parts.attributes, into.attributes, reader);
           break;
         case TEXT_8:
-          into.policy = readNested(parts.policy, into.policy, source, end);
+          into.policy = readNested(parts.policy, into.policy, reader);
           break;
         case TEXT_9:
-          into.topic = readText(source, end);
+          into.topic = reader.string();
           break;
         case NUMBER_10:
-          source.varint(end);
-          into.partition = source.low | 0;
+          into.partition = reader.int32();
           break;
         case TEXT_11:
-          into.partitionKey = readText(source, end);
+          into.partitionKey = reader.string();
           break;
         default:
-          source.skip(source.low, end);
+          reader.skip(tag);
       }
     }
     return into;
   };
   return { write: writeMessage, read, empty: () => new Incoming() } as unknown as OwnCodec;
-}
-
-function readNested(type: Nested, before: object | undefined, source: Source, limit: number): object {
-  const end = source.part(limit);
-  return type.read(source, end, (before as Record<string, unknown> | undefined) ?? type.empty());
 }
 
 interface SendResult {
@@ -271,17 +241,17 @@ interface SendResult {
   readonly refHash?: string | undefined;
 }
 
-function writeSendResult(value: SendResult, sink: Sink): void {
-  putText(TEXT_10, value.refHash, sink);
-  putNumber(NUMBER_9, value.refPartition, sink);
-  putText(TEXT_8, value.refTopic, sink);
-  putText(TEXT_7, value.refChannel, sink);
-  putText(TEXT_6, value.error, sink);
-  putBool(NUMBER_5, value.isError, sink);
-  putBig(NUMBER_4, value.delayedTo, sink);
-  putBig(NUMBER_3, value.expirationAt, sink);
-  putBig(NUMBER_2, value.sentAt, sink);
-  putText(TEXT_1, value.messageId, sink);
+function writeSendResult(value: SendResult, writer: ProtobufWriter): void {
+  putText(TEXT_10, value.refHash, writer);
+  putNumber(NUMBER_9, value.refPartition, writer);
+  putText(TEXT_8, value.refTopic, writer);
+  putText(TEXT_7, value.refChannel, writer);
+  putText(TEXT_6, value.error, writer);
+  putBool(NUMBER_5, value.isError, writer);
+  putBig(NUMBER_4, value.delayedTo, writer);
+  putBig(NUMBER_3, value.expirationAt, writer);
+  putBig(NUMBER_2, value.sentAt, writer);
+  putText(TEXT_1, value.messageId, writer);
 }
 
 /** SendQueueMessageResult, which is only written here. */

@@ -1,17 +1,22 @@
 import { describe, expect, it } from 'vitest';
 import fc from 'fast-check';
 import { BinaryReader, BinaryWriter, WireType } from '@bufbuild/protobuf/wire';
-import { MalformedMessage, ProtobufReader, tagOf, varintLength, writeVarint } from './protobuf.js';
+import { MalformedMessage, ProtobufReader, TooManyFields } from '../../src/base/protobuf/reader.js';
+import { tagOf } from '../../src/base/protobuf/tags.js';
+import { ProtobufWriter, varintLength } from '../../src/base/protobuf/writer.js';
+
+function varint(value: number): Uint8Array {
+  const writer = new ProtobufWriter(1);
+  writer.varint(value);
+  return new Uint8Array(writer.view());
+}
 
 describe('varints', () => {
   it('are written as protobuf writes them', () => {
     fc.assert(
       fc.property(fc.nat(Number.MAX_SAFE_INTEGER), (value) => {
         const expected = new BinaryWriter().uint64(BigInt(value)).finish();
-        const out = new Uint8Array(12);
-        const end = writeVarint(out, 1, value);
-        expect(out.subarray(1, end)).toEqual(expected);
-        expect(varintLength(value)).toBe(expected.length);
+        expect(varint(value)).toEqual(expected);
         expect(new ProtobufReader(expected).int64()).toBe(value);
       }),
     );
@@ -32,9 +37,8 @@ describe('varints', () => {
     2 ** 49,
   ])('%d has its exact length', (value) => {
     const expected = new BinaryWriter().uint64(BigInt(value)).finish();
-    const out = new Uint8Array(10);
-    expect(writeVarint(out, 0, value)).toBe(expected.length);
-    expect(varintLength(value)).toBe(expected.length);
+    expect(varint(value)).toEqual(expected);
+    if (value < 2 ** 32) expect(varintLength(value)).toBe(expected.length);
   });
 
   it('are read with their sign', () => {
@@ -50,8 +54,8 @@ describe('varints', () => {
 
   it('of more than ten bytes or without end are refused', () => {
     expect(() => new ProtobufReader(new Uint8Array(11).fill(0xff)).int64()).toThrow(MalformedMessage);
-    expect(() => new ProtobufReader(new Uint8Array(11).fill(0xff)).uint32()).toThrow(MalformedMessage);
-    expect(() => new ProtobufReader(Uint8Array.of(0x80)).uint32()).toThrow(MalformedMessage);
+    expect(() => new ProtobufReader(new Uint8Array(11).fill(0xff)).int32()).toThrow(MalformedMessage);
+    expect(() => new ProtobufReader(Uint8Array.of(0x80)).int32()).toThrow(MalformedMessage);
     expect(() => new ProtobufReader(new Uint8Array(0)).int64()).toThrow(MalformedMessage);
   });
 });
@@ -134,4 +138,38 @@ describe('text', () => {
 
 it('tags join field and wire type', () => {
   expect(tagOf(10, 0)).toBe(80);
+});
+
+it('writes fields as the protobuf library does, at any initial capacity', () => {
+  const text = fc.string({ unit: fc.constantFrom('a', 'é', '\u0141', '😀'), maxLength: 80, size: 'max' });
+  const big = fc.bigInt({ min: -(2n ** 63n), max: 2n ** 63n - 1n });
+  fc.assert(
+    fc.property(fc.nat(40), text, big, fc.maxSafeInteger(), (capacity, string, bigInt, int) => {
+      const writer = new ProtobufWriter(capacity);
+      writer.int(tagOf(300, 0), int);
+      const mark = writer.length;
+      writer.bigInt(tagOf(2, 0), bigInt);
+      writer.string(tagOf(1, 2), string);
+      writer.header(tagOf(5, 2), mark);
+      const expected = new BinaryWriter().tag(5, WireType.LengthDelimited).fork();
+      expected.tag(1, WireType.LengthDelimited).string(string).tag(2, WireType.Varint).int64(bigInt).join();
+      expected.tag(300, WireType.Varint).int64(BigInt(int));
+      expect(new Uint8Array(writer.view())).toEqual(expected.finish());
+
+      const reader = new ProtobufReader(writer.view());
+      reader.tag();
+      const outerEnd = reader.enter();
+      const inner = [reader.tag(), reader.string(), reader.tag(), reader.bigInt64(), reader.tag()];
+      expect(inner).toEqual([tagOf(1, 2), string, tagOf(2, 0), bigInt, 0]);
+      reader.leave(outerEnd);
+      expect([reader.tag(), reader.int64()]).toEqual([tagOf(300, 0), int]);
+    }),
+  );
+});
+
+it('counts the fields inside a skipped group against the limit', () => {
+  const group = Uint8Array.of(0x0b, 0x08, 1, 0x08, 1, 0x0c);
+  const skip = (reader: ProtobufReader) => () => reader.skip(reader.tag());
+  expect(skip(new ProtobufReader(group, 4))).not.toThrow();
+  expect(skip(new ProtobufReader(group, 3))).toThrow(TooManyFields);
 });
