@@ -17,7 +17,6 @@ const shared = {
 
 /** Tests that replace a module, or look at V8 and its heap: each needs a process of its own. */
 const ALONE = [
-  'src/base/hash/crc32.test.ts',
   'src/cluster/nats/subjects/session.test.ts',
   'src/core/partition/backlog.test.ts',
   'test/interop/aws/fuzz.test.ts',

@@ -2,7 +2,6 @@ import { hash } from 'node:crypto';
 import { constants, openSync, writev } from 'node:fs';
 import { createServer, type Socket } from 'node:net';
 import { growWithUse } from '../../src/app/v8-settings.js';
-import { MD5_CHARS, md5OfAll } from '../../src/base/hash/md5.js';
 
 /*
  * The least that a signed, durable send costs on Node.js: a read, the four hashes of a signature, the MD5 of each body, a synced append of the
@@ -60,13 +59,9 @@ function commit(): void {
 }
 
 function answersOf(sends: readonly Send[]): string[] {
-  const all: Buffer[] = [];
-  for (const { bodies } of sends) all.push(...bodies);
-  const sums = md5OfAll(all).toString('latin1');
-  let at = 0;
-  const sent = (): string => `{"MessageId":"0","MD5OfMessageBody":"${sums.slice(at, (at += MD5_CHARS))}"}`;
+  const sent = (body: Buffer): string => `{"MessageId":"0","MD5OfMessageBody":"${hash('md5', body, 'hex')}"}`;
   return sends.map(({ bodies }) =>
-    bodies.length === 1 ? sent() : `{"Successful":[${bodies.map(sent).join()}]}`,
+    bodies.length === 1 ? sent(bodies[0] as Buffer) : `{"Successful":[${bodies.map(sent).join()}]}`,
   );
 }
 

@@ -5,12 +5,12 @@ import { Lockstep } from '../kit/lockstep.js';
 import { AccessDenied } from '../../core/access/resource.js';
 import type { Client } from '../../core/access/gatekeeper.js';
 import { accessFault, requireAccess } from './access.js';
-import { BATCH_ENTRIES_MAX } from './batch.js';
 import type { Carrier } from './cluster/carrier.js';
 import { checkSignatureHead, isSmallForm, serviceToRefuse } from './early-authentication.js';
 import { COMMON_FAULTS, faultOf, missingParameter } from './errors.js';
 import type { Service } from './errors.js';
 import type { AwsServices, Call, Operation } from './operation.js';
+import { OperationDurations } from './operation-durations.js';
 import { findOperation, headOf, mayComeUnsigned } from './query-operation.js';
 import { RequestCall } from './request-call.js';
 import type { CallHost, Exchange } from './request-call.js';
@@ -18,7 +18,6 @@ import { SQS_OPERATIONS } from './sqs/operations.js';
 import type { OwnPlace } from './urls.js';
 import { AwsFault } from './wire/fault.js';
 import { JsonLimitError, parseJsonInput, queryErrorHeader, writeJsonFault } from './wire/json.js';
-import { Md5Round } from './wire/md5.js';
 import { readQuery } from './wire/query.js';
 import { acceptsJson, writeQueryJsonAnswer, writeQueryJsonFault } from './wire/query-json.js';
 import { accessKeyOf, jsonRequest, pathOf, queryRequest } from './wire/request.js';
@@ -49,8 +48,8 @@ export class AwsEndpoint implements CallHost {
   /** A random UUID whose last part counts requests: as unique as one drawn each time, at a fraction of the cost. */
   readonly #requestIdPrefix: string;
   #requests = 0;
+  readonly durations = new OperationDurations();
   readonly #lockstep = new Lockstep();
-  readonly #md5 = new Md5Round();
   /** The services with each client's broker in place of the connector's. */
   readonly #clients = new WeakMap<Client, AwsServices>();
   #draining = false;
@@ -134,19 +133,17 @@ export class AwsEndpoint implements CallHost {
           `The operation ${name.slice(0, 100)} is not known.`,
         );
       }
-      const request = parseJsonInput(exchange.body, operation.long);
+      const request = parseJsonInput(exchange.body);
       if (request === undefined) {
         throw new AwsFault(COMMON_FAULTS.serialization, 'The request body is not a JSON structure.');
       }
-      const { input, strings } = request;
-      // More are refused, and not worth their checksums.
-      const sums =
-        strings !== undefined && strings.length <= BATCH_ENTRIES_MAX ? this.#md5.add(strings) : undefined;
       await this.#lockstep.step();
-      const call = this.#call(exchange, { service: 'sqs', operation }, { input, strings, sums: sums?.() });
+      const call = this.#call(exchange, { service: 'sqs', operation }, request);
       const away = this.carrier?.carry(exchange, { service: 'sqs', operation: name, requestId, call });
       if (away !== undefined && (await away)) return;
+      const start = performance.now();
       const result = await operation.run(call);
+      this.durations.observe('sqs', operation, start);
       const text =
         operation.output === undefined ? '' : (operation.toJson?.(result) ?? JSON.stringify(result));
       exchange.reply(200, ['Content-Type', JSON_TYPE, 'x-amzn-RequestId', requestId], text);
@@ -187,15 +184,12 @@ export class AwsEndpoint implements CallHost {
       const operation = findOperation(request, exchange);
       const input = readQuery(request.parameters, operation.input);
       await this.#lockstep.step();
-      const call = this.#call(
-        exchange,
-        { service, operation },
-        { input, strings: undefined },
-        request.parameters,
-      );
+      const call = this.#call(exchange, { service, operation }, { input }, request.parameters);
       const away = this.carrier?.carry(exchange, { service, operation: name, requestId, call });
       if (away !== undefined && (await away)) return;
+      const start = performance.now();
       const result = await operation.run(call);
+      this.durations.observe(service, operation, start);
       const answer = { operation: name, requestId, output: operation.output, result };
       const isJson = acceptsJson(exchange.header('accept'));
       const text = isJson
@@ -231,7 +225,7 @@ export class AwsEndpoint implements CallHost {
   #call(
     exchange: Exchange,
     { service, operation }: { readonly service: Service; readonly operation: Operation },
-    { input, strings, sums }: Pick<Call, 'input' | 'strings' | 'sums'>,
+    { input, hasPlainStrings }: Pick<Call, 'input' | 'hasPlainStrings'>,
     parameters?: ReadonlyMap<string, string>,
   ): Call {
     const accessKey = accessKeyOf(exchange.header('authorization'), parameters);
@@ -248,8 +242,7 @@ export class AwsEndpoint implements CallHost {
       services: client === undefined || service !== 'sqs' ? this.#services : this.#servicesOf(client),
       client,
       input,
-      strings,
-      sums,
+      hasPlainStrings,
       senderId,
       signed: accessKey !== '',
       path,

@@ -28,8 +28,7 @@ export class RequestCall implements Call {
   readonly services: AwsServices;
   readonly client: Client | undefined;
   readonly input: Input;
-  readonly strings: readonly Buffer[] | undefined;
-  readonly sums: readonly string[] | undefined;
+  readonly hasPlainStrings: boolean | undefined;
   readonly senderId: string;
   readonly signed: boolean;
   readonly path: string;
@@ -42,8 +41,7 @@ export class RequestCall implements Call {
     this.services = parts.services;
     this.client = parts.client;
     this.input = parts.input;
-    this.strings = parts.strings;
-    this.sums = parts.sums;
+    this.hasPlainStrings = parts.hasPlainStrings;
     this.senderId = parts.senderId;
     this.signed = parts.signed;
     this.path = parts.path;

@@ -1,5 +1,5 @@
 import { join } from 'node:path';
-import { crc32 } from '../../base/hash/crc32.js';
+import { crc32 } from 'node:zlib';
 import type { Log } from '../../base/log.js';
 import type { Checkpoint, Position } from '../../core/ports/journal.js';
 import type { FileLayer } from './file-layer.js';

@@ -1,4 +1,4 @@
-import { crc32 } from '../../base/hash/crc32.js';
+import { crc32 } from 'node:zlib';
 import { ENTRY_HEADER_BYTES } from '../../core/ports/journal.js';
 import type { Position } from '../../core/ports/journal.js';
 import { CHECKSUM_BYTES, CHECKSUM_SEED, claimedLength, FILLER, inspectEntry } from './entry.js';

@@ -1,4 +1,4 @@
-import { crc32 } from '../../base/hash/crc32.js';
+import { crc32 } from 'node:zlib';
 import type { Clock } from '../../base/clock.js';
 import type { Log } from '../../base/log.js';
 import { BrokerError } from '../../core/errors.js';

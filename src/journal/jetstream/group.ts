@@ -1,4 +1,4 @@
-import { crc32 } from '../../base/hash/crc32.js';
+import { crc32 } from 'node:zlib';
 import type { Position } from '../../core/ports/journal.js';
 
 /**

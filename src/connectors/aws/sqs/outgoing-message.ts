@@ -8,7 +8,6 @@ import type { AwsServices, Call } from '../operation.js';
 import { traceOf } from '../trace.js';
 import { AwsFault } from '../wire/fault.js';
 import { jsonString } from '../wire/json.js';
-import type { StringField } from '../wire/json.js';
 import { md5Hex } from '../wire/md5.js';
 import { attributeSize, attributesMd5, encodeAttributes } from '../wire/message-attributes.js';
 import type { MessageAttribute } from '../wire/message-attributes.js';
@@ -24,10 +23,10 @@ const DELAY_SECONDS_MAX = 900;
 const TRACE_HEADER_BYTES_MAX = 8_192;
 const NOT_FOR_QUEUE_TYPE = 'The request include parameter that is not valid for this queue type.';
 
-/** A message that SQS takes, before its checksum is known: that is quicker to tell of many at once. */
+/** A message that has passed the validation of SendMessage. */
 export interface CheckedMessage {
   readonly body: Buffer;
-  /** JSON takes the body as it is. */
+  /** The body needs no escaping in JSON. */
   readonly plainBody: boolean;
   /** Body and attributes together. */
   readonly bytes: number;
@@ -71,14 +70,10 @@ export class MessageTooLong extends AwsFault {
   }
 }
 
-/** Checks one message; `plainBody`: its body as it stands in the request. Throws the faults of SendMessage. */
-export function checkMessage(
-  call: Call,
-  queue: Queue,
-  input: Input,
-  plainBody: Buffer | undefined,
-): CheckedMessage {
-  const body = plainBody !== undefined && plainBody.length > 0 ? plainBody : readBody(input);
+/** Validates one message. Throws the faults of SendMessage. */
+export function checkMessage(call: Call, queue: Queue, input: Input): CheckedMessage {
+  const plainBody = call.hasPlainStrings === true;
+  const body = readBody(input, plainBody);
   const attributes = readMessageAttributes(input);
   const traceHeader = readTraceHeader(input);
   if (traceHeader !== undefined && Buffer.byteLength(traceHeader) > TRACE_HEADER_BYTES_MAX) {
@@ -92,7 +87,7 @@ export function checkMessage(
   const { groupId, dedupId } = readFifoIds(queue, input, body);
   return {
     body,
-    plainBody: plainBody !== undefined,
+    plainBody,
     bytes,
     attributes,
     traceHeader,
@@ -104,8 +99,9 @@ export function checkMessage(
 }
 
 /** Builds a checked message. */
-export function prepareMessage(call: Call, checked: CheckedMessage, bodyMd5: string): PreparedMessage {
+export function prepareMessage(call: Call, checked: CheckedMessage): PreparedMessage {
   const { body, attributes, traceHeader, place, delayMs } = checked;
+  const bodyMd5 = md5Hex(body);
   const messageId = call.services.ids.uuid();
   const canonical = attributes.length === 0 ? undefined : encodeAttributes(attributes);
   const canonicalMd5 = canonical === undefined ? undefined : md5Hex(canonical);
@@ -143,9 +139,10 @@ export function prepareMessage(call: Call, checked: CheckedMessage, bodyMd5: str
   };
 }
 
-function readBody(input: Input): Buffer {
+function readBody(input: Input, isPlain: boolean): Buffer {
   const text = optionalText(input, 'MessageBody');
   if (text === undefined || text === '') throw missingParameter('MessageBody');
+  if (isPlain) return Buffer.from(text, 'latin1');
   const body = Buffer.from(text, 'utf8');
   if (!isLegalText(text, body.length)) {
     throw new AwsFault(
@@ -155,25 +152,6 @@ function readBody(input: Input): Buffer {
     );
   }
   return body;
-}
-
-/** The bodies of what `messagesIn` finds. Undefined: it is no list of structures. */
-export function bodiesOf(messagesIn: (input: Input) => readonly unknown[] | undefined): StringField {
-  return {
-    name: BODY_FIELD,
-    count: (input) => {
-      const messages = messagesIn(input);
-      return messages?.every(hasTextBody) === true ? messages.length : -1;
-    },
-  };
-}
-
-const BODY_FIELD = '"MessageBody"';
-
-function hasTextBody(message: unknown): boolean {
-  return (
-    typeof message === 'object' && message !== null && typeof (message as Input)['MessageBody'] === 'string'
-  );
 }
 
 /** Channel and deduplication of a message: one with a group goes to its sub-channel. */

@@ -4,10 +4,8 @@ import { faultOf, invalidParameterValue, SQS_FAULTS } from '../errors.js';
 import { operation } from '../operation.js';
 import type { Call } from '../operation.js';
 import { AwsFault } from '../wire/fault.js';
-import { md5HexOfAll } from '../wire/md5.js';
 import { flatList, scalar, structure } from '../wire/shape.js';
 import {
-  bodiesOf,
   checkMessage,
   MessageTooLong,
   noDeduplicationId,
@@ -53,17 +51,13 @@ export const sendMessageBatch = operation<BatchResult<SentEntry>>({
     Successful: flatList('SendMessageBatchResultEntry', structure({ Id: scalar, ...sentFields })),
     Failed: failedEntries,
   }),
-  long: bodiesOf((input) => (Array.isArray(input['Entries']) ? input['Entries'] : undefined)),
   async run(call) {
     const queue = queueOf(call);
     const entries = readBatch(call.input, { name: 'Entries', shape: ENTRY, faults: SQS_FAULTS });
     if (queue.fifo) checkOrdered(queue, entries);
     const { ids, checked, failed } = checkAll(call, queue, entries);
     if (checked.length === 0) return batchResult<SentEntry>([], failed);
-    // Behind an entry that failed, the places are others.
-    const known = failed.length === 0 ? call.sums : undefined;
-    const sums = known ?? md5HexOfAll(checked.map(({ body }) => body));
-    const prepared = checked.map((one, i) => prepareMessage(call, one, sums[i] as string));
+    const prepared = checked.map((message) => prepareMessage(call, message));
     const outcomes = await call.services.broker.send(prepared.map(({ message }) => message));
     const successful: SentEntry[] = [];
     for (let i = 0; i < prepared.length; i++) {
@@ -105,19 +99,16 @@ function checkAll(
   const checked: CheckedMessage[] = [];
   const failed: FailedEntry[] = [];
   let bytes = 0;
-  for (let i = 0; i < entries.length; i++) {
-    const { id, input } = entries[i] as BatchEntry;
-    const plainBody = call.strings?.[i];
+  for (const { id, input } of entries) {
     try {
-      const message = checkMessage(call, queue, input, plainBody);
+      const message = checkMessage(call, queue, input);
       checked.push(message);
       ids.push(id);
       bytes += message.bytes;
     } catch (error) {
       failed.push(failedEntry(id, error instanceof MessageTooLong ? error.ofBatch : faultOf('sqs', error)));
-      const body = plainBody ?? input['MessageBody'];
+      const body = input['MessageBody'];
       if (typeof body === 'string') bytes += Buffer.byteLength(body);
-      else if (Buffer.isBuffer(body)) bytes += body.length;
     }
   }
   if (bytes > BATCH_BYTES_MAX) {

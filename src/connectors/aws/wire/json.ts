@@ -2,7 +2,6 @@ import { isAscii, isUtf8 } from 'node:buffer';
 import { jsonLimitFault, type JsonLimits } from '../../../base/json-limits.js';
 import type { AwsFault } from './fault.js';
 import { faultSide } from './fault.js';
-import { cutStrings } from './plain-json.js';
 
 const BACKSLASH = 0x5c;
 
@@ -12,41 +11,20 @@ const JSON_LIMITS: JsonLimits = { valuesMax: 10_000, containersMax: 10_000 };
 /** JSON that is over a limit on its structure. The message is for the client. */
 export class JsonLimitError extends Error {}
 
-/** The strings of a field that may be long: they are left in the request's bytes when they can be. */
-export interface StringField {
-  /** The name with its quotes. */
-  readonly name: string;
-  /** How many of the input's structures should have it; -1 when one of them has none, or it is no string there. */
-  count(input: Record<string, unknown>): number;
-}
-
 /** A request of the JSON protocol. */
 export interface JsonInput {
   readonly input: Record<string, unknown>;
-  /**
-   * The strings of the long field as they stand in the request, in their order; in the input they are empty then. They are ASCII
-   * without a control character, quote or backslash. Undefined: they are in the input.
-   */
-  readonly strings: readonly Buffer[] | undefined;
+  /** The request is ASCII without a backslash, so none of its strings has a quote or a control character. */
+  readonly hasPlainStrings: boolean;
 }
 
-/** Reads a JSON request; undefined when the bytes are no JSON object. An empty body is an empty one. Throws JsonLimitError. */
-export function parseJsonInput(body: Buffer, long?: StringField): JsonInput | undefined {
-  if (body.length === 0) return { input: {}, strings: undefined };
-  // ASCII is nearly all there is, and read as Latin-1 it needs no decoding.
+/** Parses a JSON request. Returns undefined if it is not a JSON object; an empty body counts as `{}`. Throws JsonLimitError. */
+export function parseJsonInput(body: Buffer): JsonInput | undefined {
+  // Most requests are ASCII, which decodes faster as Latin-1.
   const ascii = isAscii(body);
   if (!ascii && !isUtf8(body)) return undefined;
-  if (ascii && long !== undefined && body.indexOf(BACKSLASH) < 0) {
-    const cut = cutStrings(body, long.name);
-    if (cut !== undefined) {
-      const input = parseObject(cut.text);
-      if (input === undefined) return undefined;
-      // Else the name stands somewhere else too, and which string is whose cannot be told.
-      if (long.count(input) === cut.strings.length) return { input, strings: cut.strings };
-    }
-  }
-  const input = parseObject(ascii ? body.toString('latin1') : body.toString('utf8'));
-  return input === undefined ? undefined : { input, strings: undefined };
+  const input = body.length === 0 ? {} : parseObject(body.toString(ascii ? 'latin1' : 'utf8'));
+  return input && { input, hasPlainStrings: ascii && !body.includes(BACKSLASH) };
 }
 
 function parseObject(text: string): Record<string, unknown> | undefined {
