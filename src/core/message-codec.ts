@@ -240,7 +240,8 @@ export class MessageView implements StoredMessage {
   get tags(): Tags {
     if (this.#tags !== undefined) return this.#tags;
     const flags = this.#parse();
-    const derived = this.#view()?.tags;
+    const view = this.#view();
+    const derived = view?.idTag === undefined ? view?.tags : new Map(view.tags).set(view.idTag, this.id);
     if ((flags & HAS_TAGS) === 0) return (this.#tags = derived ?? NO_TAGS);
     const tags = new Map(derived);
     const r = new ByteReader(this.payload, this.#parts.tagsAt);

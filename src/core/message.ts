@@ -59,6 +59,8 @@ export interface NeutralView {
   readonly id?: string | undefined;
   readonly metadata?: string | undefined;
   readonly tags: Tags;
+  /** A tag that is to carry the stored message's id, for an origin that has no id of its own. */
+  readonly idTag?: string | undefined;
 }
 
 /** Derives the neutral view of origin bytes. Pure; called at most once per read message, and only when asked. */

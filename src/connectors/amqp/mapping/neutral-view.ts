@@ -5,7 +5,9 @@ import { decodeProperties } from '../wire/properties.js';
 import { headersToMetadata } from './json-headers.js';
 import { decodeRoute, splitOrigin } from './message-origin.js';
 
-/** Tags of properties that are text or whole numbers (seed: AMQP basic properties → KubeMQ tags). */
+const MESSAGE_ID_TAG = 'amqp.message-id';
+
+/** The tags that carry an AMQP message's text and integer properties. */
 export const PROPERTY_TAGS: readonly (readonly [
   tag: string,
   property: Exclude<keyof Properties, 'headers'>,
@@ -17,7 +19,7 @@ export const PROPERTY_TAGS: readonly (readonly [
   ['amqp.correlation-id', 'correlationId'],
   ['amqp.reply-to', 'replyTo'],
   ['amqp.expiration', 'expiration'],
-  ['amqp.message-id', 'messageId'],
+  [MESSAGE_ID_TAG, 'messageId'],
   ['amqp.timestamp', 'timestamp'],
   ['amqp.type', 'type'],
   ['amqp.user-id', 'userId'],
@@ -40,7 +42,10 @@ export function neutralView(origin: Uint8Array): NeutralView {
   const { exchange, routingKey } = decodeRoute(parts.route);
   tags.set(EXCHANGE_TAG, exchange);
   tags.set(ROUTING_KEY_TAG, routingKey);
-  return { id: properties.messageId, metadata: headersToMetadata(properties.headers), tags };
+  const id = properties.messageId;
+  // Without the property, the tag carries the UUID that the broker minted. AMQP consumers still get no message-id.
+  const idTag = id === undefined ? MESSAGE_ID_TAG : undefined;
+  return { id, idTag, metadata: headersToMetadata(properties.headers), tags };
 }
 
 function readable(bytes: Uint8Array): Properties {
