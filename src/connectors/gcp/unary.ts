@@ -1,3 +1,4 @@
+import { retryOnConflict } from '../../core/registry/conflicts.js';
 import type { CallMetadata } from '../kit/grpc/handlers.js';
 import type { ServiceHandlers, UnaryCall, UnaryHandler } from '../kit/grpc-call.js';
 import { status } from '../kit/grpc-status.js';
@@ -19,6 +20,16 @@ export interface CallEvents {
 
 /** The unary RPCs of one service, by their method names in lower camel case. Requests and replies are as the hot codecs have them. */
 export type Operations = Readonly<Record<string, Operation<never, unknown>>>;
+
+/** Operations that read the registry and change it with a compare-and-set. They run again when another request came in between. */
+export function retried({ broker }: GcpServices, operations: Operations): Operations {
+  return Object.fromEntries(
+    Object.entries(operations).map(([name, operation]): [string, Operations[string]] => [
+      name,
+      (request, call) => retryOnConflict(broker, () => operation(request, call)),
+    ]),
+  );
+}
 
 /** Handlers for all operations of a service. */
 export function unaryHandlers(

@@ -12,6 +12,7 @@ import type { Family } from '../queue/family.js';
 import type { QueueService } from '../queue/queue-service.js';
 import type { QueueSettings } from '../queue/types.js';
 import { DEFAULT_QUEUE_SETTINGS } from '../queue/types.js';
+import { versionConflict } from './conflicts.js';
 import type { RegistryStore } from './registry-store.js';
 import type { Change } from './types.js';
 
@@ -64,14 +65,8 @@ export class ChangeSteps {
       case 'put':
       case 'remove': {
         const version = this.#parts.registry.get(change.kind, change.key)?.version ?? 0;
-        if (change.expected !== undefined && change.expected !== version) {
-          const kind =
-            change.expected === 0 ? 'already-exists' : version === 0 ? 'not-found' : 'precondition';
-          throw new BrokerError(
-            kind,
-            `Version conflict: ${change.kind} '${change.key}' is at version ${String(version)}, expected ${String(change.expected)}`,
-          );
-        }
+        if (change.expected !== undefined && change.expected !== version)
+          throw versionConflict(change, version, change.expected);
         return;
       }
       case 'create-queue':
@@ -91,7 +86,7 @@ export class ChangeSteps {
         this.#log(change.channel);
         return;
       case 'set-alias':
-        this.#checkAlias(change.alias, change.channel);
+        this.#checkAlias(change);
         return;
       case 'delete-queue':
         if (change.ifEmpty === true) this.#checkEmpty(change.channel);
@@ -116,7 +111,13 @@ export class ChangeSteps {
       throw new BrokerError('already-exists', `Channel '${name}' already exists`);
   }
 
-  #checkAlias(alias: ChannelName, channel: ChannelName): void {
+  #checkAlias({ alias, channel, keep }: Change & { do: 'set-alias' }): void {
+    const known = this.#parts.queues.channels.aliases.get(alias);
+    if (keep === true && known !== undefined && known !== channel)
+      throw new BrokerError(
+        'already-exists',
+        `'${alias}' is already an alias of '${known}'. Remove that alias first.`,
+      );
     const fault = channelNameFault(alias) ?? channelNameFault(channel);
     if (fault !== undefined) throw new BrokerError('invalid-argument', fault);
     const { byName, familyOf } = {

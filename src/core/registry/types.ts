@@ -46,8 +46,13 @@ export type Change =
     }
   | { readonly do: 'update-log'; readonly channel: ChannelName; readonly settings: Partial<LogSettings> }
   | { readonly do: 'delete-log'; readonly channel: ChannelName }
-  /** `alias` becomes another name of `channel`. Refused while `alias` is a channel of its own. */
-  | { readonly do: 'set-alias'; readonly alias: ChannelName; readonly channel: ChannelName }
+  /** `alias` becomes another name of `channel`. Refused while `alias` is a channel of its own, and with `keep` while it names another one. */
+  | {
+      readonly do: 'set-alias';
+      readonly alias: ChannelName;
+      readonly channel: ChannelName;
+      readonly keep?: boolean;
+    }
   | { readonly do: 'remove-alias'; readonly alias: ChannelName };
 
 /** Groups the entries of one kind by something in their value. Define it as a constant: it is built on first use and then kept up to date. */

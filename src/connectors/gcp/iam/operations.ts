@@ -1,5 +1,5 @@
 import type { GcpServices } from '../services.js';
-import type { Operations } from '../unary.js';
+import { retried, type Operations } from '../unary.js';
 import { getIamPolicy } from './get-iam-policy.js';
 import { setIamPolicy } from './set-iam-policy.js';
 import { testIamPermissions } from './test-iam-permissions.js';
@@ -8,7 +8,9 @@ import { testIamPermissions } from './test-iam-permissions.js';
 export function iamOperations(services: GcpServices): Operations {
   return {
     getIamPolicy: getIamPolicy(services),
-    setIamPolicy: setIamPolicy(services),
     testIamPermissions: testIamPermissions(services),
+    ...retried(services, {
+      setIamPolicy: setIamPolicy(services),
+    }),
   };
 }

@@ -1,5 +1,5 @@
 import type { GcpServices } from '../services.js';
-import type { Operations } from '../unary.js';
+import { retried, type Operations } from '../unary.js';
 import { createTopic } from './create-topic.js';
 import { deleteTopic } from './delete-topic.js';
 import { detachSubscription } from './detach-subscription.js';
@@ -14,13 +14,15 @@ import { updateTopic } from './update-topic.js';
 export function publisherOperations(services: GcpServices): Operations {
   return {
     createTopic: createTopic(services),
-    deleteTopic: deleteTopic(services),
-    detachSubscription: detachSubscription(services),
     getTopic: getTopic(services),
     listTopics: listTopics(services),
     listTopicSnapshots: listTopicSnapshots(services),
     listTopicSubscriptions: listTopicSubscriptions(services),
     publish: publish(services),
-    updateTopic: updateTopic(services),
+    ...retried(services, {
+      deleteTopic: deleteTopic(services),
+      detachSubscription: detachSubscription(services),
+      updateTopic: updateTopic(services),
+    }),
   };
 }

@@ -3,7 +3,7 @@ import type { Operation } from '../unary.js';
 import type { DeleteSchemaRevisionRequest, Schema } from '../wire/gen/google/pubsub/v1/schema_pb.js';
 import { parseSchemaName } from './names.js';
 import { DEFINITION_KIND, definitionKey } from './records.js';
-import { changeSchema, putSchema, type SchemaServices } from './revisions.js';
+import { putSchema, type SchemaServices } from './revisions.js';
 import { schemaView } from './views.js';
 
 /** Deletes a revision, named in the name (`…@{revision}`) or, as it once was, beside it; answers what it was. */
@@ -23,7 +23,7 @@ export function deleteSchemaRevision(
     const { id, record, version } = info;
     const definition = schemas.definition(id, revisionId);
     const revisions = record.revisions.map((each) => (each === revision ? { ...each, deleted: true } : each));
-    await changeSchema(services, id, [
+    await services.broker.change([
       putSchema(id, { ...record, revisions }, version),
       { do: 'remove', kind: DEFINITION_KIND, key: definitionKey(id, revisionId) },
     ]);

@@ -6,7 +6,7 @@ import type { Operation } from '../unary.js';
 import type { DeleteSchemaRequest } from '../wire/gen/google/pubsub/v1/schema_pb.js';
 import { DELETED_SCHEMA, parseSchemaName } from './names.js';
 import { DEFINITION_KIND, definitionKey, SCHEMA_KIND, type SchemaInfo } from './records.js';
-import { changeSchema, type SchemaServices } from './revisions.js';
+import type { SchemaServices } from './revisions.js';
 
 const BY_SCHEMA: RegistryIndex = { kind: TOPIC_KIND, groupOf: (entry) => schemaIdOf(topicInfo(entry)) };
 
@@ -17,7 +17,7 @@ export function deleteSchema(services: SchemaServices): Operation<DeleteSchemaRe
     const { id } = parseSchemaName(request.name);
     const info = schemas.require(id);
     const topics = [...broker.registry.scanGroup(BY_SCHEMA, id)].map(topicInfo);
-    await changeSchema(services, id, [...removals(info), ...topics.map(withoutSchema)]);
+    await broker.change([...removals(info), ...topics.map(withoutSchema)]);
     return create(EmptySchema);
   };
 }

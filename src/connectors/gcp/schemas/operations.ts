@@ -1,4 +1,4 @@
-import type { Operations } from '../unary.js';
+import { retried, type Operations } from '../unary.js';
 import { commitSchema } from './commit-schema.js';
 import { createSchema } from './create-schema.js';
 import { deleteSchema } from './delete-schema.js';
@@ -14,15 +14,17 @@ import { validateSchema } from './validate-schema.js';
 /** google.pubsub.v1.SchemaService. */
 export function schemaOperations(services: SchemaServices): Operations {
   return {
-    commitSchema: commitSchema(services),
     createSchema: createSchema(services),
-    deleteSchema: deleteSchema(services),
-    deleteSchemaRevision: deleteSchemaRevision(services),
     getSchema: getSchema(services),
     listSchemaRevisions: listSchemaRevisions(services),
     listSchemas: listSchemas(services),
-    rollbackSchema: rollbackSchema(services),
     validateMessage: validateMessage(services),
     validateSchema: validateSchema(),
+    ...retried(services, {
+      commitSchema: commitSchema(services),
+      deleteSchema: deleteSchema(services),
+      deleteSchemaRevision: deleteSchemaRevision(services),
+      rollbackSchema: rollbackSchema(services),
+    }),
   };
 }

@@ -1,8 +1,6 @@
 import { create } from '@bufbuild/protobuf';
 import { BrokerError } from '../../../core/errors.js';
 import type { Change } from '../../../core/registry/types.js';
-import { resourceNotFound, StatusError } from '../errors.js';
-import { status } from '../../kit/grpc-status.js';
 import type { GcpServices } from '../services.js';
 import { SchemaSchema, type Schema } from '../wire/gen/google/pubsub/v1/schema_pb.js';
 import { SCHEMA_LIMITS } from './limits.js';
@@ -58,27 +56,11 @@ export async function addRevision(
     throw new BrokerError('limit', `A schema can have ${SCHEMA_LIMITS.revisionsMax} revisions at most.`);
   }
   const revision = newRevision(services, record.revisions);
-  await changeSchema(services, id, [
+  await services.broker.change([
     putSchema(id, { ...record, revisions: [...record.revisions, revision] }, version),
     putDefinition(id, revision.id, definition),
   ]);
   return revision;
-}
-
-/** Applies changes that expect a version of the schema: another one's in between is ABORTED, as clients know it. */
-export async function changeSchema(
-  services: SchemaServices,
-  id: string,
-  changes: readonly Change[],
-): Promise<void> {
-  await services.broker.change(changes).catch((caught: unknown) => {
-    if (!(caught instanceof BrokerError)) throw caught;
-    if (caught.kind === 'not-found') throw resourceNotFound(id);
-    if (caught.kind === 'precondition') {
-      throw new StatusError(status.ABORTED, `The schema was changed by another request (resource=${id}).`);
-    }
-    throw caught;
-  });
 }
 
 /** The schema of a request that must have one. */

@@ -1,5 +1,5 @@
 import type { GcpServices } from '../services.js';
-import type { Operations } from '../unary.js';
+import { retried, type Operations } from '../unary.js';
 import { acknowledge } from './acknowledge.js';
 import { createSnapshot } from './create-snapshot.js';
 import { createSubscription } from './create-subscription.js';
@@ -20,19 +20,21 @@ import { updateSubscription } from './update-subscription.js';
 export function subscriberOperations(services: GcpServices): Operations {
   return {
     acknowledge: acknowledge(services),
-    createSnapshot: createSnapshot(services),
     createSubscription: createSubscription(services),
-    deleteSnapshot: deleteSnapshot(services),
-    deleteSubscription: deleteSubscription(services),
     getSnapshot: getSnapshot(services),
     getSubscription: getSubscription(services),
     listSnapshots: listSnapshots(services),
     listSubscriptions: listSubscriptions(services),
     modifyAckDeadline: modifyAckDeadline(services),
-    modifyPushConfig: modifyPushConfig(services),
     pull: pull(services),
     seek: seek(services),
-    updateSnapshot: updateSnapshot(services),
-    updateSubscription: updateSubscription(services),
+    ...retried(services, {
+      createSnapshot: createSnapshot(services),
+      deleteSnapshot: deleteSnapshot(services),
+      deleteSubscription: deleteSubscription(services),
+      modifyPushConfig: modifyPushConfig(services),
+      updateSnapshot: updateSnapshot(services),
+      updateSubscription: updateSubscription(services),
+    }),
   };
 }
