@@ -9,6 +9,7 @@ import type { EventsAlong } from '../queue/along.js';
 import { newArrival, setExtras } from '../queue/arrival.js';
 import type { ArrivalWriter } from '../queue/arrival-writer.js';
 import { exceeds } from '../queue/bounds.js';
+import { addEarlierDeliveries } from '../queue/earlier-deliveries.js';
 import type { Queue } from '../queue/family.js';
 import { copyOf } from '../queue/mover.js';
 import type { Address, Handling } from '../queue/post.js';
@@ -124,9 +125,10 @@ export class IntakeEntry {
     const arrival = newArrival(queue, { ...message, policy, priority, dedupId }, at);
     arrival.expiresAt = handling.expiresAt ?? arrival.expiresAt;
     arrival.reRoutedFrom = handling.reRoutedFrom ?? '';
-    this.#store(queue, arrival, message);
+    const slot = this.#store(queue, arrival, message);
+    const { queues, pipeline } = this.#parts.core;
+    addEarlierDeliveries(queues.table, pipeline.main, { queue, slot, count: handling.deliveries ?? 0 });
     if (arrival.dedupId === '') return;
-    const { queues } = this.#parts.core;
     const { sequence, expiresAt, delayedTo } = arrival;
     const known = { at, id: view.id, channel: queue.name, sequence, enqueuedAt: at, expiresAt, delayedTo };
     queues.dedupIds.remember(queue.family, arrival.dedupId, known);
@@ -147,7 +149,7 @@ export class IntakeEntry {
     }
   }
 
-  #store(queue: Queue, arrival: Arrival, message: OutgoingMessage | EncodedMessage): void {
+  #store(queue: Queue, arrival: Arrival, message: OutgoingMessage | EncodedMessage): number {
     const { core, queues, writer } = this.#parts;
     const store = core.queues;
     // Replay finds the id that a dedup window answers with in the content itself.
@@ -174,6 +176,7 @@ export class IntakeEntry {
         queues.abandon([slot], [queue]);
       },
     });
+    return slot;
   }
 }
 

@@ -29,7 +29,7 @@ export interface Batch {
 }
 
 export function sealed({ to, toLog, incarnation, createMissing }: Address, handling: Handling): string {
-  const { priority, policy, dedupId, expiresAt, reRoutedFrom, refusable } = handling;
+  const { priority, policy, dedupId, expiresAt, reRoutedFrom, deliveries, refusable } = handling;
   const envelope: Envelope = {
     to,
     toLog,
@@ -40,6 +40,7 @@ export function sealed({ to, toLog, incarnation, createMissing }: Address, handl
     dedupId,
     expiresAt: expiresAt === 0 ? undefined : expiresAt,
     reRoutedFrom,
+    deliveries: deliveries === 0 ? undefined : deliveries,
     refusable,
   };
   return JSON.stringify(envelope);

@@ -90,10 +90,8 @@ export function restoreTable(
     queue.family.bytes += table.length(slot);
     live.add(table.position(slot), table.length(slot));
     if (state === State.ready) queue.readyBytes += table.bodyBytes(slot);
-    else if (state === State.inFlight) {
-      queue.inFlight++;
-      queue.family.inFlight.set(table.sequence(slot), slot);
-    } else if (state === State.picked) {
+    else if (state === State.inFlight) core.queues.addInFlight(queue, slot);
+    else if (state === State.picked) {
       queue.picked++;
       picked.push(slot);
     } else if (state === State.pending) {

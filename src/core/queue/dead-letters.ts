@@ -179,6 +179,7 @@ export class DeadLetters {
         keepExpiry,
         keepLimit: false,
         createMissing: true,
+        redrive: reason === 'max-receives' && queue.family.settings.deadLetter?.inOrder === true,
       };
       return this.#mover.move(queue, slot, order);
     } catch (caught) {

@@ -46,6 +46,10 @@ export class Queue {
   unsyncedAcks = 0;
   /** The last batch of an ordered group, if its consumer asked for `groupBatches`. */
   batch: OrderedBatch | undefined;
+  /** For a FIFO group, the sequences of its messages in flight, in ascending order. */
+  leased: number[] | undefined;
+  /** Its first ready message precedes all of `leased`, so it may be delivered again although they are in flight. */
+  frontPrecedesLeases = false;
   readyBytes = 0;
   arrivingBytes = 0;
   inRing = false;
@@ -97,18 +101,22 @@ export class Queue {
     return this.family.base !== this && this.family.settings.subChannels !== 'fair';
   }
 
+  /** An ordered group of a queue with deduplication, which is what an SQS FIFO queue has. */
+  get isFifoGroup(): boolean {
+    return this.family.settings.dedupWindowMs > 0 && this.isOrdered;
+  }
+
   /** See `DeadLetterSettings.inOrder`. */
   get buriesInOrder(): boolean {
     return this.isOrdered && this.family.settings.deadLetter?.inOrder === true;
   }
 
-  /** Whether it may hand out now: an ordered sub-channel only when nothing of it is out. */
+  /** Whether it may dispatch now. An ordered group waits while an earlier message is in flight. */
   get eligible(): boolean {
     if (this.ready === 0) return false;
+    if (!this.isOrdered) return true;
     return (
-      !this.isSubChannel ||
-      this.inFlight + this.picked + this.held + this.unsyncedAcks === 0 ||
-      !this.isOrdered
+      this.picked + this.held + this.unsyncedAcks === 0 && (this.inFlight === 0 || this.frontPrecedesLeases)
     );
   }
 

@@ -12,8 +12,10 @@ import { TAKEN_SUFFIX } from '../sub-channel-names.js';
 import { newArrival, setExtras } from './arrival.js';
 import type { Bodies } from './bodies.js';
 import type { Channels } from './channels.js';
+import { addEarlierDeliveries, totalDeliveries } from './earlier-deliveries.js';
 import type { Effects } from './effects.js';
 import type { Queue } from './family.js';
+import type { LapsedLeases } from './lapsed-leases.js';
 import type { LettersUnderWay } from './letters-under-way.js';
 import type { Address, Handling } from './post.js';
 import type { DeadLetterCopy } from './types.js';
@@ -25,6 +27,8 @@ export interface MoveOrder {
   /** Whether the limit of deliveries that the message itself names goes with it. */
   readonly keepLimit: boolean;
   readonly createMissing: boolean;
+  /** The message keeps the number of its deliveries, and a late acknowledgement still finds it. */
+  readonly redrive?: boolean;
 }
 
 /** An order with its way: through an outbox when it has an address. */
@@ -45,16 +49,24 @@ export class Mover {
   readonly #effects: Effects;
   readonly #bodies: Bodies;
   readonly #underWay: LettersUnderWay;
+  readonly #lapsed: LapsedLeases;
 
   constructor(
     core: CoreContext,
-    parts: { channels: Channels; effects: Effects; bodies: Bodies; underWay: LettersUnderWay },
+    parts: {
+      channels: Channels;
+      effects: Effects;
+      bodies: Bodies;
+      underWay: LettersUnderWay;
+      lapsed: LapsedLeases;
+    },
   ) {
     this.#core = core;
     this.#channels = parts.channels;
     this.#effects = parts.effects;
     this.#bodies = parts.bodies;
     this.#underWay = parts.underWay;
+    this.#lapsed = parts.lapsed;
   }
 
   /**
@@ -125,6 +137,7 @@ export class Mover {
       expiresAt: order.keepExpiry ? expiresAt : 0,
       policy: order.keepLimit && maxReceiveCount > 0 ? limit : undefined,
       reRoutedFrom: order.reRoutedFrom,
+      deliveries: order.redrive === true ? totalDeliveries(table, slot) : 0,
     };
   }
 
@@ -153,12 +166,17 @@ export class Mover {
     const { queues, pipeline } = this.#core;
     const sequence = queues.table.sequence(slot);
     const arrival = this.#arrival(slot, target, order, 'side');
+    // On the way to another partition, the envelope carries the number.
+    const isLocalRedrive = order.redrive === true && order.address === undefined;
+    const count = isLocalRedrive ? totalDeliveries(queues.table, slot) : 0;
     const w = pipeline.side(128);
     w.u8(RecordType.transfer);
     w.u32(queue.family.base.id);
     w.u64(sequence);
     writeArrival(w, arrival);
     applyTransfer(this.#core, { queue, slot, target, arrival });
+    addEarlierDeliveries(queues.table, w, { queue: target, slot, count });
+    if (isLocalRedrive && !queue.isOrdered) this.#lapsed.noteDeadLetter(queue.family, sequence, slot);
     pipeline.forceSide(this.#landing(target, slot));
   }
 

@@ -58,7 +58,7 @@ export class Picker {
       }
       member.batch = isBatch ? this.#batchOf(slots, before) : undefined;
       family.enroll(member);
-      if (only !== undefined || (slots.length === before && member.ready > 0)) break;
+      if (only !== undefined || (slots.length === before && member.eligible)) break;
     }
     return slots;
   }
@@ -77,7 +77,7 @@ export class Picker {
     const { retentionMs } = queue.family.settings;
     for (;;) {
       const slot = queue.front;
-      if (slot < 0) return -1;
+      if (slot < 0 || table.sequence(slot) > (queue.leased?.[0] ?? Infinity)) return -1;
       if (table.extras.size > 0 || retentionMs > 0) {
         const now = this.#core.clock.now();
         const expiresAt = table.extras.get(slot)?.expiresAt ?? 0;

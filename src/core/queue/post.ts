@@ -26,6 +26,8 @@ export interface Handling {
   /** Unix ms; the end of a life that began in another queue. */
   readonly expiresAt?: number | undefined;
   readonly reRoutedFrom?: string | undefined;
+  /** See `addEarlierDeliveries`. */
+  readonly deliveries?: number | undefined;
   /** A full queue may refuse it, as it does what is sent, and never what is moved or copied. */
   readonly refusable?: true | undefined;
 }

@@ -16,7 +16,6 @@ import type { ChannelIds } from './channels.js';
 import { Channels } from './channels.js';
 import { DeadLetters } from './dead-letters.js';
 import { MessageOut } from './delivery.js';
-import type { EarlyDelivery } from './early-deliveries.js';
 import { Effects } from './effects.js';
 import type { Family, Queue } from './family.js';
 import { HandOut } from './hand-out.js';
@@ -78,7 +77,8 @@ export class QueueService {
     const effects = new Effects(core.pipeline);
     const bodies = new Bodies(core);
     const underWay = new LettersUnderWay(core);
-    const mover = new Mover(core, { channels, effects, bodies, underWay });
+    const lapsed = new LapsedLeases(core.queues);
+    const mover = new Mover(core, { channels, effects, bodies, underWay, lapsed });
     const deadLetters = new DeadLetters(core, { channels, effects, bodies, mover, underWay });
     this.lettersUnderWay = underWay;
     this.deadLetters = deadLetters;
@@ -89,7 +89,6 @@ export class QueueService {
     const handOut = new HandOut(core, { bodies, effects, deadLetters });
     this.handOut = handOut;
     this.#arrivals = new Arrivals(core, { channels, deadLetters, admission: this.admission, handOut });
-    const lapsed = new LapsedLeases(core.queues);
     this.#lapsed = lapsed;
     const returns = new Returns(core, { effects, deadLetters, lapsed });
     this.#returns = returns;
@@ -197,7 +196,12 @@ export class QueueService {
   settle(request: SettleRequest): Promise<SettleResult> {
     try {
       const early = this.#settlements.earlyOf(request);
-      if (early !== undefined) return this.#settleAfter(early, request);
+      if (early !== undefined) return this.#settleAfter((done) => early.wait(done), request);
+      if (request.late === true && this.#lapsed.isAnyArriving(request.tokens))
+        return this.#settleAfter(
+          (done) => this.#core.pipeline.whenDurable({ position: -1, commit: done, lose: done }),
+          request,
+        );
       const settled = this.#settlements.settle(request);
       this.handOut.serveDirty();
       return settled;
@@ -206,8 +210,8 @@ export class QueueService {
     }
   }
 
-  async #settleAfter(early: EarlyDelivery, request: SettleRequest): Promise<SettleResult> {
-    await new Promise<void>((resolve) => early.wait(resolve));
+  async #settleAfter(wait: (done: () => void) => void, request: SettleRequest): Promise<SettleResult> {
+    await new Promise<void>((resolve) => wait(() => resolve()));
     return this.#core.tenure.held ? this.settle(request) : this.refuseToSettle(request);
   }
 

@@ -255,6 +255,7 @@ export class QueueStore {
     if (retentionMs > 0 && this.retention.of(family.base.id) === undefined) {
       this.retention.set(family.base.id, table.enqueuedAt(slot) + retentionMs);
     }
+    this.#compareFront(queue);
     family.enroll(queue);
     this.#noteGrown(queue);
     this.touch(family);
@@ -310,6 +311,8 @@ export class QueueStore {
     } else if (state === State.inFlight) {
       family.inFlight.delete(table.sequence(slot));
       queue.inFlight--;
+      const at = queue.leased?.indexOf(table.sequence(slot)) ?? -1;
+      if (at >= 0) queue.leased?.splice(at, 1);
       // They may wait for room below their `inFlightMax`.
       if (family.ready > 0 && family.waiters.size > 0) this.touch(family);
     } else {
@@ -323,6 +326,7 @@ export class QueueStore {
   /** A picked slot found its next place; the last one of an ordered sub-channel frees it for its next message. */
   #unpick(queue: Queue): void {
     queue.picked--;
+    this.#compareFront(queue);
     if (queue.isSubChannel && queue.eligible) {
       queue.family.enroll(queue);
       this.touch(queue.family);
@@ -341,9 +345,25 @@ export class QueueStore {
       c.firstReceived[i] = Math.min(Math.max(1, at - (c.enqueuedAt[i] as number)), 0xffffffff);
     }
     queue.picked--;
-    queue.inFlight++;
-    queue.family.inFlight.set(c.sequence[i] as number, slot);
+    this.addInFlight(queue, slot);
     if (leaseEndsAt > 0) this.deadlines.set(slot, leaseEndsAt);
+  }
+
+  /** Counts a slot whose state is in flight. */
+  addInFlight(queue: Queue, slot: number): void {
+    const sequence = this.table.sequence(slot);
+    queue.inFlight++;
+    queue.family.inFlight.set(sequence, slot);
+    if (!queue.isFifoGroup) return;
+    const leased = (queue.leased ??= []);
+    leased.splice(leased.findLastIndex((other) => other < sequence) + 1, 0, sequence);
+    this.#compareFront(queue);
+  }
+
+  #compareFront(queue: Queue): void {
+    if (queue.leased === undefined) return;
+    const { front } = queue;
+    queue.frontPrecedesLeases = front >= 0 && this.table.sequence(front) < (queue.leased[0] ?? 0);
   }
 
   /** Moves a lease's end; 0 = until settled. */

@@ -67,8 +67,12 @@ export class Returns {
   }
 
   #buryFront(queue: Queue, later: Promise<void>[]): void {
-    for (let slot = queue.front; slot >= 0 && this.#deadLetters.overLimit(queue, slot); slot = queue.front)
-      note(later, this.#deadLetters.bury(queue, slot, 'max-receives'));
+    while (
+      queue.front >= 0 &&
+      (queue.inFlight === 0 || queue.frontPrecedesLeases) &&
+      this.#deadLetters.overLimit(queue, queue.front)
+    )
+      note(later, this.#deadLetters.bury(queue, queue.front, 'max-receives'));
   }
 
   /** A queue over its bound drops from its front before anybody is served, as RabbitMQ does: that may be what just came back. */

@@ -88,11 +88,6 @@ export class Settlements {
     return slot !== undefined && this.#core.queues.table.count(slot) === token.attempt ? slot : -1;
   }
 
-  #lapsedSlot(family: Family, token: LeaseToken): number {
-    const slot = this.#lapsed.slotOf(family, token);
-    return slot >= 0 && this.#core.queues.table.sequence(slot) < family.rewoundBelow ? -1 : slot;
-  }
-
   settle(request: SettleRequest): Promise<SettleResult> {
     const { tokens, settlement } = request;
     // The one that a holder may repeat forever.
@@ -112,16 +107,22 @@ export class Settlements {
         family = this.#core.queues.byName.get(channel)?.family;
       }
       let slot = family === undefined ? -1 : this.#slotIn(family, token);
-      if (slot < 0 && family !== undefined && late) slot = this.#lapsedSlot(family, token);
-      if (family === undefined || slot < 0) {
+      let holder = family;
+      if (slot < 0 && family !== undefined && late) {
+        slot = this.#lapsed.slotOf(family, token);
+        // The message may be in the dead-letter queue by now.
+        if (slot >= 0) holder = this.#core.queues.queueOf(slot).family;
+        if (slot >= 0 && this.#core.queues.table.sequence(slot) < (holder?.rewoundBelow ?? 0)) slot = -1;
+      }
+      if (holder === undefined || slot < 0) {
         refused.push(i);
         continue;
       }
-      if (batch?.family !== family) {
+      if (batch?.family !== holder) {
         if (batch !== undefined) this.#apply(batch, request, later);
-        const hold = isDurableAck && hasDurableGroups(family) ? new GroupHold(this.#core) : undefined;
-        batch = { family, slots: [], rising: true, last: -1, hold };
-        durable ||= family.settings.durable;
+        const hold = isDurableAck && hasDurableGroups(holder) ? new GroupHold(this.#core) : undefined;
+        batch = { family: holder, slots: [], rising: true, last: -1, hold };
+        durable ||= holder.settings.durable;
       }
       batch.slots.push(slot);
       const sequence = this.#core.queues.table.sequence(slot);

@@ -104,7 +104,11 @@ function systemAttributes(
   };
   put('SenderId', seen.senderId);
   put('SentTimestamp', String(seen.sentAt ?? delivery.enqueuedAt));
-  put('ApproximateReceiveCount', String(delivery.receiveCount));
+  // In a dead-letter queue, `attempt` includes the deliveries in the source queue.
+  put(
+    'ApproximateReceiveCount',
+    String(delivery.reRoutedFrom === '' ? delivery.receiveCount : delivery.attempt),
+  );
   put('ApproximateFirstReceiveTimestamp', String(delivery.firstReceivedAt));
   put('AWSTraceHeader', seen.traceHeader);
   put('MessageGroupId', seen.groupId ?? groupOfChannel(channel, delivery.channel));

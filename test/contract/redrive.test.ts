@@ -1,0 +1,91 @@
+import { afterEach, describe, expect, it } from 'vitest';
+import { ManualClock } from '../../src/base/clock.js';
+import { silentLog } from '../../src/base/log.js';
+import type { Broker } from '../../src/core/broker-api.js';
+import { openBroker } from '../../src/core/broker.js';
+import { channelName } from '../../src/core/channel-name.js';
+import type { Delivery } from '../../src/core/queue/types.js';
+import { retryOnConflict } from '../../src/core/registry/conflicts.js';
+import { MemoryJournal } from '../../src/journal/memory/memory-journal.js';
+import { MemoryCluster } from '../support/memory-cluster.js';
+
+const [source, dead] = [channelName('source'), channelName('dead')];
+const body = Buffer.from('m');
+const release = { kind: 'nack', to: 'tail' } as const;
+const deadLetter = {
+  target: { channel: dead },
+  maxReceiveCount: 3,
+  reasons: ['max-receives'],
+  inOrder: true,
+} as const;
+
+const receive = (broker: Broker, channel = source, waitMs = 600_000): Promise<readonly Delivery[]> =>
+  broker.receive({ channel, max: 2, waitMs, handOut: { kind: 'lease', leaseMs: 600_000 } });
+
+/** Sends a message and returns its third delivery, which is the last allowed one. */
+async function lastDelivery(broker: Broker): Promise<readonly Delivery[]> {
+  await broker.change([{ do: 'create-queue', channel: source, settings: { deadLetter } }]);
+  await broker.change([{ do: 'create-queue', channel: dead }]);
+  await broker.send([{ channel: source, body }]);
+  for (let i = 0; i < 2; i++) await broker.settle({ tokens: await receive(broker), settlement: release });
+  return receive(broker);
+}
+
+const open = (journal: MemoryJournal) => openBroker({ journal, clock: new ManualClock(), log: silentLog });
+
+it('a late acknowledgement removes a dead letter whose transfer is not durable yet', async () => {
+  const broker = await open(new MemoryJournal());
+  const tokens = await lastDelivery(broker);
+  void broker.settle({ tokens, settlement: release });
+  expect(await broker.settle({ tokens, settlement: { kind: 'ack' }, late: true })).toEqual({ refused: [] });
+  expect(broker.queueStats(dead)).toMatchObject({ ready: 0, bytes: 0 });
+  await broker.close();
+});
+
+it.each(['crash', 'clean stop'])(
+  'earlier deliveries and the order of a FIFO group survive a %s',
+  async (end) => {
+    const journal = new MemoryJournal();
+    const before = await open(journal);
+    await before.settle({ tokens: await lastDelivery(before), settlement: release });
+    const [fifo, channel] = [channelName('fifo'), channelName('fifo.g.a')];
+    await before.change([
+      { do: 'create-queue', channel: fifo, settings: { dedupWindowMs: 1, subChannelMarks: ['.g.'] } },
+    ]);
+    await before.send([1, 2, 3].map(() => ({ channel, body })));
+    const held = await receive(before, fifo);
+    await before.settle({ tokens: held.slice(0, 1), settlement: release, durable: true });
+    if (end === 'clean stop') await before.close();
+    const after = await open(new MemoryJournal({ image: journal.crash(0) }));
+    expect(await receive(after, dead, 0)).toMatchObject([{ attempt: 4, receiveCount: 1 }]);
+    expect(await receive(after, fifo, 0)).toMatchObject([{ sequence: 1, attempt: 2 }]);
+    await after.close();
+  },
+);
+
+describe('in a cluster', { timeout: 120_000 }, () => {
+  let cluster: MemoryCluster;
+  afterEach(() => void cluster.crash());
+
+  it('a dead letter keeps its earlier deliveries in another partition', async () => {
+    cluster = new MemoryCluster({ partitions: 3 });
+    await cluster.join();
+    const { broker } = await cluster.join();
+    await broker.settle({ tokens: await lastDelivery(broker), settlement: release });
+    expect(cluster.ownerOf({ queue: source })).not.toBe(cluster.ownerOf({ queue: dead }));
+    expect(await receive(broker, dead)).toMatchObject([{ attempt: 4, receiveCount: 1 }]);
+  });
+
+  it('200 simultaneous updates of one entry through three nodes lose none', async () => {
+    cluster = new MemoryCluster({ partitions: 3 });
+    const first = await cluster.join();
+    const nodes = [first, await cluster.join(), await cluster.join()];
+    const increment = (broker: Broker): Promise<unknown> =>
+      retryOnConflict(broker, () => {
+        const { value = 0, version = 0 } = broker.registry.get<number>('counter', 'c') ?? {};
+        return broker.change([{ do: 'put', kind: 'counter', key: 'c', value: value + 1, expected: version }]);
+      });
+    await Promise.all(Array.from({ length: 200 }, (_, i) => increment(nodes[i % 3]!.broker)));
+    expect(first.broker.registry.get('counter', 'c')?.value).toBe(200);
+  });
+});
