@@ -318,7 +318,9 @@ describe('definitions', () => {
     ).toMatchObject({
       status: 400,
       body: {
-        reason: expect.stringContaining("exchanges 'x': COMMAND_INVALID - unknown exchange type 'banana'"),
+        reason: expect.stringContaining(
+          "exchanges 'x': PRECONDITION_FAILED - unknown exchange type 'banana'",
+        ),
       },
     });
     await server.stop();
@@ -356,31 +358,31 @@ describe('definitions', () => {
     for (const [answer, text] of [
       [
         () => raw.declare('alice.q'),
-        "CH 403 access to queue 'alice.q' in vhost 'shop' refused for user 'bob' [50.10]",
+        "CH 403 configure access to queue 'alice.q' in vhost 'shop' refused for user 'bob' [50.10]",
       ],
       [
         () => publish(''),
-        "CH 403 access to exchange 'amq.default' in vhost 'shop' refused for user 'bob' [60.40]",
+        "CH 403 write access to exchange 'amq.default' in vhost 'shop' refused for user 'bob' [60.40]",
       ],
       [
         () => raw.consume('invoices', 't'),
-        "CH 403 access to queue 'invoices' in vhost 'shop' refused for user 'bob' [60.20]",
+        "CH 403 read access to queue 'invoices' in vhost 'shop' refused for user 'bob' [60.20]",
       ],
       [
         () => raw.get('invoices'),
-        "CH 403 access to queue 'invoices' in vhost 'shop' refused for user 'bob' [60.70]",
+        "CH 403 read access to queue 'invoices' in vhost 'shop' refused for user 'bob' [60.70]",
       ],
       [
         () => raw.bind('bob.q', 'orders', 'k'),
-        "CH 403 access to exchange 'orders' in vhost 'shop' refused for user 'bob' [50.20]",
+        "CH 403 read access to exchange 'orders' in vhost 'shop' refused for user 'bob' [50.20]",
       ],
       [
         () => raw.bind('invoices', 'amq.topic', 'k'),
-        "CH 403 access to queue 'invoices' in vhost 'shop' refused for user 'bob' [50.20]",
+        "CH 403 write access to queue 'invoices' in vhost 'shop' refused for user 'bob' [50.20]",
       ],
       [
         () => raw.declare('bob.dl', { arguments: table({ 'x-dead-letter-exchange': 'amq.fanout' }) }),
-        "CH 403 access to exchange 'amq.fanout' in vhost 'shop' refused for user 'bob' [50.10]",
+        "CH 403 write access to exchange 'amq.fanout' in vhost 'shop' refused for user 'bob' [50.10]",
       ],
     ] as const) {
       expect(await refused(answer())).toBe(text);

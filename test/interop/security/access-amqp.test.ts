@@ -47,7 +47,7 @@ describe('AMQP', () => {
     await root.assertQueue('reports');
     const alice = await amqp(server().tokens.alice);
     expect(await end(alice, (channel) => channel.consume('reports', () => undefined))).toContain(
-      "ACCESS_REFUSED - access to queue 'reports' in vhost '/' refused for user 'alice'",
+      "ACCESS_REFUSED - read access to queue 'reports' in vhost '/' refused for user 'alice'",
     );
     expect(await end(alice, (channel) => channel.assertQueue('mine'))).toContain("access to queue 'mine'");
     const bob = await amqp(server().tokens.bob);

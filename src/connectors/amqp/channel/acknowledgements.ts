@@ -88,7 +88,6 @@ export class Acknowledgements {
     const { host, transaction } = this.#channel;
     if (host.access.asksAlways) this.#requireHeld(this.#unacked.find(tag));
     const unacked = this.#unacked.take(tag);
-    if (how !== 'ack' && isStreamDelivery(unacked)) throw this.#cannotGoBack(unacked);
     if (transaction !== undefined) {
       transaction.settle({ tag, unacked, how });
       return;
@@ -102,13 +101,6 @@ export class Acknowledgements {
     const { access, identity, vhost } = this.#channel.host;
     if (unacked === undefined || access.allows(identity, vhost.name, 'read', unacked.queue.name)) return;
     throw refusedPermission(`queue '${unacked.queue.name}'`, vhost.name, identity);
-  }
-
-  #cannotGoBack({ queue: { name } }: Unacked): ReplyError {
-    return new ReplyError(
-      540,
-      `basic.nack and basic.reject not supported by stream queues queue '${name}' in vhost '${this.#channel.host.vhost.name}'`,
-    );
   }
 
   #clock(): AckTimeouts {

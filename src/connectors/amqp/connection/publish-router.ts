@@ -92,14 +92,14 @@ export class PublishRouter {
   }
 
   #exchange(publish: PublishMethod, keys: readonly string[]): Exchange | undefined {
-    const { exchange: name, immediate, routingKey } = publish.args;
+    const { exchange: name, immediate } = publish.args;
     if (immediate) throw new ReplyError(540, 'immediate=true');
     const vhost = this.#vhost;
     requirePublish(this.#host, name, keys);
     if (name === '') return undefined;
     const exchange = vhost.exchanges.get(name);
     if (exchange === undefined) throw new ReplyError(404, `no exchange '${name}' in vhost '${vhost.name}'`);
-    requireTopic(this.#host, 'write', exchange, routingKey);
+    for (const key of keys) requireTopic(this.#host, 'write', exchange, key);
     if (exchange.internal) {
       throw new ReplyError(403, `cannot publish to internal exchange '${name}' in vhost '${vhost.name}'`);
     }

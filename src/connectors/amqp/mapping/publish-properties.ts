@@ -28,16 +28,13 @@ const NO_KEYS: readonly string[] = [];
 /** Reads the properties of a publish. 406 with RabbitMQ's texts for values it refuses, 502 when malformed. */
 export function readPublishProperties(bytes: Buffer): PublishProperties {
   const scan = scanProperties(bytes, 0, bytes.length);
-  if (scan.deliveryMode !== 1 && scan.deliveryMode !== 2) {
-    throw new ReplyError(406, `invalid message: {delivery_mode_unknown,${scan.deliveryMode}}`);
-  }
   const expirationMs = scan.expiration === undefined ? undefined : parseExpiration(scan.expiration);
   const special = scan.specialHeaders ? readSpecialHeaders(bytes) : undefined;
   return {
     bytes: special?.bytes ?? bytes,
     policy: policyOf(expirationMs, special?.delayMs),
     priority: scan.priority,
-    transient: scan.deliveryMode === 1,
+    transient: scan.deliveryMode !== 2,
     userId: scan.userId,
     replyTo: scan.replyTo,
     extraKeys: special?.extraKeys ?? NO_KEYS,

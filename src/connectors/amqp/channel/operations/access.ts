@@ -27,7 +27,7 @@ export function requirePermission(
   const { access, identity, vhost } = host;
   const resource = kind === 'exchange' && name === '' ? DEFAULT_EXCHANGE : name;
   if (access.allows(identity, vhost.name, permission, resource)) return;
-  throw refusedPermission(`${kind} '${resource}'`, vhost.name, identity);
+  throw refusedPermission(`${kind} '${resource}'`, vhost.name, identity, permission);
 }
 
 /** 403 for who may not know of it. RabbitMQ asks nothing of who only looks, so the broker's rules alone are asked. */
@@ -48,7 +48,7 @@ export function requireAnyQueue({
   vhost,
 }: Pick<ChannelHost, 'access' | 'identity' | 'vhost'>): void {
   if (!access.allowsAnyQueue(identity, vhost.name)) {
-    throw refusedPermission(`exchange '${DEFAULT_EXCHANGE}'`, vhost.name, identity);
+    throw refusedPermission(`exchange '${DEFAULT_EXCHANGE}'`, vhost.name, identity, 'write');
   }
 }
 
@@ -78,7 +78,7 @@ export function requireTopic(
   if (access.allowsTopic(identity, vhost.name, permission, { exchange: exchange.name, routingKey })) return;
   throw new ReplyError(
     403,
-    `access to topic '${routingKey}' in exchange '${exchange.name}' in vhost '${vhost.name}' refused for user '${identity.user}'`,
+    `${permission} access to topic '${routingKey}' in exchange '${exchange.name}' in vhost '${vhost.name}' refused for user '${identity.user}'`,
   );
 }
 
