@@ -1,3 +1,4 @@
+import { clientOrigin } from '../kit/client-origin.js';
 import type { AwsConfig } from './config.js';
 
 /** Where the connector is, as far as it knows itself. */
@@ -18,16 +19,11 @@ export interface Caller {
 
 /**
  * Scheme, host and port that URLs in answers begin with: the advertised ones, else those the client used, so that the
- * URL works where the client is. A proxy that ends TLS says so in `X-Forwarded-Proto`.
+ * URL works where the client is.
  */
 export function originOf({ config, port, secure }: OwnPlace, caller?: Caller): string {
   if (config.advertisedUrl !== '') return config.advertisedUrl.replace(/\/+$/, '');
-  const host = caller?.header('host') ?? '';
-  const isSecure =
-    caller === undefined
-      ? secure
-      : caller.encrypted || caller.header('x-forwarded-proto')?.toLowerCase() === 'https';
-  return `http${isSecure ? 's' : ''}://${host === '' ? `localhost:${port}` : host}`;
+  return clientOrigin((name) => caller?.header(name), caller?.encrypted ?? secure, `localhost:${port}`);
 }
 
 /** URL of a queue: `{scheme}://{host}/{account}/{name}`. */

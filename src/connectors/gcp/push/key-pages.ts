@@ -1,3 +1,4 @@
+import { clientOrigin } from '../../kit/client-origin.js';
 import type { HeadRequest } from '../../kit/head-step.js';
 import type { Page } from '../rest/gateway.js';
 import { TOKEN_ISSUER, type TokenSigner } from './token-signer.js';
@@ -21,10 +22,10 @@ export function keyPages(signer: TokenSigner, scheme: 'http' | 'https'): Readonl
 
 /** OpenID Connect discovery: the issuer is the one that tokens name, the keys are here. */
 function discovery(exchange: HeadRequest, scheme: string): Readonly<Record<string, unknown>> {
-  const host = exchange.header('host') ?? 'localhost';
+  const origin = clientOrigin((name) => exchange.header(name), scheme === 'https', 'localhost');
   return {
     issuer: TOKEN_ISSUER,
-    jwks_uri: `${scheme}://${host}${KEYS_PATH}`,
+    jwks_uri: origin + KEYS_PATH,
     response_types_supported: ['id_token'],
     subject_types_supported: ['public'],
     id_token_signing_alg_values_supported: ['RS256'],
