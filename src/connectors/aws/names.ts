@@ -83,6 +83,16 @@ export function queueNameOfArn(arn: string): string | undefined {
   return name === undefined || name === '' ? undefined : name;
 }
 
+/** The attributes of queues, topics and subscriptions whose values name queues or topics by ARN. */
+const ARN_ATTRIBUTES: ReadonlySet<string> = new Set(['Policy', 'RedriveAllowPolicy', 'RedrivePolicy']);
+const ARN_PREFIX = /arn:[^:"]*:(sqs|sns):[^:"]*:[^:"]*:/g;
+
+/** Whether two values of an attribute mean the same. ARNs in them are compared by the resource that they name. */
+export function isSameAttribute(name: string, current: string | undefined, given: string): boolean {
+  if (current === undefined || !ARN_ATTRIBUTES.has(name)) return current === given;
+  return current.replace(ARN_PREFIX, 'arn:$1:') === given.replace(ARN_PREFIX, 'arn:$1:');
+}
+
 /**
  * The queue a URL, `{account}/{name}`, a bare name or a request path stands for: the last part of the path. Host and
  * account are not looked at, so saved URLs outlive a move. '' when there is none.

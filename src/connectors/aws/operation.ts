@@ -1,6 +1,7 @@
 import type { Client, Gatekeeper } from '../../core/access/gatekeeper.js';
 import type { Broker } from '../../core/broker-api.js';
 import type { Placement } from '../../core/ports/placement.js';
+import { retryOnConflict } from '../../core/registry/conflicts.js';
 import type { Clock } from '../../base/clock.js';
 import type { IdSource } from '../../base/ids.js';
 import type { Log } from '../../base/log.js';
@@ -94,6 +95,14 @@ export interface Operation<R = unknown> {
   readonly long?: StringField;
   /** A faster way to the JSON than JSON.stringify, for the hottest. */
   readonly toJson?: (result: R) => string | Pieces;
+}
+
+/** An operation that reads the registry and changes it with a compare-and-set. It runs again when another request came in between. */
+export function retriedOperation<R>(definition: Operation<R>): Operation {
+  return operation({
+    ...definition,
+    run: (call) => retryOnConflict(call.services.broker, () => definition.run(call)),
+  });
 }
 
 /** Keeps the result's type inside the operation's file. */

@@ -1,10 +1,9 @@
-import { BrokerError } from '../../../core/errors.js';
 import type { Change } from '../../../core/registry/types.js';
 import { invalidSnsParameter, SNS_FAULTS } from '../errors.js';
 import { optionalText } from '../input.js';
 import type { Input } from '../input.js';
 import { deliveryChannel, topicArn } from '../names.js';
-import { operation } from '../operation.js';
+import { retriedOperation } from '../operation.js';
 import type { Call } from '../operation.js';
 import { DELIVERY_QUEUE } from '../webhooks/delivery-queue.js';
 import { AwsFault } from '../wire/fault.js';
@@ -14,14 +13,11 @@ import { findToken, isTokenForm } from './tokens.js';
 import type { TokenRecord } from './tokens.js';
 import { SUBSCRIPTION_KIND } from './topic-registry.js';
 
-/** Tries against concurrent writers before the client is told to try itself. */
-const ATTEMPTS_MAX = 5;
-
 /**
  * ConfirmSubscription: by whoever has the token, signed or not; confirming again is fine. The token of an ended
  * subscription brings it back.
  */
-export const confirmSubscription = operation({
+export const confirmSubscription = retriedOperation({
   name: 'ConfirmSubscription',
   input: scalars('TopicArn', 'Token', 'AuthenticateOnUnsubscribe'),
   output: scalars('SubscriptionArn'),
@@ -37,23 +33,16 @@ export const confirmSubscription = operation({
     }
     const token = optionalText(input, 'Token') ?? '';
     const topic = topicNameOf(optionalText(input, 'TopicArn') ?? '');
-    for (let attempt = 1; ; attempt++) {
-      const found = findToken(services.broker, token, services.clock.now());
-      if (found === undefined) {
-        if (isTokenForm(token)) throw invalidSnsParameter('Token');
-        throw new AwsFault(SNS_FAULTS.invalidParameter, 'Invalid token');
-      }
-      const key = found.subscription;
-      if (key.slice(0, key.lastIndexOf(':')) !== topic) throw invalidSnsParameter('Topic');
-      const changes = changesOf(call, found, authenticate);
-      try {
-        if (changes.length > 0) await services.broker.change(changes);
-        return { SubscriptionArn: topicArn(services.config, key) };
-      } catch (error) {
-        const { kind } = BrokerError.from(error);
-        if ((kind !== 'precondition' && kind !== 'already-exists') || attempt >= ATTEMPTS_MAX) throw error;
-      }
+    const found = findToken(services.broker, token, services.clock.now());
+    if (found === undefined) {
+      if (isTokenForm(token)) throw invalidSnsParameter('Token');
+      throw new AwsFault(SNS_FAULTS.invalidParameter, 'Invalid token');
     }
+    const key = found.subscription;
+    if (key.slice(0, key.lastIndexOf(':')) !== topic) throw invalidSnsParameter('Topic');
+    const changes = changesOf(call, found, authenticate);
+    if (changes.length > 0) await services.broker.change(changes);
+    return { SubscriptionArn: topicArn(services.config, key) };
   },
 });
 

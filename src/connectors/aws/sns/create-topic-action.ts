@@ -1,9 +1,8 @@
-import { BrokerError } from '../../../core/errors.js';
 import type { Change } from '../../../core/registry/types.js';
 import { invalidSnsParameter } from '../errors.js';
 import { optionalText, textMapOf } from '../input.js';
-import { ledgerChannel, topicArn } from '../names.js';
-import { operation } from '../operation.js';
+import { isSameAttribute, ledgerChannel, topicArn } from '../names.js';
+import { retriedOperation } from '../operation.js';
 import type { Call } from '../operation.js';
 import { entryMap, memberList, scalar, scalars, structure } from '../wire/shape.js';
 import { archiveChanges } from './archive.js';
@@ -16,7 +15,7 @@ import { TOPIC_KIND } from './topic-registry.js';
 import type { TopicRecord } from './topic-registry.js';
 
 /** CreateTopic: the same again gives the same ARN. */
-export const createTopic = operation({
+export const createTopic = retriedOperation({
   name: 'CreateTopic',
   input: structure({
     Name: scalar,
@@ -47,13 +46,7 @@ export const createTopic = operation({
       changes.push({ do: 'create-queue', channel, settings: LEDGER_SETTINGS, ifMissing: true, at: 'home' });
       changes.push(...archiveChanges(name, {}, attributes));
     }
-    try {
-      await services.broker.change(changes);
-    } catch (error) {
-      const { kind } = BrokerError.from(error);
-      const raced = kind === 'precondition' || kind === 'already-exists';
-      if (!raced || !isThere(call, name, { attributes, tags })) throw error;
-    }
+    await services.broker.change(changes);
     return answer;
   },
 });
@@ -61,14 +54,13 @@ export const createTopic = operation({
 function isThere(call: Call, name: string, given: Pick<TopicRecord, 'attributes' | 'tags'>): boolean {
   const topic = call.services.topics.find(name);
   if (topic === undefined) return false;
-  const differs = (
-    mine: Readonly<Record<string, string>>,
-    asked: Readonly<Record<string, string>>,
-  ): boolean => Object.entries(asked).some(([key, value]) => mine[key] !== value);
-  if (differs(topic.record.tags, given.tags)) {
+  const { tags, attributes } = topic.record;
+  if (Object.entries(given.tags).some(([key, value]) => tags[key] !== value)) {
     throw invalidSnsParameter('Tags Reason: Topic already exists with different tags');
   }
-  if (differs(topic.record.attributes, given.attributes)) {
+  if (
+    Object.entries(given.attributes).some(([key, value]) => !isSameAttribute(key, attributes[key], value))
+  ) {
     throw invalidSnsParameter('Attributes Reason: Topic already exists with different attributes');
   }
   return true;

@@ -2,7 +2,7 @@ import type { Change } from '../../../core/registry/types.js';
 import { SNS_FAULTS } from '../errors.js';
 import { optionalText } from '../input.js';
 import { deliveryChannel, ledgerChannel } from '../names.js';
-import { operation } from '../operation.js';
+import { retriedOperation } from '../operation.js';
 import { AwsFault } from '../wire/fault.js';
 import { scalar, structure } from '../wire/shape.js';
 import { resourceOf } from './arn.js';
@@ -13,7 +13,7 @@ import { SUBSCRIPTION_KIND, TOPIC_KIND } from './topic-registry.js';
  * DeleteTopic: its subscriptions and what waits for them go with it, in one step. A topic that is not there is fine; one that
  * archives has to give that up first.
  */
-export const deleteTopic = operation({
+export const deleteTopic = retriedOperation({
   name: 'DeleteTopic',
   input: structure({ TopicArn: scalar }),
   output: undefined,
@@ -28,7 +28,8 @@ export const deleteTopic = operation({
         'Invalid state: Cannot delete a topic with an ArchivePolicy',
       );
     }
-    const changes: Change[] = [{ do: 'remove', kind: TOPIC_KIND, key: name }];
+    // Subscribe raises the topic's version, so a subscription that is being added cannot outlive its topic.
+    const changes: Change[] = [{ do: 'remove', kind: TOPIC_KIND, key: name, expected: topic.version }];
     if (topic.fifo) changes.push({ do: 'delete-queue', channel: ledgerChannel(name) });
     for (const { key, queueName, record } of topics.subscriptionsOf(name)) {
       if (record.replay !== undefined) changes.push(...replayChanges(key, false));

@@ -44,10 +44,20 @@ const BACKOFF: ReadonlySet<unknown> = new Set(['linear', 'arithmetic', 'geometri
 const CONTENT_TYPE =
   /^(text\/[a-z0-9.+-]+|application\/(json|xml|soap\+xml|octet-stream|x-www-form-urlencoded|[a-z0-9.+-]+\+(json|xml)))(;[\x20-\x7e]*)?$/i;
 
+/** A policy without its null members, which count as absent. Topics stored by older releases still have them. */
+export function withoutNulls(text: string): string {
+  return JSON.stringify(JSON.parse(text), (_key, value: unknown) => value ?? undefined);
+}
+
+function readPolicy(text: string): Json {
+  const policy = jsonMap(text) === undefined ? undefined : jsonMap(withoutNulls(text));
+  if (policy === undefined) throw new AttributeFault('failed to parse JSON.');
+  return policy;
+}
+
 /** The normal form of a topic's DeliveryPolicy. Throws AttributeFault. */
 export function readTopicDeliveryPolicy(text: string): string {
-  const policy = jsonMap(text);
-  if (policy === undefined) throw new AttributeFault('failed to parse JSON.');
+  const policy = readPolicy(text);
   checkMembers(policy, ['http']);
   const http = objectOf(policy, 'http');
   if (http === undefined) throw new AttributeFault('http must be specified');
@@ -62,7 +72,7 @@ export function readTopicDeliveryPolicy(text: string): string {
   checkThrottle(http, 'defaultThrottlePolicy');
   checkRequest(http, 'defaultRequestPolicy');
   const overrides = http['disableSubscriptionOverrides'];
-  if (overrides !== undefined && overrides !== null && typeof overrides !== 'boolean') {
+  if (overrides !== undefined && typeof overrides !== 'boolean') {
     throw new AttributeFault('disableSubscriptionOverrides must be a boolean');
   }
   return JSON.stringify({ http: { ...http, disableSubscriptionOverrides: overrides === true } });
@@ -70,8 +80,7 @@ export function readTopicDeliveryPolicy(text: string): string {
 
 /** The normal form of a subscription's DeliveryPolicy, as AWS reads it back. Throws AttributeFault. */
 export function readSubscriptionDeliveryPolicy(text: string): string {
-  const policy = jsonMap(text);
-  if (policy === undefined) throw new AttributeFault('failed to parse JSON.');
+  const policy = readPolicy(text);
   checkMembers(policy, [
     'healthyRetryPolicy',
     'sicklyRetryPolicy',
@@ -217,7 +226,7 @@ function checkThrottle(holder: Json, name: string): void {
   if (given === undefined) return;
   checkMembers(given, ['maxReceivesPerSecond']);
   const value = given['maxReceivesPerSecond'];
-  if (value === undefined || value === null) return;
+  if (value === undefined) return;
   if (typeof value === 'number' && Number.isInteger(value) && value >= 1) return;
   throw new AttributeFault(`${name}.maxReceivesPerSecond must be a whole number and at least 1`);
 }
@@ -227,7 +236,7 @@ function checkRequest(holder: Json, name: string): void {
   if (given === undefined) return;
   checkMembers(given, ['headerContentType']);
   const value = given['headerContentType'];
-  if (value === undefined || value === null) return;
+  if (value === undefined) return;
   if (typeof value === 'string' && value.length <= CONTENT_TYPE_CHARS_MAX && CONTENT_TYPE.test(value)) return;
   throw new AttributeFault(`${name}.headerContentType is not a supported content type`);
 }
@@ -240,7 +249,7 @@ function checkMembers(given: Json, known: readonly string[]): void {
 /** A member that must be an object, or absent. */
 function objectOf(holder: Json, name: string): Json | undefined {
   const value = holder[name];
-  if (value === undefined || value === null) return undefined;
+  if (value === undefined) return undefined;
   if (typeof value === 'object' && !Array.isArray(value)) return value as Json;
   throw new AttributeFault(`${name} must be a JSON map`);
 }

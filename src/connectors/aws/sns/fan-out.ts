@@ -139,12 +139,19 @@ const NO_BODY = Buffer.alloc(0);
 function addCopies(services: AwsServices, topic: Topic, publication: Publication, into: Planned[]): void {
   // Nearly always one: protocols with a text of their own are rare.
   let content: Content | undefined;
+  const served = services.topics.mayHaveDuplicates(topic.name) ? new Set<string>() : undefined;
   for (const subscription of services.topics.subscriptionsOf(topic.name)) {
     if (!subscription.confirmed || !subscription.live) continue;
     const text = textFor(publication, subscription.record.protocol);
     if (subscription.filter !== undefined && !publication.values.passes(subscription.filter, text)) {
       services.counters.fanOutFiltered++;
       continue;
+    }
+    if (served !== undefined && subscription.queueName !== undefined) {
+      // A queue that is subscribed twice gets one copy in each format.
+      const copy = `${subscription.queueName} ${String(subscription.raw)}`;
+      if (served.has(copy)) continue;
+      served.add(copy);
     }
     if (content?.text !== text) content = contentOf(publication, text);
     const draft = draftOrLetter(services, subscription, content);

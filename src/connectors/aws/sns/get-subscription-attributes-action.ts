@@ -20,6 +20,7 @@ export const getSubscriptionAttributes = operation({
     const { key, record, raw, confirmed } = subscription;
     const { FilterPolicyScope, ...others } = record.attributes;
     const filtered = others['FilterPolicy'] !== undefined;
+    const principal = record.subscriber === undefined ? 'root' : `user/${record.subscriber}`;
     const ofTopic = topics.find(record.topic)?.record.attributes['DeliveryPolicy'];
     return {
       Attributes: {
@@ -32,7 +33,7 @@ export const getSubscriptionAttributes = operation({
           confirmed && (record.confirmedSigned ?? !isWebhook(record.protocol)),
         ),
         PendingConfirmation: String(!confirmed),
-        SubscriptionPrincipal: `arn:aws:iam::${config.accountId}:root`,
+        SubscriptionPrincipal: `arn:aws:iam::${config.accountId}:${principal}`,
         ...(isWebhook(record.protocol) && {
           EffectiveDeliveryPolicy: effectiveSubscriptionPolicy(ofTopic, others['DeliveryPolicy']),
         }),

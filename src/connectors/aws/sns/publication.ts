@@ -11,8 +11,6 @@ import { FilterValues } from './filter-values.js';
 import { readSnsAttributes } from './message-attributes.js';
 import type { Topic } from './topic-registry.js';
 
-/** Message and attributes together: SNS did not follow SQS to a megabyte. */
-export const MESSAGE_BYTES_MAX = 262_144;
 const SUBJECT_CHARS_MAX = 100;
 // eslint-disable-next-line no-control-regex -- control characters are what a subject may not hold
 const NOT_SUBJECT = /[\u0000-\u001f\u007f]/;
@@ -65,7 +63,7 @@ export function readPublication(call: Call, topic: Topic, input: Input, position
   const attributes = readSnsAttributes(input, position);
   let bytes = Buffer.byteLength(text);
   for (const attribute of attributes) bytes += attributeSize(attribute);
-  if (bytes > MESSAGE_BYTES_MAX) throw invalidSnsParameter('Message too long');
+  if (bytes > topic.messageBytesMax) throw invalidSnsParameter('Message too long');
   const ids = readFifoIds(topic, input, text);
   const structured = readStructure(text, optionalText(input, 'MessageStructure'));
   return {

@@ -8,7 +8,7 @@ import { AwsFault } from '../wire/fault.js';
 import { memberList, scalar, scalars, structure } from '../wire/shape.js';
 import { topicOf } from './arn.js';
 import { deliver } from './fan-out.js';
-import { checkBatch, MESSAGE_BYTES_MAX, readPublication } from './publication.js';
+import { checkBatch, readPublication } from './publication.js';
 import type { Publication } from './publication.js';
 import { publicationFields } from './publish-action.js';
 
@@ -49,7 +49,7 @@ export const publishBatch = operation({
         failed.push(failedEntry(id, fault));
       }
     }
-    if (bytes > MESSAGE_BYTES_MAX) {
+    if (bytes > topic.messageBytesMax) {
       throw new AwsFault(
         SNS_FAULTS.batchRequestTooLong,
         'The length of all the messages put together is more than the limit.',

@@ -2,6 +2,7 @@ import type { OutgoingMessage } from '../../../core/message.js';
 import { topicArn } from '../names.js';
 import type { AwsServices } from '../operation.js';
 import { ATTRIBUTES_MAX } from '../sqs/message-attributes.js';
+import { SYSTEM_TAGS } from '../sqs/message-tags.js';
 import { placeOf } from '../sqs/outgoing-message.js';
 import type { Queue } from '../sqs/queue-registry.js';
 import { md5Hex } from '../wire/md5.js';
@@ -123,6 +124,8 @@ export function queueCopy(services: DeliveryServices, draft: QueueDraft, bodyMd5
     body,
     id,
     clientId: content.senderId,
+    // The origin's layout has no room for it. Stored tags are merged with those derived from the origin.
+    tags: raw ? new Map([[SYSTEM_TAGS.snsMessageId, content.messageId]]) : undefined,
     origin: { protocol: 'aws', bytes: origin },
     policy: queue.delayMs === 0 ? undefined : { delayMs: queue.delayMs },
   };

@@ -1,5 +1,6 @@
 import { StepBudget } from '../../../base/step-budget.js';
 import { BrokerError } from '../../../core/errors.js';
+import { retryOnConflict } from '../../../core/registry/conflicts.js';
 import type { OutgoingMessage } from '../../../core/message.js';
 import type { LogEvent } from '../../../core/log/types.js';
 import { archiveChannel, replayChannel } from '../names.js';
@@ -182,22 +183,15 @@ export class ReplayRun {
   }
 
   async #settle(status: ReplayStatus): Promise<void> {
-    for (;;) {
+    const { broker } = this.#services;
+    await retryOnConflict(broker, async () => {
       const subscription = this.#subscription();
       if (subscription === undefined) return;
       const { key, record, version } = subscription;
       const value = { ...record, replay: { id: this.id, status } };
       const over = status === 'In progress' ? [] : replayChanges(key, false);
-      try {
-        await this.#services.broker.change([
-          { do: 'put', kind: SUBSCRIPTION_KIND, key, value, expected: version },
-          ...over,
-        ]);
-        return;
-      } catch (error) {
-        if (BrokerError.from(error).kind !== 'precondition') throw error;
-      }
-    }
+      await broker.change([{ do: 'put', kind: SUBSCRIPTION_KIND, key, value, expected: version }, ...over]);
+    });
   }
 
   /** Waits, or less when something happens. */

@@ -3,6 +3,7 @@ import { operation } from '../operation.js';
 import { scalar, structure } from '../wire/shape.js';
 import { topicOf } from './arn.js';
 import { readTopicAttribute } from './topic-attributes.js';
+import { allowsLargeMessages, checkLargeMessageSubscriptions } from './topic-limits.js';
 import { updateTopic } from './update-topic.js';
 
 /** SetTopicAttributes: one attribute a call; an empty value takes it back. */
@@ -17,12 +18,16 @@ export const setTopicAttributes = operation({
     await updateTopic(
       call,
       () => topicOf(call, input),
-      ({ record, fifo, archives }) => {
+      ({ name: topic, record, fifo, archives }) => {
         const read = readTopicAttribute(name, value, fifo);
         const attributes = Object.fromEntries(
           Object.entries(record.attributes).filter(([key]) => key !== name),
         );
         const changed = { ...record, attributes: read === '' ? attributes : { ...attributes, [name]: read } };
+        if (name === 'MaximumMessageSize' && allowsLargeMessages(changed.attributes))
+          checkLargeMessageSubscriptions(
+            [...call.services.topics.subscriptionsOf(topic)].map((each) => each.record),
+          );
         if (name !== 'ArchivePolicy') return changed;
         const since = archives ? record.archivedSince : call.services.clock.now();
         return { ...changed, archivedSince: read === '' ? undefined : since };

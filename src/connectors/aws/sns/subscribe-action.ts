@@ -1,10 +1,9 @@
-import { BrokerError } from '../../../core/errors.js';
 import type { Change } from '../../../core/registry/types.js';
 import { invalidSnsParameter } from '../errors.js';
 import { optionalText, textMapOf } from '../input.js';
 import type { Input } from '../input.js';
-import { deliveryChannel, FIFO_SUFFIX, queueNameOfArn, topicArn } from '../names.js';
-import { operation } from '../operation.js';
+import { deliveryChannel, FIFO_SUFFIX, isSameAttribute, queueNameOfArn, topicArn } from '../names.js';
+import { retriedOperation } from '../operation.js';
 import type { Call } from '../operation.js';
 import { DELIVERY_QUEUE } from '../webhooks/delivery-queue.js';
 import { entryMap, scalar, structure } from '../wire/shape.js';
@@ -15,12 +14,14 @@ import { isWebhook } from './subscription.js';
 import type { Subscription, SubscriptionRecord } from './subscription.js';
 import { readSubscriptionAttributes } from './subscription-attributes.js';
 import { newToken, tokenChange } from './tokens.js';
-import { checkSubscriptionCount } from './topic-limits.js';
+import {
+  allowsLargeMessages,
+  checkLargeMessageSubscriptions,
+  checkSubscriptionCount,
+} from './topic-limits.js';
 import { SUBSCRIPTION_KIND, TOPIC_KIND } from './topic-registry.js';
 import type { Topic } from './topic-registry.js';
 
-/** Tries against concurrent writers before the client is told to try itself. */
-const ATTEMPTS_MAX = 5;
 const ENDPOINT_CHARS_MAX = 2_048;
 const PENDING = 'pending confirmation';
 
@@ -40,7 +41,7 @@ const PROTOCOLS: ReadonlySet<string> = new Set([
  * Subscribe: a queue, confirmed at once, or an http or https endpoint, which is asked to confirm. Topic, protocol and
  * endpoint make a subscription unique; subscribing again while it is pending asks again.
  */
-export const subscribe = operation({
+export const subscribe = retriedOperation({
   name: 'Subscribe',
   input: structure({
     TopicArn: scalar,
@@ -63,19 +64,12 @@ export const subscribe = operation({
       now: services.clock.now(),
     });
     if (isWebhook(protocol)) await services.signing.ready();
-    for (let attempt = 1; ; attempt++) {
-      try {
-        const { key, record } = await subscribeOnce(call, { protocol, endpoint, attributes });
-        const arn = topicArn(services.config, key);
-        if (record.pendingToken === undefined) return { SubscriptionArn: arn };
-        await services.webhooks.askToConfirm(record, { token: record.pendingToken });
-        const wanted = optionalText(input, 'ReturnSubscriptionArn')?.toLowerCase() === 'true';
-        return { SubscriptionArn: wanted ? arn : PENDING };
-      } catch (error) {
-        const { kind } = BrokerError.from(error);
-        if ((kind !== 'precondition' && kind !== 'not-found') || attempt >= ATTEMPTS_MAX) throw error;
-      }
-    }
+    const { key, record } = await subscribeOnce(call, { protocol, endpoint, attributes });
+    const arn = topicArn(services.config, key);
+    if (record.pendingToken === undefined) return { SubscriptionArn: arn };
+    await services.webhooks.askToConfirm(record, { token: record.pendingToken });
+    const wanted = optionalText(input, 'ReturnSubscriptionArn')?.toLowerCase() === 'true';
+    return { SubscriptionArn: wanted ? arn : PENDING };
   },
 });
 
@@ -88,6 +82,11 @@ async function subscribeOnce(call: Call, asked: Asked): Promise<Pick<Subscriptio
   const known = existing(call, topic.name, asked);
   if (known !== undefined) return known;
   checkSubscriptionCount(topics, topic);
+  if (allowsLargeMessages(topic.record.attributes))
+    checkLargeMessageSubscriptions([
+      asked,
+      ...[...topics.subscriptionsOf(topic.name)].map(({ record }) => record),
+    ]);
   if (asked.attributes['FilterPolicy'] !== undefined) checkFilterCount(topics, topic.name);
   const replays = asked.attributes['ReplayPolicy'] !== undefined;
   if (replays) call.services.replays.checkRoom();
@@ -99,6 +98,7 @@ async function subscribeOnce(call: Call, asked: Asked): Promise<Pick<Subscriptio
     createdAt: Math.floor(now / 1000),
     ...asked,
     origin: call.origin,
+    subscriber: call.senderId,
     pendingToken,
     ...(replays && { replay: { id: ids.uuid(), status: 'Pending' } }),
   };
@@ -134,7 +134,7 @@ function existing(call: Call, topic: string, asked: Asked): Subscription | undef
   const subscription = call.services.topics.findByEndpoint({ topic, protocol, endpoint });
   if (subscription === undefined) return undefined;
   for (const [name, value] of Object.entries(asked.attributes)) {
-    if ((subscription.record.attributes[name] ?? DEFAULTS[name]) !== value)
+    if (!isSameAttribute(name, subscription.record.attributes[name] ?? DEFAULTS[name], value))
       throw invalidSnsParameter('Attributes Reason: Subscription already exists with different attributes');
   }
   return subscription;

@@ -22,6 +22,8 @@ export interface SubscriptionRecord {
   readonly authenticateOnUnsubscribe?: boolean | undefined;
   /** Scheme, host and port by which its subscriber reached this endpoint: what links in its deliveries begin with. */
   readonly origin?: string | undefined;
+  /** The access key that subscribed. Absent in subscriptions of older releases. */
+  readonly subscriber?: string | undefined;
   /** Of its ReplayPolicy. */
   readonly replay?: Replay | undefined;
 }

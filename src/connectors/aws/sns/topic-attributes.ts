@@ -3,7 +3,8 @@ import { FIFO_SUFFIX, topicArn } from '../names.js';
 import type { AwsConfig } from '../config.js';
 import { archivedMs, readArchivePolicy } from './archive.js';
 import { AttributeFault, faultsWith } from './attribute-fault.js';
-import { effectiveTopicPolicy, readTopicDeliveryPolicy } from './delivery-policy.js';
+import { effectiveTopicPolicy, readTopicDeliveryPolicy, withoutNulls } from './delivery-policy.js';
+import { MESSAGE_BYTES } from './topic-limits.js';
 import type { TopicRecord } from './topic-registry.js';
 import { defaultTopicPolicy, readTopicPolicy } from './topic-policy.js';
 
@@ -45,9 +46,11 @@ function shortText(value: string): string {
   throw invalidValue(value, `At most ${TEXT_CHARS_MAX} characters.`);
 }
 
-function percentage(value: string): string {
-  if (/^\d{1,3}$/.test(value) && Number(value) <= 100) return String(Number(value));
-  throw invalidValue(value, 'Must be a whole number from 0 to 100.');
+function wholeNumber(min: number, max: number): AttributeRule['read'] {
+  return (value) => {
+    if (/^\d+$/.test(value) && Number(value) >= min && Number(value) <= max) return String(Number(value));
+    throw invalidValue(value, `Must be a whole number from ${min} to ${max}.`);
+  };
 }
 
 function displayName(value: string): string {
@@ -65,13 +68,14 @@ const FEEDBACK: readonly (readonly [string, AttributeRule])[] = [
 ].flatMap((service): [string, AttributeRule][] => [
   [`${service}SuccessFeedbackRoleArn`, { read: shortText }],
   [`${service}FailureFeedbackRoleArn`, { read: shortText }],
-  [`${service}SuccessFeedbackSampleRate`, { read: percentage }],
+  [`${service}SuccessFeedbackSampleRate`, { read: wholeNumber(0, 100) }],
 ]);
 
 const RULES: ReadonlyMap<string, AttributeRule> = new Map<string, AttributeRule>([
   ['DisplayName', { read: displayName }],
   ['Policy', { read: readTopicPolicy }],
   ['DeliveryPolicy', { read: readTopicDeliveryPolicy }],
+  ['MaximumMessageSize', { read: wholeNumber(MESSAGE_BYTES.min, MESSAGE_BYTES.max) }],
   ['KmsMasterKeyId', { read: shortText }],
   ['TracingConfig', { read: oneOf('PassThrough', 'Active') }],
   ['SignatureVersion', { read: oneOf('1', '2') }],
@@ -135,6 +139,7 @@ export function topicAttributeAnswer(
   now: number,
 ): Record<string, string> {
   const { attributes, archivedSince } = record;
+  const deliveryPolicy = attributes['DeliveryPolicy'];
   const keptMs = archivedMs(attributes);
   const fifo = attributes['FifoTopic'] === 'true';
   return {
@@ -145,6 +150,7 @@ export function topicAttributeAnswer(
     EffectiveDeliveryPolicy: effectiveTopicPolicy(attributes['DeliveryPolicy']),
     ...(fifo && { FifoTopic: 'true', ContentBasedDeduplication: 'false' }),
     ...attributes,
+    ...(deliveryPolicy !== undefined && { DeliveryPolicy: withoutNulls(deliveryPolicy) }),
     ...(keptMs !== undefined && {
       BeginningArchiveTime: new Date(Math.max(archivedSince ?? 0, now - keptMs)).toISOString(),
     }),

@@ -1,9 +1,10 @@
 import type { Broker } from '../../../core/broker-api.js';
 import type { RegistryEntry, RegistryIndex } from '../../../core/registry/types.js';
-import { FIFO_SUFFIX } from '../names.js';
+import { FIFO_SUFFIX, queueNameOfArn } from '../names.js';
 import { archivedMs } from './archive.js';
 import { readSubscription } from './subscription.js';
 import type { Subscription, SubscriptionRecord } from './subscription.js';
+import { messageBytesMax } from './topic-limits.js';
 
 export const TOPIC_KIND = 'aws.topic';
 export const SUBSCRIPTION_KIND = 'aws.subscription';
@@ -30,6 +31,8 @@ export interface Topic {
   readonly dedupPerGroup: boolean;
   /** What is published is kept in its archive. */
   readonly archives: boolean;
+  /** The limit for a message with its attributes, and for a batch. */
+  readonly messageBytesMax: number;
 }
 
 const BY_ENDPOINT: RegistryIndex = {
@@ -45,11 +48,11 @@ const FILTERED_BY_TOPIC: RegistryIndex = {
   },
 };
 
-/** What makes a subscription unique. */
+/** What makes a subscription unique. A queue counts by its name, whatever region and account its ARN has. */
 type Endpoint = Pick<SubscriptionRecord, 'topic' | 'protocol' | 'endpoint'>;
 
 function endpointKey({ topic, protocol, endpoint }: Endpoint): string {
-  return `${topic} ${protocol} ${endpoint}`;
+  return `${topic} ${protocol} ${queueNameOfArn(endpoint) ?? endpoint}`;
 }
 
 /** Told of subscriptions as they come, change (`subscription` is the new state) and go (undefined). */
@@ -65,6 +68,8 @@ export class TopicRegistry {
   filterCount = 0;
   /** Names by whether the topic is FIFO. */
   readonly #names = { standard: new Set<string>(), fifo: new Set<string>() };
+  /** By topic, the partitions, regions and accounts in the ARNs of its queues. */
+  readonly #arnPrefixes = new Map<string, Set<string>>();
   #unwatch: (() => void) | undefined;
   #listener: SubscriptionListener | undefined;
 
@@ -91,6 +96,7 @@ export class TopicRegistry {
     this.#listener = undefined;
     this.#byTopic.clear();
     this.#read.clear();
+    this.#arnPrefixes.clear();
     this.#names.standard.clear();
     this.#names.fifo.clear();
     this.filterCount = 0;
@@ -132,12 +138,16 @@ export class TopicRegistry {
     return this.#byTopic.get(topic)?.size ?? 0;
   }
 
-  /** The subscription of a topic with this protocol and endpoint. */
-  findByEndpoint(endpoint: Endpoint): Subscription | undefined {
-    const [found] = this.#subscriptionsOf(
-      this.#broker.registry.scanGroup(BY_ENDPOINT, endpointKey(endpoint)),
-    );
-    return found;
+  /** The subscription of a topic with this protocol and endpoint. Among duplicates, the one with the same spelling is preferred. */
+  findByEndpoint(wanted: Endpoint): Subscription | undefined {
+    const entries = this.#broker.registry.scanGroup(BY_ENDPOINT, endpointKey(wanted));
+    const found = [...this.#subscriptionsOf(entries)];
+    return found.find(({ record }) => record.endpoint === wanted.endpoint) ?? found[0];
+  }
+
+  /** Whether a queue may be subscribed to the topic twice. Older releases allowed that under two spellings of its ARN. */
+  mayHaveDuplicates(topic: string): boolean {
+    return (this.#arnPrefixes.get(topic)?.size ?? 0) > 1;
   }
 
   /** Number of subscriptions of the topic that have a filter policy. */
@@ -175,7 +185,10 @@ export class TopicRegistry {
     if (known?.get(key)?.filter !== undefined) this.filterCount--;
     if (entry === undefined) {
       known?.delete(key);
-      if (known?.size === 0) this.#byTopic.delete(topic);
+      if (known?.size === 0) {
+        this.#byTopic.delete(topic);
+        this.#arnPrefixes.delete(topic);
+      }
       this.#listener?.(key, undefined);
       return;
     }
@@ -183,6 +196,10 @@ export class TopicRegistry {
     if (subscription.filter !== undefined) this.filterCount++;
     if (known === undefined) this.#byTopic.set(topic, new Map([[key, subscription]]));
     else known.set(key, subscription);
+    if (subscription.queueName !== undefined) {
+      const prefix = subscription.record.endpoint.slice(0, -subscription.queueName.length);
+      this.#arnPrefixes.set(topic, (this.#arnPrefixes.get(topic) ?? new Set<string>()).add(prefix));
+    }
     this.#listener?.(key, subscription);
   }
 }
@@ -197,6 +214,7 @@ function readTopic(name: string, record: TopicRecord, version: number): Topic {
     contentBasedDedup: attributes['ContentBasedDeduplication'] === 'true',
     dedupPerGroup: attributes['FifoThroughputScope'] === 'MessageGroup',
     archives: archivedMs(attributes) !== undefined,
+    messageBytesMax: messageBytesMax(attributes),
   };
 }
 

@@ -2,7 +2,7 @@ import type { Change } from '../../../core/registry/types.js';
 import { SNS_FAULTS } from '../errors.js';
 import { topicResource } from '../access.js';
 import { deliveryChannel } from '../names.js';
-import { operation } from '../operation.js';
+import { retriedOperation } from '../operation.js';
 import { AwsFault } from '../wire/fault.js';
 import { scalars } from '../wire/shape.js';
 import { subscriptionKeyOf } from './arn.js';
@@ -15,7 +15,7 @@ import { SUBSCRIPTION_KIND } from './topic-registry.js';
  * Unsubscribe: also by the unsigned link in a notification, unless its subscriber asked otherwise. Endpoints are told, with
  * a token that brings the subscription back. One that is not there is fine.
  */
-export const unsubscribe = operation({
+export const unsubscribe = retriedOperation({
   name: 'Unsubscribe',
   input: scalars('SubscriptionArn'),
   output: undefined,
@@ -25,7 +25,7 @@ export const unsubscribe = operation({
     const { broker, topics, clock, ids, webhooks } = call.services;
     const subscription = topics.findSubscription(key);
     if (subscription === undefined) return;
-    const { record, confirmed } = subscription;
+    const { record, confirmed, version } = subscription;
     // What the link in a delivery may not do either.
     if (record.authenticateOnUnsubscribe === true)
       call.client?.require('queue', 'read', topicResource(record.topic));
@@ -35,7 +35,7 @@ export const unsubscribe = operation({
         'Unsubscribe requires a signed request: the subscription was confirmed with AuthenticateOnUnsubscribe',
       );
     }
-    const changes: Change[] = [{ do: 'remove', kind: SUBSCRIPTION_KIND, key }];
+    const changes: Change[] = [{ do: 'remove', kind: SUBSCRIPTION_KIND, key, expected: version }];
     if (record.replay !== undefined) changes.push(...replayChanges(key, false));
     if (isWebhook(record.protocol)) changes.push({ do: 'delete-queue', channel: deliveryChannel(key) });
     if (!isWebhook(record.protocol) || !confirmed) {

@@ -1,4 +1,4 @@
-import { BrokerError } from '../../../core/errors.js';
+import { retryOnConflict } from '../../../core/registry/conflicts.js';
 import { SNS_FAULTS } from '../errors.js';
 import { optionalText } from '../input.js';
 import type { Call } from '../operation.js';
@@ -8,28 +8,21 @@ import { resourceOf } from './arn.js';
 import { TOPIC_KIND } from './topic-registry.js';
 import type { Topic, TopicRecord } from './topic-registry.js';
 
-/** Tries against concurrent writers before the client is told to try itself. */
-const ATTEMPTS_MAX = 5;
-
 /** Writes a changed record of the topic that `find` gives, compare-and-set, and makes its archive what that says. */
 export async function updateTopic(
   call: Call,
   find: (call: Call) => Topic,
   change: (topic: Topic) => TopicRecord,
 ): Promise<void> {
-  for (let attempt = 1; ; attempt++) {
+  const { broker } = call.services;
+  await retryOnConflict(broker, () => {
     const topic = find(call);
     const value = change(topic);
-    try {
-      await call.services.broker.change([
-        { do: 'put', kind: TOPIC_KIND, key: topic.name, value, expected: topic.version },
-        ...archiveChanges(topic.name, topic.record.attributes, value.attributes),
-      ]);
-      return;
-    } catch (error) {
-      if (BrokerError.from(error).kind !== 'precondition' || attempt >= ATTEMPTS_MAX) throw error;
-    }
-  }
+    return broker.change([
+      { do: 'put', kind: TOPIC_KIND, key: topic.name, value, expected: topic.version },
+      ...archiveChanges(topic.name, topic.record.attributes, value.attributes),
+    ]);
+  });
 }
 
 /** The topic of a tag operation, which says ResourceNotFound where others say NotFound. */

@@ -1,10 +1,9 @@
 import type { Change } from '../../../core/registry/types.js';
 import type { QueueSettings } from '../../../core/queue/types.js';
-import { BrokerError } from '../../../core/errors.js';
 import { invalidParameterValue, missingParameter, SQS_FAULTS } from '../errors.js';
 import { optionalText, textMapOf } from '../input.js';
-import { FIFO_SUFFIX, queueArn, queueChannel } from '../names.js';
-import { operation } from '../operation.js';
+import { FIFO_SUFFIX, isSameAttribute, queueArn, queueChannel } from '../names.js';
+import { retriedOperation } from '../operation.js';
 import type { Call } from '../operation.js';
 import { queueUrl } from '../urls.js';
 import { AwsFault } from '../wire/fault.js';
@@ -26,7 +25,7 @@ const NAME_CHARS_MAX = 80;
 const NAME = /^[A-Za-z0-9_-]+$/;
 
 /** CreateQueue: registry entry and channel appear together; the same again gives the same URL. */
-export const createQueue = operation({
+export const createQueue = retriedOperation({
   name: 'CreateQueue',
   input: structure({
     QueueName: scalar,
@@ -51,14 +50,7 @@ export const createQueue = operation({
         services.queues.find(dlq),
       );
     }
-    try {
-      await services.broker.change(changesFor(call, name, { attributes, tags }));
-    } catch (error) {
-      // Somebody made it at the same moment: then it is judged like any queue that is there.
-      const { kind } = BrokerError.from(error);
-      const raced = kind === 'precondition' || kind === 'already-exists';
-      if (!raced || !isThere(call, name, attributes)) throw error;
-    }
+    await services.broker.change(changesFor(call, name, { attributes, tags }));
     return answer;
   },
 });
@@ -68,7 +60,8 @@ function isThere(call: Call, name: string, attributes: ReadonlyMap<string, strin
   const queue = call.services.queues.find(name);
   if (queue === undefined) return false;
   for (const [attribute, value] of attributes) {
-    if ((effectiveAttribute(queue.record.attributes, attribute, queue.fifo) ?? '') !== value) {
+    const current = effectiveAttribute(queue.record.attributes, attribute, queue.fifo) ?? '';
+    if (!isSameAttribute(attribute, current, value)) {
       throw new AwsFault(
         SQS_FAULTS.queueNameExists,
         `A queue already exists with the same name and a different value for attribute ${attribute}`,

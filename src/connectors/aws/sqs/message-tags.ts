@@ -14,6 +14,7 @@ export const SYSTEM_TAGS = {
   groupId: 'sqs_group_id',
   dedupId: 'sqs_dedup_id',
   traceHeader: 'sqs_trace_header',
+  snsMessageId: 'sns_message_id',
   topicArn: 'sns_topic_arn',
   subject: 'sns_subject',
 } as const;

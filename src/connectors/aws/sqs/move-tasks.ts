@@ -1,4 +1,4 @@
-import { BrokerError } from '../../../core/errors.js';
+import { retryOnConflict } from '../../../core/registry/conflicts.js';
 import type { Broker } from '../../../core/broker-api.js';
 import type { Clock } from '../../../base/clock.js';
 import type { Log } from '../../../base/log.js';
@@ -8,8 +8,6 @@ import type { QueueRegistry } from './queue-registry.js';
 export const MOVE_TASKS_KIND = 'aws.move-tasks';
 /** Tasks of one queue that are remembered, as many as ListMessageMoveTasks can show. */
 export const MOVE_TASKS_MAX = 10;
-/** Tries against concurrent writers. */
-const ATTEMPTS_MAX = 5;
 
 export type MoveTaskStatus = 'RUNNING' | 'COMPLETED' | 'CANCELLED' | 'FAILED';
 
@@ -115,22 +113,19 @@ export class MoveTasks {
   }
 
   /** Compare-and-set of a queue's tasks; `change` gives undefined to leave them. Whether it changed them. */
-  async #change(
+  #change(
     source: string,
     change: (tasks: readonly MoveTask[]) => readonly MoveTask[] | undefined,
   ): Promise<boolean> {
-    for (let attempt = 1; ; attempt++) {
+    const { broker } = this.#options;
+    return retryOnConflict(broker, async () => {
       const { tasks, version } = this.#stored(source);
       const changed = change(tasks);
       if (changed === undefined) return false;
-      try {
-        await this.#options.broker.change([
-          { do: 'put', kind: MOVE_TASKS_KIND, key: source, value: { tasks: changed }, expected: version },
-        ]);
-        return true;
-      } catch (error) {
-        if (BrokerError.from(error).kind !== 'precondition' || attempt >= ATTEMPTS_MAX) throw error;
-      }
-    }
+      await broker.change([
+        { do: 'put', kind: MOVE_TASKS_KIND, key: source, value: { tasks: changed }, expected: version },
+      ]);
+      return true;
+    });
   }
 }

@@ -1,4 +1,4 @@
-import { BrokerError } from '../../../core/errors.js';
+import { retryOnConflict } from '../../../core/registry/conflicts.js';
 import { missingParameter, SQS_FAULTS } from '../errors.js';
 import { textMapOf } from '../input.js';
 import { queueArn } from '../names.js';
@@ -11,9 +11,6 @@ import type { QueueAttributes } from './queue-attributes.js';
 import { QUEUE_KIND, queueOf } from './queue-registry.js';
 import type { Queue, QueueRecord } from './queue-registry.js';
 import { checkDeadLetterQueue } from './redrive-policy.js';
-
-/** Tries against concurrent writers before the client is told to try itself. */
-const ATTEMPTS_MAX = 5;
 
 /** SetQueueAttributes: registry entry and channel settings change together. */
 export const setQueueAttributes = operation({
@@ -48,7 +45,7 @@ export async function updateQueue(
   change: (queue: Queue) => { readonly attributes: QueueAttributes; readonly tags: QueueRecord['tags'] },
 ): Promise<void> {
   const { broker, clock } = call.services;
-  for (let attempt = 1; ; attempt++) {
+  await retryOnConflict(broker, () => {
     const queue = queueOf(call);
     const record: QueueRecord = {
       ...change(queue),
@@ -59,14 +56,9 @@ export async function updateQueue(
     const settings = own
       ? settingsOf(record.attributes, queue.fifo)
       : settingsBehindAlias(record.attributes, queue.record.attributes);
-    try {
-      await broker.change([
-        { do: 'put', kind: QUEUE_KIND, key: queue.name, value: record, expected: queue.version },
-        { do: 'update-queue', channel: queue.channel, settings },
-      ]);
-      return;
-    } catch (error) {
-      if (BrokerError.from(error).kind !== 'precondition' || attempt >= ATTEMPTS_MAX) throw error;
-    }
-  }
+    return broker.change([
+      { do: 'put', kind: QUEUE_KIND, key: queue.name, value: record, expected: queue.version },
+      { do: 'update-queue', channel: queue.channel, settings },
+    ]);
+  });
 }
