@@ -4,6 +4,7 @@ import type { Log } from '../base/log.js';
 import type { Address } from '../connectors/kit/connector.js';
 import type { Broker } from '../core/broker-api.js';
 import type { CoreLimits } from '../core/core-context.js';
+import { BrokerError } from '../core/errors.js';
 import type { Journal } from '../core/ports/journal.js';
 import type { Placement } from '../core/ports/placement.js';
 import type { Phase } from '../ops/health.js';
@@ -12,7 +13,7 @@ import type { Config } from './settings.js';
 export interface RunningBroker {
   readonly broker: Broker;
   /** In a cluster with several partitions: which channels are this node's. */
-  readonly placement?: Placement;
+  readonly placement?: Placement | undefined;
   readonly config: Config;
   readonly phase: Phase;
   /** Every bound listener. */
@@ -35,9 +36,9 @@ export interface InstanceParts {
   readonly log: Log;
   readonly journal?: Journal | undefined;
   readonly limits?: Partial<CoreLimits> | undefined;
-  /** A cluster that does not answer is waited for; default: it is an error, as a wrong address would be. */
+  /** Wait for a NATS that does not answer. By default that is an error, because the address may be wrong. */
   readonly isPatient?: boolean;
-  /** The node serves by forwarding, until it is its turn to start. */
+  /** Called when a cluster node starts to forward connections to the leader. */
   readonly onStandby?: () => void;
 }
 
@@ -47,4 +48,26 @@ export interface Instance {
   stop(graceMs?: number): Promise<void>;
   /** See `RunningBroker`; a node that waits has its files, too. */
   reload(): void;
+}
+
+/** A cluster node lost NATS or its leadership while it was starting to serve. A new instance may succeed. */
+export class TakeOverFailed extends Error {
+  override readonly name = 'TakeOverFailed';
+
+  constructor(cause: BrokerError) {
+    super(cause.message, { cause });
+  }
+
+  /** Searches the chain of causes, because a connector that cannot start wraps the error in its own. */
+  static ifUnavailable(error: unknown): unknown {
+    for (let one = error; one instanceof Error; one = one.cause)
+      if (one instanceof BrokerError && one.kind === 'unavailable') return new TakeOverFailed(one);
+    return error;
+  }
+}
+
+/** Returns a part that exists only once its stage has started. */
+export function started<T>(part: T | undefined): T {
+  if (part === undefined) throw new Error('The broker is not available because it has not finished starting');
+  return part;
 }

@@ -3,7 +3,7 @@ import { ManualClock } from '../base/clock.js';
 import { deferred, type Deferred } from '../base/deferred.js';
 import { silentLog } from '../base/log.js';
 import { BrokerError } from '../core/errors.js';
-import { TakeOverFailed } from './ownership.js';
+import { TakeOverFailed } from './instance.js';
 import { runUntilStopped, StartFailed } from './run.js';
 import type { Instance, RunningBroker } from './start.js';
 

@@ -1,7 +1,6 @@
 import type { Clock } from '../base/clock.js';
 import type { Log } from '../base/log.js';
-import { TakeOverFailed } from './ownership.js';
-import type { Instance, RunningBroker } from './start.js';
+import { TakeOverFailed, type Instance, type RunningBroker } from './instance.js';
 
 /** Pause before a node begins anew that could not take over. */
 const AGAIN_MS = 500;

@@ -6,9 +6,8 @@ import type { Journal } from '../core/ports/journal.js';
 import { warnIfExposed } from '../ops/security/exposure.js';
 import type { Instance, InstanceParts, RunningBroker } from './instance.js';
 import { explainListenFailure } from './listen-failure.js';
-import { NodeRoot } from './node-root.js';
 import { configFrom, type ConfigOverrides } from './read-config.js';
-import { Root } from './root.js';
+import { SingleNodeRoot } from './single-node-root.js';
 
 export type { Instance, RunningBroker } from './instance.js';
 
@@ -45,14 +44,18 @@ export async function startPolymq(options: StartOptions = {}): Promise<RunningBr
   return instance.start();
 }
 
-/** What the product is made of, in the order in which it starts: one of the two composition roots. */
+/** Chooses the composition root by the store engine. The cluster's code is loaded only for a store in NATS. */
 export function createInstance(parts: InstanceParts): Instance {
-  const { store, nats } = parts.config;
-  const isSpread = store.engine === 'nats' && nats.partitions > 1 && parts.journal === undefined;
-  const root = isSpread ? new NodeRoot(parts) : new Root(parts);
-  const start = (): Promise<RunningBroker> =>
-    root.start().catch((error: unknown) => {
-      throw explainListenFailure(error, parts.config);
-    });
-  return { start, stop: (graceMs) => root.stop(graceMs), reload: () => root.reload() };
+  const isCluster = parts.config.store.engine === 'nats' && parts.journal === undefined;
+  let root: Instance | undefined = isCluster ? undefined : new SingleNodeRoot(parts);
+  const loaded =
+    root ?? import('./cluster/root.js').then(({ ClusterRoot }) => (root = new ClusterRoot(parts)));
+  return {
+    start: async () =>
+      (root ?? (await loaded)).start().catch((error: unknown) => {
+        throw explainListenFailure(error, parts.config);
+      }),
+    stop: async (graceMs) => (root ?? (await loaded)).stop(graceMs),
+    reload: () => root?.reload(),
+  };
 }

@@ -19,7 +19,7 @@ export interface StoppedStoreParts {
 /** Writes the configured store into a new file. Rejects while a broker runs on it. */
 export async function exportStore(parts: StoppedStoreParts, file: string): Promise<PortableFigures> {
   const { engine, path } = parts.config.store;
-  if (engine === 'nats') return (await import('./stopped-cluster.js')).exportFromNats(parts, file);
+  if (engine === 'nats') return (await import('./cluster/stopped.js')).exportFromNats(parts, file);
   // A mistyped path would look like a store that holds nothing.
   if (engine === 'disk' && !(await storeExists(path)))
     throw new BrokerError('not-found', `STORE_PATH: there is no store in ${path}`);
@@ -29,7 +29,7 @@ export async function exportStore(parts: StoppedStoreParts, file: string): Promi
 /** Fills the configured store, which it makes, from a file. Rejects while a broker runs on it. */
 export async function importStore(parts: StoppedStoreParts, file: string): Promise<PortableFigures> {
   if (parts.config.store.engine === 'nats')
-    return (await import('./stopped-cluster.js')).importIntoNats(parts, file);
+    return (await import('./cluster/stopped.js')).importIntoNats(parts, file);
   return withJournal(parts, (store) => importState(store, readStoreFile(file)));
 }
 

@@ -348,30 +348,16 @@ describe('when partitions move', () => {
     expect(await texts(home.broker, a)).toEqual(['meanwhile']);
   });
 
-  it.each(['its checkpoint is written', 'every partition has an owner'])(
-    'home rests only when %s',
-    async (last) => {
-      cluster = new MemoryCluster({ partitions: 2 });
-      const { node } = await cluster.join('starting');
-      const written = deferred<undefined>();
-      const home = node.own.get(HOME)!;
-      vi.spyOn(home.journal, 'writeCheckpoint').mockReturnValue(written.promise);
-      void home.broker.checkpoint();
-      const own = (): Promise<void> => {
-        node.takePartitions();
-        return node.reachAll();
-      };
-      const write = async (): Promise<void> => written.resolve(undefined);
-      const [first, second] = last.includes('checkpoint') ? [own, write] : [write, own];
-      const rested = vi.fn();
-      const resting = node.restHome().then(rested);
-      await first();
-      await cluster.arrived();
-      const wasEarly = rested.mock.calls.length > 0;
-      await Promise.all([second(), resting]);
-      expect(wasEarly).toBe(false);
-    },
-  );
+  it('reaches all partitions only when each has a leader', async () => {
+    cluster = new MemoryCluster({ partitions: 2 });
+    const { node } = await cluster.join('starting');
+    const reached = vi.fn();
+    const reaching = node.reachAll().then(reached);
+    await cluster.arrived();
+    expect(reached).not.toHaveBeenCalled();
+    node.takePartitions();
+    await reaching;
+  });
 
   it('the next home knows where everything is', async () => {
     const [home, other, { broker }] = await threeNodes();

@@ -3,9 +3,10 @@ import type { IdSource } from '../base/ids.js';
 import type { Log } from '../base/log.js';
 import { Scheduler, Timeouts } from '../base/scheduler.js';
 import { within } from '../base/within.js';
-import { openBroker, type BrokerOptions, type OpenBroker } from '../core/broker.js';
+import { openBroker, type OpenBroker } from '../core/broker.js';
 import type { CoreLimits } from '../core/core-context.js';
 import { LiveService } from '../core/live/live-service.js';
+import type { Journal } from '../core/ports/journal.js';
 import { HOME, type Neighbours } from '../core/ports/neighbours.js';
 import { Catalog, knownBy } from './catalog/catalog.js';
 import { CatalogAccess } from './catalog/catalog-access.js';
@@ -15,17 +16,17 @@ import { ClusterPlacement } from './facade/cluster-placement.js';
 import { Routes } from './facade/route.js';
 import { BusLivePeers } from './live-peers.js';
 import { Balancer } from './partitions/balancer.js';
-import type { CandidacyParts } from './partitions/candidacy.js';
 import type { Extensions } from './partitions/extensions.js';
-import { OwnPartition, type Opened } from './partitions/own-partition.js';
-import { aboutOf, type Owned } from './partitions/reports.js';
+import { OwnPartition } from './partitions/own-partition.js';
+import type { BrokerRequest, JournalRequest, Opened } from './partitions/replica.js';
+import { aboutOf, type LeaderReport } from './partitions/reports.js';
 import { Links } from './remote/links.js';
 import { servePartitions } from './remote/partition-server.js';
 
-/** How often in a lease a node looks who should own what, and asks home for a grant. */
-const LOOKS_PER_LEASE = 20;
+/** How often, in one node lease, a node checks the assignment of partitions and renews its catalog lease. */
+const POLLS_PER_LEASE = 20;
 const ASKS_PER_LEASE = 8;
-/** Above it checkpoints are far apart, and what stands behind one takes too long to read. */
+/** A partition with more memory than this checkpoints so rarely that replaying its journal after a crash takes too long. */
 const LARGE_BYTES = 4 << 20;
 /** How long a node that leaves waits for its checkpoints. */
 const CHECKPOINTS_MS_MAX = 1_000;
@@ -34,13 +35,13 @@ export interface NodeParts {
   readonly coordinator: Coordinator;
   readonly bus: Bus;
   readonly partitions: number;
-  /** New channels whose names begin so are at home, whoever makes them. */
+  /** New channels with these prefixes go to the controller partition. */
   readonly keptAtHome: readonly string[];
   readonly leaseMs: number;
-  /** Of the partitions but home. */
-  readonly openJournal: CandidacyParts['openJournal'];
+  /** For every partition except the controller. */
+  readonly openJournal: (request: JournalRequest) => Promise<Journal>;
   readonly limitsOf: (partition: number) => Partial<CoreLimits>;
-  /** A partition that takes more memory is followed by its next owner. */
+  /** A partition that takes more memory is always followed by its next leader. */
   readonly largeBytes?: number;
   /** Instead of the core's own. */
   readonly openBroker?: typeof openBroker;
@@ -54,7 +55,7 @@ export interface NodeParts {
   readonly log: Log;
 }
 
-/** One node of a cluster with several partitions: its view of the catalog, the partitions it owns, and its ways to all others. */
+/** One node of a cluster with several partitions: its copy of the catalog, the partitions that it leads, and its routes to the others. */
 export class ClusterNode {
   readonly broker: ClusterBroker;
   readonly placement: ClusterPlacement;
@@ -74,7 +75,7 @@ export class ClusterNode {
   readonly #unwatch: () => void;
   readonly #large = new WeakSet<OpenBroker>();
   #hasExtensions = false;
-  #home: OwnPartition | undefined;
+  #controller: OwnPartition | undefined;
 
   constructor(parts: NodeParts) {
     this.#p = parts;
@@ -83,9 +84,9 @@ export class ClusterNode {
     const links = new Links(shared);
     this.#links = links;
     const own: OwnPartitions = {
-      get: (partition) => (partition === HOME ? this.#home : this.#balancer.serving(partition)),
+      get: (partition) => (partition === HOME ? this.#controller : this.#balancer.serving(partition)),
       all: () =>
-        [this.#home, ...this.#balancer.candidacies.map(({ serving }) => serving)].filter(
+        [this.#controller, ...this.#balancer.replicas.map(({ service }) => service)].filter(
           (one) => one !== undefined,
         ),
     };
@@ -104,18 +105,25 @@ export class ClusterNode {
     access.catalog.aliasesChanged = () => this.placement.changed();
     this.#balancer = new Balancer({
       ...shared,
-      lookMs: leaseMs / LOOKS_PER_LEASE,
+      pollMs: leaseMs / POLLS_PER_LEASE,
       openBroker: (request) => this.open(request),
       hasCatalog: () => access.isCurrent,
-      caughtUp: () => access.caughtUp(),
-      serve: (opened) => this.#serve(opened),
+      // The previous leader may have created a channel that this node has not heard of yet, and would delete.
+      beforeServing: () => access.caughtUp(),
+      serve: (opened) => {
+        log.info('This node is now the leader of a partition', {
+          partition: opened.number,
+          epoch: opened.claim.epoch,
+        });
+        return this.#serve(opened);
+      },
       changed: () => this.#changed(),
     });
     const extensions = this.#extensions;
     const partitionOf = (partition: number): OwnPartition | undefined => own.get(partition);
     const routes = new Routes({ ...shared, links, own: partitionOf, translators: extensions.translators });
     this.#routes = routes;
-    // Home may be open before: what came to it then would miss its fan-out.
+    // The controller may be open before the connectors start, and a message that reached it then would miss its fan-out.
     const served = (partition: number): OwnPartition | undefined =>
       this.#hasExtensions ? own.get(partition) : undefined;
     this.#unserve = servePartitions({ links, partitionOf: served, log });
@@ -132,14 +140,16 @@ export class ClusterNode {
     this.#live = { service, peers, scheduler };
     this.broker = new ClusterBroker({ ...shared, access, routes, own, extensions, live: service });
     this.placement = new ClusterPlacement({ ...shared, access, routes, own, links, broker: this.broker });
-    // Among that news is this node's lease being held again: its sites are here again then.
+    // This also fires when this node's lease is valid again, and its partitions can be served again.
     this.#unwatch = coordinator.watchClaims(() => this.placement.changed());
   }
 
-  /** Reads a partition's journal, to its end or behind its owner. Closes it when that fails. */
-  async open(
-    request: { readonly partition: number } & Pick<BrokerOptions, 'journal' | 'tenure' | 'lastCheckpoint'>,
-  ): Promise<OpenBroker> {
+  get partitionCount(): number {
+    return this.#p.partitions;
+  }
+
+  /** See `ReplicaParts.openBroker`. */
+  async open(request: BrokerRequest): Promise<OpenBroker> {
     const { clock, ids, log, limitsOf, openBroker: open = openBroker } = this.#p;
     const { partition, ...options } = request;
     const neighbours = this.#neighboursOf(partition);
@@ -151,20 +161,20 @@ export class ClusterNode {
     return broker;
   }
 
-  /** This node owns home from now on, and closes its broker. */
-  beHome(opened: Omit<Opened, 'number'>): void {
+  /** This node leads the controller partition from now on. `close` closes its broker. */
+  leadController(opened: Opened): void {
     this.access.keep(opened.broker, opened.claim);
-    this.#home = this.#serve({ ...opened, number: HOME });
+    this.#controller = this.#serve(opened);
     this.#changed();
   }
 
-  /** What belongs to home is served here from now on. */
+  /** The connectors are ready for the work that only the controller's leader does. */
   lead(): void {
     this.placement.leads = true;
     this.placement.changed();
   }
 
-  /** Takes its share of the partitions from now on, and the calls of other nodes. The connectors must have brought their routes and fan-outs. */
+  /** From now on this node leads its share of the partitions and answers other nodes. The connectors must have registered their routers and fan-outs. */
   takePartitions(): void {
     this.#hasExtensions = true;
     this.#balancer.start();
@@ -178,11 +188,11 @@ export class ClusterNode {
 
   /** What this node says of its partitions to the others. */
   about(): MemberAbout {
-    const { candidacies, takes } = this.#balancer;
-    const owns = this.own.all().map((partition) => this.#owned(partition));
-    const follows = candidacies
+    const { replicas, takes } = this.#balancer;
+    const owns = this.own.all().map((partition) => this.#reportOf(partition));
+    const follows = replicas
       .filter(({ claim }) => claim === undefined)
-      .map(({ partition, lag, keepsUp }) => ({ partition, lag, keepsUp }));
+      .map(({ partition, lag, isCaughtUp }) => ({ partition, lag, keepsUp: isCaughtUp }));
     return aboutOf({ takes, owns, follows });
   }
 
@@ -190,7 +200,7 @@ export class ClusterNode {
   async leave(graceMs: number): Promise<void> {
     const { coordinator, clusterClock: clock, monotonicMs } = this.#p;
     const endsAt = monotonicMs() + graceMs;
-    // Successors read each commit behind the checkpoint by itself, all at once and while they serve. Large partitions are followed already.
+    // A fresh checkpoint saves the successors from fetching every commit since the last one. Large partitions have followers already.
     if (graceMs > 0 && coordinator.members().length > 1) {
       const small = this.own
         .all()
@@ -201,14 +211,6 @@ export class ClusterNode {
     await this.#balancer.leave(endsAt - monotonicMs());
   }
 
-  /**
-   * Before home is handed over. Resolves when its close will not take long, and the partitions that left have their new owners: those
-   * need the catalog to begin, so that their pause and home's would be one.
-   */
-  async restHome(): Promise<void> {
-    await Promise.allSettled([this.#home?.broker.rest(), this.reachAll()]);
-  }
-
   /** Refuses new messages and ends waits; what is under way goes on. */
   drain(): void {
     this.broker.drain();
@@ -216,14 +218,14 @@ export class ClusterNode {
     for (const { broker } of this.own.all()) broker.drain();
   }
 
-  /** Closes all partitions and gives back their claims, but that of home. */
+  /** Closes all partitions, and releases the leadership of all except the controller. */
   async close(): Promise<void> {
     this.drain();
-    const home = this.#home;
-    this.#home = undefined;
-    home?.end();
+    const controller = this.#controller;
+    this.#controller = undefined;
+    controller?.end();
     try {
-      await Promise.all([this.#balancer.close(), home?.broker.close()]);
+      await Promise.all([this.#balancer.close(), controller?.broker.close()]);
     } finally {
       this.#routes.close();
       this.placement.close();
@@ -252,9 +254,9 @@ export class ClusterNode {
     this.placement.changed();
   }
 
-  #owned({ number, claim, broker }: OwnPartition): Owned {
+  #reportOf({ number, claim, broker }: OwnPartition): LeaderReport {
     const { largeBytes = LARGE_BYTES } = this.#p;
-    // A size that goes up and down around the bound would have it loaded again and again.
+    // Two thresholds, so that a size near the limit does not make followers start and stop repeatedly.
     if (broker.memoryBytes > largeBytes) this.#large.add(broker);
     else if (broker.memoryBytes < largeBytes / 2) this.#large.delete(broker);
     return {
@@ -279,7 +281,7 @@ export class ClusterNode {
         );
       },
       memoryBytes: () => {
-        // Asked for every message, of which one event brings hundreds.
+        // This is asked for every message, so the sum is cached for the current tick.
         if (othersBytes === undefined) queueMicrotask(() => (othersBytes = undefined));
         return (othersBytes ??= this.#memoryBytesBut(partition));
       },

@@ -1,12 +1,13 @@
-import type { Cluster, Streams } from '../../src/app/cluster.js';
-import { Ownership, TakeOverFailed } from '../../src/app/ownership.js';
-import { CLAIM } from '../../src/app/partition.js';
+import type { Streams } from '../../src/app/cluster/streams.js';
+import { TakeOverFailed } from '../../src/app/instance.js';
 import { silentLog } from '../../src/base/log.js';
-import { ForwardedConnections } from '../../src/cluster/connections.js';
-import type { Bus, Coordinator, MemberAbout } from '../../src/cluster/contract.js';
+import type { Coordinator, MemberAbout } from '../../src/cluster/contract.js';
+import { joinWithRetries } from '../../src/cluster/join.js';
 import { startCoordinator } from '../../src/cluster/nats/coordinator.js';
+import type { ControllerElection, ElectionParts } from '../../src/cluster/partitions/controller-election.js';
+import type { JournalRequest } from '../../src/cluster/partitions/replica.js';
 import { BrokerError } from '../../src/core/errors.js';
-import { HOME } from '../../src/core/ports/neighbours.js';
+import type { Journal } from '../../src/core/ports/journal.js';
 import { openJetStreamJournal } from '../../src/journal/jetstream/index.js';
 import { SimulatedBucketClient } from '../support/simulated-bucket.js';
 import { SimulatedConnection, type SimulatedStream } from '../support/simulated-stream.js';
@@ -16,7 +17,7 @@ import { Violation } from './history.js';
 
 export const TIMES = { leaseMs: 500, beatMs: 100 };
 export const START_AGAIN_MS = 100;
-export const JOURNAL_SIZES = { extentBytes: 8192, giveUpMs: 400, freshBytesMax: 4096 };
+const JOURNAL_SIZES = { extentBytes: 8192, giveUpMs: 400, freshBytesMax: 4096 };
 /** Small, so that checkpoints, the cleaner and discards run all the time. */
 export const LIMITS = { checkpointEveryBytes: 6000, cleanBelowShare: 0.6, cleanBytesPerRound: 8192 };
 /** Small, so that large entries go in parts, and checkpoints too. */
@@ -26,12 +27,6 @@ const CHECKPOINT_PART_BYTES = 2 * 1024;
 interface Connected extends Streams {
   readonly stream: SimulatedConnection;
   readonly checkpoints: SimulatedConnection;
-}
-
-interface Membership {
-  readonly openBus: (coordinator: Coordinator) => Promise<Bus>;
-  readonly about?: () => MemberAbout;
-  readonly isGateway?: boolean;
 }
 
 /** A process from its start to its crash or stop: its clocks, its connections to simulated NATS, and what disasters do to them. */
@@ -99,60 +94,62 @@ export abstract class BaseProcess {
 
   /** An owner must be able to open what is there; servers that do not answer are asked again, by a node that begins anew. */
   protected suspect(error: unknown): void {
-    if (error instanceof TakeOverFailed) return;
+    if (TakeOverFailed.ifUnavailable(error) instanceof TakeOverFailed) return;
     if (!(error instanceof Violation) && BrokerError.from(error).kind !== 'internal') return;
     const cause = error instanceof Error && error.cause instanceof Error ? error.cause : error;
     if (String(cause).includes('no answer') || String(cause).includes('timeout')) return;
     throw error;
   }
 
-  /** Of a new member. */
-  protected newOwnership(membership: Membership): Ownership {
+  /** Joins as a new member. */
+  protected join(election: ControllerElection, about?: () => MemberAbout): Promise<Coordinator> {
+    const { clock } = this;
     const id = `${this.name}-${this.#world.nextMember()}`;
-    const { about: more, isGateway = false, openBus } = membership;
-    return new Ownership({
-      id,
-      join: (about) => this.#join(id, openBus, more && (() => ({ ...about(), ...more() }))),
-      standIn: () =>
-        Promise.resolve({
-          start: () => Promise.resolve([]),
-          drain: () => Promise.resolve(),
-          unbind: () => Promise.resolve(),
-          stop: () => Promise.resolve(),
-        }),
-      minFreeBytes: 0,
-      journal: JOURNAL_SIZES,
-      isGateway,
+    const options = { id, times: TIMES, ...(about && { about }), clock, monotonicMs: clock.monotonicMs };
+    return joinWithRetries(() => startCoordinator(this.#bucket.access, { ...options, log: silentLog }), {
       isPatient: true,
-      clock: this.clock,
-      monotonicMs: this.clock.monotonicMs,
-      openJournal: openJetStreamJournal,
+      isCancelled: () => election.isCancelled,
+      clock,
       log: this.#world.logOf(this.name),
     });
   }
 
-  async #join(id: string, openBus: Membership['openBus'], about: Membership['about']): Promise<Cluster> {
+  protected openJournal({ partition, ...request }: JournalRequest): Promise<Journal> {
     const { clock } = this;
-    const coordinator = await startCoordinator(this.#bucket.access, {
-      id,
-      times: TIMES,
-      ...(about && { about }),
+    const own = {
       clock,
       monotonicMs: clock.monotonicMs,
-      log: silentLog,
-    });
-    const bus = await openBus(coordinator);
-    return {
-      coordinator,
-      bus,
-      partitionCount: () => Promise.resolve(this.#journals.length),
-      connections: new ForwardedConnections({ coordinator, bus, claim: CLAIM, clock, log: silentLog }),
-      openStreams: (partition = HOME) => Promise.resolve(this.streamsOf(partition)),
-      close: async () => {
-        await bus.close();
-        await coordinator.close();
-      },
+      log: this.#world.logOf(this.name).child({ partition }),
     };
+    return openJetStreamJournal({ ...this.streamsOf(partition), ...JOURNAL_SIZES, ...request, ...own });
+  }
+
+  /** The election retries a partition that fails to open, so such failures are checked here. */
+  protected startElection(
+    election: ControllerElection,
+    parts: Pick<ElectionParts, 'coordinator' | 'openBroker' | 'lead'>,
+  ): void {
+    const { clock } = this;
+    let isLeader = false;
+    const check = (error: unknown): never => {
+      try {
+        if (isLeader) this.suspect(error);
+      } catch (violation) {
+        this.#world.fail(violation);
+      }
+      throw error;
+    };
+    election.start({
+      ...parts,
+      openJournal: (request) => {
+        isLeader = typeof request.claim === 'number';
+        return this.openJournal(request).catch(check);
+      },
+      openBroker: (request) => parts.openBroker(request).catch(check),
+      clock,
+      monotonicMs: clock.monotonicMs,
+      log: this.#world.logOf(this.name),
+    });
   }
 
   #connections(): readonly SimulatedConnection[] {

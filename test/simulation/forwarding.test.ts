@@ -3,7 +3,7 @@ import { SeededIds } from '../../src/base/ids.js';
 import { silentLog } from '../../src/base/log.js';
 import { ForwardedConnections } from '../../src/cluster/connections.js';
 import type { BusStream } from '../../src/cluster/contract.js';
-import { LocalCoordinator } from '../../src/cluster/local/coordinator.js';
+import { LocalCoordinator } from '../support/local-coordinator.js';
 import { openNatsBus } from '../../src/cluster/nats/bus.js';
 import { BrokerError } from '../../src/core/errors.js';
 import { randomFrom, type Random } from '../support/random.js';

@@ -1,12 +1,13 @@
 import { SeededIds } from '../../src/base/ids.js';
-import { LocalBus } from '../../src/cluster/local/bus.js';
+import type { Claim, Coordinator } from '../../src/cluster/contract.js';
+import { ControllerElection } from '../../src/cluster/partitions/controller-election.js';
+import type { BrokerRequest } from '../../src/cluster/partitions/replica.js';
 import { openBroker, type OpenBroker } from '../../src/core/broker.js';
 import type { ChannelName } from '../../src/core/channel-name.js';
 import { BrokerError } from '../../src/core/errors.js';
 import { UNCONTESTED } from '../../src/core/ports/tenure.js';
 import type { Delivery, LeaseToken } from '../../src/core/queue/types.js';
-import type { Streams } from '../../src/app/cluster.js';
-import type { Ownership } from '../../src/app/ownership.js';
+import type { Streams } from '../../src/app/cluster/streams.js';
 import type { ClockFaults } from '../support/simulated-time.js';
 import { BaseProcess, LIMITS, START_AGAIN_MS } from './base-process.js';
 import { withBrokerBug, withJournalBug, withStreamBug } from './bugs.js';
@@ -57,7 +58,7 @@ export type Call = SendCall | ReceiveCall | ConsumeCall | SettleCall;
 
 export interface Serving {
   readonly broker: OpenBroker;
-  readonly ownership: Ownership;
+  readonly claim: Claim;
   readonly epoch: number;
 }
 
@@ -66,7 +67,7 @@ export class NodeProcess extends BaseProcess {
   readonly stopped: Promise<void>;
   serving: Serving | undefined;
   readonly #world: World;
-  #ownership: Ownership | undefined;
+  #election: ControllerElection | undefined;
   #stop: () => void = () => undefined;
   #isStopping = false;
 
@@ -89,7 +90,7 @@ export class NodeProcess extends BaseProcess {
 
   stop(): Promise<void> {
     this.#isStopping = true;
-    this.#ownership?.cancel();
+    this.#election?.cancel();
     this.#stop();
     return this.stopped;
   }
@@ -102,21 +103,22 @@ export class NodeProcess extends BaseProcess {
   async #run(): Promise<void> {
     const stopAsked = new Promise<string>((resolve) => (this.#stop = () => resolve('stopped')));
     while (!this.#stopping()) {
-      // Clients of the simulation ask node after node: no connection is carried.
-      const ownership = this.newOwnership({ openBus: () => Promise.resolve(new LocalBus()) });
-      this.#ownership = ownership;
-      let broker: OpenBroker | undefined;
+      // Clients of the simulation ask node after node, so no connection is forwarded.
+      const election = new ControllerElection({ isGateway: false });
+      this.#election = election;
+      let coordinator: Coordinator | undefined;
       try {
-        await ownership.join();
-        broker = await this.#takeOver(ownership);
-        this.serving = { broker, ownership, epoch: ownership.claim?.epoch ?? 0 };
-        await Promise.race([ownership.ended, stopAsked]);
+        coordinator = await this.join(election);
+        this.startElection(election, { coordinator, openBroker: (request) => this.#open(request) });
+        const { broker, claim } = await election.leading;
+        this.serving = { broker: await this.#prepare(broker), claim, epoch: claim.epoch };
+        await Promise.race([election.lost, stopAsked]);
       } catch (error) {
         this.suspect(error);
       }
       this.serving = undefined;
-      await broker?.close().catch(() => undefined);
-      await ownership.release();
+      await election.close();
+      await coordinator?.close();
       if (!this.#stopping()) await new Promise<void>((resolve) => this.clock.after(START_AGAIN_MS, resolve));
     }
     this.clock.end();
@@ -126,18 +128,21 @@ export class NodeProcess extends BaseProcess {
     return this.#isStopping;
   }
 
-  async #takeOver(ownership: Ownership): Promise<OpenBroker> {
+  /** Without `lastCheckpoint`, even a fenced leader tries to write one, which the fencing has to refuse. */
+  #open({ journal, tenure }: BrokerRequest): Promise<OpenBroker> {
     const { bug, seed } = this.#world;
-    const broker = await ownership.takeOver((journal, tenure) =>
-      openBroker({
-        journal: withJournalBug(journal, bug),
-        clock: this.clock,
-        log: this.#world.logOf(this.name),
-        ids: new SeededIds(seed),
-        limits: LIMITS,
-        tenure: bug === 'lease-not-checked' ? UNCONTESTED : tenure,
-      }),
-    );
+    return openBroker({
+      journal: withJournalBug(journal, bug),
+      clock: this.clock,
+      log: this.#world.logOf(this.name),
+      ids: new SeededIds(seed),
+      limits: LIMITS,
+      tenure: bug === 'lease-not-checked' ? UNCONTESTED : tenure,
+    });
+  }
+
+  async #prepare(broker: OpenBroker): Promise<OpenBroker> {
+    const { bug } = this.#world;
     const dedupWindowMs = bug === 'tried-again-is-new' ? 0 : DEDUP_MS;
     for (const [channel, settings] of [
       [PLAIN, { dedupWindowMs }],
@@ -173,7 +178,7 @@ export class NodeProcess extends BaseProcess {
     return found;
   }
 
-  async #consume(call: ConsumeCall, { broker, epoch }: Omit<Serving, 'ownership'>): Promise<unknown> {
+  async #consume(call: ConsumeCall, { broker, epoch }: Omit<Serving, 'claim'>): Promise<unknown> {
     const { queue, max, waitMs, leaseMs } = call;
     const found: SettleCall['tokens'][number][] = [];
     const consumer = broker.consume({

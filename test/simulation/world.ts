@@ -81,7 +81,7 @@ export class World extends BaseWorld<NodeProcess> {
 
   #owner(): Serving | undefined {
     for (const { process } of this.machines)
-      if (process?.serving?.ownership.tenure.held === true) return process.serving;
+      if (process?.serving?.claim.held === true) return process.serving;
     return undefined;
   }
 
@@ -133,8 +133,8 @@ export class World extends BaseWorld<NodeProcess> {
     let holder: string | undefined;
     for (const { process } of this.machines) {
       if (process?.isPaused !== false || process.serving === undefined) continue;
-      const { broker, ownership } = process.serving;
-      if (!ownership.tenure.held) continue;
+      const { broker, claim } = process.serving;
+      if (!claim.held) continue;
       if (holder !== undefined) throw new Violation(`${holder} and ${process.name} are both the owner`);
       holder = process.name;
       for (const queue of [PLAIN, FIFO]) {

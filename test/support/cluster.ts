@@ -2,7 +2,7 @@ import { createHash } from 'node:crypto';
 import { setTimeout } from 'node:timers/promises';
 import { jetstreamManager } from '@nats-io/jetstream';
 import { connect } from '@nats-io/transport-node';
-import { NodeRoot } from '../../src/app/node-root.js';
+import { ClusterRoot } from '../../src/app/cluster/root.js';
 import type { Broker } from '../../src/core/broker-api.js';
 import type { LiveFigures } from '../../src/core/live/types.js';
 import { HOME } from '../../src/core/ports/neighbours.js';
@@ -204,7 +204,7 @@ export async function balanced(nodes: readonly RunningBroker[]): Promise<void> {
 }
 
 export function partitionsOf(node: RunningBroker): readonly number[] {
-  return node instanceof NodeRoot ? node.partitions : [];
+  return node instanceof ClusterRoot ? node.partitions : [];
 }
 
 /** The first node's broker; what only a channel's owner can say at once is asked of that. */

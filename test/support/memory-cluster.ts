@@ -91,7 +91,13 @@ export class MemoryCluster {
         const claim = (await coordinator.claim(claimOf(HOME))) as Claim;
         home = claim;
         const journal = this.#open(HOME);
-        node.beHome({ journal, claim, broker: await node.open({ partition: HOME, journal, tenure: claim }) });
+        const broker = await node.open({
+          partition: HOME,
+          journal,
+          tenure: claim,
+          lastCheckpoint: () => true,
+        });
+        node.leadController({ number: HOME, journal, claim, broker });
         node.lead();
       },
       stop: async () => {

@@ -1,6 +1,6 @@
 import { connect } from 'amqplib';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
-import { NodeRoot } from '../../src/app/node-root.js';
+import { ClusterRoot } from '../../src/app/cluster/root.js';
 import { deferred } from '../../src/base/deferred.js';
 import { HOME } from '../../src/core/ports/neighbours.js';
 import { JetStreamJournal } from '../../src/journal/jetstream/journal.js';
@@ -69,7 +69,7 @@ describe.skipIf(natsMissing !== undefined)('home that is asked to stop serves th
   it('until its own clients of the other protocols are gone', async () => {
     await start(3);
     const { owner } = nodes;
-    const aws = (owner instanceof NodeRoot ? owner.connectors : []).find(({ name }) => name === 'aws');
+    const aws = (owner instanceof ClusterRoot ? owner.connectors : []).find(({ name }) => name === 'aws');
     const drain = vi.spyOn(aws!, 'drain').mockReturnValue(over.current.promise);
     const stopped = nodes.owner.stop(GRACE_MS);
     await expect.poll(() => drain, { timeout: 30_000 }).toHaveBeenCalled();

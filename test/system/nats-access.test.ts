@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
 import { credsAuthenticator, nkeyAuthenticator, nkeys } from '@nats-io/transport-node';
 import { afterAll, afterEach, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
-import { joinCluster } from '../../src/app/cluster.js';
+import { joinCluster } from '../../src/app/cluster/join.js';
 import { startPolymq, type ConfigOverrides, type RunningBroker } from '../../src/app/index.js';
 import { configFrom } from '../../src/app/read-config.js';
 import { SystemClock } from '../../src/base/clock.js';

@@ -4,7 +4,7 @@ import { Readable } from 'node:stream';
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
 import { SystemClock } from '../../src/base/clock.js';
 import { silentLog } from '../../src/base/log.js';
-import { joinCluster } from '../../src/app/cluster.js';
+import { joinCluster } from '../../src/app/cluster/join.js';
 import { runProgram } from '../../src/app/cli/program.js';
 import { startPolymq, type ConfigOverrides, type RunningBroker } from '../../src/app/index.js';
 import { configFrom } from '../../src/app/read-config.js';

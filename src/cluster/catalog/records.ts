@@ -1,3 +1,4 @@
+import type { Broker } from '../../core/broker-api.js';
 import type { LogSettings } from '../../core/log/types.js';
 import type { QueueSettings } from '../../core/queue/types.js';
 
@@ -29,3 +30,9 @@ export interface ChannelRecord<K extends ChannelKind = ChannelKind> {
 }
 
 export type MadeRecord = Pick<ChannelRecord, 'incarnation'>;
+
+/** One more than the highest partition in which the controller's registry has a channel. */
+export function partitionCountIn(registry: Broker['registry']): number {
+  const records = CHANNEL_KINDS.flatMap((kind) => registry.list<ChannelRecord>(RECORD_KINDS[kind]));
+  return records.reduce((count, { value }) => Math.max(count, value.partition + 1), 1);
+}

@@ -1,54 +1,46 @@
-import type { Clock, Timer } from '../../base/clock.js';
+import type { Timer } from '../../base/clock.js';
 import { HOME } from '../../core/ports/neighbours.js';
-import type { Claim, Coordinator } from '../contract.js';
 import { pause } from '../held-calls.js';
 import { assign, type Taker } from './assignment.js';
-import { Candidacy, type CandidacyParts } from './candidacy.js';
-import { claimOf } from './claims.js';
 import type { OwnPartition } from './own-partition.js';
+import { PartitionReplica, type ReplicaParts } from './replica.js';
 import { reportOf, type Report } from './reports.js';
 
-/** Pause before a partition is tried again that could not be opened. */
-const AGAIN_MS = 500;
+/** A node counts as cut off when it has no catalog at this many polls in a row (about one node lease), although there is a controller. */
+const CUT_OFF_POLLS = 20;
 
-/** Looks in a row at which another is home and this node has no catalog, until it counts as cut off: about a lease. */
-const CUT_OFF_LOOKS = 20;
+type Replica = PartitionReplica<OwnPartition>;
 
-export interface BalancerParts extends CandidacyParts {
-  readonly coordinator: Coordinator;
+export interface BalancerParts extends ReplicaParts<OwnPartition> {
   readonly partitions: number;
-  /** Time between two looks at who should own what. */
-  readonly lookMs: number;
-  /** Whether this node's catalog is current: without that its partitions serve nobody. */
+  /** How often the assignment is checked. */
+  readonly pollMs: number;
+  /** Whether this node's catalog is current. Without that, its partitions cannot serve. */
   readonly hasCatalog: () => boolean;
-  readonly clock: Clock;
 }
 
-/** Who should own what, for one list of takers. */
+/** Which node should lead which partition, for one list of willing nodes. */
 interface Plan {
   readonly key: string;
   readonly takers: readonly Taker[];
-  readonly owners: ReadonlyMap<number, string>;
-  /** The owners once a member is gone, by that member. */
+  readonly leaders: ReadonlyMap<number, string>;
+  /** By member: the leaders if that member were gone. */
   readonly without: Map<string, ReadonlyMap<number, string>>;
 }
 
 /**
- * Gets the partitions that this node should own, and gives up the others. Every node works out the same plan from the list of members;
- * where two disagree for a moment, the claim decides. A living owner lets go only when its successor has read the journal up to now.
+ * Decides when this node follows, acquires and hands over each partition except the controller. Every node computes the same plan from
+ * the member list, and the coordinator settles any brief disagreement. A running leader hands over only to a follower that is caught up.
  */
 export class Balancer {
   readonly #p: BalancerParts;
-  readonly #candidacies = new Map<number, Candidacy>();
-  /** Partitions whose claim is being asked for. */
-  readonly #busy = new Set<number>();
-  readonly #work = new Set<Promise<void>>();
+  readonly #replicas = new Map<number, Replica>();
   readonly #unwatch: (() => void)[] = [];
   #plan: Plan | undefined;
-  #takes = false;
-  /** How often the coordinator had news of members or claims. */
-  #news = 0;
-  #looksWithoutCatalog = 0;
+  #isWilling = false;
+  /** Counts the coordinator's updates about members and leaders. */
+  #updates = 0;
+  #pollsWithoutCatalog = 0;
   #isClosed = false;
   #timer: Timer | undefined;
 
@@ -56,156 +48,128 @@ export class Balancer {
     this.#p = parts;
   }
 
-  /** From now on this node takes its share. */
+  /** From now on this node leads its share of the partitions. */
   start(): void {
     const { coordinator } = this.#p;
-    this.#takes = true;
-    const look = (): void => {
-      this.#news++;
-      this.#look();
+    this.#isWilling = true;
+    const updated = (): void => {
+      this.#updates++;
+      this.#rebalance();
     };
-    this.#unwatch.push(coordinator.watchMembers(look), coordinator.watchClaims(look));
+    this.#unwatch.push(coordinator.watchMembers(updated), coordinator.watchClaims(updated));
     coordinator.announce();
-    this.#lookAgainAndAgain();
+    this.#poll();
   }
 
   serving(partition: number): OwnPartition | undefined {
-    return this.#candidacies.get(partition)?.serving;
+    return this.#replicas.get(partition)?.service;
   }
 
-  get candidacies(): readonly Candidacy[] {
-    return [...this.#candidacies.values()].filter(({ isEnding }) => !isEnding);
+  get replicas(): readonly Replica[] {
+    return [...this.#replicas.values()].filter(({ isStopping }) => !isStopping);
   }
 
   /** See `Report.takes`. */
   get takes(): number {
-    return this.#takes && this.#looksWithoutCatalog < CUT_OFF_LOOKS ? this.#p.partitions : 0;
+    return this.#isWilling && this.#pollsWithoutCatalog < CUT_OFF_POLLS ? this.#p.partitions : 0;
   }
 
-  /** Hands all partitions over while they are served. Resolves when that is done, nobody else takes any, or `graceMs` are over. */
+  /** Hands over all partitions while serving them. Resolves when that is done, no other node wants any, or `graceMs` has passed. */
   async leave(graceMs: number): Promise<void> {
-    const { coordinator, clock, lookMs } = this.#p;
-    this.#takes = false;
+    const { coordinator, clock, pollMs } = this.#p;
+    this.#isWilling = false;
     coordinator.announce();
-    for (let leftMs = graceMs; leftMs > 0 && !this.#isClosed; leftMs -= lookMs) {
-      this.#look();
-      const owns = [...this.#candidacies.values()].some(({ claim }) => claim !== undefined);
-      if (!owns || this.#plan?.takers.length === 0) return;
-      await pause(clock, lookMs);
+    for (let leftMs = graceMs; leftMs > 0 && !this.#isClosed; leftMs -= pollMs) {
+      this.#rebalance();
+      const leadsAny = [...this.#replicas.values()].some(({ claim }) => claim !== undefined);
+      if (!leadsAny || this.#plan?.takers.length === 0) return;
+      await pause(clock, pollMs);
     }
   }
 
-  /** Gives back what is left. */
+  /** Closes and releases the remaining partitions. */
   async close(): Promise<void> {
-    this.#takes = false;
+    this.#isWilling = false;
     this.#isClosed = true;
     this.#timer?.cancel();
     for (const unwatch of this.#unwatch.splice(0)) unwatch();
-    for (const candidacy of this.#candidacies.values()) candidacy.end();
-    while (this.#work.size > 0) await Promise.all(this.#work);
+    const replicas = [...this.#replicas.values()];
+    for (const replica of replicas) replica.stop();
+    await Promise.all(replicas.map(({ done }) => done));
   }
 
-  #lookAgainAndAgain(): void {
-    const { coordinator, hasCatalog } = this.#p;
-    // Two servers of NATS may not reach each other while both reach the one that keeps the claims.
+  #poll(): void {
+    const { coordinator, hasCatalog, clock, pollMs } = this.#p;
+    // Two NATS servers may be unable to reach each other while both reach the one that holds the leases.
     const isCutOff =
       !hasCatalog() &&
-      // Without a lease of its own it cannot tell: while NATS chooses a leader, nobody has one.
-      !this.candidacies.some(({ claim }) => claim?.held === false) &&
+      // A node without a node lease cannot tell, because no node has one while NATS elects a leader.
+      !this.replicas.some(({ claim }) => claim?.held === false) &&
       coordinator
         .members()
         .some(
           (one) =>
             one.id !== coordinator.self.id && reportOf(one).owns.some((owned) => owned.partition === HOME),
         );
-    this.#looksWithoutCatalog = isCutOff ? this.#looksWithoutCatalog + 1 : 0;
-    this.#look();
-    this.#timer = this.#p.clock.after(this.#p.lookMs, () => this.#lookAgainAndAgain());
+    this.#pollsWithoutCatalog = isCutOff ? this.#pollsWithoutCatalog + 1 : 0;
+    this.#rebalance();
+    this.#timer = clock.after(pollMs, () => this.#poll());
   }
 
-  #look(): void {
+  #rebalance(): void {
     if (this.#isClosed) return;
     const { coordinator, partitions } = this.#p;
     const self = coordinator.self.id;
     const reports = new Map(coordinator.members().map((member) => [member.id, reportOf(member)]));
     const plan = this.#planFor(reports);
-    const inherits = this.#inheritance(plan, reports);
+    const standsByFor = this.#largeToInherit(plan, reports);
     for (let partition = HOME + 1; partition < partitions; partition++) {
-      const owner = plan.owners.get(partition);
-      const candidacy = this.#candidacies.get(partition);
-      if (candidacy?.isEnding === true || this.#busy.has(partition)) continue;
-      if (candidacy?.claim !== undefined) {
-        const follows = owner === undefined || owner === self ? [] : (reports.get(owner)?.follows ?? []);
-        if (follows.some((one) => one.partition === partition && one.keepsUp)) candidacy.handOver();
-      } else if (owner === self) this.#supervise(partition, () => this.#claim(partition));
-      else if (!inherits.has(partition)) candidacy?.end();
-      else if (candidacy === undefined) this.#begin(partition, undefined);
+      const leader = plan.leaders.get(partition);
+      const replica = this.#replicas.get(partition);
+      if (replica?.isStopping === true) continue;
+      if (replica?.claim !== undefined) {
+        const follows = leader === undefined || leader === self ? [] : (reports.get(leader)?.follows ?? []);
+        if (follows.some((one) => one.partition === partition && one.keepsUp)) replica.handOver();
+      } else if (leader === self) {
+        if (replica?.isAcquiring !== true) void this.#acquire(replica ?? this.#startReplica(partition, true));
+      } else if (!standsByFor.has(partition)) replica?.stop();
+      else if (replica === undefined) this.#startReplica(partition, false);
     }
   }
 
   #planFor(reports: ReadonlyMap<string, Report>): Plan {
     const takers = [...reports].flatMap(([id, { takes }]) => (takes > 0 ? { id, partitions: takes } : []));
     const key = takers.map(({ id, partitions }) => `${id} ${partitions}`).join();
-    if (this.#plan?.key !== key) this.#plan = { key, takers, owners: assign(takers), without: new Map() };
+    if (this.#plan?.key !== key) this.#plan = { key, takers, leaders: assign(takers), without: new Map() };
     return this.#plan;
   }
 
-  /** The large partitions of others that this node would get if their owner crashed. */
-  #inheritance(plan: Plan, reports: ReadonlyMap<string, Report>): ReadonlySet<number> {
+  /** The large partitions that this node would get if their leader crashed. */
+  #largeToInherit(plan: Plan, reports: ReadonlyMap<string, Report>): ReadonlySet<number> {
     const self = this.#p.coordinator.self.id;
-    const inherits = new Set<number>();
+    const inherited = new Set<number>();
     for (const [id, { owns }] of reports) {
       for (const { partition, isLarge } of owns) {
         if (!isLarge || id === self) continue;
-        const owners = plan.without.get(id) ?? assign(plan.takers.filter((taker) => taker.id !== id));
-        plan.without.set(id, owners);
-        if (owners.get(partition) === self) inherits.add(partition);
+        const leaders = plan.without.get(id) ?? assign(plan.takers.filter((taker) => taker.id !== id));
+        plan.without.set(id, leaders);
+        if (leaders.get(partition) === self) inherited.add(partition);
       }
     }
-    return inherits;
+    return inherited;
   }
 
-  /** Asks for the claim; while another has it, the journal is followed. */
-  async #claim(partition: number): Promise<void> {
-    const { coordinator, log } = this.#p;
-    const claim = await coordinator.claim(claimOf(partition)).catch((error: unknown) => {
-      log.debug('Failed to request leadership of a partition', { partition, error: String(error) });
-      return undefined;
-    });
-    const candidacy = this.#candidacies.get(partition);
-    if (!this.#takes || candidacy?.isEnding === true) await claim?.release();
-    else if (candidacy === undefined) this.#begin(partition, claim);
-    else if (claim !== undefined) candidacy.grant(claim);
+  async #acquire(replica: Replica): Promise<void> {
+    const updates = this.#updates;
+    await replica.acquire();
+    // The leader may have resigned while the refusal was on its way.
+    if (this.#updates !== updates) this.#rebalance();
   }
 
-  #begin(partition: number, claim: Claim | undefined): void {
-    const candidacy = new Candidacy(partition, claim, this.#p);
-    this.#candidacies.set(partition, candidacy);
-    this.#keep(
-      candidacy.done.then((failed) => {
-        const forget = (): void => void this.#candidacies.delete(partition);
-        if (failed && !this.#isClosed) {
-          candidacy.claim = undefined;
-          this.#p.clock.after(AGAIN_MS, forget);
-        } else forget();
-      }),
-    );
-  }
-
-  #supervise(partition: number, work: () => Promise<void>): void {
-    this.#busy.add(partition);
-    const news = this.#news;
-    const ended = (): void => {
-      this.#busy.delete(partition);
-      // The claim may have been given back while the answer was under way.
-      if (this.#news !== news) this.#look();
-    };
-    this.#keep(work().finally(ended));
-  }
-
-  /** `work` must not reject. */
-  #keep(work: Promise<void>): void {
-    const kept = work.then(() => void this.#work.delete(kept));
-    this.#work.add(kept);
+  #startReplica(partition: number, acquireFirst: boolean): Replica {
+    const replica = new PartitionReplica(partition, this.#p, { acquireFirst });
+    this.#replicas.set(partition, replica);
+    void replica.done.then(() => this.#replicas.delete(partition));
+    return replica;
   }
 }

@@ -1,4 +1,4 @@
-/** Whose claim makes its holder the owner of a partition. */
+/** The name under which the coordinator records a partition's leader. */
 export function claimOf(partition: number): string {
   return `partition-${partition}`;
 }

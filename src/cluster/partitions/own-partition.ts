@@ -17,14 +17,7 @@ import { Entrance, type Need } from './entrance.js';
 import type { Extensions } from './extensions.js';
 import { LateConsumer, LateSubscription } from './late-readers.js';
 import { NotHere, type ChannelStats, type Partition } from './partition.js';
-
-/** A partition whose journal has been read to its end, under a claim. */
-export interface Opened {
-  readonly number: number;
-  readonly broker: OpenBroker;
-  readonly journal: Journal;
-  readonly claim: Claim;
-}
+import type { Opened } from './replica.js';
 
 export interface OwnPartitionParts {
   readonly access: CatalogAccess;

@@ -1,32 +1,49 @@
+// What members tell each other with every renewal of their node lease. Nodes of other versions read these fields, so the names are fixed.
 import type { Member, MemberAbout } from '../contract.js';
 
-/** A partition that a member holds the claim of. */
-export interface Owned {
+/** A member's part in the controller partition. */
+export interface ControllerReport {
+  readonly id: string;
+  readonly host: string;
+  /** `owner` (the leader), `standby`, `loading`, `gateway` or `draining`; `unknown` before its first report. */
+  readonly role: string;
+  readonly epoch: number;
+  /** Stream messages that a follower has not read. */
+  readonly lag: number;
+}
+
+/** A partition that a member leads. */
+export interface LeaderReport {
   readonly partition: number;
   readonly epoch: number;
-  /** Since the last renewal was asked for. */
+  /** Time since the last renewal of the node lease was requested. */
   readonly leaseAgeMs: number;
-  /** That wait in its outboxes. */
+  /** Messages waiting in its outboxes. */
   readonly letters: number;
-  /** Too large to be loaded in the time that a crash may take: its next owner is to follow it. */
+  /** Too large to load quickly after a crash, so its next leader should follow it all the time. */
   readonly isLarge: boolean;
 }
 
-/** A partition whose journal a member reads behind its owner. */
-export interface Followed {
+/** A partition that a member follows. */
+interface FollowerReport {
   readonly partition: number;
-  /** Messages of the stream that it has not read. */
+  /** Stream messages that it has not read. */
   readonly lag: number;
-  /** It could take over in a moment. */
+  /** See `PartitionReplica.isCaughtUp`. */
   readonly keepsUp: boolean;
 }
 
-/** What a member says of its partitions with each sign of life. */
+/** A member's partitions, in a cluster that has several. */
 export interface Report {
-  /** It takes the partitions below this number; 0 = none. */
+  /** It is willing to lead the partitions below this number; 0 means none. */
   readonly takes: number;
-  readonly owns: readonly Owned[];
-  readonly follows: readonly Followed[];
+  readonly owns: readonly LeaderReport[];
+  readonly follows: readonly FollowerReport[];
+}
+
+export function controllerReportOf({ id, about = {} }: Member): ControllerReport {
+  const { host = '', role = 'unknown', epoch = 0, lag = 0 } = about;
+  return { id, host: String(host), role: String(role), epoch: Number(epoch), lag: Number(lag) };
 }
 
 const NOTHING: Report = { takes: 0, owns: [], follows: [] };

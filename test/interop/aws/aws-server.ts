@@ -11,7 +11,7 @@ import {
   type SendMessageCommandOutput,
 } from '@aws-sdk/client-sqs';
 import * as v from 'valibot';
-import { NodeRoot } from '../../../src/app/node-root.js';
+import { ClusterRoot } from '../../../src/app/cluster/root.js';
 import type { ManualClock } from '../../../src/base/clock.js';
 import { SystemClock, type Clock } from '../../../src/base/clock.js';
 import { SystemIds } from '../../../src/base/ids.js';
@@ -114,7 +114,7 @@ async function startInCluster({ clock, log, config }: AwsServerOptions): Promise
     ...(clock !== undefined && { clock }),
     ...(log !== undefined && { log }),
   })) as ForwardedBroker;
-  const connectors = running.nodes.flatMap((node) => (node instanceof NodeRoot ? node.connectors : []));
+  const connectors = running.nodes.flatMap((node) => (node instanceof ClusterRoot ? node.connectors : []));
   const [first] = connectors as [Connector];
   const status = (): ConnectorStatus => {
     const { connections, counters } = first.status();

@@ -1,5 +1,5 @@
 import * as v from 'valibot';
-import type { NodeRoot } from '../../../src/app/node-root.js';
+import type { ClusterRoot } from '../../../src/app/cluster/root.js';
 import { SystemClock, type Clock, type ManualClock } from '../../../src/base/clock.js';
 import { SystemIds } from '../../../src/base/ids.js';
 import { silentLog } from '../../../src/base/log.js';
@@ -89,7 +89,7 @@ async function startInCluster({ clock, rest }: NativeServerOptions): Promise<Nat
     config,
     ...(clock && { clock }),
   })) as ForwardedBroker;
-  const [connector] = (running.nodes[0] as NodeRoot).connectors as [Connector];
+  const [connector] = (running.nodes[0] as ClusterRoot).connectors as [Connector];
   const { port } = running.address('native-grpc');
   const stop = async (): Promise<void> => {
     await connector.drain(0);

@@ -1,15 +1,15 @@
-import type { Ownership } from '../../../src/app/ownership.js';
 import { deferred } from '../../../src/base/deferred.js';
 import { SeededIds } from '../../../src/base/ids.js';
+import type { Bus, Coordinator } from '../../../src/cluster/contract.js';
 import { pause } from '../../../src/cluster/held-calls.js';
 import { openNatsBus } from '../../../src/cluster/nats/bus.js';
 import { ClusterNode } from '../../../src/cluster/node.js';
+import { ControllerElection } from '../../../src/cluster/partitions/controller-election.js';
 import { openBroker, type BrokerOptions, type OpenBroker } from '../../../src/core/broker.js';
 import { HOME } from '../../../src/core/ports/neighbours.js';
 import type { Delivery } from '../../../src/core/queue/types.js';
-import { openJetStreamJournal } from '../../../src/journal/jetstream/index.js';
 import type { ClockFaults } from '../../support/simulated-time.js';
-import { BaseProcess, JOURNAL_SIZES, LIMITS, START_AGAIN_MS, TIMES } from '../base-process.js';
+import { BaseProcess, LIMITS, START_AGAIN_MS, TIMES } from '../base-process.js';
 import { Member } from './member.js';
 import type { PartitionedWorld } from './world.js';
 
@@ -17,7 +17,7 @@ import type { PartitionedWorld } from './world.js';
 const GRACE_MS = 400;
 const LOOK_MS = 20;
 
-/** One life of a node among several partitions: the product's own parts, put together and taken apart as `NodeRoot` does. */
+/** One life of a node among several partitions: the product's own parts, put together and taken apart as `ClusterRoot` does. */
 export class PartitionedProcess extends BaseProcess {
   readonly isGateway: boolean;
   /** The process's present member, from its joining to its close. */
@@ -27,7 +27,7 @@ export class PartitionedProcess extends BaseProcess {
   readonly #world: PartitionedWorld;
   readonly #stopped: Promise<void>;
   readonly #stopAsked = deferred<undefined>();
-  #ownership: Ownership | undefined;
+  #election: ControllerElection | undefined;
 
   constructor(world: PartitionedWorld, name: string, faults: ClockFaults) {
     super(world, name, faults);
@@ -54,7 +54,7 @@ export class PartitionedProcess extends BaseProcess {
 
   stop(): Promise<void> {
     this.isStopping = true;
-    this.#ownership?.cancel();
+    this.#election?.cancel();
     this.#stopAsked.resolve(undefined);
     return this.#stopped;
   }
@@ -75,36 +75,46 @@ export class PartitionedProcess extends BaseProcess {
   async #live(): Promise<void> {
     const { clock, isGateway } = this;
     const log = this.#world.logOf(this.name);
-    let node: ClusterNode | undefined;
-    const ownership = this.newOwnership({
-      isGateway,
-      about: () => node?.about() ?? {},
-      openBus: (coordinator) =>
-        openNatsBus({ subjects: this.#world.network.connect(this), coordinator, prefix: 'sim', clock, log }),
-    });
-    this.#ownership = ownership;
-    let becomingHome = Promise.resolve();
+    const election = new ControllerElection({ isGateway });
+    this.#election = election;
+    let [coordinator, bus, node]: [Coordinator?, Bus?, ClusterNode?] = [];
     try {
-      await ownership.join();
-      node = this.#newNode(ownership);
-      if (!isGateway) becomingHome = this.#becomeHome(node, ownership);
-      const failed = becomingHome.then(
-        () => ownership.ended,
-        (error: unknown) => this.suspect(error),
-      );
-      await this.#serve(node, Promise.race([this.#stopAsked.promise, ownership.ended, failed]));
+      coordinator = await this.join(election, () => ({ ...election.about(), ...node?.about() }));
+      bus = await openNatsBus({
+        subjects: this.#world.network.connect(this),
+        coordinator,
+        prefix: 'sim',
+        clock,
+        log,
+      });
+      const joined = this.#newNode(coordinator, bus);
+      node = joined;
+      this.startElection(election, {
+        coordinator,
+        openBroker: (request) => joined.open(request),
+        lead: (opened) => {
+          joined.leadController(opened);
+          joined.lead();
+        },
+      });
+      await this.#serve(node, Promise.race([this.#stopAsked.promise, election.lost]));
     } catch (error) {
       this.suspect(error);
     }
-    ownership.cancel();
-    if (this.member?.isServing === true) await node?.leave(this.#stopping() ? GRACE_MS : 0);
+    election.cancel();
+    if (this.member?.isServing === true) {
+      const graceMs = this.#stopping() ? GRACE_MS : 0;
+      await node?.leave(graceMs);
+      await election.handOver(graceMs);
+    }
     this.member?.drain();
-    await becomingHome.catch(() => undefined);
     this.member?.end();
     // A journal that does not answer cannot be closed in order.
     await node?.close().catch((error: unknown) => this.suspect(error));
     this.member = undefined;
-    await ownership.release();
+    await election.close();
+    await bus?.close();
+    await coordinator?.close();
   }
 
   async #serve(node: ClusterNode, ended: Promise<unknown>): Promise<void> {
@@ -120,32 +130,18 @@ export class PartitionedProcess extends BaseProcess {
     await over;
   }
 
-  async #becomeHome(node: ClusterNode, ownership: Ownership): Promise<void> {
-    const lastCheckpoint = (): boolean => !ownership.hasFollower;
-    const opened = await ownership.takeOver(async (journal, tenure) => ({
-      journal,
-      broker: await node.open({ partition: HOME, journal, tenure, lastCheckpoint }),
-    }));
-    const { claim } = ownership;
-    if (claim === undefined) throw new Error('the journal was taken over without a claim');
-    node.beHome({ ...opened, claim });
-    node.lead();
-  }
-
-  #newNode({ cluster }: Ownership): ClusterNode {
+  #newNode(coordinator: Coordinator, bus: Bus): ClusterNode {
     const { clock } = this;
     const { monotonicMs } = clock;
     const { journals, largeBytes, random } = this.#world;
-    const log = this.#world.logOf(cluster.coordinator.self.id);
+    const log = this.#world.logOf(coordinator.self.id);
     const node: ClusterNode = new ClusterNode({
-      ...cluster,
+      coordinator,
+      bus,
       partitions: journals.length,
       keptAtHome: [],
       leaseMs: TIMES.leaseMs,
-      openJournal: ({ partition, ...request }) => {
-        const own = { clock, monotonicMs, log: log.child({ partition }) };
-        return openJetStreamJournal({ ...this.streamsOf(partition), ...JOURNAL_SIZES, ...request, ...own });
-      },
+      openJournal: (request) => this.openJournal(request),
       limitsOf: () => LIMITS,
       largeBytes,
       openBroker: (options) => this.#openWatched(options, node),

@@ -2,23 +2,24 @@ import { once } from 'node:events';
 import { connect as connectHttp2 } from 'node:http2';
 import { connect, type Socket } from 'node:net';
 import { afterEach, describe, expect, it } from 'vitest';
-import { ManualClock } from '../../base/clock.js';
-import { silentLog } from '../../base/log.js';
-import { ForwardedConnections } from '../../cluster/connections.js';
-import type { Coordinator } from '../../cluster/contract.js';
-import { ForwardedSocket } from '../../connectors/kit/forwarded-socket.js';
-import { MemoryBus } from '../../../test/support/memory-bus.js';
-import { configFrom } from '../read-config.js';
-import { Doors } from './doors.js';
+import { ManualClock } from '../../../base/clock.js';
+import { deferred } from '../../../base/deferred.js';
+import { silentLog } from '../../../base/log.js';
+import { ForwardedConnections } from '../../../cluster/connections.js';
+import type { Coordinator } from '../../../cluster/contract.js';
+import type { FollowerPhase } from '../../../cluster/partitions/controller-election.js';
+import { ForwardedSocket } from '../../../connectors/kit/forwarded-socket.js';
+import { MemoryBus } from '../../../../test/support/memory-bus.js';
+import { configFrom } from '../../read-config.js';
 import { StandbyListeners } from './listeners.js';
-import { STANDBY_LIMITS, type StandbyPhase } from './options.js';
+import { STANDBY_LIMITS, type Admit } from './options.js';
 
 /** A node that owns nothing, beside another that may be the owner. */
 class Standby {
   readonly clock = new ManualClock();
-  readonly doors = new Doors();
+  readonly ownConnectors = deferred<Admit>();
   owner: string | undefined;
-  phase: StandbyPhase = 'standby';
+  phase: FollowerPhase = 'standby';
   readonly #listeners: StandbyListeners;
   readonly #owner: ForwardedConnections;
   #ports: ReadonlyMap<string, number> = new Map();
@@ -50,7 +51,7 @@ class Standby {
       }),
       tls: undefined,
       connections: connections('self'),
-      doors: this.doors,
+      ownConnectors: this.ownConnectors.promise,
       status: () => ({
         node: 'self',
         members: [{ id: 'self', host: 'h', role: 'standby', epoch: 0, lag: 3 }],
@@ -190,7 +191,7 @@ describe('a node that owns nothing', () => {
     await standby.unbind();
     await expect(standby.dial('aws')).rejects.toThrow('ECONNREFUSED');
     standby.owner = 'self';
-    standby.doors.open((listener, own) => {
+    standby.ownConnectors.resolve((listener, own) => {
       own.write(`${listener} `);
       own.pipe(own);
     });

@@ -1,15 +1,14 @@
 import type { Socket } from 'node:net';
-import type { ConnectionHead } from '../../cluster/connections.js';
-import type { Address } from '../../connectors/kit/connector.js';
-import { ForwardedSocket } from '../../connectors/kit/forwarded-socket.js';
-import { TcpListener, type PeerConnection } from '../../connectors/kit/tcp-listener.js';
-import { isSecure, peerNameOf } from '../../connectors/kit/tls-gate.js';
-import { BrokerError } from '../../core/errors.js';
-import { plannedListeners, type ListenerPlan } from '../listeners.js';
+import type { ConnectionHead } from '../../../cluster/connections.js';
+import type { Address } from '../../../connectors/kit/connector.js';
+import { ForwardedSocket } from '../../../connectors/kit/forwarded-socket.js';
+import { TcpListener, type PeerConnection } from '../../../connectors/kit/tcp-listener.js';
+import { isSecure, peerNameOf } from '../../../connectors/kit/tls-gate.js';
+import { BrokerError } from '../../../core/errors.js';
+import { plannedListeners, type ListenerPlan } from '../../listeners.js';
 import { StandbyApi } from './api.js';
-import type { Admit } from './doors.js';
 import { join } from './join.js';
-import { STANDBY_LIMITS, type StandbyOptions } from './options.js';
+import { STANDBY_LIMITS, type Admit, type StandbyOptions } from './options.js';
 import { Refusals } from './refusals.js';
 
 /**
@@ -28,7 +27,7 @@ export class StandbyListeners {
   constructor(options: StandbyOptions) {
     this.#o = options;
     this.#refusals = new Refusals(options.clock, options.log);
-    if (options.forwards?.('api') === false) return;
+    if (options.onlyControllerPorts === true) return;
     this.#api = new StandbyApi(options, () => ({
       open: this.#open,
       total: this.#total,
@@ -41,7 +40,7 @@ export class StandbyListeners {
     const { host } = config;
     const addresses: Address[] = [];
     for (const plan of plannedListeners(config, tls)) {
-      if (this.#o.forwards?.(plan.name) === false) continue;
+      if (this.#o.onlyControllerPorts === true && plan.runsOn !== 'controller') continue;
       const listener = new TcpListener({
         host,
         port: plan.port,
@@ -116,7 +115,7 @@ export class StandbyListeners {
 
   /** Waits for this node's own connectors. Replaying the journal can take long, so the wait has the same limit as waiting for a leader. */
   #opened(): Promise<Admit> {
-    const { doors, clock } = this.#o;
+    const { ownConnectors, clock } = this.#o;
     return new Promise((resolve, reject) => {
       const timer = clock.after(STANDBY_LIMITS.holdMs, () =>
         reject(
@@ -126,7 +125,7 @@ export class StandbyListeners {
           ),
         ),
       );
-      void doors.opened.then((admit) => {
+      void ownConnectors.then((admit) => {
         timer.cancel();
         resolve(admit);
       });

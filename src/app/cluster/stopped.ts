@@ -1,18 +1,15 @@
-import type { Clock } from '../base/clock.js';
-import type { Claim, Coordinator } from '../cluster/contract.js';
-import { claimOf } from '../cluster/partitions/claims.js';
-import { exportCluster, importCluster, type StoppedCluster } from '../cluster/transfer/index.js';
-import { BrokerError } from '../core/errors.js';
-import { mustBeEmpty, type PortableFigures } from '../core/partition/portable.js';
-import type { Journal } from '../core/ports/journal.js';
-import { openJetStreamJournal } from '../journal/jetstream/index.js';
-import { joinCluster } from './cluster.js';
-import type { StoppedStoreParts } from './stopped-store.js';
-import { readStoreFile, readStoreFileStateFirst, writeStoreFile } from './store-file.js';
-import { prepareForLetters, sitesBy } from './stored-channels.js';
+import type { Claim } from '../../cluster/contract.js';
+import { acquireAll } from '../../cluster/transfer/acquire-all.js';
+import { exportCluster, importCluster, type StoppedCluster } from '../../cluster/transfer/index.js';
+import { BrokerError } from '../../core/errors.js';
+import { mustBeEmpty, type PortableFigures } from '../../core/partition/portable.js';
+import type { Journal } from '../../core/ports/journal.js';
+import { openJetStreamJournal } from '../../journal/jetstream/index.js';
+import { joinCluster } from './join.js';
+import type { StoppedStoreParts } from '../stopped-store.js';
+import { readStoreFile, readStoreFileStateFirst, writeStoreFile } from '../store-file.js';
+import { prepareForLetters, sitesBy } from '../stored-channels.js';
 
-/** How often a claim is asked for. */
-const ASK_MS = 150;
 /** What all journals together keep of what they wrote. */
 const FRESH_BYTES_MAX = 64 << 20;
 
@@ -55,7 +52,7 @@ async function withCluster<T>(
   try {
     const found = await cluster.partitionCount();
     const partitions = Math.max(found, partitionsMin);
-    const claims = await claimAll(cluster.coordinator, partitions, 2 * config.nats.leaseMs, clock);
+    const claims = await acquireAll(cluster.coordinator, partitions, 2 * config.nats.leaseMs, clock);
     const open = async (partition: number): Promise<Journal> => {
       const journal = await openJetStreamJournal({
         ...(await cluster.openStreams(partition)),
@@ -74,29 +71,4 @@ async function withCluster<T>(
     await cluster.coordinator.close();
     await cluster.close();
   }
-}
-
-/**
- * A node that crashed gave nothing back: its lease has to end before it is known that it serves no more. Home comes first, which a
- * running cluster never gives away: no partition that is between two of its nodes is taken from it.
- */
-async function claimAll(
-  coordinator: Coordinator,
-  partitions: number,
-  waitMs: number,
-  clock: Clock,
-): Promise<readonly Claim[]> {
-  const claims: Claim[] = [];
-  for (let leftMs = waitMs; claims.length < partitions;) {
-    const claim = await coordinator.claim(claimOf(claims.length));
-    if (claim !== undefined) {
-      claims.push(claim);
-      continue;
-    }
-    if (leftMs <= 0)
-      throw new BrokerError('precondition', 'A node of this cluster is still running. Stop all nodes first');
-    await new Promise<void>((resolve) => clock.after(ASK_MS, resolve));
-    leftMs -= ASK_MS;
-  }
-  return claims;
 }

@@ -1,6 +1,6 @@
 import type { Socket } from 'node:net';
-import type { Clock } from '../../base/clock.js';
-import type { ForwardedSocket } from '../../connectors/kit/forwarded-socket.js';
+import type { Clock } from '../../../base/clock.js';
+import type { ForwardedSocket } from '../../../connectors/kit/forwarded-socket.js';
 
 /** How long the owner may take for what a client sent that is gone. */
 const LINGER_MS = 5_000;

@@ -1,5 +1,5 @@
-import { BrokerError } from '../../core/errors.js';
-import type { Bus, BusHandlers, BusStream, Member } from '../contract.js';
+import { BrokerError } from '../../src/core/errors.js';
+import type { Bus, BusHandlers, BusStream, Member } from '../../src/cluster/contract.js';
 
 /** The bus of a single machine: services may be registered, but there is nobody to call. */
 export class LocalBus implements Bus {

@@ -8,12 +8,12 @@ import {
 } from 'node:http';
 import type { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
-import { ForwardedSocket } from '../../connectors/kit/forwarded-socket.js';
-import { TcpListener } from '../../connectors/kit/tcp-listener.js';
-import { isSecure, peerNameOf } from '../../connectors/kit/tls-gate.js';
-import { apiBrowserGuard } from '../../ops/api/browser-guard.js';
-import type { Metrics } from '../../ops/metrics.js';
-import { createStandbyMetrics, type StandbyMetricsSources } from '../../ops/standby-metrics.js';
+import { ForwardedSocket } from '../../../connectors/kit/forwarded-socket.js';
+import { TcpListener } from '../../../connectors/kit/tcp-listener.js';
+import { isSecure, peerNameOf } from '../../../connectors/kit/tls-gate.js';
+import { apiBrowserGuard } from '../../../ops/api/browser-guard.js';
+import type { Metrics } from '../../../ops/metrics.js';
+import { createStandbyMetrics, type StandbyMetricsSources } from '../../../ops/standby-metrics.js';
 import { STANDBY_LIMITS, type StandbyOptions } from './options.js';
 import { NO_LEADER } from './refusals.js';
 

@@ -1,15 +1,15 @@
 import { jetstreamManager } from '@nats-io/jetstream';
 import type { NatsConnection } from '@nats-io/transport-node';
-import type { Clock } from '../base/clock.js';
-import { planStreams, storageOf, type AccountInfo } from '../cluster/nats/account-limits.js';
-import { explainDenial } from '../cluster/nats/permissions.js';
+import type { Clock } from '../../base/clock.js';
+import { planStreams, storageOf, type AccountInfo } from '../../cluster/nats/account-limits.js';
+import { explainDenial } from '../../cluster/nats/permissions.js';
 import {
   journalNames,
   natsStreamNames,
   openNatsStream,
   type JetStreamJournalOptions,
-} from '../journal/jetstream/index.js';
-import type { Config } from './settings.js';
+} from '../../journal/jetstream/index.js';
+import type { Config } from '../settings.js';
 
 const ACCOUNT_INFO_TIMEOUT_MS = 4_000;
 /** Partitions whose streams are created together. Each new stream waits for an election. */

@@ -1,4 +1,4 @@
-import type { Claim, Coordinator, Member } from '../contract.js';
+import type { Claim, Coordinator, Member } from '../../src/cluster/contract.js';
 
 /**
  * The coordinator of a single machine: one member, every claim is ours unless we hold it already. Epochs begin at the

@@ -2,10 +2,10 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { nkeys } from '@nats-io/transport-node';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { temporaryFolder } from '../../test/support/folder.js';
-import { credentialsOf } from '../cluster/nats/connection.js';
+import { temporaryFolder } from '../../../test/support/folder.js';
+import { credentialsOf } from '../../cluster/nats/connection.js';
 import { natsFiles } from './nats-files.js';
-import { configFrom } from './read-config.js';
+import { configFrom } from '../read-config.js';
 
 const user = nkeys.createUser();
 const seed = Buffer.from(user.getSeed()).toString();

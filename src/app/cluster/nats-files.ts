@@ -1,7 +1,7 @@
-import type { NatsFiles } from '../cluster/nats/connection.js';
-import { FileError, readCredentialFile, readPemFile } from '../connectors/kit/files/read-file.js';
-import { BrokerError } from '../core/errors.js';
-import type { Config } from './settings.js';
+import type { NatsFiles } from '../../cluster/nats/connection.js';
+import { FileError, readCredentialFile, readPemFile } from '../../connectors/kit/files/read-file.js';
+import { BrokerError } from '../../core/errors.js';
+import type { Config } from '../settings.js';
 
 type Read = (setting: string, path: string) => string;
 

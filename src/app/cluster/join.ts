@@ -1,46 +1,40 @@
-import type { Clock } from '../base/clock.js';
-import type { Log } from '../base/log.js';
-import { ForwardedConnections } from '../cluster/connections.js';
-import type { Bus, Coordinator, MemberAbout } from '../cluster/contract.js';
-import { openNatsBus } from '../cluster/nats/bus.js';
-import { connectNats } from '../cluster/nats/connection.js';
-import { openNatsCoordinator } from '../cluster/nats/coordinator.js';
-import { explainDenial, requirePermissions } from '../cluster/nats/permissions.js';
-import { checkSyncInterval } from '../cluster/nats/sync-check.js';
-import { connectSubjects } from '../cluster/nats/subjects/connection.js';
-import { BrokerError } from '../core/errors.js';
-import { HOME } from '../core/ports/neighbours.js';
+import type { Clock } from '../../base/clock.js';
+import type { Log } from '../../base/log.js';
+import { ForwardedConnections } from '../../cluster/connections.js';
+import type { Bus, Coordinator, MemberAbout } from '../../cluster/contract.js';
+import { openNatsBus } from '../../cluster/nats/bus.js';
+import { connectNats } from '../../cluster/nats/connection.js';
+import { openNatsCoordinator } from '../../cluster/nats/coordinator.js';
+import { explainDenial, requirePermissions } from '../../cluster/nats/permissions.js';
+import { checkSyncInterval } from '../../cluster/nats/sync-check.js';
+import { connectSubjects } from '../../cluster/nats/bus-connection.js';
+import { claimOf } from '../../cluster/partitions/claims.js';
+import { BrokerError } from '../../core/errors.js';
+import { HOME } from '../../core/ports/neighbours.js';
 import {
   journalNames,
   natsStreamExists,
   natsStreamNames,
   partitionCount,
-} from '../journal/jetstream/index.js';
-import { bucketName, planClusterStreams, type Streams } from './cluster-streams.js';
+} from '../../journal/jetstream/index.js';
+import { bucketName, planClusterStreams, type Streams } from './streams.js';
 import { natsFiles, requireNatsFiles } from './nats-files.js';
-import { CLAIM } from './partition.js';
-import type { Config } from './settings.js';
+import type { Config } from '../settings.js';
 
 /** Renewals within a lease. */
 const BEATS_PER_LEASE = 5;
-
-export type { Streams };
 
 /** A node's membership in a cluster. */
 export interface Cluster {
   readonly coordinator: Coordinator;
   readonly bus: Bus;
   readonly connections: ForwardedConnections;
-  /** The streams of a partition's journal, made when there are none. Default: home's. */
+  /** Opens the streams of a partition's journal, and creates those that are missing. Default: partition 0. */
   openStreams(partition?: number): Promise<Streams>;
   /** One more than the highest partition that has a journal. */
   partitionCount(): Promise<number>;
-  /** Leaves it; claims are given back. */
+  /** Leaves the cluster and releases every leadership. */
   close(): Promise<void>;
-}
-
-/** A membership on real NATS servers. */
-export interface NatsCluster extends Cluster {
   /** Creates the missing streams of all configured partitions. Rejects with `precondition` when NATS refuses one. */
   createStreams(): Promise<void>;
   /** Logs a warning unless the servers are known to sync every write. */
@@ -58,7 +52,7 @@ export async function joinCluster(parts: {
   readonly isRetry?: boolean;
   readonly clock: Clock;
   readonly log: Log;
-}): Promise<NatsCluster> {
+}): Promise<Cluster> {
   const { id, about, clock, log } = parts;
   const { nats } = parts.config;
   requireNatsFiles(nats);
@@ -95,7 +89,7 @@ export async function joinCluster(parts: {
     return {
       coordinator,
       bus,
-      connections: new ForwardedConnections({ coordinator, bus, claim: CLAIM, clock, log }),
+      connections: new ForwardedConnections({ coordinator, bus, claim: claimOf(HOME), clock, log }),
       partitionCount: async () => partitionCount(nats.name, await natsStreamNames(nc)),
       openStreams: (partition = HOME) => streams.open(partition),
       createStreams: () => streams.createMissing(),
@@ -116,7 +110,7 @@ export async function joinCluster(parts: {
 }
 
 /** How the configuration says that NATS is reached. */
-export function natsAccess({ nats }: Config): Omit<Parameters<typeof connectNats>[0], 'name' | 'log'> {
+function natsAccess({ nats }: Config): Omit<Parameters<typeof connectNats>[0], 'name' | 'log'> {
   const given = (text: string): string | undefined => (text === '' ? undefined : text);
   return {
     servers: listOf(nats.url),

@@ -1,11 +1,11 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { temporaryFolder } from '../../test/support/folder.js';
-import { ManualClock } from '../base/clock.js';
-import { silentLog } from '../base/log.js';
-import { joinCluster } from './cluster.js';
-import { configFrom, type ConfigOverrides } from './read-config.js';
+import { temporaryFolder } from '../../../test/support/folder.js';
+import { ManualClock } from '../../base/clock.js';
+import { silentLog } from '../../base/log.js';
+import { joinCluster } from './join.js';
+import { configFrom, type ConfigOverrides } from '../read-config.js';
 
 /** Nothing listens there: what is refused for a file is refused before. */
 const NOWHERE = 'nats://127.0.0.1:1';

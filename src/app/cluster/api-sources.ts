@@ -1,0 +1,130 @@
+import type { ClusterNode } from '../../cluster/node.js';
+import type { Opened } from '../../cluster/partitions/replica.js';
+import { reportOf } from '../../cluster/partitions/reports.js';
+import type { BrokerFigures } from '../../core/broker.js';
+import type { Journal, JournalStats } from '../../core/ports/journal.js';
+import { HOME } from '../../core/ports/neighbours.js';
+import type { ClusterPartition } from '../../ops/cluster-status.js';
+import { readiness, type Phase } from '../../ops/health.js';
+import type { ApiSources } from '../serving.js';
+import type { Membership } from './membership.js';
+
+const NO_LEASE = 'this node has no lease';
+const NO_CONTROLLER = 'this node does not reach the owner of the registry';
+
+/** What the API reports on the leader of a cluster's only partition. */
+export function leaderSources(
+  { broker, journal, claim }: Opened,
+  membership: Membership,
+  phase: () => Phase,
+): ApiSources {
+  return {
+    broker,
+    figures: () => broker.figures(),
+    journal,
+    cluster: () => membership.status(),
+    readiness: () => {
+      if (!claim.held) return readiness(phase(), NO_LEASE, NO_LEASE);
+      const { shortage, outage } = broker.figures();
+      return readiness(phase(), shortage, outage);
+    },
+  };
+}
+
+/** A node's stats are the sums over the partitions that it leads. Adding up all nodes gives the cluster's stats. */
+export function nodeSources(node: ClusterNode, membership: Membership, phase: () => Phase): ApiSources {
+  const { own, broker } = node;
+  const journals = (): readonly Journal[] => own.all().map(({ journal }) => journal);
+  const figures: ApiSources['figures'] = () => {
+    const all = own.all().map((partition) => partition.broker.figures());
+    const shortage = all.find((one) => one.shortage !== undefined)?.shortage;
+    return { ...sums(all, FIGURES), shortage };
+  };
+  return {
+    broker: {
+      queues: (prefix) => own.all().flatMap((partition) => partition.broker.queues(prefix)),
+      queueStats: (name) => broker.queueStats(name),
+    },
+    figures,
+    journal: {
+      get shortage() {
+        return journals().find(({ shortage }) => shortage !== undefined)?.shortage;
+      },
+      space: () => {
+        const all = journals().map((journal) => journal.space());
+        const freeBytes = Math.min(Number.MAX_SAFE_INTEGER, ...all.map((space) => space.freeBytes));
+        return { ...sums(all, ['usedBytes']), freeBytes };
+      },
+      stats: () => {
+        const all = journals().map((journal) => journal.stats());
+        return { ...sums(all, COMMITS), commitMsMax: Math.max(0, ...all.map((one) => one.commitMsMax)) };
+      },
+    },
+    partitionOf: (site) => node.access.catalog.partitionOf(site),
+    cluster: () => ({ ...membership.status(), partitions: partitionsOf(node, membership) }),
+    // Trouble in one partition is no outage of this node: it still serves the others, and every other node would fail the same calls.
+    readiness: () =>
+      node.access.isCurrent
+        ? readiness(phase(), figures().shortage)
+        : readiness(phase(), NO_CONTROLLER, NO_CONTROLLER),
+  };
+}
+
+const FIGURES = [
+  'queues',
+  'subChannels',
+  'logs',
+  'messages',
+  'letters',
+  'memoryBytes',
+  'liveBytes',
+  'checkpoints',
+  'cleanedBytes',
+] as const satisfies readonly (keyof BrokerFigures)[];
+const COMMITS = [
+  'entries',
+  'bytes',
+  'groups',
+  'syncs',
+  'commitMsTotal',
+] as const satisfies readonly (keyof JournalStats)[];
+
+function sums<K extends string>(
+  all: readonly Readonly<Record<K, number>>[],
+  keys: readonly K[],
+): Record<K, number> {
+  const total = keys.map((key) => [key, all.reduce((sum, one) => sum + one[key], 0)]);
+  return Object.fromEntries(total) as Record<K, number>;
+}
+
+/** The state of each partition, according to the members' latest reports. */
+function partitionsOf(node: ClusterNode, membership: Membership): readonly ClusterPartition[] {
+  const reports = membership.cluster.coordinator
+    .members()
+    .map((member) => ({ id: member.id, ...reportOf(member) }));
+  const { queue, log } = node.access.catalog.channels;
+  const channels = new Map<number, number>();
+  for (const { partition } of [...queue.values(), ...log.values()])
+    channels.set(partition, (channels.get(partition) ?? 0) + 1);
+  const standbys = membership.status().members.filter(({ role }) => role === 'standby' || role === 'loading');
+  return Array.from({ length: node.partitionCount }, (_, partition) => {
+    const owners = reports.flatMap(({ id, owns }) =>
+      owns.filter((one) => one.partition === partition).map((one) => ({ owner: id, ...one })),
+    );
+    const [latest] = owners.sort((a, b) => b.epoch - a.epoch);
+    const followers = reports.flatMap(({ id, follows }) =>
+      follows.filter((one) => one.partition === partition).map(({ lag }) => ({ id, lag })),
+    );
+    return {
+      partition,
+      channels: channels.get(partition) ?? 0,
+      ...(latest && {
+        owner: latest.owner,
+        epoch: latest.epoch,
+        leaseAgeMs: latest.leaseAgeMs,
+        letters: latest.letters,
+      }),
+      followers: partition === HOME ? standbys.map(({ id, lag }) => ({ id, lag })) : followers,
+    };
+  });
+}

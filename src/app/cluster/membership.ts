@@ -1,0 +1,186 @@
+import { deferred } from '../../base/deferred.js';
+import type { MemberAbout } from '../../cluster/contract.js';
+import { joinWithRetries } from '../../cluster/join.js';
+import { claimOf } from '../../cluster/partitions/claims.js';
+import type { ControllerElection } from '../../cluster/partitions/controller-election.js';
+import type { JournalRequest } from '../../cluster/partitions/replica.js';
+import { controllerReportOf } from '../../cluster/partitions/reports.js';
+import type { Address } from '../../connectors/kit/connector.js';
+import { ForwardedSocket } from '../../connectors/kit/forwarded-socket.js';
+import { LEAVING } from '../../connectors/kit/tcp-listener.js';
+import { BrokerError } from '../../core/errors.js';
+import type { Journal } from '../../core/ports/journal.js';
+import { HOME } from '../../core/ports/neighbours.js';
+import { openJetStreamJournal, type JetStreamJournalOptions } from '../../journal/jetstream/index.js';
+import type { ClusterStatus } from '../../ops/cluster-status.js';
+import type { InstanceParts } from '../instance.js';
+import type { Stage } from '../lifecycle.js';
+import type { Serving } from '../serving.js';
+import type { Config } from '../settings.js';
+import { VERSION } from '../version.js';
+import { joinCluster, type Cluster } from './join.js';
+import type { StandbyListeners } from './standby/listeners.js';
+import type { Admit } from './standby/options.js';
+import type { Streams } from './streams.js';
+
+type MembershipParts = InstanceParts & {
+  readonly serving: Serving;
+  readonly election: ControllerElection;
+  readonly about: () => MemberAbout;
+};
+
+/** A node's connection to its cluster: NATS, the partitions' journals, and client connections forwarded to the controller's leader. */
+export class Membership {
+  /** The ports whose connections this node forwards. Undefined if it has led the controller partition from the start. */
+  standbyAddresses: readonly Address[] | undefined;
+  readonly #p: MembershipParts;
+  readonly #id: string;
+  readonly #streams = new Map<number, Streams>();
+  readonly #ownConnectors = deferred<Admit>();
+  #cluster: Cluster | undefined;
+  #standby: StandbyListeners | undefined;
+  #unserve: (() => void) | undefined;
+
+  constructor(parts: MembershipParts) {
+    this.#p = parts;
+    this.#id = parts.ids.uuid();
+  }
+
+  get hasJoined(): boolean {
+    return this.#cluster !== undefined;
+  }
+
+  get cluster(): Cluster {
+    if (this.#cluster === undefined) throw new Error('This node has not joined the cluster');
+    return this.#cluster;
+  }
+
+  status(): ClusterStatus {
+    const { claim } = this.#p.election;
+    return {
+      node: this.#id,
+      ...(claim && { leaseLeftMs: Math.round(claim.leaseLeftMs) }),
+      members: this.cluster.coordinator.members().map(controllerReportOf),
+    };
+  }
+
+  stage(): Stage {
+    const { config, serving, election, isPatient = false, clock, log } = this.#p;
+    return {
+      name: 'membership',
+      start: async () => {
+        // A patient node may wait long for NATS, and answers probes meanwhile.
+        const options = { config, tls: serving.security.tls, version: VERSION, clock, log };
+        const probes = isPatient ? (await import('./standby/api.js')).joiningApi(options) : undefined;
+        await probes?.start();
+        const retries = { isPatient, isCancelled: () => election.isCancelled, clock, log };
+        this.#cluster = await joinWithRetries((isRetry) => this.#join(isRetry), retries).finally(() =>
+          probes?.stop(),
+        );
+      },
+      drain: async (graceMs) => {
+        if (election.claim === undefined) await this.#standby?.drain(graceMs);
+      },
+      stop: async () => {
+        await election.close();
+        await this.#standby?.stop();
+        await this.#cluster?.close();
+      },
+    };
+  }
+
+  async openJournal({
+    partition,
+    ...options
+  }: JournalRequest & Partial<JetStreamJournalOptions>): Promise<Journal> {
+    const { config, clock, log } = this.#p;
+    const streams = this.#streams.get(partition) ?? (await this.cluster.openStreams(partition));
+    this.#streams.set(partition, streams);
+    const minFreeBytes = Math.min(config.store.minFreeBytes, config.nats.maxBytes / 10);
+    return openJetStreamJournal({
+      ...streams,
+      ...options,
+      minFreeBytes: Math.max(minFreeBytes, streams.accountReserveBytes ?? 0),
+      clock,
+      monotonicMs: () => performance.now(),
+      log: log.child({ partition }),
+    });
+  }
+
+  /** Opens the ports of what runs only on the controller's leader, and forwards their connections there. */
+  async standBy(): Promise<void> {
+    const { config, serving, election, onStandby, clock, log } = this.#p;
+    const { coordinator, connections } = this.cluster;
+    const { StandbyListeners } = await import('./standby/listeners.js');
+    this.#standby = new StandbyListeners({
+      config,
+      tls: serving.security.tls,
+      connections,
+      ownConnectors: this.#ownConnectors.promise,
+      onlyControllerPorts: config.nats.partitions > 1,
+      status: () => this.status(),
+      phase: () => election.phase,
+      hasOwner: async () => (await coordinator.owner(claimOf(HOME))) !== undefined,
+      version: VERSION,
+      clock,
+      log,
+    });
+    this.standbyAddresses = await this.#standby.start();
+    onStandby?.();
+    const addresses = this.standbyAddresses.map(({ name, host, port }) => [name, `${host}:${port}`] as const);
+    log.info('standby', { node: this.#id, addresses: Object.fromEntries(addresses) });
+  }
+
+  /** Frees the standby's ports for this node's own connectors. */
+  async releasePorts(): Promise<void> {
+    await this.#standby?.unbind();
+  }
+
+  /** Passes to this node's connectors the connections that waited here for a leader, and those that other nodes forward. */
+  acceptForwarded(): void {
+    const { admit } = this.#p.serving;
+    this.#ownConnectors.resolve(admit);
+    this.#unserve = this.cluster.connections.serve(
+      (head, stream, leaving) =>
+        new Promise((resolve) => {
+          const socket = new ForwardedSocket(stream, head);
+          // Connection resets are normal, and the close event that follows handles them.
+          socket.on('error', () => undefined);
+          socket.once('close', resolve);
+          leaving.addEventListener('abort', () => socket.emit(LEAVING));
+          admit(head.listener, socket.asSocket);
+        }),
+    );
+  }
+
+  /** Makes the other nodes hold new connections for the next leader. */
+  refuseForwarded(): void {
+    this.#unserve?.();
+  }
+
+  async #join(isRetry: boolean): Promise<Cluster> {
+    const { config, isPatient = false } = this.#p;
+    const cluster = await joinCluster({ ...this.#p, id: this.#id, isRetry });
+    try {
+      requirePartitions(config, await cluster.partitionCount());
+      // Now, so that a node never reports ready and then finds that a partition's streams cannot be created.
+      if (!config.nats.gateway) await cluster.createStreams();
+      // A patient node has started before in this process.
+      if (!isPatient) await cluster.checkSyncInterval();
+      this.#streams.set(HOME, await cluster.openStreams(HOME));
+      return cluster;
+    } catch (error) {
+      await cluster.close();
+      throw error;
+    }
+  }
+}
+
+/** To a node with too few partitions, the channels of the others would seem to be gone. */
+export function requirePartitions({ nats }: Config, count: number): void {
+  if (count <= nats.partitions) return;
+  throw new BrokerError(
+    'precondition',
+    `NATS_PARTITIONS: the cluster ${nats.name} has ${count} partitions, and that cannot be lowered to ${nats.partitions}. Set it to ${count} or more`,
+  );
+}

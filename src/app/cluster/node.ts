@@ -1,0 +1,49 @@
+import { ClusterNode } from '../../cluster/node.js';
+import { DEFAULT_CORE_LIMITS } from '../../core/core-context.js';
+import { HOME } from '../../core/ports/neighbours.js';
+import { CONTROLLER_PREFIXES } from '../connectors.js';
+import { coreLimits } from '../core-limits.js';
+import type { InstanceParts } from '../instance.js';
+import type { Membership } from './membership.js';
+
+/**
+ * Sizes for every partition except the controller's. One node may lead all of them, and after a crash another node replays several at
+ * once. So each keeps less in memory, and checkpoints more often, than a journal that has a node to itself.
+ */
+const PARTITION_SIZES = {
+  extentBytes: 8 << 20,
+  freshBytesMax: 16 << 20,
+  cacheBytesMax: 16 << 20,
+  checkpointEveryBytes: 32 << 20,
+  /** Fraction of the write backlog that a single journal is allowed. */
+  backlogShare: 1 / 4,
+} as const;
+
+/** Each commit is a message of the stream, which a replay fetches by itself: a thousand take about a third of a second. */
+const CHECKPOINT_EVERY_COMMITS = 1_000;
+
+/** Wires up a node of a cluster with several partitions. */
+export function createNode(parts: InstanceParts, membership: Membership): ClusterNode {
+  const { config, clock, clusterClock = clock, ids } = parts;
+  const { checkpointEveryBytes, backlogShare, ...journalSizes } = PARTITION_SIZES;
+  const limits = coreLimits(config);
+  const backlogBytesMax = (limits.backlogBytesMax ?? DEFAULT_CORE_LIMITS.backlogBytesMax) * backlogShare;
+  return new ClusterNode({
+    ...membership.cluster,
+    partitions: config.nats.partitions,
+    keptAtHome: CONTROLLER_PREFIXES,
+    leaseMs: config.nats.leaseMs,
+    openJournal: (request) => membership.openJournal({ ...request, ...journalSizes }),
+    limitsOf: (partition) => ({
+      ...limits,
+      checkpointEveryCommits: CHECKPOINT_EVERY_COMMITS,
+      ...(partition !== HOME && { checkpointEveryBytes, backlogBytesMax }),
+      ...parts.limits,
+    }),
+    clock,
+    clusterClock,
+    monotonicMs: () => performance.now(),
+    ids,
+    log: parts.log.child({ component: 'cluster' }),
+  });
+}

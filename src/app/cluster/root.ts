@@ -1,0 +1,284 @@
+import type { Clock } from '../../base/clock.js';
+import type { Log } from '../../base/log.js';
+import { within } from '../../base/within.js';
+import { partitionCountIn } from '../../cluster/catalog/records.js';
+import type { MemberAbout } from '../../cluster/contract.js';
+import { pause } from '../../cluster/held-calls.js';
+import type { ClusterNode } from '../../cluster/node.js';
+import { ControllerElection } from '../../cluster/partitions/controller-election.js';
+import type { Opened } from '../../cluster/partitions/replica.js';
+import type { Address, Connector } from '../../connectors/kit/connector.js';
+import { openBroker } from '../../core/broker.js';
+import type { Broker } from '../../core/broker-api.js';
+import { BrokerError } from '../../core/errors.js';
+import type { Placement } from '../../core/ports/placement.js';
+import type { Phase } from '../../ops/health.js';
+import { registerControllerTranslators, runsOnController } from '../connectors.js';
+import { coreLimits } from '../core-limits.js';
+import {
+  started,
+  TakeOverFailed,
+  type Instance,
+  type InstanceParts,
+  type RunningBroker,
+} from '../instance.js';
+import { Lifecycle, type Stage } from '../lifecycle.js';
+import { Serving } from '../serving.js';
+import type { Config } from '../settings.js';
+import { leaderSources, nodeSources } from './api-sources.js';
+import { Membership, requirePartitions } from './membership.js';
+
+/** How often a starting node checks whether it can go on. */
+const POLL_MS = 20;
+/** How long the controller's leader drains its clients when it has a successor. No node serves meanwhile. */
+const HAND_OVER_GRACE_MS = 100;
+
+/**
+ * The composition root for a store in NATS. With several partitions, every node runs the connectors over a `ClusterNode`, which routes
+ * calls to each partition's leader. With one partition there is nothing to route: its leader runs all connectors and the API directly
+ * on the partition's broker, and the other nodes forward connections to it until they take over.
+ */
+export class ClusterRoot implements Instance, RunningBroker {
+  readonly config: Config;
+  readonly #parts: InstanceParts;
+  readonly #clock: Clock;
+  readonly #log: Log;
+  readonly #serving: Serving;
+  readonly #election: ControllerElection;
+  readonly #membership: Membership;
+  readonly #life: Lifecycle;
+  /** Only with several partitions. */
+  #node: ClusterNode | undefined;
+  /** Set when this node leads the controller partition and its connectors have begun to take over. */
+  #controller: Opened | undefined;
+  /** Resolves when this node serves as the controller's leader. Rejects when it never will. */
+  #takingOver = Promise.resolve();
+  #stopping: Promise<void> | undefined;
+
+  constructor(parts: InstanceParts) {
+    const { config, clusterClock: clock = parts.clock } = parts;
+    const log = parts.log.child({ component: 'cluster' });
+    const serving = new Serving(parts);
+    const election = new ControllerElection({ isGateway: config.nats.gateway });
+    const about = (): MemberAbout => ({ ...election.about(), ...this.#node?.about() });
+    const membership = new Membership({ ...parts, clock, log, serving, election, about });
+    this.config = config;
+    this.#parts = parts;
+    this.#clock = clock;
+    this.#log = log;
+    this.#serving = serving;
+    this.#election = election;
+    this.#membership = membership;
+
+    const phase = (): Phase => this.phase;
+    const api = serving.apiStage(() =>
+      this.#node === undefined
+        ? leaderSources(started(this.#controller), membership, phase)
+        : nodeSources(this.#node, membership, phase),
+    );
+    const connectors = serving.connectorsStage(() => this.#startConnectors());
+    this.#life = new Lifecycle(
+      [
+        serving.securityStage(),
+        membership.stage(),
+        this.#partitionsStage(),
+        // With several partitions the API starts early, so that probes are answered while the controller replays its journal.
+        ...(config.nats.partitions > 1 ? [api, connectors] : [connectors, api]),
+        this.#peersStage(),
+      ],
+      parts.clock,
+      parts.log,
+    );
+  }
+
+  get broker(): Broker {
+    return started(this.#node ?? this.#controller).broker;
+  }
+
+  get placement(): Placement | undefined {
+    return this.#node?.placement;
+  }
+
+  /** The partitions that this node serves now. */
+  get partitions(): readonly number[] {
+    return (this.#node?.own.all() ?? [this.#controller]).flatMap((one) => one?.number ?? []);
+  }
+
+  get connectors(): readonly Connector[] {
+    return this.#serving.connectors;
+  }
+
+  get phase(): Phase {
+    return this.#stopping !== undefined && this.#life.phase !== 'stopped' ? 'draining' : this.#life.phase;
+  }
+
+  get addresses(): readonly Address[] {
+    return this.#serving.addresses;
+  }
+
+  get ended(): Promise<string> {
+    const { lost } = this.#election;
+    const failed = (error: unknown): string | Promise<string> =>
+      this.#controller === undefined
+        ? lost
+        : `This node failed to lead the controller partition (partition 0): ${String(error)}`;
+    return Promise.race([lost, this.#takingOver.then(() => lost, failed)]);
+  }
+
+  address(name: string): Address {
+    return this.#serving.address(name);
+  }
+
+  reload(): void {
+    this.#serving.reload();
+  }
+
+  async start(): Promise<RunningBroker> {
+    try {
+      await this.#life.start();
+    } catch (error) {
+      throw this.#membership.hasJoined ? TakeOverFailed.ifUnavailable(error) : error;
+    }
+    return this;
+  }
+
+  stop(graceMs = this.config.shutdown.graceMs): Promise<void> {
+    return (this.#stopping ??= this.#stop(graceMs));
+  }
+
+  /** The other partitions are handed over first and the controller last, while all clients are still served. */
+  async #stop(graceMs: number): Promise<void> {
+    const isServing = this.#life.phase === 'serving';
+    this.#election.cancel();
+    if (isServing) await this.#node?.leave(graceMs);
+    // Connectors must not be stopped while they are starting.
+    if (this.#controller !== undefined) await this.#takingOver.catch(() => undefined);
+    if (isServing) await this.#handOverController(graceMs);
+    await this.#life.stop(this.#clientGraceMs(graceMs));
+  }
+
+  /** Does all that is possible while the controller still serves the other nodes, which keeps their pause short. */
+  async #handOverController(graceMs: number): Promise<void> {
+    await this.#election.handOver(graceMs);
+    if (this.#node === undefined || !this.#election.hasSuccessor) return;
+    // The new leaders of the other partitions need the catalog to begin, or their pause would add to the controller's.
+    await within(this.#clock, graceMs, Promise.allSettled([this.#node.reachAll()]));
+    const drained = this.#serving.drainConnectors(
+      this.#clientGraceMs(graceMs),
+      (name) => !runsOnController(name),
+    );
+    await within(this.#clock, graceMs, drained).catch((error: unknown) =>
+      this.#log.warn('Failed to drain client connections before handing over the controller partition', {
+        error,
+      }),
+    );
+  }
+
+  #clientGraceMs(graceMs: number): number {
+    return this.#election.hasSuccessor ? Math.min(graceMs, HAND_OVER_GRACE_MS) : graceMs;
+  }
+
+  /** Starts to follow the controller partition. */
+  #partitionsStage(): Stage {
+    const { config, clock, ids, log, limits } = this.#parts;
+    const membership = this.#membership;
+    const options = { clock, ids, log: log.child({ component: 'broker' }) };
+    return {
+      name: 'partitions',
+      start: async () => {
+        const node =
+          config.nats.partitions > 1
+            ? (await import('./node.js')).createNode(this.#parts, membership)
+            : undefined;
+        this.#node = node;
+        if (node !== undefined) this.#serving.serve(node.broker, node.placement);
+        this.#election.start({
+          coordinator: membership.cluster.coordinator,
+          openJournal: (request) => membership.openJournal(request),
+          openBroker: (request) =>
+            node?.open(request) ??
+            openBroker({ ...request, ...options, limits: { ...coreLimits(config), ...limits } }),
+          standBy: () => membership.standBy(),
+          lead: (opened) => node?.leadController(opened),
+          clock: this.#clock,
+          monotonicMs: () => performance.now(),
+          log: this.#log,
+        });
+      },
+      drain: async () => (this.#node ?? this.#controller?.broker)?.drain(),
+      stop: async () => {
+        this.#election.cancel();
+        await this.#takingOver.catch(() => undefined);
+        await (this.#node ?? this.#controller?.broker)?.close();
+      },
+    };
+  }
+
+  async #startConnectors(): Promise<void> {
+    const node = this.#node;
+    if (node === undefined) {
+      await Promise.race([this.#election.leading, this.#election.failed]);
+      return (this.#takingOver = this.#takeOver());
+    }
+    await this.#until(() => node.access.isCurrent);
+    await registerControllerTranslators(node.broker, this.config);
+    await this.#serving.startConnectors((name) => !runsOnController(name));
+  }
+
+  /** Waits until this node leads the controller partition, and then starts what runs only there. */
+  async #takeOver(): Promise<void> {
+    const controller = await this.#election.leading;
+    const [node, serving] = [this.#node, this.#serving];
+    if (this.#stopping !== undefined) throw stoppedWhileStarting();
+    this.#controller = controller;
+    if (node === undefined) {
+      // Nodes with more partitions may have joined while this one waited.
+      requirePartitions(this.config, partitionCountIn(controller.broker.registry));
+      serving.serve(controller.broker);
+    }
+    await serving.setAliases();
+    await this.#membership.releasePorts();
+    await serving.startConnectors((name) => node === undefined || runsOnController(name));
+    if (node === undefined) return;
+    node.lead();
+    await serving.lead();
+    this.#membership.acceptForwarded();
+  }
+
+  /** Starts last, because the partitions, calls and connections that other nodes hand to this one need every connector. */
+  #peersStage(): Stage {
+    const membership = this.#membership;
+    return {
+      name: 'peers',
+      start: async () => {
+        const node = this.#node;
+        if (node === undefined) return membership.acceptForwarded();
+        if (!this.config.nats.gateway) node.takePartitions();
+        this.#takingOver = this.#takeOver();
+        this.#takingOver.catch(() => undefined);
+        await this.#until(() => node.access.isHome || membership.standbyAddresses !== undefined);
+        if (node.access.isHome) await this.#takingOver;
+        else this.#serving.bound(membership.standbyAddresses ?? []);
+        // A partition that has no leader is no reason not to serve the others.
+        await node.reachAll().catch(() => undefined);
+      },
+      drain: async () => membership.refuseForwarded(),
+      stop: async () => membership.refuseForwarded(),
+    };
+  }
+
+  /** Rejects when this node is stopped meanwhile, or fails as the controller's leader. */
+  async #until(condition: () => boolean): Promise<void> {
+    const { failed, lost } = this.#election;
+    const fenced = lost.then((reason) => Promise.reject(new BrokerError('unavailable', reason)));
+    fenced.catch(() => undefined);
+    while (!condition()) {
+      if (this.#stopping !== undefined) throw stoppedWhileStarting();
+      await Promise.race([failed, fenced, pause(this.#clock, POLL_MS)]);
+    }
+  }
+}
+
+function stoppedWhileStarting(): Error {
+  return new Error('The node was stopped while starting');
+}

@@ -1,0 +1,35 @@
+import type { Socket } from 'node:net';
+import type { Clock } from '../../../base/clock.js';
+import type { Log } from '../../../base/log.js';
+import type { ForwardedConnections } from '../../../cluster/connections.js';
+import type { FollowerPhase } from '../../../cluster/partitions/controller-election.js';
+import type { TlsSource } from '../../../connectors/kit/tls-gate.js';
+import type { ClusterStatus } from '../../../ops/cluster-status.js';
+import type { Config } from '../../settings.js';
+
+export const STANDBY_LIMITS = {
+  /** Open connections of one listener; the leader's connectors have their own limits. */
+  connectionsMax: 50_000,
+  /** How long a client waits for a leader before it gets a retryable error. */
+  holdMs: 3_000,
+} as const;
+
+/** Passes a connection to whatever serves the listener of that name. */
+export type Admit = (listener: string, socket: Socket) => void;
+
+export interface StandbyOptions {
+  readonly config: Config;
+  readonly tls: TlsSource | undefined;
+  readonly connections: ForwardedConnections;
+  /** Resolves when this node has become the leader and its own connectors are running. */
+  readonly ownConnectors: Promise<Admit>;
+  /** Forward only the connectors that run on the controller. Default: all connectors and the API. */
+  readonly onlyControllerPorts?: boolean;
+  readonly status: () => ClusterStatus;
+  /** Whether the controller partition has a leader now. */
+  readonly hasOwner: () => Promise<boolean>;
+  readonly phase: () => FollowerPhase;
+  readonly version: string;
+  readonly clock: Clock;
+  readonly log: Log;
+}

@@ -1,0 +1,123 @@
+import { deferred } from '../base/deferred.js';
+import type { Address } from '../connectors/kit/connector.js';
+import { openBroker, type OpenBroker } from '../core/broker.js';
+import type { Broker } from '../core/broker-api.js';
+import type { Journal } from '../core/ports/journal.js';
+import { readiness, type Phase } from '../ops/health.js';
+import { coreLimits } from './core-limits.js';
+import { started, type Instance, type InstanceParts, type RunningBroker } from './instance.js';
+import { openJournal } from './journal.js';
+import { Lifecycle, type Stage } from './lifecycle.js';
+import { Serving, type ApiSources } from './serving.js';
+import type { Config } from './settings.js';
+
+/** The composition root for a store on disk or in memory: one broker on one journal. */
+export class SingleNodeRoot implements Instance, RunningBroker {
+  readonly config: Config;
+  readonly #parts: InstanceParts;
+  readonly #serving: Serving;
+  readonly #life: Lifecycle;
+  readonly #lockLost = deferred<string>();
+  #journal: Journal | undefined;
+  #broker: OpenBroker | undefined;
+
+  constructor(parts: InstanceParts) {
+    this.#parts = parts;
+    this.config = parts.config;
+    const serving = new Serving(parts);
+    this.#serving = serving;
+    this.#life = new Lifecycle(
+      [
+        serving.securityStage(),
+        this.#storeStage(),
+        this.#brokerStage(),
+        serving.connectorsStage(() => serving.startConnectors()),
+        serving.apiStage(() => this.#apiSources()),
+      ],
+      parts.clock,
+      parts.log,
+    );
+  }
+
+  get broker(): Broker {
+    return started(this.#broker);
+  }
+
+  get phase(): Phase {
+    return this.#life.phase;
+  }
+
+  get addresses(): readonly Address[] {
+    return this.#serving.addresses;
+  }
+
+  get ended(): Promise<string> {
+    return this.#lockLost.promise;
+  }
+
+  address(name: string): Address {
+    return this.#serving.address(name);
+  }
+
+  reload(): void {
+    this.#serving.reload();
+  }
+
+  async start(): Promise<RunningBroker> {
+    await this.#life.start();
+    return this;
+  }
+
+  stop(graceMs = this.config.shutdown.graceMs): Promise<void> {
+    return this.#life.stop(graceMs);
+  }
+
+  /** Opens and locks the store. The broker replays it and closes it at the end, after its last checkpoint. */
+  #storeStage(): Stage {
+    const { config, clock, log, journal } = this.#parts;
+    const parts = { config: config.store, clock, log: log.child({ component: 'store' }) };
+    return {
+      name: 'store',
+      start: async () => {
+        this.#journal = journal ?? (await openJournal({ ...parts, onLockLost: this.#lockLost.resolve }));
+      },
+      stop: async () => {
+        if (this.#broker === undefined) await this.#journal?.close();
+      },
+    };
+  }
+
+  #brokerStage(): Stage {
+    const { config, clock, ids, log, limits } = this.#parts;
+    return {
+      name: 'broker',
+      start: async () => {
+        this.#broker = await openBroker({
+          journal: started(this.#journal),
+          clock,
+          ids,
+          log: log.child({ component: 'broker' }),
+          limits: { ...coreLimits(config), ...limits },
+        });
+        this.#serving.serve(this.#broker);
+        await this.#serving.setAliases();
+      },
+      // Long polls end at once, and new sends get their protocol's retryable error.
+      drain: async () => this.#broker?.drain(),
+      stop: async () => this.#broker?.close(),
+    };
+  }
+
+  #apiSources(): ApiSources {
+    const broker = started(this.#broker);
+    return {
+      broker,
+      figures: () => broker.figures(),
+      journal: started(this.#journal),
+      readiness: () => {
+        const { shortage, outage } = broker.figures();
+        return readiness(this.phase, shortage, outage);
+      },
+    };
+  }
+}

@@ -1,0 +1,231 @@
+import { hostname } from 'node:os';
+import { deferred, type Deferred } from '../../base/deferred.js';
+import { within } from '../../base/within.js';
+import { BrokerError } from '../../core/errors.js';
+import { HOME } from '../../core/ports/neighbours.js';
+import type { Claim, MemberAbout } from '../contract.js';
+import { pause } from '../held-calls.js';
+import { claimOf } from './claims.js';
+import {
+  CAUGHT_UP_LAG_MAX,
+  PartitionReplica,
+  type Opened,
+  type ReplicaParts,
+  type Service,
+} from './replica.js';
+import { controllerReportOf, type ControllerReport } from './reports.js';
+
+/** How often a follower asks for the leadership when it hears of no change. */
+const POLL_MS = 150;
+/** The head start of each follower that is ahead in line. */
+const HEAD_START_MS = 2 * POLL_MS;
+/** How often a stopping leader checks whether a follower has caught up. */
+const SUCCESSOR_POLL_MS = 20;
+
+/** `loading`: the follower has not caught up yet. */
+export type FollowerPhase = 'loading' | 'standby' | 'draining';
+
+export interface ElectionParts extends Pick<
+  ReplicaParts<Service>,
+  'coordinator' | 'openJournal' | 'openBroker' | 'clock' | 'log'
+> {
+  /** Called once, when it is clear that this node is not the leader at first. The election waits for it. */
+  readonly standBy?: () => Promise<void>;
+  /** Called once, when this node starts to lead. */
+  readonly lead?: (opened: Opened) => void;
+  /** A clock that is never set, in ms. */
+  readonly monotonicMs: () => number;
+}
+
+/**
+ * Decides when this node's replica of the controller partition acquires the leadership. Every node except a gateway follows the
+ * controller, and a leader stays until it stops or is fenced. A replica that fails before it serves is replaced by a new one.
+ */
+export class ControllerElection {
+  readonly #isGateway: boolean;
+  readonly #leading = deferred<Opened>();
+  readonly #failed = deferred<never>();
+  readonly #lost = deferred<string>();
+  readonly #resigned: Deferred<void> = deferred();
+  readonly #closed: Deferred<void> = deferred();
+  #wake: Deferred<void> = deferred();
+  #p: ElectionParts | undefined;
+  #replica: PartitionReplica<Service> | undefined;
+  #running = Promise.resolve();
+  #hasCaughtUp = false;
+  #hasLed = false;
+  #isCancelled = false;
+  /** Since when the partition has been seen without a leader. */
+  #leaderlessSince: number | undefined;
+
+  constructor({ isGateway }: { isGateway: boolean }) {
+    this.#isGateway = isGateway;
+    // Only a node that is still starting listens to these.
+    for (const { promise } of [this.#leading, this.#failed]) promise.catch(() => undefined);
+  }
+
+  /** Resolves when this node leads. Rejects when the election is cancelled before that. */
+  get leading(): Promise<Opened> {
+    return this.#leading.promise;
+  }
+
+  /** Rejects the first time that this node, as the leader, cannot open the partition, or when `standBy` fails. */
+  get failed(): Promise<never> {
+    return this.#failed.promise;
+  }
+
+  /** Resolves with the reason when this node has led and leads no longer. Its connectors cannot follow again, so it must restart. */
+  get lost(): Promise<string> {
+    return this.#lost.promise;
+  }
+
+  get claim(): Claim | undefined {
+    return this.#replica?.claim;
+  }
+
+  get isCancelled(): boolean {
+    return this.#isCancelled;
+  }
+
+  get phase(): FollowerPhase {
+    if (this.#isCancelled) return 'draining';
+    return this.#hasCaughtUp ? 'standby' : 'loading';
+  }
+
+  /** Whether this node leads, and a follower will take over as soon as it resigns. */
+  get hasSuccessor(): boolean {
+    return this.claim !== undefined && this.#caughtUpFollowers().length > 0;
+  }
+
+  /** What this node tells the other members. See `ControllerReport`. */
+  about(): MemberAbout {
+    const epoch = this.claim?.epoch ?? 0;
+    if (this.claim?.held === true) return { host: hostname(), role: 'owner', epoch, lag: 0 };
+    const role = this.#isGateway && !this.#isCancelled ? 'gateway' : this.phase;
+    return { host: hostname(), role, epoch, lag: this.#replica?.lag ?? 0 };
+  }
+
+  start(parts: ElectionParts): void {
+    this.#p = parts;
+    this.#running = this.#run(parts).catch((error: unknown) => this.#failed.reject(error as Error));
+  }
+
+  /** This node will not become the leader from now on. If it leads already, it goes on until `handOver` or `close`. */
+  cancel(): void {
+    this.#isCancelled = true;
+    this.#leading.reject(
+      new BrokerError('draining', 'The broker was stopped while waiting to become the leader'),
+    );
+    if (!this.#hasLed) this.#replica?.stop();
+    this.#wake.resolve();
+  }
+
+  /** Goes on serving, for `graceMs` at most, until a follower is caught up and no checkpoint is running. Call `close` next. */
+  async handOver(graceMs: number): Promise<void> {
+    const [parts, replica] = [this.#p, this.#replica];
+    if (parts === undefined || replica?.service === undefined) return;
+    const { clock, monotonicMs } = parts;
+    const endsAt = monotonicMs() + graceMs;
+    const isCatchingUp = (): boolean => this.#others().some(({ role }) => role === 'loading');
+    while (!this.hasSuccessor && isCatchingUp() && !replica.isStopping && monotonicMs() < endsAt)
+      await pause(clock, SUCCESSOR_POLL_MS);
+    if (!this.hasSuccessor) return;
+    replica.handOver();
+    await within(clock, Math.max(0, endsAt - monotonicMs()), this.#resigned.promise);
+  }
+
+  /** Closes the partition and releases its leadership. Nothing may use its broker any more. */
+  async close(): Promise<void> {
+    this.cancel();
+    this.#replica?.stop();
+    this.#closed.resolve();
+    await Promise.all([this.#running, this.#replica?.done]);
+    if (this.#hasLed) this.#lost.resolve('released');
+  }
+
+  async #run(parts: ElectionParts): Promise<void> {
+    const unwatch = parts.coordinator.watchClaims(() => this.#wake.resolve());
+    let standingBy: Promise<void> | undefined;
+    try {
+      while (!this.#isCancelled && !this.#hasLed) {
+        this.#wake = deferred();
+        if (!this.#isGateway) await this.#campaign(parts);
+        if (this.claim === undefined && !(this.#isCancelled as boolean))
+          await (standingBy ??= parts.standBy?.());
+        await within(parts.clock, POLL_MS, this.#wake.promise);
+      }
+    } finally {
+      unwatch();
+    }
+  }
+
+  async #campaign(parts: ElectionParts): Promise<void> {
+    const followers = this.#caughtUpFollowers();
+    // The whole cluster would wait while this node reads what another has read already.
+    const mayAcquire = this.#hasCaughtUp || followers.length === 0;
+    const replica = (this.#replica ??= this.#newReplica(parts, mayAcquire));
+    if (mayAcquire && replica.claim === undefined && (await this.#isNextInLine(parts, followers)))
+      await replica.acquire();
+  }
+
+  /** Followers line up by their ids, because NATS 2.9 may grant two simultaneous requests, and then both nodes lose the leadership. */
+  async #isNextInLine({ coordinator, monotonicMs }: ElectionParts, followers: string[]): Promise<boolean> {
+    const ahead = followers.filter((id) => id < coordinator.self.id).length;
+    if (ahead === 0) return true;
+    const isLeaderless = await coordinator.owner(claimOf(HOME)).then(
+      (leader) => leader === undefined,
+      () => undefined,
+    );
+    if (isLeaderless === undefined) return false;
+    this.#leaderlessSince = isLeaderless ? (this.#leaderlessSince ?? monotonicMs()) : undefined;
+    return (
+      this.#leaderlessSince !== undefined && monotonicMs() - this.#leaderlessSince >= ahead * HEAD_START_MS
+    );
+  }
+
+  #newReplica(parts: ElectionParts, acquireFirst: boolean): PartitionReplica<Service> {
+    const replica: PartitionReplica<Service> = new PartitionReplica(
+      HOME,
+      {
+        ...parts,
+        serve: (opened) => this.#serve(parts, opened),
+        changed: () => {
+          // A standby that falls behind under load stays a standby, and ready. The other nodes see its lag.
+          this.#hasCaughtUp = !replica.isStopping && (this.#hasCaughtUp || replica.isCaughtUp);
+          parts.coordinator.announce();
+        },
+        failedAsLeader: (error) => this.#failed.reject(error as Error),
+      },
+      { acquireFirst },
+    );
+    void replica.done.then(() => (this.#replica = undefined));
+    return replica;
+  }
+
+  #serve({ coordinator, lead, log }: ElectionParts, opened: Opened): Service {
+    lead?.(opened);
+    log.info('This node is now the leader', { node: coordinator.self.id, epoch: opened.claim.epoch });
+    this.#hasLed = true;
+    this.#leading.resolve(opened);
+    return {
+      // Connectors use the controller's broker directly, so it stays open until they have stopped.
+      end: (lostBecause) => {
+        if (lostBecause !== undefined) this.#lost.resolve(lostBecause);
+        this.#resigned.resolve();
+        return this.#closed.promise;
+      },
+    };
+  }
+
+  #others(): ControllerReport[] {
+    const { coordinator } = this.#p ?? {};
+    const members = coordinator?.members().filter(({ id }) => id !== coordinator.self.id) ?? [];
+    return members.map(controllerReportOf);
+  }
+
+  #caughtUpFollowers(): string[] {
+    return this.#others().flatMap(({ id, role, lag }) =>
+      role === 'standby' && lag < CAUGHT_UP_LAG_MAX ? id : [],
+    );
+  }
+}
