@@ -1,6 +1,8 @@
 import { StepBudget, StepLimitError } from '../step-budget.js';
 import { matches } from './matcher.js';
 import { parse, type Parsed } from './parse.js';
+import { parsePcre } from './parse-pcre.js';
+import { isValid, POSIX_CLASSES, UnsupportedSyntaxError } from './pcre-escapes.js';
 import { compile, sizeOf, type Program } from './program.js';
 
 export const REGEX_LIMITS = {
@@ -20,23 +22,6 @@ export const REGEX_LIMITS = {
 
 const INSTRUCTIONS_PER_CHAR = 4;
 
-const POSIX_CLASSES: ReadonlyMap<string, string> = new Map([
-  ['alnum', '0-9A-Za-z'],
-  ['alpha', 'A-Za-z'],
-  ['ascii', String.raw`\x00-\x7f`],
-  ['blank', String.raw`\t-\t -\x20`],
-  ['cntrl', String.raw`\x00-\x1f\x7f-\x7f`],
-  ['digit', '0-9'],
-  ['graph', '!-~'],
-  ['lower', 'a-z'],
-  ['print', ' -~'],
-  ['punct', String.raw`!-/:-@\[-\x60{-~`],
-  ['space', String.raw`\t-\r -\x20`],
-  ['upper', 'A-Z'],
-  ['word', '0-9A-Z_-_a-z'],
-  ['xdigit', '0-9A-Fa-f'],
-]);
-
 /** Rewrites POSIX classes such as `[[:digit:]]`, which PCRE and RE2 have and JavaScript lacks. */
 function withoutPosixClasses(source: string): string {
   let inClass = false;
@@ -48,28 +33,56 @@ function withoutPosixClasses(source: string): string {
   });
 }
 
-/**
- * A JavaScript regular expression whose matching is bounded by a step budget, for patterns or texts that clients choose.
- * It also understands POSIX classes and a leading `(?i)`.
- */
+interface Expression {
+  /** Undefined: its groups are nested too deeply. */
+  readonly parsed: Parsed | undefined;
+  readonly flags: string;
+  readonly length: number;
+  /** The PCRE syntax that is not supported, and was therefore read as JavaScript. */
+  readonly unsupported?: UnsupportedSyntaxError;
+}
+
+/** JavaScript's syntax, with POSIX classes and a leading `(?i)`. */
+function readJavaScript(source: string, givenFlags: string): Expression {
+  const ignoreCase = source.startsWith('(?i)');
+  const flags = ignoreCase && !givenFlags.includes('i') ? `${givenFlags}i` : givenFlags;
+  const given = ignoreCase ? source.slice('(?i)'.length) : source;
+  const rewritten = withoutPosixClasses(given);
+  // An expression that is valid only without the rewriting keeps its JavaScript meaning.
+  const text = rewritten === given || isValid(rewritten, flags) ? rewritten : given;
+  new RegExp(text, flags);
+  return { parsed: parse(text, flags, REGEX_LIMITS.depthMax), flags, length: text.length };
+}
+
+/** Stores may hold patterns that are valid only in JavaScript, such as `[^]`. These keep their JavaScript meaning. */
+function readPcre(source: string, flags: string): Expression {
+  try {
+    return { parsed: parsePcre(source, flags, REGEX_LIMITS.depthMax), flags: 'u', length: source.length };
+  } catch (caught) {
+    if (!isValid(source, flags)) throw caught;
+    return {
+      ...readJavaScript(source, flags),
+      ...(caught instanceof UnsupportedSyntaxError && { unsupported: caught }),
+    };
+  }
+}
+
+/** A regular expression whose matching is bounded by a step budget, for patterns or texts that clients choose. */
 export class BoundedRegex {
   /** Why the expression is too complex to run, if it is. Matching it then exceeds every budget. */
   readonly fault: string | undefined;
+  readonly unsupported: Expression['unsupported'];
   readonly #flags: string;
   readonly #parsed: Parsed | undefined;
   #program: Program | undefined;
 
   /** `flags` may contain `i`, `s` and `u`. Throws SyntaxError only if the source is not a regular expression. */
-  constructor(source: string, flags = '') {
-    const ignoreCase = source.startsWith('(?i)');
-    this.#flags = ignoreCase && !flags.includes('i') ? `${flags}i` : flags;
-    const given = ignoreCase ? source.slice('(?i)'.length) : source;
-    const rewritten = withoutPosixClasses(given);
-    // An expression that is valid only without the rewriting keeps its JavaScript meaning.
-    const text = rewritten === given || isValid(rewritten, this.#flags) ? rewritten : given;
-    new RegExp(text, this.#flags);
-    this.#parsed = parse(text, this.#flags, REGEX_LIMITS.depthMax);
-    this.fault = faultOf(this.#parsed, text.length);
+  constructor(source: string, flags = '', syntax: 'javascript' | 'pcre' = 'javascript') {
+    const expression = syntax === 'pcre' ? readPcre(source, flags) : readJavaScript(source, flags);
+    this.#flags = expression.flags;
+    this.#parsed = expression.parsed;
+    this.unsupported = expression.unsupported;
+    this.fault = faultOf(expression);
   }
 
   /** Throws `StepLimitError` when the budget is used up. */
@@ -89,12 +102,13 @@ export class BoundedRegex {
   }
 }
 
-/** Checks an expression that is about to be stored. Throws SyntaxError if it is invalid or exceeds a limit. */
+/** Checks a PCRE pattern that is about to be stored. Throws SyntaxError if it is invalid, unsupported or exceeds a limit. */
 export function requireRegex(source: string): void {
-  const fault =
+  const { fault, unsupported } =
     source.length > REGEX_LIMITS.charsMax
-      ? `it has more than ${REGEX_LIMITS.charsMax} characters`
-      : new BoundedRegex(source).fault;
+      ? { fault: `it has more than ${REGEX_LIMITS.charsMax} characters`, unsupported: undefined }
+      : new BoundedRegex(source, '', 'pcre');
+  if (unsupported !== undefined) throw unsupported;
   if (fault !== undefined) throw new SyntaxError(`Regular expression is too complex: ${fault}`);
 }
 
@@ -103,16 +117,7 @@ export function listBudget(names: number): StepBudget {
   return new StepBudget(REGEX_LIMITS.listSteps + names * REGEX_LIMITS.listStepsPerName);
 }
 
-function isValid(source: string, flags: string): boolean {
-  try {
-    new RegExp(source, flags);
-    return true;
-  } catch {
-    return false;
-  }
-}
-
-function faultOf(parsed: Parsed | undefined, length: number): string | undefined {
+function faultOf({ parsed, length }: Expression): string | undefined {
   const { depthMax, setsMax, expansionMax } = REGEX_LIMITS;
   if (parsed === undefined) return `its groups are nested deeper than ${depthMax} levels`;
   if (parsed.setCount > setsMax) return `it has more than ${setsMax} different character classes and escapes`;

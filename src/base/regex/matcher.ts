@@ -14,7 +14,7 @@ let runs = 0;
 
 /**
  * Whether the program matches anywhere in the text. It backtracks, but never tries a split twice at the same position, so
- * the cost is at most the program's size times the text's length. Look-arounds and back-references can cost more.
+ * the cost is at most the program's size times the text's length. Look-arounds, atomic groups and back-references can cost more.
  * Throws `StepLimitError`.
  */
 export function matches(program: Program, text: string, budget: StepBudget): boolean {
@@ -49,12 +49,13 @@ class Match {
     const run = ++runs;
     const last = this.#program.code[0]?.op === Op.start ? 0 : this.#text.length;
     for (let at = 0; at <= last; at += this.#codeAt(at, 1) > 0xffff ? 2 : 1) {
-      if (this.#run(0, at, run)) return true;
+      if (this.#run(0, at, run) !== FAILED) return true;
     }
     return false;
   }
 
-  #run(first: number, from: number, run: number): boolean {
+  /** Returns the position at which the match ends, or `FAILED`. */
+  #run(first: number, from: number, run: number): number {
     const { code } = this.#program;
     const stack = this.#stack;
     const base = stack.length;
@@ -65,20 +66,20 @@ class Match {
       const instruction = code[next++] as Instruction;
       if (instruction.op === Op.match) {
         stack.length = base;
-        return true;
+        return at;
       }
       if (instruction.op === Op.jump) next = instruction.a;
       else if (instruction.op === Op.split) {
         if (this.#isFirstVisit(instruction.row, at, run)) stack.push(instruction.b, at);
         else at = FAILED;
         next = instruction.a;
-      } else if (instruction.op === Op.look) {
-        if (!this.#look(instruction, next, at)) at = FAILED;
+      } else if (instruction.op === Op.look || instruction.op === Op.atomic) {
+        at = this.#nested(instruction, next, at);
         next = instruction.a;
       } else at = this.#advance(instruction, at);
       if (at !== FAILED) continue;
       this.#restoreRegisters(base);
-      if (stack.length === base) return false;
+      if (stack.length === base) return FAILED;
       at = stack.pop() as number;
       next = stack.pop() as number;
     }
@@ -100,14 +101,16 @@ class Match {
     }
   }
 
-  #look({ b: negated }: Instruction, body: number, at: number): boolean {
+  #nested({ op, b: negated }: Instruction, body: number, at: number): number {
     this.#budget.spend(LOOK_STEPS);
     if (this.#program.hasReferences) {
-      // A look-around that matches keeps its captures, so backtracking past it has to undo them.
+      // A body that matches keeps its captures, so backtracking past it has to undo them.
       this.#budget.spend(this.#registers.length);
       for (const [register, value] of this.#registers.entries()) this.#stack.push(~register, value);
     }
-    return this.#run(body, at, ++runs) !== (negated === 1);
+    const end = this.#run(body, at, ++runs);
+    if (op === Op.atomic) return end;
+    return (end === FAILED) === (negated === 1) ? at : FAILED;
   }
 
   /** Runs an instruction that does not branch. Returns the new position, or `FAILED`. */
@@ -117,7 +120,8 @@ class Match {
       if (op === Op.char ? code !== a : !this.#inSet(a, code)) return FAILED;
       return at + (code > 0xffff ? 2 * b : b);
     }
-    if (op === Op.reference) return this.#reference(a, at, b);
+    if (op === Op.reference || op === Op.foldedReference)
+      return this.#reference(a, at, b, op === Op.foldedReference);
     if (op === Op.save) {
       this.#stack.push(~a, this.#registers[a] as number);
       return (this.#registers[a] = at);
@@ -148,7 +152,7 @@ class Match {
     return pair > 0xffff ? pair : unit;
   }
 
-  #reference(register: number, at: number, direction: number): number {
+  #reference(register: number, at: number, direction: number, ignoreCase: boolean): number {
     const from = this.#registers[register] as number;
     const length = (this.#registers[register + 1] as number) - from;
     if (from === FAILED || length <= 0) return at;
@@ -156,7 +160,7 @@ class Match {
     const start = direction > 0 ? at : at - length;
     if (start < 0) return FAILED;
     const [wanted, found] = [this.#text.slice(from, from + length), this.#text.slice(start, start + length)];
-    const same = this.#program.ignoreCase ? wanted.toUpperCase() === found.toUpperCase() : wanted === found;
+    const same = ignoreCase ? wanted.toUpperCase() === found.toUpperCase() : wanted === found;
     return same ? at + direction * length : FAILED;
   }
 }

@@ -2,12 +2,14 @@
 export type Node =
   | { readonly kind: 'char'; readonly code: number }
   /** One character that JavaScript's own engine decides on: a class, an escape or `.`. */
-  | { readonly kind: 'set'; readonly source: string }
+  | { readonly kind: 'set'; readonly source: string; readonly flags: string }
   | { readonly kind: 'anchor'; readonly anchor: '^' | '$' | '\\b' | '\\B' }
   | { readonly kind: 'sequence' | 'choice'; readonly parts: readonly Node[] }
   | { readonly kind: 'group'; readonly index: number; readonly body: Node }
   | { readonly kind: 'look'; readonly behind: boolean; readonly negated: boolean; readonly body: Node }
-  | { readonly kind: 'reference'; readonly group: number | string }
+  /** Keeps the first way in which its body matches: `(?>…)` and possessive quantifiers. */
+  | { readonly kind: 'atomic'; readonly body: Node }
+  | { readonly kind: 'reference'; readonly group: number | string; readonly ignoreCase: boolean }
   | {
       readonly kind: 'repeat';
       readonly min: number;
@@ -55,6 +57,7 @@ function bodyOf({ alternatives, parts }: OpenGroup): Node {
 
 class Parser {
   readonly #source: string;
+  readonly #flags: string;
   readonly #unicode: boolean;
   readonly #ignoreCase: boolean;
   readonly #groupNames = new Map<string, number>();
@@ -66,6 +69,7 @@ class Parser {
 
   constructor(source: string, flags: string) {
     this.#source = source;
+    this.#flags = flags;
     this.#unicode = flags.includes('u');
     this.#ignoreCase = flags.includes('i');
     for (const [, plain, name] of source.matchAll(CAPTURES)) {
@@ -138,7 +142,7 @@ class Parser {
     const group = escaped ? this.#reference() : undefined;
     if (group !== undefined) {
       this.#hasReferences = true;
-      return { kind: 'reference', group };
+      return { kind: 'reference', group, ignoreCase: this.#ignoreCase };
     }
     const set = escaped
       ? ((this.#unicode ? this.#take(UNICODE_ESCAPE) : undefined) ?? this.#take(ESCAPE))
@@ -155,7 +159,7 @@ class Parser {
 
   #set(source: string): Node {
     this.#sets.add(source);
-    return { kind: 'set', source };
+    return { kind: 'set', source, flags: this.#flags };
   }
 
   /** `\k` without named groups is the letter, and a number above the count of groups is an octal escape. */

@@ -21,7 +21,11 @@ export const Op = {
   progress: 9,
   /** Consume the text between registers `a` and `a + 1` again, moving in direction `b`. */
   reference: 10,
-  match: 11,
+  /** Like `reference`, ignoring letter case. */
+  foldedReference: 11,
+  /** Run the following instructions, and continue at `a` from where their first match ends. */
+  atomic: 12,
+  match: 13,
 } as const;
 
 export interface Instruction {
@@ -38,7 +42,6 @@ export interface Program {
   readonly splitCount: number;
   readonly registerCount: number;
   readonly hasReferences: boolean;
-  readonly ignoreCase: boolean;
   readonly unicode: boolean;
   /** The longest text for which the program is exact. */
   readonly textLengthMax: number;
@@ -73,6 +76,7 @@ export function sizeOf(node: Node): number {
       return node.parts.reduce((sum, part) => sum + sizeOf(part) + 2, 0);
     case 'group':
     case 'look':
+    case 'atomic':
       return sizeOf(node.body) + 2;
     case 'repeat':
       return (sizeOf(node.body) + 1) * Math.max(node.max >= UNBOUNDED_FROM ? node.min + 1 : node.max, 1) + 3;
@@ -89,7 +93,8 @@ class Compiler {
   readonly #parsed: Parsed;
   readonly #flags: string;
   readonly #code: Instruction[] = [];
-  readonly #sets = new Map<string, number>();
+  readonly #sets: CharSet[] = [];
+  readonly #setIndexes = new Map<string, number>();
   #splitCount = 0;
   #registerCount: number;
   #textLengthMax = Infinity;
@@ -105,11 +110,10 @@ class Compiler {
     this.#emit(Op.match);
     return {
       code: this.#code,
-      sets: [...this.#sets.keys()].map((source) => new CharSet(source, this.#flags)),
+      sets: this.#sets,
       splitCount: this.#splitCount,
       registerCount: this.#registerCount,
       hasReferences: this.#parsed.hasReferences,
-      ignoreCase: this.#flags.includes('i'),
       unicode: this.#flags.includes('u'),
       textLengthMax: this.#textLengthMax,
     };
@@ -127,8 +131,7 @@ class Compiler {
         this.#emit(Op.char, node.code, direction);
         break;
       case 'set':
-        if (!this.#sets.has(node.source)) this.#sets.set(node.source, this.#sets.size);
-        this.#emit(Op.set, this.#sets.get(node.source), direction);
+        this.#emit(Op.set, this.#setIndex(node), direction);
         break;
       case 'anchor':
         this.#anchor(node.anchor);
@@ -144,10 +147,13 @@ class Compiler {
         this.#group(node, direction);
         break;
       case 'look':
-        this.#look(node);
+        this.#nested(this.#emit(Op.look, 0, node.negated ? 1 : 0), node.body, node.behind ? -1 : 1);
+        break;
+      case 'atomic':
+        this.#nested(this.#emit(Op.atomic), node.body, direction);
         break;
       case 'reference':
-        this.#reference(node.group, direction);
+        this.#reference(node, direction);
         break;
       case 'repeat':
         this.#repeat(node, direction);
@@ -160,16 +166,23 @@ class Compiler {
     else this.#emit(Op.boundary, anchor === '\\b' ? 1 : 0);
   }
 
-  #reference(group: number | string, direction: number): void {
-    const index = typeof group === 'number' ? group : (this.#parsed.groupNames.get(group) ?? 0);
-    this.#emit(Op.reference, 2 * index, direction);
+  #setIndex({ source, flags }: Extract<Node, { kind: 'set' }>): number {
+    const key = `${flags} ${source}`;
+    const index = this.#setIndexes.get(key) ?? this.#sets.push(new CharSet(source, flags)) - 1;
+    this.#setIndexes.set(key, index);
+    return index;
   }
 
-  #look({ negated, behind, body }: Extract<Node, { kind: 'look' }>): void {
-    const look = this.#emit(Op.look, 0, negated ? 1 : 0);
-    this.#node(body, behind ? -1 : 1);
+  #reference({ group, ignoreCase }: Extract<Node, { kind: 'reference' }>, direction: number): void {
+    const index = typeof group === 'number' ? group : (this.#parsed.groupNames.get(group) ?? 0);
+    this.#emit(ignoreCase ? Op.foldedReference : Op.reference, 2 * index, direction);
+  }
+
+  /** Emits a body that the instruction `head` runs as a match of its own. */
+  #nested(head: Instruction, body: Node, direction: number): void {
+    this.#node(body, direction);
     this.#emit(Op.match);
-    look.a = this.#code.length;
+    head.a = this.#code.length;
   }
 
   #group({ index, body }: Extract<Node, { kind: 'group' }>, direction: number): void {
