@@ -91,6 +91,11 @@ export const amqpConfigSchema = v.object({
     "Serve RabbitMQ's management HTTP API, which rabbitmqadmin, autoscalers and definitions imports use.",
   ),
   managementPort: portSetting(15_672, 'Port of the management API.'),
+  definitionsFile: setting(
+    v.string(),
+    '',
+    "Path of a RabbitMQ definitions file to import at every start, like RabbitMQ's `load_definitions`.",
+  ),
   webSocketEnable: switchSetting('Serve AMQP over WebSocket, for browsers.'),
   webSocketPort: portSetting(15_678, 'Port for AMQP over WebSocket (subprotocol `amqp`).'),
   serverProduct: setting(

@@ -103,7 +103,11 @@ export class AmqpConnector implements Connector {
   }
 
   async #declare(): Promise<void> {
-    const { exchanges, queues, bindings } = this.#shared.config;
+    const { exchanges, queues, bindings, definitionsFile } = this.#shared.config;
+    if (definitionsFile !== '') {
+      const { importAtStart } = await import('./management/definitions.js');
+      await importAtStart(this.#shared, this.#local);
+    }
     if (exchanges.length + queues.length + bindings.length === 0) return;
     const { declareTopology } = await import('./declared/topology.js');
     await declareTopology(this.#shared);
@@ -134,9 +138,9 @@ export class AmqpConnector implements Connector {
       this.#started = true;
       registerAmqpTranslator(this.#context.broker);
       this.#context.broker.registerRouter(DUE_SCHEME, dueRouter);
-      this.#local.start();
+      this.#local.start(this.#shared.log);
       this.#shared.limits.start();
-      topology.start();
+      topology.start(this.#shared.config.quorumDeliveryLimit, this.#shared.log);
       // Before the router exists: without it, messages that expired while the broker was down stay in their queues.
       await topology
         .completeStrategies()

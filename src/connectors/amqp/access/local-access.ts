@@ -1,8 +1,10 @@
 import { createHash, timingSafeEqual } from 'node:crypto';
-import { BoundedRegex, requireRegex } from '../../../base/regex/bounded-regex.js';
+import { silentLog, type Log } from '../../../base/log.js';
+import { requireRegex } from '../../../base/regex/bounded-regex.js';
 import { percentEncode } from '../../../base/percent.js';
 import type { Broker } from '../../../core/broker-api.js';
 import type { Change, RegistryEntry } from '../../../core/registry/types.js';
+import { StoredPattern } from '../mapping/stored-pattern.js';
 import type { AccessPolicy, Credentials, Identity, Permission, Topic } from './access-policy.js';
 import { fitsPassword } from './password.js';
 import { TopicPermissions } from './topic-permissions.js';
@@ -42,7 +44,7 @@ interface Login {
 
 interface Rules {
   readonly record: PermissionRecord;
-  readonly compiled: Readonly<Record<Permission, BoundedRegex>>;
+  readonly compiled: Readonly<Record<Permission, StoredPattern>>;
 }
 
 /**
@@ -73,20 +75,20 @@ export class LocalAccess implements Omit<
     this.#configured = new Map(configured.map(({ name, password }) => [name, password]));
   }
 
-  start(): void {
-    this.topics.start();
+  start(log: Log = silentLog): void {
+    this.topics.start(log);
     const { registry } = this.#broker;
     this.#unwatch.push(
       registry.watch(USER_KIND, (key, entry) =>
         this.#onUser(key, entry as RegistryEntry<UserRecord> | undefined),
       ),
       registry.watch(PERMISSION_KIND, (key, entry) =>
-        this.#onPermission(key, entry as RegistryEntry<PermissionRecord> | undefined),
+        this.#onPermission(key, entry as RegistryEntry<PermissionRecord> | undefined, log),
       ),
     );
     for (const entry of registry.list<UserRecord>(USER_KIND)) this.#onUser(entry.key, entry);
     for (const entry of registry.list<PermissionRecord>(PERMISSION_KIND)) {
-      this.#onPermission(entry.key, entry);
+      this.#onPermission(entry.key, entry, log);
     }
   }
 
@@ -232,10 +234,10 @@ export class LocalAccess implements Omit<
     }
   }
 
-  #onPermission(key: string, entry: RegistryEntry<PermissionRecord> | undefined): void {
+  #onPermission(key: string, entry: RegistryEntry<PermissionRecord> | undefined, log: Log): void {
     this.version++;
     if (entry === undefined) this.#rules.delete(key);
-    else this.#rules.set(key, rulesOf(entry.value));
+    else this.#rules.set(key, rulesOf(entry.value, log));
   }
 }
 
@@ -251,13 +253,14 @@ function permissionChange(record: PermissionRecord): Change {
   return { do: 'put', kind: PERMISSION_KIND, key: permissionKey(record.user, record.vhost), value: record };
 }
 
-function rulesOf(record: PermissionRecord): Rules {
-  // Without any pattern, only the empty name is allowed, as in RabbitMQ.
-  const compile = (pattern: string): BoundedRegex => new BoundedRegex(pattern === '' ? '^$' : pattern);
-  const { configure, write, read } = record;
+function rulesOf(record: PermissionRecord, log: Log): Rules {
+  const { user, vhost } = record;
+  // An empty pattern allows only the empty name, as in RabbitMQ.
+  const compile = (permission: Permission): StoredPattern =>
+    new StoredPattern(record[permission] || '^$', log, { user, vhost, permission });
   return {
     record,
-    compiled: { configure: compile(configure), write: compile(write), read: compile(read) },
+    compiled: { configure: compile('configure'), write: compile('write'), read: compile('read') },
   };
 }
 

@@ -1,7 +1,9 @@
-import { BoundedRegex, requireRegex } from '../../../base/regex/bounded-regex.js';
+import type { Log } from '../../../base/log.js';
+import { requireRegex } from '../../../base/regex/bounded-regex.js';
 import { percentEncode } from '../../../base/percent.js';
 import type { Broker } from '../../../core/broker-api.js';
 import type { RegistryEntry } from '../../../core/registry/types.js';
+import { StoredPattern } from '../mapping/stored-pattern.js';
 
 const KIND = 'amqp.topic-permission';
 
@@ -16,7 +18,7 @@ export interface TopicPermissionRecord {
 
 interface Rules {
   readonly record: TopicPermissionRecord;
-  readonly compiled: Readonly<Record<'write' | 'read', BoundedRegex>>;
+  readonly compiled: Readonly<Record<'write' | 'read', StoredPattern>>;
 }
 
 /** What users may publish to topic exchanges, and bind to them. A user without a record for an exchange may do both. */
@@ -31,12 +33,12 @@ export class TopicPermissions {
     this.#onChanged = onChanged;
   }
 
-  start(): void {
+  start(log: Log): void {
     const { registry } = this.#broker;
     this.#unwatch = registry.watch(KIND, (key, entry) =>
-      this.#note(key, entry as RegistryEntry<TopicPermissionRecord> | undefined),
+      this.#note(key, entry as RegistryEntry<TopicPermissionRecord> | undefined, log),
     );
-    for (const entry of registry.list<TopicPermissionRecord>(KIND)) this.#note(entry.key, entry);
+    for (const entry of registry.list<TopicPermissionRecord>(KIND)) this.#note(entry.key, entry, log);
   }
 
   stop(): void {
@@ -69,9 +71,9 @@ export class TopicPermissions {
     if (changes.length > 0) await this.#broker.change(changes);
   }
 
-  #note(key: string, entry: RegistryEntry<TopicPermissionRecord> | undefined): void {
+  #note(key: string, entry: RegistryEntry<TopicPermissionRecord> | undefined, log: Log): void {
     if (entry === undefined) this.#rules.delete(key);
-    else this.#rules.set(key, rulesOf(entry.value));
+    else this.#rules.set(key, rulesOf(entry.value, log));
     this.#onChanged();
   }
 }
@@ -84,9 +86,11 @@ function keyOf({
   return [user, vhost, exchange].map(percentEncode).join('/');
 }
 
-function rulesOf(record: TopicPermissionRecord): Rules {
-  const compile = (pattern: string): BoundedRegex => new BoundedRegex(expanded(pattern, record));
-  return { record, compiled: { write: compile(record.write), read: compile(record.read) } };
+function rulesOf(record: TopicPermissionRecord, log: Log): Rules {
+  const { user, vhost, exchange } = record;
+  const compile = (permission: 'write' | 'read'): StoredPattern =>
+    new StoredPattern(expanded(record[permission], record), log, { user, vhost, exchange, permission });
+  return { record, compiled: { write: compile('write'), read: compile('read') } };
 }
 
 /** The expression with its variables replaced. An empty pattern allows only the empty routing key. */

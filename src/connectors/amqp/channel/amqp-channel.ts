@@ -238,11 +238,9 @@ export class AmqpChannel implements AckedChannel {
     const { body } = delivery.message;
     const { frameMax } = this.host;
     const { route, properties } = deliveryParts(delivery, queue, { to: 'consumer', frameMax });
-    this.host.writer.deliver(this.number, consumer.tagBytes, tag, delivery.redelivered, {
-      route,
-      properties,
-      body,
-    });
+    const content = { route, properties, body };
+    this.host.writer.deliver(this.number, consumer.tagBytes, tag, delivery.redelivered, content);
+    this.host.vhost.tracer?.delivered(this, content, queue, delivery.redelivered);
     return body.length;
   }
 

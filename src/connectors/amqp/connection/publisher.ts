@@ -103,6 +103,11 @@ export class Publisher {
       queues.length === 0 || read.extraKeys.length > 0 ? this.#reply(publish, read, body) : false;
     const content = { publish, read, body };
     this.published++;
+    this.#host.vhost.tracer?.published(
+      channel,
+      { route: publish.route, properties: read.bytes, body },
+      queues,
+    );
     if (channel.transaction !== undefined) {
       if (!replied || queues.length > 0) this.#holdBack(channel.transaction, queues, content);
       if (this.#batch.channels.length === 0 && this.#alarm() !== undefined) {

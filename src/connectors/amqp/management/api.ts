@@ -7,6 +7,7 @@ import type { Binding } from '../topology/types.js';
 import type { Vhost } from '../topology/vhost.js';
 import { notAuthorised, notFound } from './http-error.js';
 import { InProcessClient } from './in-process-client.js';
+import type { Input } from './json-input.js';
 import { Rates } from './rates.js';
 import { redirectionAccess } from './redirection.js';
 import { Views } from './views.js';
@@ -103,6 +104,11 @@ export class Api {
 
   seesBinding(vhost: Vhost, identity: Identity, ends: Pick<Binding, 'source' | 'destination'>): boolean {
     return [ends.source, ends.destination.name].every((name) => this.seesResource(vhost, identity, name));
+  }
+
+  /** Logs one warning for a field of a request that RabbitMQ acts on and this broker does not. */
+  warnIgnored({ values }: Input, field: string): void {
+    if (values[field]) this.context.topology.ignored.check('management API field', [field], {});
   }
 
   client(vhost: Vhost, identity: Identity): InProcessClient {

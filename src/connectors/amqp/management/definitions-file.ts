@@ -107,6 +107,15 @@ export function readDefinitions(body: Buffer): DefinitionsFile {
   throw refusal(otherFormatOf(text, 'definitions') ?? [expected, ...inWords(problems)].join('; '));
 }
 
+/** The file in a request: its body, or the field `file` of a form, as `curl -F file=@…` sends it. */
+export async function uploadedFile(body: Buffer, contentType = ''): Promise<Buffer> {
+  if (!/^multipart\/form-data/i.test(contentType)) return body;
+  const form = new Response(body, { headers: { 'content-type': contentType } });
+  const file = (await form.formData().catch(() => undefined))?.get('file') ?? undefined;
+  if (file === undefined) throw refusal("the request is not a form with a field named 'file'");
+  return typeof file === 'string' ? Buffer.from(file) : Buffer.from(await file.arrayBuffer());
+}
+
 /** An export of an empty broker may have nothing but its version. */
 function isDefinitions(keys: readonly string[]): boolean {
   return (

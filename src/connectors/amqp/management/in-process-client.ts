@@ -18,7 +18,6 @@ import { Publisher } from '../connection/publisher.js';
 import type { PublisherHost } from '../connection/publisher.js';
 import { encodeRoute } from '../mapping/message-origin.js';
 import type { Topology } from '../topology/topology.js';
-import type { Queue } from '../topology/types.js';
 import type { Vhost } from '../topology/vhost.js';
 import { FrameWriter } from '../wire/frame-writer.js';
 import type { Method, MethodArgs, MethodName } from '../wire/methods.js';
@@ -64,7 +63,6 @@ export class InProcessClient implements ChannelHost, PublisherHost {
   readonly connectionId = 0;
   readonly frameMax = FRAME_MAX;
   readonly capabilities = NO_CAPABILITIES;
-  readonly exclusiveQueues = new Set<Queue>();
   readonly heldBytes = new HeldBytes();
   readonly #context: ConnectionContext;
   readonly #publisher: Publisher;

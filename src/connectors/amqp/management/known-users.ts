@@ -1,3 +1,4 @@
+import type { Identity } from '../access/access-policy.js';
 import type { PermissionRecord, UserRecord } from '../access/local-access.js';
 import { DEFAULT_HASHING, hashPassword } from '../access/password.js';
 import type { VhostRecord } from '../topology/records.js';
@@ -6,6 +7,12 @@ import type { Api } from './api.js';
 import type { ApiCall } from './routes.js';
 
 export const SALT_BYTES = 4;
+
+/** Who makes a change. The file that is imported at start has no password. */
+export interface Caller {
+  readonly identity: Identity;
+  readonly password: string | undefined;
+}
 
 const EVERYTHING = { configure: '.*', write: '.*', read: '.*' };
 
@@ -29,7 +36,7 @@ export function knowsUser(api: Api, call: ApiCall, name: string): boolean {
 }
 
 /** Permissions that were given, and those of users who need none. */
-export function permissionsSeenBy(api: Api, { identity }: ApiCall): readonly PermissionRecord[] {
+export function permissionsSeenBy(api: Api, { identity }: Caller): readonly PermissionRecord[] {
   const { context, users } = api;
   const given = users.permissions;
   const free = context.access.enforced ? users.configured : [identity.user];
@@ -53,7 +60,8 @@ export async function keepUser(api: Api, call: ApiCall, user: UserRecord): Promi
 }
 
 /** Who asks becomes a user who may do what they could until now: everything. */
-export async function keepAsker(api: Api, call: ApiCall): Promise<void> {
+export async function keepAsker(api: Api, call: Caller): Promise<void> {
+  if (call.password === undefined) return;
   const { context, users } = api;
   const { user: name, tags } = call.identity;
   const passwordHash = hashPassword(call.password, context.ids.bytes(SALT_BYTES));
@@ -70,7 +78,7 @@ export async function keepAsker(api: Api, call: ApiCall): Promise<void> {
 /** Makes a virtual host, or notes more about it. Who makes it may do everything there, as in RabbitMQ. */
 export async function keepVhost(
   { context, users }: Api,
-  { identity }: ApiCall,
+  { identity }: Caller,
   { name, ...about }: VhostRecord,
 ): Promise<Vhost> {
   const known = context.topology.knownVhost(name) !== undefined;

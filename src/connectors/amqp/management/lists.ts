@@ -124,7 +124,7 @@ function filter<T extends Named>(items: readonly T[], query: URLSearchParams): r
 
 function expressionOf(text: string): BoundedRegex {
   try {
-    return new BoundedRegex(text, 'i');
+    return new BoundedRegex(text, 'i', 'pcre');
   } catch {
     throw invalidPages();
   }

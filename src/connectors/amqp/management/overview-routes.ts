@@ -17,6 +17,22 @@ import { NODE } from './views.js';
 /** Queue of the aliveness test. */
 const TEST_QUEUE = 'aliveness-test';
 
+/** RabbitMQ's flags for the features that exist here. NServiceBus does not start without `stream_queue`. */
+const FEATURE_FLAGS = Object.entries({
+  implicit_default_bindings: 'Every queue is bound to the default exchange',
+  quorum_queue: 'Quorum queues',
+  stream_queue: 'Streams',
+  user_limits: 'Limits on the connections and channels of a user',
+  virtual_host_metadata: 'Descriptions and tags of virtual hosts',
+}).map(([name, desc]) => ({
+  name,
+  desc,
+  doc_url: '',
+  state: 'enabled',
+  stability: 'required',
+  provided_by: 'rabbit',
+}));
+
 /** The broker as a whole: overview, node, health. */
 export function overviewRoutes(api: Api): readonly Route[] {
   return [
@@ -40,7 +56,7 @@ export function overviewRoutes(api: Api): readonly Route[] {
       return { body: node(api) };
     }),
     route('GET', 'extensions', () => ({ body: [{ javascript: 'dispatcher.js' }] })),
-    route('GET', 'feature-flags', () => ({ body: [] })),
+    route('GET', 'feature-flags', () => ({ body: FEATURE_FLAGS })),
     route('GET', 'deprecated-features', () => ({ body: [] })),
     route('GET', 'deprecated-features/used', () => ({ body: [] })),
     route('GET', 'auth', () => ({ body: { oauth_enabled: false } })),

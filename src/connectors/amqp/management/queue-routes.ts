@@ -2,7 +2,7 @@ import { isUtf8 } from 'node:buffer';
 import type { Delivery } from '../../../core/queue/types.js';
 import { foreignParts } from '../mapping/foreign-message.js';
 import { tableToJson } from '../mapping/json-headers.js';
-import { decodeRoute, partsOf } from '../mapping/message-origin.js';
+import { decodeRoute, partsOf, type MessageParts } from '../mapping/message-origin.js';
 import type { Queue } from '../topology/types.js';
 import type { Vhost } from '../topology/vhost.js';
 import { requirePermission } from '../channel/operations/access.js';
@@ -115,6 +115,7 @@ async function declare(api: Api, call: ApiCall): Promise<ApiAnswer> {
   const vhost = api.vhost(vhostName, call.identity);
   const known = vhost.queues.has(name);
   const { input } = call;
+  api.warnIgnored(input, 'node');
   await api.client(vhost, call.identity).call('queue.declare', {
     ticket: 0,
     queue: name,
@@ -150,10 +151,19 @@ async function get(api: Api, call: ApiCall): Promise<ApiAnswer> {
   await recount(broker, [queue.channel]);
   const left = broker.queueStats(queue.channel)?.ready ?? 0;
   const truncate = input.number('truncate', Number.MAX_SAFE_INTEGER);
-  const body = deliveries.map((delivery, i) => ({
-    ...messageJson(delivery, queue, { encoding, truncate }),
-    message_count: left + deliveries.length - i - 1,
-  }));
+  const body = deliveries.map((delivery, i) => {
+    const parts = partsOf(delivery.message) ?? foreignParts(delivery.message, queue.name, FRAME_MAX);
+    vhost.tracer?.delivered(
+      { number: 1, host: client },
+      { ...parts, body: delivery.message.body },
+      queue,
+      delivery.redelivered,
+    );
+    return {
+      ...messageJson(delivery, parts, { encoding, truncate }),
+      message_count: left + deliveries.length - i - 1,
+    };
+  });
   const settlement = mode.endsWith('requeue_true')
     ? ({ kind: 'nack', to: 'origin' } as const)
     : mode.startsWith('ack')
@@ -171,10 +181,9 @@ function ackModeOf({ input }: ApiCall): string {
 
 function messageJson(
   delivery: Delivery,
-  queue: Queue,
+  parts: MessageParts,
   how: { readonly encoding: string; readonly truncate: number },
 ): Json {
-  const parts = partsOf(delivery.message) ?? foreignParts(delivery.message, queue.name, FRAME_MAX);
   const { exchange, routingKey } = decodeRoute(parts.route);
   const properties = decodeProperties(parts.properties);
   const { body } = delivery.message;

@@ -29,7 +29,7 @@ export interface Route {
   readonly path: readonly string[];
   readonly handler: Handler;
   /** Reads a body that is a file someone saved. Default: the body is a JSON object in UTF-8. */
-  readonly parse?: (body: Buffer) => Record<string, unknown>;
+  readonly parse?: (body: Buffer, contentType: string | undefined) => Promise<Record<string, unknown>>;
 }
 
 export function route(method: string, path: string, handler: Handler): Route {

@@ -122,7 +122,12 @@ export class ManagementServer {
       password: login?.password ?? DEFAULT_LOGIN.password,
       parameters: found.parameters,
       query: new URLSearchParams(query),
-      input: method === 'GET' ? NO_INPUT : new Input((found.route.parse ?? parseInput)(exchange.body)),
+      input:
+        method === 'GET'
+          ? NO_INPUT
+          : new Input(
+              await (found.route.parse ?? parseInput)(exchange.body, exchange.header('content-type')),
+            ),
       headers: { reason: exchange.header('x-reason') },
     });
   }

@@ -120,6 +120,7 @@ export function userOf(name: string, input: Input, salt: Uint8Array): UserRecord
 async function putUser(api: Api, call: ApiCall): Promise<ApiAnswer> {
   const [name = ''] = call.parameters;
   const known = knowsUser(api, call, name);
+  api.warnIgnored(call.input, 'limits');
   await keepUser(api, call, userOf(name, call.input, api.context.ids.bytes(SALT_BYTES)));
   return { status: known ? 204 : 201 };
 }

@@ -5,6 +5,7 @@ import type { Vhost } from '../topology/vhost.js';
 import type { QueueType } from '../topology/types.js';
 import { ReplyError } from '../wire/reply.js';
 import type { Api } from './api.js';
+import { Firehose } from './firehose.js';
 import { badRequest, notFound } from './http-error.js';
 import { Input } from './json-input.js';
 import { keepVhost, knowsUser, permissionsSeenBy } from './known-users.js';
@@ -35,7 +36,14 @@ export function vhostRoutes(api: Api): readonly Route[] {
       admin(async (call) => {
         const [name = ''] = call.parameters;
         const known = api.context.topology.knownVhost(name) !== undefined;
-        await keepVhost(api, call, { name, ...aboutOf(call.input) });
+        const tracing = call.input.flag(
+          'tracing',
+          api.context.topology.knownVhost(name)?.tracer !== undefined,
+        );
+        const vhost = await keepVhost(api, call, { name, ...aboutOf(api, call.input) });
+        vhost.tracer = tracing
+          ? (vhost.tracer ?? new Firehose(api.context, vhost, call.identity))
+          : undefined;
         return { status: known ? 204 : 201 };
       }),
     ),
@@ -116,10 +124,11 @@ export function patternsOf(input: Input): {
 }
 
 /** What a request or a definitions file notes of a virtual host: itself, or under `metadata`. */
-export function aboutOf(input: Input): Omit<VhostRecord, 'name'> {
+export function aboutOf(api: Api, input: Input): Omit<VhostRecord, 'name'> {
   const { metadata } = input.values;
   const said = new Input({ ...(isObject(metadata) ? metadata : {}), ...input.values });
   const { description, tags } = said.values;
+  api.warnIgnored(said, 'protected_from_deletion');
   const defaultQueueType = defaultTypeOf(said);
   return {
     ...(description !== undefined || tags !== undefined
@@ -158,7 +167,7 @@ function vhostJson(api: Api, { identity }: ApiCall, vhost: Vhost): Json {
     default_queue_type: api.context.config.defaultQueueType,
     ...aboutJson(about),
     metadata: aboutJson(about),
-    tracing: false,
+    tracing: vhost.tracer !== undefined,
     cluster_state: { [NODE]: 'running' },
     ...depthOf(queues),
     message_stats: statsOf(queues),

@@ -1,4 +1,4 @@
-import { isAtLeastOnce } from '../mapping/queue-arguments.js';
+import { integerOf, isAtLeastOnce } from '../mapping/queue-arguments.js';
 import type { ConnectionContext } from '../connection/context.js';
 import type { ConnectionInfo } from '../connection/connection-info.js';
 import type { AmqpChannel } from '../channel/amqp-channel.js';
@@ -33,6 +33,12 @@ function messageStats(rates: Rates, key: string, counters: Readonly<Record<strin
   );
 }
 
+function deliveryLimitOf({ effective }: Queue): number | 'unlimited' {
+  const field = effective.get('x-delivery-limit');
+  const limit = (field && integerOf(field)) ?? -1;
+  return limit < 0 ? 'unlimited' : limit;
+}
+
 /** How the broker's objects look in the management API. Fields as RabbitMQ 3.13's, those that tools read. */
 export class Views {
   readonly #context: ConnectionContext;
@@ -59,6 +65,7 @@ export class Views {
       policy: queue.policies.user ?? null,
       operator_policy: queue.policies.operator ?? null,
       effective_policy_definition: queue.policies.definition,
+      ...(type === 'quorum' && { delivery_limit: deliveryLimitOf(queue) }),
       exclusive_consumer_tag: served?.options.exclusive === true ? served.options.tag : null,
       single_active_consumer_tag: served?.options.single === true ? served.options.tag : null,
       consumers: queue.consumers,

@@ -1,3 +1,4 @@
+import { closestName } from '../../kit/files/suggest.js';
 import type { FieldTable, FieldValue } from '../wire/field-table.js';
 import { ageMs, DURATION_MS_MAX, integerOf, OVERFLOW_VALUES } from './queue-arguments.js';
 import { isArgumentOf } from './queue-type.js';
@@ -7,7 +8,7 @@ interface Setting {
   /** Ends the sentence "… is not a valid". */
   readonly what: string;
   readonly isValid: (value: unknown) => boolean;
-  /** What holds when an argument (or an operator policy) says something else. */
+  /** Which value applies when a queue argument differs. Between two policies, `argument` lets the operator's win. */
   readonly merge: 'smaller' | 'argument';
   /** Whether an operator may set it. */
   readonly operator?: true;
@@ -32,19 +33,23 @@ const operatorBound = (what: string, isValid: Setting['isValid']): Setting => ({
   operator: true,
 });
 const choice = (what: string, isValid: Setting['isValid']): Setting => ({ what, isValid, merge: 'argument' });
-const mirroring = (what: string, isValid: Setting['isValid']): Setting => ({
+const operatorChoice = (what: string, isValid: Setting['isValid']): Setting => ({
   ...choice(what, isValid),
+  operator: true,
+});
+const mirroring = (what: string, isValid: Setting['isValid']): Setting => ({
+  ...operatorChoice(what, isValid),
   notFor: ['quorum', 'stream'],
 });
 
-/** Everything RabbitMQ's policies know. What is about mirrors and places of queues is accepted and has no effect here. */
+/** The policy keys of RabbitMQ 3 and 4 without plug-ins. `IgnoredSettings` knows which of them have no effect. */
 const SETTINGS: Readonly<Record<string, Setting>> = {
   'alternate-exchange': choice('alternate exchange name', isText),
   'consumer-timeout': bound('consumer timeout', atLeast(0)),
   'dead-letter-exchange': choice('dead letter exchange name', isText),
   'dead-letter-routing-key': choice('dead letter routing key', isText),
   'dead-letter-strategy': choice('dead letter strategy', oneOf('at-most-once', 'at-least-once')),
-  'delivery-limit': operatorBound('delivery limit', atLeast(0)),
+  'delivery-limit': operatorBound('delivery limit', Number.isSafeInteger),
   expires: operatorBound('queue expiry', atLeast(1, DURATION_MS_MAX)),
   'ha-mode': mirroring('ha-mode value', oneOf('all', 'exactly', 'nodes')),
   'ha-params': mirroring('ha-params value', (value) => atLeast(1)(value) || isListOfTexts(value)),
@@ -52,25 +57,30 @@ const SETTINGS: Readonly<Record<string, Setting>> = {
   'ha-promote-on-shutdown': mirroring('ha-promote-on-shutdown value', oneOf('always', 'when-synced')),
   'ha-sync-batch-size': mirroring('ha-sync-batch-size value', atLeast(1)),
   'ha-sync-mode': mirroring('ha-sync-mode value', oneOf('automatic', 'manual')),
-  'initial-cluster-size': choice('cluster size', atLeast(1)),
+  'initial-cluster-size': choice('cluster size', atLeast(0)),
   'max-age': bound('max age', (value) => typeof value === 'string' && ageMs(value) !== undefined),
   'max-in-memory-bytes': operatorBound('maximum memory in bytes', atLeast(0)),
   'max-in-memory-length': operatorBound('maximum memory in length', atLeast(0)),
   'max-length': operatorBound('maximum length', atLeast(0)),
   'max-length-bytes': operatorBound('maximum length in bytes', atLeast(0)),
   'message-ttl': operatorBound('message TTL', atLeast(0, DURATION_MS_MAX)),
-  overflow: choice('overflow value', oneOf(...OVERFLOW_VALUES)),
+  overflow: operatorChoice('overflow value', oneOf(...OVERFLOW_VALUES)),
   'queue-leader-locator': choice('queue leader locator', isText),
-  'queue-master-locator': choice('queue master locator', isText),
+  'queue-master-locator': operatorChoice('queue master locator', isText),
   'queue-mode': choice('queue-mode value', oneOf('default', 'lazy')),
-  'queue-version': choice('queue version', (value) => value === 1 || value === 2),
+  'queue-version': operatorChoice('queue version', (value) => value === 1 || value === 2),
   'stream-filter-size-bytes': choice('filter size', atLeast(16, 255)),
   'stream-max-segment-size-bytes': choice('segment size', atLeast(0)),
-  'target-group-size': choice('group size', atLeast(1)),
+  'target-group-size': operatorChoice('group size', atLeast(1)),
 };
 
 const settingOf = (key: string): Setting | undefined =>
   Object.hasOwn(SETTINGS, key) ? SETTINGS[key] : undefined;
+
+/** Whether a key is neither known nor a misspelling of a known one. Such keys belong to plug-ins or to newer versions of RabbitMQ. */
+export function isPluginKey(key: string): boolean {
+  return settingOf(key) === undefined && closestName(key, Object.keys(SETTINGS)) === undefined;
+}
 
 /** What is wrong with a definition, in RabbitMQ's words; undefined when nothing is. */
 export function definitionFault(
@@ -81,7 +91,7 @@ export function definitionFault(
   if (entries.length === 0) return 'no policy provided';
   const unknown = entries.filter(([key]) => {
     const setting = settingOf(key);
-    return setting === undefined || (operator && setting.operator !== true && !key.startsWith('ha-'));
+    return setting === undefined || (operator && setting.operator !== true);
   });
   if (unknown.length > 0) {
     const shown = unknown.map(([key, value]) => `{${erlangTerm(key)},${erlangTerm(value)}}`);
@@ -106,20 +116,25 @@ export function appliesToType(definition: PolicyDefinition, type: QueueType): bo
   );
 }
 
-/** What a user's and an operator's policy say together: of two bounds the smaller one, else the user's. */
+/** Merges a user's and an operator's policy. Of two limits the smaller applies; otherwise the operator's value does. */
 export function mergedDefinition(user: PolicyDefinition, operator: PolicyDefinition): PolicyDefinition {
   const merged: Record<string, PolicyValue> = { ...operator };
   for (const [key, value] of Object.entries(user)) {
     const other = merged[key];
     merged[key] =
-      other === undefined || settingOf(key)?.merge !== 'smaller' ? value : smaller(key, value, other);
+      other !== undefined && settingOf(key)?.merge === 'smaller'
+        ? smaller(key, value, other)
+        : (other ?? value);
   }
   return merged;
 }
 
+/** A negative number means no limit. */
 function smaller(key: string, a: PolicyValue, b: PolicyValue): PolicyValue {
-  const size = (value: PolicyValue): number =>
-    key === 'max-age' && typeof value === 'string' ? (ageMs(value) ?? Infinity) : Number(value);
+  const size = (value: PolicyValue): number => {
+    const number = key === 'max-age' && typeof value === 'string' ? (ageMs(value) ?? -1) : Number(value);
+    return number < 0 ? Infinity : number;
+  };
   return size(b) < size(a) ? b : a;
 }
 
@@ -137,10 +152,7 @@ export function effectiveArguments(declared: FieldTable, definition: PolicyDefin
     if (argument === undefined) {
       table.set(`x-${key}`, fieldOf(value));
     } else if (settingOf(key)?.merge === 'smaller') {
-      const own = plain(argument);
-      // A negative limit is none (x-delivery-limit).
-      const isBound = own !== undefined && !(typeof own === 'number' && own < 0);
-      table.set(`x-${key}`, fieldOf(isBound ? smaller(key, own, value) : value));
+      table.set(`x-${key}`, fieldOf(smaller(key, plain(argument) ?? value, value)));
     }
   }
   // A dead-letter key alone says nothing: a policy may name it for queues that have an exchange.

@@ -1,7 +1,9 @@
+import { silentLog, type Log } from '../../../base/log.js';
 import { BoundedRegex, listBudget } from '../../../base/regex/bounded-regex.js';
 import { StepLimitError } from '../../../base/step-budget.js';
 import type { Broker } from '../../../core/broker-api.js';
 import type { Change, RegistryEntry } from '../../../core/registry/types.js';
+import type { IgnoredSettings } from '../mapping/ignored-settings.js';
 import { updateOf } from './channel-settings.js';
 import { NameLocks } from './name-locks.js';
 import type { Policy, PolicySide } from './policy-set.js';
@@ -25,7 +27,7 @@ export interface PoliciesOptions {
 
 /** Throws RangeError if matching the pattern against the existing names would block the broker. */
 function requireAffordable({ queues, exchanges }: Vhost, { name, pattern }: Policy): void {
-  const regexp = new BoundedRegex(pattern);
+  const regexp = new BoundedRegex(pattern, '', 'pcre');
   const budget = listBudget(queues.size + exchanges.size);
   try {
     for (const one of [...queues.values(), ...exchanges.values()]) regexp.testWithin(one.name, budget);
@@ -47,20 +49,29 @@ export class Policies {
   readonly #options: PoliciesOptions;
   readonly #locks = new NameLocks();
   readonly #known = new Map<string, { readonly vhost: string; readonly name: string }>();
+  #log = silentLog;
 
   constructor(options: PoliciesOptions) {
     this.#options = options;
   }
 
   /** Reads the registry and follows it from then on. Returns what ends that. */
-  start(): readonly (() => void)[] {
+  start(log: Log, ignored: IgnoredSettings): readonly (() => void)[] {
+    this.#log = log;
     const { registry } = this.#options.broker;
     return (['user', 'operator'] as const).map((side) => {
       const kind = KINDS[side];
-      for (const entry of registry.list<PolicyRecord>(kind)) this.#onEntry(side, entry.key, entry);
-      return registry.watch(kind, (key, entry) =>
-        this.#onEntry(side, key, entry as RegistryEntry<PolicyRecord> | undefined),
-      );
+      const onEntry = (key: string, entry: RegistryEntry | undefined): void => {
+        const record = entry?.value as PolicyRecord | undefined;
+        if (record !== undefined)
+          ignored.check('policy key', Object.keys(record.definition), {
+            vhost: record.vhost,
+            policy: record.name,
+          });
+        this.#onRecord(side, key, record);
+      };
+      for (const entry of registry.list(kind)) onEntry(entry.key, entry);
+      return registry.watch(kind, onEntry);
     });
   }
 
@@ -102,18 +113,18 @@ export class Policies {
 
   #set(vhost: Vhost, side: PolicySide, name: string, policy: Policy | undefined): readonly Queue[] {
     if (policy === undefined) vhost.policies.remove(side, name);
-    else vhost.policies.put(side, policy);
+    else vhost.policies.put(side, policy, this.#log.child({ vhost: vhost.name }));
     const changed = vhost.applyPolicy(side, name);
     for (const queue of changed) this.#options.onChanged(queue);
     return changed;
   }
 
-  #onEntry(side: PolicySide, key: string, entry: RegistryEntry<PolicyRecord> | undefined): void {
+  #onRecord(side: PolicySide, key: string, record: PolicyRecord | undefined): void {
     const id = `${side} ${key}`;
-    if (entry !== undefined) {
-      const { vhost, name } = entry.value;
+    if (record !== undefined) {
+      const { vhost, name } = record;
       this.#known.set(id, { vhost, name });
-      this.#set(this.#options.vhost(vhost), side, name, policyOfRecord(entry.value));
+      this.#set(this.#options.vhost(vhost), side, name, policyOfRecord(record));
       return;
     }
     const gone = this.#known.get(id);

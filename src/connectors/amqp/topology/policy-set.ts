@@ -1,6 +1,8 @@
-import { BoundedRegex, REGEX_LIMITS } from '../../../base/regex/bounded-regex.js';
+import { silentLog, type Log } from '../../../base/log.js';
+import { REGEX_LIMITS } from '../../../base/regex/bounded-regex.js';
 import { StepBudget } from '../../../base/step-budget.js';
 import { appliesToType, mergedDefinition } from '../mapping/policy-definition.js';
+import { StoredPattern } from '../mapping/stored-pattern.js';
 import type { AppliedPolicies, PolicyDefinition, QueueType } from './types.js';
 
 export const APPLY_TO = ['all', 'queues', 'exchanges', 'classic_queues', 'quorum_queues', 'streams'] as const;
@@ -22,7 +24,7 @@ export type PolicySide = 'user' | 'operator';
 
 interface Compiled {
   readonly policy: Policy;
-  readonly regexp: BoundedRegex;
+  readonly regexp: StoredPattern;
   /** Results that were expensive to compute, by name. Every change of a policy matches all names again. */
   readonly costly: Map<string, { readonly matches: boolean; readonly steps: number }>;
 }
@@ -47,12 +49,16 @@ export class PolicySet {
   /** The policies of each side, strongest first. Sorted on first use after a change. */
   readonly #ranked = new Map<PolicySide, readonly Compiled[]>();
 
-  put(side: PolicySide, policy: Policy): void {
+  put(side: PolicySide, policy: Policy, log: Log = silentLog): void {
     const before = this.#sides[side].get(policy.name);
     const compiled: Compiled =
       before?.policy.pattern === policy.pattern
         ? { ...before, policy }
-        : { policy, regexp: new BoundedRegex(policy.pattern), costly: new Map() };
+        : {
+            policy,
+            regexp: new StoredPattern(policy.pattern, log, { policy: policy.name }),
+            costly: new Map(),
+          };
     this.#sides[side].set(policy.name, compiled);
     this.#ranked.delete(side);
   }

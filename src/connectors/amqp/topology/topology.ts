@@ -1,7 +1,9 @@
 import { percentEncode } from '../../../base/percent.js';
 import type { Clock } from '../../../base/clock.js';
+import { silentLog, type Log } from '../../../base/log.js';
 import type { Broker } from '../../../core/broker-api.js';
 import type { Change } from '../../../core/registry/types.js';
+import { IgnoredSettings } from '../mapping/ignored-settings.js';
 import type { QueueChannelMapping } from '../mapping/queue-channel.js';
 import { AMQP_LIMITS } from '../config.js';
 import { ReplyError } from '../wire/reply.js';
@@ -51,6 +53,7 @@ export class Topology {
 
   readonly #idle: IdleQueues;
   readonly policies: Policies;
+  ignored = new IgnoredSettings(silentLog);
   #quorumDeliveryLimit = -1;
 
   /** `supervise` gets what is done without anybody waiting for it. */
@@ -78,13 +81,14 @@ export class Topology {
   }
 
   /** Reads the registry and follows it from then on. `quorumDeliveryLimit` is the default of quorum queues; -1 means none. */
-  start(quorumDeliveryLimit = -1): void {
+  start(quorumDeliveryLimit = -1, log: Log = silentLog): void {
+    this.ignored = new IgnoredSettings(log);
     this.#quorumDeliveryLimit = quorumDeliveryLimit;
     const { registry } = this.#broker;
     this.#unwatch.push(...followVhosts(registry, (name) => this.#vhost(name)));
     this.#vhost('/');
     this.#unwatch.push(
-      ...this.policies.start(),
+      ...this.policies.start(log, this.ignored),
       ...followResources(registry, {
         vhost: (name) => this.#vhost(name),
         putQueue: (vhost, definition) => this.#putQueue(vhost, definition),
@@ -277,6 +281,10 @@ export class Topology {
         await this.#broker.change([{ do: 'put', kind: EXCHANGE_KIND, key, value }]);
       }
       vhost.putExchange(exchange);
+      this.ignored.check('exchange argument', exchange.arguments.keys(), {
+        vhost: vhost.name,
+        exchange: exchange.name,
+      });
     });
   }
 
@@ -348,6 +356,7 @@ export class Topology {
     const known = vhost.queues.get(definition.name);
     if (known !== undefined) return known;
     const queue = vhost.putQueue(definition);
+    this.ignored.checkQueue(vhost.name, queue);
     this.#idle.add(queue);
     return queue;
   }

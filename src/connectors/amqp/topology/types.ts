@@ -91,3 +91,22 @@ export interface Binding {
   /** False when an end of it is not durable. */
   readonly durable: boolean;
 }
+
+/** A message as it is on the wire. `route` is its exchange and routing key. */
+export interface TracedMessage {
+  readonly route: Uint8Array;
+  readonly properties: Uint8Array;
+  readonly body: Uint8Array;
+}
+
+/** The AMQP channel on which a message is published or delivered. */
+export interface TracedChannel {
+  readonly number: number;
+  readonly host: { readonly connectionId: number; readonly identity: { readonly user: string } };
+}
+
+/** Is told of every publish and delivery in a virtual host while tracing is on. */
+export interface Tracer {
+  published(channel: TracedChannel, message: TracedMessage, queues: readonly Queue[]): void;
+  delivered(channel: TracedChannel, message: TracedMessage, queue: Queue, redelivered: boolean): void;
+}

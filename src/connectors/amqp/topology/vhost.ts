@@ -16,6 +16,7 @@ import type {
   Queue,
   QueueDefinition,
   QueueType,
+  Tracer,
 } from './types.js';
 
 /** Exchanges that every virtual host has, with their types. The default exchange `''` is not among them: it has no bindings. */
@@ -48,6 +49,8 @@ export class Vhost {
   readonly #quorumDeliveryLimit: number;
   /** What its queues become that name no type; undefined: nobody has said. */
   defaultQueueType: QueueType | undefined;
+  /** Set while the firehose is on. As in RabbitMQ, that does not survive a restart. */
+  tracer: Tracer | undefined;
   /** Names of queues that are being made. */
   readonly #expected = new Set<string>();
   readonly #sources = new Map<string, BindingTable>();

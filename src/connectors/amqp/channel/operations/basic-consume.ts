@@ -47,6 +47,10 @@ function optionsOf(channel: AmqpChannel, tag: string, args: Args): Asked {
   if (single && args.exclusive) throw inExclusiveUse(queue, host.vhost.name);
   const priority = priorityOf(args.arguments, queue, host.vhost.name);
   checkType(channel, queue, args);
+  host.topology.ignored.check('consumer argument', args.arguments.keys(), {
+    vhost: host.vhost.name,
+    queue: name,
+  });
   return {
     tag,
     queue,

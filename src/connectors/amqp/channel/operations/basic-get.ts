@@ -38,6 +38,7 @@ export async function basicGet(channel: AmqpChannel, args: MethodArgs<'basic.get
   const tag = args.noAck ? acknowledgements.nextTag() : acknowledgements.add(delivery, holder);
   const content = { route, properties, body: delivery.message.body };
   writer.getOk(channel.number, tag, delivery.redelivered, left, content);
+  host.vhost.tracer?.delivered(channel, content, queue, delivery.redelivered);
 }
 
 function refuseGet(queue: Queue, vhost: string): void {

@@ -1,0 +1,62 @@
+import type { Log, LogFields } from '../../../base/log.js';
+import type { Queue } from '../topology/types.js';
+import { fieldToJson } from './json-headers.js';
+import { isAtLeastOnce } from './queue-arguments.js';
+
+const BOUNDS_AND_DEAD_LETTERS = [
+  'consumer-timeout',
+  'dead-letter-exchange',
+  'dead-letter-routing-key',
+  'dead-letter-strategy',
+  'delivery-limit',
+  'expires',
+  'max-age',
+  'max-length',
+  'max-length-bytes',
+  'message-ttl',
+  'overflow',
+];
+
+/** The settings that have an effect. Every other one that is accepted is ignored. */
+const EFFECTIVE = {
+  'queue argument': [...BOUNDS_AND_DEAD_LETTERS, 'max-priority', 'queue-type', 'single-active-consumer'].map(
+    (name) => `x-${name}`,
+  ),
+  'exchange argument': ['alternate-exchange', 'x-delayed-type', 'hash-header', 'hash-property'],
+  'consumer argument': ['x-consumer-timeout', 'x-priority', 'x-stream-offset'],
+  'policy key': [...BOUNDS_AND_DEAD_LETTERS, 'alternate-exchange'],
+  'global parameter': ['cluster_name', 'internal_cluster_id'],
+  'management API field': [],
+} satisfies Record<string, string[]>;
+
+/** Clients choose the names, so only this many are remembered and logged. */
+const WARNINGS_MAX = 256;
+
+/** Logs one warning for each setting that is accepted, as RabbitMQ clients expect, but has no effect. */
+export class IgnoredSettings {
+  readonly #log: Log;
+  readonly #warned = new Set<string>();
+
+  constructor(log: Log) {
+    this.#log = log;
+  }
+
+  checkQueue(vhost: string, { name, arguments: table, effective }: Queue): void {
+    const names = [...table.keys()];
+    const strategy = effective.get('x-dead-letter-strategy');
+    if (strategy !== undefined && fieldToJson(strategy) === 'at-least-once' && !isAtLeastOnce(effective))
+      names.push('x-dead-letter-strategy: at-least-once, without a dead-letter exchange and reject-publish');
+    this.check('queue argument', names, { vhost, queue: name });
+  }
+
+  /** `where` names the resource that uses the settings. */
+  check(kind: keyof typeof EFFECTIVE, names: Iterable<string>, where: LogFields): void {
+    const effective: readonly string[] = EFFECTIVE[kind];
+    for (const setting of names) {
+      const key = `${kind} ${setting}`;
+      if (effective.includes(setting) || this.#warned.has(key) || this.#warned.size >= WARNINGS_MAX) continue;
+      this.#warned.add(key);
+      this.#log.warn(`An AMQP ${kind} is accepted but has no effect in Polymq`, { setting, ...where });
+    }
+  }
+}
