@@ -6,7 +6,7 @@ import type { AwsServices, Call } from '../operation.js';
 import { ATTRIBUTES_MAX } from '../sqs/message-attributes.js';
 import { sequenceNumber } from '../sqs/sequence-number.js';
 import { webhookCopy } from '../webhooks/webhook-copy.js';
-import { md5Hex, md5HexOfAll } from '../wire/md5.js';
+import { md5Hex } from '../wire/md5.js';
 import { attributeSize } from '../wire/message-attributes.js';
 import { archivedEvent } from './archive.js';
 import { contentBytes } from './content-bytes.js';
@@ -159,17 +159,14 @@ function addCopies(services: AwsServices, topic: Topic, publication: Publication
   }
 }
 
-/** Writes what was planned: the checksums of all bodies are taken together, once for raw copies of one message. */
+/** Builds the planned copies. Raw copies of one message share its body, which is hashed only once. */
 function written(services: CopyServices, planned: readonly Planned[]): readonly Copy[] {
-  const bodies: Buffer[] = [];
-  for (const { draft } of planned)
-    if (isDraft(draft) && draft.body !== bodies.at(-1)) bodies.push(draft.body);
-  const sums = md5HexOfAll(bodies);
-  let at = 0;
+  let hashed: Buffer | undefined;
+  let md5 = '';
   return planned.map(({ draft, subscription, content }) => {
     if (!isDraft(draft)) return { message: draft, subscription, content };
-    if (draft.body !== bodies[at]) at++;
-    return { message: queueCopy(services, draft, sums[at] as string), subscription, content };
+    if (draft.body !== hashed) md5 = md5Hex((hashed = draft.body));
+    return { message: queueCopy(services, draft, md5), subscription, content };
   });
 }
 

@@ -4,8 +4,3 @@ import { hash } from 'node:crypto';
 export function md5Hex(data: string | Uint8Array): string {
   return hash('md5', data, 'hex');
 }
-
-/** The same of many bodies, each at its place; quicker than one after the other. */
-export function md5HexOfAll(bodies: readonly Uint8Array[]): readonly string[] {
-  return bodies.map(md5Hex);
-}
