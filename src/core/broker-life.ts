@@ -197,6 +197,7 @@ export class BrokerLife {
       checkpoints: this.#housekeeping?.checkpoints ?? 0,
       cleanedBytes: this.#housekeeping?.cleanedBytes ?? 0,
       damagedMessages: queues.damaged,
+      deletedQueueEvents: queues.directory.deletedQueueEvents,
       shortage: this.queues.admission.shortage(),
       outage: this.#outage(),
     };

@@ -8,6 +8,7 @@ import type { Journal } from './ports/journal.js';
 import type { LivePeers } from './ports/live-peers.js';
 import type { Neighbours } from './ports/neighbours.js';
 import type { Tenure } from './ports/tenure.js';
+import type { CountedEvent } from './queue/counted-events.js';
 import type { RegistryEntry } from './registry/types.js';
 
 export interface BrokerOptions {
@@ -43,6 +44,8 @@ export interface BrokerFigures {
   readonly cleanedBytes: number;
   /** Messages and events set aside since the start because their stored bytes are damaged. Default: 0. */
   readonly damagedMessages?: number;
+  /** The message counts of the queues that were deleted since the start. */
+  readonly deletedQueueEvents?: Readonly<Record<CountedEvent, number>>;
   /** Why sends are refused now; undefined when they are not. */
   readonly shortage: string | undefined;
   /** Why consumers cannot be served now; undefined when they can, as during a disk or memory alarm. */

@@ -1,23 +1,25 @@
+import { DurationHistogram, type MetricSample } from '../base/duration-histogram.js';
 import type { BrokerFigures } from '../core/broker.js';
 import type { Broker } from '../core/broker-api.js';
+import { COUNTED_EVENTS, type CountedEvent } from '../core/queue/counted-events.js';
 import type { QueueStats } from '../core/queue/types.js';
-import type { Journal } from '../core/ports/journal.js';
+import type { Journal, JournalStats } from '../core/ports/journal.js';
 import type { ClusterStatus } from './cluster-status.js';
-import { Exposition, type DefineGauge } from './exposition.js';
-import { clusterGauges, processGauges, watchEventLoop } from './gauges.js';
+import { METRICS_CONTENT_TYPE, MetricSet } from './metric-set.js';
+import { clusterMetrics, processMetrics, watchEventLoop } from './node-metrics.js';
 import type { SecurityFigures } from './security/security.js';
 import type { ConnectorStatus } from '../connectors/kit/connector.js';
 
-/** Queues that get gauges of their own, deepest first; the totals always cover all. */
+/** Only this many queues, the longest, get their own gauges. The totals cover all queues. */
 export const QUEUES_WITH_GAUGES_MAX = 200;
 
-/** What is measured: plain counters that exist anyway, read when somebody asks. */
+/** What a scrape reads. */
 export interface MetricsSources {
   readonly broker: Pick<Broker, 'queues' | 'queueStats'>;
   readonly figures: () => BrokerFigures;
   readonly journal: Pick<Journal, 'shortage' | 'space' | 'stats'>;
   readonly connectors: () => readonly { readonly name: string; status(): ConnectorStatus }[];
-  /** Absent: this broker runs alone. */
+  /** Absent on a single node. */
   readonly cluster?: (() => ClusterStatus) | undefined;
   readonly security: () => SecurityFigures;
   readonly version: string;
@@ -25,77 +27,77 @@ export interface MetricsSources {
 
 export interface Metrics {
   readonly contentType: string;
-  /** The Prometheus text of this moment. */
-  render(): string;
+  /** The current values in Prometheus's text format. */
+  render(): Promise<string>;
   stop(): void;
 }
 
-/** Defines what there is. Nothing is counted on the message path for it. */
 export function createMetrics(sources: MetricsSources): Metrics {
-  const exposition = new Exposition();
+  const { broker, connectors, figures } = sources;
+  const metrics = new MetricSet();
   const delay = watchEventLoop();
+  // Listed once for each scrape, and shared by all metrics.
   let queues: readonly QueueStats[] = [];
-
-  const { gauge } = exposition;
-  queueGauges(gauge, () => queues);
-  brokerGauges(gauge, sources.figures);
-  journalGauges(gauge, sources.journal);
-  connectorGauges(gauge, sources.connectors);
-  securityGauges(gauge, sources.security);
-  if (sources.cluster !== undefined) clusterGauges(gauge, sources.cluster);
-  processGauges(gauge, delay, sources.version);
+  queueMetrics(metrics, () => queues, figures);
+  brokerMetrics(metrics, figures);
+  journalMetrics(metrics, sources.journal);
+  connectorMetrics(metrics, connectors);
+  securityMetrics(metrics, sources.security);
+  if (sources.cluster !== undefined) clusterMetrics(metrics, sources.cluster);
+  processMetrics(metrics, delay, sources.version);
 
   return {
-    contentType: exposition.contentType,
+    contentType: METRICS_CONTENT_TYPE,
     render: () => {
-      // Once a scrape: the gauges share it.
-      queues = sources.broker
-        .queues('')
-        .map((name) => sources.broker.queueStats(name))
-        .filter((stats) => stats !== undefined);
-      const families = sources.connectors().flatMap((one) => one.status().families ?? []);
-      const text = exposition.text(families);
+      queues = broker.queues('').flatMap((name) => broker.queueStats(name) ?? []);
+      const text = metrics.render(connectors().flatMap((one) => one.status().families ?? []));
       queues = [];
-      delay.reset();
       return text;
     },
     stop: () => delay.disable(),
   };
 }
 
-const DEPTHS = ['ready', 'delayed', 'inFlight'] as const;
-const DONE = ['sent', 'delivered', 'acknowledged', 'expired', 'deadLettered'] as const;
+const STATES = ['ready', 'delayed', 'inFlight'] as const;
 
-function queueGauges(gauge: DefineGauge, queues: () => readonly QueueStats[]): void {
-  const sum = (read: (stats: QueueStats) => number): number =>
-    queues().reduce((total, stats) => total + read(stats), 0);
-  gauge('queues', 'Number of queues. A queue with message groups counts once.', () => [
-    { value: queues().length },
-  ]);
-  gauge('messages', 'Number of messages in all queues, by state.', () =>
-    DEPTHS.map((state) => ({ labels: { state: snake(state) }, value: sum((stats) => stats[state]) })),
+function queueMetrics(
+  metrics: MetricSet,
+  queues: () => readonly QueueStats[],
+  figures: () => BrokerFigures,
+): void {
+  const sum = (key: (typeof STATES)[number] | CountedEvent | 'bytes' | 'consumers' | 'waiters'): number =>
+    queues().reduce((total, stats) => total + stats[key], 0);
+  const events = (deleted?: BrokerFigures['deletedQueueEvents']): MetricSample[] =>
+    COUNTED_EVENTS.map((event) => ({
+      labels: { event: snake(event) },
+      value: sum(event) + (deleted?.[event] ?? 0),
+    }));
+  metrics.gauge(
+    'queues',
+    'Number of queues. A queue with message groups counts once.',
+    () => queues().length,
   );
-  gauge('messages_bytes', 'Total size in bytes of the messages in all queues.', () => [
-    { value: sum((stats) => stats.bytes) },
-  ]);
-  gauge(
-    'messages_since_start',
-    'Number of messages since the broker started, by event. Deleted queues are not counted.',
-    () => DONE.map((event) => ({ labels: { event: snake(event) }, value: sum((stats) => stats[event]) })),
+  metrics.gauge('messages', 'Number of messages in all queues, by state.', () =>
+    STATES.map((state) => ({ labels: { state: snake(state) }, value: sum(state) })),
   );
-  gauge('consumers', 'Number of consumers on all queues.', () => [
-    { value: sum((stats) => stats.consumers) },
-  ]);
-  gauge('waiters', 'Number of receive requests that are waiting for a message (long polls).', () => [
-    { value: sum((stats) => stats.waiters) },
-  ]);
+  metrics.gauge('messages_bytes', 'Total size in bytes of the messages in all queues.', () => sum('bytes'));
+  metrics.counter(
+    'message_events_total',
+    'Queue messages that were sent, delivered, acknowledged, expired or dead-lettered.',
+    () => events(figures().deletedQueueEvents),
+  );
+  metrics.alias('messages_since_start', 'message_events_total', () => events());
+  metrics.gauge('consumers', 'Number of consumers on all queues.', () => sum('consumers'));
+  metrics.gauge(['long_polls', 'waiters'], 'Number of receive requests that are waiting for a message.', () =>
+    sum('waiters'),
+  );
   const help = `Number of messages in each of the ${QUEUES_WITH_GAUGES_MAX} longest queues, by state.`;
-  gauge('queue_messages', help, () =>
+  metrics.gauge('queue_messages', help, () =>
     [...queues()]
       .sort((a, b) => depth(b) - depth(a))
       .slice(0, QUEUES_WITH_GAUGES_MAX)
       .flatMap((stats) =>
-        DEPTHS.map((state) => ({
+        STATES.map((state) => ({
           labels: { queue: stats.channel, state: snake(state) },
           value: stats[state],
         })),
@@ -111,106 +113,130 @@ function snake(name: string): string {
   return name.replace(/[A-Z]/g, (letter) => `_${letter.toLowerCase()}`);
 }
 
-function brokerGauges(gauge: DefineGauge, figures: () => BrokerFigures): void {
-  const one = (name: string, help: string, read: (now: BrokerFigures) => number): void =>
-    gauge(name, help, () => [{ value: read(figures()) }]);
-  one(
-    'sub_channels',
+function brokerMetrics(metrics: MetricSet, figures: () => BrokerFigures): void {
+  metrics.gauge(
+    ['message_groups', 'sub_channels'],
     'Number of message groups (FIFO groups and ordering keys) in all queues.',
-    (now) => now.subChannels,
+    () => figures().subChannels,
   );
-  one('logs', 'Number of logs (Pub/Sub topics, AMQP streams and Events Store channels).', (now) => now.logs);
-  one('memory_bytes', 'Bytes of message data and indexes held in memory.', (now) => now.memoryBytes);
-  const references =
-    'Total size in bytes of stored messages and events. A body shared by several subscriptions counts once for each.';
-  one('store_referenced_bytes', references, (now) => now.liveBytes);
-  one('checkpoints', 'Number of checkpoints written since the broker started.', (now) => now.checkpoints);
-  one(
-    'cleaned_bytes',
-    'Bytes of live data rewritten by journal compaction since the broker started.',
-    (now) => now.cleanedBytes,
+  metrics.gauge(
+    'logs',
+    'Number of logs (Pub/Sub topics, AMQP streams and Events Store channels).',
+    () => figures().logs,
   );
-  one(
-    'damaged_messages',
-    'Number of messages that were set aside since the broker started because their stored bytes are damaged.',
-    (now) => now.damagedMessages ?? 0,
+  metrics.gauge(
+    'memory_bytes',
+    'Bytes of message data and indexes held in memory.',
+    () => figures().memoryBytes,
   );
-  one(
-    'sends_refused',
+  metrics.gauge(
+    'store_referenced_bytes',
+    'Total size in bytes of stored messages and events. A body shared by several subscriptions counts once for each.',
+    () => figures().liveBytes,
+  );
+  metrics.counter(['checkpoints_total', 'checkpoints'], 'Checkpoints written.', () => figures().checkpoints);
+  metrics.counter(
+    ['compacted_bytes_total', 'cleaned_bytes'],
+    'Bytes of live data that journal compaction rewrote.',
+    () => figures().cleanedBytes,
+  );
+  metrics.counter(
+    ['damaged_messages_total', 'damaged_messages'],
+    'Messages that were set aside because their stored bytes are damaged.',
+    () => figures().damagedMessages ?? 0,
+  );
+  metrics.gauge(
+    ['resource_alarm', 'sends_refused'],
     '1 while the broker rejects sends because disk space or memory is low, otherwise 0.',
-    (now) => (now.shortage === undefined ? 0 : 1),
+    () => Number(figures().shortage !== undefined),
   );
 }
 
-function journalGauges(gauge: DefineGauge, journal: MetricsSources['journal']): void {
-  const one = (name: string, help: string, read: () => number): void =>
-    gauge(name, help, () => [{ value: read() }]);
-  one(
-    'journal_entries',
-    'Number of entries appended to the journal since the broker started.',
-    () => journal.stats().entries,
+function journalMetrics(metrics: MetricSet, journal: MetricsSources['journal']): void {
+  const stats = (): JournalStats => journal.stats();
+  metrics.counter(
+    ['journal_entries_total', 'journal_entries'],
+    'Entries appended to the journal.',
+    () => stats().entries,
   );
-  one(
-    'journal_appended_bytes',
-    'Bytes appended to the journal since the broker started.',
-    () => journal.stats().bytes,
+  metrics.counter(
+    ['journal_appended_bytes_total', 'journal_appended_bytes'],
+    'Bytes appended to the journal.',
+    () => stats().bytes,
   );
-  one(
-    'journal_groups',
-    'Number of journal group commits since the broker started.',
-    () => journal.stats().groups,
+  metrics.counter(
+    ['journal_commits_total', 'journal_groups'],
+    'Journal commits. One commit writes a group of entries.',
+    () => stats().groups,
   );
-  one(
-    'journal_syncs',
-    'Number of journal syncs to disk since the broker started.',
-    () => journal.stats().syncs,
+  metrics.counter(
+    ['journal_syncs_total', 'journal_syncs'],
+    'Journal commits that were synced to disk or stored in NATS.',
+    () => stats().syncs,
   );
-  one(
+  metrics.histogram(
+    'journal_commit_duration_seconds',
+    'Duration of journal commits, including the sync to disk or the wait for NATS.',
+    () => (stats().commitDurations ?? new DurationHistogram()).samples(),
+  );
+  metrics.alias(
     'journal_commit_seconds',
-    'Seconds spent in journal commits since the broker started.',
-    () => journal.stats().commitMsTotal / 1000,
+    'journal_commit_duration_seconds_sum',
+    () => stats().commitMsTotal / 1000,
   );
-  one(
+  metrics.gauge(
     'journal_commit_seconds_max',
     'Duration in seconds of the longest journal commit since the broker started.',
-    () => journal.stats().commitMsMax / 1000,
+    () => stats().commitMsMax / 1000,
   );
-  one('store_used_bytes', 'Size of the store in bytes.', () => journal.space().usedBytes);
-  one(
+  metrics.gauge('store_used_bytes', 'Size of the store in bytes.', () => journal.space().usedBytes);
+  metrics.gauge(
     'store_free_bytes',
     'Free space in bytes that is available to the store.',
     () => journal.space().freeBytes,
   );
-  one(
+  metrics.gauge(
     'store_low',
     '1 while the broker rejects sends because the store is nearly full, too slow or failing, otherwise 0.',
-    () => (journal.shortage === undefined ? 0 : 1),
+    () => Number(journal.shortage !== undefined),
   );
 }
 
-function connectorGauges(gauge: DefineGauge, connectors: MetricsSources['connectors']): void {
-  gauge('connector_connections', 'Number of open client connections, by connector.', () =>
-    connectors().map((connector) => ({
-      labels: { connector: connector.name },
-      value: connector.status().connections,
-    })),
+function connectorMetrics(metrics: MetricSet, connectors: MetricsSources['connectors']): void {
+  const each = (read: (connector: string, status: ConnectorStatus) => MetricSample[]) => () =>
+    connectors().flatMap((one) => read(one.name, one.status()));
+  metrics.gauge(
+    'connector_connections',
+    'Number of open client connections, by connector.',
+    each((connector, { connections }) => [{ labels: { connector }, value: connections }]),
   );
-  gauge('connector_count', 'Statistics of each connector. The counter label names the statistic.', () =>
-    connectors().flatMap((connector) =>
-      Object.entries(connector.status().counters).map(([counter, value]) => ({
-        labels: { connector: connector.name, counter },
-        value,
-      })),
+  metrics.counter(
+    'connector_events_total',
+    'Requests, errors, deliveries and other events, by connector.',
+    each((connector, { counters, gauges = [] }) =>
+      Object.entries(counters)
+        .filter(([name]) => !gauges.includes(name))
+        .map(([name, value]) => ({ labels: { connector, event: name.replace(/_total$/, '') }, value })),
+    ),
+  );
+  metrics.gauge(
+    'connector_count',
+    'Statistics of each connector, such as its open streams. For running totals, use polymq_connector_events_total.',
+    each((connector, { counters }) =>
+      Object.entries(counters).map(([counter, value]) => ({ labels: { connector, counter }, value })),
     ),
   );
 }
 
-function securityGauges(gauge: DefineGauge, figures: () => SecurityFigures): void {
-  gauge('access_refused', 'Number of operations denied by the access policy since the broker started.', () =>
-    figures().refusals.map(({ kind, access, count }) => ({ labels: { kind, access }, value: count })),
+function securityMetrics(metrics: MetricSet, figures: () => SecurityFigures): void {
+  metrics.counter(
+    ['access_refused_total', 'access_refused'],
+    'Operations that the access policy denied.',
+    () => figures().refusals.map(({ kind, access, count }) => ({ labels: { kind, access }, value: count })),
   );
-  gauge('tokens_refused', 'Number of invalid or expired tokens rejected since the broker started.', () => {
-    const { tokensRefused } = figures();
-    return tokensRefused === undefined ? [] : [{ value: tokensRefused }];
-  });
+  metrics.counter(
+    ['tokens_refused_total', 'tokens_refused'],
+    'Tokens that were rejected as invalid or expired.',
+    () => figures().tokensRefused ?? [],
+  );
 }

@@ -1,45 +1,35 @@
 import type { ClusterStatus } from './cluster-status.js';
-import { Exposition } from './exposition.js';
-import { clusterGauges, processGauges, watchEventLoop } from './gauges.js';
+import { METRICS_CONTENT_TYPE, MetricSet } from './metric-set.js';
 import type { Metrics } from './metrics.js';
+import { clusterMetrics, processMetrics, watchEventLoop } from './node-metrics.js';
 
 export interface StandbyMetricsSources {
   readonly cluster: () => ClusterStatus;
-  /** Connections that this node forwards now, and since the start: those that got there and those that did not. */
+  /** Forwarded connections: those that are open, all since the start, and those that found no leader. */
   readonly forwarded: () => { readonly open: number; readonly total: number; readonly refused: number };
   readonly version: string;
 }
 
-/** What a node measures that owns nothing: itself, the cluster, and what it forwards. */
-export function createStandbyMetrics(sources: StandbyMetricsSources): Metrics {
-  const exposition = new Exposition();
+/** The metrics of a node that leads no partition: its process, the cluster and the connections that it forwards. */
+export function createStandbyMetrics({ cluster, forwarded, version }: StandbyMetricsSources): Metrics {
+  const metrics = new MetricSet();
   const delay = watchEventLoop();
-  const { gauge } = exposition;
-  clusterGauges(gauge, sources.cluster);
-  const one = (
-    name: string,
-    help: string,
-    read: keyof ReturnType<StandbyMetricsSources['forwarded']>,
-  ): void => gauge(name, help, () => [{ value: sources.forwarded()[read] }]);
-  one('forwarded_connections', 'Number of open connections that this node forwards to the leader.', 'open');
-  one(
-    'forwarded_connections_since_start',
-    'Number of connections forwarded since this node started.',
-    'total',
+  clusterMetrics(metrics, cluster);
+  metrics.gauge(
+    'forwarded_connections',
+    'Number of open connections that this node forwards to the leader.',
+    () => forwarded().open,
   );
-  one(
-    'forwarded_connections_refused',
-    'Number of connections closed since this node started because no leader was found in time.',
-    'refused',
+  metrics.counter(
+    ['forwarded_connections_total', 'forwarded_connections_since_start'],
+    'Connections that this node forwarded to the leader.',
+    () => forwarded().total,
   );
-  processGauges(gauge, delay, sources.version);
-  return {
-    contentType: exposition.contentType,
-    render: () => {
-      const text = exposition.text();
-      delay.reset();
-      return text;
-    },
-    stop: () => delay.disable(),
-  };
+  metrics.counter(
+    ['forwarded_connections_refused_total', 'forwarded_connections_refused'],
+    'Connections that this node closed because it found no leader in time.',
+    () => forwarded().refused,
+  );
+  processMetrics(metrics, delay, version);
+  return { contentType: METRICS_CONTENT_TYPE, render: () => metrics.render(), stop: () => delay.disable() };
 }

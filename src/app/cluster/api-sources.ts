@@ -1,3 +1,5 @@
+import { DurationHistogram } from '../../base/duration-histogram.js';
+import { COUNTED_EVENTS } from '../../core/queue/counted-events.js';
 import type { ClusterNode } from '../../cluster/node.js';
 import type { Opened } from '../../cluster/partitions/replica.js';
 import { reportOf } from '../../cluster/partitions/reports.js';
@@ -38,7 +40,8 @@ export function nodeSources(node: ClusterNode, membership: Membership, phase: ()
   const figures: ApiSources['figures'] = () => {
     const all = own.all().map((partition) => partition.broker.figures());
     const shortage = all.find((one) => one.shortage !== undefined)?.shortage;
-    return { ...sums(all, FIGURES), shortage };
+    const deleted = all.flatMap((one) => one.deletedQueueEvents ?? []);
+    return { ...sums(all, FIGURES), deletedQueueEvents: sums(deleted, COUNTED_EVENTS), shortage };
   };
   return {
     broker: {
@@ -57,7 +60,11 @@ export function nodeSources(node: ClusterNode, membership: Membership, phase: ()
       },
       stats: () => {
         const all = journals().map((journal) => journal.stats());
-        return { ...sums(all, COMMITS), commitMsMax: Math.max(0, ...all.map((one) => one.commitMsMax)) };
+        return {
+          ...sums(all, COMMITS),
+          commitMsMax: Math.max(0, ...all.map((one) => one.commitMsMax)),
+          commitDurations: all.reduce((sum, one) => sum.add(one.commitDurations), new DurationHistogram()),
+        };
       },
     },
     partitionOf: (site) => node.access.catalog.partitionOf(site),

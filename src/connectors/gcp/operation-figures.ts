@@ -1,19 +1,15 @@
+import { DurationHistogram } from '../../base/duration-histogram.js';
 import { status, type StatusCode } from '../kit/grpc-status.js';
-import type { MetricFamily, MetricSample } from '../kit/connector.js';
-
-/** Upper bounds of the duration histogram, in seconds. */
-const BOUNDS = [0.001, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10] as const;
+import type { MetricFamily } from '../kit/connector.js';
 
 const CODE_NAMES: readonly string[] = Object.keys(status);
 
-/** What became of the calls of one operation; plain numbers, counted as they end and read at scrape time. */
+/** The outcomes and durations of one operation's calls. */
 export class OperationFigures {
   readonly labels: Readonly<Record<string, string>>;
   /** By status code. */
   readonly ended = new Float64Array(CODE_NAMES.length);
-  /** Calls by the first bound they were within; the last place is for longer ones. */
-  readonly within = new Float64Array(BOUNDS.length + 1);
-  seconds = 0;
+  readonly durations = new DurationHistogram();
 
   constructor(service: string, operation: string) {
     this.labels = { service, operation };
@@ -21,16 +17,12 @@ export class OperationFigures {
 
   /** A call ended after `ms` milliseconds. */
   count(code: StatusCode, ms: number): void {
-    const seconds = ms / 1000;
     this.ended[code] = (this.ended[code] ?? 0) + 1;
-    this.seconds += seconds;
-    let place = 0;
-    while (place < BOUNDS.length && seconds > (BOUNDS[place] ?? 0)) place++;
-    this.within[place] = (this.within[place] ?? 0) + 1;
+    this.durations.observe(ms);
   }
 }
 
-/** The figures of all operations, under the names that dashboards of the specification's broker know. */
+/** The statistics of all operations, under KubeMQ's metric names. */
 export class AllOperationFigures {
   readonly #all = new Map<string, OperationFigures>();
 
@@ -60,18 +52,8 @@ export class AllOperationFigures {
         name: 'kubemq_pubsub_operation_duration_seconds',
         help: 'Duration of Pub/Sub API calls.',
         type: 'histogram',
-        samples: used.flatMap(histogram),
+        samples: used.flatMap(({ labels, durations }) => durations.samples(labels)),
       },
     ];
   }
-}
-
-function histogram({ labels, within, seconds }: OperationFigures): MetricSample[] {
-  let count = 0;
-  const buckets = [...within].map((value, i) => {
-    count += value;
-    const le = i < BOUNDS.length ? String(BOUNDS[i]) : '+Inf';
-    return { suffix: '_bucket', labels: { ...labels, le }, value: count };
-  });
-  return [...buckets, { suffix: '_sum', labels, value: seconds }, { suffix: '_count', labels, value: count }];
 }

@@ -1,3 +1,4 @@
+import type { DurationHistogram } from '../../base/duration-histogram.js';
 import { BrokerError } from '../errors.js';
 
 /**
@@ -70,6 +71,8 @@ export interface JournalStats {
   /** Longest and total time of the commits so far. */
   readonly commitMsMax: number;
   readonly commitMsTotal: number;
+  /** Absent if the journal has not timed any commit. */
+  readonly commitDurations?: DurationHistogram;
 }
 
 /**

@@ -1,9 +1,10 @@
 import { isDeepStrictEqual } from 'node:util';
 import { IdTable } from '../../base/id-table.js';
 import { LinkedMap } from '../../base/linked-map.js';
-import type { ChannelName } from '../channel-name.js';
+import { isInternal, type ChannelName } from '../channel-name.js';
 import { mintIdOf } from '../message-codec.js';
 import { queueOfSubChannel, TAKEN_SUFFIX, type ChannelNames } from '../sub-channel-names.js';
+import { COUNTED_EVENTS } from './counted-events.js';
 import { Family, Queue } from './family.js';
 import type { QueueSettings } from './types.js';
 
@@ -22,6 +23,8 @@ export class Directory {
   partition = 0;
   /** Queues, their sub-channels not counted. */
   families = 0;
+  /** The counts of deleted queues, so that the broker's totals never fall. */
+  readonly deletedQueueEvents = { sent: 0, delivered: 0, acknowledged: 0, expired: 0, deadLettered: 0 };
   /** Sub-channel marks in use, with the number of families that have them. */
   readonly marks = new Map<string, number>();
   readonly names: ChannelNames = {
@@ -155,6 +158,8 @@ export class Directory {
   /** A family that holds nothing any more goes. */
   forgetFamily(family: Family): void {
     if (!family.base.deleted) this.families--;
+    if (!family.base.deleted && !isInternal(family.base.name))
+      for (const event of COUNTED_EVENTS) this.deletedQueueEvents[event] += family[event];
     for (const member of family.members) this.forget(member);
     this.#countMarks(family.settings.subChannelMarks, -1);
     this.#retire(family);

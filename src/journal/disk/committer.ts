@@ -1,3 +1,4 @@
+import { DurationHistogram } from '../../base/duration-histogram.js';
 import { performance } from 'node:perf_hooks';
 import type { Position } from '../../core/ports/journal.js';
 import type { Batch } from './batch.js';
@@ -42,6 +43,7 @@ export interface CommitStats {
   syncs: number;
   commitMsMax: number;
   commitMsTotal: number;
+  readonly commitDurations: DurationHistogram;
 }
 
 interface Waiter {
@@ -55,7 +57,13 @@ interface Waiter {
  * has to be durable never before everything in front of it is.
  */
 export class Committer {
-  readonly stats: CommitStats = { groups: 0, syncs: 0, commitMsMax: 0, commitMsTotal: 0 };
+  readonly stats: CommitStats = {
+    groups: 0,
+    syncs: 0,
+    commitMsMax: 0,
+    commitMsTotal: 0,
+    commitDurations: new DurationHistogram(),
+  };
   readonly #o: CommitterOptions;
   readonly #source: BatchSource;
   readonly #preallocator: Preallocator;
@@ -229,6 +237,7 @@ export class Committer {
       this.stats.groups += 1;
       const tookMs = performance.now() - batch.startedAt;
       this.stats.commitMsTotal += tookMs;
+      this.stats.commitDurations.observe(tookMs);
       if (tookMs > this.stats.commitMsMax) this.stats.commitMsMax = tookMs;
       if (batch.last) this.#o.segments.finish(batch.segment);
     }

@@ -1,3 +1,4 @@
+import { DurationHistogram } from '../../base/duration-histogram.js';
 import { CongestionWindow } from '../../base/congestion-window.js';
 import { BrokerError } from '../../core/errors.js';
 import type { Position } from '../../core/ports/journal.js';
@@ -39,7 +40,13 @@ export class Committer {
   #settling = false;
   #state: 'running' | 'stalled' | 'deposed' | 'closed' = 'running';
   #committed: Position;
-  readonly stats = { groups: 0, syncs: 0, commitMsMax: 0, commitMsTotal: 0 };
+  readonly stats = {
+    groups: 0,
+    syncs: 0,
+    commitMsMax: 0,
+    commitMsTotal: 0,
+    commitDurations: new DurationHistogram(),
+  };
 
   constructor(parts: CommitterParts) {
     this.#p = parts;
@@ -165,6 +172,7 @@ export class Committer {
     this.stats.groups += 1;
     this.stats.syncs += 1;
     this.stats.commitMsTotal += tookMs;
+    this.stats.commitDurations.observe(tookMs);
     this.stats.commitMsMax = Math.max(this.stats.commitMsMax, tookMs);
     this.#storedSeq = batch.seq;
     this.#p.stored(batch);

@@ -18,7 +18,10 @@ export interface ProbeAnswer {
 }
 
 /** Answers the liveness, readiness and metrics paths, which need no token. Returns undefined for any other path. */
-export function answerProbe(options: ProbeOptions, path: string): ProbeAnswer | undefined {
+export function answerProbe(
+  options: ProbeOptions,
+  path: string,
+): ProbeAnswer | Promise<ProbeAnswer> | undefined {
   switch (path) {
     case '/health':
       return json(200, { status: 'healthy', version: options.version });
@@ -37,9 +40,9 @@ function readinessAnswer({ ready, phase, reasons }: ProbeResult, addresses: read
   return json(ready ? 200 : 503, { ready, phase, reasons, addresses });
 }
 
-function metrics({ metrics: { contentType, render }, log }: ProbeOptions): ProbeAnswer {
+async function metrics({ metrics: { contentType, render }, log }: ProbeOptions): Promise<ProbeAnswer> {
   try {
-    return { status: 200, type: contentType, body: render() };
+    return { status: 200, type: contentType, body: await render() };
   } catch (error) {
     log.error('Failed to collect the metrics for GET /metrics', { error });
     return json(500, { error: 'internal', message: 'internal error' });

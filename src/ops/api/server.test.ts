@@ -15,7 +15,7 @@ import { createApiServer, type ApiServer } from './server.js';
 interface State {
   readonly phase?: Phase;
   readonly shortage?: string;
-  readonly render?: () => string;
+  readonly render?: () => Promise<string>;
 }
 
 const pages = mkdtempSync(join(tmpdir(), 'polymq-pages-'));
@@ -39,7 +39,7 @@ async function start(state: State = {}): Promise<(path: string, request?: Reques
     tls: undefined,
     clock: new SystemClock(),
     ids: new SystemIds(),
-    metrics: { contentType: 'text/plain', render: state.render ?? (() => 'polymq_x 1\n') },
+    metrics: { contentType: 'text/plain', render: state.render ?? (() => Promise.resolve('polymq_x 1\n')) },
     readiness: () => readiness(state.phase ?? 'serving', state.shortage),
     overview: NO_SOURCES,
     pages,

@@ -60,9 +60,10 @@ export function createApiServer(options: ApiOptions): ApiServer {
         else admin.serve(request, response);
         return;
       }
-      const { status, type, body } = answer;
-      response.writeHead(status, { 'content-type': type, 'content-length': Buffer.byteLength(body) });
-      response.end(body);
+      void Promise.resolve(answer).then(({ status, type, body }) => {
+        response.writeHead(status, { 'content-type': type, 'content-length': Buffer.byteLength(body) });
+        response.end(body);
+      });
     },
   );
   const listener = new TcpListener({

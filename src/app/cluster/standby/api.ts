@@ -63,8 +63,7 @@ export class StandbyApi {
           await this.#ready(response);
           return;
         case '/metrics':
-          response.writeHead(200, { 'content-type': this.#metrics.contentType });
-          response.end(this.#metrics.render());
+          response.setHeader('content-type', this.#metrics.contentType).end(await this.#metrics.render());
           return;
         case '/api/v1/cluster':
           // Only the leader can authenticate clients and look up a channel.

@@ -1,7 +1,9 @@
+import { register } from 'prom-client';
 import { afterEach, describe, expect, it } from 'vitest';
-import { channelName, type ChannelName } from '../core/channel-name.js';
-import { DEFAULT_QUEUE_SETTINGS, type QueueStats } from '../core/queue/types.js';
-import { createMetrics, QUEUES_WITH_GAUGES_MAX, type Metrics } from './metrics.js';
+import { DurationHistogram } from '../../src/base/duration-histogram.js';
+import { channelName, type ChannelName } from '../../src/core/channel-name.js';
+import { DEFAULT_QUEUE_SETTINGS, type QueueStats } from '../../src/core/queue/types.js';
+import { createMetrics, QUEUES_WITH_GAUGES_MAX, type Metrics } from '../../src/ops/metrics.js';
 
 function stats(channel: ChannelName, ready: number): QueueStats {
   return {
@@ -25,6 +27,8 @@ function stats(channel: ChannelName, ready: number): QueueStats {
 }
 
 describe('metrics', () => {
+  const commitDurations = new DurationHistogram();
+  for (const ms of [1, 5, 20_000]) commitDurations.observe(ms);
   const opened: Metrics[] = [];
   afterEach(() => {
     for (const metrics of opened.splice(0)) metrics.stop();
@@ -46,19 +50,29 @@ describe('metrics', () => {
         liveBytes: 6,
         checkpoints: 7,
         cleanedBytes: 8,
+        deletedQueueEvents: { sent: 100, delivered: 0, acknowledged: 0, expired: 0, deadLettered: 0 },
         shortage: 'the disk is nearly full',
       }),
       journal: {
         shortage: 'the disk is nearly full',
         space: () => ({ freeBytes: 5, usedBytes: 6 }),
-        stats: () => ({ entries: 1, bytes: 2, groups: 3, syncs: 4, commitMsMax: 5, commitMsTotal: 6 }),
+        stats: () => ({
+          entries: 1,
+          bytes: 2,
+          groups: 3,
+          syncs: 4,
+          commitMsMax: 5,
+          commitMsTotal: 6,
+          commitDurations,
+        }),
       },
       connectors: () => [
         {
           name: 'aws',
           status: () => ({
             connections: 2,
-            counters: { requests: 8 },
+            counters: { requests: 8, errors_total: 1, open_streams: 2 },
+            gauges: ['open_streams'],
             families: [
               {
                 name: 'own_seconds',
@@ -86,8 +100,8 @@ describe('metrics', () => {
         .at(-1),
     );
 
-  it('adds the queues up and shows each', () => {
-    const text = metricsOf(
+  it('adds the queues up and shows each', async () => {
+    const text = await metricsOf(
       new Map([
         ['sqs.a', 3],
         ['sqs.b', 4],
@@ -101,8 +115,8 @@ describe('metrics', () => {
     expect(valueOf(text, 'polymq_queue_messages{queue="sqs.b",state="ready"}')).toBe(4);
   });
 
-  it('shows journal, space, connectors, process and build', () => {
-    const text = metricsOf(new Map()).render();
+  it('shows journal, space, connectors, process and build', async () => {
+    const text = await metricsOf(new Map()).render();
     expect(valueOf(text, 'polymq_journal_syncs')).toBe(4);
     expect(valueOf(text, 'polymq_journal_commit_seconds')).toBe(0.006);
     expect(valueOf(text, 'polymq_store_low')).toBe(1);
@@ -120,20 +134,64 @@ describe('metrics', () => {
     expect(valueOf(text, 'polymq_event_loop_delay_seconds{quantile="1"}')).toBeGreaterThanOrEqual(0);
   });
 
-  it('gives gauges of their own to the deepest queues only', () => {
+  it('gives gauges of their own to the deepest queues only', async () => {
     const depths = new Map<string, number>();
     for (let i = 0; i < QUEUES_WITH_GAUGES_MAX + 5; i++) depths.set(`q.${i}`, i);
-    const text = metricsOf(depths).render();
+    const text = await metricsOf(depths).render();
     expect(text.match(/polymq_queue_messages\{.*state="ready"/g)).toHaveLength(QUEUES_WITH_GAUGES_MAX);
     expect(text).not.toContain('queue="q.4"');
     expect(text).toContain(`queue="q.${QUEUES_WITH_GAUGES_MAX + 4}"`);
   });
 
-  it('forgets a queue that went away', () => {
+  it('has counters and histograms, and keeps the gauges of version 0.1.0 beside them', async () => {
+    const text = await metricsOf(new Map([['sqs.a', 3]])).render();
+    const types = [...text.matchAll(/^# TYPE (\S+) (\S+)$/gm)];
+    for (const [, name = '', type] of types) expect(type === 'counter', name).toBe(name.endsWith('_total'));
+    expect(text).toContain('# TYPE polymq_journal_groups gauge');
+    expect(valueOf(text, 'polymq_journal_commits_total')).toBe(3);
+    expect(valueOf(text, 'polymq_message_events_total{event="sent"}')).toBe(109);
+    expect(valueOf(text, 'polymq_messages_since_start{event="sent"}')).toBe(9);
+    expect(text.match(/^polymq_connector_events_total.*/gm)).toEqual([
+      'polymq_connector_events_total{connector="aws",event="requests"} 8',
+      'polymq_connector_events_total{connector="aws",event="errors"} 1',
+    ]);
+    const commits = (series: string): number =>
+      valueOf(text, `polymq_journal_commit_duration_seconds_${series}`);
+    expect(['0.0005', '0.001', '0.005', '10', '+Inf'].map((le) => commits(`bucket{le="${le}"}`))).toEqual([
+      0, 1, 2, 2, 3,
+    ]);
+    expect([commits('count'), commits('sum')]).toEqual([3, 20.006]);
+  });
+
+  it('never lowers a counter when queues move to another node', async () => {
+    const depths = new Map([
+      ['a', 1],
+      ['b', 1],
+    ]);
+    const metrics = metricsOf(depths);
+    const delivered = async (): Promise<number> =>
+      valueOf(await metrics.render(), 'polymq_message_events_total{event="delivered"}');
+    expect(await delivered()).toBe(8);
+    depths.delete('b');
+    expect(await delivered()).toBe(8);
+    depths.set('c', 1);
+    expect(await delivered()).toBe(12);
+  });
+
+  it('keeps the brokers of one process apart, and escapes label values', async () => {
+    const [first, second] = await Promise.all(
+      ['a"b', 'c\\d'].map((name) => metricsOf(new Map([[name, 1]])).render()),
+    );
+    const queuesIn = (text = ''): unknown => text.match(/(?<=queue=).*(?=,state="ready")/g);
+    expect([queuesIn(first), queuesIn(second)]).toEqual([['"a\\"b"'], ['"c\\\\d"']]);
+    expect(register.getMetricsAsArray()).toEqual([]);
+  });
+
+  it('forgets a queue that went away', async () => {
     const depths = new Map([['sqs.a', 3]]);
     const metrics = metricsOf(depths);
-    metrics.render();
+    await metrics.render();
     depths.clear();
-    expect(metrics.render()).not.toContain('sqs.a');
+    expect(await metrics.render()).not.toContain('sqs.a');
   });
 });

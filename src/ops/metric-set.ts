@@ -1,0 +1,86 @@
+import type { Metric } from 'prom-client';
+import type { MetricSample } from '../base/duration-histogram.js';
+import type { MetricFamily } from '../connectors/kit/connector.js';
+
+/** Prometheus's text format. */
+export const METRICS_CONTENT_TYPE = 'text/plain; version=0.0.4; charset=utf-8';
+
+type Read = () => number | readonly MetricSample[];
+
+/** A name without the prefix `polymq_`, or that name and the alias under which version 0.1.0 has the metric as a gauge. */
+export type MetricName = string | readonly [name: string, alias: string];
+
+/** The metrics of one broker. Their values are plain numbers that the broker keeps anyway, and a scrape reads them. */
+export class MetricSet {
+  readonly #readers: (() => MetricFamily)[] = [];
+
+  gauge(name: MetricName, help: string, read: Read): void {
+    this.#add('gauge', name, help, read);
+  }
+
+  counter(name: MetricName, help: string, read: Read): void {
+    this.#add('counter', name, help, read);
+  }
+
+  histogram(name: string, help: string, read: Read): void {
+    this.#add('histogram', name, help, read);
+  }
+
+  /** Keeps a gauge of version 0.1.0 that the metric `name` replaces. */
+  alias(alias: string, name: string, read: Read): void {
+    this.#add('gauge', alias, `Older form of polymq_${name}.`, read);
+  }
+
+  /** Reads every value at once, and formats these metrics and `more`. The first call loads prom-client. */
+  async render(more: readonly MetricFamily[] = []): Promise<string> {
+    const families = [...this.#readers.map((read) => read()), ...more];
+    const { Registry } = await import('prom-client');
+    // prom-client's default registry is global, and one process can run several brokers.
+    const registry = new Registry();
+    for (const family of families) registry.registerMetric(collectorOf(family));
+    return registry.metrics();
+  }
+
+  #add(type: MetricFamily['type'], names: MetricName, help: string, read: Read): void {
+    const [name, alias] = typeof names === 'string' ? [names] : names;
+    const samples = (): readonly MetricSample[] => {
+      const value = read();
+      return typeof value === 'number' ? [{ value }] : value;
+    };
+    const current = type === 'gauge' ? samples : neverFalling(samples);
+    this.#readers.push(() => ({ name: `polymq_${name}`, help, type, samples: current() }));
+    if (alias !== undefined) this.alias(alias, name, read);
+  }
+}
+
+/** A registry asks a metric only for `name` and `get`. prom-client's Histogram class cannot take counts that are already in buckets. */
+function collectorOf({ name, help, type, samples }: MetricFamily): Metric {
+  const values = samples.map(({ suffix = '', labels, value }) => ({
+    metricName: name + suffix,
+    labels,
+    value,
+  }));
+  return { name, get: () => Promise.resolve({ name, help, type, values }) } as unknown as Metric;
+}
+
+/**
+ * A cluster node's totals fall when it hands a partition over. Prometheus would take that for a restart and count the rest
+ * again. So a scrape that sees a value fall adds nothing, and later scrapes continue from the new values.
+ */
+function neverFalling(read: () => readonly MetricSample[]): () => MetricSample[] {
+  const series = new Map<string, { last: number; offset: number }>();
+  return () => {
+    const rows = read().map((sample) => {
+      const key = JSON.stringify([sample.suffix, sample.labels]);
+      const state = series.get(key) ?? { last: 0, offset: 0 };
+      series.set(key, state);
+      return { sample, state };
+    });
+    const hasFallen = rows.some(({ sample, state }) => sample.value < state.last);
+    return rows.map(({ sample, state }) => {
+      if (hasFallen) state.offset += state.last - sample.value;
+      state.last = sample.value;
+      return { ...sample, value: sample.value + state.offset };
+    });
+  };
+}
