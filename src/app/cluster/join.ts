@@ -6,7 +6,6 @@ import { openNatsBus } from '../../cluster/nats/bus.js';
 import { connectNats } from '../../cluster/nats/connection.js';
 import { openNatsCoordinator } from '../../cluster/nats/coordinator.js';
 import { explainDenial, requirePermissions } from '../../cluster/nats/permissions.js';
-import { checkSyncInterval } from '../../cluster/nats/sync-check.js';
 import { connectSubjects } from '../../cluster/nats/bus-connection.js';
 import { claimOf } from '../../cluster/partitions/claims.js';
 import { BrokerError } from '../../core/errors.js';
@@ -17,6 +16,7 @@ import {
   natsStreamNames,
   partitionCount,
 } from '../../journal/jetstream/index.js';
+import { checkSyncInterval } from '../../journal/jetstream/sync-check.js';
 import { bucketName, planClusterStreams, type Streams } from './streams.js';
 import { natsFiles, requireNatsFiles } from './nats-files.js';
 import type { Config } from '../settings.js';

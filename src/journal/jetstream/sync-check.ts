@@ -2,6 +2,7 @@
 // system account and the monitoring port report it (docs/adr/0024).
 import * as v from 'valibot';
 import type { Log } from '../../base/log.js';
+import { supports } from './compat/index.js';
 
 const MONITOR_TIMEOUT_MS = 2_000;
 const RISK = 'a power failure of even one NATS server can lose confirmed messages';
@@ -22,7 +23,7 @@ export interface SyncCheckParts {
 
 /** Logs what can be learned about the servers' `sync_interval`. Never rejects. */
 export async function checkSyncInterval({ serverVersion, monitorUrls, log }: SyncCheckParts): Promise<void> {
-  if (/^2\.\d\./.test(serverVersion)) {
+  if (!supports(serverVersion, 'syncAlways')) {
     log.warn(`NATS before 2.10 has no "sync_interval: always", so ${RISK}. Upgrade NATS`, { serverVersion });
   } else if (monitorUrls.length === 0) {
     log.warn(
