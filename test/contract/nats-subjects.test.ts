@@ -1,13 +1,14 @@
 import { once } from 'node:events';
 import { connect, createServer, type AddressInfo, type Socket } from 'node:net';
+import { connect as connectPlain, type NatsConnection } from '@nats-io/transport-node';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { ManualClock } from '../../src/base/clock.js';
 import { silentLog } from '../../src/base/log.js';
 import { connectNats, NATS_CONNECTION_LIMITS } from '../../src/cluster/nats/connection.js';
-import { connectSubjects } from '../../src/cluster/nats/subjects/connection.js';
+import { connectSubjects } from '../../src/cluster/nats/bus-connection.js';
 import { natsMissing, startNats, type NatsServers } from '../support/nats-server.js';
 
-const { pingIntervalMs, pingsUnanswered, reconnectMs, timeoutMs } = NATS_CONNECTION_LIMITS;
+const { pingIntervalMs, pingsUnanswered, reconnectMs } = NATS_CONNECTION_LIMITS;
 const NOTHING = new Uint8Array(0);
 const PATIENTLY = { timeout: 10_000, interval: 5 };
 
@@ -32,6 +33,19 @@ async function startWay(url: string) {
   return way;
 }
 
+/** Holds back the NATS client's timers of exactly `ms`, so that the test decides when the latest one fires. */
+function interceptTimers(ms: number): { fire(): void } {
+  const real = setTimeout;
+  let latest: (() => void) | undefined;
+  const spy = vi.spyOn(globalThis, 'setTimeout').mockImplementation((run: () => void, delay?: number) => {
+    if (delay !== ms) return real(run, delay);
+    latest = run;
+    return real(() => undefined, 0);
+  });
+  onTestFinished(() => spy.mockRestore());
+  return { fire: () => latest?.() };
+}
+
 describe.skipIf(natsMissing !== undefined)("the bus's own connection to NATS", () => {
   let nats: NatsServers;
   let fresh = 0;
@@ -48,11 +62,18 @@ describe.skipIf(natsMissing !== undefined)("the bus's own connection to NATS", (
 
   /** A node that listens on a subject of its own. */
   async function node(...servers: string[]) {
-    const [beside, clock, heard] = [await client(...servers), new ManualClock(), [] as string[]];
+    return nodeBeside(await client(...servers));
+  }
+
+  async function nodeBeside(beside: NatsConnection) {
+    const [clock, heard] = [new ManualClock(), [] as string[]];
     const subjects = await connectSubjects({ beside, identity: { name: 'bus' }, clock, log: silentLog });
     const subject = `node${fresh++}`;
     subjects.listen(`${subject}.>`, {
-      message: (bytes) => heard.push(bytes.toString()),
+      message: (bytes) => {
+        if (bytes.toString() === 'throw') throw new Error('The listener failed');
+        heard.push(bytes.toString());
+      },
       unheard: (reply) => heard.push(`unheard ${reply}`),
       broke: () => heard.push('broke'),
     });
@@ -136,21 +157,44 @@ describe.skipIf(natsMissing !== undefined)("the bus's own connection to NATS", (
     expect(heard).toEqual(['broke', 'again']);
   });
 
-  it('stays with a server that answers, leaves one that does not, and does not wait long for the next', async () => {
+  it('stays with a server that answers, and leaves one that has stopped reading', async () => {
     const way = await startWay(nats.url);
-    const { subjects, clock, heard, echoes } = await node(way.url);
+    // Only the bus's connection uses this ping interval.
+    const beside = await connectPlain({ servers: way.url });
+    onTestFinished(() => beside.close());
+    const pings = interceptTimers(pingIntervalMs);
+    const { subjects, heard, echoes } = await nodeBeside(beside);
     for (let i = 0; i < 2 * pingsUnanswered; i++) {
-      clock.advance(pingIntervalMs);
+      pings.fire();
       await subjects.flush();
     }
     way.ends[1]?.unpipe();
+    // More than the socket buffers hold.
+    for (let i = 0; i < 64; i++) subjects.publish('nobody', NOTHING, Buffer.alloc(1 << 19));
+    const flushed = subjects.flush();
+    for (let i = 0; i <= pingsUnanswered; i++) pings.fire();
+    await expect(flushed).rejects.toMatchObject({ kind: 'unavailable' });
+    expect(heard).toEqual(['broke']);
+    await echoes('again');
+  });
+
+  it('gives up on a server that does not greet, closes that socket, and tries again', async () => {
+    const way = await startWay(nats.url);
+    const { clock, heard, echoes } = await node(way.url);
     way.next = 'hangs';
-    clock.advance(pingIntervalMs * (pingsUnanswered + 1));
+    way.ends[1]?.destroy();
     await vi.waitFor(() => expect(heard).toEqual(['broke']), PATIENTLY);
     clock.advance(reconnectMs);
     await vi.waitFor(() => expect(way.ends).toHaveLength(3), PATIENTLY);
     way.next = 'passes';
-    clock.advance(timeoutMs);
+    await vi.waitFor(() => expect(way.ends[2]?.resume().closed).toBe(true), PATIENTLY);
+    await echoes('again');
+  });
+
+  it('reconnects when its listener throws', async () => {
+    const { subjects, subject, heard, echoes } = await node(nats.url);
+    subjects.publish(`${subject}.1`, NOTHING, Buffer.from('throw'));
+    await vi.waitFor(() => expect(heard).toEqual(['broke']), PATIENTLY);
     await echoes('again');
   });
 

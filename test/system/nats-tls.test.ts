@@ -3,10 +3,8 @@ import { readFileSync } from 'node:fs';
 import { createServer, type AddressInfo } from 'node:net';
 import { TLSSocket } from 'node:tls';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
-import { SystemClock } from '../../src/base/clock.js';
 import { silentLog } from '../../src/base/log.js';
-import { connectNats } from '../../src/cluster/nats/connection.js';
-import { Session } from '../../src/cluster/nats/subjects/session.js';
+import { connectNats, dialServer } from '../../src/cluster/nats/connection.js';
 import { TestAuthority, writePems } from '../support/certificates.js';
 import { temporaryFolder } from '../support/folder.js';
 import { startNatsNode } from '../support/nats-node.js';
@@ -42,17 +40,16 @@ describe('tls:// and a server without TLS', () => {
 
   it.each(greetings)('the bus sends nothing after the greeting %j', async (greeting) => {
     const { address, port, seen } = await plaintextServer(greeting);
-    const ignore = (): void => undefined;
-    const session = new Session({
-      server: { listen: address, hostname: '127.0.0.1', port, tlsName: '', gossiped: false, lastConnect: 0 },
-      identity: { name: 'bus', servers: [`tls://${address}`], ...LOGIN },
-      attempt: 0,
-      clock: new SystemClock(),
-      message: ignore,
-      unheard: ignore,
-      warn: ignore,
-    });
-    await expect(session.opened).rejects.toThrow('the server has no TLS');
+    const server = {
+      listen: address,
+      hostname: '127.0.0.1',
+      port,
+      tlsName: '',
+      gossiped: false,
+      lastConnect: 0,
+    };
+    const identity = { name: 'bus', servers: [`tls://${address}`], ...LOGIN };
+    await expect(dialServer(server, identity)).rejects.toThrow('the server has no TLS');
     await vi.waitUntil(() => seen.closed > 0);
     expect(seen.text).toBe('');
   });

@@ -4,16 +4,21 @@ import type { KnownServer } from './server-pool.js';
 import { NO_TLS, offersTls, type TlsPolicy } from './tls.js';
 
 /*
- * Corrects three things that the options of NATS's client 3.3 cannot. It checks the certificate of a server that is dialled by IP address
- * against the name "localhost". It stays in plaintext when a greeting has `tls_available: 1` instead of `true`. And it reports a refusal
- * such as "maximum connections exceeded" as a timeout. It has no hook for one connection attempt, so this file wraps its transport's
- * `connect`. Connections without `handshake` in their options, such as those of an application that embeds Polymq, are not affected.
+ * Corrects what the options of NATS's client 3.3 cannot:
+ * - It checks the certificate of a server that is dialled by IP address against the name "localhost".
+ * - It stays in plaintext when a greeting has `tls_available: 1` instead of `true`.
+ * - It reports a refusal such as "maximum connections exceeded" as a timeout, and leaves the socket open after a timeout.
+ * - Before it leaves a server that does not answer, it waits until that server has read everything that was written.
+ * It has no hook for one connection attempt, so this file wraps its transport's `connect`. Connections without `handshake` in their
+ * options, such as those of an application that embeds Polymq, are not affected.
  */
 
 export interface Handshake {
   readonly tls: TlsPolicy;
-  /** Is told the server's reason when it refuses a connection. */
-  readonly onRefusal: (reason: string) => void;
+  /** Combines the writes of one tick into one system call. The client alone writes after every 32 KiB and after every microtask. */
+  readonly batchesWrites: boolean;
+  /** Filled in by the connection attempts: the reason that a server gave for its refusal, and how to close the latest socket. */
+  readonly outcome: { refusal?: string; discard?: () => void };
 }
 
 interface Options extends ConnectionOptions {
@@ -31,20 +36,24 @@ const { connect } = NodeTransport.prototype;
 NodeTransport.prototype.connect = async function (server: KnownServer, options: Options): Promise<void> {
   const { handshake, ...plain } = options;
   if (handshake === undefined) return connect.call(this, server, options);
+  handshake.outcome.discard = () => this.discard();
+  this.disconnect = () => void this.close();
   const { handshakeFirst } = handshake.tls;
   const secure = {
     ...plain,
     tls: { ...handshake.tls.optionsFor(server), handshakeFirst },
   } as ConnectionOptions;
   if (!handshakeFirst) checkGreeting(this, handshake.tls, secure);
-  await connect.call(this, server, handshakeFirst ? secure : plain);
   const findRefusal = (bytes: Uint8Array): void => {
     const reason = /^-ERR '(.*)'/m.exec(Buffer.from(bytes).toString('latin1'))?.[1];
-    if (reason !== undefined) handshake.onRefusal(reason);
+    if (reason !== undefined) handshake.outcome.refusal = reason;
   };
-  // A refusal comes with the greeting, or as the first answer.
-  this.yields.forEach(findRefusal);
+  // A refusal comes instead of the greeting, with it, or as the first answer.
+  await connect
+    .call(this, server, handshakeFirst ? secure : plain)
+    .finally(() => this.yields.forEach(findRefusal));
   this.socket.once('data', findRefusal);
+  if (handshake.batchesWrites) batchWrites(this);
 };
 
 /** Decides on TLS when the server's greeting has been read, which is before the client sends anything. */
@@ -59,5 +68,17 @@ function checkGreeting(transport: NodeTransport, policy: TlsPolicy, secure: Conn
       transport.yields = [Buffer.from(`INFO ${JSON.stringify(info)}\r\n`)];
     } else if (policy.isRequired) throw new Error(NO_TLS);
     return info;
+  };
+}
+
+function batchWrites(transport: NodeTransport): void {
+  const { socket } = transport;
+  const send = transport.send.bind(transport);
+  transport.send = (frame) => {
+    if (socket.writableCorked === 0) {
+      socket.cork();
+      process.nextTick(() => socket.uncork());
+    }
+    send(frame);
   };
 }

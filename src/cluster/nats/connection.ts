@@ -3,12 +3,13 @@ import {
   credsAuthenticator,
   nkeyAuthenticator,
   type Authenticator,
+  type ConnectionOptions,
   type NatsConnection,
 } from '@nats-io/transport-node';
 import type { Log } from '../../base/log.js';
 import { BrokerError } from '../../core/errors.js';
-import { handshakeOptions } from './client-transport.js';
-import { reconnectToLeastRecent } from './server-pool.js';
+import { handshakeOptions, type Handshake } from './client-transport.js';
+import { reconnectToLeastRecent, type KnownServer } from './server-pool.js';
 import { tlsPolicyOf, type TlsSettings } from './tls.js';
 
 /** How the connection behaves; none of it depends on who uses it. */
@@ -56,35 +57,20 @@ export interface NatsConnectionOptions extends NatsIdentity {
  */
 export async function connectNats(options: NatsConnectionOptions): Promise<NatsConnection> {
   const { servers, log } = options;
-  const defined = <T>(key: string, value: T | undefined): Record<string, T> =>
-    value === undefined ? {} : { [key]: value };
-  let nc: NatsConnection;
-  let refusal: string | undefined;
-  try {
-    nc = await connect({
+  const nc = await open(
+    options,
+    { tls: tlsPolicyOf(options), batchesWrites: false, outcome: {} },
+    {
       servers: [...servers],
       noRandomize: options.inOrder === true,
-      name: options.name,
-      timeout: NATS_CONNECTION_LIMITS.timeoutMs,
       reconnectTimeWait: NATS_CONNECTION_LIMITS.reconnectMs,
       maxReconnectAttempts: -1,
-      pingInterval: NATS_CONNECTION_LIMITS.pingIntervalMs,
-      maxPingOut: NATS_CONNECTION_LIMITS.pingsUnanswered,
       ignoreAuthErrorAbort: true,
-      // Two stack traces for every request that might fail are one in thirty of the owner's time.
-      noAsyncTraces: true,
-      ...defined('user', options.user),
-      ...defined('pass', options.password),
-      ...defined('token', options.token),
-      ...defined('authenticator', authenticatorOf(options)),
-      ...handshakeOptions({ tls: tlsPolicyOf(options), onRefusal: (reason) => (refusal = reason) }),
-    });
-  } catch (error) {
-    const why = withAdvice(refusal ?? (error instanceof Error ? error.message : String(error)));
-    throw new BrokerError('precondition', `no NATS server of ${servers.join(', ')} can be used: ${why}`, {
-      cause: error,
-    });
-  }
+    },
+  ).catch((error: unknown) => {
+    const why = `no NATS server of ${servers.join(', ')} can be used: ${BrokerError.from(error).message}`;
+    throw new BrokerError('precondition', why, { cause: error });
+  });
   reconnectToLeastRecent(nc);
   // The account's own max_payload arrives in a second INFO, after the handshake.
   await nc.flush().catch(() => undefined);
@@ -97,6 +83,48 @@ export async function connectNats(options: NatsConnectionOptions): Promise<NatsC
   log.info('connected to NATS', { server: nc.getServer(), serverVersion: nc.info?.version });
   void report(nc, log);
   return nc;
+}
+
+/** Connects to one server that another connection knows. The connection closes when it is lost. Rejects with `unavailable`. */
+export function dialServer(server: KnownServer, identity: NatsIdentity): Promise<NatsConnection> {
+  const policy = tlsPolicyOf(identity);
+  // The names that the certificate may have depend on how the other connection learned of this server.
+  const tls = { ...policy, optionsFor: () => policy.optionsFor(server) };
+  return open(
+    identity,
+    { tls, batchesWrites: true, outcome: {} },
+    { servers: server.listen, reconnect: false, ignoreClusterUpdates: true },
+  );
+}
+
+async function open(
+  identity: NatsIdentity,
+  handshake: Handshake,
+  own: ConnectionOptions,
+): Promise<NatsConnection> {
+  const defined = <T>(key: string, value: T | undefined): Record<string, T> =>
+    value === undefined ? {} : { [key]: value };
+  try {
+    return await connect({
+      ...own,
+      name: identity.name,
+      timeout: NATS_CONNECTION_LIMITS.timeoutMs,
+      pingInterval: NATS_CONNECTION_LIMITS.pingIntervalMs,
+      maxPingOut: NATS_CONNECTION_LIMITS.pingsUnanswered,
+      // Capturing two stack traces for every request costs about 3 % of a leader's CPU time.
+      noAsyncTraces: true,
+      ...defined('user', identity.user),
+      ...defined('pass', identity.password),
+      ...defined('token', identity.token),
+      ...defined('authenticator', authenticatorOf(identity)),
+      ...handshakeOptions(handshake),
+    });
+  } catch (error) {
+    const { refusal, discard } = handshake.outcome;
+    discard?.();
+    const why = withAdvice(refusal ?? (error instanceof Error ? error.message : String(error)));
+    throw new BrokerError('unavailable', why, { cause: error });
+  }
 }
 
 /** Whether the server or the account has reached its `max_connections`. */
