@@ -17,8 +17,11 @@ const MASK_CHARS_MAX = 16 * 1024;
 /** Longest part of a wrong value that an error repeats. */
 const SHOWN_CHARS_MAX = 200;
 
-/** Names of the scalar types as Google's errors have them, and what JSON may stand for them. */
+/** What a string may hold in place of a number, a boolean or bytes. */
 const INTEGER = /^-?\d+$/;
+const NUMBER = /^-?\d+(?:\.\d+)?(?:e[+-]?\d+)?$/i;
+const TRUE = /^(?:true|t|yes|y|1)$/i;
+const FALSE = /^(?:false|f|no|n|0)$/i;
 const BASE64 = /^[A-Za-z0-9+/_-]*={0,2}$/;
 
 /**
@@ -92,13 +95,15 @@ class JsonChecker {
     if (field.message !== undefined) return this.message(field.message, json, path);
     if (field.enum !== undefined) return this.#enum(field.enum, json, path);
     const { scalar } = field;
-    return isScalar(scalar, json) ? json : this.#invalid(path, `TYPE_${ScalarType[scalar]}`, json);
+    const value = typeof json === 'string' ? unquoted(scalar, json) : json;
+    return isScalar(scalar, value) ? value : this.#invalid(path, `TYPE_${ScalarType[scalar]}`, json);
   }
 
   #enum(type: DescEnum, json: JsonValue, path: string): JsonValue {
     if (typeof json === 'number' && Number.isInteger(json)) return json;
     if (typeof json === 'string') {
-      if (type.values.some(({ name }) => name === json)) return json;
+      const upper = json.toUpperCase();
+      if (type.values.some(({ name }) => name === upper)) return upper;
       if (INTEGER.test(json)) return Number(json);
     }
     return this.#invalid(path, `type.googleapis.com/${type.typeName}`, json);
@@ -110,10 +115,12 @@ class JsonChecker {
       case 'google.protobuf.Timestamp':
       case 'google.protobuf.Duration':
         return typeof json === 'string' ? json : this.#invalid(path, typeUrl(message), json);
-      case 'google.protobuf.FieldMask':
-        if (typeof json === 'string' && json.length > MASK_CHARS_MAX)
+      case 'google.protobuf.FieldMask': {
+        const mask = maskText(json);
+        if (mask !== undefined && mask.length > MASK_CHARS_MAX)
           return this.#invalid(path, typeUrl(message), `longer than ${MASK_CHARS_MAX} characters`);
-        return typeof json === 'string' ? camelMask(json) : this.#invalid(path, typeUrl(message), json);
+        return mask === undefined ? this.#invalid(path, typeUrl(message), json) : camelMask(mask);
+      }
       default:
         return json;
     }
@@ -144,6 +151,13 @@ function shown(json: JsonValue): string {
 
 function payloadFault(field: string, where: string, what: string): FieldViolation {
   return { field, description: `Invalid JSON payload received. ${where}: ${what}` };
+}
+
+/** The boolean or number that a string stands for. A plain integer stays a string, which keeps all 64 bits. */
+function unquoted(scalar: ScalarType, text: string): JsonValue {
+  if (scalar === ScalarType.STRING || scalar === ScalarType.BYTES) return text;
+  if (scalar === ScalarType.BOOL) return TRUE.test(text) || (FALSE.test(text) ? false : text);
+  return NUMBER.test(text) && !INTEGER.test(text) ? Number(text) : text;
 }
 
 function isScalar(scalar: ScalarType, json: JsonValue): boolean {
@@ -181,9 +195,16 @@ function isInteger(json: JsonValue, min: number, max: number): boolean {
   return typeof value === 'number' && Number.isInteger(value) && value >= min && value <= max;
 }
 
+/** A mask is a string of paths, or the message `{paths}` as in the query parameter `updateMask.paths`. */
+function maskText(json: JsonValue): string | undefined {
+  if (typeof json === 'string') return json;
+  const paths = isObject(json) && Object.keys(json).length === 1 ? [json['paths']].flat() : [undefined];
+  return paths.every((path) => typeof path === 'string') ? paths.join(',') : undefined;
+}
+
 /** Paths of a mask are lowerCamelCase in proto3 JSON; snake_case is what many write. */
 function camelMask(mask: string): string {
-  return mask.replace(/_([a-z0-9])/g, (_, next: string) => next.toUpperCase());
+  return mask.replaceAll(' ', '').replace(/_([a-z0-9])/g, (_, next: string) => next.toUpperCase());
 }
 
 function typeUrl({ typeName }: DescMessage): string {

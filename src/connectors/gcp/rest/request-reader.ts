@@ -1,7 +1,6 @@
 import { isUtf8 } from 'node:buffer';
 import {
   fromJson,
-  ScalarType,
   type DescMessage,
   type JsonObject,
   type JsonValue,
@@ -11,6 +10,7 @@ import { jsonLimitFault, type JsonLimits } from '../../../base/json-limits.js';
 import { invalidArgument } from '../errors.js';
 import { checkMessageJson, fieldNamed, isObject } from './json-check.js';
 import { badJson, type FieldViolation } from './json-fault.js';
+import { toStrictJson } from './lenient-json.js';
 
 /** What an HTTP request says, apart from its method. */
 export interface RestRequest {
@@ -27,22 +27,12 @@ export interface RestRequest {
 /** A publish request has up to 1,000 messages with 100 attributes each. The longest list of any other is that of ack ids. */
 const PUBLISH_JSON_LIMITS: JsonLimits = { valuesMax: 110_000, containersMax: 10_000, itemsMax: 5_000 };
 const JSON_LIMITS: JsonLimits = { valuesMax: 50_000, containersMax: 10_000 };
+/** A longer body must be strict JSON. The lenient forms are written by hand. */
+const LENIENT_CHARS_MAX = 256 * 1024;
 const PUBLISH_REQUEST = 'google.pubsub.v1.PublishRequest';
 
-/** Parameters of every Google API: none of them says what is asked for. */
+/** Parameters of every Google API: none of them says what is asked for. Nor does any whose name begins with `$`. */
 const SYSTEM_PARAMETERS: ReadonlySet<string> = new Set([
-  '$.xgafv',
-  '$alt',
-  '$callback',
-  '$ct',
-  '$fields',
-  '$httpHeaders',
-  '$httpMethod',
-  '$key',
-  '$outputDefaults',
-  '$prettyPrint',
-  '$req',
-  '$userProject',
   'access_token',
   'alt',
   'callback',
@@ -52,6 +42,7 @@ const SYSTEM_PARAMETERS: ReadonlySet<string> = new Set([
   'pp',
   'prettyPrint',
   'quotaUser',
+  'trace',
   'uploadType',
   'upload_protocol',
   'userIp',
@@ -63,7 +54,8 @@ export function readRestRequest(message: DescMessage, request: RestRequest): Mes
   const violations: FieldViolation[] = [];
   const json = bodyOf(message, request);
   for (const [name, value] of new URLSearchParams(request.query)) {
-    if (!SYSTEM_PARAMETERS.has(name)) bindQuery({ message, json, name, value, violations });
+    if (!name.startsWith('$') && !SYSTEM_PARAMETERS.has(name))
+      bindQuery({ message, json, name, value, violations });
   }
   const checked = checkMessageJson(message, json, violations);
   if (violations.length > 0) throw badJson(violations);
@@ -101,12 +93,27 @@ function parse(body: Uint8Array, limits: JsonLimits): JsonValue {
     throw badJson([{ field: '', description: 'Invalid JSON payload received. It is not UTF-8.' }]);
   }
   const text = Buffer.from(body.buffer, body.byteOffset, body.byteLength).toString();
-  const fault = jsonLimitFault(text, limits);
-  if (fault !== undefined)
-    throw badJson([{ field: '', description: `Invalid JSON payload received. ${fault}` }]);
+  requireLimits(text, limits);
   try {
     return JSON.parse(text) as JsonValue;
   } catch (error) {
+    return parseLeniently(text, limits, error);
+  }
+}
+
+function requireLimits(text: string, limits: JsonLimits): void {
+  const fault = jsonLimitFault(text, limits);
+  if (fault !== undefined)
+    throw badJson([{ field: '', description: `Invalid JSON payload received. ${fault}` }]);
+}
+
+/** `error` is what the strict parser said of the text. Its positions are the client's, so it is the one to report. */
+function parseLeniently(text: string, limits: JsonLimits, error: unknown): JsonValue {
+  const strict = text.length > LENIENT_CHARS_MAX ? '' : toStrictJson(text);
+  requireLimits(strict, limits);
+  try {
+    return JSON.parse(strict) as JsonValue;
+  } catch {
     const what = error instanceof Error ? error.message : '';
     throw badJson([{ field: '', description: `Invalid JSON payload received. ${what}` }]);
   }
@@ -132,24 +139,20 @@ function bindQuery(parts: {
       violations.push({ field: '', description });
       return;
     }
+    // The body may have the field under its other spelling.
+    const key = Object.hasOwn(json, field.name) ? field.name : field.jsonName;
+    const before = json[key];
     if (isLast) {
-      const plain = field.scalar === ScalarType.BOOL ? booleanOf(value) : value;
-      const before = json[part];
-      if (field.fieldKind !== 'list') json[part] = plain;
-      else if (Array.isArray(before)) before.push(plain);
-      else json[part] = [plain];
+      if (field.fieldKind !== 'list') json[key] = value;
+      else if (Array.isArray(before)) before.push(value);
+      else json[key] = [value];
     } else if (field.message !== undefined) {
-      const before = json[part];
       const inner: Record<string, JsonValue> = isObject(before) ? before : {};
-      json[part] = inner;
+      json[key] = inner;
       json = inner;
       message = field.message;
     }
   }
-}
-
-function booleanOf(value: string): JsonValue {
-  return value === 'true' ? true : value === 'false' ? false : value;
 }
 
 /** The path says what is meant. A name in the body beside it must be the same; that of a resource inside gives way. */
