@@ -1,6 +1,6 @@
 import type { Delivery, Settlement } from '../../core/queue/types.js';
 import type { DeliveryVerdict, HandedMessage } from './extensions.js';
-import { messageFields } from './message-mapping.js';
+import { deliveredFields } from './message-mapping.js';
 import type { SubscriptionInfo } from './registry/records.js';
 import type { GcpServices } from './services.js';
 
@@ -17,8 +17,10 @@ export function handOver(
   subscription: SubscriptionInfo,
   delivery: Delivery,
 ): DeliveryVerdict | Promise<DeliveryVerdict> {
-  const { message, enqueuedAt } = delivery;
-  const handed: HandedMessage = { data: message.body, fields: messageFields(message, enqueuedAt) };
+  const handed: HandedMessage = {
+    data: delivery.message.body,
+    fields: deliveredFields(subscription.id, delivery),
+  };
   return hasTransforms(subscription) ? runSteps(services, subscription, handed) : handed;
 }
 

@@ -1,6 +1,8 @@
 import { ProtobufWriter } from '../../base/protobuf/writer.js';
 import type { ChannelName } from '../../core/channel-name.js';
 import type { NeutralView, OutgoingMessage, StoredMessage } from '../../core/message.js';
+import type { Delivery } from '../../core/queue/types.js';
+import { orderingKeyOfChannel } from './resource-names.js';
 import {
   decodeMessageFields,
   encodeMessageFields,
@@ -64,8 +66,8 @@ export function translateOrigin(origin: Uint8Array): NeutralView {
   return { id: fields.messageId, tags };
 }
 
-/** The PubsubMessage (without data) of a stored message, whoever sent it. */
-export function messageFields(message: StoredMessage, enqueuedAt: number): Uint8Array {
+/** The PubsubMessage (without data) of a stored message, whoever sent it. `channelKey` is the ordering key of one that names none. */
+export function messageFields(message: StoredMessage, enqueuedAt: number, channelKey = ''): Uint8Array {
   const { origin } = message;
   if (origin?.protocol === GCP_PROTOCOL) return origin.bytes;
   const { tags } = message;
@@ -73,9 +75,20 @@ export function messageFields(message: StoredMessage, enqueuedAt: number): Uint8
   return encodeMessageFields({
     messageId: tags.get(MESSAGE_ID_TAG) ?? message.id,
     publishTime: Number.isNaN(stamped) ? enqueuedAt : stamped,
-    orderingKey: tags.get(ORDERING_KEY_TAG) ?? '',
+    orderingKey: tags.get(ORDERING_KEY_TAG) ?? channelKey,
     attributes: new Map([...tags].filter(([key]) => !RESERVED_TAGS.has(key))),
   });
+}
+
+/** The PubsubMessage (without data) of a message in a subscription. Sent to an ordering key's channel, it has that key. */
+export function deliveredFields(
+  subscriptionId: string,
+  { message, channel, enqueuedAt }: Pick<Delivery, 'message' | 'channel' | 'enqueuedAt'>,
+): Uint8Array {
+  const { origin } = message;
+  return origin?.protocol === GCP_PROTOCOL
+    ? origin.bytes
+    : messageFields(message, enqueuedAt, orderingKeyOfChannel(subscriptionId, channel));
 }
 
 /** The ordering key of a message, or ''. */

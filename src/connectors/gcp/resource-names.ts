@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto';
-import { percentEncode } from '../../base/percent.js';
+import { percentDecode, percentEncode } from '../../base/percent.js';
 import { channelName, channelNameFault, type ChannelName } from '../../core/channel-name.js';
 import { invalidArgument, resourceNotFound } from './errors.js';
 
@@ -108,6 +108,15 @@ export function orderingKeySuffix(key: string): string {
   const suffix = KEY_MARK + percentEncode(key);
   if (suffix.length <= KEY_SUFFIX_BYTES_MAX) return suffix;
   return HASHED_KEY_MARK + createHash('sha256').update(key, 'utf8').digest('hex');
+}
+
+/** The ordering key that a channel of the subscription stands for, or ''. A hashed key cannot be recovered. */
+export function orderingKeyOfChannel(subscriptionId: string, channel: string): string {
+  const prefix = `gcp.${SUBSCRIPTION_PREFIX}${subscriptionId}${KEY_MARK}`;
+  if (!channel.startsWith(prefix)) return '';
+  const key = channel.slice(prefix.length);
+  // A group whose name was taken has `%` appended. A sender may also have left the key unencoded.
+  return percentDecode(key.replace(/%+$/, '')) ?? key;
 }
 
 function checkId(name: string, collection: Collection, id: string): void {

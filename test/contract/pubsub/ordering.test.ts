@@ -1,5 +1,6 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import { status } from '../../../src/connectors/kit/grpc-status.js';
+import { channelName } from '../../../src/core/channel-name.js';
 import { World, type Pulled } from './fixture.js';
 import { Stream, turns } from './stream.js';
 
@@ -190,5 +191,40 @@ describe('StreamingPull with an ordering key', () => {
     await world.modify('sub', 0, two);
     await turns();
     expect(stream.texts).toEqual(['1', '2', '3', '4', '2', '3', '4']);
+  });
+});
+
+describe("a message that another protocol sends to an ordering key's channel", () => {
+  const send = (suffix: string, tags = new Map<string, string>()) =>
+    world.broker.send([{ channel: channelName(`gcp.sub.sub${suffix}`), body: Buffer.from('x'), tags }]);
+
+  it.each([
+    ['.k.plain', 'plain'],
+    ['.k.a%2Fb%20%C3%A4', 'a/b ä'],
+    ['.k.not.encoded', 'not.encoded'],
+    ['', ''],
+  ])("has the key of '%s'", async (suffix, key) => {
+    await world.subscription('sub', 'top', ordered);
+    await send(suffix);
+    expect(await world.pull('sub')).toMatchObject([{ key, attributes: {} }]);
+  });
+
+  it('keeps the key that its tag names', async () => {
+    await world.subscription('sub', 'top', ordered);
+    await send('.k.channel', new Map([['_pubsub_ordering_key', 'tag']]));
+    expect(await world.pull('sub')).toMatchObject([{ key: 'tag' }]);
+  });
+
+  it('keeps the key in the dead-letter topic', async () => {
+    await world.topic('dead');
+    await world.subscription('letters', 'dead');
+    await world.subscription('sub', 'top', {
+      ...ordered,
+      deadLetterPolicy: { deadLetterTopic: 'projects/p/topics/dead' },
+    });
+    await send('.k.key');
+    for (let attempt = 1; attempt <= 5; attempt++) await world.nack('sub', ...(await world.pull('sub')));
+    await turns();
+    expect(await world.pull('letters')).toMatchObject([{ key: 'key' }]);
   });
 });

@@ -1,5 +1,5 @@
 import type { DeadLetterRouter } from '../../../core/queue/types.js';
-import { GCP_PROTOCOL, messageFields } from '../message-mapping.js';
+import { deliveredFields, GCP_PROTOCOL } from '../message-mapping.js';
 import { parseResourceName, topicChannel } from '../resource-names.js';
 import type { GcpServices } from '../services.js';
 import { decodeMessageFields, encodeMessageFields } from '../wire/message-fields.js';
@@ -25,7 +25,7 @@ export function deadLetterRouter({
     const channel = topicChannel(topic.id);
     if (catalog.broker.logStats(channel) === undefined)
       throw new Error("The dead-letter topic's log does not exist");
-    const fields = decodeMessageFields(messageFields(letter.message, letter.now));
+    const fields = decodeMessageFields(deliveredFields(info.id, { ...letter, enqueuedAt: letter.now }));
     const { project } = parseResourceName(info.resource.name, 'subscriptions');
     const attributes = new Map(fields.attributes);
     attributes.set('CloudPubSubDeadLetterSourceDeliveryCount', String(letter.receiveCount));

@@ -2,7 +2,7 @@ import type { Delivery } from '../../../core/queue/types.js';
 import { GCP_LIMITS } from '../config.js';
 import type { HandedMessage } from '../extensions.js';
 import { handOver, refusalOf } from '../hand-over.js';
-import { messageFields } from '../message-mapping.js';
+import { deliveredFields } from '../message-mapping.js';
 import type { GcpServices } from '../services.js';
 import { encodeReceivedMessages, receivedLength, type ReceivedParts } from '../wire/received-messages.js';
 import { settle } from './settle.js';
@@ -35,7 +35,7 @@ export function encodeDeliveries(
     const part: ReceivedParts = {
       token: { suffix: subscription.suffixOf(channel, delivery), sequence, attempt },
       data: handed === undefined ? message.body : handed.data,
-      fields: handed === undefined ? messageFields(message, delivery.enqueuedAt) : handed.fields,
+      fields: handed === undefined ? deliveredFields(subscription.id, delivery) : handed.fields,
       deliveryAttempt: countsAttempts ? delivery.receiveCount : 0,
     };
     const length = receivedLength(part);
