@@ -2,7 +2,7 @@ import { invalidArgument } from '../errors.js';
 import { runChecks } from '../extensions.js';
 import { masked } from '../field-mask.js';
 import { TOPIC_KIND, topicRecord } from '../registry/records.js';
-import { checkTopic } from '../registry/topic-rules.js';
+import { checkRegions, checkTopic } from '../registry/topic-rules.js';
 import { parseResourceName, resourceName } from '../resource-names.js';
 import type { GcpServices } from '../services.js';
 import type { Operation } from '../unary.js';
@@ -22,6 +22,11 @@ const RULE = {
   ]),
 };
 
+const REGION_PATHS = new Set([
+  'message_storage_policy',
+  'message_storage_policy.allowed_persistence_regions',
+]);
+
 /** Changes the fields that the mask names; all of them or none. */
 export function updateTopic(services: GcpServices): Operation<UpdateTopicRequest, Topic> {
   const { broker, catalog, extensions } = services;
@@ -30,6 +35,9 @@ export function updateTopic(services: GcpServices): Operation<UpdateTopicRequest
     const { id, version, record, resource } = catalog.requireTopic(patch.name);
     const topic = masked(TopicSchema, { current: resource, patch }, updateMask, RULE);
     checkTopic(topic);
+    const policy = topic.messageStoragePolicy;
+    if (policy !== undefined && updateMask?.paths.some((path) => REGION_PATHS.has(path)) === true)
+      checkRegions(policy.allowedPersistenceRegions);
     await runChecks(extensions.topicChecks, topic, resource);
     const value = topicRecord(topic, record.createdAt);
     await broker.change([{ do: 'put', kind: TOPIC_KIND, key: id, value, expected: version }]);

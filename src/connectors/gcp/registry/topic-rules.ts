@@ -19,6 +19,15 @@ export function checkTopic(topic: Topic): void {
   });
 }
 
+/** Throws `invalid-argument` unless a storage policy that is being set allows a region. */
+export function checkRegions(regions: readonly string[]): void {
+  if (regions.length > 0 && !regions.includes('')) return;
+  throw invalidArgument(
+    'The message_storage_policy.allowed_persistence_regions must name at least one region, and no name may be empty. ' +
+      'To allow all regions, leave message_storage_policy unset.',
+  );
+}
+
 /** How long a topic's log must keep its messages: as long as the topic or one of its subscriptions may look back. */
 export function logRetentionMs(topic: Topic, longestOfSubscriptionsMs: number): number {
   return Math.max(LOG_RETENTION_MS, retentionMs(topic), longestOfSubscriptionsMs);

@@ -3,7 +3,7 @@ import { invalidArgument } from '../errors.js';
 import type { Operation } from '../unary.js';
 import type { CommitSchemaRequest, Schema } from '../wire/gen/google/pubsub/v1/schema_pb.js';
 import type { CompiledSchema } from './compiled-schema.js';
-import { compileRequested } from './faults.js';
+import { compileRequested, definitionOf } from './faults.js';
 import { parseSchemaName } from './names.js';
 import type { SchemaInfo } from './records.js';
 import { addRevision, requestSchema, type SchemaServices } from './revisions.js';
@@ -16,8 +16,9 @@ export function commitSchema(services: SchemaServices): Operation<CommitSchemaRe
   return async (request) => {
     const { project, id } = parseSchemaName(request.name);
     const info = schemas.require(id);
-    const { definition, type } = requestSchema(request.schema);
-    const compiled = compileRequested({ type, definition });
+    const schema = requestSchema(request.schema);
+    const compiled = compileRequested(schema);
+    const definition = definitionOf(schema);
     if (compiled.type !== info.record.type) {
       throw invalidArgument(`The type of a schema cannot change: it is ${info.record.type}.`);
     }

@@ -3,7 +3,8 @@ import { Schema_Type } from '../wire/gen/google/pubsub/v1/schema_pb.js';
 import { compileAvro } from './avro-schema.js';
 import type { MessageData } from './message-data.js';
 import { SchemaFault } from './schema-fault.js';
-import { compileProtobuf } from './protobuf-schema.js';
+import { compileDescriptorSet, compileProtobuf } from './protobuf-schema.js';
+import type { DefinitionRecord } from './records.js';
 
 /** How message data is encoded. */
 export type DataEncoding = 'JSON' | 'BINARY';
@@ -18,6 +19,21 @@ export interface CompiledSchema {
   check(data: MessageData, encoding: DataEncoding): void;
   /** Throws `SchemaFault` when the schema cannot follow `before`, which is of the same type. */
   checkFollows(before: CompiledSchema): void;
+}
+
+/** Understands a revision's text or compiled schema; throws `SchemaFault`. */
+export function compileRecord(
+  type: Schema_Type,
+  { definition, compiled }: DefinitionRecord,
+  origin: SchemaOrigin,
+): CompiledSchema {
+  if (compiled === undefined) return compileSchema(type, definition, origin);
+  if (definition !== '') throw new SchemaFault('set either definition or compiled_proto_schema, not both');
+  if (type !== Schema_Type.PROTOCOL_BUFFER)
+    throw new SchemaFault('a compiled_proto_schema needs the type PROTOCOL_BUFFER');
+  if (Buffer.byteLength(compiled.compiledBytes, 'base64') > SCHEMA_LIMITS.definitionBytesMax)
+    throw new SchemaFault(`compiled_bytes is larger than ${SCHEMA_LIMITS.definitionBytesMax} bytes`);
+  return compileDescriptorSet(compiled);
 }
 
 /** Understands a definition; throws `SchemaFault`. */

@@ -2,7 +2,7 @@ import { creationFault, resourceExists } from '../errors.js';
 import { checkNewSchemaId, parseProject, resourceName } from '../resource-names.js';
 import type { Operation } from '../unary.js';
 import type { CreateSchemaRequest, Schema } from '../wire/gen/google/pubsub/v1/schema_pb.js';
-import { compileRequested } from './faults.js';
+import { compileRequested, definitionOf } from './faults.js';
 import { newRevision, putDefinition, putSchema, requestSchema, type SchemaServices } from './revisions.js';
 import { schemaView } from './views.js';
 
@@ -13,8 +13,9 @@ export function createSchema(services: SchemaServices): Operation<CreateSchemaRe
     const project = parseProject(request.parent);
     const id = request.schemaId;
     checkNewSchemaId(resourceName(project, 'schemas', id), id);
-    const { definition, type } = requestSchema(request.schema);
-    const compiled = compileRequested({ type, definition });
+    const schema = requestSchema(request.schema);
+    const compiled = compileRequested(schema);
+    const definition = definitionOf(schema);
     if (schemas.get(id) !== undefined) throw resourceExists(id);
     const revision = newRevision(services);
     const record = { type: compiled.type, revisions: [revision] };

@@ -2,18 +2,26 @@ import { StepLimitError } from '../../../base/step-budget.js';
 import { invalidArgument } from '../errors.js';
 import { status } from '../../kit/grpc-status.js';
 import { statusWithInfo } from '../status-details.js';
-import type { Schema_Type } from '../wire/gen/google/pubsub/v1/schema_pb.js';
-import { compileSchema, type CompiledSchema, type DataEncoding } from './compiled-schema.js';
+import type { Schema } from '../wire/gen/google/pubsub/v1/schema_pb.js';
+import { compileRecord, type CompiledSchema, type DataEncoding } from './compiled-schema.js';
 import type { MessageData } from './message-data.js';
+import type { DefinitionRecord } from './records.js';
 import { SchemaFault } from './schema-fault.js';
 
+/** What is stored of a schema in a request. */
+export function definitionOf({ definition, configuration }: Schema): DefinitionRecord {
+  if (configuration.case === undefined) return { definition };
+  const { rootMessage, compiledBytes } = configuration.value;
+  return {
+    definition,
+    compiled: { rootMessage, compiledBytes: Buffer.from(compiledBytes).toString('base64') },
+  };
+}
+
 /** Understands the definition of a request; throws `invalid-argument`. */
-export function compileRequested(schema: {
-  readonly type: Schema_Type;
-  readonly definition: string;
-}): CompiledSchema {
+export function compileRequested(schema: Schema): CompiledSchema {
   try {
-    return compileSchema(schema.type, schema.definition);
+    return compileRecord(schema.type, definitionOf(schema), 'request');
   } catch (caught) {
     if (!(caught instanceof SchemaFault)) throw caught;
     throw invalidArgument(`Invalid schema definition: ${caught.message}.`);

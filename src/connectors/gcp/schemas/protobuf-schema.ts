@@ -18,11 +18,13 @@ import {
 } from '@bufbuild/protobuf/wkt';
 import { protobufjs } from '../../kit/on-demand.js';
 import type { CompiledSchema, DataEncoding, SchemaOrigin } from './compiled-schema.js';
+import { rootMessageOf } from './descriptor-set.js';
 import { SCHEMA_LIMITS } from './limits.js';
 import type { MessageData } from './message-data.js';
 import { checkProtobufBinary, isRequired } from './protobuf-binary.js';
 import { chargeProtobufJson } from './protobuf-json-cost.js';
 import { fileDescriptor } from './protobuf-descriptor.js';
+import type { CompiledRecord } from './records.js';
 import { faultOf, SchemaFault } from './schema-fault.js';
 
 /** Definitions that every definition may import. */
@@ -41,7 +43,12 @@ const WELL_KNOWN: ReadonlyMap<string, DescFile> = new Map(
 /** Understands a Protocol Buffers definition of one message (proto2 or proto3); throws `SchemaFault`. */
 export function compileProtobuf(definition: string, origin: SchemaOrigin): CompiledSchema {
   if (origin === 'request') checkSize(definition);
-  return new ProtobufSchema(definition);
+  return new ProtobufSchema(() => messageOf(definition), definition.includes('required'));
+}
+
+/** Understands a `compiled_proto_schema`; throws `SchemaFault`. */
+export function compileDescriptorSet(compiled: CompiledRecord): CompiledSchema {
+  return new ProtobufSchema(() => rootMessageOf(compiled, WELL_KNOWN), true);
 }
 
 /** Comments and strings, terminated or not. */
@@ -66,10 +73,10 @@ class ProtobufSchema implements CompiledSchema {
   readonly #message: DescMessage;
   readonly #mayRequireFields: boolean;
 
-  constructor(definition: string) {
-    this.#mayRequireFields = definition.includes('required');
+  constructor(describe: () => DescMessage, mayRequireFields: boolean) {
+    this.#mayRequireFields = mayRequireFields;
     try {
-      this.#message = messageOf(definition);
+      this.#message = describe();
     } catch (error) {
       throw error instanceof SchemaFault ? error : new SchemaFault(faultOf(error));
     }

@@ -19,8 +19,17 @@ export interface SchemaRecord {
   readonly revisions: readonly RevisionRecord[];
 }
 
+/** A `compiled_proto_schema`. */
+export interface CompiledRecord {
+  readonly rootMessage: string;
+  /** A FileDescriptorSet in base64. */
+  readonly compiledBytes: string;
+}
+
+/** A revision's content: its text, or else a compiled schema. */
 export interface DefinitionRecord {
   readonly definition: string;
+  readonly compiled?: CompiledRecord;
 }
 
 /** A schema and what is read from its record. */

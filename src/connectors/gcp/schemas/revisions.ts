@@ -8,6 +8,7 @@ import {
   DEFINITION_KIND,
   definitionKey,
   SCHEMA_KIND,
+  type DefinitionRecord,
   type RevisionRecord,
   type SchemaInfo,
   type SchemaRecord,
@@ -32,12 +33,12 @@ export function newRevision(
   }
 }
 
-export function putDefinition(schemaId: string, revisionId: string, definition: string): Change {
+export function putDefinition(schemaId: string, revisionId: string, definition: DefinitionRecord): Change {
   return {
     do: 'put',
     kind: DEFINITION_KIND,
     key: definitionKey(schemaId, revisionId),
-    value: { definition },
+    value: definition,
   };
 }
 
@@ -49,7 +50,7 @@ export function putSchema(id: string, record: SchemaRecord, expected: number): C
 export async function addRevision(
   services: SchemaServices,
   info: SchemaInfo,
-  definition: string,
+  definition: DefinitionRecord,
 ): Promise<RevisionRecord> {
   const { id, record, revisions, version } = info;
   if (revisions.length >= SCHEMA_LIMITS.revisionsMax) {

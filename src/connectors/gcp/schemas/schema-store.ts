@@ -2,7 +2,7 @@ import type { Broker } from '../../../core/broker-api.js';
 import type { Change } from '../../../core/registry/types.js';
 import { resourceNotFound } from '../errors.js';
 import { Schema_Type } from '../wire/gen/google/pubsub/v1/schema_pb.js';
-import { compileSchema, type CompiledSchema } from './compiled-schema.js';
+import { compileRecord, type CompiledSchema } from './compiled-schema.js';
 import type { SchemaName } from './names.js';
 import {
   DEFINITION_KIND,
@@ -59,11 +59,11 @@ export class SchemaStore {
     return { info, revision };
   }
 
-  definition(schemaId: string, revisionId: string): string {
+  definition(schemaId: string, revisionId: string): DefinitionRecord {
     const key = definitionKey(schemaId, revisionId);
     const entry = this.#broker.registry.get<DefinitionRecord>(DEFINITION_KIND, key);
     if (entry === undefined) throw resourceNotFound(key);
-    return entry.value.definition;
+    return entry.value;
   }
 
   isCompiled(info: SchemaInfo, revisionId: string): boolean {
@@ -75,7 +75,7 @@ export class SchemaStore {
     const known = this.#compiled.get(key);
     this.#compiled.delete(key);
     const schema =
-      known ?? compileSchema(Schema_Type[info.record.type], this.definition(info.id, revisionId), 'store');
+      known ?? compileRecord(Schema_Type[info.record.type], this.definition(info.id, revisionId), 'store');
     this.#compiled.set(key, schema);
     for (const oldest of this.#compiled.keys()) {
       if (this.#compiled.size <= COMPILED_MAX) break;

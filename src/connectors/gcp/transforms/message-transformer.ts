@@ -1,6 +1,7 @@
 import { isUtf8 } from 'node:buffer';
 import { GCP_LIMITS } from '../config.js';
-import type { MessageTransform } from '../wire/gen/google/pubsub/v1/pubsub_pb.js';
+import type { Compression, MessageTransform } from '../wire/gen/google/pubsub/v1/pubsub_pb.js';
+import { applyCompression } from './compression.js';
 import type { Sandbox } from './sandbox.js';
 import { udfOf } from './transform-check.js';
 
@@ -46,6 +47,7 @@ async function transformOnce(
   transform: MessageTransform,
   { message, metadata }: { readonly message: TransformedParts; readonly metadata: TransformMetadata },
 ): Promise<TransformOutcome> {
+  if (transform.transform.case === 'compression') return compressed(transform.transform.value, message);
   const { functionName: name, code } = udfOf(transform);
   const failed = (reason: string): TransformOutcome => ({
     kind: 'failed',
@@ -67,6 +69,19 @@ async function transformOnce(
     return value === undefined ? { kind: 'filtered' } : { kind: 'message', message: value };
   } catch (error) {
     return failed(error instanceof Error ? error.message : String(error));
+  }
+}
+
+async function compressed(compression: Compression, message: TransformedParts): Promise<TransformOutcome> {
+  try {
+    const data = await applyCompression(compression, message.data);
+    if (data.length === 0 && message.attributes.size === 0) throw new Error('the message would be empty');
+    return { kind: 'message', message: { ...message, data } };
+  } catch (error) {
+    return {
+      kind: 'failed',
+      reason: `compression: ${error instanceof Error ? error.message : String(error)}`,
+    };
   }
 }
 

@@ -1,6 +1,12 @@
+import { equals } from '@bufbuild/protobuf';
 import { invalidArgument } from '../errors.js';
 import type { ResourceCheck } from '../extensions.js';
-import type { JavaScriptUDF, MessageTransform } from '../wire/gen/google/pubsub/v1/pubsub_pb.js';
+import {
+  MessageTransformSchema,
+  type JavaScriptUDF,
+  type MessageTransform,
+} from '../wire/gen/google/pubsub/v1/pubsub_pb.js';
+import { requireCompression } from './compression.js';
 import { TRANSFORM_LIMITS } from './limits.js';
 import type { Sandbox } from './sandbox.js';
 import { transformsOff } from './transforms-off.js';
@@ -25,11 +31,11 @@ export function checkTransforms(
 
 /** Whether the transform is a stored one, either unchanged or newly disabled. */
 function isKept(transform: MessageTransform, stored: readonly MessageTransform[]): boolean {
-  const { functionName, code } = udfOf(transform);
-  return stored.some((old) => {
-    const udf = udfOf(old);
-    return udf.functionName === functionName && udf.code === code && (transform.disabled || !old.disabled);
-  });
+  return stored.some(
+    (old) =>
+      (transform.disabled || !old.disabled) &&
+      equals(MessageTransformSchema, old, { ...old, transform: transform.transform }),
+  );
 }
 
 /** Throws `invalid-argument` unless all of them can be run. */
@@ -45,6 +51,10 @@ export async function requireTransforms(
   }
   const names = new Set<string>();
   for (const transform of transforms) {
+    if (transform.transform.case === 'compression') {
+      requireCompression(transform.transform.value);
+      continue;
+    }
     const udf = udfOf(transform);
     if (names.has(udf.functionName)) {
       throw invalidArgument(`Two message transforms have the function name '${udf.functionName}'.`);
@@ -57,7 +67,8 @@ export async function requireTransforms(
 /** The function of a transform; throws `invalid-argument` when it is of another kind, or none. */
 export function udfOf({ transform }: MessageTransform): JavaScriptUDF {
   if (transform.case === 'javascriptUdf') return transform.value;
-  if (transform.case === undefined) throw invalidArgument('A message transform needs a javascript_udf.');
+  if (transform.case === undefined)
+    throw invalidArgument('A message transform needs a javascript_udf or a compression.');
   throw invalidArgument(`Message transforms of kind '${transform.case}' are not supported by this server.`);
 }
 

@@ -26,48 +26,44 @@ import type { Message, UnknownEnum } from "@bufbuild/protobuf";
  * Describes the file google/pubsub/v1/schema.proto.
  */
 export const file_google_pubsub_v1_schema: GenFile = /*@__PURE__*/
-  fileDesc("Ch1nb29nbGUvcHVic3ViL3YxL3NjaGVtYS5wcm90bxIQZ29vZ2xlLnB1YnN1Yi52MSLjAQoGU2NoZW1hEgwKBG5hbWUYASABKAkSKwoEdHlwZRgCIAEoDjIdLmdvb2dsZS5wdWJzdWIudjEuU2NoZW1hLlR5cGUSEgoKZGVmaW5pdGlvbhgDIAEoCRITCgtyZXZpc2lvbl9pZBgEIAEoCRI4ChRyZXZpc2lvbl9jcmVhdGVfdGltZRgGIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXAiOwoEVHlwZRIUChBUWVBFX1VOU1BFQ0lGSUVEEAASEwoPUFJPVE9DT0xfQlVGRkVSEAESCAoEQVZSTxACImIKE0NyZWF0ZVNjaGVtYVJlcXVlc3QSDgoGcGFyZW50GAEgASgJEigKBnNjaGVtYRgCIAEoCzIYLmdvb2dsZS5wdWJzdWIudjEuU2NoZW1hEhEKCXNjaGVtYV9pZBgDIAEoCSJMChBHZXRTY2hlbWFSZXF1ZXN0EgwKBG5hbWUYASABKAkSKgoEdmlldxgCIAEoDjIcLmdvb2dsZS5wdWJzdWIudjEuU2NoZW1hVmlldyJ3ChJMaXN0U2NoZW1hc1JlcXVlc3QSDgoGcGFyZW50GAEgASgJEioKBHZpZXcYAiABKA4yHC5nb29nbGUucHVic3ViLnYxLlNjaGVtYVZpZXcSEQoJcGFnZV9zaXplGAMgASgFEhIKCnBhZ2VfdG9rZW4YBCABKAkiWQoTTGlzdFNjaGVtYXNSZXNwb25zZRIpCgdzY2hlbWFzGAEgAygLMhguZ29vZ2xlLnB1YnN1Yi52MS5TY2hlbWESFwoPbmV4dF9wYWdlX3Rva2VuGAIgASgJIn0KGkxpc3RTY2hlbWFSZXZpc2lvbnNSZXF1ZXN0EgwKBG5hbWUYASABKAkSKgoEdmlldxgCIAEoDjIcLmdvb2dsZS5wdWJzdWIudjEuU2NoZW1hVmlldxIRCglwYWdlX3NpemUYAyABKAUSEgoKcGFnZV90b2tlbhgEIAEoCSJhChtMaXN0U2NoZW1hUmV2aXNpb25zUmVzcG9uc2USKQoHc2NoZW1hcxgBIAMoCzIYLmdvb2dsZS5wdWJzdWIudjEuU2NoZW1hEhcKD25leHRfcGFnZV90b2tlbhgCIAEoCSJNChNDb21taXRTY2hlbWFSZXF1ZXN0EgwKBG5hbWUYASABKAkSKAoGc2NoZW1hGAIgASgLMhguZ29vZ2xlLnB1YnN1Yi52MS5TY2hlbWEiOgoVUm9sbGJhY2tTY2hlbWFSZXF1ZXN0EgwKBG5hbWUYASABKAkSEwoLcmV2aXNpb25faWQYAiABKAkiRAobRGVsZXRlU2NoZW1hUmV2aXNpb25SZXF1ZXN0EgwKBG5hbWUYASABKAkSFwoLcmV2aXNpb25faWQYAiABKAlCAhgBIiMKE0RlbGV0ZVNjaGVtYVJlcXVlc3QSDAoEbmFtZRgBIAEoCSJRChVWYWxpZGF0ZVNjaGVtYVJlcXVlc3QSDgoGcGFyZW50GAEgASgJEigKBnNjaGVtYRgCIAEoCzIYLmdvb2dsZS5wdWJzdWIudjEuU2NoZW1hIhgKFlZhbGlkYXRlU2NoZW1hUmVzcG9uc2UisgEKFlZhbGlkYXRlTWVzc2FnZVJlcXVlc3QSDgoGcGFyZW50GAEgASgJEg4KBG5hbWUYAiABKAlIABIqCgZzY2hlbWEYAyABKAsyGC5nb29nbGUucHVic3ViLnYxLlNjaGVtYUgAEg8KB21lc3NhZ2UYBCABKAwSLAoIZW5jb2RpbmcYBSABKA4yGi5nb29nbGUucHVic3ViLnYxLkVuY29kaW5nQg0KC3NjaGVtYV9zcGVjIhkKF1ZhbGlkYXRlTWVzc2FnZVJlc3BvbnNlKj4KClNjaGVtYVZpZXcSGwoXU0NIRU1BX1ZJRVdfVU5TUEVDSUZJRUQQABIJCgVCQVNJQxABEggKBEZVTEwQAio6CghFbmNvZGluZxIYChRFTkNPRElOR19VTlNQRUNJRklFRBAAEggKBEpTT04QARIKCgZCSU5BUlkQAjKeBwoNU2NoZW1hU2VydmljZRJPCgxDcmVhdGVTY2hlbWESJS5nb29nbGUucHVic3ViLnYxLkNyZWF0ZVNjaGVtYVJlcXVlc3QaGC5nb29nbGUucHVic3ViLnYxLlNjaGVtYRJJCglHZXRTY2hlbWESIi5nb29nbGUucHVic3ViLnYxLkdldFNjaGVtYVJlcXVlc3QaGC5nb29nbGUucHVic3ViLnYxLlNjaGVtYRJaCgtMaXN0U2NoZW1hcxIkLmdvb2dsZS5wdWJzdWIudjEuTGlzdFNjaGVtYXNSZXF1ZXN0GiUuZ29vZ2xlLnB1YnN1Yi52MS5MaXN0U2NoZW1hc1Jlc3BvbnNlEnIKE0xpc3RTY2hlbWFSZXZpc2lvbnMSLC5nb29nbGUucHVic3ViLnYxLkxpc3RTY2hlbWFSZXZpc2lvbnNSZXF1ZXN0Gi0uZ29vZ2xlLnB1YnN1Yi52MS5MaXN0U2NoZW1hUmV2aXNpb25zUmVzcG9uc2USTwoMQ29tbWl0U2NoZW1hEiUuZ29vZ2xlLnB1YnN1Yi52MS5Db21taXRTY2hlbWFSZXF1ZXN0GhguZ29vZ2xlLnB1YnN1Yi52MS5TY2hlbWESUwoOUm9sbGJhY2tTY2hlbWESJy5nb29nbGUucHVic3ViLnYxLlJvbGxiYWNrU2NoZW1hUmVxdWVzdBoYLmdvb2dsZS5wdWJzdWIudjEuU2NoZW1hEl8KFERlbGV0ZVNjaGVtYVJldmlzaW9uEi0uZ29vZ2xlLnB1YnN1Yi52MS5EZWxldGVTY2hlbWFSZXZpc2lvblJlcXVlc3QaGC5nb29nbGUucHVic3ViLnYxLlNjaGVtYRJNCgxEZWxldGVTY2hlbWESJS5nb29nbGUucHVic3ViLnYxLkRlbGV0ZVNjaGVtYVJlcXVlc3QaFi5nb29nbGUucHJvdG9idWYuRW1wdHkSYwoOVmFsaWRhdGVTY2hlbWESJy5nb29nbGUucHVic3ViLnYxLlZhbGlkYXRlU2NoZW1hUmVxdWVzdBooLmdvb2dsZS5wdWJzdWIudjEuVmFsaWRhdGVTY2hlbWFSZXNwb25zZRJmCg9WYWxpZGF0ZU1lc3NhZ2USKC5nb29nbGUucHVic3ViLnYxLlZhbGlkYXRlTWVzc2FnZVJlcXVlc3QaKS5nb29nbGUucHVic3ViLnYxLlZhbGlkYXRlTWVzc2FnZVJlc3BvbnNlQqoBChRjb20uZ29vZ2xlLnB1YnN1Yi52MUILU2NoZW1hUHJvdG9QAVo1Y2xvdWQuZ29vZ2xlLmNvbS9nby9wdWJzdWIvdjIvYXBpdjEvcHVic3VicGI7cHVic3VicGKqAhZHb29nbGUuQ2xvdWQuUHViU3ViLlYxygIWR29vZ2xlXENsb3VkXFB1YlN1YlxWMeoCGUdvb2dsZTo6Q2xvdWQ6OlB1YlN1Yjo6VjFiBnByb3RvMw", [file_google_protobuf_empty, file_google_protobuf_timestamp]);
+  fileDesc("Ch1nb29nbGUvcHVic3ViL3YxL3NjaGVtYS5wcm90bxIQZ29vZ2xlLnB1YnN1Yi52MSLGAgoGU2NoZW1hEg4KBG5hbWUYASABKAlCABIrCgR0eXBlGAIgASgOMh0uZ29vZ2xlLnB1YnN1Yi52MS5TY2hlbWEuVHlwZRISCgpkZWZpbml0aW9uGAMgASgJEkgKFWNvbXBpbGVkX3Byb3RvX3NjaGVtYRgIIAEoCzIlLmdvb2dsZS5wdWJzdWIudjEuQ29tcGlsZWRQcm90b1NjaGVtYUIASAASFQoLcmV2aXNpb25faWQYBCABKAlCABI6ChRyZXZpc2lvbl9jcmVhdGVfdGltZRgGIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXBCACI7CgRUeXBlEhQKEFRZUEVfVU5TUEVDSUZJRUQQABITCg9QUk9UT0NPTF9CVUZGRVIQARIICgRBVlJPEAI6AEIPCg1jb25maWd1cmF0aW9uImYKE0NyZWF0ZVNjaGVtYVJlcXVlc3QSEAoGcGFyZW50GAEgASgJQgASKgoGc2NoZW1hGAIgASgLMhguZ29vZ2xlLnB1YnN1Yi52MS5TY2hlbWFCABIRCglzY2hlbWFfaWQYAyABKAkiTgoQR2V0U2NoZW1hUmVxdWVzdBIOCgRuYW1lGAEgASgJQgASKgoEdmlldxgCIAEoDjIcLmdvb2dsZS5wdWJzdWIudjEuU2NoZW1hVmlldyJ5ChJMaXN0U2NoZW1hc1JlcXVlc3QSEAoGcGFyZW50GAEgASgJQgASKgoEdmlldxgCIAEoDjIcLmdvb2dsZS5wdWJzdWIudjEuU2NoZW1hVmlldxIRCglwYWdlX3NpemUYAyABKAUSEgoKcGFnZV90b2tlbhgEIAEoCSJZChNMaXN0U2NoZW1hc1Jlc3BvbnNlEikKB3NjaGVtYXMYASADKAsyGC5nb29nbGUucHVic3ViLnYxLlNjaGVtYRIXCg9uZXh0X3BhZ2VfdG9rZW4YAiABKAkifwoaTGlzdFNjaGVtYVJldmlzaW9uc1JlcXVlc3QSDgoEbmFtZRgBIAEoCUIAEioKBHZpZXcYAiABKA4yHC5nb29nbGUucHVic3ViLnYxLlNjaGVtYVZpZXcSEQoJcGFnZV9zaXplGAMgASgFEhIKCnBhZ2VfdG9rZW4YBCABKAkiYQobTGlzdFNjaGVtYVJldmlzaW9uc1Jlc3BvbnNlEikKB3NjaGVtYXMYASADKAsyGC5nb29nbGUucHVic3ViLnYxLlNjaGVtYRIXCg9uZXh0X3BhZ2VfdG9rZW4YAiABKAkiUQoTQ29tbWl0U2NoZW1hUmVxdWVzdBIOCgRuYW1lGAEgASgJQgASKgoGc2NoZW1hGAIgASgLMhguZ29vZ2xlLnB1YnN1Yi52MS5TY2hlbWFCACI+ChVSb2xsYmFja1NjaGVtYVJlcXVlc3QSDgoEbmFtZRgBIAEoCUIAEhUKC3JldmlzaW9uX2lkGAIgASgJQgAiRgobRGVsZXRlU2NoZW1hUmV2aXNpb25SZXF1ZXN0Eg4KBG5hbWUYASABKAlCABIXCgtyZXZpc2lvbl9pZBgCIAEoCUICGAEiJQoTRGVsZXRlU2NoZW1hUmVxdWVzdBIOCgRuYW1lGAEgASgJQgAiVQoVVmFsaWRhdGVTY2hlbWFSZXF1ZXN0EhAKBnBhcmVudBgBIAEoCUIAEioKBnNjaGVtYRgCIAEoCzIYLmdvb2dsZS5wdWJzdWIudjEuU2NoZW1hQgAiGAoWVmFsaWRhdGVTY2hlbWFSZXNwb25zZSK2AQoWVmFsaWRhdGVNZXNzYWdlUmVxdWVzdBIQCgZwYXJlbnQYASABKAlCABIQCgRuYW1lGAIgASgJQgBIABIqCgZzY2hlbWEYAyABKAsyGC5nb29nbGUucHVic3ViLnYxLlNjaGVtYUgAEg8KB21lc3NhZ2UYBCABKAwSLAoIZW5jb2RpbmcYBSABKA4yGi5nb29nbGUucHVic3ViLnYxLkVuY29kaW5nQg0KC3NjaGVtYV9zcGVjIhkKF1ZhbGlkYXRlTWVzc2FnZVJlc3BvbnNlIkcKE0NvbXBpbGVkUHJvdG9TY2hlbWESFgoMcm9vdF9tZXNzYWdlGAEgASgJQgASGAoOY29tcGlsZWRfYnl0ZXMYAiABKAxCACo+CgpTY2hlbWFWaWV3EhsKF1NDSEVNQV9WSUVXX1VOU1BFQ0lGSUVEEAASCQoFQkFTSUMQARIICgRGVUxMEAIqOgoIRW5jb2RpbmcSGAoURU5DT0RJTkdfVU5TUEVDSUZJRUQQABIICgRKU09OEAESCgoGQklOQVJZEAIytAcKDVNjaGVtYVNlcnZpY2USUQoMQ3JlYXRlU2NoZW1hEiUuZ29vZ2xlLnB1YnN1Yi52MS5DcmVhdGVTY2hlbWFSZXF1ZXN0GhguZ29vZ2xlLnB1YnN1Yi52MS5TY2hlbWEiABJLCglHZXRTY2hlbWESIi5nb29nbGUucHVic3ViLnYxLkdldFNjaGVtYVJlcXVlc3QaGC5nb29nbGUucHVic3ViLnYxLlNjaGVtYSIAElwKC0xpc3RTY2hlbWFzEiQuZ29vZ2xlLnB1YnN1Yi52MS5MaXN0U2NoZW1hc1JlcXVlc3QaJS5nb29nbGUucHVic3ViLnYxLkxpc3RTY2hlbWFzUmVzcG9uc2UiABJ0ChNMaXN0U2NoZW1hUmV2aXNpb25zEiwuZ29vZ2xlLnB1YnN1Yi52MS5MaXN0U2NoZW1hUmV2aXNpb25zUmVxdWVzdBotLmdvb2dsZS5wdWJzdWIudjEuTGlzdFNjaGVtYVJldmlzaW9uc1Jlc3BvbnNlIgASUQoMQ29tbWl0U2NoZW1hEiUuZ29vZ2xlLnB1YnN1Yi52MS5Db21taXRTY2hlbWFSZXF1ZXN0GhguZ29vZ2xlLnB1YnN1Yi52MS5TY2hlbWEiABJVCg5Sb2xsYmFja1NjaGVtYRInLmdvb2dsZS5wdWJzdWIudjEuUm9sbGJhY2tTY2hlbWFSZXF1ZXN0GhguZ29vZ2xlLnB1YnN1Yi52MS5TY2hlbWEiABJhChREZWxldGVTY2hlbWFSZXZpc2lvbhItLmdvb2dsZS5wdWJzdWIudjEuRGVsZXRlU2NoZW1hUmV2aXNpb25SZXF1ZXN0GhguZ29vZ2xlLnB1YnN1Yi52MS5TY2hlbWEiABJPCgxEZWxldGVTY2hlbWESJS5nb29nbGUucHVic3ViLnYxLkRlbGV0ZVNjaGVtYVJlcXVlc3QaFi5nb29nbGUucHJvdG9idWYuRW1wdHkiABJlCg5WYWxpZGF0ZVNjaGVtYRInLmdvb2dsZS5wdWJzdWIudjEuVmFsaWRhdGVTY2hlbWFSZXF1ZXN0GiguZ29vZ2xlLnB1YnN1Yi52MS5WYWxpZGF0ZVNjaGVtYVJlc3BvbnNlIgASaAoPVmFsaWRhdGVNZXNzYWdlEiguZ29vZ2xlLnB1YnN1Yi52MS5WYWxpZGF0ZU1lc3NhZ2VSZXF1ZXN0GikuZ29vZ2xlLnB1YnN1Yi52MS5WYWxpZGF0ZU1lc3NhZ2VSZXNwb25zZSIAGgBCqgEKFGNvbS5nb29nbGUucHVic3ViLnYxQgtTY2hlbWFQcm90b1ABWjVjbG91ZC5nb29nbGUuY29tL2dvL3B1YnN1Yi92Mi9hcGl2MS9wdWJzdWJwYjtwdWJzdWJwYqoCFkdvb2dsZS5DbG91ZC5QdWJTdWIuVjHKAhZHb29nbGVcQ2xvdWRcUHViU3ViXFYx6gIZR29vZ2xlOjpDbG91ZDo6UHViU3ViOjpWMWIGcHJvdG8z", [file_google_protobuf_empty, file_google_protobuf_timestamp]);
 
 /**
- * A schema resource.
- *
  * @generated from message google.pubsub.v1.Schema
  */
 export type Schema = Message<"google.pubsub.v1.Schema"> & {
   /**
-   * Required. Name of the schema.
-   * Format is `projects/{project}/schemas/{schema}`.
-   *
    * @generated from field: string name = 1;
    */
   name: string;
 
   /**
-   * The type of the schema definition.
-   *
    * @generated from field: google.pubsub.v1.Schema.Type type = 2;
    */
   type: Schema_Type;
 
   /**
-   * The definition of the schema. This should contain a string representing
-   * the full definition of the schema that is a valid schema definition of
-   * the type specified in `type`.
-   *
    * @generated from field: string definition = 3;
    */
   definition: string;
 
   /**
-   * Output only. Immutable. The revision ID of the schema.
-   *
+   * @generated from oneof google.pubsub.v1.Schema.configuration
+   */
+  configuration: {
+    /**
+     * @generated from field: google.pubsub.v1.CompiledProtoSchema compiled_proto_schema = 8;
+     */
+    value: CompiledProtoSchema;
+    case: "compiledProtoSchema";
+  } | { case: undefined; value?: undefined };
+
+  /**
    * @generated from field: string revision_id = 4;
    */
   revisionId: string;
 
   /**
-   * Output only. The timestamp that the revision was created.
-   *
    * @generated from field: google.protobuf.Timestamp revision_create_time = 6;
    */
   revisionCreateTime?: Timestamp | undefined;
@@ -81,36 +77,26 @@ export const SchemaSchema: GenMessage<Schema> = /*@__PURE__*/
   messageDesc(file_google_pubsub_v1_schema, 0);
 
 /**
- * Possible schema definition types.
- *
  * @generated from enum google.pubsub.v1.Schema.Type
  */
 export const Schema_Type = {
   /**
-   * Default value. This value is unused.
-   *
    * @generated from enum value: TYPE_UNSPECIFIED = 0;
    */
   TYPE_UNSPECIFIED: 0,
 
   /**
-   * A Protocol Buffer schema definition.
-   *
    * @generated from enum value: PROTOCOL_BUFFER = 1;
    */
   PROTOCOL_BUFFER: 1,
 
   /**
-   * An Avro schema definition.
-   *
    * @generated from enum value: AVRO = 2;
    */
   AVRO: 2,
 } as const;
 
 /**
- * Possible schema definition types.
- *
  * @generated from enum google.pubsub.v1.Schema.Type
  */
 export type Schema_Type = (typeof Schema_Type)[keyof typeof Schema_Type] | UnknownEnum;
@@ -122,37 +108,20 @@ export const Schema_TypeSchema: GenEnum<Schema_Type> = /*@__PURE__*/
   enumDesc(file_google_pubsub_v1_schema, 0, 0);
 
 /**
- * Request for the CreateSchema method.
- *
  * @generated from message google.pubsub.v1.CreateSchemaRequest
  */
 export type CreateSchemaRequest = Message<"google.pubsub.v1.CreateSchemaRequest"> & {
   /**
-   * Required. The name of the project in which to create the schema.
-   * Format is `projects/{project-id}`.
-   *
    * @generated from field: string parent = 1;
    */
   parent: string;
 
   /**
-   * Required. The schema object to create.
-   *
-   * This schema's `name` parameter is ignored. The schema object returned
-   * by CreateSchema will have a `name` made using the given `parent` and
-   * `schema_id`.
-   *
    * @generated from field: google.pubsub.v1.Schema schema = 2;
    */
   schema?: Schema | undefined;
 
   /**
-   * The ID to use for the schema, which will become the final component of
-   * the schema's resource name.
-   *
-   * See https://cloud.google.com/pubsub/docs/pubsub-basics#resource_names for
-   * resource name constraints.
-   *
    * @generated from field: string schema_id = 3;
    */
   schemaId: string;
@@ -166,23 +135,15 @@ export const CreateSchemaRequestSchema: GenMessage<CreateSchemaRequest> = /*@__P
   messageDesc(file_google_pubsub_v1_schema, 1);
 
 /**
- * Request for the GetSchema method.
- *
  * @generated from message google.pubsub.v1.GetSchemaRequest
  */
 export type GetSchemaRequest = Message<"google.pubsub.v1.GetSchemaRequest"> & {
   /**
-   * Required. The name of the schema to get.
-   * Format is `projects/{project}/schemas/{schema}`.
-   *
    * @generated from field: string name = 1;
    */
   name: string;
 
   /**
-   * The set of fields to return in the response. If not set, returns a Schema
-   * with all fields filled out. Set to `BASIC` to omit the `definition`.
-   *
    * @generated from field: google.pubsub.v1.SchemaView view = 2;
    */
   view: SchemaView;
@@ -196,40 +157,25 @@ export const GetSchemaRequestSchema: GenMessage<GetSchemaRequest> = /*@__PURE__*
   messageDesc(file_google_pubsub_v1_schema, 2);
 
 /**
- * Request for the `ListSchemas` method.
- *
  * @generated from message google.pubsub.v1.ListSchemasRequest
  */
 export type ListSchemasRequest = Message<"google.pubsub.v1.ListSchemasRequest"> & {
   /**
-   * Required. The name of the project in which to list schemas.
-   * Format is `projects/{project-id}`.
-   *
    * @generated from field: string parent = 1;
    */
   parent: string;
 
   /**
-   * The set of Schema fields to return in the response. If not set, returns
-   * Schemas with `name` and `type`, but not `definition`. Set to `FULL` to
-   * retrieve all fields.
-   *
    * @generated from field: google.pubsub.v1.SchemaView view = 2;
    */
   view: SchemaView;
 
   /**
-   * Maximum number of schemas to return.
-   *
    * @generated from field: int32 page_size = 3;
    */
   pageSize: number;
 
   /**
-   * The value returned by the last `ListSchemasResponse`; indicates that
-   * this is a continuation of a prior `ListSchemas` call, and that the
-   * system should return the next page of data.
-   *
    * @generated from field: string page_token = 4;
    */
   pageToken: string;
@@ -243,22 +189,15 @@ export const ListSchemasRequestSchema: GenMessage<ListSchemasRequest> = /*@__PUR
   messageDesc(file_google_pubsub_v1_schema, 3);
 
 /**
- * Response for the `ListSchemas` method.
- *
  * @generated from message google.pubsub.v1.ListSchemasResponse
  */
 export type ListSchemasResponse = Message<"google.pubsub.v1.ListSchemasResponse"> & {
   /**
-   * The resulting schemas.
-   *
    * @generated from field: repeated google.pubsub.v1.Schema schemas = 1;
    */
   schemas: Schema[];
 
   /**
-   * If not empty, indicates that there may be more schemas that match the
-   * request; this value should be passed in a new `ListSchemasRequest`.
-   *
    * @generated from field: string next_page_token = 2;
    */
   nextPageToken: string;
@@ -272,38 +211,25 @@ export const ListSchemasResponseSchema: GenMessage<ListSchemasResponse> = /*@__P
   messageDesc(file_google_pubsub_v1_schema, 4);
 
 /**
- * Request for the `ListSchemaRevisions` method.
- *
  * @generated from message google.pubsub.v1.ListSchemaRevisionsRequest
  */
 export type ListSchemaRevisionsRequest = Message<"google.pubsub.v1.ListSchemaRevisionsRequest"> & {
   /**
-   * Required. The name of the schema to list revisions for.
-   *
    * @generated from field: string name = 1;
    */
   name: string;
 
   /**
-   * The set of Schema fields to return in the response. If not set, returns
-   * Schemas with `name` and `type`, but not `definition`. Set to `FULL` to
-   * retrieve all fields.
-   *
    * @generated from field: google.pubsub.v1.SchemaView view = 2;
    */
   view: SchemaView;
 
   /**
-   * The maximum number of revisions to return per page.
-   *
    * @generated from field: int32 page_size = 3;
    */
   pageSize: number;
 
   /**
-   * The page token, received from a previous ListSchemaRevisions call.
-   * Provide this to retrieve the subsequent page.
-   *
    * @generated from field: string page_token = 4;
    */
   pageToken: string;
@@ -317,22 +243,15 @@ export const ListSchemaRevisionsRequestSchema: GenMessage<ListSchemaRevisionsReq
   messageDesc(file_google_pubsub_v1_schema, 5);
 
 /**
- * Response for the `ListSchemaRevisions` method.
- *
  * @generated from message google.pubsub.v1.ListSchemaRevisionsResponse
  */
 export type ListSchemaRevisionsResponse = Message<"google.pubsub.v1.ListSchemaRevisionsResponse"> & {
   /**
-   * The revisions of the schema.
-   *
    * @generated from field: repeated google.pubsub.v1.Schema schemas = 1;
    */
   schemas: Schema[];
 
   /**
-   * A token that can be sent as `page_token` to retrieve the next page.
-   * If this field is empty, there are no subsequent pages.
-   *
    * @generated from field: string next_page_token = 2;
    */
   nextPageToken: string;
@@ -346,22 +265,15 @@ export const ListSchemaRevisionsResponseSchema: GenMessage<ListSchemaRevisionsRe
   messageDesc(file_google_pubsub_v1_schema, 6);
 
 /**
- * Request for CommitSchema method.
- *
  * @generated from message google.pubsub.v1.CommitSchemaRequest
  */
 export type CommitSchemaRequest = Message<"google.pubsub.v1.CommitSchemaRequest"> & {
   /**
-   * Required. The name of the schema we are revising.
-   * Format is `projects/{project}/schemas/{schema}`.
-   *
    * @generated from field: string name = 1;
    */
   name: string;
 
   /**
-   * Required. The schema revision to commit.
-   *
    * @generated from field: google.pubsub.v1.Schema schema = 2;
    */
   schema?: Schema | undefined;
@@ -375,24 +287,15 @@ export const CommitSchemaRequestSchema: GenMessage<CommitSchemaRequest> = /*@__P
   messageDesc(file_google_pubsub_v1_schema, 7);
 
 /**
- * Request for the `RollbackSchema` method.
- *
  * @generated from message google.pubsub.v1.RollbackSchemaRequest
  */
 export type RollbackSchemaRequest = Message<"google.pubsub.v1.RollbackSchemaRequest"> & {
   /**
-   * Required. The schema being rolled back with revision id.
-   *
    * @generated from field: string name = 1;
    */
   name: string;
 
   /**
-   * Required. The revision ID to roll back to.
-   * It must be a revision of the same schema.
-   *
-   *   Example: c7cfa2a8
-   *
    * @generated from field: string revision_id = 2;
    */
   revisionId: string;
@@ -406,26 +309,15 @@ export const RollbackSchemaRequestSchema: GenMessage<RollbackSchemaRequest> = /*
   messageDesc(file_google_pubsub_v1_schema, 8);
 
 /**
- * Request for the `DeleteSchemaRevision` method.
- *
  * @generated from message google.pubsub.v1.DeleteSchemaRevisionRequest
  */
 export type DeleteSchemaRevisionRequest = Message<"google.pubsub.v1.DeleteSchemaRevisionRequest"> & {
   /**
-   * Required. The name of the schema revision to be deleted, with a revision ID
-   * explicitly included.
-   *
-   * Example: `projects/123/schemas/my-schema@c7cfa2a8`
-   *
    * @generated from field: string name = 1;
    */
   name: string;
 
   /**
-   * Optional. This field is deprecated and should not be used for specifying
-   * the revision ID. The revision ID should be specified via the `name`
-   * parameter.
-   *
    * @generated from field: string revision_id = 2 [deprecated = true];
    * @deprecated
    */
@@ -440,15 +332,10 @@ export const DeleteSchemaRevisionRequestSchema: GenMessage<DeleteSchemaRevisionR
   messageDesc(file_google_pubsub_v1_schema, 9);
 
 /**
- * Request for the `DeleteSchema` method.
- *
  * @generated from message google.pubsub.v1.DeleteSchemaRequest
  */
 export type DeleteSchemaRequest = Message<"google.pubsub.v1.DeleteSchemaRequest"> & {
   /**
-   * Required. Name of the schema to delete.
-   * Format is `projects/{project}/schemas/{schema}`.
-   *
    * @generated from field: string name = 1;
    */
   name: string;
@@ -462,22 +349,15 @@ export const DeleteSchemaRequestSchema: GenMessage<DeleteSchemaRequest> = /*@__P
   messageDesc(file_google_pubsub_v1_schema, 10);
 
 /**
- * Request for the `ValidateSchema` method.
- *
  * @generated from message google.pubsub.v1.ValidateSchemaRequest
  */
 export type ValidateSchemaRequest = Message<"google.pubsub.v1.ValidateSchemaRequest"> & {
   /**
-   * Required. The name of the project in which to validate schemas.
-   * Format is `projects/{project-id}`.
-   *
    * @generated from field: string parent = 1;
    */
   parent: string;
 
   /**
-   * Required. The schema object to validate.
-   *
    * @generated from field: google.pubsub.v1.Schema schema = 2;
    */
   schema?: Schema | undefined;
@@ -491,9 +371,6 @@ export const ValidateSchemaRequestSchema: GenMessage<ValidateSchemaRequest> = /*
   messageDesc(file_google_pubsub_v1_schema, 11);
 
 /**
- * Response for the `ValidateSchema` method.
- * Empty for now.
- *
  * @generated from message google.pubsub.v1.ValidateSchemaResponse
  */
 export type ValidateSchemaResponse = Message<"google.pubsub.v1.ValidateSchemaResponse"> & {
@@ -507,15 +384,10 @@ export const ValidateSchemaResponseSchema: GenMessage<ValidateSchemaResponse> = 
   messageDesc(file_google_pubsub_v1_schema, 12);
 
 /**
- * Request for the `ValidateMessage` method.
- *
  * @generated from message google.pubsub.v1.ValidateMessageRequest
  */
 export type ValidateMessageRequest = Message<"google.pubsub.v1.ValidateMessageRequest"> & {
   /**
-   * Required. The name of the project in which to validate schemas.
-   * Format is `projects/{project-id}`.
-   *
    * @generated from field: string parent = 1;
    */
   parent: string;
@@ -525,18 +397,12 @@ export type ValidateMessageRequest = Message<"google.pubsub.v1.ValidateMessageRe
    */
   schemaSpec: {
     /**
-     * Name of the schema against which to validate.
-     *
-     * Format is `projects/{project}/schemas/{schema}`.
-     *
      * @generated from field: string name = 2;
      */
     value: string;
     case: "name";
   } | {
     /**
-     * Ad-hoc schema against which to validate
-     *
      * @generated from field: google.pubsub.v1.Schema schema = 3;
      */
     value: Schema;
@@ -544,15 +410,11 @@ export type ValidateMessageRequest = Message<"google.pubsub.v1.ValidateMessageRe
   } | { case: undefined; value?: undefined };
 
   /**
-   * Message to validate against the provided `schema_spec`.
-   *
    * @generated from field: bytes message = 4;
    */
   message: Uint8Array;
 
   /**
-   * The encoding expected for messages
-   *
    * @generated from field: google.pubsub.v1.Encoding encoding = 5;
    */
   encoding: Encoding;
@@ -566,9 +428,6 @@ export const ValidateMessageRequestSchema: GenMessage<ValidateMessageRequest> = 
   messageDesc(file_google_pubsub_v1_schema, 13);
 
 /**
- * Response for the `ValidateMessage` method.
- * Empty for now.
- *
  * @generated from message google.pubsub.v1.ValidateMessageResponse
  */
 export type ValidateMessageResponse = Message<"google.pubsub.v1.ValidateMessageResponse"> & {
@@ -582,37 +441,48 @@ export const ValidateMessageResponseSchema: GenMessage<ValidateMessageResponse> 
   messageDesc(file_google_pubsub_v1_schema, 14);
 
 /**
- * View of Schema object fields to be returned by GetSchema and ListSchemas.
- *
+ * @generated from message google.pubsub.v1.CompiledProtoSchema
+ */
+export type CompiledProtoSchema = Message<"google.pubsub.v1.CompiledProtoSchema"> & {
+  /**
+   * @generated from field: string root_message = 1;
+   */
+  rootMessage: string;
+
+  /**
+   * @generated from field: bytes compiled_bytes = 2;
+   */
+  compiledBytes: Uint8Array;
+};
+
+/**
+ * Describes the message google.pubsub.v1.CompiledProtoSchema.
+ * Use `create(CompiledProtoSchemaSchema)` to create a new message.
+ */
+export const CompiledProtoSchemaSchema: GenMessage<CompiledProtoSchema> = /*@__PURE__*/
+  messageDesc(file_google_pubsub_v1_schema, 15);
+
+/**
  * @generated from enum google.pubsub.v1.SchemaView
  */
 export const SchemaView = {
   /**
-   * The default / unset value.
-   * The API will default to the BASIC view.
-   *
    * @generated from enum value: SCHEMA_VIEW_UNSPECIFIED = 0;
    */
   SCHEMA_VIEW_UNSPECIFIED: 0,
 
   /**
-   * Include the name and type of the schema, but not the definition.
-   *
    * @generated from enum value: BASIC = 1;
    */
   BASIC: 1,
 
   /**
-   * Include all Schema object fields.
-   *
    * @generated from enum value: FULL = 2;
    */
   FULL: 2,
 } as const;
 
 /**
- * View of Schema object fields to be returned by GetSchema and ListSchemas.
- *
  * @generated from enum google.pubsub.v1.SchemaView
  */
 export type SchemaView = (typeof SchemaView)[keyof typeof SchemaView] | UnknownEnum;
@@ -624,37 +494,26 @@ export const SchemaViewSchema: GenEnum<SchemaView> = /*@__PURE__*/
   enumDesc(file_google_pubsub_v1_schema, 0);
 
 /**
- * Possible encoding types for messages.
- *
  * @generated from enum google.pubsub.v1.Encoding
  */
 export const Encoding = {
   /**
-   * Unspecified
-   *
    * @generated from enum value: ENCODING_UNSPECIFIED = 0;
    */
   ENCODING_UNSPECIFIED: 0,
 
   /**
-   * JSON encoding
-   *
    * @generated from enum value: JSON = 1;
    */
   JSON: 1,
 
   /**
-   * Binary encoding, as defined by the schema type. For some schema types,
-   * binary encoding may not be available.
-   *
    * @generated from enum value: BINARY = 2;
    */
   BINARY: 2,
 } as const;
 
 /**
- * Possible encoding types for messages.
- *
  * @generated from enum google.pubsub.v1.Encoding
  */
 export type Encoding = (typeof Encoding)[keyof typeof Encoding] | UnknownEnum;
@@ -666,14 +525,10 @@ export const EncodingSchema: GenEnum<Encoding> = /*@__PURE__*/
   enumDesc(file_google_pubsub_v1_schema, 1);
 
 /**
- * Service for doing schema-related operations.
- *
  * @generated from service google.pubsub.v1.SchemaService
  */
 export const SchemaService: GenService<{
   /**
-   * Creates a schema.
-   *
    * @generated from rpc google.pubsub.v1.SchemaService.CreateSchema
    */
   createSchema: {
@@ -682,8 +537,6 @@ export const SchemaService: GenService<{
     output: typeof SchemaSchema;
   },
   /**
-   * Gets a schema.
-   *
    * @generated from rpc google.pubsub.v1.SchemaService.GetSchema
    */
   getSchema: {
@@ -692,8 +545,6 @@ export const SchemaService: GenService<{
     output: typeof SchemaSchema;
   },
   /**
-   * Lists schemas in a project.
-   *
    * @generated from rpc google.pubsub.v1.SchemaService.ListSchemas
    */
   listSchemas: {
@@ -702,8 +553,6 @@ export const SchemaService: GenService<{
     output: typeof ListSchemasResponseSchema;
   },
   /**
-   * Lists all schema revisions for the named schema.
-   *
    * @generated from rpc google.pubsub.v1.SchemaService.ListSchemaRevisions
    */
   listSchemaRevisions: {
@@ -712,8 +561,6 @@ export const SchemaService: GenService<{
     output: typeof ListSchemaRevisionsResponseSchema;
   },
   /**
-   * Commits a new schema revision to an existing schema.
-   *
    * @generated from rpc google.pubsub.v1.SchemaService.CommitSchema
    */
   commitSchema: {
@@ -722,8 +569,6 @@ export const SchemaService: GenService<{
     output: typeof SchemaSchema;
   },
   /**
-   * Creates a new schema revision that is a copy of the provided revision_id.
-   *
    * @generated from rpc google.pubsub.v1.SchemaService.RollbackSchema
    */
   rollbackSchema: {
@@ -732,8 +577,6 @@ export const SchemaService: GenService<{
     output: typeof SchemaSchema;
   },
   /**
-   * Deletes a specific schema revision.
-   *
    * @generated from rpc google.pubsub.v1.SchemaService.DeleteSchemaRevision
    */
   deleteSchemaRevision: {
@@ -742,8 +585,6 @@ export const SchemaService: GenService<{
     output: typeof SchemaSchema;
   },
   /**
-   * Deletes a schema.
-   *
    * @generated from rpc google.pubsub.v1.SchemaService.DeleteSchema
    */
   deleteSchema: {
@@ -752,8 +593,6 @@ export const SchemaService: GenService<{
     output: typeof EmptySchema;
   },
   /**
-   * Validates a schema.
-   *
    * @generated from rpc google.pubsub.v1.SchemaService.ValidateSchema
    */
   validateSchema: {
@@ -762,8 +601,6 @@ export const SchemaService: GenService<{
     output: typeof ValidateSchemaResponseSchema;
   },
   /**
-   * Validates a message against a schema.
-   *
    * @generated from rpc google.pubsub.v1.SchemaService.ValidateMessage
    */
   validateMessage: {
