@@ -5,8 +5,9 @@ import { Violation } from '../track.js';
 import { amqpWire } from './amqp-wire.js';
 import { holdMs, schedule, type Fault } from './faults.js';
 import { Lane } from './lane.js';
-import { Machines } from './machines.js';
+import { Machines, type Hosts } from './machines.js';
 import { nativeWire } from './native-wire.js';
+import { Network } from './network.js';
 import { pubsubWire } from './pubsub-wire.js';
 import { setUpSeals } from './seals.js';
 import { snsWire, sqsWire } from './sqs-wire.js';
@@ -35,37 +36,38 @@ const FLOWING = 5;
  * while machines die, freeze and lose their network, one or two at a time. Throws the first broken promise, with the seed in the message.
  */
 export async function runClusterFaults(options: ClusterFaultOptions): Promise<readonly string[]> {
-  const { seed, log = () => undefined } = options;
-  const run = new Run(options);
-  try {
-    await run.start();
-    const lines: string[] = [];
-    const say = (line: string): void => {
-      lines.push(line);
-      log(line);
-    };
-    await run.rounds(say);
-    return lines;
-  } catch (error) {
-    const text = error instanceof Error ? (error.stack ?? error.message) : String(error);
-    throw new Error(`seed ${seed}, ${run.where}: ${text}\n${await run.transcript()}`, { cause: error });
-  } finally {
-    await run.stop();
-  }
+  const { rounds, seed, faults = [], drainEvery = DRAIN_EVERY, log = () => undefined } = options;
+  const machines = new Machines((names) => new Network(names), options.partitions);
+  const random = new SeededIds(seed);
+  const scheduled = schedule(faults, random);
+  const lines: string[] = [];
+  const say = (line: string): void => {
+    lines.push(line);
+    log(line);
+  };
+  const load = new Load(machines, options.betweenSendsMs);
+  const summary = await load.run(`seed ${seed}`, async () => {
+    for (let round = 1; round <= rounds; round++) {
+      const fault = scheduled.next().value;
+      load.where = `round ${round} of ${rounds}, ${fault.name}`;
+      say(`${round} ${await load.round(fault.name, () => fault.aim(machines), holdMs(random))}`);
+      if (round % drainEvery === 0 && round < rounds) await load.drainAndResume();
+    }
+  });
+  say(summary);
+  return lines;
 }
 
-class Run {
-  readonly #o: ClusterFaultOptions;
-  readonly #random: SeededIds;
-  readonly #machines: Machines;
+/** Clients of every protocol, which send and consume through all nodes and check what they get. */
+export class Load {
+  readonly #machines: Machines<Hosts>;
   readonly #lanes: readonly Lane[];
   readonly #setUp: () => Promise<void>;
+  /** For the message of a failure. */
   where = 'at the start';
 
-  constructor(options: ClusterFaultOptions) {
-    this.#o = options;
-    this.#machines = new Machines(options.partitions);
-    this.#random = new SeededIds(options.seed);
+  constructor(machines: Machines<Hosts>, betweenSendsMs: number | undefined) {
+    this.#machines = machines;
     const wires = [
       sqsWire('cluster', VISIBILITY_SECONDS),
       sqsWire('cluster.fifo', VISIBILITY_SECONDS),
@@ -77,7 +79,7 @@ class Run {
     const { hosts } = this.#machines;
     // Each protocol begins at another node.
     this.#lanes = wires.map(
-      (wire, i) => new Lane(wire, [...hosts.slice(i % 3), ...hosts.slice(0, i % 3)], options.betweenSendsMs),
+      (wire, i) => new Lane(wire, [...hosts.slice(i % 3), ...hosts.slice(0, i % 3)], betweenSendsMs),
     );
     this.#setUp = async () => {
       for (const setUp of [...wires.map((wire) => (host: string) => wire.setUp(host)), setUpSeals])
@@ -85,37 +87,36 @@ class Run {
     };
   }
 
-  async start(): Promise<void> {
-    await this.#machines.start();
-    await this.#setUp();
-    for (const lane of this.#lanes) lane.start();
-    await this.#flow();
-  }
-
-  async rounds(say: (line: string) => void): Promise<void> {
-    const { rounds, faults = [], drainEvery = DRAIN_EVERY } = this.#o;
-    const scheduled = schedule(faults, this.#random);
-    for (let round = 1; round <= rounds; round++) {
-      const fault = scheduled.next().value;
-      this.where = `round ${round} of ${rounds}, ${fault.name}`;
-      say(`${round} ${await this.#round(fault)}`);
-      if (round % drainEvery === 0 && round < rounds) {
-        await this.#drain();
-        for (const lane of this.#lanes) lane.start();
-        await this.#flow();
-      }
+  /** Starts the cluster, runs `rounds` under load, and checks that every confirmed message has arrived. Resolves with the counts. */
+  async run(title: string, rounds: () => Promise<void>): Promise<string> {
+    try {
+      await this.#machines.start();
+      await this.#setUp();
+      await this.#send();
+      await rounds();
+      this.where = 'at the end';
+      await this.#drain();
+      return this.#lanes.map(({ summary }) => summary).join('; ');
+    } catch (error) {
+      const text = error instanceof Error ? (error.stack ?? error.message) : String(error);
+      throw new Error(`${title}, ${this.where}: ${text}\n${await this.#transcript()}`, { cause: error });
+    } finally {
+      await Promise.all(this.#lanes.map((lane) => lane.stop()));
+      await this.#machines.stop();
     }
-    this.where = 'at the end';
+  }
+
+  async drainAndResume(): Promise<void> {
     await this.#drain();
-    say(this.#lanes.map(({ summary }) => summary).join('; '));
+    await this.#send();
   }
 
-  async stop(): Promise<void> {
-    await Promise.all(this.#lanes.map((lane) => lane.stop()));
-    await this.#machines.stop();
+  #send(): Promise<void> {
+    for (const lane of this.#lanes) lane.start();
+    return this.#flow();
   }
 
-  async transcript(): Promise<string> {
+  async #transcript(): Promise<string> {
     const troubles = this.#lanes.map(
       ({ name, retried }) =>
         `${name}: ${[...retried].map(([text, count]) => `${count} × ${text}`).join('; ')}`,
@@ -123,11 +124,11 @@ class Run {
     return `${troubles.join('\n')}\n${this.#machines.transcript}\n${await this.#machines.replicas}`;
   }
 
-  async #round(fault: Fault): Promise<string> {
-    const ms = holdMs(this.#random);
+  /** Causes a fault for `ms`, and waits until the cluster has recovered. Resolves with the pauses that clients saw. */
+  async round(name: string, aim: () => ReturnType<Fault['aim']>, ms: number): Promise<string> {
     const stalls = new StallWatch();
     for (const lane of this.#lanes) lane.mark();
-    const strike = await fault.aim(this.#machines);
+    const strike = await aim();
     const struckAt = performance.now();
     const undo = await strike();
     await sleep(ms);
@@ -144,7 +145,7 @@ class Run {
     const { totalMs } = stalls;
     stalls.stop();
     const stalled = totalMs === 0 ? '' : `; this process stood still for ${totalMs.toFixed(0)} ms`;
-    return `${fault.name} for ${ms} ms${stalled}${elected}${noted.join('')}; longest pause of sends/receives in ms: ${pauses.join(', ')}`;
+    return `${name} for ${ms} ms${stalled}${elected}${noted.join('')}; longest pause of sends/receives in ms: ${pauses.join(', ')}`;
   }
 
   async #flow(): Promise<void> {

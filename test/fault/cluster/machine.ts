@@ -17,7 +17,8 @@ process.on('exit', () => {
 /** One program on one machine, that can be killed, frozen and started again. */
 export class Machine {
   readonly name: string;
-  readonly #command: readonly string[];
+  /** What the next `start` runs. */
+  command: readonly string[];
   readonly #environment: NodeJS.ProcessEnv;
   #child: ChildProcessByStdio<null, Readable, Readable> | undefined;
   #exited: Promise<void> = Promise.resolve();
@@ -32,7 +33,7 @@ export class Machine {
 
   constructor(name: string, command: readonly string[], environment: NodeJS.ProcessEnv) {
     this.name = name;
-    this.#command = command;
+    this.command = command;
     this.#environment = environment;
   }
 
@@ -42,7 +43,7 @@ export class Machine {
 
   start(): void {
     if (this.#child !== undefined) return;
-    const [program = '', ...args] = this.#command;
+    const [program = '', ...args] = this.command;
     const child = spawn(program, args, { stdio: ['ignore', 'pipe', 'pipe'], env: this.#environment });
     this.#child = child;
     living.add(child);

@@ -7,7 +7,7 @@ import { natsServer } from '../../support/foreign.js';
 import { programArguments } from '../../support/process.js';
 import { Patience, sleep } from '../exercise.js';
 import { Machine } from './machine.js';
-import { Network } from './network.js';
+import type { Network } from './network.js';
 import { divergences, replicasReport } from './replicas.js';
 
 export const PORTS = {
@@ -33,9 +33,12 @@ export interface QueueFigures {
   readonly inFlight: number;
 }
 
+/** Where the machines are. */
+export type Hosts = Pick<Network, 'address' | 'on' | 'remove'>;
+
 /** Three NATS servers and three nodes, each on a machine of its own. */
-export class Machines {
-  readonly network = new Network([...SERVERS, ...NODES]);
+export class Machines<N extends Hosts = Network> {
+  readonly network: N;
   readonly servers: readonly Machine[];
   readonly nodes: readonly Machine[];
   readonly #folder = temporaryFolder();
@@ -43,7 +46,8 @@ export class Machines {
 
   readonly #partitions: number | undefined;
 
-  constructor(partitions: number | undefined) {
+  constructor(createNetwork: (names: readonly string[]) => N, partitions: number | undefined) {
+    this.network = createNetwork([...SERVERS, ...NODES]);
     this.#partitions = partitions;
     this.servers = SERVERS.map((name) => this.#server(name));
     this.nodes = NODES.map((name) => this.#node(name));
@@ -52,6 +56,11 @@ export class Machines {
   /** Addresses at which clients find the nodes. */
   get hosts(): readonly string[] {
     return NODES.map((name) => this.network.address(name, 'clients'));
+  }
+
+  /** The command that runs a node, from this checkout unless `program` gives Node.js other arguments. */
+  nodeCommand(name: string, program = programArguments()): readonly string[] {
+    return [...this.network.on(name), process.execPath, ...program, 'serve', '--all'];
   }
 
   async start(): Promise<void> {
@@ -237,9 +246,8 @@ export class Machines {
   }
 
   #node(name: string): Machine {
-    const command = [...this.network.on(name), process.execPath, ...programArguments(), 'serve', '--all'];
     const servers = SERVERS.map((server) => this.#natsAddress(server));
-    return new Machine(name, command, {
+    return new Machine(name, this.nodeCommand(name), {
       ...process.env,
       POLYMQ_HOST: this.network.address(name, 'clients'),
       API_PORT: String(PORTS.api),
