@@ -224,7 +224,7 @@ describe('the API of policies', () => {
     [{ pattern: '^q', definition: { 'message-ttl': -1 } }, '-1 is not a valid message TTL\n'],
     [{ pattern: '^q', definition: { expires: 0 } }, '0 is not a valid queue expiry\n'],
     [{ pattern: '^q', definition: { overflow: 'x' } }, '<<"x">> is not a valid overflow value\n'],
-    [{ pattern: '^q', definition: { 'delivery-limit': -1 } }, '-1 is not a valid delivery limit\n'],
+    [{ pattern: '^q', definition: { 'delivery-limit': 0.5 } }, '0.5 is not a valid delivery limit\n'],
     [
       { pattern: '^q', definition: { 'dead-letter-exchange': 1 } },
       '1 is not a valid dead letter exchange name\n',
@@ -251,8 +251,8 @@ describe('the API of policies', () => {
     expect(await get(server, 'policies')).toEqual([]);
   });
 
-  it('an operator sets bounds only', async () => {
-    for (const definition of [{ 'dead-letter-exchange': 'x' }, { overflow: 'reject-publish' }, { foo: 1 }]) {
+  it('refuses keys that operator policies do not have', async () => {
+    for (const definition of [{ 'dead-letter-exchange': 'x' }, { 'queue-mode': 'lazy' }, { foo: 1 }]) {
       expect(
         await call(server, 'PUT', 'operator-policies/%2F/bad', { pattern: '^q', definition }),
       ).toMatchObject({

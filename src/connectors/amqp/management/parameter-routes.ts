@@ -197,7 +197,7 @@ export function globalParameters(api: Api): readonly Json[] {
 
 export async function putGlobalParameter(api: Api, name: string, { values }: Input): Promise<void> {
   if (values['value'] === undefined) throw badRequest('[{key_missing,value}]');
-  api.context.topology.ignored.check('global parameter', [name], {});
+  if (name.startsWith('mqtt_')) api.context.topology.ignored.check('global parameter', [name], {});
   const value: GlobalParameter = { name, value: values['value'] };
   await api.context.broker.change([{ do: 'put', kind: GLOBAL_KIND, key: percentEncode(name), value }]);
 }

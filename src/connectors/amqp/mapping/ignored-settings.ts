@@ -25,7 +25,7 @@ const EFFECTIVE = {
   'exchange argument': ['alternate-exchange', 'x-delayed-type', 'hash-header', 'hash-property'],
   'consumer argument': ['x-consumer-timeout', 'x-priority', 'x-stream-offset'],
   'policy key': [...BOUNDS_AND_DEAD_LETTERS, 'alternate-exchange'],
-  'global parameter': ['cluster_name', 'internal_cluster_id'],
+  'global parameter': [],
   'management API field': [],
 } satisfies Record<string, string[]>;
 
