@@ -63,7 +63,9 @@ function checkRequest(request: PublishRequestView, bytesMax: number): void {
   if (messages.length === 0) throw badCount(0, 'small', 1);
   if (messages.length > publishMessagesMax) throw badCount(messages.length, 'large', publishMessagesMax);
   if (bytes > bytesMax) {
-    throw invalidArgument(`Request payload size exceeds the limit: ${bytesMax} bytes.`);
+    throw invalidArgument(
+      `Request payload size exceeds the limit: ${bytesMax} bytes. See CONNECTORS_PUB_SUB_MAX_MESSAGE_BYTES.`,
+    );
   }
   const key = messages[0]?.orderingKey ?? new Uint8Array(0);
   for (const message of messages) {

@@ -28,6 +28,12 @@ export function checkPush(allowHttp: boolean): ResourceCheck<Subscription> {
 
 function checkPushConfig(config: PushConfig, allowHttp: boolean): void {
   const { pushEndpoint, attributes, authenticationMethod } = config;
+  if (!allowHttp && !isEndpoint(pushEndpoint, false) && isEndpoint(pushEndpoint, true)) {
+    throw invalidArgument(
+      `Invalid push endpoint given (endpoint=${pushEndpoint}). An endpoint on another machine must use https. ` +
+        'Set CONNECTORS_PUB_SUB_PUSH_ALLOW_HTTP=true to allow http.',
+    );
+  }
   if (!isEndpoint(pushEndpoint, allowHttp)) {
     throw invalidArgument(
       `Invalid push endpoint given (endpoint=${pushEndpoint}). Refer to ` +

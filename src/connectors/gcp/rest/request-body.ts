@@ -19,7 +19,9 @@ export function refuseOverBudget(request: HeadRequest): void {
 }
 
 export function payloadTooLarge(bodyBytesMax: number): Error {
-  return invalidArgument(`Request payload size exceeds the limit: ${bodyBytesMax} bytes.`);
+  return invalidArgument(
+    `Request payload size exceeds the limit: ${bodyBytesMax} bytes. See CONNECTORS_PUB_SUB_MAX_MESSAGE_BYTES.`,
+  );
 }
 
 /** Whether the body has to go through `decodedBody`. */

@@ -1,3 +1,4 @@
+import { logRefusal } from '../../../base/refusal-log.js';
 import { BrokerError } from '../../../core/errors.js';
 import type { Delivery } from '../../../core/queue/types.js';
 import { timeoutMs } from '../../kit/grpc/timeout.js';
@@ -56,7 +57,11 @@ async function receive(
 ): Promise<readonly Delivery[]> {
   const { broker, config, subscriptions } = services;
   const max = Math.min(request.maxMessages, GCP_LIMITS.pullMessagesMax, live.headroom());
-  if (max === 0) return [];
+  if (max === 0) {
+    const reason = `subscription '${live.id}' has too many unacknowledged messages, so Pull returns none`;
+    logRefusal(services, 'CONNECTORS_PUB_SUB_MAX_INFLIGHT_PER_SUBSCRIPTION', reason);
+    return [];
+  }
   const { waitingPulls } = subscriptions;
   if (waitingPulls.size >= config.maxConcurrentPolls) {
     throw new BrokerError(

@@ -20,7 +20,9 @@ export function transformPublished(sandbox: Sandbox, bytesMax: number): PublishS
       const result = message === undefined ? undefined : await published(sandbox, transforms, message);
       bytes += result?.data.length ?? 0;
       if (bytes > bytesMax) {
-        throw invalidArgument(`The transformed messages have ${bytes} bytes, more than ${bytesMax}.`);
+        throw invalidArgument(
+          `The transformed messages have ${bytes} bytes, more than ${bytesMax}. See CONNECTORS_PUB_SUB_MAX_MESSAGE_BYTES.`,
+        );
       }
       transformed.push(result);
     }
