@@ -7,7 +7,7 @@ import { openNatsBus } from '../../src/cluster/nats/bus.js';
 import { connectNats } from '../../src/cluster/nats/connection.js';
 import { decodeFrame, encodeFrame, FrameKind, type Frame } from '../../src/cluster/nats/frames.js';
 import { openNatsCoordinator } from '../../src/cluster/nats/coordinator.js';
-import { connectSubjects } from '../../src/cluster/nats/subjects/connection.js';
+import { connectSubjects } from '../../src/cluster/nats/bus-connection.js';
 import { journalNames, openJetStreamJournal, openNatsStream } from '../../src/journal/jetstream/index.js';
 import { PublishError, type Expected, type FencedStream } from '../../src/journal/jetstream/stream.js';
 import { natsMissing, startNats, type NatsServers } from '../support/nats-server.js';

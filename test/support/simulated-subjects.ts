@@ -1,4 +1,4 @@
-import type { SubjectListener, Subjects } from '../../src/cluster/nats/subjects/contract.js';
+import type { SubjectListener, Subjects } from '../../src/cluster/nats/subjects.js';
 import type { Random } from './random.js';
 import { ProcessClock, type SimulatedTime } from './simulated-time.js';
 

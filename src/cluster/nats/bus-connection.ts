@@ -11,6 +11,9 @@ import type { SubjectListener, Subjects } from './subjects.js';
 const FAILED_DIALS_MAX = 5;
 const CLOSE_TIMEOUT_MS = 1_000;
 const PAYLOAD_BYTES_DEFAULT = 1 << 20;
+/** The client copies published messages as soon as it holds 32 KiB of them, long before a ring buffer of this size wraps around. */
+const RING_BYTES = 512 << 10;
+const RING_MESSAGE_BYTES_MAX = 64 << 10;
 const NO_RESPONDERS = 503;
 
 export interface SubjectsOptions {
@@ -44,6 +47,8 @@ class BusConnection implements Subjects {
   readonly #options: SubjectsOptions;
   /** Rejects each pending `flush`, which the client leaves unsettled when it closes. */
   readonly #flushes = new Set<(error: BrokerError) => void>();
+  readonly #ring = Buffer.allocUnsafeSlow(RING_BYTES);
+  #ringEnd = 0;
   #subscription: { readonly subject: string; readonly listener: SubjectListener } | undefined;
   #nc: NatsConnection | undefined;
   /** Rises with every disconnect, so that the result of an outdated connection attempt is ignored. */
@@ -68,7 +73,7 @@ class BusConnection implements Subjects {
   }
 
   publish(subject: string, head: Uint8Array, payload: Uint8Array, reply = ''): void {
-    this.#connected().publish(subject, Buffer.concat([head, payload]), { reply });
+    this.#connected().publish(subject, this.#join(head, payload), { reply });
   }
 
   flush(): Promise<void> {
@@ -83,6 +88,17 @@ class BusConnection implements Subjects {
     this.#isClosed = true;
     await within(this.#options.clock, CLOSE_TIMEOUT_MS, Promise.allSettled([this.flush()]));
     this.#disconnect();
+  }
+
+  /** Concatenates without allocating: a new buffer for every frame would keep the garbage collector busy. */
+  #join(head: Uint8Array, payload: Uint8Array): Uint8Array {
+    const bytes = head.length + payload.length;
+    if (bytes > RING_MESSAGE_BYTES_MAX) return Buffer.concat([head, payload]);
+    const start = this.#ringEnd + bytes > RING_BYTES ? 0 : this.#ringEnd;
+    this.#ring.set(head, start);
+    this.#ring.set(payload, start + head.length);
+    this.#ringEnd = start + bytes;
+    return this.#ring.subarray(start, this.#ringEnd);
   }
 
   #connected(): NatsConnection {

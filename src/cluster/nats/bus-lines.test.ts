@@ -7,7 +7,7 @@ import { BusLines } from './bus-lines.js';
 import { STREAM_WINDOW_BYTES } from './bus-stream.js';
 import { FrameSender } from './frame-sender.js';
 import { decodeFrame, FrameKind, type Frame } from './frames.js';
-import type { Subjects } from './subjects/contract.js';
+import type { Subjects } from './subjects.js';
 
 /** Two nodes and what is between them: frames arrive in order, unless they are lost. */
 class Way {

@@ -7,7 +7,7 @@ import { BUS_LIMITS } from './bus-limits.js';
 import { BusLines } from './bus-lines.js';
 import { FrameSender } from './frame-sender.js';
 import { decodeFailure, decodeFrame, FrameKind } from './frames.js';
-import type { Subjects } from './subjects/contract.js';
+import type { Subjects } from './subjects.js';
 
 /** A node that does not know this service refuses it, which says as much. */
 const PING = 'bus.ping';

@@ -133,7 +133,7 @@ export function isConnectionLimit(reason: string): boolean {
 }
 
 /** Adds what to change to the reason why a connection failed, where that is known. */
-export function withAdvice(reason: string): string {
+function withAdvice(reason: string): string {
   if (isConnectionLimit(reason))
     return `${reason}. Each node needs two connections. Raise max_connections in NATS`;
   if (reason === 'timeout')
@@ -149,12 +149,6 @@ async function report(nc: NatsConnection, log: Log): Promise<void> {
     else if (status.type === 'reconnect') log.info('connected to NATS again', { server: status.server });
     else if (status.type === 'error') log.warn('NATS reports an error', { error: status.error.message });
   }
-}
-
-/** The fields of `CONNECT` that say who a client is; `nonce` is the server's, to be signed. Throws when a file cannot be used. */
-export function credentialsOf(identity: NatsIdentity, nonce: string | undefined): object {
-  const { user, password: pass, token } = identity;
-  return { ...authenticatorOf(identity)?.(nonce), user, pass, auth_token: token };
 }
 
 function authenticatorOf({ credentials, nkeySeed }: NatsFiles): Authenticator | undefined {

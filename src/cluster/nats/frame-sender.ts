@@ -1,7 +1,7 @@
 import type { BrokerError } from '../../core/errors.js';
 import { BUS_LIMITS } from './bus-limits.js';
 import { encodeFailure, encodeFrame, FrameKind, renumberFrame, type Frame } from './frames.js';
-import type { Subjects } from './subjects/contract.js';
+import type { Subjects } from './subjects.js';
 
 /** Of NATS's own headers and ours, beside a payload. */
 const HEAD_BYTES = 1024;
