@@ -46,7 +46,12 @@ export class Webhooks {
     const allow = parseAllowList(config.webhookAllow);
     if (allow === undefined) throw new TypeError('CONNECTORS_AWS_WEBHOOK_ALLOW is not a valid allow-list');
     this.#allow = allow;
-    this.#http = new OutgoingHttp({ clock, allow, connectionsPerHostMax: CONNECTIONS_PER_HOST_MAX });
+    this.#http = new OutgoingHttp({
+      clock,
+      allow,
+      allowSetting: 'CONNECTORS_AWS_WEBHOOK_ALLOW',
+      connectionsPerHostMax: CONNECTIONS_PER_HOST_MAX,
+    });
     this.#context = {
       broker,
       clock,

@@ -36,6 +36,7 @@ export class PushWorkers {
     this.#http = new OutgoingHttp({
       clock: services.clock,
       allow,
+      allowSetting: 'CONNECTORS_PUB_SUB_PUSH_ALLOW',
       connectionsPerHostMax: PUSH_LIMITS.windowMax,
     });
     this.#context = { services, http: this.#http, signer, log, counters: this.counters };

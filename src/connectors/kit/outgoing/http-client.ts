@@ -10,6 +10,8 @@ import type { AllowList } from './allow-list.js';
 export interface OutgoingHttpOptions {
   readonly clock: Clock;
   readonly allow: AllowList;
+  /** The setting that `allow` comes from, for the reason of a refusal. */
+  readonly allowSetting?: string;
   /** Open connections of one host. */
   readonly connectionsPerHostMax: number;
   /** Certificates trusted beside the system's, in PEM. */
@@ -54,8 +56,6 @@ const ANSWER_HEADER_BYTES_MAX = 16 * 1024;
 const REDIRECTS_MAX = 3;
 const STATUS_PROCESSING = 102;
 const IDLE_CONNECTION_MS = 30_000;
-
-const NOT_ALLOWED = 'the host is not on the allow-list';
 
 /** Posts to hosts on an allow-list, with keep-alive. Every resolved address is checked, so a name cannot lead inside. */
 export class OutgoingHttp {
@@ -104,10 +104,11 @@ export class OutgoingHttp {
   #once(post: OutgoingPost): Promise<Outcome> {
     const { url, signal } = post;
     const host = url.hostname.replace(/^\[|\]$/g, '');
-    const { allow, clock } = this.#options;
+    const { allow, allowSetting = 'the allow-list', clock } = this.#options;
+    const notAllowed = `the host is not allowed by ${allowSetting}`;
     if (signal.aborted) return Promise.resolve({ kind: 'aborted' });
     if (isIP(host) > 0 && !allow.allowsAddress(host)) {
-      return Promise.resolve({ kind: 'failed', reason: NOT_ALLOWED, allowed: false });
+      return Promise.resolve({ kind: 'failed', reason: notAllowed, allowed: false });
     }
     return new Promise((done) => {
       const call = this.#begin(url, post);
@@ -131,7 +132,7 @@ export class OutgoingHttp {
       call.on('error', (error: NodeJS.ErrnoException) => {
         const allowed = error.code !== 'EBLOCKED';
         const stale = call.reusedSocket && error.code === 'ECONNRESET';
-        end({ kind: 'failed', reason: allowed ? reasonOf(error) : NOT_ALLOWED, allowed, stale });
+        end({ kind: 'failed', reason: allowed ? reasonOf(error) : notAllowed, allowed, stale });
       });
       call.on('response', (answer) => readAnswer(answer, end));
       if (post.processingAnswers === true) {
