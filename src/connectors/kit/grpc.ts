@@ -30,6 +30,8 @@ export interface GrpcListenerOptions {
    * the transport (which says RESOURCE_EXHAUSTED).
    */
   readonly maxReceiveBytes: number;
+  /** The setting that `maxReceiveBytes` comes from. The refusal names it. */
+  readonly sizeSetting?: string;
   /** The broker's memory for partly received requests. Absent: no limit. */
   readonly bodies?: BodyBudget | undefined;
   /** Refuses calls by their metadata, before their messages are read. Absent: anybody may call. */
@@ -93,7 +95,16 @@ class Listener implements GrpcListener {
     this.#options = options;
     const { maxReceiveBytes, clock, log, plain, check, bodies = new BodyBudget(Infinity, clock) } = options;
     const { heldBytesMax } = GRPC_LIMITS;
-    this.server = new GrpcServer({ maxReceiveBytes, heldBytesMax, bodies, check, clock, log, plain });
+    this.server = new GrpcServer({
+      maxReceiveBytes,
+      sizeSetting: options.sizeSetting,
+      heldBytesMax,
+      bodies,
+      check,
+      clock,
+      log,
+      plain,
+    });
     const { tls } = options;
     if (tls !== undefined) {
       const protocols = options.http1 === undefined ? ['h2'] : ['h2', 'http/1.1'];

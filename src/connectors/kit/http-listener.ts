@@ -18,6 +18,8 @@ export interface HttpListenerOptions {
   /** 0 = a free one. */
   readonly port: number;
   readonly limits: HttpLimits;
+  /** The setting that `limits.connectionsMax` comes from, if any. */
+  readonly connectionsSetting?: string;
   readonly clock: Clock;
   readonly log: Log;
   /** Connections are HTTPS. */
@@ -51,6 +53,7 @@ export class HttpListener {
       host,
       port,
       connectionsMax: limits.connectionsMax,
+      connectionsSetting: options.connectionsSetting,
       clock,
       log,
       tls: tls === undefined ? undefined : { source: tls, protocols: ['http/1.1'] },

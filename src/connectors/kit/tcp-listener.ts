@@ -3,6 +3,7 @@ import { createServer } from 'node:net';
 import type { AddressInfo, Server, Socket } from 'node:net';
 import type { Clock } from '../../base/clock.js';
 import type { Log } from '../../base/log.js';
+import { logRefusal } from '../../base/refusal-log.js';
 import { TlsGate, type TlsSource } from './tls-gate.js';
 
 /** Emitted on an admitted socket whose way is about to end: its peer is drained, and nobody else. */
@@ -22,6 +23,8 @@ export interface TcpListenerOptions {
   readonly port: number;
   /** Open sockets; more are closed as they come. 0 = no bound. */
   readonly connectionsMax: number;
+  /** The setting that `connectionsMax` comes from, if any. */
+  readonly connectionsSetting?: string | undefined;
   readonly clock: Clock;
   readonly log: Log;
   /** Connections begin with a TLS handshake. `protocols` are offered by ALPN. */
@@ -122,9 +125,13 @@ export class TcpListener {
     else this.#open(socket);
   }
 
+  /** Whether a new connection must be refused. Logs that. */
   #isFull(): boolean {
-    const { connectionsMax } = this.#options;
-    return connectionsMax > 0 && this.#peers.size + (this.#gate?.pending ?? 0) >= connectionsMax;
+    const { connectionsMax, connectionsSetting } = this.#options;
+    if (connectionsMax === 0 || this.#peers.size + (this.#gate?.pending ?? 0) < connectionsMax) return false;
+    if (connectionsSetting !== undefined)
+      logRefusal(this.#options, connectionsSetting, `${connectionsMax} connections are open already`);
+    return true;
   }
 
   #turnAway(socket: Socket): void {

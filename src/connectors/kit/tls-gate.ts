@@ -2,6 +2,7 @@ import type { Socket } from 'node:net';
 import { createServer, TLSSocket, type Server as TlsServer } from 'node:tls';
 import type { Clock, Timer } from '../../base/clock.js';
 import type { Log } from '../../base/log.js';
+import { logRefusal } from '../../base/refusal-log.js';
 import { ForwardedSocket } from './forwarded-socket.js';
 
 /** PEM texts. */
@@ -40,6 +41,14 @@ const HANDSHAKE_MS = 10_000;
 /** ContentType handshake: how every TLS connection begins (RFC 8446, section 5.1). */
 const TLS_HANDSHAKE = 0x16;
 
+const PLAIN = ['SECURITY_ALLOW_PLAIN', 'the client does not use TLS'] as const;
+/** The handshake errors that a setting causes, with that setting and the reason. */
+const REFUSALS = new Map<string | undefined, readonly [string, string]>([
+  ['ERR_SSL_HTTP_REQUEST', PLAIN],
+  ['ERR_SSL_WRONG_VERSION_NUMBER', PLAIN],
+  ['ERR_SSL_PEER_DID_NOT_RETURN_A_CERTIFICATE', ['SECURITY_CLIENT_CERT', 'the client has no certificate']],
+]);
+
 /** Stands before a listener: sockets go in as they were accepted and come out decrypted. */
 export class TlsGate {
   readonly #options: TlsGateOptions;
@@ -68,6 +77,8 @@ export class TlsGate {
     this.#server.on('tlsClientError', (error, socket) => {
       this.refused++;
       log.debug('TLS handshake failed', { error: error.message });
+      const refusal = REFUSALS.get((error as NodeJS.ErrnoException).code);
+      if (refusal !== undefined) logRefusal(options, ...refusal);
       socket.destroy();
     });
     this.#forget = source.onChange(() => this.#server.setSecureContext(contextOf(source.credentials)));

@@ -34,7 +34,7 @@ export abstract class Call implements StreamServer, CallMetadata, BodySender {
     this.route = route;
     this.context = context;
     this.#head = head;
-    this.reader = new MessageReader(this, route.compression, route.requestBytesMax);
+    this.reader = new MessageReader(this, route.compression, route.requestBytesMax, route.sizeSetting);
     if (route.timeoutMs !== undefined) this.#deadline = context.deadlines.add(this, route.timeoutMs);
   }
 
@@ -134,7 +134,7 @@ export abstract class Call implements StreamServer, CallMetadata, BodySender {
     const bytesMax = this.route.requestBytesMax;
     const faultOf = (caught: unknown): unknown => {
       if (!(caught instanceof InflateError)) return caught;
-      if (caught.reason === 'too-large') return tooLarge(compressed.length, bytesMax);
+      if (caught.reason === 'too-large') return tooLarge(compressed.length, bytesMax, this.route.sizeSetting);
       if (caught.reason === 'over-budget') return new GrpcFault(OVER_BUDGET.code, OVER_BUDGET.details);
       return new GrpcFault(status.INTERNAL, 'Failed to decompress the message');
     };

@@ -16,6 +16,7 @@ export class MessageReader {
   readonly #sink: MessageSink;
   readonly #compression: Compression;
   readonly #maxBytes: number;
+  readonly #sizeSetting: string | undefined;
   #head = 0;
   #headBytes = 0;
   #isCompressed = false;
@@ -23,10 +24,11 @@ export class MessageReader {
   #body: GrowingBuffer | undefined;
 
   /** `maxBytes` bounds a message as it is sent. */
-  constructor(sink: MessageSink, compression: Compression, maxBytes: number) {
+  constructor(sink: MessageSink, compression: Compression, maxBytes: number, sizeSetting?: string) {
     this.#sink = sink;
     this.#compression = compression;
     this.#maxBytes = maxBytes;
+    this.#sizeSetting = sizeSetting;
   }
 
   /** The body ends here, in the middle of a message. */
@@ -72,7 +74,7 @@ export class MessageReader {
     if (this.#isCompressed && this.#compression === 'identity') {
       throw new GrpcFault(status.INTERNAL, 'Received a compressed message without a grpc-encoding header');
     }
-    if (this.#length > this.#maxBytes) throw tooLarge(this.#length, this.#maxBytes);
+    if (this.#length > this.#maxBytes) throw tooLarge(this.#length, this.#maxBytes, this.#sizeSetting);
     return at;
   }
 
@@ -99,9 +101,9 @@ export class MessageReader {
   }
 }
 
-export function tooLarge(bytes: number, maxBytes: number): GrpcFault {
+export function tooLarge(bytes: number, maxBytes: number, setting: string | undefined): GrpcFault {
   return new GrpcFault(
     status.RESOURCE_EXHAUSTED,
-    `Received message larger than max (${bytes} vs. ${maxBytes})`,
+    `Received message larger than max (${bytes} vs. ${maxBytes})${setting === undefined ? '' : `. See ${setting}`}`,
   );
 }

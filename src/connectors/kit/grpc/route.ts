@@ -14,6 +14,8 @@ export interface ServedMethod {
   readonly check: CredentialCheck<GrpcStatus> | undefined;
   /** Largest request message, also after it is inflated. */
   readonly requestBytesMax: number;
+  /** The setting that `requestBytesMax` comes from, if any. */
+  readonly sizeSetting: string | undefined;
 }
 
 /** What a request's head asks for. */

@@ -20,6 +20,7 @@ import { ServerStreamServerCall, UnaryServerCall } from './single-request-calls.
 
 export interface GrpcServerOptions {
   readonly maxReceiveBytes: number;
+  readonly sizeSetting?: string | undefined;
   /** Bytes of unfinished messages on one connection. */
   readonly heldBytesMax: number;
   readonly bodies: BodyBudget;
@@ -58,6 +59,7 @@ export class GrpcServer {
         handler,
         check: isExempt ? undefined : check,
         requestBytesMax: isExempt ? Math.min(maxReceiveBytes, ANONYMOUS_BODY_BYTES_MAX) : maxReceiveBytes,
+        sizeSetting: isExempt ? undefined : this.#options.sizeSetting,
       });
     }
   }

@@ -5,6 +5,7 @@ import { webSockets } from '../../kit/on-demand.js';
 import type { Clock, Timer } from '../../../base/clock.js';
 import type { Log } from '../../../base/log.js';
 import { OVER_BUDGET_TEXT, type BodyBudget } from '../../../base/body-budget.js';
+import { logRefusal } from '../../../base/refusal-log.js';
 import { budgetWebSocket } from '../../kit/bodies/web-socket-budget.js';
 import { browserGuard } from '../../kit/browser-guard.js';
 import type { AnyHandler } from '../../kit/grpc-call.js';
@@ -85,7 +86,10 @@ export class RestApi {
         this.#checkCredentials(exchange),
       ),
       handle: (exchange) => this.#handle(exchange),
-      refuseOversize: (exchange) => this.#tooLarge(exchange),
+      refuseOversize: (exchange) => {
+        logRefusal(options, 'REST_BODY_LIMIT', `the request body is larger than ${config.bodyLimit} bytes`);
+        this.#tooLarge(exchange);
+      },
       refuseOverBudget: (exchange) =>
         this.#reply(exchange, 503, envelope(null, OVER_BUDGET_TEXT), ['Retry-After', '1']),
     });
