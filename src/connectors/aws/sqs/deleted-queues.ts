@@ -1,3 +1,4 @@
+import { logRefusal } from '../../../base/refusal-log.js';
 import type { Change } from '../../../core/registry/types.js';
 import { readPage } from '../../kit/listing.js';
 import { SQS_FAULTS } from '../errors.js';
@@ -35,11 +36,16 @@ export function restName({ broker, config, clock, queues }: AwsServices, name: s
 }
 
 /** Throws QueueDeletedRecently while the name of a deleted queue rests. */
-export function requireRested({ broker, config, clock }: AwsServices, name: string): void {
+export function requireRested({ broker, config, clock, log }: AwsServices, name: string): void {
   const seconds = config.recreateWaitSeconds;
   if (seconds === 0) return;
   const deletedAt = broker.registry.get<DeletedQueue>(DELETED_KIND, name)?.value.deletedAt;
   if (deletedAt === undefined || deletedAt + seconds * 1000 <= clock.now()) return;
+  logRefusal(
+    { log, clock },
+    'CONNECTORS_AWS_RECREATE_WAIT_SECONDS',
+    `queue '${name}' was deleted less than ${seconds} seconds ago`,
+  );
   throw new AwsFault(
     SQS_FAULTS.queueDeletedRecently,
     `You must wait ${seconds} seconds after deleting a queue before you can create another with the same name.`,
