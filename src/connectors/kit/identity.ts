@@ -10,6 +10,8 @@ export interface Identity {
   verify(token: string): Promise<string>;
   /** Calls `over` once, when a token that was good is so no longer. Gives the way to forget it. */
   watch(token: string, over: () => void): () => void;
+  /** Hears of a client that is refused because it has no token. */
+  onMissingToken?(): void;
 }
 
 /** Nobody has to show who they are. */
@@ -75,6 +77,7 @@ export function clientIdOf(identity: Identity, shown: Shown): string | undefined
   const token = shownToken(identity, shown);
   if (token !== undefined) return identity.known(token) ?? identity.verify(token);
   if (!identity.required || shown.peerName !== undefined) return shown.peerName;
+  identity.onMissingToken?.();
   throw new BrokerError('unauthenticated', 'An authentication token is required');
 }
 

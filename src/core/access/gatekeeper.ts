@@ -99,7 +99,10 @@ export class PolicyGate implements Gatekeeper {
     ACCESSES.map((access) => ({ kind, access, count: 0 })),
   );
 
-  constructor(broker: Broker, policy: AccessPolicy) {
+  readonly #onRefusal: ((refusal: AccessDenied) => void) | undefined;
+
+  constructor(broker: Broker, policy: AccessPolicy, onRefusal?: (refusal: AccessDenied) => void) {
+    this.#onRefusal = onRefusal;
     this.broker = broker;
     this.#policy = policy;
   }
@@ -118,7 +121,9 @@ export class PolicyGate implements Gatekeeper {
     const { kind, access } = requirement;
     const counted = this.#refusals.find((one) => one.kind === kind && one.access === access);
     if (counted !== undefined) counted.count++;
-    return new AccessDenied(clientId, requirement);
+    const refusal = new AccessDenied(clientId, requirement);
+    this.#onRefusal?.(refusal);
+    return refusal;
   }
 
   clientOf(clientId: string): Client {

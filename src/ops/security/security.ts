@@ -1,5 +1,6 @@
 import type { Clock, Timer } from '../../base/clock.js';
 import type { Log } from '../../base/log.js';
+import { logRefusal } from '../../base/refusal-log.js';
 import { readTextFile } from '../../connectors/kit/files/read-file.js';
 import { NO_IDENTITY, type Identity } from '../../connectors/kit/identity.js';
 import type { TlsSource } from '../../connectors/kit/tls-gate.js';
@@ -84,7 +85,21 @@ export class Security {
     }
     const verifier = loaded.newVerifier?.();
     if (verifier !== undefined) {
-      this.identity = verifier;
+      this.identity = {
+        required: verifier.required,
+        known: (token) => verifier.known(token),
+        verify: (token) =>
+          verifier.verify(token).catch((caught: unknown) => {
+            const setting =
+              config.authentication.jwtConfig.key === ''
+                ? 'AUTHENTICATION_JWT_CONFIG_FILE_PATH'
+                : 'AUTHENTICATION_JWT_CONFIG_KEY';
+            logRefusal({ log, clock }, setting, 'the token is expired, malformed or signed with another key');
+            throw caught;
+          }),
+        watch: (token, over) => verifier.watch(token, over),
+        onMissingToken: () => logRefusal({ log, clock }, 'AUTHENTICATION_ENABLE', 'the client has no token'),
+      };
       this.#verifier = verifier;
       this.#parts.push({ name: 'token key', everySeconds: autoReload, refresh: () => verifier.refresh() });
     } else {
@@ -100,7 +115,11 @@ export class Security {
   /** Where connectors get the broker for their clients. Once. */
   gateOf(broker: Broker): Gatekeeper {
     if (this.#policy === undefined) return new OpenGate(broker);
-    this.#gate = new PolicyGate(broker, this.#policy);
+    const setting =
+      this.#authorization.policyData === '' ? 'AUTHORIZATION_FILE_PATH' : 'AUTHORIZATION_POLICY_DATA';
+    this.#gate = new PolicyGate(broker, this.#policy, ({ message }) =>
+      logRefusal({ log: this.#log, clock: this.#clock }, setting, message),
+    );
     return this.#gate;
   }
 
