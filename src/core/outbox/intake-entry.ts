@@ -8,7 +8,7 @@ import type { Arrival } from '../partition/records.js';
 import type { EventsAlong } from '../queue/along.js';
 import { newArrival, setExtras } from '../queue/arrival.js';
 import type { ArrivalWriter } from '../queue/arrival-writer.js';
-import { exceeds } from '../queue/bounds.js';
+import { exceeds, refusesDeadLetter } from '../queue/bounds.js';
 import { addEarlierDeliveries } from '../queue/earlier-deliveries.js';
 import type { Queue } from '../queue/family.js';
 import { copyOf } from '../queue/mover.js';
@@ -101,7 +101,8 @@ export class IntakeEntry {
       this.#appendEvent(message);
     } else {
       const queue = queues.channels.forArrival(envelope.to, false);
-      const isRefused = envelope.refusable === true && isFull(queue, view.bodyBytes);
+      const refuses = envelope.reRoutedFrom === undefined ? isFull : refusesDeadLetter;
+      const isRefused = envelope.refusable === true && refuses(queue, view.bodyBytes);
       // Its sender has been answered: while nobody can say where it goes instead, the queue takes it beyond its bound.
       const instead = isRefused ? queues.deadLetters.copiesOfRefused(queue, view) : undefined;
       if (instead !== undefined) this.#deadLetter(view, instead);
@@ -140,6 +141,7 @@ export class IntakeEntry {
     const at = core.clock.now();
     for (const copy of copies) {
       const message = copyOf(view, copy, false);
+      // Not refusable again: two full queues that dead-letter to each other would pass it back and forth for ever.
       const handling = { priority: message.priority, reRoutedFrom: copy.reRoutedFrom };
       const toLog = copy.toLog === true;
       const address = toLog ? addresses.forEvent(copy.channel) : addresses.forMove(copy.channel, true);

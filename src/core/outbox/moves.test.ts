@@ -70,6 +70,55 @@ describe('dead letters for other partitions', () => {
     expect(p.queues.has('gone')).toBe(false);
   });
 
+  describe('that have a length limit', () => {
+    const FULL_AT_TWO = { maxLength: 2, overflow: 'reject' } as const;
+
+    async function routedTo(
+      target: Partial<QueueSettings>,
+      source = buriedIn({ route: 'r:' }),
+    ): Promise<Partitions> {
+      const p = await Partitions.open();
+      await Promise.all([p.queue('q', 1, source), p.queue('far', 2, target), p.queue('overflow', 0)]);
+      p.at(1).registerRouter('r', () => [{ channel: named('far') }]);
+      return p;
+    }
+
+    it.each([
+      [FULL_AT_TWO, ['a', 'b'], []],
+      [{ maxLengthBytes: 2, overflow: 'reject' }, ['a', 'b'], []],
+      [{ maxLength: 2, overflow: 'drop-head' }, ['c', 'd'], []],
+      [{ maxLength: 2, overflow: 'reject-dead-letter', ...buriedIn('overflow') }, ['a', 'b'], ['c', 'd']],
+    ] as const)('respect %j', async (limit, kept, passedOn) => {
+      const p = await routedTo(limit);
+      await reject(p, 'q', 'a', 'b', 'c', 'd');
+      expect([await p.bodies('far'), await p.bodies('overflow')]).toEqual([kept, passedOn]);
+    });
+
+    it('are all taken while a consumer of the target has credit', async () => {
+      const p = await routedTo(FULL_AT_TWO);
+      let delivered = 0;
+      const onDeliveries = ({ length }: readonly unknown[]): void => void (delivered += length);
+      const consumer = {
+        credit: 10,
+        handOut: { kind: 'auto' },
+        onDeliveries,
+        onCancel: () => undefined,
+      } as const;
+      p.at(2).consume({ channel: named('far'), ...consumer });
+      await reject(p, 'q', 'a', 'b', 'c', 'd');
+      await p.pass();
+      expect(delivered).toBe(4);
+    });
+
+    it('exceed it rather than get lost when they are to arrive at least once', async () => {
+      const deadLetter = { target: { route: 'r:' }, reasons: ['rejected'], atLeastOnce: true } as const;
+      const p = await routedTo(FULL_AT_TWO, { deadLetter });
+      await reject(p, 'q', 'a', 'b', 'c', 'd');
+      await p.pass(1000);
+      expect(await p.bodies('far')).toEqual(['a', 'b', 'c', 'd']);
+    });
+  });
+
   it('are waited for by `lettersDelivered` while they are still being read', async () => {
     const p = await Partitions.open({ peekBytesMax: 0 });
     await Promise.all([p.queue('q', 1, buriedIn({ route: 'r:' })), p.log('log', 2)]);

@@ -129,7 +129,7 @@ export class LetterRoutes {
     return { queue, reason, at, view, receiveCount: table.receives(slot), reRoutedFrom };
   }
 
-  /** The target of a copy when it has no room. The length of a queue in another partition is not known: it takes the copy. */
+  /** The target of a copy when it has no room. The length of a queue in another partition is checked there, on arrival. */
   #refusing({ channel, toLog }: DeadLetterCopy, view: MessageView): Queue | undefined {
     const target = toLog === true ? undefined : this.#channels.find(channel);
     return target !== undefined && refusesDeadLetter(target, view.bodyBytes) ? target : undefined;
@@ -144,7 +144,7 @@ export class LetterRoutes {
   ): readonly DeadLetterCopy[] {
     return copies.flatMap((copy) => {
       const target = this.#refusing(copy, view);
-      if (target === undefined) return [copy];
+      if (target === undefined) return [{ ...copy, refusable: true }];
       const { overflow, deadLetter } = target.family.settings;
       if (overflow !== 'reject-dead-letter' || deadLetter?.reasons.includes('overflow') !== true) return [];
       if (budget.refusals-- <= 0) return [];

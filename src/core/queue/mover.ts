@@ -255,7 +255,11 @@ export class Mover {
       const arrival =
         post === undefined || address === undefined
           ? { ...newArrival(target, message, clock.now()), reRoutedFrom }
-          : post.enter(address, { priority: message.priority, reRoutedFrom }, clock.now());
+          : post.enter(
+              address,
+              { priority: message.priority, reRoutedFrom, refusable: copy.refusable },
+              clock.now(),
+            );
       main.u8(RecordType.send);
       writeArrival(main, arrival);
       const lengthAt = main.offset;

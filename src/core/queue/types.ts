@@ -330,6 +330,8 @@ export interface DeadLetterCopy {
   readonly toLog?: boolean;
   /** Set by the core on the copy of a message that a full queue refused: that queue. */
   readonly reRoutedFrom?: string;
+  /** Set by the core on an at-most-once copy: a full queue in another partition may refuse it on arrival. */
+  readonly refusable?: true;
 }
 
 export interface DeadLetter {
