@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { nkeys } from '@nats-io/transport-node';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { temporaryFolder } from '../../../test/support/folder.js';
-import { credentialsOf } from '../../cluster/nats/connection.js';
+import { authenticatorOf } from '../../cluster/nats/connection.js';
 import { natsFiles } from './nats-files.js';
 import { configFrom } from '../read-config.js';
 
@@ -20,15 +20,12 @@ const creds = [
 ].join('\r\n');
 
 /** What the client would send with a file that PowerShell saved. */
-function loginWith(setting: 'credentialsFilename' | 'nkeyFilename', text: string): object {
+function loginWith(setting: 'credentialsFilename' | 'nkeyFilename', text: string): unknown {
   const folder = temporaryFolder();
   onTestFinished(() => folder.remove());
   const path = join(folder.path, 'file');
   writeFileSync(path, Buffer.from(`\ufeff${text}`, 'utf16le'));
-  return credentialsOf(
-    { name: 'test', ...natsFiles(configFrom({ nats: { [setting]: path } }).nats) },
-    'nonce',
-  );
+  return authenticatorOf(natsFiles(configFrom({ nats: { [setting]: path } }).nats))?.('nonce');
 }
 
 describe('NATS credential files in UTF-16 with CRLF', () => {

@@ -151,7 +151,8 @@ async function report(nc: NatsConnection, log: Log): Promise<void> {
   }
 }
 
-function authenticatorOf({ credentials, nkeySeed }: NatsFiles): Authenticator | undefined {
+/** Signs in with the credentials file or the NKey seed, if there is one. Throws when the file cannot be used. */
+export function authenticatorOf({ credentials, nkeySeed }: NatsFiles): Authenticator | undefined {
   if (credentials !== undefined) return credsAuthenticator(Buffer.from(credentials()));
   return nkeySeed && nkeyAuthenticator(Buffer.from(nkeySeed()));
 }
