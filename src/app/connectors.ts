@@ -1,5 +1,6 @@
 import type { Connector, ConnectorContext } from '../connectors/kit/connector.js';
 import type { ConnectorDescriptor, SettingsSchema, StoredData } from '../connectors/kit/descriptor.js';
+import { ResourceManager } from '../connectors/kit/resource-manager.js';
 import type { Broker } from '../core/broker-api.js';
 import { CONNECTORS } from './connector-list.js';
 import type { Config } from './settings.js';
@@ -7,6 +8,9 @@ import type { Config } from './settings.js';
 export type Descriptor = ConnectorDescriptor<SettingsSchema, Config>;
 
 export const DESCRIPTORS: readonly Descriptor[] = CONNECTORS;
+
+const CHANNELS = DESCRIPTORS.flatMap(({ channels }) => channels);
+const channelPrefixes = CHANNELS.map(({ prefix }) => prefix);
 
 /** Channels with these prefixes are always in the controller partition. */
 export const CONTROLLER_PREFIXES: readonly string[] = DESCRIPTORS.filter(
@@ -47,11 +51,28 @@ export async function createConnectors(
 ): Promise<readonly Connector[]> {
   const factories = [...(await loadConnectors(config))].filter(([name]) => wanted(name));
   return factories.map(([component, create]) =>
-    create({ ...context, log: context.log.child({ component }) }),
+    create({ ...context, channelPrefixes, log: context.log.child({ component }) }),
   );
 }
 
-export function registerTranslators(broker: Broker, { translators }: StoredData): void {
+/**
+ * The resources of all connectors. One that is disabled, or runs on another node, still has resources in the store. They are
+ * listed too, and the admin API must not take them for stray queues.
+ */
+export async function openResources(
+  { broker, placement }: Pick<ConnectorContext, 'broker' | 'placement'>,
+  config: Config,
+  running: readonly Connector[],
+): Promise<ResourceManager> {
+  const all = DESCRIPTORS.map(
+    async (descriptor) =>
+      running.find(({ name }) => name === descriptor.name)?.loadResources?.() ??
+      (await descriptor.loadStored()).resources(broker, config, channelPrefixes),
+  );
+  return new ResourceManager(await Promise.all(all), CHANNELS, placement);
+}
+
+export function registerTranslators(broker: Broker, { translators }: StoredData<Config>): void {
   for (const [protocol, translator] of Object.entries(translators))
     broker.registerTranslator(protocol, translator);
 }

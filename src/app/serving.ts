@@ -10,10 +10,9 @@ import type { Readiness } from '../ops/health.js';
 import { createMetrics, type MetricsSources } from '../ops/metrics.js';
 import { openSecurity, type Security } from '../ops/security/security.js';
 import { setAlias } from '../ops/set-alias.js';
-import { createConnectors } from './connectors.js';
+import { createConnectors, openResources } from './connectors.js';
 import { DASHBOARD } from './dashboard.js';
 import type { InstanceParts } from './instance.js';
-import { resourceDirectories } from './resource-directories.js';
 import type { Stage } from './lifecycle.js';
 import { withinMemory } from './memory-limit.js';
 import { VERSION } from './version.js';
@@ -179,7 +178,7 @@ export class Serving {
           host: config.host,
           port: config.api.port,
           gate,
-          resources: { broker, directories: () => resourceDirectories(broker, this.#running) },
+          resources: { broker, open: () => openResources(this.#serves(), config, this.#running) },
           identity: security.identity,
           tls: security.tls,
           bodies: this.#bodies,

@@ -1,6 +1,6 @@
 import type { Socket } from 'node:net';
 import type { Address, Connector, ConnectorContext, ConnectorStatus } from '../kit/connector.js';
-import type { ResourceDirectory } from '../kit/resources.js';
+import type { ConnectorResources } from '../kit/resources.js';
 import type { PeerConnection } from '../kit/tcp-listener.js';
 import { TcpListener } from '../kit/tcp-listener.js';
 import { withoutPlain } from '../kit/tls-gate.js';
@@ -13,14 +13,13 @@ import type { AmqpConfig } from './config.js';
 import type { AmqpCounters, ConnectionContext } from './connection/context.js';
 import { AmqpConnection } from './connection/connection.js';
 import { ORIGIN_PROTOCOL } from './mapping/message-origin.js';
+import { neutralView } from './mapping/neutral-view.js';
 import type { ManagementServer } from './management/server.js';
 import { QueueChannelMapping } from './mapping/queue-channel.js';
-import { amqpResources } from './resources.js';
 import { deadLetterRouter } from './topology/dead-letter-router.js';
 import type { WebSocketListener } from './web-socket/listener.js';
 import type { PeerSocket } from './connection/peer-socket.js';
 import { DUE_SCHEME, dueRouter } from './topology/stream-delays.js';
-import { registerAmqpTranslator } from './translator.js';
 import { Topology } from './topology/topology.js';
 
 /** A port that clients connect to. */
@@ -136,7 +135,7 @@ export class AmqpConnector implements Connector {
     const { topology } = this.#shared;
     if (!this.#started) {
       this.#started = true;
-      registerAmqpTranslator(this.#context.broker);
+      this.#context.broker.registerTranslator(ORIGIN_PROTOCOL, neutralView);
       this.#context.broker.registerRouter(DUE_SCHEME, dueRouter);
       this.#local.start(this.#shared.log);
       this.#shared.limits.start();
@@ -208,8 +207,8 @@ export class AmqpConnector implements Connector {
     this.#shared.limits.stop();
   }
 
-  resources(): ResourceDirectory {
-    return amqpResources(this.#context.broker, this.#shared.topology);
+  async loadResources(): Promise<ConnectorResources> {
+    return (await import('./declared/topology.js')).runningResources(this.#shared);
   }
 
   status(): ConnectorStatus {

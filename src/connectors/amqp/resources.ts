@@ -1,72 +1,170 @@
-import type { Broker } from '../../core/broker-api.js';
+import { percentDecode } from '../../base/percent.js';
 import type { ChannelName } from '../../core/channel-name.js';
 import { BrokerError } from '../../core/errors.js';
-import type { PublishToTopic, Resource, ResourceDirectory } from '../kit/resources.js';
-import { PREFIX } from './mapping/queue-channel.js';
-import { QUEUE_KIND, type QueueRecord } from './topology/records.js';
+import {
+  linkTo,
+  rejectGroups,
+  type ConnectorResources,
+  type Publish,
+  type Resource,
+  type ResourceCollection,
+} from '../kit/resources.js';
+import { channelOf } from './access/connector-access.js';
+import type { AmqpConfig } from './config.js';
+import { fieldToJson, tableToJson } from './mapping/json-headers.js';
+import { PREFIX, QueueChannelMapping } from './mapping/queue-channel.js';
+import { bindingKey, resourceKey } from './topology/records.js';
 import { delayQueueOf } from './topology/stream-delays.js';
-import type { Topology } from './topology/topology.js';
+import type { Binding, Exchange, Queue } from './topology/types.js';
+import type { Vhost } from './topology/vhost.js';
 
-const QUEUES = { prefix: PREFIX, type: 'AMQP queue' };
 const HOW_TO_DELETE = "with queue.delete from an AMQP client, or through RabbitMQ's management API.";
 
-interface DeclaredQueue {
-  readonly name: string;
-  readonly channel: ChannelName;
+type QueueView = Pick<
+  Queue,
+  'name' | 'channel' | 'type' | 'durable' | 'autoDelete' | 'arguments' | 'effective'
+>;
+
+/** What is read of a virtual host. */
+export interface VhostView extends Pick<Vhost, 'name' | 'exchanges' | 'bindingsFrom'> {
+  readonly queues: ReadonlyMap<string, QueueView>;
 }
 
-/** The AMQP queues and streams. `topology` is absent on a node that does not run the connector. */
-export function amqpResources(broker: Broker, topology?: Topology): ResourceDirectory {
-  const list = (): readonly Resource[] =>
-    (topology === undefined ? storedQueues(broker) : declaredQueues(topology)).map((queue) =>
-      resourceOf(broker, queue),
-    );
+/** The exchanges, queues and bindings of the virtual hosts. An id is the percent-encoded virtual host and name: `%2F/orders`. */
+export function amqpResources(config: AmqpConfig, vhosts: () => readonly VhostView[]): ConnectorResources {
+  const mapping = new QueueChannelMapping({ defaultVhost: config.defaultVhost, strict: config.strictNames });
+  const collection = (kind: string, resourcesIn: (vhost: VhostView) => Resource[]): ResourceCollection => ({
+    kind,
+    list: () =>
+      vhosts()
+        .flatMap(resourcesIn)
+        .sort((a, b) => (a.id < b.id ? -1 : 1)),
+    get: (id) =>
+      vhosts()
+        .filter(({ name }) => name === percentDecode(id.slice(0, id.indexOf('/'))))
+        .flatMap(resourcesIn)
+        .find((resource) => resource.id === id),
+  });
+  const bindingsIn = (vhost: VhostView): Resource[] =>
+    [...vhost.exchanges.keys()]
+      .flatMap((source) => [...vhost.bindingsFrom(source)])
+      .map((one) => binding(mapping, vhost, one));
   return {
-    namespaceOf: (channel) => (channel.startsWith(PREFIX) ? QUEUES : undefined),
-    find(channel) {
-      if (!channel.startsWith(PREFIX)) return undefined;
-      const found = list().find(
-        (one) => one.channel === channel || (one.usesLog && delayQueueOf(one.channel) === channel),
-      );
-      if (found === undefined || found.channel === channel) return found;
-      const queueDeletion = `Delete the stream ${HOW_TO_DELETE}`;
-      return { ...found, channel, role: 'internal', usesLog: false, queueDeletion };
-    },
-    list,
-    publish: appendToStream,
+    collections: [
+      collection('amqp-exchange', (vhost) =>
+        [...vhost.exchanges.values()].map((one) => exchange(mapping, vhost, one)),
+      ),
+      collection('amqp-queue', (vhost) => [...vhost.queues.values()].map((one) => queue(vhost, one))),
+      collection('amqp-binding', bindingsIn),
+    ],
+    find: (channel) => (channel.startsWith(PREFIX) ? findQueue(vhosts(), channel) : undefined),
   };
 }
 
-function declaredQueues(topology: Topology): readonly DeclaredQueue[] {
-  return topology.vhosts.flatMap((vhost) => [...vhost.queues.values()]);
+function findQueue(vhosts: readonly VhostView[], channel: ChannelName): Resource | undefined {
+  for (const vhost of vhosts) {
+    for (const one of vhost.queues.values()) {
+      if (one.channel === channel) return queue(vhost, one);
+      if (one.type !== 'stream' || delayQueueOf(one.channel) !== channel) continue;
+      const queueDeletion = `Delete the stream ${HOW_TO_DELETE}`;
+      return { ...queue(vhost, one), channel, role: 'internal', usesLog: false, queueDeletion };
+    }
+  }
+  return undefined;
 }
 
-/** Durable queues are in the registry. Transient ones are recognized by their channels, which only AMQP makes transient. */
-function storedQueues(broker: Broker): readonly DeclaredQueue[] {
-  const durable = broker.registry
-    .list<QueueRecord>(QUEUE_KIND)
-    .map(({ value }) => ({ name: value.name, channel: value.channel as ChannelName }));
-  const transient = broker
-    .queues(PREFIX)
-    .filter((channel) => broker.queueStats(channel)?.settings.durable === false)
-    .map((channel) => ({ name: channel.slice(channel.indexOf('.', PREFIX.length) + 1), channel }));
-  return [...durable, ...transient];
+function queue({ name: vhost }: VhostView, one: QueueView): Resource {
+  const { name, channel, durable, autoDelete } = one;
+  const describe: Resource['describe'] = () => {
+    const [exchange, routingKey] = ['x-dead-letter-exchange', 'x-dead-letter-routing-key'].map((argument) => {
+      const field = one.effective.get(argument);
+      return field && String(fieldToJson(field));
+    });
+    // The default exchange delivers to the queue that the routing key names.
+    const [kind, target] = exchange === '' ? ['amqp-queue', routingKey] : ['amqp-exchange', exchange];
+    return {
+      definition: { name, vhost, durable, autoDelete, arguments: tableToJson(one.arguments) },
+      links: linkTo('dead-letter', kind, target && resourceKey(vhost, target)),
+    };
+  };
+  const common = { kind: 'amqp-queue', id: resourceKey(vhost, name), name, channel, describe };
+  return one.type === 'stream'
+    ? { ...common, type: 'AMQP stream', role: 'topic', usesLog: true, keepsMetadata: true }
+    : {
+        ...common,
+        type: 'AMQP queue',
+        role: 'queue',
+        usesLog: false,
+        queueDeletion: `Delete it ${HOW_TO_DELETE}`,
+      };
 }
 
-function resourceOf(broker: Broker, { name, channel }: DeclaredQueue): Resource {
-  // Only a stream has a queue for its delayed messages.
-  if (broker.logStats(channel) !== undefined && broker.queueStats(delayQueueOf(channel)) !== undefined)
-    return { type: 'AMQP stream', name, channel, role: 'topic', usesLog: true, keepsMetadata: true };
-  const queueDeletion = `Delete it ${HOW_TO_DELETE}`;
-  return { type: QUEUES.type, name, channel, role: 'queue', usesLog: false, queueDeletion };
+function exchange(mapping: QueueChannelMapping, { name: vhost }: VhostView, one: Exchange): Resource {
+  const { name, type, durable, autoDelete, internal, alternate } = one;
+  return {
+    kind: 'amqp-exchange',
+    id: resourceKey(vhost, name),
+    type: 'AMQP exchange',
+    name,
+    channel: ruleChannel(mapping, vhost, name),
+    role: 'route',
+    usesLog: false,
+    describe: () => ({
+      definition: { name, vhost, type, durable, autoDelete, internal, arguments: tableToJson(one.arguments) },
+      links: linkTo('alternate', 'amqp-exchange', alternate && resourceKey(vhost, alternate)),
+    }),
+  };
+}
+
+function binding(mapping: QueueChannelMapping, { name: vhost }: VhostView, one: Binding): Resource {
+  const {
+    source,
+    routingKey,
+    destination: { kind: destinationType, name: destination },
+  } = one;
+  const channel = ruleChannel(mapping, vhost, source);
+  return {
+    kind: 'amqp-binding',
+    id: bindingKey(vhost, one),
+    type: 'AMQP binding',
+    name: `${source} to ${destination}`,
+    channel,
+    role: 'route',
+    usesLog: false,
+    isVisibleTo: (client) =>
+      client.sees('queue', channel) && client.sees('queue', ruleChannel(mapping, vhost, destination)),
+    describe: () => ({
+      definition: {
+        source,
+        destination,
+        destinationType,
+        vhost,
+        routingKey,
+        arguments: tableToJson(one.arguments),
+      },
+      links: [
+        ...linkTo('source', 'amqp-exchange', resourceKey(vhost, source)),
+        ...linkTo('target', `amqp-${destinationType}`, resourceKey(vhost, destination)),
+      ],
+    }),
+  };
+}
+
+function ruleChannel(mapping: QueueChannelMapping, vhost: string, name: string): ChannelName {
+  try {
+    return channelOf(mapping, vhost, name);
+  } catch {
+    // The virtual host was created under other naming settings. It must not make the whole list fail.
+    return `${PREFIX}${vhost}.${name}` as ChannelName;
+  }
 }
 
 /** A stream is a log with no rules of its own, so any node can append to it. */
-const appendToStream: PublishToTopic = async ({ topic: { channel }, client, senderId, messages }) => {
-  client.require('log', 'write', channel);
-  if (messages.some(({ groupId, deduplicationId }) => (groupId ?? deduplicationId) !== undefined)) {
-    const reason = 'Streams have no message groups (--group) and no deduplication (--dedup-id).';
-    return { ids: [], error: new BrokerError('invalid-argument', reason) };
+export const appendToStream: Publish = async ({ resource: { channel }, client, senderId, messages }) => {
+  try {
+    for (const message of messages) rejectGroups('Streams', message);
+  } catch (error) {
+    return { ids: [], error: BrokerError.from(error) };
   }
   const stored = await client.broker.append(
     messages.map(({ body, tags, metadata }) => ({ channel, clientId: senderId, body, tags, metadata })),

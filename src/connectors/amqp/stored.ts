@@ -1,25 +1,81 @@
+import { unescape } from 'node:querystring';
 import type { Clock } from '../../base/clock.js';
+import type { Broker } from '../../core/broker-api.js';
 import type { StoredData } from '../kit/descriptor.js';
+import { notRunning } from '../kit/resource-manager.js';
+import { withOperations } from '../kit/resources.js';
+import type { AmqpConfig } from './config.js';
 import { ORIGIN_PROTOCOL } from './mapping/message-origin.js';
 import { neutralView } from './mapping/neutral-view.js';
-import { QueueChannelMapping } from './mapping/queue-channel.js';
-import { amqpResources } from './resources.js';
+import { PREFIX, QueueChannelMapping } from './mapping/queue-channel.js';
+import { amqpResources, appendToStream, type VhostView } from './resources.js';
 import { deadLetterRouter } from './topology/dead-letter-router.js';
 import { Topology } from './topology/topology.js';
+import { EMPTY_TABLE } from './wire/field-table.js';
 
 /** Its timers never fire, so no queue expires. */
 const STOPPED_CLOCK: Clock = { now: () => 0, after: () => ({ cancel: () => undefined }) };
 
-export const stored: StoredData = {
+const TRANSIENT_QUEUE = {
+  type: 'classic',
+  durable: false,
+  autoDelete: false,
+  arguments: EMPTY_TABLE,
+  effective: EMPTY_TABLE,
+} as const;
+
+/** Each follows its broker's registry from its first use on. */
+const topologies = new WeakMap<Broker, Topology>();
+
+export const stored: StoredData<{ readonly connectors: { readonly amqp: AmqpConfig } }> = {
   translators: { [ORIGIN_PROTOCOL]: neutralView },
-  resources: (broker) => amqpResources(broker),
+
+  resources: (broker, { connectors: { amqp } }) =>
+    withOperations(
+      amqpResources(amqp, () => storedVhosts(broker, amqp)),
+      undefined,
+      {
+        'amqp-queue': {
+          publish: async (request) =>
+            request.resource.usesLog ? appendToStream(request) : { ids: [], error: notRunning() },
+        },
+      },
+    ),
 
   // A message that a full queue refuses has to reach the queue's dead-letter exchange.
-  restoreRouting([controller]) {
+  restoreRouting: ([controller]) =>
+    controller.registerRouter(ORIGIN_PROTOCOL, deadLetterRouter(topologyOf(controller))),
+};
+
+/** The durable exchanges, queues and bindings. */
+function topologyOf(broker: Broker): Topology {
+  let topology = topologies.get(broker);
+  if (topology === undefined) {
     // The mapping names only new queues. The record of a stored queue has its channel.
     const mapping = new QueueChannelMapping({ defaultVhost: 'default', strict: true });
-    const topology = new Topology(controller, mapping, STOPPED_CLOCK, () => undefined);
+    topology = new Topology(broker, mapping, STOPPED_CLOCK, () => undefined);
     topology.start();
-    controller.registerRouter(ORIGIN_PROTOCOL, deadLetterRouter(topology));
-  },
-};
+    topologies.set(broker, topology);
+  }
+  return topology;
+}
+
+/** Adds the transient queues, which are not in the registry. Only AMQP creates transient channels, and their names tell the rest. */
+function storedVhosts(broker: Broker, { defaultVhost }: AmqpConfig): readonly VhostView[] {
+  const transient = broker
+    .queues(PREFIX)
+    .filter((channel) => broker.queueStats(channel)?.settings.durable === false)
+    .map((channel): VhostView => {
+      const [segment = '', ...rest] = channel.slice(PREFIX.length).split('.');
+      const name = rest.join('.');
+      const queue = { name, channel, ...TRANSIENT_QUEUE };
+      const vhost = segment === defaultVhost ? '/' : unescape(segment);
+      return {
+        name: vhost,
+        queues: new Map([[name, queue]]),
+        exchanges: new Map(),
+        bindingsFrom: () => new Set(),
+      };
+    });
+  return [...topologyOf(broker).vhosts, ...transient];
+}

@@ -2,17 +2,19 @@ import type { Socket } from 'node:net';
 import type { Placement } from '../../core/ports/placement.js';
 import { browserGuard } from '../kit/browser-guard.js';
 import type { Address, Connector, ConnectorContext, ConnectorStatus } from '../kit/connector.js';
+import { applyDeclarations } from '../kit/declarations.js';
 import { inOrder } from '../kit/head-step.js';
 import type { HttpExchange } from '../kit/http-listener.js';
 import { DEFAULT_HTTP_LIMITS, HttpListener } from '../kit/http-listener.js';
-import type { ResourceDirectory } from '../kit/resources.js';
+import { withOperations, type ConnectorResources } from '../kit/resources.js';
 import { Authentication } from './authentication.js';
 import { kindOfAwsGet } from './browser-links.js';
 import type { AwsConfig } from './config.js';
-import { Declarer } from './declared/declarer.js';
-import { declareQueues } from './declared/queues.js';
-import { declareSubscriptions, declareTopics } from './declared/topics.js';
+import { declarationsOf } from './declared/declarations.js';
+import { queueOperations } from './declared/queues.js';
+import { subscriptionOperations, topicOperations } from './declared/topics.js';
 import { AwsEndpoint } from './endpoint.js';
+import { brokerErrorOf } from './in-process-call.js';
 import { queueChannel } from './names.js';
 import type { AwsServices } from './operation.js';
 import { awsResources } from './resources.js';
@@ -130,10 +132,7 @@ export class AwsConnector implements Connector {
   async #declare(): Promise<void> {
     const { signing, config } = this.#services;
     if (config.signQueueDeliveries) await signing.ready();
-    const declarer = new Declarer(this.#services);
-    await declareQueues(declarer, config.queues);
-    await declareTopics(declarer, config.topics);
-    await declareSubscriptions(declarer, config.topics, 'queue');
+    await applyDeclarations(await this.loadResources(), declarationsOf(config).beforeListening);
   }
 
   /** What goes on without a client. Endpoints that are asked to confirm need the listener. */
@@ -143,7 +142,7 @@ export class AwsConnector implements Connector {
     webhooks.start();
     replays.start();
     this.#tokens.start();
-    await declareSubscriptions(new Declarer(this.#services), config.topics, 'url');
+    await applyDeclarations(await this.loadResources(), declarationsOf(config).afterListening);
   }
 
   admit(_listener: string, socket: Socket): void {
@@ -175,9 +174,17 @@ export class AwsConnector implements Connector {
     topics.stop();
   }
 
-  resources(): ResourceDirectory {
-    const { registry } = this.#services.broker;
-    return { ...awsResources(registry), publish: (request) => this.#adminPublisher.publish(request) };
+  async loadResources(): Promise<ConnectorResources> {
+    const services = this.#services;
+    const stored = awsResources(services.broker.registry, services.config, services.origin());
+    return withOperations(stored, brokerErrorOf, {
+      'sqs-queue': queueOperations(services),
+      'sns-topic': {
+        operations: topicOperations(services),
+        publish: (request) => this.#adminPublisher.publish(request),
+      },
+      'sns-subscription': { operations: subscriptionOperations(services) },
+    });
   }
 
   status(): ConnectorStatus {

@@ -1,5 +1,10 @@
+import { BrokerError } from '../../core/errors.js';
+import type { Actor } from '../kit/resources.js';
+import { requireAccess } from './access.js';
+import { SNS_FAULTS, SQS_FAULTS } from './errors.js';
 import type { Input } from './input.js';
-import type { AwsServices, Call } from './operation.js';
+import type { AwsServices, Call, Operation } from './operation.js';
+import { AwsFault } from './wire/fault.js';
 
 /** A call that comes from this process instead of an HTTP request. The caller has checked the permissions. */
 export function inProcessCall(services: AwsServices, senderId: string, input: Input): Call {
@@ -7,7 +12,6 @@ export function inProcessCall(services: AwsServices, senderId: string, input: In
     services,
     client: undefined,
     input,
-    strings: undefined,
     senderId,
     signed: true,
     origin: services.origin(),
@@ -15,4 +19,25 @@ export function inProcessCall(services: AwsServices, senderId: string, input: In
     header: () => undefined,
     whileConnected: (work) => work(new AbortController().signal),
   };
+}
+
+/** Runs one operation with the permission checks that the endpoint makes. */
+export type Run = (actor: Actor, operation: Operation, input: Input) => Promise<unknown>;
+
+export function runnerOf(services: AwsServices, service: 'sqs' | 'sns'): Run {
+  return async ({ client, senderId }, operation, input) => {
+    if (client !== undefined) requireAccess(client, { service, operation: operation.name, input, path: '/' });
+    // As in the endpoint, SNS works with the connector's own broker.
+    const own = client === undefined || service === 'sns' ? services : { ...services, broker: client.broker };
+    return operation.run({ ...inProcessCall(own, senderId, input), client });
+  };
+}
+
+export function brokerErrorOf(caught: unknown): BrokerError {
+  if (!(caught instanceof AwsFault)) return BrokerError.from(caught);
+  const { kind, message, senderFault } = caught;
+  if (kind === SQS_FAULTS.queueDoesNotExist || kind === SNS_FAULTS.notFound)
+    return new BrokerError('not-found', message);
+  if (kind === SQS_FAULTS.queueNameExists) return new BrokerError('already-exists', message);
+  return new BrokerError(senderFault ? 'invalid-argument' : 'unavailable', message);
 }

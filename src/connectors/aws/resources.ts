@@ -1,65 +1,134 @@
 import type { ChannelName } from '../../core/channel-name.js';
 import type { RegistryView } from '../../core/registry/types.js';
-import type { Resource, ResourceDirectory } from '../kit/resources.js';
+import { linkTo, registryCollection, type ConnectorResources, type Resource } from '../kit/resources.js';
 import { topicResource } from './access.js';
-import { FIFO_SUFFIX, HANDSHAKE_CHANNEL, queueChannel, SNS_PREFIX, SQS_PREFIX } from './names.js';
-import { SUBSCRIPTION_KIND, TOPIC_KIND } from './sns/topic-registry.js';
-import { QUEUE_KIND } from './sqs/queue-registry.js';
-
-const QUEUES = { prefix: SQS_PREFIX, type: 'SQS queue' };
-const TOPICS = { prefix: SNS_PREFIX, type: 'SNS topic' };
+import type { AwsConfig } from './config.js';
+import {
+  FIFO_SUFFIX,
+  HANDSHAKE_CHANNEL,
+  queueArn,
+  queueChannel,
+  SNS_PREFIX,
+  SQS_PREFIX,
+  topicArn,
+} from './names.js';
+import { readSubscription, type SubscriptionRecord } from './sns/subscription.js';
+import { shownEndpoint } from './sns/subscription-shape.js';
+import { SUBSCRIPTION_KIND, TOPIC_KIND, type TopicRecord } from './sns/topic-registry.js';
+import { effectiveAttributes } from './sqs/queue-attributes.js';
+import { QUEUE_KIND, type QueueRecord } from './sqs/queue-registry.js';
+import { deadLetterQueueOf } from './sqs/redrive-policy.js';
+import { queueUrl } from './urls.js';
 
 /** The topic and the subscription id in the name of a subscription's delivery queue or replay queue. */
 const SUBSCRIPTION_QUEUE = /^(.+)\.[sr]\.([^.]+)$/;
 const HANDSHAKES_STAY = 'It holds pending SNS subscription confirmations and cannot be deleted.';
 
-/** The SQS queues and SNS topics in the registry. */
-export function awsResources(registry: RegistryView): ResourceDirectory {
+/** The SQS queues, SNS topics and SNS subscriptions in the registry. `origin` is the start of queue URLs. */
+export function awsResources(registry: RegistryView, config: AwsConfig, origin?: string): ConnectorResources {
+  const queues = registryCollection<QueueRecord>(registry, QUEUE_KIND, (name, record) =>
+    queue(config, name, record, origin),
+  );
+  const topics = registryCollection<TopicRecord>(registry, TOPIC_KIND, (name, record) =>
+    topic(config, name, record),
+  );
+  const subscriptions = registryCollection<SubscriptionRecord>(registry, SUBSCRIPTION_KIND, (key, record) =>
+    subscription(config, key, record),
+  );
+  const internalQueue = (channel: ChannelName, name: string): Resource | undefined => {
+    if (channel === HANDSHAKE_CHANNEL) {
+      const resource = topic(config, name, { createdAt: 0, attributes: {}, tags: {} });
+      return { ...resource, type: 'internal SNS queue', role: 'internal' };
+    }
+    const owner = subscriptions.get(SUBSCRIPTION_QUEUE.exec(name)?.slice(1).join(':') ?? '');
+    const queueDeletion = 'Delete the subscription with Unsubscribe (aws sns unsubscribe).';
+    return owner && { ...owner, name: owner.id, channel, role: 'internal', queueDeletion };
+  };
   return {
-    namespaceOf: (channel) => [QUEUES, TOPICS].find(({ prefix }) => channel.startsWith(prefix)),
-    find(channel) {
-      if (channel.startsWith(SNS_PREFIX)) return findSns(registry, channel);
-      if (!channel.startsWith(SQS_PREFIX)) return undefined;
-      const name = channel.slice(SQS_PREFIX.length);
-      return registry.get(QUEUE_KIND, name) === undefined ? undefined : queue(name);
-    },
-    list: () => [
-      ...registry.list(QUEUE_KIND).map(({ key }) => queue(key)),
-      ...registry.list(TOPIC_KIND).map(({ key }) => topic(key)),
+    collections: [
+      { kind: 'sqs-queue', ...queues },
+      { kind: 'sns-topic', ...topics },
+      { kind: 'sns-subscription', ...subscriptions },
     ],
+    find(channel) {
+      if (channel.startsWith(SQS_PREFIX)) return queues.get(channel.slice(SQS_PREFIX.length));
+      if (!channel.startsWith(SNS_PREFIX)) return undefined;
+      const name = channel.slice(SNS_PREFIX.length);
+      return topics.get(name) ?? internalQueue(channel, name);
+    },
   };
 }
 
-function findSns(registry: RegistryView, channel: ChannelName): Resource | undefined {
-  const name = channel.slice(SNS_PREFIX.length);
-  if (registry.get(TOPIC_KIND, name) !== undefined) return topic(name);
-  const internal = { channel, role: 'internal', usesLog: false } as const;
-  if (channel === HANDSHAKE_CHANNEL)
-    return { ...internal, type: 'internal SNS queue', name, queueDeletion: HANDSHAKES_STAY };
-  const parts = SUBSCRIPTION_QUEUE.exec(name);
-  const key = parts?.slice(1).join(':');
-  if (key === undefined || registry.get(SUBSCRIPTION_KIND, key) === undefined) return undefined;
-  const queueDeletion = 'Delete the subscription with Unsubscribe (aws sns unsubscribe).';
-  return { ...internal, type: 'SNS subscription', name: key, queueDeletion };
-}
-
-function queue(name: string): Resource {
-  const queueDeletion = 'Delete it with DeleteQueue (aws sqs delete-queue).';
+function queue(config: AwsConfig, name: string, record: QueueRecord, origin: string | undefined): Resource {
   return {
-    type: QUEUES.type,
+    kind: 'sqs-queue',
+    id: name,
+    type: 'SQS queue',
     name,
     channel: queueChannel(name),
     role: 'queue',
     usesLog: false,
-    queueDeletion,
+    queueDeletion: 'Delete it with DeleteQueue (aws sqs delete-queue).',
+    describe: () => ({
+      definition: {
+        name,
+        attributes: Object.fromEntries(effectiveAttributes(record.attributes, name.endsWith(FIFO_SUFFIX))),
+        tags: record.tags,
+      },
+      addresses: {
+        arn: queueArn(config, name),
+        ...(origin !== undefined && { url: queueUrl(origin, config, name) }),
+      },
+      links: linkTo('dead-letter', 'sqs-queue', deadLetterQueueOf({ record })),
+    }),
   };
 }
 
-function topic(name: string): Resource {
+function topic(config: AwsConfig, name: string, { attributes, tags }: TopicRecord): Resource {
   const channel = topicResource(name);
-  const resource = { type: TOPICS.type, name, channel, role: 'topic', usesLog: false } as const;
-  if (channel === HANDSHAKE_CHANNEL) return { ...resource, queueDeletion: HANDSHAKES_STAY };
-  // A FIFO topic keeps its deduplication window in the queue of its own name. A standard topic has no queue.
-  if (!name.endsWith(FIFO_SUFFIX)) return resource;
-  return { ...resource, queueDeletion: 'Delete the topic with DeleteTopic (aws sns delete-topic).' };
+  return {
+    kind: 'sns-topic',
+    id: name,
+    type: 'SNS topic',
+    name,
+    channel,
+    role: 'topic',
+    usesLog: false,
+    // A FIFO topic keeps its deduplication window in the queue of its own name. A standard topic has no queue.
+    ...(name.endsWith(FIFO_SUFFIX) && {
+      queueDeletion: 'Delete the topic with DeleteTopic (aws sns delete-topic).',
+    }),
+    ...(channel === HANDSHAKE_CHANNEL && { queueDeletion: HANDSHAKES_STAY }),
+    describe: () => ({
+      definition: { name, attributes, tags },
+      addresses: { arn: topicArn(config, name) },
+      links: [],
+    }),
+  };
+}
+
+function subscription(config: AwsConfig, key: string, record: SubscriptionRecord): Resource {
+  const endpoint = shownEndpoint(record.endpoint);
+  return {
+    kind: 'sns-subscription',
+    id: key,
+    type: 'SNS subscription',
+    name: `${record.topic} to ${endpoint}`,
+    channel: topicResource(record.topic),
+    role: 'route',
+    usesLog: false,
+    describe() {
+      const { queueName, deadLetterQueue } = readSubscription(key, record, 0);
+      const target = queueName === undefined ? { url: endpoint } : { queue: queueName };
+      return {
+        definition: { topic: record.topic, ...target, attributes: record.attributes },
+        addresses: { arn: topicArn(config, key) },
+        links: [
+          ...linkTo('source', 'sns-topic', record.topic),
+          ...linkTo('target', 'sqs-queue', queueName),
+          ...linkTo('dead-letter', 'sqs-queue', deadLetterQueue),
+        ],
+      };
+    },
+  };
 }

@@ -8,6 +8,7 @@ import type {
   ConnectorStatus,
   MetricFamily,
 } from '../kit/connector.js';
+import { applyDeclarations } from '../kit/declarations.js';
 import { createGrpcListener, type GrpcListener } from '../kit/grpc.js';
 import {
   reflectedFiles,
@@ -19,12 +20,12 @@ import type { ServiceHandlers } from '../kit/grpc-call.js';
 import { clientHandlers } from '../kit/grpc-clients.js';
 import { defineService, type ServiceDefinition } from '../kit/grpc-service.js';
 import { credentialCheck } from '../kit/identity.js';
-import type { ResourceDirectory } from '../kit/resources.js';
+import type { ConnectorResources } from '../kit/resources.js';
 import { RoutedCalls } from '../kit/routed-calls/index.js';
 import { peerNameOf } from '../kit/tls-gate.js';
 import { requireAccess } from './access.js';
 import { GCP_LIMITS, type GcpConfig } from './config.js';
-import { declareResources } from './declared/resources.js';
+import { declarationsOf, runningResources } from './declared/resources.js';
 import { statusOf, STREAM_CLOSED } from './errors.js';
 import { noExtensions } from './extensions.js';
 import { Features } from './features.js';
@@ -32,11 +33,9 @@ import { MessageIdBlocks } from './message-id-blocks.js';
 import { MessageIds } from './message-ids.js';
 import { iamOperations } from './iam/operations.js';
 import { GCP_PROTOCOL, translateOrigin } from './message-mapping.js';
-import { publishForAdmin } from './publisher/admin-publish.js';
 import { publisherOperations } from './publisher/operations.js';
 import { AllOperationFigures } from './operation-figures.js';
 import { Catalog } from './registry/catalog.js';
-import { gcpResources } from './resources.js';
 import type { RestService } from './rest/gateway.js';
 import { RestServer } from './rest/rest-server.js';
 import { Snapshots } from './registry/snapshots.js';
@@ -185,8 +184,8 @@ class GcpConnector implements Connector {
   }
 
   /** The services as one client may use them. */
-  #servicesOf(client: Client): GcpServices {
-    if (!this.#context.gate.enabled) return this.#services;
+  #servicesOf(client: Client | undefined): GcpServices {
+    if (client === undefined || !this.#context.gate.enabled) return this.#services;
     return { ...this.#services, broker: client.broker, client };
   }
 
@@ -196,7 +195,7 @@ class GcpConnector implements Connector {
   }
 
   async lead(): Promise<void> {
-    await declareResources(this.#services, this.#services.config);
+    await applyDeclarations(await this.loadResources(), declarationsOf(this.#services.config));
     this.#upkeep.lead();
   }
 
@@ -226,11 +225,8 @@ class GcpConnector implements Connector {
     await this.#listener.stop();
   }
 
-  resources(): ResourceDirectory {
-    return {
-      ...gcpResources(this.#services.broker.registry),
-      publish: (request) => publishForAdmin(this.#servicesOf(request.client), request),
-    };
+  async loadResources(): Promise<ConnectorResources> {
+    return runningResources((client) => this.#servicesOf(client));
   }
 
   status(): ConnectorStatus {

@@ -1,42 +1,70 @@
 import type { RegistryView } from '../../core/registry/types.js';
-import type { Resource, ResourceDirectory } from '../kit/resources.js';
-import { SUBSCRIPTION_KIND, TOPIC_KIND } from './registry/records.js';
-import { subscriptionChannel, topicChannel } from './resource-names.js';
+import {
+  linkTo,
+  registryCollection,
+  type ConnectorResources,
+  type Definition,
+  type Resource,
+} from '../kit/resources.js';
+import {
+  SUBSCRIPTION_KIND,
+  TOPIC_KIND,
+  type SubscriptionRecord,
+  type TopicRecord,
+} from './registry/records.js';
+import { DELETED_TOPIC, subscriptionChannel, topicChannel } from './resource-names.js';
 
-const SUBSCRIPTIONS = { prefix: 'gcp.sub.', type: 'Pub/Sub subscription', kind: SUBSCRIPTION_KIND };
-const TOPICS = { prefix: 'gcp.', type: 'Pub/Sub topic', kind: TOPIC_KIND };
-
-/** The Pub/Sub topics and subscriptions in the registry. */
-export function gcpResources(registry: RegistryView): ResourceDirectory {
-  const namespaceOf = (channel: string): typeof TOPICS | undefined =>
-    [SUBSCRIPTIONS, TOPICS].find(({ prefix }) => channel.startsWith(prefix));
+/** The Pub/Sub topics and subscriptions in the registry. Their definitions are the resources of the REST API. */
+export function gcpResources(registry: RegistryView): ConnectorResources {
+  const topics = registryCollection(registry, TOPIC_KIND, topic);
+  const subscriptions = registryCollection(registry, SUBSCRIPTION_KIND, subscription);
   return {
-    namespaceOf,
-    find(channel) {
-      const namespace = namespaceOf(channel);
-      if (namespace === undefined) return undefined;
-      const id = channel.slice(namespace.prefix.length);
-      if (registry.get(namespace.kind, id) === undefined) return undefined;
-      return namespace === TOPICS ? topic(id) : subscription(id);
-    },
-    list: () => [
-      ...registry.list(TOPIC_KIND).map(({ key }) => topic(key)),
-      ...registry.list(SUBSCRIPTION_KIND).map(({ key }) => subscription(key)),
+    collections: [
+      { kind: 'pubsub-topic', ...topics },
+      { kind: 'pubsub-subscription', ...subscriptions },
     ],
+    find(channel) {
+      const [, isSubscription, id] = /^gcp\.(sub\.)?(.+)$/.exec(channel) ?? [];
+      return id === undefined ? undefined : (isSubscription === undefined ? topics : subscriptions).get(id);
+    },
   };
 }
 
-function topic(name: string): Resource {
-  return { type: TOPICS.type, name, channel: topicChannel(name), role: 'topic', usesLog: true };
+function topic(id: string, { resource }: TopicRecord): Resource {
+  return {
+    kind: 'pubsub-topic',
+    id,
+    type: 'Pub/Sub topic',
+    name: id,
+    channel: topicChannel(id),
+    role: 'topic',
+    usesLog: true,
+    describe: () => ({ definition: resource as Definition, links: [] }),
+  };
 }
 
-function subscription(name: string): Resource {
+function subscription(id: string, { resource, topicId }: SubscriptionRecord): Resource {
   return {
-    type: SUBSCRIPTIONS.type,
-    name,
-    channel: subscriptionChannel(name),
+    kind: 'pubsub-subscription',
+    id,
+    type: 'Pub/Sub subscription',
+    name: id,
+    channel: subscriptionChannel(id),
     role: 'queue',
     usesLog: false,
     queueDeletion: 'Delete it with DeleteSubscription from a Pub/Sub client.',
+    describe() {
+      const definition = resource as { readonly deadLetterPolicy?: { readonly deadLetterTopic?: string } };
+      const deadLetterTopic = definition.deadLetterPolicy?.deadLetterTopic?.split('/').pop();
+      const links = [
+        ...linkTo('source', 'pubsub-topic', topicId === '' ? undefined : topicId),
+        ...linkTo(
+          'dead-letter',
+          'pubsub-topic',
+          deadLetterTopic === DELETED_TOPIC ? undefined : deadLetterTopic,
+        ),
+      ];
+      return { definition, links };
+    },
   };
 }

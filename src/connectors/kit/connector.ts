@@ -7,7 +7,7 @@ import type { IdSource } from '../../base/ids.js';
 import type { Log } from '../../base/log.js';
 import type { BodyBudget } from '../../base/body-budget.js';
 import type { Identity } from './identity.js';
-import type { ResourceDirectory } from './resources.js';
+import type { ConnectorResources } from './resources.js';
 import type { TlsSource } from './tls-gate.js';
 
 /** A bound listener: what the `ready` line and the health page show. */
@@ -57,8 +57,11 @@ export interface Connector {
   /** Closes everything left, at once. */
   stop(): Promise<void>;
   status(): ConnectorStatus;
-  /** Its topics and queues, for the admin API. Asked for only between `start` and `stop`. Absent: it has no names of its own. */
-  resources?(): ResourceDirectory;
+  /**
+   * Its resources, with the operations that change them. Called only after `start` and before `stop`. Absent: its resources can
+   * only be read from the store.
+   */
+  loadResources?(): Promise<ConnectorResources>;
 }
 
 /** What every connector gets from the composition root. */
@@ -80,6 +83,8 @@ export interface ConnectorContext {
   readonly host: string;
   /** `BROWSER_ALLOWED_ORIGINS`, for the browser guard of every HTTP port. Absent: none. */
   readonly browserOrigins?: string | undefined;
+  /** The channel prefixes of all connectors. Absent: none. */
+  readonly channelPrefixes?: readonly string[];
   /** Version of the product, for greetings. */
   readonly version: string;
 }

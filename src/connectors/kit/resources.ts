@@ -1,46 +1,118 @@
+import type * as v from 'valibot';
 import type { Client } from '../../core/access/gatekeeper.js';
 import type { ChannelName } from '../../core/channel-name.js';
-import type { BrokerError } from '../../core/errors.js';
+import { BrokerError } from '../../core/errors.js';
 import type { Tags } from '../../core/message.js';
+import type { RegistryView } from '../../core/registry/types.js';
 
-/** What a channel name stands for in a connector's protocol. */
+/** A connector's queues, topics and the like, in its users' terms. `ResourceManager` joins those of all connectors. */
+export interface ConnectorResources {
+  readonly collections: readonly ResourceCollection[];
+  /** The resource that a channel name stands for. Aliases are not followed. */
+  find(channel: ChannelName): Resource | undefined;
+  /** Converts what the protocol's operations throw. Absent: they throw BrokerError. */
+  readonly brokerErrorOf?: ((caught: unknown) => BrokerError) | undefined;
+}
+
+/** All resources of one kind. Reading works from the store alone and checks no permissions. */
+export interface ResourceCollection {
+  /** Unique among all connectors, such as `sqs-queue`. */
+  readonly kind: string;
+  /** In code unit order of their ids, starting at `from` or earlier. */
+  list(from: string): Iterable<Resource>;
+  get(id: string): Resource | undefined;
+  /** Absent while the connector is not running on this node. */
+  readonly operations?: ResourceOperations | undefined;
+  /** Absent for a kind that takes no messages, and where publishing needs a connector that is not running on this node. */
+  readonly publish?: Publish | undefined;
+}
+
 export interface Resource {
+  readonly kind: string;
+  /** Unique within the kind. */
+  readonly id: string;
   /** The protocol's own term, such as `SQS queue` or `Pub/Sub topic`. */
   readonly type: string;
   /** The name that the protocol's clients use. */
   readonly name: string;
+  /** Its name in access rules and, unless it is a `route`, in the admin API. */
   readonly channel: ChannelName;
-  /** A `topic` is published to, a `queue` is sent to, and an `internal` queue holds the connector's own state. */
-  readonly role: 'topic' | 'queue' | 'internal';
+  /**
+   * A `topic` is published to, a `queue` is sent to, and an `internal` queue holds the connector's own state. A `route`, such as an
+   * exchange or a binding, only passes messages on and has no channel of its own.
+   */
+  readonly role: 'topic' | 'queue' | 'internal' | 'route';
   /** The resource is stored in the log of this name. */
   readonly usesLog: boolean;
   /** Of a topic: its messages can carry the native API's metadata. */
   readonly keepsMetadata?: boolean;
   /** Present when the resource depends on the queue of this name: a sentence that says how to delete the resource. */
   readonly queueDeletion?: string;
+  /** Absent: a client sees the resource if it has any right to its channel. */
+  readonly isVisibleTo?: (client: Client) => boolean;
+  /** Computed on demand, because most callers need only the names. */
+  describe(): ResourceDetails;
 }
 
-/** Tells the admin API which channel names are a connector's resources. */
-export interface ResourceDirectory {
-  /** For a name under one of the connector's prefixes: that prefix, and the type of resource that lives there. */
-  namespaceOf(channel: ChannelName): { readonly prefix: string; readonly type: string } | undefined;
-  /** Looks at the name as it is, without following aliases. */
-  find(channel: ChannelName): Resource | undefined;
-  /** All topics and queues that clients have created. */
-  list(): readonly Resource[];
-  /** Absent while the connector is not running on this node. */
-  readonly publish?: PublishToTopic;
+/** A resource's settings, in the form that declares it in the configuration file. */
+export type Definition = Readonly<Record<string, unknown>>;
+
+export interface ResourceDetails {
+  readonly definition: Definition;
+  /** What clients address it by besides its name, such as `arn` and `url`. */
+  readonly addresses?: Readonly<Record<string, string>>;
+  readonly links: readonly ResourceLink[];
 }
 
-/** A message for a topic, in no particular protocol's form. */
+/** Points to another resource, which need not exist: messages come from a `source` and go to the others. */
+export interface ResourceLink {
+  readonly relation: 'source' | 'target' | 'dead-letter' | 'alternate';
+  readonly kind: string;
+  readonly id: string;
+}
+
+/** One link, or none if there is no id. */
+export function linkTo(
+  relation: ResourceLink['relation'],
+  kind: string,
+  id: string | undefined,
+): readonly ResourceLink[] {
+  return id === undefined ? [] : [{ relation, kind, id }];
+}
+
+/** On whose behalf an operation runs. */
+export interface Actor {
+  /** Whose permissions are checked. Undefined for the broker's own configuration, which may do everything. */
+  readonly client: Client | undefined;
+  /** Recorded as the sender, where the protocol has one. */
+  readonly senderId: string;
+}
+
+/** Calls the operations that a client on the wire calls, with the same validation and permission checks. */
+export interface ResourceOperations<D extends Definition = Definition> {
+  readonly schema: v.GenericSchema<unknown, D>;
+  /** The fields of a definition that say which resource it is, which `update` cannot change. Default: `name`. */
+  readonly keyFields?: readonly string[];
+  /** The id of the resource that a definition describes. Undefined while the server has yet to assign it. */
+  idOf(definition: D): string | undefined;
+  /** If the resource exists, the protocol decides whether that is an error. */
+  create(actor: Actor, definition: D): Promise<unknown>;
+  /** Sets what the definition lists and leaves the rest. Absent: the protocol cannot change such a resource. */
+  update?(actor: Actor, id: string, definition: D): Promise<unknown>;
+  delete(actor: Actor, resource: Resource): Promise<unknown>;
+}
+
+/** A message for a resource, in no particular protocol's form. */
 export interface TopicMessage {
   readonly body: Uint8Array;
-  /** Become the message's attributes. */
+  /** Become the message's attributes or headers. */
   readonly tags: Tags;
   readonly metadata?: string | undefined;
   /** The message group or ordering key. */
   readonly groupId?: string | undefined;
   readonly deduplicationId?: string | undefined;
+  /** Read only by resources that route by key, such as exchanges. */
+  readonly routingKey?: string | undefined;
   /**
    * Set for a message that is moved out of a queue, and unique to its place there. A topic that deduplicates uses it in place of
    * the message's original id, which would get the message dropped as a duplicate of itself.
@@ -48,12 +120,9 @@ export interface TopicMessage {
   readonly moveId?: string | undefined;
 }
 
-export interface PublishRequest {
-  readonly topic: Resource;
-  /** Whose permissions are checked. */
+export interface PublishRequest extends Actor {
   readonly client: Client;
-  /** Recorded as the sender, where the protocol has one. */
-  readonly senderId: string;
+  readonly resource: Resource;
   readonly messages: readonly TopicMessage[];
 }
 
@@ -65,5 +134,54 @@ export interface PublishResult {
   readonly error?: BrokerError;
 }
 
-/** Publishes as a client of the protocol would, with the same checks. Rejects with AccessDenied. */
-export type PublishToTopic = (request: PublishRequest) => Promise<PublishResult>;
+/** Publishes as a client of the protocol would, with the same checks. */
+export type Publish = (request: PublishRequest) => Promise<PublishResult>;
+
+/** Publishes one message at a time. `publishOne` returns the message's id. */
+export async function publishEach(
+  messages: readonly TopicMessage[],
+  publishOne: (message: TopicMessage) => Promise<string>,
+  brokerErrorOf = (caught: unknown): BrokerError => BrokerError.from(caught),
+): Promise<PublishResult> {
+  const ids: string[] = [];
+  try {
+    for (const message of messages) ids.push(await publishOne(message));
+    return { ids };
+  } catch (caught) {
+    return { ids, error: brokerErrorOf(caught) };
+  }
+}
+
+/** Throws `invalid-argument` for a message that has a group or a deduplication id. `what` names resources that have neither. */
+export function rejectGroups(what: string, { groupId, deduplicationId }: TopicMessage): void {
+  if ((groupId ?? deduplicationId) === undefined) return;
+  const reason = `${what} have no message groups (--group) and no deduplication (--dedup-id).`;
+  throw new BrokerError('invalid-argument', reason);
+}
+
+/** The reading half of a collection whose resources are the registry's entries of one kind, with their keys as ids. */
+export function registryCollection<T>(
+  registry: RegistryView,
+  registryKind: string,
+  resourceOf: (id: string, record: T) => Resource,
+): Pick<ResourceCollection, 'list' | 'get'> {
+  return {
+    *list(from) {
+      for (const { key, value } of registry.scan<T>(registryKind, from)) yield resourceOf(key, value);
+    },
+    get(id) {
+      const entry = registry.get<T>(registryKind, id);
+      return entry && resourceOf(id, entry.value);
+    },
+  };
+}
+
+/** Adds what a running connector can do, by kind, to the resources that are read from the store. */
+export function withOperations(
+  stored: ConnectorResources,
+  brokerErrorOf: ConnectorResources['brokerErrorOf'],
+  byKind: Readonly<Record<string, Pick<ResourceCollection, 'operations' | 'publish'>>>,
+): ConnectorResources {
+  const collections = stored.collections.map((one) => ({ ...one, ...byKind[one.kind] }));
+  return { ...stored, collections, brokerErrorOf };
+}

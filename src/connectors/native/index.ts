@@ -3,6 +3,7 @@ import { hostname } from 'node:os';
 import type { Address, Connector, ConnectorContext, ConnectorStatus } from '../kit/connector.js';
 import { createGrpcListener, type GrpcListener } from '../kit/grpc.js';
 import { ANONYMOUS, credentialCheck } from '../kit/identity.js';
+import type { ConnectorResources } from '../kit/resources.js';
 import type { NativeRouting } from './cluster/routing.js';
 import type { NativeConfig } from './config.js';
 import { nativeStatus } from './errors.js';
@@ -12,6 +13,7 @@ import { CHANNEL_KIND, channelRule } from './operations/channel-types.js';
 import { GroupReaders } from './operations/group-reader.js';
 import { StoreSubscriber } from './operations/store-subscriber.js';
 import type { SubscribeToStore } from './operations/subscribe-to-events.js';
+import { runningResources } from './resources.js';
 import type { RestConfig } from './rest/config.js';
 import { RestApi } from './rest/rest-api.js';
 import { newCounters, type NativeService } from './service.js';
@@ -65,6 +67,7 @@ class NativeConnector implements Connector {
       log,
       sessions: this.#sessions,
       counters: this.#counters,
+      foreignPrefixes: this.#context.channelPrefixes ?? [],
       hostName: hostname(),
       version,
       startedAt: clock.now(),
@@ -154,6 +157,11 @@ class NativeConnector implements Connector {
         resolve();
       });
     });
+  }
+
+  async loadResources(): Promise<ConnectorResources> {
+    const { broker, clock, channelPrefixes = [] } = this.#context;
+    return runningResources({ broker, clock, foreignPrefixes: channelPrefixes });
   }
 
   status(): ConnectorStatus {

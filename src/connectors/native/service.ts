@@ -59,6 +59,8 @@ export interface NativeService {
   readonly log: Log;
   readonly sessions: Sessions;
   readonly counters: NativeCounters;
+  /** Channels with these prefixes belong to the resources of other protocols. */
+  readonly foreignPrefixes: readonly string[];
   /** Live messages that wait for one subscriber without condition. */
   readonly subscriberBuffer: number;
   /** Name of this machine, and what Ping says of the product. */

@@ -1,7 +1,8 @@
 import type { StoredData } from '../kit/descriptor.js';
+import { nativeResources } from './resources.js';
 
-/** Native messages are stored in the neutral form, so they need no translator. */
 export const stored: StoredData = {
+  // Native messages are stored in the neutral form.
   translators: {},
-  resources: () => ({ namespaceOf: () => undefined, find: () => undefined, list: () => [] }),
+  resources: (broker, _settings, prefixes) => nativeResources(broker, prefixes),
 };

@@ -18,6 +18,7 @@ import { logRoutes } from './logs.js';
 import { overviewOf, type OverviewSources } from '../overview.js';
 import { queueRoutes } from './queues.js';
 import { limitRequestBodies } from './request-bodies.js';
+import { resourceRoutes } from './resource-list.js';
 import type { ResourceSource } from './resources.js';
 
 /** Largest request body the API reads. */
@@ -95,6 +96,7 @@ export function buildAdmin(options: AdminOptions): AdminApi {
   aliasRoutes(app, clients);
   queueRoutes(app, clients, options.resources);
   logRoutes(app, clients, options.clock, options.resources);
+  resourceRoutes(app, clients, options.resources);
   channelRoutes(app, clients, options.ids);
   const streams = new EventStreams(clients, options.clock);
   streams.addTo(app);

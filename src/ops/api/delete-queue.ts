@@ -1,7 +1,8 @@
+import { labelOf } from '../../connectors/kit/resource-manager.js';
 import type { Client } from '../../core/access/gatekeeper.js';
 import type { ChannelName } from '../../core/channel-name.js';
 import { BrokerError } from '../../core/errors.js';
-import { labelOf, type Resources } from './resources.js';
+import type { Resources } from './resources.js';
 
 /** The messages that were deleted with a queue. */
 export interface DeletedMessages {

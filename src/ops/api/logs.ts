@@ -60,7 +60,9 @@ export function logRoutes(
     const topic = resources.topicOf(channel);
     const hasTopicOptions = messages.some(isForTopic);
     if (topic !== undefined && (!topic.usesLog || hasTopicOptions))
-      return reply.status(201).send(await sendToTopic({ client, senderId: sender }, topic, messages));
+      return reply
+        .status(201)
+        .send(await sendToTopic({ client, senderId: sender, manager: resources.manager }, topic, messages));
     rejectTopicOptions(channel, messages);
     const stored = await client.broker.append(
       messages.map((message) => outgoing(channel, sender, message)),

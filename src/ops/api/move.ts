@@ -1,12 +1,12 @@
 import { createHash } from 'node:crypto';
-import type { TopicMessage } from '../../connectors/kit/resources.js';
+import { labelOf } from '../../connectors/kit/resource-manager.js';
+import type { Resource, TopicMessage } from '../../connectors/kit/resources.js';
 import type { Broker } from '../../core/broker-api.js';
 import type { ChannelName } from '../../core/channel-name.js';
 import { BrokerError } from '../../core/errors.js';
 import type { Delivery } from '../../core/queue/types.js';
 import { ANSWER_BYTES_MAX } from './limits.js';
-import { labelOf, type Topic } from './resources.js';
-import { publish, requirePublishing, type Sender } from './topics.js';
+import type { Sender } from './topics.js';
 
 /** Lease of the messages that are being moved. It runs out only when the move fails halfway. */
 const MOVE_LEASE_MS = 30_000;
@@ -47,17 +47,16 @@ export async function moveToQueue({ client, from, max }: Move, to: ChannelName):
 }
 
 /** Publishes the messages and then removes them from the queue. A crash in between duplicates them and loses none. */
-export async function moveToTopic({ from, max, ...sender }: Move, topic: Topic): Promise<Moved> {
+export async function moveToTopic({ from, max, manager, ...sender }: Move, topic: Resource): Promise<Moved> {
   const { broker } = sender.client;
-  requirePublishing(sender.client, topic);
+  manager.publisherOf(sender.client, topic);
   const deliveries = await lease(broker, from, Math.min(max, TOPIC_MOVE_MESSAGES_MAX));
   if (deliveries.length === 0) return { moved: 0, warnings: [] };
-  const { ids, error } = await publish(sender, topic, deliveries.map(topicMessageOf)).catch(
-    async (caught: unknown) => {
-      await release(broker, deliveries);
-      throw caught;
-    },
-  );
+  const request = { ...sender, resource: topic, messages: deliveries.map(topicMessageOf) };
+  const { ids, error } = await manager.publish(request).catch(async (caught: unknown) => {
+    await release(broker, deliveries);
+    throw caught;
+  });
   const published = deliveries.slice(0, ids.length);
   if (published.length > 0)
     await broker.settle({ tokens: published, settlement: { kind: 'ack' }, durable: true });

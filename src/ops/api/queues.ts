@@ -1,5 +1,6 @@
 import type { FastifyInstance, FastifyRequest } from 'fastify';
 import * as v from 'valibot';
+import { labelOf } from '../../connectors/kit/resource-manager.js';
 import { oneOf, structure, whole } from '../../connectors/kit/shapes/shapes.js';
 import { channelName, type ChannelName } from '../../core/channel-name.js';
 import { BrokerError } from '../../core/errors.js';
@@ -16,7 +17,7 @@ import {
   wholeInQuery,
 } from './message-json.js';
 import { moveToQueue, moveToTopic } from './move.js';
-import { labelOf, Resources, withWarnings, type ResourceSource } from './resources.js';
+import { Resources, withWarnings, type ResourceSource } from './resources.js';
 import { rejectTopicOptions, sendToTopic } from './topics.js';
 
 /** Most queues in one answer. */
@@ -112,7 +113,9 @@ function sendRoute(app: FastifyInstance, context: Context): void {
     const resources = await resourcesOf(context, request);
     const topic = resources.topicOf(channel);
     if (topic !== undefined)
-      return reply.status(201).send(await sendToTopic({ client, senderId }, topic, messages));
+      return reply
+        .status(201)
+        .send(await sendToTopic({ client, senderId, manager: resources.manager }, topic, messages));
     rejectTopicOptions(channel, messages);
     const outcomes = await client.broker.send(
       messages.map((message) => outgoing(channel, senderId, message)),
@@ -165,8 +168,9 @@ function moveRoute(app: FastifyInstance, context: Context): void {
   app.post<OfChannel>('/api/v1/queues/:channel/move', async (request) => {
     const { to, max } = readBody(moveBody, request.body);
     const from = await existing(context, request, request.params.channel);
-    const move = { client: clients.clientOf(request), senderId: clients.senderOf(request), from, max };
     const resources = await resourcesOf(context, request);
+    const sender = { client: clients.clientOf(request), senderId: clients.senderOf(request) };
+    const move = { ...sender, manager: resources.manager, from, max };
     const topic = resources.topicOf(channelName(to));
     if (topic === undefined) {
       const target = await existing(context, request, to);

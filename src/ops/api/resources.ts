@@ -1,5 +1,7 @@
 import { distance } from 'fastest-levenshtein';
-import type { PublishToTopic, Resource, ResourceDirectory } from '../../connectors/kit/resources.js';
+import type { ChannelPrefix } from '../../connectors/kit/descriptor.js';
+import { isVisible, labelOf, ResourceManager } from '../../connectors/kit/resource-manager.js';
+import type { Resource } from '../../connectors/kit/resources.js';
 import type { Client } from '../../core/access/gatekeeper.js';
 import type { Broker } from '../../core/broker-api.js';
 import type { ChannelName } from '../../core/channel-name.js';
@@ -11,16 +13,7 @@ const SUGGESTION_EDITS_MAX = 3;
 export interface ResourceSource {
   /** The broker without access checks. It is only used to look up names. */
   readonly broker: Broker;
-  readonly directories: () => Promise<readonly ResourceDirectory[]>;
-}
-
-export interface Topic extends Resource {
-  readonly publish: PublishToTopic | undefined;
-}
-
-/** How messages name a resource: `SQS queue 'orders'`. */
-export function labelOf({ type, name }: Resource): string {
-  return `${type} '${name}'`;
+  readonly open: () => Promise<ResourceManager>;
 }
 
 /** Adds the `warnings` field to a response if there are any. */
@@ -33,27 +26,27 @@ export function withWarnings<T>(
 
 /** The connectors' resources behind channel names, for one request. */
 export class Resources {
+  readonly manager: ResourceManager;
   readonly #broker: Broker;
-  readonly #directories: readonly ResourceDirectory[];
   readonly #client: Client;
 
-  private constructor(broker: Broker, directories: readonly ResourceDirectory[], client: Client) {
+  private constructor(broker: Broker, manager: ResourceManager, client: Client) {
     this.#broker = broker;
-    this.#directories = directories;
+    this.manager = manager;
     this.#client = client;
   }
 
   /** Without a source, no name belongs to a connector. */
   static async open(source: ResourceSource | undefined, client: Client): Promise<Resources> {
     const broker = source?.broker ?? client.broker;
-    const directories = (await source?.directories()) ?? [];
+    const manager = (await source?.open()) ?? new ResourceManager([], []);
     // In a cluster, a topic may just have been created through another node.
     await broker.refresh([]);
-    return new Resources(broker, directories, client);
+    return new Resources(broker, manager, client);
   }
 
   /** The topic that a send to this name publishes to, if there is one. */
-  topicOf(channel: ChannelName): Topic | undefined {
+  topicOf(channel: ChannelName): Resource | undefined {
     const real = this.#broker.resolve(channel);
     const named = this.#topic(channel) ?? this.#topic(real);
     if (named !== undefined || this.#broker.queueStats(real) !== undefined) return named;
@@ -87,22 +80,19 @@ export class Resources {
   queueNotFound(channel: ChannelName): BrokerError {
     const topic = this.topicOf(channel);
     const text =
-      topic !== undefined && this.#isVisible(topic)
+      topic !== undefined && isVisible(topic, this.#client)
         ? `'${channel}' is ${labelOf(topic)}, not a queue.`
         : `Queue '${channel}' does not exist.${this.#suggestion(channel)}`;
     return new BrokerError('not-found', text);
   }
 
-  #topic(channel: ChannelName): Topic | undefined {
-    for (const directory of this.#directories) {
-      const resource = directory.find(channel);
-      if (resource?.role === 'topic') return { ...resource, publish: directory.publish };
-    }
-    return undefined;
+  #topic(channel: ChannelName): Resource | undefined {
+    const resource = this.manager.find(channel);
+    return resource?.role === 'topic' ? resource : undefined;
   }
 
   #resourcesOf(channel: ChannelName): readonly Resource[] {
-    return this.#namesOf(channel).flatMap((name) => this.#directories.flatMap((one) => one.find(name) ?? []));
+    return this.#namesOf(channel).flatMap((name) => this.manager.find(name) ?? []);
   }
 
   /** The real channel behind a name, and all aliases of that channel. */
@@ -112,8 +102,8 @@ export class Resources {
     return [real, ...aliases.map(({ alias }) => alias)];
   }
 
-  #namespaceOf(channel: ChannelName): ReturnType<ResourceDirectory['namespaceOf']> {
-    return this.#directories.map((one) => one.namespaceOf(channel)).find((found) => found !== undefined);
+  #namespaceOf(channel: ChannelName): ChannelPrefix | undefined {
+    return this.manager.prefixes.find(({ prefix }) => channel.startsWith(prefix));
   }
 
   /** A sentence that names the nearest resource which the client may see, with a leading space. Empty if none is near. */
@@ -123,18 +113,15 @@ export class Resources {
     const bareName = channel.slice(namespace.prefix.length);
     let edits = Math.min(SUGGESTION_EDITS_MAX, Math.ceil(bareName.length / 2)) + 1;
     let nearest: ChannelName | undefined;
-    for (const resource of this.#directories.flatMap((one) => one.list())) {
+    const { manager } = this;
+    for (const resource of manager.prefixes.flatMap(({ kind }) => [...manager.collection(kind).list('')])) {
       // The right name under the wrong prefix counts as one edit.
       const own =
         resource.name === bareName ? 1 : distance(channel.toLowerCase(), resource.channel.toLowerCase());
-      if (own >= edits || resource.channel === channel || !this.#isVisible(resource)) continue;
+      if (own >= edits || resource.channel === channel || !isVisible(resource, this.#client)) continue;
       edits = own;
       nearest = resource.channel;
     }
     return nearest === undefined ? '' : ` Did you mean '${nearest}'?`;
-  }
-
-  #isVisible({ channel, usesLog }: Resource): boolean {
-    return this.#client.sees(usesLog ? 'log' : 'queue', channel);
   }
 }

@@ -1,12 +1,13 @@
-import type { PublishResult, TopicMessage } from '../../connectors/kit/resources.js';
+import { cannotPublish, type ResourceManager } from '../../connectors/kit/resource-manager.js';
+import type { Resource, TopicMessage } from '../../connectors/kit/resources.js';
 import type { Client } from '../../core/access/gatekeeper.js';
 import { BrokerError } from '../../core/errors.js';
 import { NO_TAGS } from '../../core/message.js';
 import { outgoing, type NewMessage } from './message-json.js';
-import { labelOf, type Topic } from './resources.js';
 
-/** Who publishes. */
+/** Who publishes, and through what. */
 export interface Sender {
+  readonly manager: ResourceManager;
   readonly client: Client;
   readonly senderId: string;
 }
@@ -19,13 +20,13 @@ export interface PublishedJson {
 
 /** Publishes the messages of a send request. Throws when none of them could be published. */
 export async function sendToTopic(
-  sender: Sender,
-  topic: Topic,
+  { manager, ...sender }: Sender,
+  topic: Resource,
   messages: readonly NewMessage[],
 ): Promise<PublishedJson> {
-  requirePublishing(sender.client, topic);
+  manager.publisherOf(sender.client, topic);
   const converted = messages.map((message) => topicMessageOf(topic, message));
-  const { ids, error } = await publish(sender, topic, converted);
+  const { ids, error } = await manager.publish({ ...sender, resource: topic, messages: converted });
   if (error !== undefined && ids.length === 0) throw error;
   const results = messages.map((_, index) => {
     const id = ids[index];
@@ -34,24 +35,6 @@ export async function sendToTopic(
     return { error: isCause ? error.message : 'Later messages were not published, to keep the order.' };
   });
   return { results, topic: { type: topic.type, name: topic.name } };
-}
-
-/** Throws unless this client can publish to the topic through this node. */
-export function requirePublishing(client: Client, topic: Topic): NonNullable<Topic['publish']> {
-  client.require(topic.usesLog ? 'log' : 'queue', 'write', topic.channel);
-  if (topic.publish !== undefined) return topic.publish;
-  const reason = 'Its connector is not running on this node. Enable it, or wait until the node has started.';
-  throw cannotPublish(topic, new BrokerError('unavailable', reason));
-}
-
-/** Publishes through the topic's connector. An error in the result names the topic. */
-export async function publish(
-  sender: Sender,
-  topic: Topic,
-  messages: readonly TopicMessage[],
-): Promise<PublishResult> {
-  const { ids, error } = await requirePublishing(sender.client, topic)({ ...sender, topic, messages });
-  return error === undefined ? { ids } : { ids, error: cannotPublish(topic, error) };
 }
 
 /** Whether a message has an option that only topics take. */
@@ -68,7 +51,7 @@ export function rejectTopicOptions(channel: string, messages: readonly NewMessag
   );
 }
 
-function topicMessageOf(topic: Topic, message: NewMessage): TopicMessage {
+function topicMessageOf(topic: Resource, message: NewMessage): TopicMessage {
   const { delayMs = 0, expirationMs, groupId, deduplicationId } = message;
   if (delayMs > 0 || expirationMs !== undefined) {
     const option = delayMs > 0 ? 'A delay (--delay)' : 'An expiration (--expire)';
@@ -76,8 +59,4 @@ function topicMessageOf(topic: Topic, message: NewMessage): TopicMessage {
   }
   const { body, tags = NO_TAGS, metadata } = outgoing(topic.channel, '', message);
   return { body, tags, metadata, groupId, deduplicationId };
-}
-
-function cannotPublish(topic: Topic, cause: BrokerError): BrokerError {
-  return new BrokerError(cause.kind, `Cannot publish to ${labelOf(topic)}: ${cause.message}`, { cause });
 }

@@ -123,7 +123,7 @@ export class ConnectorAccess implements AccessPolicy {
 }
 
 /** The channel of a queue; exchanges may have names that no queue may have, and stand under them as they are. */
-function channelOf(mapping: QueueChannelMapping, vhost: string, resource: string): ChannelName {
+export function channelOf(mapping: QueueChannelMapping, vhost: string, resource: string): ChannelName {
   const segment = mapping.vhostSegment(vhost);
   try {
     return mapping.channelOf(segment, resource);

@@ -54,41 +54,47 @@ const table = (form: Form) => v.optional(writtenAs(tableOf(v.unknown()), form), 
 const yes = v.optional(v.boolean(), true);
 const no = v.optional(v.boolean(), false);
 
+export const exchangeDefinition = structure({
+  name: filledText,
+  vhost,
+  type: v.optional(writtenAs(filledText, EXCHANGE_TYPE), 'direct'),
+  durable: yes,
+  autoDelete: no,
+  internal: no,
+  arguments: table(EXCHANGE_ARGUMENTS),
+});
+
+export const queueDefinition = structure({
+  name: filledText,
+  vhost,
+  durable: yes,
+  autoDelete: no,
+  arguments: table(QUEUE_ARGUMENTS),
+});
+
+export const bindingDefinition = structure({
+  source: filledText,
+  destination: filledText,
+  destinationType: v.optional(oneOf(['queue', 'exchange']), 'queue'),
+  vhost,
+  routingKey: v.optional(v.string(), ''),
+  arguments: table(BINDING_ARGUMENTS),
+});
+
 export const declaredExchanges = declarationsSetting(
-  writtenWith(
-    structure({
-      name: filledText,
-      vhost,
-      type: v.optional(writtenAs(filledText, EXCHANGE_TYPE), 'direct'),
-      durable: yes,
-      autoDelete: no,
-      internal: no,
-      arguments: table(EXCHANGE_ARGUMENTS),
-    }),
-    PLAIN_NAME,
-  ),
+  writtenWith(exchangeDefinition, PLAIN_NAME),
   'Exchanges to declare at every start. Each is a name, or has `name`, `vhost`, `type`, `durable`, `autoDelete`, ' +
     '`internal` and `arguments`.',
 );
 
 export const declaredQueues = declarationsSetting(
-  writtenWith(
-    structure({ name: filledText, vhost, durable: yes, autoDelete: no, arguments: table(QUEUE_ARGUMENTS) }),
-    PLAIN_NAME,
-  ),
+  writtenWith(queueDefinition, PLAIN_NAME),
   'Queues to declare at every start. Each is a name, or has `name`, `vhost`, `durable`, `autoDelete` and ' +
     '`arguments`.',
 );
 
 export const declaredBindings = declarationsSetting(
-  structure({
-    source: filledText,
-    destination: filledText,
-    destinationType: v.optional(oneOf(['queue', 'exchange']), 'queue'),
-    vhost,
-    routingKey: v.optional(v.string(), ''),
-    arguments: table(BINDING_ARGUMENTS),
-  }),
+  bindingDefinition,
   'Bindings to create at every start. Each has `source` and `destination`, and may have `destinationType` (`queue` ' +
     'or `exchange`), `vhost`, `routingKey` and `arguments`.',
 );

@@ -1,84 +1,214 @@
-import { FREE_ACCESS } from '../access/access-policy.js';
-import type { Identity } from '../access/access-policy.js';
+import { BrokerError, type ErrorKind } from '../../../core/errors.js';
+import { applyDeclarations, declarationsIn } from '../../kit/declarations.js';
+import {
+  publishEach,
+  rejectGroups,
+  withOperations,
+  type Actor,
+  type ConnectorResources,
+  type Publish,
+  type Resource,
+  type ResourceOperations,
+} from '../../kit/resources.js';
+import { FREE_ACCESS, type AccessPolicy } from '../access/access-policy.js';
 import type { AmqpConfig } from '../config.js';
 import type { ConnectionContext } from '../connection/context.js';
 import { InProcessClient } from '../management/in-process-client.js';
+import { METADATA_HEADER } from '../mapping/foreign-message.js';
 import { tableFromJson } from '../mapping/json-headers.js';
+import { amqpResources, appendToStream } from '../resources.js';
+import { bindingKey, resourceKey } from '../topology/records.js';
+import type { Binding } from '../topology/types.js';
+import type { FieldTable } from '../wire/field-table.js';
+import { ReplyError } from '../wire/reply.js';
+import { bindingDefinition, exchangeDefinition, queueDefinition } from './schema.js';
 
-/** Whoever wrote the configuration may do everything. */
-const OWNER: Identity = { user: 'configuration', tags: ['administrator'] };
+type Declared<List extends 'exchanges' | 'queues' | 'bindings'> = AmqpConfig[List][number];
 
-/**
- * Makes what the configuration declares, as a client would: what is there and the same is fine, what differs is refused.
- * Throws an Error that names the place.
- */
-export async function declareTopology(context: ConnectionContext): Promise<void> {
+const COMMON = { ticket: 0, nowait: true } as const;
+const ROUTING_KEY_BYTES_MAX = 255;
+const KIND_OF_REPLY: Readonly<Record<number, ErrorKind>> = {
+  320: 'draining',
+  403: 'forbidden',
+  404: 'not-found',
+  405: 'precondition',
+  506: 'unavailable',
+  541: 'internal',
+};
+
+/** Declares what the configuration lists. As for a client, a resource that exists with other settings is an error. */
+export function declareTopology(context: ConnectionContext): Promise<void> {
   const { exchanges, queues, bindings } = context.config;
-  for (const [i, one] of exchanges.entries()) {
-    await declaring(`exchanges[${i}] (${one.name})`, () => declareExchange(context, one));
-  }
-  for (const [i, one] of queues.entries()) {
-    await declaring(`queues[${i}] (${one.name})`, () => declareQueue(context, one));
-  }
-  for (const [i, one] of bindings.entries()) {
-    await declaring(`bindings[${i}] (${one.source} to ${one.destination})`, () => bind(context, one));
-  }
+  return applyDeclarations(runningResources(context), [
+    ...declarationsIn('connectors.amqp.exchanges', 'amqp-exchange', exchanges),
+    ...declarationsIn('connectors.amqp.queues', 'amqp-queue', queues),
+    ...declarationsIn(
+      'connectors.amqp.bindings',
+      'amqp-binding',
+      bindings,
+      (one) => `${one.source} to ${one.destination}`,
+    ),
+  ]);
 }
 
-async function declaring(place: string, work: () => Promise<void>): Promise<void> {
-  try {
-    await work();
-  } catch (error) {
-    const why = error instanceof Error ? error.message : String(error);
-    throw new Error(`connectors.amqp.${place}: ${why}`, { cause: error });
-  }
+/** The resources of the running connector. AMQP has no method that changes one, so there are no updates. */
+export function runningResources(context: ConnectionContext): ConnectorResources {
+  const publish = publisherOf(context);
+  return withOperations(
+    amqpResources(context.config, () => context.topology.vhosts),
+    brokerErrorOf,
+    {
+      'amqp-exchange': { operations: exchangeOperations(context), publish },
+      'amqp-queue': { operations: queueOperations(context), publish },
+      'amqp-binding': { operations: bindingOperations(context) },
+    },
+  );
 }
 
-async function clientOf(context: ConnectionContext, vhostName: string): Promise<InProcessClient> {
-  const known = context.topology.knownVhost(vhostName);
-  const place = known ?? (await context.topology.createVhost(vhostName));
-  return new InProcessClient({ ...context, access: FREE_ACCESS }, place, OWNER);
+function exchangeOperations(context: ConnectionContext): ResourceOperations<Declared<'exchanges'>> {
+  return {
+    schema: exchangeDefinition,
+    idOf: ({ vhost, name }) => resourceKey(vhost, name),
+    async create(actor, { vhost, name: exchange, ...rest }) {
+      const args = { ...COMMON, ...rest, exchange, passive: false, arguments: tableOf(rest.arguments) };
+      await (await clientOf(context, actor, vhost)).call('exchange.declare', args);
+    },
+    async delete(actor, resource) {
+      const client = await clientOf(context, actor, vhostOf(resource));
+      await client.call('exchange.delete', { ...COMMON, exchange: resource.name, ifUnused: false });
+    },
+  };
 }
 
-async function declareExchange(
+function queueOperations(context: ConnectionContext): ResourceOperations<Declared<'queues'>> {
+  return {
+    schema: queueDefinition,
+    idOf: ({ vhost, name }) => resourceKey(vhost, name),
+    async create(actor, { vhost, name: queue, ...rest }) {
+      const args = {
+        ...COMMON,
+        ...rest,
+        queue,
+        passive: false,
+        exclusive: false,
+        arguments: tableOf(rest.arguments),
+      };
+      await (await clientOf(context, actor, vhost)).call('queue.declare', args);
+    },
+    async delete(actor, resource) {
+      const client = await clientOf(context, actor, vhostOf(resource));
+      await client.call('queue.delete', { ...COMMON, queue: resource.name, ifUnused: false, ifEmpty: false });
+    },
+  };
+}
+
+function bindingOperations(context: ConnectionContext): ResourceOperations<Declared<'bindings'>> {
+  const bindingOf = (one: Declared<'bindings'>): Binding => ({
+    source: one.source,
+    destination: { kind: one.destinationType, name: one.destination },
+    routingKey: one.routingKey,
+    arguments: tableOf(one.arguments),
+    durable: true,
+  });
+  const call = (client: InProcessClient, method: 'bind' | 'unbind', binding: Binding): Promise<void> => {
+    const { source, destination, routingKey } = binding;
+    const args = { ...COMMON, routingKey, arguments: binding.arguments };
+    return destination.kind === 'queue'
+      ? client.call(`queue.${method}`, { ...args, queue: destination.name, exchange: source })
+      : client.call(`exchange.${method}`, { ...args, destination: destination.name, source });
+  };
+  return {
+    schema: bindingDefinition,
+    idOf(one) {
+      // A client may have created an equal binding whose arguments have other number types.
+      const wanted = bindingOf(one);
+      return bindingKey(one.vhost, context.topology.knownVhost(one.vhost)?.findBinding(wanted) ?? wanted);
+    },
+    create: async (actor, one) => call(await clientOf(context, actor, one.vhost), 'bind', bindingOf(one)),
+    async delete(actor, resource) {
+      const { vhost, source } = resource.describe().definition as Declared<'bindings'>;
+      const client = await clientOf(context, actor, vhost);
+      // The stored binding is used, because JSON does not keep the types of its arguments.
+      for (const binding of [...client.vhost.bindingsFrom(source)])
+        if (bindingKey(vhost, binding) === resource.id) await call(client, 'unbind', binding);
+    },
+  };
+}
+
+/** Publishes persistent messages whose headers are the tags. A queue is reached through the default exchange. */
+function publisherOf(context: ConnectionContext): Publish {
+  return async (request) => {
+    const { resource, messages } = request;
+    if (resource.usesLog) return appendToStream(request);
+    const client = await clientOf(context, request, vhostOf(resource));
+    return publishEach(
+      messages,
+      async (message) => {
+        rejectGroups('AMQP messages', message);
+        const { body, tags, metadata = '', routingKey = '' } = message;
+        if (
+          Buffer.byteLength(routingKey) > ROUTING_KEY_BYTES_MAX ||
+          body.length > context.config.maxMessageSize
+        ) {
+          const limits = `${ROUTING_KEY_BYTES_MAX} bytes, and a body ${context.config.maxMessageSize} (CONNECTORS_AMQP_MAX_MESSAGE_SIZE)`;
+          throw new BrokerError('invalid-argument', `A routing key may have ${limits}.`);
+        }
+        const headers = tableOf({
+          ...Object.fromEntries(tags),
+          ...(metadata !== '' && { [METADATA_HEADER]: metadata }),
+        });
+        const messageId = context.ids.uuid();
+        const [exchange, key] = resource.role === 'queue' ? ['', resource.name] : [resource.name, routingKey];
+        const { stored } = await client.publish(
+          exchange,
+          key,
+          { messageId, deliveryMode: 2, headers },
+          Buffer.from(body),
+        );
+        if (!stored)
+          throw new BrokerError('limit', 'A queue refused the message, probably because it is full.');
+        return messageId;
+      },
+      brokerErrorOf,
+    );
+  };
+}
+
+/** An actor is a client of the broker and no RabbitMQ user, so only the broker's access rules apply to it. */
+async function clientOf(
   context: ConnectionContext,
-  one: AmqpConfig['exchanges'][number],
-): Promise<void> {
-  const client = await clientOf(context, one.vhost);
-  await client.call('exchange.declare', {
-    ticket: 0,
-    exchange: one.name,
-    type: one.type,
-    passive: false,
-    durable: one.durable,
-    autoDelete: one.autoDelete,
-    internal: one.internal,
-    nowait: true,
-    arguments: tableFromJson(one.arguments),
-  });
+  { client, senderId }: Actor,
+  name: string,
+): Promise<InProcessClient> {
+  const { topology, access: all } = context;
+  const rules: AccessPolicy = {
+    ...FREE_ACCESS,
+    asksAlways: all.asksAlways,
+    allows: (...request) => all.rulesAllow(...request),
+    rulesAllow: (...request) => all.rulesAllow(...request),
+    allowsAnyQueue: (...request) => all.allowsAnyQueue(...request),
+  };
+  // A virtual host of the configuration is stored. Any other exists from its first use, as when a client connects.
+  const vhost =
+    topology.knownVhost(name) ??
+    (client === undefined ? await topology.createVhost(name) : topology.openVhost(name));
+  const access = client === undefined ? FREE_ACCESS : rules;
+  return new InProcessClient({ ...context, access }, vhost, { user: client?.clientId ?? senderId, tags: [] });
 }
 
-async function declareQueue(context: ConnectionContext, one: AmqpConfig['queues'][number]): Promise<void> {
-  const client = await clientOf(context, one.vhost);
-  await client.call('queue.declare', {
-    ticket: 0,
-    queue: one.name,
-    passive: false,
-    durable: one.durable,
-    exclusive: false,
-    autoDelete: one.autoDelete,
-    nowait: true,
-    arguments: tableFromJson(one.arguments),
-  });
+function vhostOf(resource: Resource): string {
+  return String(resource.describe().definition['vhost']);
 }
 
-async function bind(context: ConnectionContext, one: AmqpConfig['bindings'][number]): Promise<void> {
-  const { source, destination, destinationType, routingKey } = one;
-  const client = await clientOf(context, one.vhost);
-  const common = { ticket: 0, routingKey, nowait: true, arguments: tableFromJson(one.arguments) };
-  if (destinationType === 'queue') {
-    await client.call('queue.bind', { ...common, queue: destination, exchange: source });
-  } else {
-    await client.call('exchange.bind', { ...common, destination, source });
+function tableOf(json: Record<string, unknown>): FieldTable {
+  try {
+    return tableFromJson(json);
+  } catch (error) {
+    throw new BrokerError('invalid-argument', (error as RangeError).message);
   }
+}
+
+function brokerErrorOf(caught: unknown): BrokerError {
+  if (!(caught instanceof ReplyError)) return BrokerError.from(caught);
+  return new BrokerError(KIND_OF_REPLY[caught.code] ?? 'invalid-argument', caught.message, { cause: caught });
 }

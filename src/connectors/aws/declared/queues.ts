@@ -1,64 +1,88 @@
+import { isUtf8 } from 'node:buffer';
+import { BrokerError } from '../../../core/errors.js';
+import {
+  publishEach,
+  type ResourceCollection,
+  type ResourceOperations,
+  type TopicMessage,
+} from '../../kit/resources.js';
+import { queueDoesNotExist } from '../errors.js';
+import { brokerErrorOf, runnerOf } from '../in-process-call.js';
+import type { Input } from '../input.js';
 import { FIFO_SUFFIX, queueArn } from '../names.js';
+import type { AwsServices } from '../operation.js';
+import { attributesOf as messageAttributesOf } from '../sns/publish-input.js';
 import { createQueue } from '../sqs/create-queue-action.js';
+import { deleteQueue } from '../sqs/delete-queue-action.js';
 import { checkAttributes, effectiveAttribute } from '../sqs/queue-attributes.js';
+import { sendMessage } from '../sqs/send-message-action.js';
 import { setQueueAttributes } from '../sqs/set-queue-attributes-action.js';
 import { tagQueue } from '../sqs/tag-queue-action.js';
-import { declaring } from './declarer.js';
-import type { Declarer } from './declarer.js';
-import type { DeclaredQueue } from './schema.js';
+import { declaredQueue, type DeclaredQueue } from './schema.js';
 
-/** Of these the first may name queues that come later in the file. */
-const LATER: ReadonlySet<string> = new Set(['RedrivePolicy', 'RedriveAllowPolicy']);
-
-/** Makes the queues that are missing, then sets what differs from the file. Throws an Error that names the place. */
-export async function declareQueues(declarer: Declarer, queues: readonly DeclaredQueue[]): Promise<void> {
-  for (const [i, queue] of queues.entries()) await declaring(placeOf(i, queue), () => make(declarer, queue));
-  for (const [i, queue] of queues.entries())
-    await declaring(placeOf(i, queue), () => settle(declarer, queue));
-}
-
-function placeOf(i: number, { name }: DeclaredQueue): string {
-  return `connectors.aws.queues[${i}] (${name})`;
-}
-
-async function make(declarer: Declarer, queue: DeclaredQueue): Promise<void> {
-  const { name } = queue;
-  if (declarer.services.queues.find(name) !== undefined) return;
-  const now = Object.entries(attributesOf(declarer, queue)).filter(([key]) => !LATER.has(key));
-  await declarer.run(createQueue, { QueueName: name, Attributes: Object.fromEntries(now), tags: queue.tags });
-}
-
-async function settle(declarer: Declarer, queue: DeclaredQueue): Promise<void> {
-  const made = declarer.services.queues.find(queue.name);
-  if (made === undefined)
-    throw new Error('the queue was deleted while it was being declared. Start again to create it');
-  const { record, fifo } = made;
-  const wanted = checkAttributes(new Map(Object.entries(attributesOf(declarer, queue))), fifo);
-  const differing = [...wanted].filter(
-    ([key, value]) => (effectiveAttribute(record.attributes, key, fifo) ?? '') !== value,
-  );
-  if (differing.length > 0) {
-    await declarer.run(setQueueAttributes, {
-      QueueUrl: queue.name,
-      Attributes: Object.fromEntries(differing),
-    });
-  }
-  if (Object.entries(queue.tags).some(([key, value]) => record.tags[key] !== value)) {
-    await declarer.run(tagQueue, { QueueUrl: queue.name, Tags: queue.tags });
-  }
+/** Creates, updates, deletes and sends to SQS queues through the SQS operations. */
+export function queueOperations(services: AwsServices): Pick<ResourceCollection, 'operations' | 'publish'> {
+  const run = runnerOf(services, 'sqs');
+  const operations: ResourceOperations<DeclaredQueue> = {
+    schema: declaredQueue,
+    idOf: ({ name }) => name,
+    create: (actor, queue) =>
+      run(actor, createQueue, {
+        QueueName: queue.name,
+        Attributes: attributesOf(services, queue),
+        tags: queue.tags,
+      }),
+    async update(actor, QueueUrl, queue) {
+      const current = services.queues.find(QueueUrl);
+      if (current === undefined) throw queueDoesNotExist();
+      const { record, fifo } = current;
+      const wanted = checkAttributes(new Map(Object.entries(attributesOf(services, queue))), fifo);
+      const differing = [...wanted].filter(
+        ([key, value]) => (effectiveAttribute(record.attributes, key, fifo) ?? '') !== value,
+      );
+      if (differing.length > 0)
+        await run(actor, setQueueAttributes, { QueueUrl, Attributes: Object.fromEntries(differing) });
+      if (Object.entries(queue.tags).some(([key, value]) => record.tags[key] !== value))
+        await run(actor, tagQueue, { QueueUrl, Tags: queue.tags });
+    },
+    delete: (actor, { id }) => run(actor, deleteQueue, { QueueUrl: id }),
+  };
+  return {
+    operations,
+    publish: ({ resource, messages, ...actor }) =>
+      publishEach(
+        messages,
+        async (message) => {
+          const sent = await run(actor, sendMessage, { QueueUrl: resource.id, ...sendInput(message) });
+          return (sent as { readonly MessageId: string }).MessageId;
+        },
+        brokerErrorOf,
+      ),
+  };
 }
 
 function attributesOf(
-  { services }: Declarer,
+  { config }: AwsServices,
   { name, attributes, deadLetter }: DeclaredQueue,
 ): Record<string, string> {
   const all = { ...attributes };
   if (name.endsWith(FIFO_SUFFIX)) all['FifoQueue'] ??= 'true';
   if (deadLetter !== undefined) {
     all['RedrivePolicy'] ??= JSON.stringify({
-      deadLetterTargetArn: queueArn(services.config, deadLetter.queue),
+      deadLetterTargetArn: queueArn(config, deadLetter.queue),
       maxReceiveCount: deadLetter.maxReceiveCount,
     });
   }
   return all;
+}
+
+function sendInput({ body, tags, metadata = '', groupId, deduplicationId }: TopicMessage): Input {
+  if (!isUtf8(body) || metadata !== '')
+    throw new BrokerError('invalid-argument', 'An SQS message has a body of UTF-8 text, and no metadata.');
+  return {
+    MessageBody: Buffer.from(body).toString('utf8'),
+    MessageAttributes: messageAttributesOf(tags),
+    MessageGroupId: groupId,
+    MessageDeduplicationId: deduplicationId,
+  };
 }

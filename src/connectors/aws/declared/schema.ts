@@ -63,7 +63,7 @@ const subscriptionAttributes = attributesWith({
 const tags = v.optional(tableOf(v.string()), {});
 
 /** A queue of the configuration file. */
-const declaredQueue = structure({
+export const declaredQueue = structure({
   name: filledText,
   attributes: queueAttributes,
   tags,
@@ -71,34 +71,42 @@ const declaredQueue = structure({
   deadLetter: v.optional(structure({ queue: filledText, maxReceiveCount: whole(1, 1_000) })),
 });
 
-const declaredSubscription = v.pipe(
-  writtenWith(
-    structure({
-      queue: v.optional(filledText),
-      url: v.optional(httpUrl),
-      attributes: subscriptionAttributes,
-    }),
-    {
-      fromName: (name) => (name.includes('://') ? { url: name } : { queue: name }),
-    },
-  ),
-  v.check(
+const subscriptionFields = {
+  queue: v.optional(filledText),
+  url: v.optional(httpUrl),
+  attributes: subscriptionAttributes,
+};
+
+function hasOneEndpoint<T extends { queue?: string | undefined; url?: string | undefined }>() {
+  return v.check<T, string>(
     ({ queue, url }) => (queue === undefined) !== (url === undefined),
     'needs either queue or url, but not both',
-  ),
+  );
+}
+
+const topicFields = { name: filledText, attributes: topicAttributes, tags };
+
+export const topicDefinition = structure(topicFields);
+export const subscriptionDefinition = v.pipe(
+  structure({ topic: filledText, ...subscriptionFields }),
+  hasOneEndpoint(),
 );
 
-/** A topic of the configuration file. */
+/** In the configuration file, subscriptions are listed inside their topic. */
+const declaredSubscription = v.pipe(
+  writtenWith(structure(subscriptionFields), {
+    fromName: (name) => (name.includes('://') ? { url: name } : { queue: name }),
+  }),
+  hasOneEndpoint(),
+);
 const declaredTopic = structure({
-  name: filledText,
-  attributes: topicAttributes,
-  tags,
+  ...topicFields,
   subscriptions: v.optional(v.array(declaredSubscription), []),
 });
 
 export type DeclaredQueue = v.InferOutput<typeof declaredQueue>;
-export type DeclaredTopic = v.InferOutput<typeof declaredTopic>;
-export type DeclaredSubscription = v.InferOutput<typeof declaredSubscription>;
+export type TopicDefinition = v.InferOutput<typeof topicDefinition>;
+export type SubscriptionDefinition = v.InferOutput<typeof subscriptionDefinition>;
 
 export const declaredQueues = declarationsSetting(
   writtenWith(declaredQueue, PLAIN_NAME),

@@ -1,102 +1,100 @@
+import { BrokerError } from '../../../core/errors.js';
+import type { ResourceOperations } from '../../kit/resources.js';
+import { runnerOf } from '../in-process-call.js';
 import { FIFO_SUFFIX, queueArn, topicArn } from '../names.js';
+import type { AwsServices } from '../operation.js';
 import { createTopic } from '../sns/create-topic-action.js';
+import { deleteTopic } from '../sns/delete-topic-action.js';
 import { setSubscriptionAttributes } from '../sns/set-subscription-attributes-action.js';
 import { setTopicAttributes } from '../sns/set-topic-attributes-action.js';
 import { subscribe } from '../sns/subscribe-action.js';
-import type { Subscription } from '../sns/subscription.js';
 import { readSubscriptionAttributes } from '../sns/subscription-attributes.js';
 import { tagResource } from '../sns/tag-resource-action.js';
 import { readTopicAttributes } from '../sns/topic-attributes.js';
-import { declaring } from './declarer.js';
-import type { Declarer } from './declarer.js';
-import type { DeclaredSubscription, DeclaredTopic } from './schema.js';
+import { unsubscribe } from '../sns/unsubscribe-action.js';
+import {
+  subscriptionDefinition,
+  topicDefinition,
+  type SubscriptionDefinition,
+  type TopicDefinition,
+} from './schema.js';
 
-/** Makes the topics that are missing and sets what differs from the file. Throws an Error that names the place. */
-export async function declareTopics(declarer: Declarer, topics: readonly DeclaredTopic[]): Promise<void> {
-  for (const [i, topic] of topics.entries()) await declaring(placeOf(i, topic), () => make(declarer, topic));
+type Attributes = Readonly<Record<string, string>>;
+
+/** Creates, updates and deletes SNS topics through the SNS operations. */
+export function topicOperations(services: AwsServices): ResourceOperations<TopicDefinition> {
+  const { config, topics } = services;
+  const run = runnerOf(services, 'sns');
+  const attributesOf = ({ name, attributes }: TopicDefinition): Attributes =>
+    name.endsWith(FIFO_SUFFIX) ? { FifoTopic: 'true', ...attributes } : attributes;
+  const tagsOf = ({ tags }: TopicDefinition): object[] =>
+    Object.entries(tags).map(([Key, Value]) => ({ Key, Value }));
+  return {
+    schema: topicDefinition,
+    idOf: ({ name }) => name,
+    create: (actor, topic) =>
+      run(actor, createTopic, { Name: topic.name, Attributes: attributesOf(topic), Tags: tagsOf(topic) }),
+    async update(actor, name, topic) {
+      const { record } = topics.find(name) ?? deleted(`SNS topic '${name}'`);
+      const TopicArn = topicArn(config, name);
+      const wanted = readTopicAttributes(new Map(Object.entries(attributesOf(topic))));
+      for (const [AttributeName, AttributeValue] of changesOf(record.attributes, topic.attributes, wanted))
+        await run(actor, setTopicAttributes, { TopicArn, AttributeName, AttributeValue });
+      if (Object.entries(topic.tags).some(([key, value]) => record.tags[key] !== value))
+        await run(actor, tagResource, { ResourceArn: TopicArn, Tags: tagsOf(topic) });
+    },
+    delete: (actor, { id }) => run(actor, deleteTopic, { TopicArn: topicArn(config, id) }),
+  };
 }
 
-/**
- * Makes the subscriptions that are missing and sets what differs from the file: those to queues, or those to URLs, which
- * are asked to confirm and so need the listener. Throws an Error that names the place.
- */
-export async function declareSubscriptions(
-  declarer: Declarer,
-  topics: readonly DeclaredTopic[],
-  to: 'queue' | 'url',
-): Promise<void> {
-  for (const [i, topic] of topics.entries()) {
-    for (const [k, subscription] of topic.subscriptions.entries()) {
-      if (subscription[to] === undefined) continue;
-      await declaring(`${placeOf(i, topic)}.subscriptions[${k}]`, () =>
-        settle(declarer, topic, subscription),
-      );
-    }
-  }
+/** Creates, updates and deletes SNS subscriptions through the SNS operations. */
+export function subscriptionOperations(services: AwsServices): ResourceOperations<SubscriptionDefinition> {
+  const { config, topics, clock } = services;
+  const run = runnerOf(services, 'sns');
+  const endpointOf = ({ queue, url = '' }: SubscriptionDefinition): { protocol: string; endpoint: string } =>
+    queue === undefined
+      ? { protocol: url.startsWith('https:') ? 'https' : 'http', endpoint: url }
+      : { protocol: 'sqs', endpoint: queueArn(config, queue) };
+  return {
+    schema: subscriptionDefinition,
+    keyFields: ['topic', 'queue', 'url'],
+    idOf: (definition) => topics.findByEndpoint({ topic: definition.topic, ...endpointOf(definition) })?.key,
+    create(actor, definition) {
+      const { protocol: Protocol, endpoint: Endpoint } = endpointOf(definition);
+      const TopicArn = topicArn(config, definition.topic);
+      return run(actor, subscribe, { TopicArn, Protocol, Endpoint, Attributes: definition.attributes });
+    },
+    async update(actor, key, { attributes }) {
+      const { record } = topics.findSubscription(key) ?? deleted(`SNS subscription '${key}'`);
+      const { protocol, endpoint } = record;
+      const topic = topics.find(record.topic);
+      // What a filter policy may say depends on the scope, which need not be listed.
+      const scope = Object.entries(record.attributes).filter(([name]) => name === 'FilterPolicyScope');
+      const wanted = readSubscriptionAttributes(new Map([...scope, ...Object.entries(attributes)]), {
+        topicFifo: topic?.fifo === true,
+        archived: topic?.archives === true,
+        protocol,
+        endpoint,
+        now: clock.now(),
+      });
+      // Only the body's scope allows nested policies, so it is set before the policy, and the other scope after it.
+      const scopeRank = wanted['FilterPolicyScope'] === 'MessageBody' ? -1 : 1;
+      const rank = (name: string): number => (name === 'FilterPolicyScope' ? scopeRank : 0);
+      const changes = changesOf(record.attributes, attributes, wanted).sort(([a], [b]) => rank(a) - rank(b));
+      const SubscriptionArn = topicArn(config, key);
+      for (const [AttributeName, AttributeValue] of changes)
+        await run(actor, setSubscriptionAttributes, { SubscriptionArn, AttributeName, AttributeValue });
+    },
+    delete: (actor, { id }) => run(actor, unsubscribe, { SubscriptionArn: topicArn(config, id) }),
+  };
 }
 
-function placeOf(i: number, { name }: DeclaredTopic): string {
-  return `connectors.aws.topics[${i}] (${name})`;
+/** The attributes to set. `wanted` is `given` in normal form, which drops the empty values that remove an attribute. */
+function changesOf(current: Attributes, given: Attributes, wanted: Attributes): [string, string][] {
+  const removed = Object.entries(given).filter(([, value]) => value === '');
+  return [...removed, ...Object.entries(wanted)].filter(([name, value]) => (current[name] ?? '') !== value);
 }
 
-async function make(declarer: Declarer, topic: DeclaredTopic): Promise<void> {
-  const { name, tags } = topic;
-  const attributes = { ...topic.attributes };
-  if (name.endsWith(FIFO_SUFFIX)) attributes['FifoTopic'] ??= 'true';
-  const Tags = Object.entries(tags).map(([Key, Value]) => ({ Key, Value }));
-  const known = declarer.services.topics.find(name);
-  if (known === undefined) {
-    await declarer.run(createTopic, { Name: name, Attributes: attributes, Tags });
-    return;
-  }
-  const TopicArn = topicArn(declarer.services.config, name);
-  const wanted = readTopicAttributes(new Map(Object.entries(attributes)));
-  for (const [AttributeName, AttributeValue] of Object.entries(wanted)) {
-    if (known.record.attributes[AttributeName] === AttributeValue) continue;
-    await declarer.run(setTopicAttributes, { TopicArn, AttributeName, AttributeValue });
-  }
-  if (Object.entries(tags).some(([key, value]) => known.record.tags[key] !== value)) {
-    await declarer.run(tagResource, { ResourceArn: TopicArn, Tags });
-  }
-}
-
-async function settle(declarer: Declarer, topic: DeclaredTopic, asked: DeclaredSubscription): Promise<void> {
-  const { config, topics } = declarer.services;
-  const { queue, url = '' } = asked;
-  const protocol = queue !== undefined ? 'sqs' : url.startsWith('https:') ? 'https' : 'http';
-  const endpoint = queue !== undefined ? queueArn(config, queue) : url;
-  const known = topics.findByEndpoint({ topic: topic.name, protocol, endpoint });
-  if (known !== undefined) {
-    await update(declarer, known, asked);
-    return;
-  }
-  await declarer.run(subscribe, {
-    TopicArn: topicArn(config, topic.name),
-    Protocol: protocol,
-    Endpoint: endpoint,
-    Attributes: asked.attributes,
-  });
-}
-
-async function update(
-  declarer: Declarer,
-  { key, record }: Subscription,
-  asked: DeclaredSubscription,
-): Promise<void> {
-  const { config, topics } = declarer.services;
-  const { protocol, endpoint } = record;
-  const topicFifo = topics.find(record.topic)?.fifo === true;
-  const archived = topics.find(record.topic)?.archives === true;
-  const now = declarer.services.clock.now();
-  const given = new Map(Object.entries(asked.attributes));
-  const wanted = readSubscriptionAttributes(given, { topicFifo, protocol, endpoint, archived, now });
-  // Only the body's scope allows nested policies: it is set before the policy, the other one after it.
-  const scopeAt = wanted['FilterPolicyScope'] === 'MessageBody' ? -1 : 1;
-  const place = (name: string): number => (name === 'FilterPolicyScope' ? scopeAt : 0);
-  const order = Object.entries(wanted).sort(([a], [b]) => place(a) - place(b));
-  for (const [AttributeName, AttributeValue] of order) {
-    if (record.attributes[AttributeName] === AttributeValue) continue;
-    const SubscriptionArn = topicArn(config, key);
-    await declarer.run(setSubscriptionAttributes, { SubscriptionArn, AttributeName, AttributeValue });
-  }
+function deleted(label: string): never {
+  throw new BrokerError('not-found', `${label} does not exist.`);
 }

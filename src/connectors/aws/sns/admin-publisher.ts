@@ -2,11 +2,10 @@ import { BrokerError } from '../../../core/errors.js';
 import type { PublishRequest, PublishResult } from '../../kit/resources.js';
 import { requireAccess } from '../access.js';
 import { BATCH_ENTRIES_MAX } from '../batch.js';
-import { inProcessCall } from '../in-process-call.js';
+import { brokerErrorOf, inProcessCall } from '../in-process-call.js';
 import type { Input } from '../input.js';
 import { topicArn } from '../names.js';
 import type { AwsServices } from '../operation.js';
-import { AwsFault } from '../wire/fault.js';
 import { deliver } from './fan-out.js';
 import { readPublication, type Publication } from './publication.js';
 import { publishInput } from './publish-input.js';
@@ -47,7 +46,7 @@ export class AdminPublisher {
     this.#stopServing = undefined;
   }
 
-  async publish({ topic: { name }, client, senderId, messages }: PublishRequest): Promise<PublishResult> {
+  async publish({ resource: { name }, client, senderId, messages }: PublishRequest): Promise<PublishResult> {
     const services = this.#services;
     const input = { TopicArn: topicArn(services.config, name) };
     requireAccess(client, { service: 'sns', operation: 'Publish', input, path: '/' });
@@ -97,11 +96,6 @@ export class AdminPublisher {
     if (topic === undefined) throw new BrokerError('not-found', `SNS topic '${name}' does not exist.`);
     return topic;
   }
-}
-
-function brokerErrorOf(caught: unknown): BrokerError {
-  if (!(caught instanceof AwsFault)) return BrokerError.from(caught);
-  return new BrokerError(caught.senderFault ? 'invalid-argument' : 'unavailable', caught.message);
 }
 
 function encode(value: Batch | readonly string[]): Uint8Array {

@@ -44,7 +44,7 @@ function deduplicationIdOf(
 }
 
 /** A tag `sqs_attr_{name}` of the form `{type}|{value}` keeps its type. Any other tag becomes a String attribute. */
-function attributesOf(tags: Tags): Input {
+export function attributesOf(tags: Tags): Input {
   const attributes = new Map<string, Input>();
   for (const [tag, text] of tags) {
     if (isSystemTag(tag)) continue;

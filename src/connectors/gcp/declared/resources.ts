@@ -5,119 +5,142 @@ import {
   type DescMessage,
   type JsonObject,
   type JsonValue,
+  type Message,
 } from '@bufbuild/protobuf';
-import { FieldMaskSchema, type FieldMask } from '@bufbuild/protobuf/wkt';
-import { createTopic } from '../publisher/create-topic.js';
-import { updateTopic } from '../publisher/update-topic.js';
-import { parseResourceName, resourceName, type Collection } from '../resource-names.js';
-import type { GcpServices } from '../services.js';
-import { createSubscription } from '../subscriber/create-subscription.js';
-import { updateSubscription } from '../subscriber/update-subscription.js';
-import type { CallEvents } from '../unary.js';
+import { FieldMaskSchema } from '@bufbuild/protobuf/wkt';
+import { isDeepStrictEqual } from 'node:util';
+import type * as v from 'valibot';
+import type { Client } from '../../../core/access/gatekeeper.js';
+import { declarationsIn, type Declaration } from '../../kit/declarations.js';
 import {
-  SubscriptionSchema,
-  TopicSchema,
-  UpdateSubscriptionRequestSchema,
-  UpdateTopicRequestSchema,
-} from '../wire/gen/google/pubsub/v1/pubsub_pb.js';
+  withOperations,
+  type Actor,
+  type ConnectorResources,
+  type ResourceOperations,
+} from '../../kit/resources.js';
+import { requireAccess } from '../access.js';
+import type { GcpConfig } from '../config.js';
+import { invalidArgument } from '../errors.js';
+import { brokerErrorOf, publishForAdmin } from '../publisher/admin-publish.js';
+import { publisherOperations } from '../publisher/operations.js';
+import { parseResourceName, resourceName, type Collection } from '../resource-names.js';
+import { gcpResources } from '../resources.js';
+import type { GcpServices } from '../services.js';
+import { subscriberOperations } from '../subscriber/operations.js';
+import { SubscriptionSchema, TopicSchema } from '../wire/gen/google/pubsub/v1/pubsub_pb.js';
+import { subscriptionDefinition, topicDefinition } from './schema.js';
 
-/** Of names that are only an id. Projects are not told apart. */
+/** The project of names that are only an id. Projects are not told apart. */
 const PROJECT = 'polymq';
 
-/** Nobody who could give up. */
-const NO_CALL: CallEvents = { on: () => undefined };
-
 type Declared = Readonly<Record<string, JsonValue>> & { readonly name: string };
-type DeclaredSubscription = Declared & { readonly topic: string };
+type ServicesOf = (client: Client | undefined) => GcpServices;
 
-/**
- * Makes the topics and subscriptions that are missing, and sets what differs from the configuration. Throws an Error that
- * names the place.
- */
-export async function declareResources(
-  services: GcpServices,
-  {
-    topics,
-    subscriptions,
-  }: { readonly topics: readonly Declared[]; readonly subscriptions: readonly DeclaredSubscription[] },
-): Promise<void> {
-  for (const [i, one] of topics.entries()) {
-    await declaring(`topics[${i}]`, one, () => declareTopic(services, one));
-  }
-  for (const [i, one] of subscriptions.entries()) {
-    await declaring(`subscriptions[${i}]`, one, () => declareSubscription(services, one));
-  }
+/** How the API names one kind of resource. Its methods are `create`, `update` and `delete`, followed by `noun`. */
+interface Api {
+  readonly noun: 'Topic' | 'Subscription';
+  readonly collection: Collection;
+  readonly message: DescMessage;
+  readonly schema: v.GenericSchema<unknown, Declared>;
+  readonly keyFields: readonly string[];
+  readonly current: (services: GcpServices, name: string) => Message;
 }
 
-async function declaring(place: string, { name }: Declared, work: () => Promise<void>): Promise<void> {
-  try {
-    await work();
-  } catch (error) {
-    const why = error instanceof Error ? error.message : String(error);
-    throw new Error(`connectors.pubSub.${place} (${name}): ${why}`, { cause: error });
-  }
+const TOPICS: Api = {
+  noun: 'Topic',
+  collection: 'topics',
+  message: TopicSchema,
+  schema: topicDefinition,
+  keyFields: ['name'],
+  current: ({ catalog }, name) => catalog.requireTopic(name).resource,
+};
+
+const SUBSCRIPTIONS: Api = {
+  noun: 'Subscription',
+  collection: 'subscriptions',
+  message: SubscriptionSchema,
+  schema: subscriptionDefinition,
+  keyFields: ['name', 'topic'],
+  current: ({ catalog }, name) => catalog.requireSubscription(name).resource,
+};
+
+export function declarationsOf({ topics, subscriptions }: GcpConfig): readonly Declaration[] {
+  return [
+    ...declarationsIn('connectors.pubSub.topics', 'pubsub-topic', topics),
+    ...declarationsIn('connectors.pubSub.subscriptions', 'pubsub-subscription', subscriptions),
+  ];
 }
 
-async function declareTopic(services: GcpServices, declared: Declared): Promise<void> {
-  const json = { ...declared, name: fullName(declared.name, 'topics') };
-  const topic = fromJson(TopicSchema, json);
-  const known = services.catalog.topic(parseResourceName(json.name, 'topics').id);
-  if (known === undefined) {
-    await createTopic(services)(topic, NO_CALL);
-    return;
-  }
-  const updateMask = differing(TopicSchema, json, toJson(TopicSchema, known.resource) as JsonObject);
-  if (updateMask === undefined) return;
-  await updateTopic(services)(create(UpdateTopicRequestSchema, { topic, updateMask }), NO_CALL);
+/** The resources of the running connector. `servicesOf` gives the services as one client may use them. */
+export function runningResources(servicesOf: ServicesOf): ConnectorResources {
+  return withOperations(gcpResources(servicesOf(undefined).broker.registry), brokerErrorOf, {
+    'pubsub-topic': {
+      operations: operationsOf(servicesOf, TOPICS),
+      publish: (request) => publishForAdmin(servicesOf(request.client), request),
+    },
+    'pubsub-subscription': { operations: operationsOf(servicesOf, SUBSCRIPTIONS) },
+  });
 }
 
-async function declareSubscription(services: GcpServices, declared: DeclaredSubscription): Promise<void> {
-  const json = {
-    ...declared,
-    name: fullName(declared.name, 'subscriptions'),
-    topic: fullName(declared.topic, 'topics'),
+function operationsOf(servicesOf: ServicesOf, api: Api): ResourceOperations<Declared> {
+  const { noun, collection, message, schema, keyFields } = api;
+  const field = noun.toLowerCase();
+  const call = async ({ client }: Actor, method: string, request: object): Promise<unknown> => {
+    if (client !== undefined) requireAccess(client, method, request);
+    const services = servicesOf(client);
+    const operation = { ...publisherOperations(services), ...subscriberOperations(services) }[method];
+    return operation?.(request as never, { on: () => undefined });
   };
-  const subscription = fromJson(SubscriptionSchema, json);
-  const known = services.catalog.subscription(parseResourceName(json.name, 'subscriptions').id);
-  if (known === undefined) {
-    await createSubscription(services)(subscription, NO_CALL);
-    return;
+  return {
+    schema,
+    keyFields,
+    idOf: ({ name }) => parseResourceName(fullName(name, collection), collection).id,
+    create: (actor, definition) => call(actor, `create${noun}`, messageOf(api, definition)),
+    async update(actor, id, definition) {
+      const wanted = messageOf(api, definition);
+      const current = api.current(servicesOf(undefined), fullName(id, collection));
+      const paths = differingFields(message, definition, wanted, current);
+      if (paths.length === 0) return;
+      await call(actor, `update${noun}`, { [field]: wanted, updateMask: create(FieldMaskSchema, { paths }) });
+    },
+    delete: (actor, { id }) => call(actor, `delete${noun}`, { [field]: fullName(id, collection) }),
+  };
+}
+
+function messageOf({ message, collection }: Api, definition: Declared): Message {
+  const { name, topic } = definition;
+  const names = {
+    name: fullName(name, collection),
+    ...(typeof topic === 'string' && { topic: fullName(topic, 'topics') }),
+  };
+  try {
+    return fromJson(message, { ...definition, ...names });
+  } catch (error) {
+    throw invalidArgument((error as Error).message);
   }
-  const current = toJson(SubscriptionSchema, known.resource) as JsonObject;
-  const updateMask = differing(SubscriptionSchema, json, current);
-  if (updateMask === undefined) return;
-  const request = create(UpdateSubscriptionRequestSchema, { subscription, updateMask });
-  await updateSubscription(services)(request, NO_CALL);
 }
 
 function fullName(name: string, collection: Collection): string {
   return name.includes('/') ? name : resourceName(PROJECT, collection, name);
 }
 
-/** The fields that are declared and are not as declared; undefined when there are none. */
-function differing(schema: DescMessage, declared: Declared, current: JsonObject): FieldMask | undefined {
-  // Read and written once, a declared value has the form that current ones have.
-  const wanted = toJson(schema, fromJson(schema, declared as JsonObject)) as JsonObject;
-  const paths: string[] = [];
-  for (const { name, jsonName } of schema.fields) {
-    // Projects are not told apart, so a name differs only by its end.
-    const isNamed = jsonName in declared || name in declared;
-    if (isNamed && !isSame(endOf(jsonName, wanted[jsonName]), endOf(jsonName, current[jsonName])))
-      paths.push(name);
-  }
-  return paths.length === 0 ? undefined : create(FieldMaskSchema, { paths });
-}
-
-function endOf(field: string, value: JsonValue | undefined): JsonValue | undefined {
-  return (field === 'name' || field === 'topic') && typeof value === 'string'
-    ? value.split('/').pop()
-    : value;
-}
-
-function isSame(a: JsonValue | undefined, b: JsonValue | undefined): boolean {
-  if (a === b) return true;
-  if (typeof a !== 'object' || typeof b !== 'object' || a === null || b === null) return false;
-  const keys = new Set([...Object.keys(a), ...Object.keys(b)]);
-  const [left, right] = [a as JsonObject, b as JsonObject];
-  return [...keys].every((key) => isSame(left[key], right[key]));
+/** The fields that the definition lists and whose values differ. */
+function differingFields(
+  schema: DescMessage,
+  definition: Declared,
+  wanted: Message,
+  current: Message,
+): string[] {
+  const [left, right] = [toJson(schema, wanted) as JsonObject, toJson(schema, current) as JsonObject];
+  // Projects are not told apart, so only the ids in names are compared.
+  const valueOf = (json: JsonObject, field: string): JsonValue | undefined => {
+    const value = json[field];
+    return (field === 'name' || field === 'topic') && typeof value === 'string'
+      ? value.split('/').pop()
+      : value;
+  };
+  return schema.fields
+    .filter(({ name, jsonName }) => jsonName in definition || name in definition)
+    .filter(({ jsonName }) => !isDeepStrictEqual(valueOf(left, jsonName), valueOf(right, jsonName)))
+    .map(({ name }) => name);
 }

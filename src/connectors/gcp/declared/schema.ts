@@ -79,14 +79,17 @@ export const SUBSCRIPTION_FORM = message({
   topicMessageRetentionDuration: 'text',
 });
 
+export const topicDefinition = openStructure({ name: filledText }, json);
+export const subscriptionDefinition = openStructure({ name: filledText, topic: filledText }, json);
+
 export const declaredTopics = declarationsSetting(
-  writtenAs(openStructure({ name: filledText }, json), { ...TOPIC_FORM, ...PLAIN_NAME }),
+  writtenAs(topicDefinition, { ...TOPIC_FORM, ...PLAIN_NAME }),
   'Topics to create at every start if they are missing. Each is a name, or has `name` (an id or a full resource name) and ' +
     'any fields of the REST API. Listed fields are updated when they differ.',
 );
 
 export const declaredSubscriptions = declarationsSetting(
-  writtenAs(openStructure({ name: filledText, topic: filledText }, json), SUBSCRIPTION_FORM),
+  writtenAs(subscriptionDefinition, SUBSCRIPTION_FORM),
   'Subscriptions to create at every start if they are missing. Each has `name` and `topic` (ids or full resource names) and ' +
     'any fields of the REST API. Listed fields are updated when they differ.',
 );

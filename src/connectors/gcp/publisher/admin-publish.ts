@@ -23,7 +23,7 @@ export async function publishForAdmin(
   services: GcpServices,
   request: PublishRequest,
 ): Promise<PublishResult> {
-  const topic = resourceName(PROJECT, 'topics', request.topic.name);
+  const topic = resourceName(PROJECT, 'topics', request.resource.name);
   requireAccess(request.client, 'publish', { topic });
   const ids: string[] = [];
   const publishBatch = async (batch: readonly TopicMessage[]): Promise<void> => {
@@ -92,7 +92,7 @@ function orderingKeyOf({ groupId, tags }: TopicMessage): string {
   return groupId ?? tags.get(ORDERING_KEY_TAG) ?? '';
 }
 
-function brokerErrorOf(caught: unknown): BrokerError {
+export function brokerErrorOf(caught: unknown): BrokerError {
   if (!(caught instanceof StatusError)) return BrokerError.from(caught);
   const kinds = Object.keys(GCP_STATUS) as ErrorKind[];
   const kind = kinds.find((one) => GCP_STATUS[one] === caught.status.code) ?? 'internal';

@@ -13,8 +13,7 @@ export const MANAGEMENT_CHANNEL = 'kubemq.cluster.internal.requests';
 
 const LIST = 'list-channels';
 
-/** Channels that are part of a resource of another protocol are deleted there. */
-const FOREIGN = /^(?:sqs|sns|gcp|amqp)\./;
+type ChannelService = Pick<NativeService, 'broker' | 'client' | 'clock' | 'foreignPrefixes'>;
 
 /**
  * Channel management: `create-channel`, `delete-channel` and `list-channels` in the metadata, what of in the tags. Every
@@ -38,7 +37,7 @@ export function manageChannels(service: NativeService) {
 }
 
 /** A request that cannot be done as it is. */
-class ManagementFault extends Error {}
+export class ManagementFault extends Error {}
 
 type ManagementRequest = (
   service: NativeService,
@@ -48,8 +47,10 @@ type ManagementRequest = (
 
 /** What the metadata of a request may be. */
 const REQUESTS: Readonly<Record<string, ManagementRequest>> = {
-  'create-channel': (service, _lists, tags) => create(service, typeOf(tags), tags.get('channel') ?? ''),
-  'delete-channel': (service, _lists, tags) => remove(service, typeOf(tags), tags.get('channel') ?? ''),
+  'create-channel': (service, _lists, tags) =>
+    createChannel(service, typeOf(tags), tags.get('channel') ?? ''),
+  'delete-channel': (service, _lists, tags) =>
+    deleteChannel(service, typeOf(tags), tags.get('channel') ?? ''),
   [LIST]: async (_service, lists, tags) => {
     const list = await lists.list(typeOf(tags), tags.get('channel_search') ?? '');
     if (typeof list === 'string') throw new ManagementFault(list);
@@ -80,7 +81,11 @@ function check(type: ChannelType, channel: string): ChannelName {
   return channel as ChannelName;
 }
 
-async function create(service: NativeService, type: ChannelType, name: string): Promise<undefined> {
+export async function createChannel(
+  service: ChannelService,
+  type: ChannelType,
+  name: string,
+): Promise<undefined> {
   const { broker, client, clock } = service;
   const channel = check(type, name);
   switch (type) {
@@ -100,15 +105,17 @@ async function create(service: NativeService, type: ChannelType, name: string): 
   }
 }
 
-async function remove(
-  { broker, client }: NativeService,
+export async function deleteChannel(
+  { broker, client, foreignPrefixes }: ChannelService,
   type: ChannelType,
   name: string,
 ): Promise<undefined> {
   const channel = check(type, name);
   // First: what an alias stands for is told to who may delete it.
   client.require(KIND_OF[type], 'write', channel);
-  if (FOREIGN.test(broker.resolve(channel))) throw new ManagementFault(OWN_TEXTS.foreignChannel(name));
+  const real = broker.resolve(channel);
+  if (foreignPrefixes.some((prefix) => real.startsWith(prefix)))
+    throw new ManagementFault(OWN_TEXTS.foreignChannel(name));
   switch (type) {
     case 'queues':
       await broker.change([{ do: 'delete-queue', channel }]);

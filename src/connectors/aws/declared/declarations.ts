@@ -1,0 +1,34 @@
+import { declarationsIn, type Declaration } from '../../kit/declarations.js';
+import type { AwsConfig } from '../config.js';
+
+/** These attributes may name queues that come later in the file. */
+const REDRIVE_ATTRIBUTES: ReadonlySet<string> = new Set(['RedrivePolicy', 'RedriveAllowPolicy']);
+
+/** What the configuration declares. Subscriptions of URLs are apart, because their endpoints confirm through the listener. */
+export function declarationsOf({ queues, topics }: AwsConfig): {
+  readonly beforeListening: readonly Declaration[];
+  readonly afterListening: readonly Declaration[];
+} {
+  const allQueues = declarationsIn('connectors.aws.queues', 'sqs-queue', queues);
+  const withoutRedrive = allQueues.map(({ definition: { name, attributes, tags }, ...declaration }) => {
+    const others = Object.entries(attributes).filter(([key]) => !REDRIVE_ATTRIBUTES.has(key));
+    return {
+      ...declaration,
+      definition: { name, attributes: Object.fromEntries(others), tags },
+      onlyIfMissing: true,
+    };
+  });
+  const allTopics = declarationsIn('connectors.aws.topics', 'sns-topic', topics);
+  const subscriptions = allTopics.flatMap(({ place, definition: topic }) =>
+    topic.subscriptions.map((subscription, i) => ({
+      place: `${place}.subscriptions[${i}]`,
+      kind: 'sns-subscription',
+      definition: { topic: topic.name, ...subscription },
+    })),
+  );
+  const ofQueues = subscriptions.filter(({ definition }) => definition.url === undefined);
+  return {
+    beforeListening: [...withoutRedrive, ...allQueues, ...allTopics, ...ofQueues],
+    afterListening: subscriptions.filter(({ definition }) => definition.url !== undefined),
+  };
+}

@@ -1,0 +1,103 @@
+import * as v from 'valibot';
+import type { Broker } from '../../core/broker-api.js';
+import { OpenGate } from '../../core/access/gatekeeper.js';
+import type { ChannelName } from '../../core/channel-name.js';
+import { BrokerError } from '../../core/errors.js';
+import {
+  publishEach,
+  rejectGroups,
+  withOperations,
+  type Actor,
+  type ConnectorResources,
+  type Resource,
+  type ResourceCollection,
+  type ResourceOperations,
+} from '../kit/resources.js';
+import { filledText, structure } from '../kit/shapes/shapes.js';
+import { createChannel, deleteChannel, ManagementFault } from './operations/manage-channels.js';
+import type { NativeService } from './service.js';
+
+const definition = structure({ name: filledText });
+
+/** The queues and logs whose names have none of the `prefixes` of other connectors. Their channel is their name. */
+export function nativeResources(broker: Broker, prefixes: readonly string[]): ConnectorResources {
+  const collection = (noun: 'queue' | 'log'): ResourceCollection => {
+    const [kind, usesLog] = [`native-${noun}`, noun === 'log'];
+    const names = (prefix: string): readonly ChannelName[] =>
+      usesLog ? broker.logs(prefix) : broker.queues(prefix);
+    const isNative = (name: string): boolean => !prefixes.some((prefix) => name.startsWith(prefix));
+    const resourceOf = (name: ChannelName): Resource => ({
+      kind,
+      id: name,
+      type: noun,
+      name,
+      channel: name,
+      role: usesLog ? 'topic' : 'queue',
+      usesLog,
+      describe: () => ({ definition: { name }, links: [] }),
+    });
+    return {
+      kind,
+      *list(from) {
+        for (const name of names('')) if (name >= from && isNative(name)) yield resourceOf(name);
+      },
+      get: (id) =>
+        names(id)
+          .filter((name) => name === id && isNative(name))
+          .map(resourceOf)[0],
+      publish: ({ resource: { channel }, client, senderId, messages }) =>
+        publishEach(messages, async (message) => {
+          rejectGroups(`Native ${noun}s`, message);
+          const outgoing = {
+            channel,
+            clientId: senderId,
+            body: message.body,
+            tags: message.tags,
+            metadata: message.metadata,
+          };
+          const [outcome] = await (usesLog
+            ? client.broker.append([outgoing])
+            : client.broker.send([outgoing]));
+          if (outcome !== undefined && 'error' in outcome) throw outcome.error;
+          return outcome?.id ?? '';
+        }),
+    };
+  };
+  // The admin API treats a channel that no connector claims as a plain queue or log, which is what these are.
+  return { collections: [collection('queue'), collection('log')], find: () => undefined };
+}
+
+/** Adds `create-channel` and `delete-channel`. The native API has no request that changes a channel. */
+export function runningResources(
+  service: Pick<NativeService, 'broker' | 'clock' | 'foreignPrefixes'>,
+): ConnectorResources {
+  const serviceOf = ({ client = new OpenGate(service.broker).clientOf('') }: Actor) => ({
+    ...service,
+    client,
+    broker: client.broker,
+  });
+  const operationsOf = (
+    type: 'queues' | 'events_store',
+  ): ResourceOperations<v.InferOutput<typeof definition>> => ({
+    schema: v.pipe(
+      definition,
+      v.check(
+        ({ name }) => !service.foreignPrefixes.some((prefix) => name.startsWith(prefix)),
+        "has a name with another protocol's prefix",
+      ),
+    ),
+    idOf: ({ name }) => service.broker.baseOf(name as ChannelName),
+    create: (actor, { name }) => createChannel(serviceOf(actor), type, name),
+    delete: (actor, { id }) => deleteChannel(serviceOf(actor), type, id),
+  });
+  return withOperations(nativeResources(service.broker, service.foreignPrefixes), brokerErrorOf, {
+    'native-queue': { operations: operationsOf('queues') },
+    'native-log': { operations: operationsOf('events_store') },
+  });
+}
+
+function brokerErrorOf(caught: unknown): BrokerError {
+  return caught instanceof ManagementFault
+    ? new BrokerError('invalid-argument', caught.message)
+    : BrokerError.from(caught);
+}
