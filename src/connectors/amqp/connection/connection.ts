@@ -1,5 +1,6 @@
 import type { Socket } from 'node:net';
 import type { Timer } from '../../../base/clock.js';
+import { logRefusal } from '../../../base/refusal-log.js';
 import type { PeerConnection } from '../../kit/tcp-listener.js';
 import { isSecure, peerNameOf } from '../../kit/tls-gate.js';
 import { AMQP_LIMITS } from '../config.js';
@@ -184,6 +185,7 @@ export class AmqpConnection implements PeerConnection, CommandSink, SessionLine,
   closeConnection(error: ReplyError, culprit: MethodName | undefined): void {
     if (this.#phase === 'closing' || this.#phase === 'closed') return;
     this.context.counters.refused_commands_total++;
+    if (error.setting !== undefined) logRefusal(this.context, error.setting, error.message);
     const shape = error.culprit ?? (culprit === undefined ? { classId: 0, methodId: 0 } : shapeOf(culprit));
     this.#phase = 'closing';
     // Publishes that were read before the fault stay published.

@@ -45,7 +45,11 @@ export function refusedLogin(mechanism: string): ReplyError {
   return new ReplyError(
     403,
     `Login was refused using authentication mechanism ${mechanism}. For details see the broker logfile.`,
-    { hard: true, culprit: { classId: 0, methodId: 0 } },
+    {
+      hard: true,
+      culprit: { classId: 0, methodId: 0 },
+      setting: 'CONNECTORS_AMQP_USERS or AUTHENTICATION_ENABLE',
+    },
   );
 }
 

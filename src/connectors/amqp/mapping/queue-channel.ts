@@ -35,12 +35,14 @@ export class QueueChannelMapping {
     if (vhost === '/') return this.#rules.defaultVhost;
     if (vhost === '') throw new ReplyError(530, 'vhost  not found');
     if (vhost === this.#rules.defaultVhost) {
-      throw new ReplyError(402, `vhost '${vhost}' is reserved: connect to '/'`);
+      throw new ReplyError(402, `vhost '${vhost}' is reserved: connect to '/'`, {
+        setting: 'CONNECTORS_AMQP_DEFAULT_VHOST',
+      });
     }
     if (this.#rules.strict) {
       // Else `a%2Eb` would have the queues of `a.b`.
       const fault = vhost.includes('%2E') ? "contains '%2E'" : nameFault(vhost);
-      if (fault !== undefined) throw new ReplyError(402, `vhost name '${vhost}' ${fault}`);
+      if (fault !== undefined) throw strictRefusal(402, `vhost name '${vhost}' ${fault}`);
       return vhost.replaceAll('.', '%2E');
     }
     return encodeIllegal(vhost).replaceAll('.', '%2E');
@@ -51,14 +53,14 @@ export class QueueChannelMapping {
     let segment = queue;
     if (this.#rules.strict) {
       const fault = nameFault(queue);
-      if (fault !== undefined) throw new ReplyError(406, `queue name '${queue}' ${fault}`);
+      if (fault !== undefined) throw strictRefusal(406, `queue name '${queue}' ${fault}`);
     } else {
       segment = encodeIllegal(queue);
     }
     const channel = `${PREFIX}${vhostSegment}.${segment}`;
     // Encoded names may be longer than what was sent; their bound is the broker's own.
     if (this.#rules.strict && channel.length > CHANNEL_CHARS_MAX) {
-      throw new ReplyError(
+      throw strictRefusal(
         406,
         `the channel name of the queue is longer than ${CHANNEL_CHARS_MAX} characters`,
       );
@@ -67,6 +69,11 @@ export class QueueChannelMapping {
     if (fault !== undefined) throw new ReplyError(406, fault);
     return channel as ChannelName;
   }
+}
+
+function strictRefusal(code: 402 | 406, reason: string): ReplyError {
+  const setting = 'CONNECTORS_AMQP_STRICT_NAMES';
+  return new ReplyError(code, `${reason}; ${setting}=false allows it`, { setting });
 }
 
 function nameFault(name: string): string | undefined {

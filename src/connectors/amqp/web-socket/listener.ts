@@ -54,6 +54,7 @@ export class WebSocketListener {
       log,
       tls,
       bodies: context.bodies,
+      connectionsSetting: 'CONNECTORS_AMQP_MAX_CONNECTIONS',
       limits: { ...DEFAULT_HTTP_LIMITS, connectionsMax, bodyBytesMax: BODY_BYTES_MAX },
       head: browserGuard({ browserOrigins: context.browserOrigins, host, log }),
       handle: (exchange) => this.#handle(exchange),

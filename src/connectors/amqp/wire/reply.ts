@@ -40,6 +40,8 @@ export interface ReplyErrorOptions extends ErrorOptions {
   readonly hard?: boolean;
   /** Given when the refused frame itself says it; else whoever carries out the method knows. */
   readonly culprit?: Culprit;
+  /** The setting that caused the refusal. It is logged, because the reply keeps RabbitMQ's text and is cut at 255 bytes. */
+  readonly setting?: string | undefined;
 }
 
 /** A refusal in AMQP's own words. Thrown anywhere below a connection, which turns it into channel.close or connection.close. */
@@ -48,6 +50,7 @@ export class ReplyError extends Error {
   readonly hard: boolean;
 
   readonly culprit: Culprit | undefined;
+  readonly setting: string | undefined;
 
   constructor(code: ReplyCode, explanation: string, options: ReplyErrorOptions = {}) {
     super(explanation, options);
@@ -55,6 +58,7 @@ export class ReplyError extends Error {
     this.code = code;
     this.hard = options.hard ?? !SOFT.has(code);
     this.culprit = options.culprit;
+    this.setting = options.setting;
   }
 
   /** `NAME - explanation`, cut to what a short string holds. */
