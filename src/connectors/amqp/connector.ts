@@ -116,7 +116,14 @@ export class AmqpConnector implements Connector {
   #listenersOf({ port, tlsPort, maxConnections }: AmqpConfig): readonly Listener[] {
     const { host, clock, tls } = this.#context;
     const accept = (socket: Socket): PeerConnection => this.#accept(socket, socket);
-    const common = { host, clock, log: this.#shared.log, connectionsMax: maxConnections, accept };
+    const common = {
+      host,
+      clock,
+      log: this.#shared.log,
+      connectionsMax: maxConnections,
+      connectionsSetting: 'CONNECTORS_AMQP_MAX_CONNECTIONS',
+      accept,
+    };
     const plain = { name: this.name, listener: new TcpListener({ ...common, port }) };
     if (tls === undefined) return [plain];
     const source = withoutPlain(tls);
