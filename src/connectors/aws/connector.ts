@@ -85,6 +85,7 @@ export class AwsConnector implements Connector {
     this.#listener = new HttpListener({
       host,
       port: config.port,
+      connectionsSetting: 'CONNECTORS_AWS_CONNECTIONS_MAX',
       limits: {
         ...DEFAULT_HTTP_LIMITS,
         connectionsMax: config.connectionsMax,
