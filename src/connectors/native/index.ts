@@ -98,6 +98,7 @@ class NativeConnector implements Connector {
       host,
       port: this.#config.port,
       maxReceiveBytes: this.#config.bodyLimit + ENVELOPE_BYTES,
+      sizeSetting: 'GRPC_BODY_LIMIT',
       bodies,
       check: credentialCheck(identity, nativeStatus),
       clock,
