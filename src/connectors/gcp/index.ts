@@ -142,6 +142,7 @@ class GcpConnector implements Connector {
       host,
       port: config.port,
       maxReceiveBytes: config.maxMessageBytes + GCP_LIMITS.receiveMarginBytes,
+      sizeSetting: 'CONNECTORS_PUB_SUB_MAX_MESSAGE_BYTES',
       bodies,
       check,
       clock,
