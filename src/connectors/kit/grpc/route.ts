@@ -48,8 +48,8 @@ export function routeOf(head: RequestHead, methods: ReadonlyMap<string, ServedMe
   const ms = timeout === undefined ? undefined : timeoutMs(timeout);
   if (timeout !== undefined && ms === undefined)
     return { code: status.INTERNAL, details: 'Malformed grpc-timeout' };
-  const { method, handler, check, requestBytesMax } = served;
-  return { method, handler, check, requestBytesMax, compression, timeoutMs: ms };
+  const { method, handler, check, requestBytesMax, sizeSetting } = served;
+  return { method, handler, check, requestBytesMax, sizeSetting, compression, timeoutMs: ms };
 }
 
 export function isRefusal(route: Route | Refusal): route is Refusal {
