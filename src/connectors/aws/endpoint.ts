@@ -1,5 +1,6 @@
 import { LinkedList } from '../../base/linked-list.js';
 import { OVER_BUDGET_TEXT } from '../../base/body-budget.js';
+import { logRefusal } from '../../base/refusal-log.js';
 import type { HttpExchange } from '../kit/http-listener.js';
 import { Lockstep } from '../kit/lockstep.js';
 import { AccessDenied } from '../../core/access/resource.js';
@@ -77,7 +78,10 @@ export class AwsEndpoint implements CallHost {
   head(exchange: HttpExchange): undefined {
     const { authentication } = this.#services;
     if (authentication.required && !exchange.hasBodyArrived)
-      checkSignatureHead(authentication, exchange, (fault) => this.#refuse(exchange, fault));
+      checkSignatureHead(authentication, exchange, (fault) => {
+        logRefusal(this.#services, 'CONNECTORS_AWS_CREDENTIALS', fault.message);
+        this.#refuse(exchange, fault);
+      });
     return undefined;
   }
 
@@ -210,7 +214,13 @@ export class AwsEndpoint implements CallHost {
   ): void {
     const { authentication } = this.#services;
     if (!authentication.required || 'carried' in exchange) return;
-    authentication[how](exchange, service);
+    try {
+      authentication[how](exchange, service);
+    } catch (caught) {
+      if (caught instanceof AwsFault)
+        logRefusal(this.#services, 'CONNECTORS_AWS_CREDENTIALS', caught.message);
+      throw caught;
+    }
   }
 
   #requestIdOf(exchange: Exchange): string {
