@@ -207,6 +207,8 @@ export class AwsConnector implements Connector {
         webhook_dead_lettered: deadLettered,
         webhook_dropped: dropped,
       },
+      gauges: ['waiting_receives'],
+      families: [this.#endpoint.durations.family()],
     };
   }
 }

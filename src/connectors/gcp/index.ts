@@ -247,6 +247,15 @@ class GcpConnector implements Connector {
         stream_held_messages: subscriptions.heldCount,
         ...this.#features.counters(),
       },
+      gauges: [
+        'topics',
+        'subscriptions',
+        'schemas',
+        'streaming_pull_streams',
+        'stream_held_messages',
+        'push_subscriptions',
+        'push_requests_open',
+      ],
       families: this.#families(),
     };
   }

@@ -3,6 +3,7 @@ import type { Gatekeeper } from '../../core/access/gatekeeper.js';
 import type { Broker } from '../../core/broker-api.js';
 import type { Placement } from '../../core/ports/placement.js';
 import type { Clock } from '../../base/clock.js';
+import type { MetricSample } from '../../base/duration-histogram.js';
 import type { IdSource } from '../../base/ids.js';
 import type { Log } from '../../base/log.js';
 import type { BodyBudget } from '../../base/body-budget.js';
@@ -18,14 +19,7 @@ export interface Address {
   readonly port: number;
 }
 
-export interface MetricSample {
-  /** Behind the family's name, as histograms have it: `_bucket`, `_sum`, `_count`. */
-  readonly suffix?: string;
-  readonly labels?: Readonly<Record<string, string>>;
-  readonly value: number;
-}
-
-/** Figures under a name of their own, labelled: what a scrape shows of them besides the counters. */
+/** A Prometheus metric that a connector reports under its own name. */
 export interface MetricFamily {
   readonly name: string;
   readonly help: string;
@@ -37,6 +31,8 @@ export interface MetricFamily {
 export interface ConnectorStatus {
   readonly connections: number;
   readonly counters: Readonly<Record<string, number>>;
+  /** The names in `counters` whose values can fall. All others are running totals. */
+  readonly gauges?: readonly string[];
   readonly families?: readonly MetricFamily[];
 }
 

@@ -169,6 +169,7 @@ class NativeConnector implements Connector {
     return {
       connections: (this.#grpc?.connections() ?? 0) + (this.#rest?.connections() ?? 0),
       counters: { ...this.#counters, open_streams: this.#sessions.count },
+      gauges: ['open_streams'],
     };
   }
 }
