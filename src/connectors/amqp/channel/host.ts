@@ -30,6 +30,8 @@ export interface ChannelHost {
   readonly placement: Placement | undefined;
   readonly ids: IdSource;
   readonly clock: Clock;
+  /** Logs the setting that caused a refusal. Absent for clients inside the broker. */
+  logRefusal?(setting: string, reason: string): void;
   readonly config: AmqpConfig;
   readonly topology: Topology;
   readonly vhost: Vhost;

@@ -1,5 +1,6 @@
 import type { Clock } from '../../../base/clock.js';
 import type { IdSource } from '../../../base/ids.js';
+import { logRefusal } from '../../../base/refusal-log.js';
 import type { Broker } from '../../../core/broker-api.js';
 import type { Placement } from '../../../core/ports/placement.js';
 import type { OutgoingMessage } from '../../../core/message.js';
@@ -132,6 +133,10 @@ export class OpenSession implements ChannelsHost, PublisherHost {
     this.publisher.flush();
     this.#settlements.flush();
     this.flushSoon();
+  }
+
+  logRefusal(setting: string, reason: string): void {
+    logRefusal(this.#line.context, setting, reason);
   }
 
   closeConnection(error: ReplyError, culprit: MethodName | undefined): void {
