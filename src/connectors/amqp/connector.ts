@@ -152,7 +152,7 @@ export class AmqpConnector implements Connector {
         .completeStrategies()
         .catch((error: unknown) =>
           this.#shared.log.warn(
-            'Failed to turn on at-least-once dead-lettering for stored AMQP queues; they use at-most-once until the next start',
+            'Failed to update the dead-letter strategy or delivery limit of stored quorum queues; they keep the old ones until the next start',
             { error },
           ),
         );

@@ -42,11 +42,6 @@ export class Acknowledgements {
     this.#channel = channel;
   }
 
-  /** The newest delivery tag; 0 = none yet. */
-  get lastTag(): number {
-    return this.#lastTag;
-  }
-
   get size(): number {
     return this.#unacked.size;
   }

@@ -237,18 +237,18 @@ export class AmqpChannel implements AckedChannel {
       : acknowledgements.add(delivery, { queue, consumer, ackTimeoutMs });
     const { body } = delivery.message;
     const { frameMax } = this.host;
-    const { route, properties } = deliveryParts(delivery, queue, { to: 'consumer', frameMax });
+    const { route, properties } = deliveryParts(delivery, queue, { countsFirst: false, frameMax });
     const content = { route, properties, body };
     this.host.writer.deliver(this.number, consumer.tagBytes, tag, delivery.redelivered, content);
     this.host.vhost.tracer?.delivered(this, content, queue, delivery.redelivered);
     return body.length;
   }
 
-  /** How replies are written to this channel: under the number of the next delivery, as RabbitMQ does; dropped when its client does not read. */
+  /** Returns the function that writes direct replies to this channel. It drops them while the client does not read. */
   replyDelivery(tagBytes: Buffer): ReplyConsumer['deliver'] {
     return (content) => {
       if (this.host.bufferedBytes > AMQP_LIMITS.replyBufferBytes) return false;
-      this.host.writer.deliver(this.number, tagBytes, this.acknowledgements.lastTag + 1, false, content);
+      this.host.writer.deliver(this.number, tagBytes, this.acknowledgements.nextTag(), false, content);
       this.host.flushSoon();
       return true;
     };

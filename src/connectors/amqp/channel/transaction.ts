@@ -14,6 +14,8 @@ export interface HeldPublish {
   readonly messages: readonly OutgoingMessage[];
   /** Mandatory and for no queue: what is returned at commit. */
   readonly returned: Content | undefined;
+  /** Sends it as a direct reply, at the commit. */
+  readonly reply: (() => void) | undefined;
   readonly bytes: number;
 }
 

@@ -5,8 +5,8 @@ import type { OutgoingMessage } from '../../../core/message.js';
 import type { LeaseToken, SendOutcome } from '../../../core/queue/types.js';
 import type { AccessPolicy, Identity } from '../access/access-policy.js';
 import type { AmqpChannel } from '../channel/amqp-channel.js';
-import type { DirectReplies } from '../channel/direct-replies.js';
-import { REPLY_QUEUE } from '../channel/direct-replies.js';
+import type { DirectReplies, ReplyConsumer } from '../channel/direct-replies.js';
+import { isReplyName, REPLY_QUEUE } from '../channel/direct-replies.js';
 import type { Transaction } from '../channel/transaction.js';
 import { AMQP_LIMITS, type AmqpConfig } from '../config.js';
 import type { PublishProperties } from '../mapping/publish-properties.js';
@@ -50,6 +50,18 @@ interface Published {
   readonly publish: PublishMethod;
   readonly read: PublishProperties;
   readonly body: Buffer;
+}
+
+type Requester = Pick<ReplyConsumer, 'deliver'>;
+
+const NO_REQUESTERS: readonly Requester[] = [];
+
+/** RabbitMQ 4 counts a direct reply as routed without checking that its requester is still there. */
+const ABSENT_REQUESTER: Requester = { deliver: () => true };
+
+/** Sends a direct reply. Returns whether any requester took it. */
+function deliverReply(requesters: readonly Requester[], content: Content): boolean {
+  return requesters.filter((requester) => requester.deliver(content)).length > 0;
 }
 
 /** For how many queues one batch takes a publish. */
@@ -99,9 +111,9 @@ export class Publisher {
     const read = this.#forReply(channel, this.#router.read(properties));
     if (read.userId !== undefined) this.#checkUser(read.userId);
     const queues = this.#router.route(publish, read);
-    const replied =
-      queues.length === 0 || read.extraKeys.length > 0 ? this.#reply(publish, read, body) : false;
     const content = { publish, read, body };
+    const requesters =
+      queues.length === 0 || read.extraKeys.length > 0 ? this.#requesters(content) : NO_REQUESTERS;
     this.published++;
     this.#host.vhost.tracer?.published(
       channel,
@@ -109,7 +121,7 @@ export class Publisher {
       queues,
     );
     if (channel.transaction !== undefined) {
-      if (!replied || queues.length > 0) this.#holdBack(channel.transaction, queues, content);
+      this.#holdBack(channel.transaction, queues, requesters, content);
       if (this.#batch.channels.length === 0 && this.#alarm() !== undefined) {
         // Nothing is stored before the commit. An empty entry in the batch blocks the connection now.
         this.#batch.add(channel, 0, [], []);
@@ -118,6 +130,9 @@ export class Publisher {
       return;
     }
     const number = channel.confirms?.take() ?? 0;
+    const replied =
+      requesters.length > 0 &&
+      deliverReply(requesters, { route: publish.route, properties: read.bytes, body });
     if (queues.length === 0 && publish.args.mandatory && !replied) this.#return(channel, publish, read, body);
     if (queues.length > 1 && queues.length > queuesPerBatch(queues, content)) {
       this.#publishWide(channel, number, queues, content);
@@ -168,19 +183,14 @@ export class Publisher {
     return { ...read, replyTo: replyConsumer.name, bytes: encodeProperties(properties) };
   }
 
-  /** A reply goes straight to who asked, also from a transaction; true when somebody took it. */
-  #reply(publish: PublishMethod, read: PublishProperties, body: Buffer): boolean {
-    const { exchange, routingKey } = publish.args;
-    if (exchange !== '') return false;
+  /** The direct reply consumers that a publish reaches. */
+  #requesters({ publish, read }: Published): readonly Requester[] {
+    if (publish.args.exchange !== '') return NO_REQUESTERS;
     const { config, replies, vhost } = this.#host;
-    let taken = false;
-    for (const key of read.extraKeys.length === 0 ? [routingKey] : new Set([routingKey, ...read.extraKeys])) {
-      const consumer = replies.find(vhost, key);
-      // RabbitMQ 4 does not check whether the requester is still there.
-      if (config.rabbitmq4Strict && key.startsWith(`${REPLY_QUEUE}.`)) taken = true;
-      if (consumer?.deliver({ route: publish.route, properties: read.bytes, body }) === true) taken = true;
-    }
-    return taken;
+    return [...new Set(keysOf(publish, read))].flatMap(
+      (key) =>
+        replies.find(vhost, key) ?? (config.rabbitmq4Strict && isReplyName(key) ? ABSENT_REQUESTER : []),
+    );
   }
 
   /** One for each queue: all but the first are copies, so that the content is stored once. */
@@ -206,16 +216,23 @@ export class Publisher {
   }
 
   /** In a transaction: routed now, sent and returned at its commit. */
-  #holdBack(transaction: Transaction, queues: readonly Queue[], content: Published): void {
+  #holdBack(
+    transaction: Transaction,
+    queues: readonly Queue[],
+    requesters: readonly Requester[],
+    content: Published,
+  ): void {
     const { publish, read, body } = content;
-    const returned = queues.length === 0 && publish.args.mandatory;
+    const wire = { route: publish.route, properties: read.bytes, body };
+    const returned = queues.length + requesters.length === 0 && publish.args.mandatory;
     if (returned) this.returned++;
     transaction.publish({
       exchange: publish.args.exchange,
       keys: keysOf(publish, read),
       queues,
       messages: this.#messages(queues, content),
-      returned: returned ? { route: publish.route, properties: read.bytes, body } : undefined,
+      returned: returned ? wire : undefined,
+      reply: requesters.length > 0 ? () => deliverReply(requesters, wire) : undefined,
       bytes: body.length * Math.max(queues.length, 1),
     });
   }

@@ -7,13 +7,13 @@ import type { MessageParts } from './message-origin.js';
 import { partsOf } from './message-origin.js';
 
 /**
- * Exchange, key and properties a delivery shows, in a content header of at most `frameMax` bytes. Consumers are told of deliveries
- * before this one, a get is also told of none (measured on RabbitMQ).
+ * The exchange, routing key and properties of a delivery, in a content header of at most `frameMax` bytes. With `countsFirst`, a quorum queue
+ * adds `x-delivery-count` to a first delivery too, as RabbitMQ 3 does for `basic.get`.
  */
 export function deliveryParts(
   delivery: Delivery,
   queue: Queue,
-  { to, frameMax }: { readonly to: 'consumer' | 'get'; readonly frameMax: number },
+  { countsFirst, frameMax }: { readonly countsFirst: boolean; readonly frameMax: number },
 ): MessageParts {
   const stored = partsOf(delivery.message);
   const parts =
@@ -24,7 +24,7 @@ export function deliveryParts(
     case 'classic':
       return parts;
     case 'quorum':
-      return to === 'consumer' && delivery.receiveCount === 1
+      return !countsFirst && delivery.receiveCount === 1
         ? parts
         : withIntegerHeader(parts, 'x-delivery-count', delivery.receiveCount - 1, frameMax);
     case 'stream':

@@ -108,10 +108,10 @@ function checkType(channel: AmqpChannel, queue: Queue, args: Args): void {
     return;
   }
   if (args.noAck) {
-    throw new ReplyError(540, `automatic acknowledgement not supported by stream queues ${subject}`);
+    throw new ReplyError(540, `automatic acknowledgement not supported by stream ${subject}`);
   }
   if (channel.prefetch === 0) {
-    throw new ReplyError(406, `consumer prefetch count is not set for '${subject}'`);
+    throw new ReplyError(406, `consumer prefetch count is not set for stream ${subject}`);
   }
 }
 

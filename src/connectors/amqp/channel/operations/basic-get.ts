@@ -32,7 +32,10 @@ export async function basicGet(channel: AmqpChannel, args: MethodArgs<'basic.get
     return;
   }
   const { host, acknowledgements } = channel;
-  const { route, properties } = deliveryParts(delivery, queue, { to: 'get', frameMax: host.frameMax });
+  const { route, properties } = deliveryParts(delivery, queue, {
+    countsFirst: !host.config.rabbitmq4Strict,
+    frameMax: host.frameMax,
+  });
   const left = broker.queueStats(queue.channel)?.ready ?? 0;
   const holder = { queue, consumer: undefined, ackTimeoutMs: ackTimeoutOf(host, queue) };
   const tag = args.noAck ? acknowledgements.nextTag() : acknowledgements.add(delivery, holder);

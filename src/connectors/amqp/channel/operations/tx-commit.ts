@@ -28,6 +28,7 @@ export async function txCommit(channel: AmqpChannel): Promise<void> {
     throw new ReplyError(406, 'partial tx completion');
   }
   channel.acknowledgements.committed(settlements);
+  for (const { reply } of publishes) reply?.();
   if (channel.closed) return;
   for (const { returned } of publishes) {
     if (returned !== undefined) host.writer.return(channel.number, 312, 'NO_ROUTE', returned);
