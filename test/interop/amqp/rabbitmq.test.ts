@@ -1,14 +1,13 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { CLIENT_SCENARIOS } from './client-scenarios.js';
 import { runProbe } from './probe-run.js';
-import { PROBES } from './probes/index.js';
 import recorded from './rabbitmq-3.10-answers.json' with { type: 'json' };
 import type { RabbitMq } from './rabbitmq.js';
 import { rabbitMqInstalled, startRabbitMq } from './rabbitmq.js';
 
 const ANSWERS: Readonly<Record<string, readonly string[]>> = recorded;
 
-// The other half of the comparison: what is expected of us is what RabbitMQ does, today and on this machine.
+// Checks the probes and client scenarios themselves against Debian's RabbitMQ 3.10. Polymq is compared with 4.2 in dialect.test.ts.
 describe.skipIf(!rabbitMqInstalled)('RabbitMQ itself', () => {
   let rabbit: RabbitMq;
   beforeAll(async () => {
@@ -20,7 +19,7 @@ describe.skipIf(!rabbitMqInstalled)('RabbitMQ itself', () => {
     it.skipIf(skip === true)(name, () => run(rabbit.port));
   }
 
-  for (const name of Object.keys(PROBES)) {
+  for (const name of Object.keys(ANSWERS)) {
     it(name, async () => {
       expect(await runProbe(name, rabbit)).toEqual(ANSWERS[name]);
     });

@@ -1,15 +1,27 @@
 import { spawn, spawnSync } from 'node:child_process';
 import { existsSync, mkdirSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { delimiter, join } from 'node:path';
 import { temporaryFolder } from '../../support/folder.js';
 import { freePort } from '../../support/free-port.js';
 
-/** The script itself: the one on the search path changes the user when it is root's. */
-const SCRIPT = '/usr/lib/rabbitmq/bin/rabbitmq-server';
+/** The prefix under which Debian installs RabbitMQ. */
+const SYSTEM_PREFIX = '/usr';
 
-export const rabbitMqInstalled = existsSync(SCRIPT);
+/** Keeps Erlang's distribution port, which listens on all addresses by default, on loopback. */
+const LOOPBACK_DISTRIBUTION = '-kernel inet_dist_use_interface {127,0,0,1}';
+
+/** The folder with RabbitMQ's own scripts. Debian's wrappers on the search path would switch to another user. */
+function scriptsFolder(prefix: string): string | undefined {
+  return ['sbin', 'bin']
+    .map((name) => join(prefix, 'lib', 'rabbitmq', name))
+    .find((folder) => existsSync(join(folder, 'rabbitmq-server')));
+}
+
+export const rabbitMqInstalled = scriptsFolder(SYSTEM_PREFIX) !== undefined;
 
 export interface RabbitMq {
+  /** The major and minor version, such as `4.2`. */
+  readonly series: string;
   readonly port: number;
   readonly managementPort: number;
   /** Runs `rabbitmqctl` with these arguments. Takes seconds. */
@@ -17,8 +29,14 @@ export interface RabbitMq {
   stop(): Promise<void>;
 }
 
-/** Debian's RabbitMQ with the plugins that come with it, in a folder and on ports of its own. */
-export async function startRabbitMq(): Promise<RabbitMq> {
+/** Starts the RabbitMQ that is installed under `prefix`, in a temporary folder and on free loopback ports. */
+export async function startRabbitMq(prefix = SYSTEM_PREFIX): Promise<RabbitMq> {
+  const scripts = scriptsFolder(prefix);
+  if (scripts === undefined) {
+    throw new Error(
+      `No RabbitMQ in ${join(prefix, 'lib', 'rabbitmq')}. CONTRIBUTING.md says how to install one.`,
+    );
+  }
   const folder = temporaryFolder();
   const [port, managementPort] = [await freePort(), await freePort()];
   const [distribution, mapper] = [await freePort(), await freePort()];
@@ -28,7 +46,7 @@ export async function startRabbitMq(): Promise<RabbitMq> {
   const settings = Object.entries(http).map(([key, value]) => `management.tcp.${key} = ${value}\n`);
   writeFileSync(join(folder.path, 'rabbitmq.conf'), settings.join(''));
   const env = {
-    PATH: process.env['PATH'] ?? '',
+    PATH: [join(prefix, 'bin'), process.env['PATH'] ?? ''].join(delimiter),
     HOME: join(folder.path, 'home'),
     ERL_EPMD_PORT: String(mapper),
     ERL_EPMD_ADDRESS: '127.0.0.1',
@@ -42,9 +60,10 @@ export async function startRabbitMq(): Promise<RabbitMq> {
     RABBITMQ_ENABLED_PLUGINS_FILE: join(folder.path, 'plugins'),
     RABBITMQ_CONFIG_FILE: join(folder.path, 'rabbitmq'),
     RABBITMQ_CONF_ENV_FILE: join(folder.path, 'none'),
-    RABBITMQ_SERVER_ADDITIONAL_ERL_ARGS: '+S 1:1',
+    RABBITMQ_SERVER_ADDITIONAL_ERL_ARGS: `+S 1:1 ${LOOPBACK_DISTRIBUTION}`,
+    RABBITMQ_CTL_ERL_ARGS: LOOPBACK_DISTRIBUTION,
   };
-  const child = spawn(SCRIPT, [], { env, stdio: ['ignore', 'pipe', 'pipe'] });
+  const child = spawn(join(scripts, 'rabbitmq-server'), [], { env, stdio: ['ignore', 'pipe', 'pipe'] });
   const exited = new Promise<void>((resolve) => child.once('exit', () => resolve()));
   const stop = async (): Promise<void> => {
     child.kill('SIGTERM');
@@ -64,9 +83,10 @@ export async function startRabbitMq(): Promise<RabbitMq> {
     void exited.then(() => reject(new Error(`rabbitmq-server ended:\n${output}`)));
   });
   const ctl = (...args: readonly string[]): void => {
-    const script = SCRIPT.replace('rabbitmq-server', 'rabbitmqctl');
+    const script = join(scripts, 'rabbitmqctl');
     const done = spawnSync(script, ['-n', env.RABBITMQ_NODENAME, ...args], { env, encoding: 'utf8' });
     if (done.status !== 0) throw new Error(`rabbitmqctl ${args.join(' ')}:\n${done.stdout}${done.stderr}`);
   };
-  return { port, managementPort, stop, ctl };
+  const series = /RabbitMQ (\d+\.\d+)/.exec(output)?.[1] ?? 'unknown';
+  return { series, port, managementPort, stop, ctl };
 }

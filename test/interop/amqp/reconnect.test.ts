@@ -150,6 +150,8 @@ describe('a declaration waits for the deletion of', () => {
     const raw = await open();
     const options = { durable: true, arguments: table({ 'x-expires': 1000 }) };
     await raw.declare('idle', options);
+    raw.publish('idle', 'deleted with the queue');
+    expect(await raw.declare('idle', options)).toBe('queue.declare-ok idle 1 0');
     server.faults.holdCommits = true;
     clock.advance(1000);
     expect(await declareDuringDeletion(raw, 'idle', options)).toBe('queue.declare-ok idle 0 0');

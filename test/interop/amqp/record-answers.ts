@@ -1,37 +1,44 @@
-import { readFileSync, writeFileSync } from 'node:fs';
+import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { parseArgs } from 'node:util';
 import { runProbe } from './probe-run.js';
 import { PROBES } from './probes/index.js';
-import { rabbitMqInstalled, startRabbitMq } from './rabbitmq.js';
+import type { RabbitMq } from './rabbitmq.js';
+import { startRabbitMq } from './rabbitmq.js';
 
 /**
- * Asks this machine's RabbitMQ what it answers to the probes and writes it to `rabbitmq-3.10-answers.json`, which the tests
- * compare us with: `npm run record:amqp` for those without an answer, `npm run record:amqp -- text…` for those whose name
- * holds one of the texts.
+ * Runs probes against a real RabbitMQ and saves its answers in `rabbitmq-<major>.<minor>-answers.json`.
+ *
+ *     npm run record:amqp -- [--rabbitmq PREFIX] [TEXT…]
+ *
+ * PREFIX is where RabbitMQ is installed (default: `/usr`). With TEXT, the probes whose names contain one of the texts are
+ * recorded. Without, those that have no answer yet are.
  */
-const FILE = join(import.meta.dirname, 'rabbitmq-3.10-answers.json');
-
-async function record(wanted: readonly string[]): Promise<void> {
-  const recorded = JSON.parse(readFileSync(FILE, 'utf8')) as Record<string, readonly string[]>;
+async function record(rabbit: RabbitMq, wanted: readonly string[]): Promise<void> {
+  const file = join(import.meta.dirname, `rabbitmq-${rabbit.series}-answers.json`);
+  const json = existsSync(file) ? readFileSync(file, 'utf8') : '{}';
+  const recorded = JSON.parse(json) as Record<string, readonly string[]>;
   const names = Object.keys(PROBES).filter((name) =>
     wanted.length === 0 ? recorded[name] === undefined : wanted.some((text) => name.includes(text)),
   );
-  const rabbit = await startRabbitMq();
-  try {
-    for (const name of names) {
+  for (const name of names) {
+    try {
       const answers = await runProbe(name, rabbit);
       recorded[name] = answers;
       process.stdout.write(`${name}\n${answers.map((answer) => `    ${answer}\n`).join('')}`);
+    } catch (caught) {
+      process.stderr.write(`The probe '${name}' failed and was not recorded: ${String(caught)}\n`);
+      process.exitCode = 1;
     }
-  } finally {
-    await rabbit.stop();
   }
-  const inOrder = Object.fromEntries(
-    Object.keys(PROBES).flatMap((name) => (recorded[name] === undefined ? [] : [[name, recorded[name]]])),
-  );
-  // Prettier's form follows with `npm run format`.
-  writeFileSync(FILE, `${JSON.stringify(inOrder, undefined, 2)}\n`);
+  const inOrder = Object.fromEntries(Object.keys(PROBES).map((name) => [name, recorded[name]]));
+  // `npm run format` brings the file into Prettier's form.
+  writeFileSync(file, `${JSON.stringify(inOrder, undefined, 2)}\n`);
 }
 
-if (!rabbitMqInstalled) throw new Error('RabbitMQ is not installed: see the Debian package rabbitmq-server');
-await record(process.argv.slice(2));
+const { values, positionals } = parseArgs({
+  options: { rabbitmq: { type: 'string' } },
+  allowPositionals: true,
+});
+const rabbit = await startRabbitMq(values.rabbitmq);
+await record(rabbit, positionals).finally(() => rabbit.stop());

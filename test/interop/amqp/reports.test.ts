@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { PROBES } from './probes/index.js';
-import recorded from './rabbitmq-3.10-answers.json' with { type: 'json' };
+import recorded from './rabbitmq-4.2-answers.json' with { type: 'json' };
 
 /** A dialogue that is held with RabbitMQ too (dialect.test.ts), or a test: its file and its title. */
 type Proof = { readonly probe: string } | { readonly file: string; readonly title: string };

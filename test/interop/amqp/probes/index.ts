@@ -19,6 +19,7 @@ import { DELIVERIES_PROBES } from './deliveries.js';
 import { MESSAGES_PROBES } from './messages.js';
 import type { Probe } from './probe.js';
 import { QUORUM_PROBES } from './quorum.js';
+import { RABBITMQ_4_PROBES } from './rabbitmq-4.js';
 import { REFUSALS_PROBES } from './refusals.js';
 import { REPLIES_PROBES } from './replies.js';
 import { STREAMS_PROBES } from './streams.js';
@@ -50,4 +51,5 @@ export const PROBES: Readonly<Record<string, Probe>> = {
   ...REPORTS_PROBES,
   ...ARGUMENTS_PROBES,
   ...FRAMES_PROBES,
+  ...RABBITMQ_4_PROBES,
 };

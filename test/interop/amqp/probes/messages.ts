@@ -225,7 +225,7 @@ export const MESSAGES_PROBES: Readonly<Record<string, Probe>> = {
     return [await one.get('p.types'), await one.get('p.types')];
   },
   'large bodies in frames': async (_one, { port }) => {
-    const small = await RawAmqp.open(port, { frameMax: 4096 });
+    const small = await RawAmqp.open(port, { frameMax: 8192 });
     await small.declare('p.large');
     small.write(
       methodFrame(1, 'basic.publish', {
@@ -236,7 +236,7 @@ export const MESSAGES_PROBES: Readonly<Record<string, Probe>> = {
         immediate: false,
       }),
     );
-    small.write(contentFrames(1, Buffer.alloc(100_000, 1), {}, 4088));
+    small.write(contentFrames(1, Buffer.alloc(100_000, 1), {}, 8184));
     const answer = await small.get('p.large');
     await small.close();
     return [answer];

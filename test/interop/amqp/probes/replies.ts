@@ -1,6 +1,5 @@
-import { EMPTY_TABLE } from '../../../../src/connectors/amqp/wire/field-table.js';
 import type { RawAmqp } from '../../../support/raw-amqp.js';
-import { bindTo, each, reopened } from './probe.js';
+import { alone, bindTo, each, reopened } from './probe.js';
 import type { Probe } from './probe.js';
 
 const REPLY_TO = 'amq.rabbitmq.reply-to';
@@ -76,29 +75,38 @@ export const REPLIES_PROBES: Readonly<Record<string, Probe>> = {
       () => two.declare(REPLY_TO),
       () => two.declare(name, passive),
       () => two.declare(name),
-      () => two.declare(`${REPLY_TO}.dead`, passive),
-      () => two.declare(`${REPLY_TO}.dead`),
       () => two.get(REPLY_TO),
-      () => two.get(name),
       () => two.bind(REPLY_TO, 'amq.direct', 'k'),
-      () => two.bind(name, 'amq.direct', 'k'),
-      () =>
-        two.call(1, 'queue.unbind', {
-          ticket: 0,
-          queue: name,
-          exchange: 'amq.direct',
-          routingKey: 'k',
-          arguments: EMPTY_TABLE,
-        }),
-      () => two.call(1, 'queue.purge', { ticket: 0, queue: name, nowait: false }),
-      () => two.call(1, 'queue.delete', { ...bindTo, queue: name, ifUnused: false, ifEmpty: false }),
       () => two.call(1, 'queue.delete', { ...bindTo, queue: REPLY_TO, ifUnused: true, ifEmpty: false }),
-      () => two.consume(name, 't', { noAck: true }),
     ]);
     two.publish(name, 'still there');
     answers.push(await one.answer());
     await two.close();
     return masked(answers);
+  },
+  'direct reply-to: using a name as a queue': async (one, { port }) => {
+    await consumeReplies(one);
+    const queue = await replyName(one);
+    const calls: readonly ((two: RawAmqp) => Promise<string>)[] = [
+      (two) => two.get(queue),
+      (two) => two.bind(queue, 'amq.direct', 'k'),
+      (two) => two.call(1, 'queue.unbind', { ...bindTo, queue, exchange: 'amq.direct', routingKey: 'k' }),
+      (two) => two.call(1, 'queue.purge', { ticket: 0, queue, nowait: false }),
+      (two) => two.call(1, 'queue.delete', { ...bindTo, queue, ifUnused: false, ifEmpty: false }),
+      (two) => two.consume(queue, 't', { noAck: true }),
+    ];
+    const answers: string[] = [];
+    for (const call of calls) answers.push(await alone(port, call));
+    one.publish(queue, 'still there');
+    return masked([...answers, await one.answer()]);
+  },
+  'direct reply-to: asking for a malformed name': async (one) =>
+    masked([await one.declare(`${REPLY_TO}.dead`, { passive: true })]),
+  'direct reply-to: asking for the name of a requester that left': async (one) => {
+    await consumeReplies(one);
+    const name = await replyName(one);
+    await one.call(1, 'basic.cancel', { consumerTag: 't', nowait: false });
+    return masked(await each(one, [() => one.declare(name, { passive: true }), () => one.declare(name)]));
   },
   'direct reply-to: in a transaction, and with CC': async (one, { another }) => {
     await consumeReplies(one);
