@@ -1,5 +1,6 @@
 import type { Broker } from '../core/broker-api.js';
 import { channelName } from '../core/channel-name.js';
+import { BrokerError } from '../core/errors.js';
 
 /**
  * Makes `alias` another name of `channel`; nothing happens when it already is. When it is another channel's name it is taken
@@ -14,5 +15,12 @@ export async function setAlias(
   await broker.refresh([]);
   const known = broker.aliases(alias).find((one) => one.alias === alias);
   if (known?.channel === broker.resolve(channel)) return;
+  if (known !== undefined && names.replace !== true) {
+    throw new BrokerError(
+      'already-exists',
+      `'${alias}' is already an alias of '${known.channel}'. Remove that alias first.`,
+    );
+  }
+  // With `keep`, the broker repeats the check for simultaneous requests. A leader of an older release ignores it.
   await broker.change([{ do: 'set-alias', alias, channel, keep: names.replace !== true }]);
 }
