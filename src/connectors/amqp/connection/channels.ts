@@ -133,7 +133,10 @@ export class Channels {
       throw new ReplyError(
         530,
         `number of channels opened (${this.#open.size}) has reached the negotiated channel_max (${channelMax})`,
-        { culprit: { classId: 0, methodId: 0 } },
+        {
+          culprit: { classId: 0, methodId: 0 },
+          setting: channelMax === this.#host.config.channelMax ? 'CONNECTORS_AMQP_CHANNEL_MAX' : undefined,
+        },
       );
     }
     limits.requireChannel(identity.user);
@@ -191,6 +194,7 @@ export class Channels {
         throw new ReplyError(
           406,
           `message size ${command.size} is larger than configured max size ${maxMessageSize}`,
+          { setting: 'CONNECTORS_AMQP_MAX_MESSAGE_SIZE' },
         );
       }
       case 'method':
@@ -252,6 +256,7 @@ export class Channels {
       return;
     }
     if (channel.closed) return;
+    if (error.setting !== undefined) this.#host.logRefusal?.(error.setting, error.message);
     this.#forget(channel.number);
     this.#closing.add(channel.number);
     queue.clear();
