@@ -123,10 +123,10 @@ export class AwsConnector implements Connector {
   }
 
   async #join(placement: Placement): Promise<void> {
-    const { Carrier } = await import('./cluster/carrier.js');
-    const carrier = new Carrier(placement, this.#services);
-    this.#endpoint.carrier = carrier;
-    carrier.start((exchange) => this.#endpoint.handle(exchange));
+    const { AwsRouting } = await import('./cluster/routing.js');
+    this.#endpoint.routing = new AwsRouting(placement, this.#services, (exchange) =>
+      this.#endpoint.handle(exchange),
+    );
   }
 
   /** What clients are to find from the first. */
@@ -156,7 +156,7 @@ export class AwsConnector implements Connector {
     const { moveTasks, webhooks, replays } = this.#services;
     await Promise.all([
       this.#listener.drain(graceMs),
-      this.#endpoint.carrier?.drain(graceMs),
+      this.#endpoint.routing?.drain(graceMs),
       moveTasks.stop(),
       replays.stop(),
       webhooks.drain(graceMs),
@@ -167,7 +167,7 @@ export class AwsConnector implements Connector {
   async stop(): Promise<void> {
     this.#ending = true;
     this.#endpoint.endPolls();
-    this.#endpoint.carrier?.stop();
+    this.#endpoint.routing?.stop();
     this.#adminPublisher.stop();
     await this.#listener.stop();
     const { moveTasks, webhooks, replays, topics } = this.#services;

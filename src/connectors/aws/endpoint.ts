@@ -6,7 +6,7 @@ import { Lockstep } from '../kit/lockstep.js';
 import { AccessDenied } from '../../core/access/resource.js';
 import type { Client } from '../../core/access/gatekeeper.js';
 import { accessFault, requireAccess } from './access.js';
-import type { Carrier } from './cluster/carrier.js';
+import type { AwsRouting } from './cluster/routing.js';
 import { checkSignatureHead, isSmallForm, serviceToRefuse } from './early-authentication.js';
 import { COMMON_FAULTS, faultOf, missingParameter } from './errors.js';
 import type { Service } from './errors.js';
@@ -55,7 +55,7 @@ export class AwsEndpoint implements CallHost {
   readonly #clients = new WeakMap<Client, AwsServices>();
   #draining = false;
   /** Set in a cluster with several partitions. */
-  carrier: Carrier | undefined;
+  routing: AwsRouting | undefined;
 
   constructor(services: AwsServices, place: () => OwnPlace) {
     this.#services = services;
@@ -86,7 +86,7 @@ export class AwsEndpoint implements CallHost {
   }
 
   handle(exchange: Exchange): Promise<void> {
-    const behind = this.carrier?.current();
+    const behind = this.routing?.forwarder.catalogReady();
     if (behind === undefined) return this.#serve(exchange);
     return behind.then(
       () => this.#serve(exchange),
@@ -143,8 +143,8 @@ export class AwsEndpoint implements CallHost {
       }
       await this.#lockstep.step();
       const call = this.#call(exchange, { service: 'sqs', operation }, request);
-      const away = this.carrier?.carry(exchange, { service: 'sqs', operation: name, requestId, call });
-      if (away !== undefined && (await away)) return;
+      const forwarded = this.routing?.forward(exchange, { service: 'sqs', operation: name, requestId, call });
+      if (forwarded !== undefined && (await forwarded)) return;
       const start = performance.now();
       const result = await operation.run(call);
       this.durations.observe('sqs', operation, start);
@@ -189,8 +189,8 @@ export class AwsEndpoint implements CallHost {
       const input = readQuery(request.parameters, operation.input);
       await this.#lockstep.step();
       const call = this.#call(exchange, { service, operation }, { input }, request.parameters);
-      const away = this.carrier?.carry(exchange, { service, operation: name, requestId, call });
-      if (away !== undefined && (await away)) return;
+      const forwarded = this.routing?.forward(exchange, { service, operation: name, requestId, call });
+      if (forwarded !== undefined && (await forwarded)) return;
       const start = performance.now();
       const result = await operation.run(call);
       this.durations.observe(service, operation, start);
@@ -213,7 +213,7 @@ export class AwsEndpoint implements CallHost {
     how: 'check' | 'checkHead' = 'check',
   ): void {
     const { authentication } = this.#services;
-    if (!authentication.required || 'carried' in exchange) return;
+    if (!authentication.required || 'forwarded' in exchange) return;
     try {
       authentication[how](exchange, service);
     } catch (caught) {
@@ -224,7 +224,7 @@ export class AwsEndpoint implements CallHost {
   }
 
   #requestIdOf(exchange: Exchange): string {
-    if ('carried' in exchange) return exchange.carried.requestId;
+    if ('forwarded' in exchange) return exchange.forwarded.requestId;
     return (
       this.#requestIdPrefix +
       String(++this.#requests % 10 ** REQUEST_COUNT_DIGITS).padStart(REQUEST_COUNT_DIGITS, '0')
@@ -293,7 +293,7 @@ export class AwsEndpoint implements CallHost {
   }
 
   #jsonFault(exchange: Exchange, fault: AwsFault, requestId: string): void {
-    if (!('carried' in exchange)) this.#services.counters.faults++;
+    if (!('forwarded' in exchange)) this.#services.counters.faults++;
     const headers = [
       'Content-Type',
       JSON_TYPE,
@@ -310,7 +310,7 @@ export class AwsEndpoint implements CallHost {
     fault: AwsFault,
     { service, requestId }: { readonly service: Service; readonly requestId: string },
   ): void {
-    if (!('carried' in exchange)) this.#services.counters.faults++;
+    if (!('forwarded' in exchange)) this.#services.counters.faults++;
     const isJson = acceptsJson(exchange.header('accept'));
     const text = isJson
       ? writeQueryJsonFault(fault, requestId)

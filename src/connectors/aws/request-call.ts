@@ -1,14 +1,14 @@
 import type { Client } from '../../core/access/gatekeeper.js';
+import type { ForwardedExchange } from '../kit/forwarding/http.js';
 import type { HttpExchange } from '../kit/http-listener.js';
 import { isSecure } from '../kit/tls-gate.js';
-import type { CarriedExchange } from './cluster/carried-exchange.js';
 import type { Input } from './input.js';
 import type { AwsServices, Call } from './operation.js';
 import { originOf } from './urls.js';
 import type { OwnPlace } from './urls.js';
 
-/** A client's request: as it came to this node, or as another one passed it on. */
-export type Exchange = HttpExchange | CarriedExchange;
+/** A client's request: received by this node, or forwarded by another one. */
+export type Exchange = HttpExchange | ForwardedExchange;
 
 /** What a request needs of the endpoint while it runs. */
 export interface CallHost {
@@ -49,7 +49,7 @@ export class RequestCall implements Call {
 
   get origin(): string {
     const exchange = this.#exchange;
-    if ('carried' in exchange) return exchange.carried.origin;
+    if ('forwarded' in exchange) return exchange.forwarded.origin;
     return originOf(this.#host.place(), {
       header: (name) => exchange.header(name),
       encrypted: isSecure(exchange.socket),

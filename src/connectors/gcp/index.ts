@@ -21,7 +21,7 @@ import { clientHandlers } from '../kit/grpc-clients.js';
 import { defineService, type ServiceDefinition } from '../kit/grpc-service.js';
 import { credentialCheck } from '../kit/identity.js';
 import type { ConnectorResources } from '../kit/resources.js';
-import { RoutedCalls } from '../kit/routed-calls/index.js';
+import { RoutedCalls } from '../kit/forwarding/grpc/index.js';
 import { peerNameOf } from '../kit/tls-gate.js';
 import { requireAccess } from './access.js';
 import { GCP_LIMITS, type GcpConfig } from './config.js';

@@ -1,20 +1,20 @@
-import type { Site } from '../../core/ports/placement.js';
-import type { RoutedService, SiteOf } from '../kit/routed-calls/methods.js';
+import type { RoutingTarget } from '../../core/ports/placement.js';
+import type { RoutedService, TargetOf } from '../kit/forwarding/grpc/methods.js';
 import { parseResourceName, subscriptionChannel } from './resource-names.js';
 
 /** Where a subscription's messages are, and all that is kept in memory of it. */
-export function subscriptionSite(id: string): Site {
+export function subscriptionSite(id: string): RoutingTarget {
   return { queue: subscriptionChannel(id) };
 }
 
-const atSubscription = ({ subscription }: { readonly subscription: string }): Site =>
+const atSubscription = ({ subscription }: { readonly subscription: string }): RoutingTarget =>
   subscriptionSite(parseResourceName(subscription, 'subscriptions').id);
 
 /** There a write is checked against the registry as it is, and the times of birth come from one clock. */
-const atHome = (): Site => 'home';
+const atHome = (): RoutingTarget => 'home';
 
 /** Where the methods of all services are served in a cluster with several partitions. Reads and Publish: where they arrive. */
-const SITES: Readonly<Record<string, SiteOf>> = {
+const TARGETS: Readonly<Record<string, TargetOf>> = {
   acknowledge: atSubscription,
   createSnapshot: atSubscription,
   detachSubscription: atSubscription,
@@ -42,7 +42,7 @@ const SITES: Readonly<Record<string, SiteOf>> = {
 
 /** All that routing has to know of the methods. A Pull that waits is answered at a drain as on one machine: with no messages. */
 export const GCP_ROUTING: Omit<RoutedService, 'definition' | 'handlers'> = {
-  sites: SITES,
+  targets: TARGETS,
   waiting: new Set(['pull']),
   emptyAnswers: { pull: Buffer.alloc(0) },
 };

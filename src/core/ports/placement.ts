@@ -1,10 +1,11 @@
 import type { ChannelName } from '../channel-name.js';
 
 /**
- * A place in a cluster with several partitions: where a channel lives, or `home`, the partition that holds the registry. A channel
- * is named as clients name it (an alias, a sub-channel); one that does not exist is at home.
+ * Selects a partition: the one that stores a channel, or `home`, the controller partition. A channel is named as clients name it, so
+ * it may be an alias or a message group. A channel that does not exist selects the controller.
  */
-export type Site = 'home' | { readonly queue: ChannelName } | { readonly log: ChannelName };
+export type RoutingTarget = 'home' | { readonly queue: ChannelName } | { readonly log: ChannelName };
+export type Site = RoutingTarget;
 
 /** Chunks both ways between two nodes, each direction with credit of its own. */
 export interface NodeStream {

@@ -1,8 +1,8 @@
 import type { ChannelName } from '../../../core/channel-name.js';
-import type { Site } from '../../../core/ports/placement.js';
+import type { RoutingTarget } from '../../../core/ports/placement.js';
 import type { ConnectorContext } from '../../kit/connector.js';
 import type { MethodDefinition } from '../../kit/grpc-service.js';
-import { RoutedCalls } from '../../kit/routed-calls/index.js';
+import { RoutedCalls } from '../../kit/forwarding/grpc/index.js';
 import { nativeStatus } from '../errors.js';
 import { nativeApi, OPEN_METHODS, type NativeApi } from '../grpc/api.js';
 import { RequestType } from '../live-mapping.js';
@@ -33,7 +33,7 @@ export class NativeRouting {
     this.#read = this.calls.wrap({
       definition: { SubscribeToEvents: method },
       handlers: owner.handlers,
-      sites: { SubscribeToEvents: ({ channel }: Subscribe) => ({ log: channel as ChannelName }) },
+      targets: { SubscribeToEvents: ({ channel }: Subscribe) => ({ log: channel as ChannelName }) },
     })['SubscribeToEvents'] as ReadAtOwner;
   }
 
@@ -41,7 +41,7 @@ export class NativeRouting {
     const api = nativeApi(service, (own, call) => new FollowingSubscriber(own, call, this.#read).start());
     const handlers = this.calls.wrap({
       ...api,
-      sites: { SendRequest: siteOfRequest },
+      targets: { SendRequest: targetOfRequest },
       waiting: new Set(['SendRequest']),
       open: OPEN_METHODS,
     });
@@ -49,7 +49,7 @@ export class NativeRouting {
   }
 }
 
-function siteOfRequest({ channel, requestType, cacheKey }: Request): Site | undefined {
+function targetOfRequest({ channel, requestType, cacheKey }: Request): RoutingTarget | undefined {
   const isCached = requestType === RequestType.query && cacheKey !== '';
   return isCached || channel === MANAGEMENT_CHANNEL ? 'home' : undefined;
 }

@@ -1,6 +1,7 @@
-import { BrokerError } from '../../../core/errors.js';
-import type { NodeStream, Placement, Site } from '../../../core/ports/placement.js';
-import { GrpcFault, type GrpcStatus } from '../grpc-status.js';
+import { BrokerError } from '../../../../core/errors.js';
+import type { NodeStream, Placement, RoutingTarget } from '../../../../core/ports/placement.js';
+import { GrpcFault, type GrpcStatus } from '../../grpc-status.js';
+import type { ForwardedHandlers } from '../forwarder.js';
 import type { Bidi, RoutedMethod, RoutingOptions, Subscription } from './methods.js';
 import { RecordStream } from './record-stream.js';
 import {
@@ -15,7 +16,7 @@ import {
 } from './records.js';
 import { ServedStream, ServedUnary, type ServedParts } from './served-calls.js';
 
-export interface SiteServerOptions {
+export interface LeaderServerOptions {
   readonly routing: RoutingOptions;
   readonly placement: Placement;
   readonly methods: ReadonlyMap<string, RoutedMethod>;
@@ -23,34 +24,27 @@ export interface SiteServerOptions {
   readonly reopen: GrpcStatus;
 }
 
-/** Serves what other nodes send here, and ends the streams of sites that have left. */
-export class SiteServer {
-  readonly #options: SiteServerOptions;
-  /** Of this node's clients too. */
-  readonly #sites = new Map<Subscription | Bidi, Site>();
+/** Decodes and runs the gRPC calls that other nodes forward here, and ends streams whose routing target has moved to another leader. */
+export class LeaderServer implements ForwardedHandlers {
+  readonly #options: LeaderServerOptions;
+  /** The open streams of local clients and of other nodes. */
+  readonly #targets = new Map<Subscription | Bidi, RoutingTarget>();
   readonly #streams = new Map<RecordStream, ServedStream | undefined>();
   readonly #unaries = new Set<ServedUnary>();
-  readonly #undo: readonly (() => void)[];
   #isDraining = false;
 
-  constructor(options: SiteServerOptions) {
+  constructor(options: LeaderServerOptions) {
     this.#options = options;
-    const { placement, routing } = options;
-    this.#undo = [
-      placement.serve(routing.name, {
-        call: (body, signal) => this.#call(body, signal),
-        stream: (stream) => this.#stream(stream),
-      }),
-      placement.watch(() => {
-        for (const [call, site] of this.#sites) if (this.#hasLeft(site)) call.cut(options.reopen);
-      }),
-    ];
   }
 
-  /** Ends the stream when the site leaves this node. */
-  bind(call: Subscription | Bidi, site: Site): void {
-    this.#sites.set(call, site);
-    call.on('close', () => this.#sites.delete(call));
+  leadershipChanged(): void {
+    for (const [call, target] of this.#targets) if (this.#hasMoved(target)) call.cut(this.#options.reopen);
+  }
+
+  /** Ends the stream when this node stops leading its routing target. */
+  bind(call: Subscription | Bidi, target: RoutingTarget): void {
+    this.#targets.set(call, target);
+    call.on('close', () => this.#targets.delete(call));
   }
 
   drain(): void {
@@ -60,23 +54,23 @@ export class SiteServer {
 
   stop(): void {
     this.drain();
-    for (const undo of this.#undo) undo();
     for (const call of this.#unaries) call.cut(this.#unavailable('The server is shutting down'));
     for (const records of this.#streams.keys()) records.abort();
   }
 
-  #hasLeft(site: Site): boolean {
+  #hasMoved(target: RoutingTarget): boolean {
     const { placement, routing } = this.#options;
-    if (placement.owns(site)) return false;
-    if (site === 'home') return true;
-    // A channel that was deleted counts as at home; what its streams are told is for their handlers to say.
+    if (placement.owns(target)) return false;
+    if (target === 'home') return true;
+    // A deleted channel is routed to the controller. It has not moved, and its handlers end its streams with their own status.
     const { broker } = routing.context;
     return (
-      ('log' in site ? broker.logStats(site.log) : broker.queueStats(broker.baseOf(site.queue))) !== undefined
+      ('log' in target ? broker.logStats(target.log) : broker.queueStats(broker.baseOf(target.queue))) !==
+      undefined
     );
   }
 
-  async #call(body: Uint8Array, signal: AbortSignal): Promise<Uint8Array> {
+  async call(body: Uint8Array, signal: AbortSignal): Promise<Uint8Array> {
     const [head, request] = new RecordReader().push(body);
     if (head === undefined || request === undefined)
       throw new BrokerError('internal', 'A forwarded call has no request message');
@@ -84,7 +78,7 @@ export class SiteServer {
     try {
       parts = this.#partsOf(decodeHead(head.bytes), request);
     } catch (caught) {
-      // A request that came as JSON meets the limit on protobuf fields only here.
+      // A request that arrived as JSON is first checked against the limit on protobuf fields here.
       if (caught instanceof GrpcFault) return joinRecords([Kind.status, encodeStatus(caught.status)]);
       throw caught;
     }
@@ -108,7 +102,7 @@ export class SiteServer {
     });
   }
 
-  async #stream(stream: NodeStream): Promise<void> {
+  async stream(stream: NodeStream): Promise<void> {
     const records = new RecordStream(stream);
     let head: Head | undefined;
     let call = undefined as ServedStream | undefined;
@@ -127,7 +121,7 @@ export class SiteServer {
         }
       });
     } catch {
-      // The node of the client tells it that the way broke.
+      // The forwarding node tells the client to reopen its stream.
       records.abort();
     }
     try {
@@ -138,12 +132,12 @@ export class SiteServer {
     }
   }
 
-  #begin(call: ServedStream, { method, refusal }: ServedParts, site: Site): void {
-    if (this.#isDraining || this.#hasLeft(site)) {
+  #begin(call: ServedStream, { method, refusal }: ServedParts, target: RoutingTarget): void {
+    if (this.#isDraining || this.#hasMoved(target)) {
       call.fail(this.#options.reopen);
       return;
     }
-    this.bind(call, site);
+    this.bind(call, target);
     try {
       method.handler(call as never);
       call.release();

@@ -1,4 +1,4 @@
-import type { Site } from '../../../core/ports/placement.js';
+import type { RoutingTarget } from '../../../core/ports/placement.js';
 import type { Service } from '../errors.js';
 import { optionalInteger, optionalText } from '../input.js';
 import { FIFO_SUFFIX } from '../names.js';
@@ -6,32 +6,32 @@ import type { Call } from '../operation.js';
 import { queueOf } from '../sqs/queue-registry.js';
 import { AwsFault } from '../wire/fault.js';
 
-/** Where a request has to run. */
+/** Where a request must run in a cluster. */
 export interface Route {
-  readonly site: Site;
-  /** It is a long poll: it ends when its client leaves. */
-  readonly waits: boolean;
+  readonly target: RoutingTarget;
+  /** A long poll is cancelled when its client disconnects or this node drains. */
+  readonly isLongPoll: boolean;
 }
 
-/** Undefined: wherever it arrives. */
+/** Returns undefined if the request can run on any node. */
 type Rule = (call: Call) => Route | undefined;
 
-const HOME: Route = { site: 'home', waits: false };
+const CONTROLLER: Route = { target: 'home', isLongPoll: false };
 const anywhere: Rule = () => undefined;
 
-/** What these names begin with only reads the registry, which every node has. */
+/** These operations only read the registry, which every node has. */
 const READS = /^(Get|List)/;
 
-/** An operation that is not here and is no read runs at home, where what it checks and what it changes cannot be apart. */
+/** Any other operation that is not a read runs on the controller's leader, where its checks and its changes are atomic. */
 const RULES: Readonly<Record<Service, ReadonlyMap<string, Rule>>> = {
   sqs: new Map([
     ['ChangeMessageVisibility', settlement],
     ['ChangeMessageVisibilityBatch', settlement],
     ['DeleteMessage', settlement],
     ['DeleteMessageBatch', settlement],
-    // The figure of a task that runs is in memory.
-    ['ListMessageMoveTasks', () => HOME],
-    ['PurgeQueue', (call) => ({ site: { queue: queueOf(call).channel }, waits: false })],
+    // The progress of a running task is kept in memory.
+    ['ListMessageMoveTasks', () => CONTROLLER],
+    ['PurgeQueue', (call) => ({ target: { queue: queueOf(call).channel }, isLongPoll: false })],
     ['ReceiveMessage', receive],
     ['SendMessage', anywhere],
     ['SendMessageBatch', anywhere],
@@ -43,41 +43,41 @@ const RULES: Readonly<Record<Service, ReadonlyMap<string, Rule>>> = {
   sts: new Map(),
 };
 
-/** The site of what an operation keeps in memory; undefined when it keeps nothing. */
+/** Returns the route to the node that holds the operation's in-memory state, or undefined if it needs none. */
 export function routeOf(service: Service, operation: string, call: Call): Route | undefined {
   const rule = RULES[service].get(operation);
-  if (rule === undefined) return READS.test(operation) ? undefined : HOME;
+  if (rule === undefined) return READS.test(operation) ? undefined : CONTROLLER;
   try {
     return rule(call);
   } catch (error) {
-    // The operation refuses it too, and knows which of several faults comes first.
+    // The operation will reject the request too, and it knows which of several errors to report.
     if (error instanceof AwsFault) return undefined;
     throw error;
   }
 }
 
-/** Receive attempts are kept by the owner of their queue. */
+/** Receive attempts are kept by the leader of their queue. */
 function receive(call: Call): Route | undefined {
   if (optionalText(call.input, 'ReceiveRequestAttemptId') === undefined) return undefined;
   const { fifo, channel, receiveWaitMs } = queueOf(call);
   if (!fifo) return undefined;
   return {
-    site: { queue: channel },
-    waits: (optionalInteger(call.input, 'WaitTimeSeconds') ?? receiveWaitMs) > 0,
+    target: { queue: channel },
+    isLongPoll: (optionalInteger(call.input, 'WaitTimeSeconds') ?? receiveWaitMs) > 0,
   };
 }
 
-/** Settling a message of a FIFO queue spends the attempt that received it. The way to the owner is the one it has to go anyway. */
+/** Settling a FIFO message invalidates the receive attempt that returned it, which only the queue's leader knows. */
 function settlement(call: Call): Route | undefined {
   const { fifo, channel } = queueOf(call);
-  return fifo ? { site: { queue: channel }, waits: false } : undefined;
+  return fifo ? { target: { queue: channel }, isLongPoll: false } : undefined;
 }
 
-/** A FIFO topic decides about duplicates and order beside its ledger. */
+/** A FIFO topic deduplicates and orders messages on the controller, where its ledger is stored. */
 function publication({ input }: Call): Route | undefined {
   const isFifo = (name: string): boolean => {
     const arn = input[name];
     return typeof arn === 'string' && arn.endsWith(FIFO_SUFFIX);
   };
-  return isFifo('TopicArn') || isFifo('TargetArn') ? HOME : undefined;
+  return isFifo('TopicArn') || isFifo('TargetArn') ? CONTROLLER : undefined;
 }

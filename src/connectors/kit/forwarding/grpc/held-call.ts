@@ -1,13 +1,13 @@
-import type { GrpcStatus } from '../grpc-status.js';
-import type { CallMetadata, StreamCallEvent } from '../grpc/handlers.js';
+import type { GrpcStatus } from '../../grpc-status.js';
+import type { CallMetadata, StreamCallEvent } from '../../grpc/handlers.js';
 import { Inbox } from './inbox.js';
 import type { Bidi } from './methods.js';
 
-/** A stream of requests that is held until it is known who serves it. */
+/** A bidirectional call whose requests are held back until it is known which node serves it. */
 export class HeldCall implements Bidi {
   readonly #call: Bidi;
   readonly #inbox: Inbox;
-  /** Resolves with the first request; with undefined when there will be none. */
+  /** Resolves with the first request, or with undefined if the call ends without one. */
   readonly first: Promise<unknown>;
 
   constructor(call: Bidi, refusal: (caught: unknown) => GrpcStatus) {
@@ -32,7 +32,7 @@ export class HeldCall implements Bidi {
       for (const event of ['cancelled', 'close'] as const) {
         call.on(event, () => {
           resolve(undefined);
-          inbox.shut();
+          inbox.close();
         });
       }
     });
@@ -42,7 +42,7 @@ export class HeldCall implements Bidi {
     return this.#call.metadata;
   }
 
-  /** Hands on what was held, to those who listen now. */
+  /** Delivers the held requests to the current listeners. */
   release(): void {
     this.#inbox.open();
   }
@@ -57,17 +57,17 @@ export class HeldCall implements Bidi {
   }
 
   end(): void {
-    this.#inbox.shut();
+    this.#inbox.close();
     this.#call.end();
   }
 
   fail(status: GrpcStatus): void {
-    this.#inbox.shut();
+    this.#inbox.close();
     this.#call.fail(status);
   }
 
   cut(status: GrpcStatus): void {
-    this.#inbox.shut();
+    this.#inbox.close();
     this.#call.cut(status);
   }
 

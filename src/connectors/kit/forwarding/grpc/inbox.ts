@@ -1,4 +1,4 @@
-/** The requests of a stream on their way to a handler that may not be there yet, or not want them. */
+/** Buffers a stream's requests while its handler has not started or has paused the stream. */
 export class Inbox {
   readonly #dataListeners: ((request: unknown) => void)[] = [];
   readonly #endListeners: (() => void)[] = [];
@@ -8,9 +8,9 @@ export class Inbox {
   #isOpen = false;
   #isPaused = false;
   #isHalfClosed = false;
-  #isShut = false;
+  #isClosed = false;
 
-  /** `taken` is called for each request that was handed on, `failed` with what a listener throws. */
+  /** `taken` is called after each delivered request, and `failed` with any error that a listener throws. */
   constructor(taken: () => void, failed: (caught: unknown) => void) {
     this.#taken = taken;
     this.#failed = failed;
@@ -26,7 +26,7 @@ export class Inbox {
   }
 
   push(request: unknown): void {
-    if (this.#isShut) return;
+    if (this.#isClosed) return;
     this.#waiting.push(request);
     this.#deliver();
   }
@@ -36,7 +36,7 @@ export class Inbox {
     this.#deliver();
   }
 
-  /** The handler listens. */
+  /** Starts delivery, once the handler has added its listeners. */
   open(): void {
     this.#isOpen = true;
     this.#deliver();
@@ -52,24 +52,24 @@ export class Inbox {
     queueMicrotask(() => this.#deliver());
   }
 
-  /** The call is over: nothing more is handed on. */
-  shut(): void {
-    this.#isShut = true;
+  /** Discards the buffered requests and all later ones. */
+  close(): void {
+    this.#isClosed = true;
     this.#waiting.length = 0;
   }
 
-  #wanted(): boolean {
-    return this.#isOpen && !this.#isPaused && !this.#isShut;
+  #mayDeliver(): boolean {
+    return this.#isOpen && !this.#isPaused && !this.#isClosed;
   }
 
   #deliver(): void {
     try {
-      while (this.#wanted() && !this.isEmpty) {
+      while (this.#mayDeliver() && !this.isEmpty) {
         const request = this.#waiting.shift();
         for (const listener of this.#dataListeners) listener(request);
         this.#taken();
       }
-      if (!this.#wanted() || !this.#isHalfClosed) return;
+      if (!this.#mayDeliver() || !this.#isHalfClosed) return;
       this.#isHalfClosed = false;
       for (const listener of this.#endListeners) listener();
     } catch (caught) {

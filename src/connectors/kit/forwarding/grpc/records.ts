@@ -1,21 +1,21 @@
-import type { Site } from '../../../core/ports/placement.js';
-import type { GrpcStatus, StatusCode } from '../grpc-status.js';
-import type { CallMetadata } from '../grpc/handlers.js';
+import type { RoutingTarget } from '../../../../core/ports/placement.js';
+import type { GrpcStatus, StatusCode } from '../../grpc-status.js';
+import type { CallMetadata } from '../../grpc/handlers.js';
 
-/* What two nodes tell each other of a call: records of a kind, a length and that many bytes. */
+/* The encoding of forwarded gRPC calls: records of a kind, a length and a payload. Nodes of different releases exchange these bytes. */
 
 export const Kind = {
-  /** To the server, first: a `Head`. */
+  /** The first record to the leader: a `Head` in JSON. */
   head: 1,
-  /** A request or a response, by the method's codec. */
+  /** A request or a response, encoded with the method's codec. */
   message: 2,
-  /** The sender's side is done: the client sends nothing more, or the handler ended with OK. */
+  /** The client has half-closed the call, or the handler has ended it with OK. */
   end: 3,
-  /** From the server: the handler ended with a status. */
+  /** From the leader: the handler ended the call with an error status. */
   status: 4,
-  /** So many more of the peer's messages were taken: by the handler, or by the client's connection. */
+  /** The number of the peer's messages newly delivered to the handler or to the client's connection. */
   taken: 5,
-  /** To the server: the client's node drains. The server ends the stream, behind what it has sent. */
+  /** To the leader: the forwarding node is draining. The leader ends the stream after the messages that it has already sent. */
   leaving: 6,
 } as const;
 
@@ -24,7 +24,8 @@ export const NO_BYTES: Uint8Array = new Uint8Array(0);
 
 export interface Head {
   readonly path: string;
-  readonly site: Site;
+  /** The routing target. The field's name is part of the encoding. */
+  readonly site: RoutingTarget;
   readonly peerName?: string | undefined;
   readonly fields: Readonly<Record<string, string | undefined>>;
 }
@@ -41,12 +42,12 @@ export function recordHead(kind: number, length: number): Buffer {
   return head;
 }
 
-/** Records as one body. */
+/** Encodes records into one buffer. */
 export function joinRecords(...records: readonly (readonly [kind: number, bytes: Uint8Array])[]): Buffer {
   return Buffer.concat(records.flatMap(([kind, bytes]) => [recordHead(kind, bytes.length), bytes]));
 }
 
-/** Finds the records in chunks that were cut anywhere. */
+/** Reassembles records from chunks that may be split at any byte. */
 export class RecordReader {
   #pieces: Uint8Array[] = [];
   #heldBytes = 0;

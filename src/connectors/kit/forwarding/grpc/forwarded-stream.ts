@@ -1,4 +1,4 @@
-import type { GrpcStatus } from '../grpc-status.js';
+import type { GrpcStatus } from '../../grpc-status.js';
 import { HeldCall } from './held-call.js';
 import type { RoutedMethod, Subscription } from './methods.js';
 import type { RecordStream } from './record-stream.js';
@@ -8,13 +8,13 @@ import { Window } from './window.js';
 export interface ForwardedParts {
   readonly method: RoutedMethod;
   readonly call: Subscription | HeldCall;
-  /** Its head has been sent. */
+  /** The stream to the leader, on which the head has already been sent. */
   readonly records: RecordStream;
-  /** How the call ends when the other node does not say. */
+  /** The call's status if the stream ends without one from the leader. */
   readonly broken: GrpcStatus;
 }
 
-/** Joins a client's stream to the node that serves it. Resolves when that node is done with it. */
+/** Relays messages between a client's stream and the leader. Resolves when the leader has finished with the stream. */
 export async function forwardStream({ method, call, records, broken }: ForwardedParts): Promise<void> {
   const window = new Window();
   const took = (): void => records.took();
@@ -30,7 +30,7 @@ export async function forwardStream({ method, call, records, broken }: Forwarded
       else call.fail(decodeStatus(bytes));
     }
   };
-  // No abort: the last requests, and the word that messages were accepted, are to arrive.
+  // An abort could lose the client's last requests and the count of delivered messages.
   for (const event of ['cancelled', 'close'] as const) call.on(event, () => void records.end());
   try {
     if (call instanceof HeldCall) {

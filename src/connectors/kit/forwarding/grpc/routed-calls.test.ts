@@ -1,14 +1,14 @@
 import { EventEmitter } from 'node:events';
 import { describe, expect, it } from 'vitest';
-import { silentLog } from '../../../base/log.js';
-import { channelName } from '../../../core/channel-name.js';
-import { BrokerError } from '../../../core/errors.js';
-import { FakeSites } from '../../../../test/support/fake-sites.js';
-import type { ServiceHandlers } from '../grpc-call.js';
-import type { ServiceDefinition } from '../grpc-service.js';
-import { GrpcFault, status, type GrpcStatus } from '../grpc-status.js';
-import type { CallMetadata } from '../grpc/handlers.js';
-import { NO_IDENTITY, type Identity } from '../identity.js';
+import { silentLog } from '../../../../base/log.js';
+import { channelName } from '../../../../core/channel-name.js';
+import { BrokerError } from '../../../../core/errors.js';
+import { FakeSites } from '../../../../../test/support/fake-sites.js';
+import type { ServiceHandlers } from '../../grpc-call.js';
+import type { ServiceDefinition } from '../../grpc-service.js';
+import { GrpcFault, status, type GrpcStatus } from '../../grpc-status.js';
+import type { CallMetadata } from '../../grpc/handlers.js';
+import { NO_IDENTITY, type Identity } from '../../identity.js';
 import { RoutedCalls } from './index.js';
 import { ROUTED_LIMITS, type Bidi, type Unary } from './methods.js';
 
@@ -94,11 +94,11 @@ async function twoNodes(identity: Identity = NO_IDENTITY, emptyAnswers = {}) {
       metadata: ['carried'],
       refusal: (caught) => ({ ...UNAVAILABLE, details: BrokerError.from(caught).message }),
     });
-    const siteOf = (request: string) => (request === 'nowhere' ? undefined : { queue: channelName('q') });
+    const targetOf = (request: string) => (request === 'nowhere' ? undefined : { queue: channelName('q') });
     const handlers = routed.wrap({
       definition,
       handlers: { ask: handler, follow: handler, talk: handler },
-      sites: { ask: siteOf, follow: siteOf, talk: siteOf },
+      targets: { ask: targetOf, follow: targetOf, talk: targetOf },
       waiting: new Set(['ask']),
       emptyAnswers,
     });

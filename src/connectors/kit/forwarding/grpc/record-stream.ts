@@ -1,10 +1,10 @@
-import type { NodeStream } from '../../../core/ports/placement.js';
+import type { NodeStream } from '../../../../core/ports/placement.js';
 import { ROUTED_LIMITS } from './methods.js';
 import { Kind, NO_BYTES, RecordReader, recordHead, type CallRecord } from './records.js';
 
 /**
- * Records over a stream between nodes. Both sides read all the time, so that an end is heard while messages are held back;
- * what bounds the messages is the count of those that were taken.
+ * Sends and receives records on a stream between nodes. Both sides read continuously, so that they see the end of a call even while it
+ * is paused. `Window` limits the messages in transit.
  */
 export class RecordStream {
   readonly #stream: NodeStream;
@@ -23,14 +23,14 @@ export class RecordStream {
     this.#flushing ??= this.#flush();
   }
 
-  /** Tells the peer that one more of its messages was taken. */
+  /** Tells the peer that one more of its messages was delivered. */
   took(): void {
     if (this.#isEnded) return;
     this.#taken++;
     this.#flushing ??= this.#flush();
   }
 
-  /** Ends this direction after all that was sent; resolves when that is out. */
+  /** Ends this direction. Resolves when all pending records have been written. */
   end(): Promise<void> {
     if (!this.#isEnded) this.#flushing ??= this.#flush();
     this.#isEnded = true;
@@ -43,7 +43,7 @@ export class RecordStream {
     this.#stream.abort();
   }
 
-  /** Resolves when the peer has ended. Rejects when the stream broke, and with what `take` throws. */
+  /** Resolves when the peer ends its direction. Rejects if the stream breaks or `take` throws. */
   async read(take: (record: CallRecord) => void): Promise<void> {
     const reader = new RecordReader();
     for (let chunk = await this.#stream.read(); chunk !== undefined; chunk = await this.#stream.read()) {
@@ -53,7 +53,7 @@ export class RecordStream {
 
   async #flush(): Promise<void> {
     const { chunkBytes } = ROUTED_LIMITS;
-    // What is sent in one go shares a chunk.
+    // Records sent in the same tick share a chunk.
     await Promise.resolve();
     try {
       while (this.#pieces.length > 0 || this.#taken > 0) {
@@ -64,7 +64,7 @@ export class RecordStream {
       }
       if (this.#isEnded) this.#stream.end();
     } catch {
-      // `read` tells of it.
+      // `read` reports the failure.
       this.abort();
     }
     this.#flushing = undefined;

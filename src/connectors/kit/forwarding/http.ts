@@ -1,14 +1,15 @@
+// The encoding of forwarded HTTP requests and their answers. Nodes of different releases exchange these bytes.
 import { BrokerError } from '../../../core/errors.js';
-import type { HttpExchange } from '../../kit/http-listener.js';
-import { Pieces } from '../../kit/http1/pieces.js';
+import type { HttpExchange } from '../http-listener.js';
+import { Pieces } from '../http1/pieces.js';
 
-/** What the node that a request came to has settled about it. Its signature was checked there. */
-interface Carried {
+/** Set by the node that received the request, which has also authenticated it. */
+interface RequestContext {
   readonly requestId: string;
   readonly origin: string;
 }
 
-interface RequestHead extends Carried {
+interface RequestHead extends RequestContext {
   readonly method: string;
   readonly url: string;
   readonly headers: readonly (readonly [string, string | undefined])[];
@@ -21,41 +22,41 @@ interface AnswerHead {
 
 const LENGTH_BYTES = 4;
 
-/** A request as it goes to another node: as the client wrote it, so that it is read there just as here. */
-export function packRequest(exchange: HttpExchange, carried: Carried): Buffer {
+/** Keeps the request as the client wrote it, so that the leader parses it in the same way. */
+export function encodeRequest(exchange: HttpExchange, forwarded: RequestContext): Buffer {
   const { method, url, body } = exchange;
   const headers = Object.keys(exchange.headers).map((name) => [name, exchange.header(name)] as const);
-  return pack({ ...carried, method, url, headers }, body);
+  return pack({ ...forwarded, method, url, headers }, body);
 }
 
-export function unpackAnswer(bytes: Uint8Array): AnswerHead & { readonly body: Buffer } {
+export function decodeAnswer(bytes: Uint8Array): AnswerHead & { readonly body: Buffer } {
   const { head, body } = unpack(bytes);
   return { ...(head as AnswerHead), body };
 }
 
-/** A request that came to another node, and the way to answer it once. */
-export class CarriedExchange {
-  readonly carried: Carried;
+/** A request that another node has forwarded here. Only the first reply counts. */
+export class ForwardedExchange {
+  readonly forwarded: RequestContext;
   readonly method: string;
   readonly url: string;
   readonly body: Buffer;
   readonly #headers: ReadonlyMap<string, string | undefined>;
-  readonly #gone: AbortSignal;
+  readonly #cancelled: AbortSignal;
   #onPeerGone: (() => void) | undefined;
   #answer: Buffer | undefined;
 
-  constructor(bytes: Uint8Array, gone: AbortSignal) {
+  constructor(bytes: Uint8Array, cancelled: AbortSignal) {
     const { head, body } = unpack(bytes);
     const { method, url, headers, requestId, origin } = head as RequestHead;
-    this.carried = { requestId, origin };
+    this.forwarded = { requestId, origin };
     this.method = method;
     this.url = url;
     this.body = body;
     this.#headers = new Map(headers);
-    this.#gone = gone;
+    this.#cancelled = cancelled;
   }
 
-  /** What goes back. Throws `internal` before `reply`. */
+  /** The encoded reply. Throws `internal` if there has been none. */
   get answer(): Buffer {
     if (this.#answer === undefined)
       throw new BrokerError('internal', 'A forwarded request produced no response');
@@ -67,11 +68,11 @@ export class CarriedExchange {
   }
 
   onPeerGone(run: (() => void) | undefined): void {
-    if (this.#onPeerGone !== undefined) this.#gone.removeEventListener('abort', this.#onPeerGone);
+    if (this.#onPeerGone !== undefined) this.#cancelled.removeEventListener('abort', this.#onPeerGone);
     this.#onPeerGone = run;
     if (run === undefined) return;
-    if (this.#gone.aborted) run();
-    else this.#gone.addEventListener('abort', run);
+    if (this.#cancelled.aborted) run();
+    else this.#cancelled.addEventListener('abort', run);
   }
 
   reply(status: number, headers: readonly string[], body: string | Pieces): void {
@@ -79,7 +80,7 @@ export class CarriedExchange {
   }
 }
 
-/** The length of the head, the head in JSON, the body. */
+/** Layout: the length of the head, the head in JSON, and the body. */
 function pack(head: RequestHead | AnswerHead, body: Buffer | Pieces): Buffer {
   const text = JSON.stringify(head);
   const bodyAt = LENGTH_BYTES + Buffer.byteLength(text);

@@ -1,11 +1,11 @@
-import { BrokerError } from '../../../core/errors.js';
-import type { ServiceHandlers } from '../grpc-call.js';
+import { BrokerError } from '../../../../core/errors.js';
+import type { ServiceHandlers } from '../../grpc-call.js';
 import type { AnyCall, RoutedMethod, RoutedService, RoutingOptions } from './methods.js';
 import type { Router } from './router.js';
 
 /**
- * Has calls served by the node of their site, whatever transport they came by. Without a placement it does nothing, and loads
- * nothing more.
+ * Wraps a connector's gRPC handlers so that each call runs on the leader of its routing target, whether it arrived over gRPC or REST.
+ * On a single node it leaves the handlers as they are, and does not load the forwarding code.
  */
 export class RoutedCalls {
   readonly #options: RoutingOptions;
@@ -18,8 +18,8 @@ export class RoutedCalls {
     this.#options = options;
   }
 
-  /** The handlers to give to the transports in the place of the service's own. */
-  wrap({ definition, handlers, sites, waiting, emptyAnswers, open }: RoutedService): ServiceHandlers {
+  /** Returns the handlers to give to the transports instead of the service's own. */
+  wrap({ definition, handlers, targets, waiting, emptyAnswers, open }: RoutedService): ServiceHandlers {
     if (this.#options.context.placement === undefined) return handlers;
     return Object.fromEntries(
       Object.entries(handlers).map(([name, handler]) => {
@@ -28,17 +28,17 @@ export class RoutedCalls {
         const routed = {
           ...method,
           handler,
-          siteOf: sites[name],
+          targetOf: targets[name],
           waits: waiting?.has(name) === true,
           emptyAnswer: emptyAnswers?.[name],
         };
         this.#methods.set(method.path, routed);
-        return [name, (call: AnyCall) => this.#take(routed, call)];
+        return [name, (call: AnyCall) => this.#route(routed, call)];
       }),
     );
   }
 
-  /** Begins to serve the other nodes. Before the connector listens. */
+  /** Starts serving calls from other nodes. Call it before the connector listens. */
   async start(): Promise<void> {
     const { placement } = this.#options.context;
     if (placement === undefined) return;
@@ -46,7 +46,7 @@ export class RoutedCalls {
     if (!this.#isStopped) this.#router ??= new Router(this.#options, placement, this.#methods);
   }
 
-  /** Ends the streams from and to other nodes, and the calls that wait there. Those that never left this node are the connector's. */
+  /** Ends forwarded streams in both directions, and forwarded long polls. The connector ends its local calls itself. */
   drain(): void {
     this.#router?.drain();
   }
@@ -56,8 +56,8 @@ export class RoutedCalls {
     this.#router?.stop();
   }
 
-  #take(method: RoutedMethod, call: AnyCall): void {
-    if (this.#router !== undefined) this.#router.take(method, call);
+  #route(method: RoutedMethod, call: AnyCall): void {
+    if (this.#router !== undefined) this.#router.route(method, call);
     else
       call.fail(this.#options.refusal(new BrokerError('unavailable', 'The server is starting. Try again')));
   }

@@ -5,7 +5,7 @@ interface Sent {
   readonly accepted: (() => void) | undefined;
 }
 
-/** The messages that went to the other node and were not taken there yet. */
+/** Flow control for one direction of a stream: tracks the messages that the other node has not yet delivered. */
 export class Window {
   readonly #sent: Sent[] = [];
   #bytes = 0;
@@ -20,7 +20,7 @@ export class Window {
     this.#bytes += weight;
   }
 
-  /** `record`: the bytes of a `taken`. */
+  /** Applies the payload of a `Kind.taken` record. */
   taken(record: Buffer): void {
     for (const { weight, accepted } of this.#sent.splice(0, record.readUInt32LE())) {
       this.#bytes -= weight;

@@ -1,18 +1,18 @@
-import type { GrpcStatus } from '../grpc-status.js';
-import type { CallMetadata, StreamCallEvent } from '../grpc/handlers.js';
-import { Listeners } from '../grpc/listeners.js';
+import type { GrpcStatus } from '../../grpc-status.js';
+import type { CallMetadata, StreamCallEvent } from '../../grpc/handlers.js';
+import { Listeners } from '../../grpc/listeners.js';
 import { Inbox } from './inbox.js';
 import type { Bidi, RoutedMethod, Subscription, Unary } from './methods.js';
 import type { RecordStream } from './record-stream.js';
 import { encodeStatus, joinRecords, Kind, type CallRecord } from './records.js';
 import { Window } from './window.js';
 
-/* Calls that another node took, as handlers know them. */
+/* Forwarded calls on the leader. To a handler they look like the calls of a local client. */
 
 export interface ServedParts {
   readonly method: RoutedMethod;
   readonly metadata: CallMetadata;
-  /** The first one. */
+  /** The call's first request. */
   readonly request: unknown;
   readonly refusal: (caught: unknown) => GrpcStatus;
 }
@@ -86,7 +86,7 @@ export class ServedStream implements Subscription, Bidi {
     if (parts.method.kind === 'bidi') this.#inbox.push(parts.request);
   }
 
-  /** Hands on the requests, to those who listen now. */
+  /** Delivers the buffered requests to the current listeners. */
   release(): void {
     this.#inbox.open();
   }
@@ -102,9 +102,9 @@ export class ServedStream implements Subscription, Bidi {
     }
   }
 
-  /** The client's call is over, or the way to it. */
+  /** The client's call has ended, or the connection to its node was lost. */
   closed(): void {
-    if (this.#ends()) this.#listeners.emit('cancelled');
+    if (this.#markEnded()) this.#listeners.emit('cancelled');
     this.#listeners.emit('close');
   }
 
@@ -129,11 +129,11 @@ export class ServedStream implements Subscription, Bidi {
   }
 
   end(): void {
-    if (this.#ends()) this.#records.send(Kind.end);
+    if (this.#markEnded()) this.#records.send(Kind.end);
   }
 
   fail(status: GrpcStatus): void {
-    if (this.#ends()) this.#records.send(Kind.status, encodeStatus(status));
+    if (this.#markEnded()) this.#records.send(Kind.status, encodeStatus(status));
   }
 
   cut(status: GrpcStatus): void {
@@ -150,11 +150,11 @@ export class ServedStream implements Subscription, Bidi {
     this.#inbox.resume();
   }
 
-  /** True the first time. */
-  #ends(): boolean {
+  /** Returns false if the call had already ended. */
+  #markEnded(): boolean {
     if (this.#isEnded) return false;
     this.#isEnded = true;
-    this.#inbox.shut();
+    this.#inbox.close();
     return true;
   }
 }

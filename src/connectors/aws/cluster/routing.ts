@@ -1,0 +1,79 @@
+import { within } from '../../../base/within.js';
+import type { Placement } from '../../../core/ports/placement.js';
+import { Forwarder } from '../../kit/forwarding/forwarder.js';
+import { decodeAnswer, encodeRequest, ForwardedExchange } from '../../kit/forwarding/http.js';
+import type { HttpExchange } from '../../kit/http-listener.js';
+import type { Service } from '../errors.js';
+import { queueChannel } from '../names.js';
+import type { AwsServices, Call } from '../operation.js';
+import type { Exchange } from '../request-call.js';
+import { QUEUE_KIND } from '../sqs/queue-registry.js';
+import { routeOf, type Route } from './routes.js';
+
+/** A request that has been authenticated, parsed and authorized. */
+interface AdmittedRequest {
+  readonly service: Service;
+  readonly operation: string;
+  readonly requestId: string;
+  readonly call: Call;
+}
+
+/** Connects the AWS endpoint to the forwarder in a cluster. */
+export class AwsRouting {
+  readonly forwarder: Forwarder;
+  readonly #services: AwsServices;
+  readonly #unwatch: () => void;
+
+  /** `handle` must reply to the exchange, even when the request fails. */
+  constructor(placement: Placement, services: AwsServices, handle: (exchange: Exchange) => Promise<void>) {
+    const { broker, queues, attempts } = services;
+    this.#services = services;
+    this.forwarder = new Forwarder(placement, 'aws', {
+      call: async (request, signal) => {
+        const exchange = new ForwardedExchange(request, signal);
+        await handle(exchange);
+        return exchange.answer;
+      },
+      // Another leader may invalidate a queue's receive attempts before the queue returns to this node.
+      leadershipChanged: () => attempts.keepOnly((name) => placement.owns({ queue: queueChannel(name) })),
+    });
+    // Queues are deleted and recreated on the controller, so this node would otherwise keep the state of the old queue.
+    this.#unwatch = broker.registry.watch(QUEUE_KIND, (name, entry) => {
+      if (entry === undefined) queues.forget(name);
+    });
+  }
+
+  drain(graceMs: number): Promise<void> {
+    return within(this.#services.clock, graceMs, this.forwarder.drain());
+  }
+
+  stop(): void {
+    this.forwarder.stop();
+    this.#unwatch();
+  }
+
+  /** Resolves with true when the leader's answer has been sent to the client. On false or undefined, the request runs locally. */
+  forward(exchange: Exchange, request: AdmittedRequest): Promise<boolean> | undefined {
+    if ('forwarded' in exchange) return undefined;
+    const route = routeOf(request.service, request.operation, request.call);
+    if (route === undefined || !this.forwarder.isRemote(route.target)) return undefined;
+    return this.#forward(exchange, request, route);
+  }
+
+  async #forward(
+    exchange: HttpExchange,
+    { requestId, call }: AdmittedRequest,
+    route: Route,
+  ): Promise<boolean> {
+    const request = encodeRequest(exchange, { requestId, origin: call.origin });
+    const send = (signal?: AbortSignal): Promise<Uint8Array | undefined> =>
+      this.forwarder.call(route.target, request, signal);
+    // A cancelled long poll runs locally, where it returns no messages at once.
+    const answer = await (route.isLongPoll ? call.whileConnected(send) : send());
+    if (answer === undefined) return false;
+    const { status, headers, body } = decodeAnswer(answer);
+    if (status >= 400) this.#services.counters.faults++;
+    exchange.reply(status, headers, body);
+    return true;
+  }
+}

@@ -1,0 +1,58 @@
+import type { RoutingTarget } from '../../../../core/ports/placement.js';
+import type { ConnectorContext } from '../../connector.js';
+import type { AnyHandler, BidiCall, ServerStreamCall, ServiceHandlers, UnaryCall } from '../../grpc-call.js';
+import type { MethodDefinition, ServiceDefinition } from '../../grpc-service.js';
+import type { GrpcStatus } from '../../grpc-status.js';
+
+export type Unary = UnaryCall<unknown, unknown>;
+export type Subscription = ServerStreamCall<unknown, unknown>;
+export type Bidi = BidiCall<unknown, unknown>;
+export type AnyCall = Unary | Subscription | Bidi;
+
+/** Finds a call's routing target from its first request. If it returns undefined or throws, the call runs where it arrived. */
+export type TargetOf = (request: never) => RoutingTarget | undefined;
+
+export interface RoutingOptions {
+  readonly context: Pick<ConnectorContext, 'placement' | 'identity' | 'log'> & {
+    readonly broker: Pick<ConnectorContext['broker'], 'baseOf' | 'queueStats' | 'logStats'>;
+  };
+  /** The connector's name between nodes. */
+  readonly name: string;
+  /** Metadata fields to forward in addition to `authorization` and `grpc-timeout`. */
+  readonly metadata?: readonly string[];
+  /** Converts an error into the connector's gRPC status. */
+  readonly refusal: (caught: unknown) => GrpcStatus;
+  /** The status that tells a client to reopen its stream. The default is the connector's status for `unavailable`. */
+  readonly reopen?: GrpcStatus;
+}
+
+export interface RoutedService {
+  /** The codecs of a method with a routing target must both encode and decode. */
+  readonly definition: ServiceDefinition;
+  /** They include authentication and access checks, which therefore run on the leader. */
+  readonly handlers: ServiceHandlers;
+  /** By method name. Other methods run where they arrive. */
+  readonly targets: Readonly<Record<string, TargetOf>>;
+  /** Unary methods that are long polls. A draining node does not wait for the leader's answer to them. */
+  readonly waiting?: ReadonlySet<string>;
+  /** By method name: the answer to a long poll that a drain ends. Without one, the call fails. */
+  readonly emptyAnswers?: Readonly<Record<string, unknown>>;
+  /** Methods that are answered locally even while the cluster is unavailable. */
+  readonly open?: ReadonlySet<string>;
+}
+
+export interface RoutedMethod extends MethodDefinition {
+  readonly handler: AnyHandler;
+  readonly targetOf: TargetOf | undefined;
+  readonly waits: boolean;
+  readonly emptyAnswer: unknown;
+}
+
+export const ROUTED_LIMITS = {
+  /** The sender of a stream is paused while the other node has more than this many bytes of its messages still to deliver. */
+  windowBytes: 256 * 1024,
+  /** Added to each message's size, so that empty messages fill the window too. */
+  messageOverheadBytes: 64,
+  /** Larger messages are split into chunks of this size, and smaller ones share a chunk. */
+  chunkBytes: 256 * 1024,
+} as const;

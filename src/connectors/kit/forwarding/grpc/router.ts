@@ -1,0 +1,187 @@
+import { BrokerError } from '../../../../core/errors.js';
+import type { Placement, RoutingTarget } from '../../../../core/ports/placement.js';
+import type { GrpcStatus } from '../../grpc-status.js';
+import { clientIdOf } from '../../identity.js';
+import { Forwarder } from '../forwarder.js';
+import { forwardStream } from './forwarded-stream.js';
+import { HeldCall } from './held-call.js';
+import { LeaderServer } from './leader-server.js';
+import type { AnyCall, Bidi, RoutedMethod, RoutingOptions, Subscription, Unary } from './methods.js';
+import { RecordStream } from './record-stream.js';
+import { decodeStatus, encodeHead, joinRecords, Kind, RecordReader } from './records.js';
+
+const FORWARDED_METADATA = ['authorization', 'grpc-timeout'] as const;
+
+/** A call that could not be served in the tick in which it arrived. */
+interface PendingCall<Call = Unary | Subscription | HeldCall> {
+  readonly method: RoutedMethod;
+  readonly call: Call;
+  readonly ended: AbortController;
+}
+
+/** Runs each gRPC call of this node's clients locally, or encodes it for the forwarder. */
+export class Router {
+  readonly #options: RoutingOptions;
+  readonly #forwarder: Forwarder;
+  readonly #server: LeaderServer;
+  readonly #reopen: GrpcStatus;
+  readonly #fields: readonly string[];
+
+  constructor(options: RoutingOptions, placement: Placement, methods: ReadonlyMap<string, RoutedMethod>) {
+    this.#options = options;
+    this.#fields = [...FORWARDED_METADATA, ...(options.metadata ?? [])];
+    const reopen =
+      options.reopen ??
+      options.refusal(new BrokerError('unavailable', 'The stream was closed by the server. Open it again'));
+    this.#reopen = reopen;
+    this.#server = new LeaderServer({ routing: options, placement, methods, refusal: this.#refusal, reopen });
+    this.#forwarder = new Forwarder(placement, options.name, this.#server);
+  }
+
+  route(method: RoutedMethod, call: AnyCall): void {
+    const isAuthenticated = this.#authenticate(call);
+    if (isAuthenticated === false) {
+      method.handler(call as never);
+      return;
+    }
+    if (isAuthenticated === true && this.#serveAtOnce(method, call)) return;
+    const ended = new AbortController();
+    call.on('cancelled', () => ended.abort());
+    if (method.kind !== 'unary') (call as Bidi).on('close', () => ended.abort());
+    const held = method.kind === 'bidi' ? new HeldCall(call as Bidi, this.#refusal) : (call as Unary);
+    this.#routePending({ method, call: held, ended }, isAuthenticated).catch((caught: unknown) => {
+      if (!ended.signal.aborted) held.fail(this.#refusal(caught));
+    });
+  }
+
+  drain(): void {
+    void this.#forwarder.drain();
+    this.#server.drain();
+  }
+
+  stop(): void {
+    this.#forwarder.stop();
+    this.#server.stop();
+  }
+
+  /** An unauthenticated call is never forwarded. The local handler rejects it, so the client learns nothing about the cluster. */
+  #authenticate({ metadata }: AnyCall): boolean | Promise<boolean> {
+    try {
+      const shown = { authorization: metadata.get('authorization'), peerName: metadata.peerName };
+      const clientId = clientIdOf(this.#options.context.identity, shown);
+      return clientId instanceof Promise ? clientId.then(() => true).catch(() => false) : true;
+    } catch {
+      return false;
+    }
+  }
+
+  /** The fast path. Returns false if the call has to wait or be forwarded. */
+  #serveAtOnce(method: RoutedMethod, call: AnyCall): boolean {
+    if (this.#forwarder.catalogReady() !== undefined) return false;
+    if (method.kind === 'bidi' && method.targetOf !== undefined) return false;
+    const target = targetOf(method, (call as Unary).request);
+    if (this.#forwarder.isRemote(target)) return false;
+    this.#serveLocally(method, call, target);
+    return true;
+  }
+
+  #serveLocally(method: RoutedMethod, call: AnyCall, target: RoutingTarget | undefined): void {
+    if (target !== undefined && method.kind !== 'unary') this.#server.bind(call as Bidi, target);
+    method.handler(call as never);
+    if (call instanceof HeldCall) call.release();
+  }
+
+  async #routePending(pending: PendingCall, isAuthenticated: true | Promise<boolean>): Promise<void> {
+    const { method, call, ended } = pending;
+    let target: RoutingTarget | undefined;
+    if (await isAuthenticated) {
+      const request = await this.#firstRequest(pending);
+      await this.#forwarder.catalogReady();
+      target = targetOf(method, request);
+    }
+    if (target !== undefined && this.#forwarder.isRemote(target) && !ended.signal.aborted) {
+      const wasForwarded =
+        method.kind === 'unary'
+          ? await this.#forwardUnary(pending as PendingCall<Unary>, target)
+          : await this.#forwardStream(pending as PendingCall<Subscription | HeldCall>, target);
+      if (wasForwarded) return;
+    }
+    if (!ended.signal.aborted) this.#serveLocally(method, call, target);
+  }
+
+  async #firstRequest(pending: PendingCall): Promise<unknown> {
+    const { method, call } = pending;
+    if (!(call instanceof HeldCall)) return call.request;
+    return method.targetOf === undefined ? undefined : this.#untilDrain(pending, () => call.first);
+  }
+
+  async #forwardUnary(pending: PendingCall<Unary>, target: RoutingTarget): Promise<boolean> {
+    const { method, call, ended } = pending;
+    const request = joinRecords(
+      [Kind.head, this.#head(pending, target)],
+      [Kind.message, method.request.encode(call.request as never)],
+    );
+    const send = (): Promise<Uint8Array | undefined> => this.#forwarder.call(target, request, ended.signal);
+    const answer = await (method.waits ? this.#untilDrain(pending, send) : send());
+    if (answer === undefined) return false;
+    const [record] = new RecordReader().push(answer);
+    if (record?.kind === Kind.message) call.reply(method.response.decode(record.bytes));
+    else if (record !== undefined) call.fail(decodeStatus(record.bytes));
+    return true;
+  }
+
+  async #forwardStream(
+    pending: PendingCall<Subscription | HeldCall>,
+    target: RoutingTarget,
+  ): Promise<boolean> {
+    const { method, call, ended } = pending;
+    const stream = await this.#untilDrain(pending, () => this.#forwarder.open(target));
+    if (stream === undefined) return false;
+    const records = new RecordStream(stream);
+    if (ended.signal.aborted) {
+      records.abort();
+      return false;
+    }
+    records.send(Kind.head, this.#head(pending, target));
+    const relayed = forwardStream({ method, call, records, broken: this.#reopen });
+    // The leader ends the stream. Ending it here would strand the leased messages that are still in transit.
+    await this.#forwarder.endOnDrain(relayed, () => records.send(Kind.leaving));
+    return true;
+  }
+
+  /** Runs `work`, and ends the call if this node drains meanwhile. If it is already draining, only ends the call. */
+  async #untilDrain<T>({ method, call, ended }: PendingCall, work: () => Promise<T>): Promise<T | undefined> {
+    const end = (): void => {
+      if (ended.signal.aborted) return;
+      ended.abort();
+      if (method.kind !== 'unary') (call as Bidi).cut(this.#reopen);
+      else if (method.emptyAnswer !== undefined) (call as Unary).reply(method.emptyAnswer);
+      else call.fail(this.#refusal(new BrokerError('draining', 'The server is shutting down')));
+    };
+    if (!this.#forwarder.isDraining) return this.#forwarder.endOnDrain(work(), end);
+    end();
+    return undefined;
+  }
+
+  #head({ method, call: { metadata } }: PendingCall, target: RoutingTarget): Buffer {
+    const fields = Object.fromEntries(this.#fields.map((name) => [name, metadata.get(name)]));
+    return encodeHead({ path: method.path, site: target, peerName: metadata.peerName, fields });
+  }
+
+  readonly #refusal = (caught: unknown): GrpcStatus => {
+    if (!(caught instanceof BrokerError)) {
+      const error = caught instanceof Error ? (caught.stack ?? caught.message) : String(caught);
+      this.#options.context.log.error('Internal error while routing a call to its partition', { error });
+    }
+    return this.#options.refusal(caught);
+  };
+}
+
+function targetOf(method: RoutedMethod, request: unknown): RoutingTarget | undefined {
+  try {
+    return request === undefined ? undefined : method.targetOf?.(request as never);
+  } catch {
+    // The resource name is invalid. The local handler reports that.
+    return undefined;
+  }
+}
