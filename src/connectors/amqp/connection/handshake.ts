@@ -129,8 +129,13 @@ export class Handshake {
   #onTuneOk(args: MethodArgs<'connection.tune-ok'>): void {
     const { channelMax, maxFrameSize, rabbitmq4Strict } = this.#context.config;
     const frameMin = rabbitmq4Strict ? RABBITMQ_4_FRAME_MIN_SIZE : FRAME_MIN_SIZE;
-    refuseOutside('channel_max', args.channelMax, 1, channelMax);
-    refuseOutside('frame_max', args.frameMax, frameMin, maxFrameSize);
+    refuseOutside('channel_max', args.channelMax, [1], [channelMax, 'CONNECTORS_AMQP_CHANNEL_MAX']);
+    refuseOutside(
+      'frame_max',
+      args.frameMax,
+      [frameMin, rabbitmq4Strict ? 'CONNECTORS_AMQP_RABBITMQ4_STRICT' : undefined],
+      [maxFrameSize, 'CONNECTORS_AMQP_MAX_FRAME_SIZE'],
+    );
     this.#channelMax = args.channelMax;
     this.#expected = 'connection.open';
     this.#context.onTuned(args.frameMax, args.heartbeat);
@@ -187,11 +192,21 @@ function capabilitiesOf(properties: FieldTable): ClientCapabilities {
   };
 }
 
-function refuseOutside(name: string, value: number, min: number, max: number): void {
+/** A limit, and the setting that it comes from. */
+type Bound = readonly [number, (string | undefined)?];
+
+function refuseOutside(
+  name: string,
+  value: number,
+  [min, minSetting]: Bound,
+  [max, maxSetting]: Bound,
+): void {
   if (value >= min && value <= max) return;
   const how =
     value < min
       ? `lower than the minimum allowed value (${min})`
       : `higher than the maximum allowed value (${max})`;
-  throw new ReplyError(530, `negotiated ${name} = ${value} is ${how}`);
+  throw new ReplyError(530, `negotiated ${name} = ${value} is ${how}`, {
+    setting: value < min ? minSetting : maxSetting,
+  });
 }
