@@ -116,6 +116,11 @@ export class Acknowledgements {
   #onLate(tag: number, timeoutMs: number): void {
     const { host, number } = this.#channel;
     const consumer = this.#unacked.find(tag)?.consumer;
+    if (timeoutMs === host.config.consumerTimeoutMs)
+      host.logRefusal?.(
+        'CONNECTORS_AMQP_CONSUMER_TIMEOUT_MS',
+        `a delivery was not acknowledged within ${timeoutMs} ms`,
+      );
     if (consumer === undefined || !host.capabilities.consumerCancelNotify) {
       const text = `delivery acknowledgement on channel ${number} timed out. Timeout value used: ${timeoutMs} ms. This timeout value can be configured, see consumers doc guide to learn more`;
       this.#channel.fail(new ReplyError(406, text));
