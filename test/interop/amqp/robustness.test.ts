@@ -176,7 +176,7 @@ describe('bad input', () => {
     await raw.declare('small');
     raw.publish('small', 'x'.repeat(1001));
     expect(await raw.answer()).toBe(
-      'CH 406 PRECONDITION_FAILED - message size 1001 is larger than max size 1000 [60.40]',
+      'CH 406 PRECONDITION_FAILED - message size 1001 is larger than configured max size 1000 [60.40]',
     );
     await raw.call(1, 'channel.open', { reserved1: '' });
     raw.publish('small', 'x'.repeat(1000));

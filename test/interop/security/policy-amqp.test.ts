@@ -248,10 +248,15 @@ describe('AMQP', () => {
     ]);
   });
 
-  testCases(server, ROWS, (_operation, { channel }) => {
+  testCases(server, ROWS, (operation, missing, { needs }) => {
+    const { access, channel } = missing;
     const name = channel.replace('amqp.default.', '');
     const kind = /^(x|x-.*|amq\..*)$/.test(name) ? 'exchange' : 'queue';
-    return `ACCESS_REFUSED - access to ${kind} '${name}' in vhost '/' refused for user 'guest'`;
+    // The first right of a row is for the queue or exchange that is declared or deleted.
+    const configures = /\.(declare|delete)$/.test(operation) && missing === needs[0];
+    const writing = configures ? 'configure' : 'write';
+    const permission = access === 'Write' ? writing : 'read';
+    return `ACCESS_REFUSED - ${permission} access to ${kind} '${name}' in vhost '/' refused for user 'guest'`;
   });
 
   it('what is not there is refused in the same words as what is there', async () => {

@@ -132,7 +132,7 @@ function without(needs: readonly Right[], missing: Right): readonly Right[] {
 export function testCases(
   server: () => RuledServer,
   cases: readonly PolicyCase[],
-  refusal: (operation: string, missing: Right) => unknown,
+  refusal: (operation: string, missing: Right, row: PolicyCase) => unknown,
 ): void {
   for (const one of cases) {
     const title = one.what === undefined ? one.operation : `${one.operation} (${one.what})`;
@@ -147,7 +147,7 @@ export function testCases(
           (caught: unknown) => caught,
         );
         if (!(error instanceof Denied)) throw new Error('it was not refused', { cause: error });
-        expect(error.answer).toEqual(refusal(one.operation, missing));
+        expect(error.answer).toEqual(refusal(one.operation, missing, one));
         if (one.restless !== true) expect(server().state.now()).toEqual(before);
       });
     }
