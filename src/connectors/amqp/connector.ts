@@ -14,7 +14,6 @@ import type { AmqpCounters, ConnectionContext } from './connection/context.js';
 import { AmqpConnection } from './connection/connection.js';
 import { ORIGIN_PROTOCOL } from './mapping/message-origin.js';
 import { neutralView } from './mapping/neutral-view.js';
-import type { ManagementServer } from './management/server.js';
 import { QueueChannelMapping } from './mapping/queue-channel.js';
 import { deadLetterRouter } from './topology/dead-letter-router.js';
 import type { WebSocketListener } from './web-socket/listener.js';
@@ -35,7 +34,7 @@ export class AmqpConnector implements Connector {
   readonly #shared: ConnectionContext;
   readonly #local: LocalAccess;
   readonly #listeners: readonly Listener[];
-  #management: ManagementServer | undefined;
+  #management: TcpListener | undefined;
   #webSockets: WebSocketListener | undefined;
   #addresses: readonly Address[] = [];
   readonly #counters: AmqpCounters = {
@@ -95,9 +94,9 @@ export class AmqpConnector implements Connector {
     }
     if (config.managementEnable) {
       const { Api } = await import('./management/api.js');
-      const { ManagementServer } = await import('./management/server.js');
+      const { managementListener } = await import('./management/server.js');
       const api = new Api(this.#shared, this.#local, () => this.#addresses);
-      this.#management = new ManagementServer(api, host, config.managementPort);
+      this.#management = managementListener(api, host, config.managementPort);
     }
   }
 
@@ -179,7 +178,7 @@ export class AmqpConnector implements Connector {
       addresses.push({ name: 'amqp-websocket', host, port });
     }
     if (this.#management !== undefined) {
-      const { port } = await this.#management.listener.start();
+      const port = await this.#management.start();
       addresses.push({ name: 'amqp-management', host, port });
     }
     this.#addresses = addresses;
@@ -188,7 +187,7 @@ export class AmqpConnector implements Connector {
 
   admit(listener: string, socket: Socket): void {
     const own = this.#listeners.find(({ name }) => name === listener)?.listener;
-    const other = listener === 'amqp-websocket' ? this.#webSockets : this.#management?.listener;
+    const other = listener === 'amqp-websocket' ? this.#webSockets : this.#management;
     const found = own ?? other;
     if (found === undefined) socket.destroy();
     else found.admit(socket);
@@ -198,7 +197,7 @@ export class AmqpConnector implements Connector {
     await Promise.all([
       ...this.#listeners.map(({ listener }) => listener.drain(graceMs)),
       this.#webSockets?.drain(graceMs),
-      this.#management?.listener.drain(graceMs),
+      this.#management.drain(graceMs),
     ]);
   }
 
@@ -206,7 +205,7 @@ export class AmqpConnector implements Connector {
     await Promise.all([
       ...this.#listeners.map(({ listener }) => listener.stop()),
       this.#webSockets?.stop(),
-      this.#management?.listener.stop(),
+      this.#management.stop(),
     ]);
     await Promise.all(this.#working);
     this.#shared.topology.stop();

@@ -5,6 +5,7 @@ import { structure } from '../../connectors/kit/shapes/shapes.js';
 import { channelName } from '../../core/channel-name.js';
 import { BrokerError } from '../../core/errors.js';
 import { setAlias } from '../set-alias.js';
+import { readBody } from './message-json.js';
 
 const newAlias = structure({ alias: v.string(), channel: v.string() });
 
@@ -21,10 +22,7 @@ export function aliasRoutes(app: FastifyInstance, clients: ApiClients): void {
   });
 
   app.post('/api/v1/aliases', async (request, reply) => {
-    const body = v.safeParse(newAlias, request.body);
-    if (!body.success)
-      throw new BrokerError('invalid-argument', 'The request body must be {"alias": "…", "channel": "…"}.');
-    const { alias, channel } = body.output;
+    const { alias, channel } = readBody(newAlias, request.body);
     await setAlias(clients.brokerOf(request), { alias, channel });
     return reply.status(201).send({ alias, channel });
   });

@@ -1,5 +1,4 @@
 import {
-  createServer,
   request as httpRequest,
   type IncomingMessage,
   type OutgoingHttpHeaders,
@@ -8,10 +7,11 @@ import {
 } from 'node:http';
 import type { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
+import type { FastifyInstance, FastifyReply } from 'fastify';
+import { ApiListener, lazyApp } from '../../../connectors/kit/api/listener.js';
 import { ForwardedSocket } from '../../../connectors/kit/forwarded-socket.js';
-import { TcpListener } from '../../../connectors/kit/tcp-listener.js';
 import { isSecure, peerNameOf } from '../../../connectors/kit/tls-gate.js';
-import { apiBrowserGuard } from '../../../ops/api/browser-guard.js';
+import { kindOfGet } from '../../../ops/api/browser-guard.js';
 import type { Metrics } from '../../../ops/metrics.js';
 import { createStandbyMetrics, type StandbyMetricsSources } from '../../../ops/standby-metrics.js';
 import { STANDBY_LIMITS, type StandbyOptions } from './options.js';
@@ -28,17 +28,25 @@ const HOP_BY_HOP = [
   'upgrade',
 ];
 
+/** A standby has no store and so no resource alarm: both probes give the same answer. */
+const READY_PATHS = ['/ready', '/ready/consumers'];
+const RETRY_AFTER = { 'retry-after': '1' };
+
 /** The API of a standby: it answers probes, metrics and cluster status itself, and forwards every other request to the leader. */
 export class StandbyApi {
   readonly #o: StandbyOptions;
-  readonly #listener: TcpListener;
+  readonly #listener: ApiListener;
   readonly #metrics: Metrics;
 
   constructor(options: StandbyOptions, forwarded: StandbyMetricsSources['forwarded']) {
     this.#o = options;
     const { status, version } = options;
     this.#metrics = createStandbyMetrics({ cluster: status, forwarded, version });
-    this.#listener = apiListener(options, (request, response) => void this.#answer(request, response));
+    this.#listener = apiListener(
+      options,
+      (app) => this.#addRoutes(app),
+      (request, response) => this.#forward(request, response),
+    );
   }
 
   start(): Promise<number> {
@@ -50,41 +58,31 @@ export class StandbyApi {
     this.#metrics.stop();
   }
 
-  async #answer(request: IncomingMessage, response: ServerResponse): Promise<void> {
-    const { config, status, version } = this.#o;
-    try {
-      switch (request.url?.split('?')[0]) {
-        case '/health':
-          reply(response, 200, { status: 'healthy', version });
-          return;
-        // A standby has no store and so no resource alarm: both probes give the same answer.
-        case '/ready':
-        case '/ready/consumers':
-          await this.#ready(response);
-          return;
-        case '/metrics':
-          response.setHeader('content-type', this.#metrics.contentType).end(await this.#metrics.render());
-          return;
-        case '/api/v1/cluster':
-          // Only the leader can authenticate clients and look up a channel.
-          if (config.authentication.enable || request.url.includes('?')) break;
-          reply(response, 200, status());
-          return;
-        default:
-      }
-      await this.#passOn(request, response);
-    } catch (error) {
-      this.#o.log.debug('Failed to forward an API request to the leader', { error: String(error) });
-      refuse(response);
-    }
+  #addRoutes(app: FastifyInstance): void {
+    const { config, status } = this.#o;
+    for (const path of READY_PATHS)
+      app.get(path, async (_, reply) => {
+        const phase = this.#o.phase();
+        const reasons = phase === 'standby' ? [] : [`this node is ${phase}`];
+        if (!(await this.#o.hasOwner().catch(() => false))) reasons.push('no node serves at the moment');
+        return sendReadiness(reply, phase, reasons);
+      });
+    app.get('/metrics', async (_, reply) =>
+      reply.type(this.#metrics.contentType).send(await this.#metrics.render()),
+    );
+    app.get('/api/v1/cluster', (request, reply) => {
+      // Only the leader can authenticate clients and look up a channel.
+      if (config.authentication.enable || request.url.includes('?'))
+        this.#forward(request.raw, reply.hijack().raw);
+      else void reply.send(status());
+    });
   }
 
-  async #ready(response: ServerResponse): Promise<void> {
-    const phase = this.#o.phase();
-    const reasons = phase === 'standby' ? [] : [`this node is ${phase}`];
-    if (!(await this.#o.hasOwner().catch(() => false))) reasons.push('no node serves at the moment');
-    const ready = reasons.length === 0;
-    reply(response, ready ? 200 : 503, { ready, phase, reasons });
+  #forward(request: IncomingMessage, response: ServerResponse): void {
+    this.#passOn(request, response).catch((error: unknown) => {
+      this.#o.log.debug('Failed to forward an API request to the leader', { error: String(error) });
+      refuse(response);
+    });
   }
 
   async #passOn(request: IncomingMessage, response: ServerResponse): Promise<void> {
@@ -132,37 +130,41 @@ export class StandbyApi {
 type ApiOptions = Pick<StandbyOptions, 'config' | 'tls' | 'clock' | 'log' | 'version'>;
 
 /** The API of a node that waits for NATS. It is healthy, so that no liveness probe restarts it, but not ready. */
-export function joiningApi(options: ApiOptions): TcpListener {
-  return apiListener(options, (request, response) => {
-    const path = request.url?.split('?')[0];
-    if (path === '/health') reply(response, 200, { status: 'healthy', version: options.version });
-    else if (path === '/ready' || path === '/ready/consumers')
-      reply(response, 503, { ready: false, phase: 'starting', reasons: ['NATS does not answer'] });
-    else refuse(response);
-  });
+export function joiningApi(options: ApiOptions): ApiListener {
+  const addRoutes = (app: FastifyInstance): void => {
+    for (const path of READY_PATHS)
+      app.get(path, (_, reply) => sendReadiness(reply, 'starting', ['NATS does not answer']));
+  };
+  return apiListener(options, addRoutes, (_, response) => refuse(response));
 }
 
-function apiListener({ config, tls, clock, log }: ApiOptions, answer: RequestListener): TcpListener {
-  const admits = apiBrowserGuard({
-    browserOrigins: config.security.browserAllowedOrigins,
-    host: config.host,
-    log,
+/** `otherwise` gets the requests that have no route, with their bodies unread. */
+function apiListener(
+  options: ApiOptions,
+  addRoutes: (app: FastifyInstance) => void,
+  otherwise: RequestListener,
+): ApiListener {
+  const { host, api, security } = options.config;
+  const serve = lazyApp(options.log, async () => {
+    const { fastify } = await import('fastify');
+    const app = fastify({
+      routerOptions: { defaultRoute: otherwise, onBadUrl: (_, ...rest) => otherwise(...rest) },
+    });
+    app.get('/health', () => ({ status: 'healthy', version: options.version }));
+    addRoutes(app);
+    return { app };
   });
-  const http = createServer((request, response) => {
-    if (admits(request, response)) answer(request, response);
-  });
-  return new TcpListener({
-    host: config.host,
-    port: config.api.port,
-    connectionsMax: STANDBY_LIMITS.connectionsMax,
-    clock,
-    log,
-    tls: tls && { source: tls, protocols: ['http/1.1'] },
-    accept: (socket) => {
-      http.emit('connection', socket);
-      return { drain: () => socket.destroySoon(), destroy: () => void socket.destroy() };
-    },
-  });
+  const { connectionsMax } = STANDBY_LIMITS;
+  const browserOrigins = security.browserAllowedOrigins;
+  return new ApiListener(
+    { ...options, host, port: api.port, connectionsMax, browserOrigins, kindOfGet },
+    serve,
+  );
+}
+
+function sendReadiness(reply: FastifyReply, phase: string, reasons: readonly string[]): FastifyReply {
+  const ready = reasons.length === 0;
+  return (ready ? reply : reply.status(503).headers(RETRY_AFTER)).send({ ready, phase, reasons });
 }
 
 function endToEnd(headers: OutgoingHttpHeaders): OutgoingHttpHeaders {
@@ -171,13 +173,8 @@ function endToEnd(headers: OutgoingHttpHeaders): OutgoingHttpHeaders {
 
 function refuse(response: ServerResponse): void {
   if (response.headersSent) response.destroy();
-  else reply(response, 503, { error: 'unavailable', message: NO_LEADER });
-}
-
-function reply(response: ServerResponse, code: number, body: unknown): void {
-  response.writeHead(code, {
-    'content-type': 'application/json',
-    ...(code === 503 ? { 'retry-after': '1' } : {}),
-  });
-  response.end(JSON.stringify(body));
+  else
+    response
+      .writeHead(503, { 'content-type': 'application/json', ...RETRY_AFTER })
+      .end(JSON.stringify({ error: 'unavailable', message: NO_LEADER }));
 }

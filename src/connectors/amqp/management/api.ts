@@ -1,3 +1,4 @@
+import type { Table } from '../../kit/shapes/read.js';
 import type { Identity } from '../access/access-policy.js';
 import type { LocalAccess } from '../access/local-access.js';
 import { recount } from '../channel/operations/remote-queue.js';
@@ -7,7 +8,6 @@ import type { Binding } from '../topology/types.js';
 import type { Vhost } from '../topology/vhost.js';
 import { notAuthorised, notFound } from './http-error.js';
 import { InProcessClient } from './in-process-client.js';
-import type { Input } from './json-input.js';
 import { Rates } from './rates.js';
 import { redirectionAccess } from './redirection.js';
 import { Views } from './views.js';
@@ -107,7 +107,7 @@ export class Api {
   }
 
   /** Logs one warning for a field of a request that RabbitMQ acts on and this broker does not. */
-  warnIgnored({ values }: Input, field: string): void {
+  warnIgnored(values: Table, field: string): void {
     if (values[field]) this.context.topology.ignored.check('management API field', [field], {});
   }
 

@@ -2,6 +2,7 @@ import type { Binding, Destination } from '../topology/types.js';
 import type { Vhost } from '../topology/vhost.js';
 import { EMPTY_TABLE } from '../wire/field-table.js';
 import type { Api } from './api.js';
+import { declareBinding } from './declarations.js';
 import { notFound } from './http-error.js';
 import { listedBindings } from './lists.js';
 import type { ApiAnswer, ApiCall, Route } from './routes.js';
@@ -99,22 +100,13 @@ function named(ends: Ends, call: ApiCall): Binding {
 }
 
 async function bind(api: Api, call: ApiCall, ends: Ends): Promise<ApiAnswer> {
-  const routingKey = call.input.text('routing_key', '');
-  const table = call.input.table('arguments');
-  const client = api.client(ends.vhost, call.identity);
-  const common = { ticket: 0, routingKey, arguments: table, nowait: true };
-  const { source, destination } = ends;
-  if (destination.kind === 'queue') {
-    await client.call('queue.bind', { ...common, queue: destination.name, exchange: source });
-  } else {
-    await client.call('exchange.bind', { ...common, destination: destination.name, source });
-  }
-  const made = exactly(ends, routingKey, table);
+  const bound = await declareBinding(api.client(ends.vhost, call.identity), ends, call.body);
+  const made = exactly(ends, bound.routingKey, bound.arguments);
   const key = made === undefined ? '~' : propertiesKey(ends.vhost.name, made);
   // Relative to the request's own path, as RabbitMQ's: clients take the key from its second segment.
   return {
     status: 201,
-    headers: ['Location', `${encodeURIComponent(destination.name)}/${encodeURIComponent(key)}`],
+    headers: { location: `${encodeURIComponent(ends.destination.name)}/${encodeURIComponent(key)}` },
   };
 }
 

@@ -1,3 +1,4 @@
+import { jsonLimitFault, type JsonLimits } from '../../../base/json-limits.js';
 import { conform } from '../../kit/files/conform.js';
 import { decodeText } from '../../kit/files/encoding.js';
 import { PLAIN_NAME, type Form, type MapForm } from '../../kit/files/form.js';
@@ -10,6 +11,7 @@ import { badRequest, type HttpError } from './http-error.js';
 
 /** Problems that one answer or one log line lists. */
 const PROBLEMS_MAX = 10;
+const JSON_LIMITS: JsonLimits = { valuesMax: 5_000_000, containersMax: 1_000_000 };
 
 /** RabbitMQ ignores keys that it does not know, and newer versions add some, so a misspelt key is only a warning. */
 function entry(fields: Readonly<Record<string, Form>>): MapForm {
@@ -91,6 +93,8 @@ export function readDefinitions(body: Buffer): DefinitionsFile {
     text = decodeText(body);
     if (text.trim() === '')
       throw refusal('the file is empty. Export it again; with curl, send it with --data-binary @FILE');
+    const fault = jsonLimitFault(text, JSON_LIMITS);
+    if (fault !== undefined) throw badRequest(fault);
     parsed = parseJson(text);
   } catch (error) {
     if (!(error instanceof ContentError)) throw error;

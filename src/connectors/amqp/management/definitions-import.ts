@@ -1,4 +1,6 @@
 import { setImmediate } from 'node:timers/promises';
+import * as v from 'valibot';
+import type { Table } from '../../kit/shapes/read.js';
 import { isObject } from '../mapping/json-headers.js';
 import { isPluginKey } from '../mapping/policy-definition.js';
 import { isArgumentOf, queueTypeOf } from '../mapping/queue-type.js';
@@ -6,18 +8,19 @@ import { EXCHANGE_TYPES } from '../topology/types.js';
 import type { Vhost } from '../topology/vhost.js';
 import { ReplyError } from '../wire/reply.js';
 import type { Api } from './api.js';
+import { declareBinding, declareExchange, declareQueue } from './declarations.js';
 import { dryRunOf } from './dry-run.js';
 import { HttpError, httpErrorOf } from './http-error.js';
 import type { InProcessClient } from './in-process-client.js';
-import { Input } from './json-input.js';
+import { fieldTable, object, objectOrEmpty, read, tagList, text } from './json-input.js';
 import { keepAsker, keepVhost, SALT_BYTES, type Caller } from './known-users.js';
 import { limitValues } from './limit-routes.js';
 import { isKnownComponent, putGlobalParameter, putParameter } from './parameter-routes.js';
 import { policyOf } from './policy-routes.js';
 import { requirePolicyAccess } from './redirection.js';
-import { topicPatternsOf } from './topic-permission-routes.js';
-import { tagsOf, userOf } from './user-routes.js';
-import { aboutOf, patternsOf } from './vhost-routes.js';
+import { TOPIC_PATTERNS } from './topic-permission-routes.js';
+import { userOf } from './user-routes.js';
+import { aboutOf, PATTERNS } from './vhost-routes.js';
 
 /** A dry run never waits for the store, so it lets other work run after this many entries. */
 const ENTRIES_PER_TICK = 200;
@@ -38,7 +41,7 @@ export interface Skipped {
 export async function importDefinitions(
   api: Api,
   caller: Caller,
-  file: Input,
+  file: Table,
   only?: string,
 ): Promise<readonly Skipped[]> {
   await new Import(dryRunOf(api), caller, file, only).run('nothing was imported');
@@ -59,7 +62,7 @@ export async function importDefinitions(
 class Import {
   readonly #api: Api;
   readonly #caller: Caller;
-  readonly #file: Input;
+  readonly #file: Table;
   readonly #only: string | undefined;
   /** The virtual hosts that this import has stored. */
   readonly #vhosts = new Map<string, Vhost>();
@@ -67,7 +70,7 @@ class Import {
   /** The skipped exchanges, each as the JSON of its virtual host and name. */
   readonly #skippedExchanges = new Set<string>();
 
-  constructor(api: Api, caller: Caller, file: Input, only: string | undefined) {
+  constructor(api: Api, caller: Caller, file: Table, only: string | undefined) {
     this.#api = api;
     this.#caller = caller;
     this.#file = file;
@@ -77,7 +80,7 @@ class Import {
   /** `outcome` ends the message of an error. */
   async run(outcome: string): Promise<readonly Skipped[]> {
     for (const [section, importOne] of this.#steps()) {
-      for (const [index, item] of this.#file.list(section).entries()) {
+      for (const [index, item] of entriesOf(this.#file, section).entries()) {
         if (index % ENTRIES_PER_TICK === ENTRIES_PER_TICK - 1) await setImmediate();
         try {
           await importOne(item, index);
@@ -92,66 +95,60 @@ class Import {
   /** Each section comes after those that it depends on. Policies come before queues, so that they apply from the first message. */
   #steps(): readonly (readonly [
     section: string,
-    importOne: (item: Input, index: number) => Promise<unknown>,
+    importOne: (item: Table, index: number) => Promise<unknown>,
   ])[] {
     const api = this.#api;
     const ofVhost = [
-      ['policies', (item: Input) => this.#policy(item)],
-      ['parameters', (item: Input) => this.#parameter(item)],
-      ['exchanges', (item: Input) => this.#exchange(item)],
-      ['queues', (item: Input) => this.#queue(item)],
-      ['bindings', (item: Input) => this.#binding(item)],
+      ['policies', (item: Table) => this.#policy(item)],
+      ['parameters', (item: Table) => this.#parameter(item)],
+      ['exchanges', (item: Table) => this.#exchange(item)],
+      ['queues', (item: Table) => this.#queue(item)],
+      ['bindings', (item: Table) => this.#binding(item)],
     ] as const;
     if (this.#only !== undefined) return ofVhost;
-    const grantee = (item: Input): { user: string; vhost: string } => ({
-      user: item.text('user'),
-      vhost: item.text('vhost'),
-    });
+    const grantee = { user: text, vhost: text };
     return [
-      ['vhosts', (item) => this.#storeVhost(item.text('name'), item)],
+      ['vhosts', (item) => this.#storeVhost(textOf(item, 'name'), item)],
       ...ofVhost,
-      ['global_parameters', (item) => putGlobalParameter(api, item.text('name'), item)],
-      ['permissions', (item) => api.users.putPermission({ ...grantee(item), ...patternsOf(item) })],
-      ['topic_permissions', (item) => api.users.topics.put({ ...grantee(item), ...topicPatternsOf(item) })],
+      ['global_parameters', (item) => putGlobalParameter(api, textOf(item, 'name'), item)],
+      ['permissions', (item) => api.users.putPermission(read(item, { ...grantee, ...PATTERNS }))],
+      ['topic_permissions', (item) => api.users.topics.put(read(item, { ...grantee, ...TOPIC_PATTERNS }))],
       // Last, because passwords are checked as soon as there is a user.
       ['users', (item, index) => this.#user(item, index === 0)],
     ];
   }
 
-  #errorOf(caught: unknown, section: string, { values }: Input, outcome: string): HttpError {
+  #errorOf(caught: unknown, section: string, values: Table, outcome: string): HttpError {
     // A missing queue or exchange is a mistake in the file, not a wrong URL.
     const isMissing = caught instanceof ReplyError && caught.code === 404;
     const { status, word, message } = isMissing
       ? new HttpError(400, 'bad_request', caught.replyText)
       : httpErrorOf(caught);
-    const hint = /(contains one of|ends with) '(?!.*STRICT_NAMES)/.test(message)
-      ? '; CONNECTORS_AMQP_STRICT_NAMES=false allows more names'
-      : '';
     const name =
       [values['name'], values['source'], values['user']].find((one) => typeof one === 'string') ?? '';
-    return new HttpError(status, word, `${section} '${name}': ${message.trimEnd()}; ${outcome}${hint}`, {
+    return new HttpError(status, word, `${section} '${name}': ${message.trimEnd()}; ${outcome}`, {
       cause: caught,
     });
   }
 
-  #skip(kind: Skipped['kind'], item: Input, name: string, reason: string): void {
-    this.#skipped.push({ kind, vhost: this.#only ?? item.text('vhost', '/'), name, reason });
+  #skip(kind: Skipped['kind'], item: Table, name: string, reason: string): void {
+    this.#skipped.push({ kind, vhost: this.#only ?? textOf({ vhost: '/', ...item }, 'vhost'), name, reason });
   }
 
-  async #storeVhost(name: string, item = new Input({})): Promise<Vhost> {
+  async #storeVhost(name: string, item: Table = {}): Promise<Vhost> {
     const vhost = await keepVhost(this.#api, this.#caller, { name, ...aboutOf(this.#api, item) });
     this.#vhosts.set(name, vhost);
     return vhost;
   }
 
   /** The virtual host of an entry. It is created if the file does not list it. */
-  async #vhost(item: Input): Promise<Vhost> {
+  async #vhost(item: Table): Promise<Vhost> {
     if (this.#only !== undefined) return this.#api.vhost(this.#only, this.#caller.identity);
-    const name = item.text('vhost');
+    const name = textOf(item, 'vhost');
     return this.#vhosts.get(name) ?? this.#storeVhost(name);
   }
 
-  async #client(item: Input): Promise<InProcessClient> {
+  async #client(item: Table): Promise<InProcessClient> {
     const vhost = await this.#vhost(item);
     const { identity } = this.#caller;
     return this.#only === undefined
@@ -159,54 +156,58 @@ class Import {
       : this.#api.client(vhost, identity);
   }
 
-  async #user(item: Input, isFirst: boolean): Promise<void> {
+  async #user(item: Table, isFirst: boolean): Promise<void> {
     const { context, users } = this.#api;
     // The caller keeps access if nobody in the file could manage users.
     if (
       isFirst &&
       !context.access.enforced &&
-      !this.#file.list('users').some((one) => tagsOf(one).includes('administrator'))
+      !entriesOf(this.#file, 'users').some((one) =>
+        read(one, { tags: tagList }).tags.includes('administrator'),
+      )
     )
       await keepAsker(this.#api, this.#caller);
     // RabbitMQ before 3.6 hashed with MD5, and did not say so.
-    const isMd5 = /^3\.[0-5]\./.test(String(this.#file.values['rabbit_version']));
-    const values = { ...(isMd5 && { hashing_algorithm: 'rabbit_password_hashing_md5' }), ...item.values };
-    const user = userOf(item.text('name'), new Input(values), context.ids.bytes(SALT_BYTES));
-    const { limits } = item.values;
+    const isMd5 = /^3\.[0-5]\./.test(String(this.#file['rabbit_version']));
+    const values = { ...(isMd5 && { hashing_algorithm: 'rabbit_password_hashing_md5' }), ...item };
+    const user = userOf(textOf(item, 'name'), values, context.ids.bytes(SALT_BYTES));
+    const { limits } = item;
     await context.limits.put('user', user.name, limitValues('user', isObject(limits) ? limits : {}));
     await users.putUser(user);
   }
 
   /** The keys of plug-ins are left out. A policy that has no other keys is skipped. */
-  async #policy(item: Input): Promise<void> {
-    const name = item.text('name');
-    let { definition } = item.values;
-    if (isObject(definition)) {
-      const foreign = Object.keys(definition).filter(isPluginKey);
-      const rest = Object.entries(definition).filter(([key]) => !foreign.includes(key));
-      if (foreign.length > 0) {
-        const kept = rest.length > 0 ? '; the rest of the policy was imported' : '';
-        this.#skip('policy', item, name, `unsupported keys: ${foreign.join(', ')}${kept}`);
-        if (rest.length === 0) return;
-      }
-      definition = Object.fromEntries(rest);
+  async #policy(item: Table): Promise<void> {
+    const name = textOf(item, 'name');
+    const { definition } = item;
+    const foreign = isObject(definition) ? Object.keys(definition).filter(isPluginKey) : [];
+    const rest = isObject(definition) ? without(definition, foreign) : definition;
+    if (foreign.length > 0) {
+      const isEmpty = Object.keys(rest ?? {}).length === 0;
+      this.#skip(
+        'policy',
+        item,
+        name,
+        `unsupported keys: ${foreign.join(', ')}${isEmpty ? '' : '; the rest of the policy was imported'}`,
+      );
+      if (isEmpty) return;
     }
-    const policy = policyOf(name, new Input({ ...item.values, definition }), 'user');
+    const policy = policyOf(name, { ...item, definition: rest }, 'user');
     const { access, topology } = this.#api.context;
     const vhost = await this.#vhost(item);
     requirePolicyAccess(access, this.#caller.identity, vhost, policy);
     await topology.policies.put(vhost, 'user', policy);
   }
 
-  async #parameter(item: Input): Promise<void> {
-    const [component, name] = [item.text('component'), item.text('name')];
+  async #parameter(item: Table): Promise<void> {
+    const [component, name] = [textOf(item, 'component'), textOf(item, 'name')];
     if (isKnownComponent(component))
-      await putParameter(this.#api, await this.#vhost(item), { component, name, input: item });
+      await putParameter(this.#api, await this.#vhost(item), { component, name, values: item });
     else this.#skip('parameter', item, name, `unsupported component: ${component}`);
   }
 
-  async #exchange(item: Input): Promise<void> {
-    const name = item.text('name');
+  async #exchange(item: Table): Promise<void> {
+    const name = textOf(item, 'name');
     if (name === '') return;
     const client = await this.#client(item);
     if (name.startsWith('amq.')) {
@@ -214,41 +215,29 @@ class Import {
         this.#skip('exchange', item, name, 'the prefix amq. is reserved');
       return;
     }
-    const type = item.text('type');
-    const table = item.values['arguments'];
+    const type = textOf(item, 'type');
+    const table = item['arguments'];
     const pluginType = [type, isObject(table) ? table['x-delayed-type'] : undefined].find(isPluginType);
     if (pluginType !== undefined) {
       this.#skippedExchanges.add(JSON.stringify([client.vhost.name, name]));
       this.#skip('exchange', item, name, `unsupported exchange type: ${pluginType}`);
       return;
     }
-    await client.call('exchange.declare', {
-      ticket: 0,
-      exchange: name,
-      type,
-      passive: false,
-      durable: item.flag('durable', true),
-      autoDelete: item.flag('auto_delete', false),
-      internal: item.flag('internal', false),
-      nowait: true,
-      arguments: item.table('arguments'),
-    });
+    await declareExchange(client, name, item);
   }
 
-  async #queue(item: Input): Promise<void> {
-    const name = item.text('name');
+  async #queue(item: Table): Promise<void> {
+    const name = textOf(item, 'name');
     if (name.startsWith('amq.')) {
       this.#skip('queue', item, name, 'the prefix amq. is reserved');
       return;
     }
     const client = await this.#client(item);
     // Older versions of RabbitMQ let queues have the arguments of other queue types, and its import still does.
-    const table = new Map(item.table('arguments'));
-    const type = queueTypeOf(table);
-    const foreign = table.has('x-queue-type')
-      ? [...table.keys()].filter((key) => !isArgumentOf(type, key))
-      : [];
-    for (const key of foreign) table.delete(key);
+    const { arguments: given } = read(item, { arguments: objectOrEmpty });
+    const type = queueTypeOf(read(item, { arguments: fieldTable }).arguments);
+    const foreign =
+      'x-queue-type' in given ? Object.keys(given).filter((key) => !isArgumentOf(type, key)) : [];
     if (foreign.length > 0)
       this.#skip(
         'queue',
@@ -256,25 +245,16 @@ class Import {
         name,
         `not for ${type} queues: ${foreign.join(', ')}; the queue was imported without them`,
       );
-    await client.call('queue.declare', {
-      ticket: 0,
-      queue: name,
-      passive: false,
-      durable: item.flag('durable', true),
-      exclusive: false,
-      autoDelete: item.flag('auto_delete', false),
-      nowait: true,
-      arguments: table,
-    });
+    await declareQueue(client, name, { ...item, arguments: without(given, foreign) });
   }
 
-  async #binding(item: Input): Promise<void> {
-    const [source, destination] = [item.text('source'), item.text('destination')];
+  async #binding(item: Table): Promise<void> {
+    const [source, destination] = [textOf(item, 'source'), textOf(item, 'destination')];
     // Every queue is bound to the default exchange already.
     if (source === '') return;
     const client = await this.#client(item);
     const { vhost } = client;
-    const toQueue = item.text('destination_type') === 'queue';
+    const toQueue = textOf(item, 'destination_type') === 'queue';
     const isSkipped = (exchange: string): boolean =>
       exchange.startsWith('amq.')
         ? !vhost.exchanges.has(exchange)
@@ -284,18 +264,27 @@ class Import {
       this.#skip('binding', item, `${source} -> ${destination}`, `'${missing}' was not imported`);
       return;
     }
-    const common = {
-      ticket: 0,
-      routingKey: item.text('routing_key', ''),
-      arguments: item.table('arguments'),
-      nowait: true,
-    };
-    if (toQueue) await client.call('queue.bind', { ...common, queue: destination, exchange: source });
-    else await client.call('exchange.bind', { ...common, destination, source });
+    await declareBinding(
+      client,
+      { source, destination: { kind: toQueue ? 'queue' : 'exchange', name: destination } },
+      item,
+    );
   }
 }
 
 /** The exchange types of plug-ins begin with `x-`. Any other unknown type is a mistake. */
 function isPluginType(type: unknown): type is string {
   return typeof type === 'string' && type.startsWith('x-') && !EXCHANGE_TYPES.some((known) => known === type);
+}
+
+function entriesOf(file: Table, section: string): readonly Table[] {
+  return read(file, { [section]: v.nullish(v.array(object, 'is not a list of objects'), []) })[section] ?? [];
+}
+
+function textOf(item: Table, field: string): string {
+  return read(item, { [field]: text })[field] ?? '';
+}
+
+function without(values: Table, keys: readonly string[]): Table {
+  return Object.fromEntries(Object.entries(values).filter(([key]) => !keys.includes(key)));
 }

@@ -1,4 +1,5 @@
 import { readFile } from 'node:fs/promises';
+import type { Table } from '../../kit/shapes/read.js';
 import { FREE_ACCESS } from '../access/access-policy.js';
 import type { LocalAccess } from '../access/local-access.js';
 import type { ConnectionContext } from '../connection/context.js';
@@ -7,11 +8,10 @@ import type { Vhost } from '../topology/vhost.js';
 import { Api } from './api.js';
 import { readDefinitions, uploadedFile } from './definitions-file.js';
 import { importDefinitions, type Skipped } from './definitions-import.js';
-import { Input } from './json-input.js';
 import { globalParameters, parametersOf } from './parameter-routes.js';
 import { policiesOf } from './policy-routes.js';
 import type { ApiAnswer, ApiCall, Route } from './routes.js';
-import { route } from './routes.js';
+import { adminRoute } from './routes.js';
 import { aboutJson } from './vhost-routes.js';
 import type { Json } from './views.js';
 
@@ -20,23 +20,17 @@ const SKIPPED_HEADER_CHARS_MAX = 3000;
 
 /** Export and import of definitions files in RabbitMQ's format. */
 export function definitionRoutes(api: Api): readonly Route[] {
-  const vhostOf = (call: ApiCall): Vhost => {
-    api.requireAdministrator(call.identity);
-    return api.vhost(call.parameters[0], call.identity);
-  };
-  const parse: Route['parse'] = async (body, type) => parseFile(api, await uploadedFile(body, type)).values;
+  const vhostOf = (call: ApiCall): Vhost => api.vhost(call.parameters[0], call.identity);
+  const parse: Route['parse'] = async (body, type) => parseFile(api, await uploadedFile(body, type));
   const upload = async (call: ApiCall, vhost?: Vhost): Promise<ApiAnswer> =>
-    reportOf(await importDefinitions(api, call, call.input, vhost?.name));
+    reportOf(await importDefinitions(api, call, call.body, vhost?.name));
   return [
-    route('GET', 'definitions', (call) => {
-      api.requireAdministrator(call.identity);
-      return { body: exportAll(api) };
-    }),
-    route('GET', 'definitions/:', (call) => ({
+    adminRoute('GET', 'definitions', () => ({ body: exportAll(api) })),
+    adminRoute('GET', 'definitions/:', (call) => ({
       body: { ...head(api), ...partsOf(api, vhostOf(call), false) },
     })),
-    { ...route('POST', 'definitions', (call) => upload(call)), parse },
-    { ...route('POST', 'definitions/:', (call) => upload(call, vhostOf(call))), parse },
+    { ...adminRoute('POST', 'definitions', (call) => upload(call)), parse },
+    { ...adminRoute('POST', 'definitions/:', (call) => upload(call, vhostOf(call))), parse },
   ];
 }
 
@@ -53,11 +47,11 @@ export async function importAtStart(context: ConnectionContext, users: LocalAcce
   }
 }
 
-function parseFile(api: Api, file: Buffer): Input {
+function parseFile(api: Api, file: Buffer): Table {
   const { values, warnings } = readDefinitions(file);
   if (warnings.length > 0)
     api.context.log.warn('RabbitMQ definitions have keys that look misspelt', { warnings });
-  return new Input(values);
+  return values;
 }
 
 /** A header lists what was skipped. So does the body, unless only parameters were: scripts expect 204 for such files. */
@@ -65,7 +59,7 @@ function reportOf(skipped: readonly Skipped[]): ApiAnswer {
   if (skipped.length === 0) return {};
   const list = skipped.map(({ kind, name, reason }) => `${kind} '${name}' (${reason})`).join(', ');
   const printable = list.slice(0, SKIPPED_HEADER_CHARS_MAX).replace(/[^ -~]/g, '?');
-  const headers = ['X-Polymq-Skipped', `${skipped.length}: ${printable}`];
+  const headers = { 'x-polymq-skipped': `${skipped.length}: ${printable}` };
   return skipped.every(({ kind }) => kind === 'parameter') ? { headers } : { headers, body: { skipped } };
 }
 

@@ -1,9 +1,12 @@
+import * as v from 'valibot';
 import type { Binding, Exchange } from '../topology/types.js';
 import type { Vhost } from '../topology/vhost.js';
 import type { Api } from './api.js';
+import { declareExchange } from './declarations.js';
 import { badRequest, notFound } from './http-error.js';
-import { Input, propertiesOf } from './json-input.js';
+import { object, read, shortText, text, textOr } from './json-input.js';
 import { listedBindings, pagedResources } from './lists.js';
+import { propertiesOf } from './message-properties.js';
 import type { ApiAnswer, ApiCall, Route } from './routes.js';
 import { route } from './routes.js';
 import { sortedByName, sortedExchanges } from './sorted-resources.js';
@@ -89,36 +92,25 @@ async function declare(api: Api, call: ApiCall): Promise<ApiAnswer> {
   const [vhostName, name = ''] = call.parameters;
   const vhost = api.vhost(vhostName, call.identity);
   const known = vhost.exchanges.has(name);
-  const { input } = call;
-  await api.client(vhost, call.identity).call('exchange.declare', {
-    ticket: 0,
-    exchange: name,
-    type: input.text('type', 'direct'),
-    passive: false,
-    durable: input.flag('durable', true),
-    autoDelete: input.flag('auto_delete', false),
-    internal: input.flag('internal', false),
-    nowait: true,
-    arguments: input.table('arguments'),
-  });
+  await declareExchange(api.client(vhost, call.identity), name, call.body);
   return { status: known ? 204 : 201 };
 }
 
 async function publish(api: Api, call: ApiCall): Promise<ApiAnswer> {
   const { vhost, name } = exchangeOf(api, call);
-  const { input } = call;
-  const encoding = input.text('payload_encoding', 'string');
+  const given = read(call.body, {
+    payload_encoding: textOr('string'),
+    payload: text,
+    routing_key: shortText,
+    properties: v.fallback(object, {}),
+  });
+  const encoding = given.payload_encoding;
   if (encoding !== 'string' && encoding !== 'base64') throw badRequest(`unsupported encoding: ${encoding}`);
-  const body = Buffer.from(input.text('payload'), encoding === 'base64' ? 'base64' : 'utf8');
-  const given = input.values['properties'];
-  // Some languages write an empty object as an empty list.
-  const properties = Array.isArray(given) ? {} : (given ?? {});
-  const routingKey = input.text('routing_key');
-  if (Buffer.byteLength(routingKey) > 255) throw badRequest('routing_key is longer than 255 bytes');
+  const body = Buffer.from(given.payload, encoding === 'base64' ? 'base64' : 'utf8');
   if (body.length > api.context.config.maxMessageSize) throw badRequest('the payload is too large');
   const outcome = await api
     .client(vhost, call.identity)
-    .publish(name, routingKey, propertiesOf(new Input(properties as Record<string, unknown>)), body);
+    .publish(name, given.routing_key, propertiesOf(given.properties), body);
   if (!outcome.stored) throw badRequest('rejected');
   return { body: { routed: outcome.routed } };
 }

@@ -6,7 +6,7 @@ import type { Queue, TracedChannel, TracedMessage, Tracer } from '../topology/ty
 import type { Vhost } from '../topology/vhost.js';
 import { stringField, type FieldValue } from '../wire/field-table.js';
 import { decodeProperties, encodeProperties, type Properties } from '../wire/properties.js';
-import { propertiesToJson } from './json-input.js';
+import { propertiesToJson } from './message-properties.js';
 import { connectionName, NODE } from './views.js';
 
 const TRACE_EXCHANGE = 'amq.rabbitmq.trace';

@@ -5,8 +5,7 @@ import { badRequest, notFound } from './http-error.js';
 import { knowsUser } from './known-users.js';
 import { listed } from './lists.js';
 import type { ApiCall, Route } from './routes.js';
-import { route } from './routes.js';
-import { administratorsOf } from './user-routes.js';
+import { adminRoute } from './routes.js';
 import type { Json } from './views.js';
 
 /** Bounds of virtual hosts and users: list, look, set, take away. */
@@ -15,7 +14,6 @@ export function limitRoutes(api: Api): readonly Route[] {
 }
 
 function routesOf(api: Api, kind: LimitKind): readonly Route[] {
-  const admin = administratorsOf(api);
   const { limits } = api.context;
   const named = (call: ApiCall): string => {
     const [name = ''] = call.parameters;
@@ -25,41 +23,25 @@ function routesOf(api: Api, kind: LimitKind): readonly Route[] {
   };
   const json = ({ of, values }: LimitsRecord): Json => ({ [kind]: of, value: values });
   return [
-    route(
-      'GET',
-      `${kind}-limits`,
-      admin((call) => ({ body: listed(limits.all(kind).map(json), call.query) })),
-    ),
-    route(
-      'GET',
-      `${kind}-limits/:`,
-      admin((call) => {
-        const found = limits.of(kind, named(call));
-        return { body: listed(found === undefined ? [] : [json(found)], call.query) };
-      }),
-    ),
-    route(
-      'PUT',
-      `${kind}-limits/:/:`,
-      admin(async (call) => {
-        const [, limit = ''] = call.parameters;
-        const of = named(call);
-        const value = limitValues(kind, { [limit]: call.input.values['value'] });
-        await limits.put(kind, of, { ...limits.of(kind, of)?.values, ...value });
-        return {};
-      }),
-    ),
-    route(
-      'DELETE',
-      `${kind}-limits/:/:`,
-      admin(async (call) => {
-        const [, limit = ''] = call.parameters;
-        const of = named(call);
-        const rest = Object.entries(limits.of(kind, of)?.values ?? {}).filter(([name]) => name !== limit);
-        await limits.put(kind, of, Object.fromEntries(rest));
-        return {};
-      }),
-    ),
+    adminRoute('GET', `${kind}-limits`, (call) => ({ body: listed(limits.all(kind).map(json), call.query) })),
+    adminRoute('GET', `${kind}-limits/:`, (call) => {
+      const found = limits.of(kind, named(call));
+      return { body: listed(found === undefined ? [] : [json(found)], call.query) };
+    }),
+    adminRoute('PUT', `${kind}-limits/:/:`, async (call) => {
+      const [, limit = ''] = call.parameters;
+      const of = named(call);
+      const value = limitValues(kind, { [limit]: call.body['value'] });
+      await limits.put(kind, of, { ...limits.of(kind, of)?.values, ...value });
+      return {};
+    }),
+    adminRoute('DELETE', `${kind}-limits/:/:`, async (call) => {
+      const [, limit = ''] = call.parameters;
+      const of = named(call);
+      const rest = Object.entries(limits.of(kind, of)?.values ?? {}).filter(([name]) => name !== limit);
+      await limits.put(kind, of, Object.fromEntries(rest));
+      return {};
+    }),
   ];
 }
 

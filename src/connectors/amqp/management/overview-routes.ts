@@ -2,14 +2,14 @@ import { EXCHANGE_TYPES } from '../topology/types.js';
 import type { Vhost } from '../topology/vhost.js';
 import { requirePermission } from '../channel/operations/access.js';
 import type { Api } from './api.js';
+import { declareQueue } from './declarations.js';
 import { failed, healthRoutes, protocolOf } from './health-routes.js';
 import { notFound } from './http-error.js';
-import { Input } from './json-input.js';
+import { read, text } from './json-input.js';
 import { listed } from './lists.js';
 import { CLUSTER_NAME, clusterName, putGlobalParameter } from './parameter-routes.js';
 import type { ApiAnswer, ApiCall, Route } from './routes.js';
-import { route } from './routes.js';
-import { administratorsOf } from './user-routes.js';
+import { adminRoute, route } from './routes.js';
 import type { Json } from './views.js';
 import { depthOf, statsOf } from './totals.js';
 import { NODE } from './views.js';
@@ -38,14 +38,10 @@ export function overviewRoutes(api: Api): readonly Route[] {
   return [
     route('GET', 'overview', (call) => ({ body: overview(api, call) })),
     route('GET', 'cluster-name', () => ({ body: { name: clusterName(api) } })),
-    route(
-      'PUT',
-      'cluster-name',
-      administratorsOf(api)(async ({ input }) => {
-        await putGlobalParameter(api, CLUSTER_NAME, new Input({ value: input.text('name') }));
-        return {};
-      }),
-    ),
+    adminRoute('PUT', 'cluster-name', async ({ body }) => {
+      await putGlobalParameter(api, CLUSTER_NAME, { value: read(body, { name: text }).name });
+      return {};
+    }),
     route('GET', 'nodes', (call) => {
       api.requireMonitor(call.identity);
       return { body: listed([node(api)], call.query) };
@@ -72,16 +68,7 @@ async function aliveness(api: Api, call: ApiCall): Promise<ApiAnswer> {
   const vhost = api.vhost(call.parameters[0], call.identity);
   const client = api.client(vhost, call.identity);
   requirePermission(client, 'read', 'queue', TEST_QUEUE);
-  await client.call('queue.declare', {
-    ticket: 0,
-    queue: TEST_QUEUE,
-    passive: false,
-    durable: false,
-    exclusive: false,
-    autoDelete: false,
-    nowait: true,
-    arguments: new Map(),
-  });
+  await declareQueue(client, TEST_QUEUE, { durable: false });
   const queue = vhost.queues.get(TEST_QUEUE);
   if (queue === undefined) throw notFound();
   await client.publish('', TEST_QUEUE, {}, Buffer.from('test_message'));

@@ -1,15 +1,15 @@
 import type { RegistryEntry } from '../../../core/registry/types.js';
 import { percentEncode } from '../../../base/percent.js';
+import type { Table } from '../../kit/shapes/read.js';
 import type { Vhost } from '../topology/vhost.js';
 import type { Api } from './api.js';
 import { badRequest, notFound } from './http-error.js';
-import type { Input } from './json-input.js';
+import { object, read } from './json-input.js';
 import { limitValues } from './limit-routes.js';
 import { listed } from './lists.js';
 import { policiesOf, policyOf } from './policy-routes.js';
 import type { ApiAnswer, ApiCall, Route } from './routes.js';
-import { route } from './routes.js';
-import { administratorsOf } from './user-routes.js';
+import { adminRoute } from './routes.js';
 import type { Json } from './views.js';
 
 /** The components of RabbitMQ's parameters there are without plug-ins such as the shovel. */
@@ -34,7 +34,6 @@ export function parameterRoutes(api: Api): readonly Route[] {
 }
 
 function componentRoutes(api: Api): readonly Route[] {
-  const admin = administratorsOf(api);
   const list = (call: ApiCall, vhosts: readonly Vhost[]): ApiAnswer => ({
     body: listed(
       vhosts.flatMap((vhost) => ofComponent(api, vhost, call.parameters[0])),
@@ -50,53 +49,29 @@ function componentRoutes(api: Api): readonly Route[] {
     return found;
   };
   return [
-    route(
-      'GET',
-      'parameters',
-      admin((call) => list(call, api.vhosts(call.identity))),
-    ),
-    route(
-      'GET',
-      'parameters/:',
-      admin((call) => list(call, api.vhosts(call.identity))),
-    ),
-    route(
-      'GET',
-      'parameters/:/:',
-      admin((call) => list(call, [api.vhost(call.parameters[1], call.identity)])),
-    ),
-    route(
-      'GET',
-      'parameters/:/:/:',
-      admin((call) => ({ body: one(call) })),
-    ),
-    route(
-      'PUT',
-      'parameters/:/:/:',
-      admin(async (call) => {
-        const [component = '', vhostName, name = ''] = call.parameters;
-        const vhost = api.vhost(vhostName, call.identity);
-        const known = parametersOf(api, vhost).some(
-          (parameter) => parameter['component'] === component && parameter['name'] === name,
-        );
-        const status = known ? 204 : 201;
-        await putParameter(api, vhost, { component, name, input: call.input });
-        return { status };
-      }),
-    ),
-    route(
-      'DELETE',
-      'parameters/:/:/:',
-      admin(async (call) => {
-        one(call);
-        const [component, vhostName, name = ''] = call.parameters;
-        const vhost = api.vhost(vhostName, call.identity);
-        const { limits, topology } = api.context;
-        if (component === VHOST_LIMITS) await limits.put('vhost', vhost.name, {});
-        else await topology.policies.remove(vhost, 'operator', name);
-        return {};
-      }),
-    ),
+    adminRoute('GET', 'parameters', (call) => list(call, api.vhosts(call.identity))),
+    adminRoute('GET', 'parameters/:', (call) => list(call, api.vhosts(call.identity))),
+    adminRoute('GET', 'parameters/:/:', (call) => list(call, [api.vhost(call.parameters[1], call.identity)])),
+    adminRoute('GET', 'parameters/:/:/:', (call) => ({ body: one(call) })),
+    adminRoute('PUT', 'parameters/:/:/:', async (call) => {
+      const [component = '', vhostName, name = ''] = call.parameters;
+      const vhost = api.vhost(vhostName, call.identity);
+      const known = parametersOf(api, vhost).some(
+        (parameter) => parameter['component'] === component && parameter['name'] === name,
+      );
+      const status = known ? 204 : 201;
+      await putParameter(api, vhost, { component, name, values: call.body });
+      return { status };
+    }),
+    adminRoute('DELETE', 'parameters/:/:/:', async (call) => {
+      one(call);
+      const [component, vhostName, name = ''] = call.parameters;
+      const vhost = api.vhost(vhostName, call.identity);
+      const { limits, topology } = api.context;
+      if (component === VHOST_LIMITS) await limits.put('vhost', vhost.name, {});
+      else await topology.policies.remove(vhost, 'operator', name);
+      return {};
+    }),
   ];
 }
 
@@ -126,14 +101,14 @@ export function isKnownComponent(component: string): boolean {
 export async function putParameter(
   api: Api,
   vhost: Vhost,
-  { component, name, input }: { readonly component: string; readonly name: string; readonly input: Input },
+  { component, name, values }: { readonly component: string; readonly name: string; readonly values: Table },
 ): Promise<void> {
   if (!isKnownComponent(component)) {
     throw badRequest(`Validation failed\n\ncomponent ${component} not found\n`);
   }
-  const value = input.object('value');
+  const { value } = read(values, { value: object });
   if (component === VHOST_LIMITS) {
-    await api.context.limits.put('vhost', vhost.name, limitValues('vhost', value.values));
+    await api.context.limits.put('vhost', vhost.name, limitValues('vhost', value));
     return;
   }
   const policy = policyOf(name, value, 'operator');
@@ -141,44 +116,27 @@ export async function putParameter(
 }
 
 function globalRoutes(api: Api): readonly Route[] {
-  const admin = administratorsOf(api);
   const { registry } = api.context.broker;
   const found = (call: ApiCall): RegistryEntry<GlobalParameter> | undefined =>
     registry.get<GlobalParameter>(GLOBAL_KIND, percentEncode(call.parameters[0] ?? ''));
   return [
-    route(
-      'GET',
-      'global-parameters',
-      admin((call) => ({ body: listed(globalParameters(api), call.query) })),
-    ),
-    route(
-      'GET',
-      'global-parameters/:',
-      admin((call) => {
-        const entry = found(call);
-        if (entry === undefined) throw notFound();
-        return { body: entry.value };
-      }),
-    ),
-    route(
-      'PUT',
-      'global-parameters/:',
-      admin(async (call) => {
-        const status = found(call) === undefined ? 201 : 204;
-        await putGlobalParameter(api, call.parameters[0] ?? '', call.input);
-        return { status };
-      }),
-    ),
-    route(
-      'DELETE',
-      'global-parameters/:',
-      admin(async (call) => {
-        const entry = found(call);
-        if (entry === undefined) throw notFound();
-        await api.context.broker.change([{ do: 'remove', kind: GLOBAL_KIND, key: entry.key }]);
-        return {};
-      }),
-    ),
+    adminRoute('GET', 'global-parameters', (call) => ({ body: listed(globalParameters(api), call.query) })),
+    adminRoute('GET', 'global-parameters/:', (call) => {
+      const entry = found(call);
+      if (entry === undefined) throw notFound();
+      return { body: entry.value };
+    }),
+    adminRoute('PUT', 'global-parameters/:', async (call) => {
+      const status = found(call) === undefined ? 201 : 204;
+      await putGlobalParameter(api, call.parameters[0] ?? '', call.body);
+      return { status };
+    }),
+    adminRoute('DELETE', 'global-parameters/:', async (call) => {
+      const entry = found(call);
+      if (entry === undefined) throw notFound();
+      await api.context.broker.change([{ do: 'remove', kind: GLOBAL_KIND, key: entry.key }]);
+      return {};
+    }),
   ];
 }
 
@@ -195,7 +153,7 @@ export function globalParameters(api: Api): readonly Json[] {
     .map(({ value: { name, value } }) => ({ name, value }));
 }
 
-export async function putGlobalParameter(api: Api, name: string, { values }: Input): Promise<void> {
+export async function putGlobalParameter(api: Api, name: string, values: Table): Promise<void> {
   if (values['value'] === undefined) throw badRequest('[{key_missing,value}]');
   if (name.startsWith('mqtt_')) api.context.topology.ignored.check('global parameter', [name], {});
   const value: GlobalParameter = { name, value: values['value'] };

@@ -1,15 +1,16 @@
-import { isJsonTooDeep, JSON_DEPTH_MAX } from '../../../base/json-depth.js';
+import * as v from 'valibot';
+import { isJsonTooDeep } from '../../../base/json-depth.js';
 import { requireRegex } from '../../../base/regex/bounded-regex.js';
+import { readShape, type Table } from '../../kit/shapes/read.js';
 import { definitionFault, erlangTerm } from '../mapping/policy-definition.js';
 import { isObject } from '../mapping/json-headers.js';
-import type { ApplyTo, Policy, PolicySide } from '../topology/policy-set.js';
+import type { Policy, PolicySide } from '../topology/policy-set.js';
 import { APPLY_TO } from '../topology/policy-set.js';
 import type { PolicyDefinition } from '../topology/types.js';
 import type { Vhost } from '../topology/vhost.js';
 import type { Identity } from '../access/access-policy.js';
 import type { Api } from './api.js';
 import { badRequest, notFound } from './http-error.js';
-import type { Input } from './json-input.js';
 import { listed } from './lists.js';
 import { requirePolicyAccess } from './redirection.js';
 import type { ApiAnswer, ApiCall, Route } from './routes.js';
@@ -38,7 +39,7 @@ function routesOf(api: Api, path: string, side: PolicySide): readonly Route[] {
     route('PUT', `${path}/:/:`, async (call) => {
       const { vhost, name } = place(api, side, call);
       const status = vhost.policies.get(side, name) === undefined ? 201 : 204;
-      const policy = policyOf(name, call.input, side);
+      const policy = policyOf(name, call.body, side);
       requirePolicyAccess(api.context.access, call.identity, vhost, policy);
       await api.context.topology.policies.put(vhost, side, policy);
       return { status };
@@ -84,59 +85,51 @@ function policyJson(vhost: string, { name, pattern, applyTo, definition, priorit
   return { vhost, name, pattern, 'apply-to': applyTo, definition, priority };
 }
 
-/** A policy of a request or of a definitions file; 400 in RabbitMQ's words. */
-export function policyOf(name: string, { values }: Input, side: PolicySide): Policy {
+const wrongPriority = ({ input }: { readonly input: unknown }): string =>
+  `priority should be a number, actually was ${erlangTerm(input)}`;
+
+const POLICY = v.object({
+  pattern: v.string(({ input }) => `pattern should be a binary but was ${erlangTerm(input)}`),
+  definition: v.pipe(
+    // Command-line tools write JSON as text.
+    v.lazy((value) =>
+      typeof value === 'string' && !isJsonTooDeep(value)
+        ? v.pipe(v.string(), v.parseJson({}, `definition is not valid JSON: ${value}`))
+        : v.unknown(),
+    ),
+    v.custom<Table>(isObject, 'definition is not an object'),
+  ),
+  priority: v.pipe(
+    v.nullish(
+      v.custom((value) => typeof value !== 'object' && /^-?\d{1,16}$/.test(String(value)), wrongPriority),
+      0,
+    ),
+    v.transform(Number),
+  ),
+  'apply-to': v.nullish(
+    v.picklist(
+      APPLY_TO,
+      ({ input }) => `apply-to '${String(input)}' unrecognised; should be one of ${APPLY_TO.join(', ')}`,
+    ),
+    'all',
+  ),
+});
+
+/** The policy in a request or a definitions file. Throws a 400 error with RabbitMQ's text. */
+export function policyOf(name: string, values: Table, side: PolicySide): Policy {
   const missing = ['pattern', 'definition'].filter((key) => values[key] === undefined);
   if (missing.length > 0) throw badRequest(`[${missing.map((key) => `{key_missing,${key}}`).join(',')}]`);
-  const pattern = patternOf(values['pattern']);
-  const definition = definitionOf(values['definition']);
+  const result = readShape(POLICY, values);
+  if ('faults' in result) throw refused(result.faults[0].text);
+  const { pattern, definition, priority, 'apply-to': applyTo } = result.value;
+  try {
+    requireRegex(pattern);
+  } catch (caught) {
+    throw refused(`pattern should be regular expression but is invalid: ${(caught as Error).message}`);
+  }
   const fault = definitionFault(definition, side === 'operator');
   if (fault !== undefined) throw refused(fault);
-  return {
-    name,
-    pattern,
-    definition: definition as PolicyDefinition,
-    priority: priorityOf(values['priority'] ?? 0),
-    applyTo: applyToOf(values['apply-to'] ?? 'all'),
-  };
+  return { name, pattern, definition: definition as PolicyDefinition, priority, applyTo };
 }
 
 const refused = (why: string): Error => badRequest(`Validation failed\n\n${why}\n`);
-
-function patternOf(value: unknown): string {
-  if (typeof value !== 'string') throw refused(`pattern should be a binary but was ${erlangTerm(value)}`);
-  try {
-    requireRegex(value);
-  } catch (caught) {
-    const why = (caught as Error).message;
-    throw refused(`pattern should be regular expression but is invalid: ${why}`);
-  }
-  return value;
-}
-
-/** Tools of the command line write JSON as text. */
-function definitionOf(value: unknown): Readonly<Record<string, unknown>> {
-  let definition = value;
-  if (typeof value === 'string') {
-    if (isJsonTooDeep(value)) throw refused(`definition is nested deeper than ${JSON_DEPTH_MAX} levels`);
-    try {
-      definition = JSON.parse(value);
-    } catch {
-      throw refused(`definition is not valid JSON: ${value}`);
-    }
-  }
-  if (!isObject(definition)) throw refused('definition is not an object');
-  return definition;
-}
-
-function priorityOf(value: unknown): number {
-  const number = typeof value === 'string' && /^-?\d{1,15}$/.test(value) ? Number(value) : value;
-  if (typeof number === 'number' && Number.isSafeInteger(number)) return number;
-  throw refused(`priority should be a number, actually was ${erlangTerm(value)}`);
-}
-
-function applyToOf(value: unknown): ApplyTo {
-  const found = APPLY_TO.find((one) => one === value);
-  if (found !== undefined) return found;
-  throw refused(`apply-to '${String(value)}' unrecognised; should be one of ${APPLY_TO.join(', ')}`);
-}

@@ -1,4 +1,5 @@
 import { isUtf8 } from 'node:buffer';
+import * as v from 'valibot';
 import type { Delivery } from '../../../core/queue/types.js';
 import { foreignParts } from '../mapping/foreign-message.js';
 import { tableToJson } from '../mapping/json-headers.js';
@@ -9,9 +10,11 @@ import { requirePermission } from '../channel/operations/access.js';
 import { recount } from '../channel/operations/remote-queue.js';
 import { decodeProperties } from '../wire/properties.js';
 import type { Api } from './api.js';
+import { declareQueue } from './declarations.js';
 import { badRequest, notFound } from './http-error.js';
-import { propertiesToJson } from './json-input.js';
+import { flagOr, read, text, textOr, wholeNumber } from './json-input.js';
 import { listedBindings, pagedResources } from './lists.js';
+import { propertiesToJson } from './message-properties.js';
 import type { ApiAnswer, ApiCall, Route } from './routes.js';
 import { route } from './routes.js';
 import { sortedByName, sortedQueues } from './sorted-resources.js';
@@ -82,7 +85,7 @@ export function queueRoutes(api: Api): readonly Route[] {
     }),
     route('POST', 'queues/:/:/actions', (call) => {
       queueOf(api, call);
-      const action = call.input.text('action');
+      const { action } = read(call.body, { action: text });
       if (action === 'sync' || action === 'cancel_sync') return {};
       throw badRequest(`unknown action: ${action}`);
     }),
@@ -114,29 +117,25 @@ async function declare(api: Api, call: ApiCall): Promise<ApiAnswer> {
   const [vhostName, name = ''] = call.parameters;
   const vhost = api.vhost(vhostName, call.identity);
   const known = vhost.queues.has(name);
-  const { input } = call;
-  api.warnIgnored(input, 'node');
-  await api.client(vhost, call.identity).call('queue.declare', {
-    ticket: 0,
-    queue: name,
-    passive: false,
-    durable: input.flag('durable', true),
-    exclusive: false,
-    autoDelete: input.flag('auto_delete', false),
-    nowait: true,
-    arguments: input.table('arguments'),
-  });
+  api.warnIgnored(call.body, 'node');
+  await declareQueue(api.client(vhost, call.identity), name, call.body);
   return { status: known ? 204 : 201 };
 }
 
 const ACK_MODES = ['ack_requeue_true', 'ack_requeue_false', 'reject_requeue_true', 'reject_requeue_false'];
+const GET_FIELDS = {
+  count: v.nullish(wholeNumber, 1),
+  encoding: textOr('auto'),
+  truncate: v.nullish(wholeNumber, Number.MAX_SAFE_INTEGER),
+  ackmode: v.optional(text),
+  /** Tools for RabbitMQ before 3.7 send this in place of `ackmode`. */
+  requeue: flagOr(true),
+};
 
 async function get(api: Api, call: ApiCall): Promise<ApiAnswer> {
   const { vhost, queue } = queueOf(api, call);
-  const { input } = call;
-  const count = Math.min(input.number('count', 1), GET_COUNT_MAX);
-  const encoding = input.text('encoding', 'auto');
-  const mode = ackModeOf(call);
+  const { count, encoding, truncate, ackmode, requeue } = read(call.body, GET_FIELDS);
+  const mode = ackmode ?? `ack_requeue_${String(requeue)}`;
   if (!ACK_MODES.includes(mode)) throw badRequest(`unknown ackmode: ${mode}`);
   if (queue.type === 'stream') throw badRequest('basic.get not supported by stream queues');
   const client = api.client(vhost, call.identity);
@@ -144,13 +143,12 @@ async function get(api: Api, call: ApiCall): Promise<ApiAnswer> {
   const { broker } = api.context;
   const deliveries = await broker.receive({
     channel: queue.channel,
-    max: count,
+    max: Math.min(count, GET_COUNT_MAX),
     waitMs: 0,
     handOut: { kind: 'lease', leaseMs: 0 },
   });
   await recount(broker, [queue.channel]);
   const left = broker.queueStats(queue.channel)?.ready ?? 0;
-  const truncate = input.number('truncate', Number.MAX_SAFE_INTEGER);
   const body = deliveries.map((delivery, i) => {
     const parts = partsOf(delivery.message) ?? foreignParts(delivery.message, queue.name, FRAME_MAX);
     vhost.tracer?.delivered(
@@ -171,12 +169,6 @@ async function get(api: Api, call: ApiCall): Promise<ApiAnswer> {
       : ({ kind: 'reject' } as const);
   if (deliveries.length > 0) await broker.settle({ tokens: deliveries, settlement });
   return { body };
-}
-
-/** Tools from before 3.7 say `requeue` instead. */
-function ackModeOf({ input }: ApiCall): string {
-  if (input.values['ackmode'] !== undefined) return input.text('ackmode');
-  return input.flag('requeue', true) ? 'ack_requeue_true' : 'ack_requeue_false';
 }
 
 function messageJson(

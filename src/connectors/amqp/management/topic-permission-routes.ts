@@ -1,17 +1,17 @@
 import type { TopicPermissionRecord } from '../access/topic-permissions.js';
 import type { Api } from './api.js';
 import { notFound } from './http-error.js';
-import type { Input } from './json-input.js';
+import { read, text } from './json-input.js';
 import { knowsUser } from './known-users.js';
 import { listedPermissions } from './lists.js';
 import type { ApiAnswer, ApiCall, Route } from './routes.js';
-import { route } from './routes.js';
-import { administratorsOf } from './user-routes.js';
+import { adminRoute } from './routes.js';
+
+export const TOPIC_PATTERNS = { exchange: text, write: text, read: text };
 
 /** What users may do with routing keys of topic exchanges: list, look, set, take away. */
 export function topicPermissionRoutes(api: Api): readonly Route[] {
   const { topics } = api.users;
-  const admin = administratorsOf(api);
   const list = (call: ApiCall, isMeant: (of: TopicPermissionRecord) => boolean): ApiAnswer => ({
     body: listedPermissions(
       topics.all.filter(isMeant).map((record) => ({ ...record })),
@@ -23,61 +23,32 @@ export function topicPermissionRoutes(api: Api): readonly Route[] {
     (of: TopicPermissionRecord): boolean =>
       of.vhost === vhost && of.user === user;
   return [
-    route(
-      'GET',
-      'topic-permissions',
-      admin((call) => list(call, () => true)),
+    adminRoute('GET', 'topic-permissions', (call) => list(call, () => true)),
+    adminRoute('GET', 'users/:/topic-permissions', (call) =>
+      list(call, ({ user }) => user === call.parameters[0]),
     ),
-    route(
-      'GET',
-      'users/:/topic-permissions',
-      admin((call) => list(call, ({ user }) => user === call.parameters[0])),
+    adminRoute('GET', 'vhosts/:/topic-permissions', (call) =>
+      list(call, ({ vhost }) => vhost === call.parameters[0]),
     ),
-    route(
-      'GET',
-      'vhosts/:/topic-permissions',
-      admin((call) => list(call, ({ vhost }) => vhost === call.parameters[0])),
-    ),
-    route(
-      'GET',
-      'topic-permissions/:/:',
-      admin((call) => {
-        if (!topics.all.some(isNamed(call.parameters))) throw notFound();
-        return list(call, isNamed(call.parameters));
-      }),
-    ),
-    route(
-      'PUT',
-      'topic-permissions/:/:',
-      admin(async (call) => {
-        const [vhost = '', user = ''] = call.parameters;
-        api.vhost(vhost, call.identity);
-        if (!knowsUser(api, call, user)) throw notFound();
-        await topics.put({ user, vhost, ...topicPatternsOf(call.input) });
-        return { status: 201 };
-      }),
-    ),
-    route(
-      'DELETE',
-      'topic-permissions/:/:',
-      admin(async (call) => {
-        await topics.removeAll(isNamed(call.parameters));
-        return {};
-      }),
-    ),
-    route(
-      'DELETE',
-      'topic-permissions/:/:/:',
-      admin(async (call) => {
-        const isMeant = isNamed(call.parameters);
-        await topics.removeAll((of) => isMeant(of) && of.exchange === call.parameters[2]);
-        return {};
-      }),
-    ),
+    adminRoute('GET', 'topic-permissions/:/:', (call) => {
+      if (!topics.all.some(isNamed(call.parameters))) throw notFound();
+      return list(call, isNamed(call.parameters));
+    }),
+    adminRoute('PUT', 'topic-permissions/:/:', async (call) => {
+      const [vhost = '', user = ''] = call.parameters;
+      api.vhost(vhost, call.identity);
+      if (!knowsUser(api, call, user)) throw notFound();
+      await topics.put({ user, vhost, ...read(call.body, TOPIC_PATTERNS) });
+      return { status: 201 };
+    }),
+    adminRoute('DELETE', 'topic-permissions/:/:', async (call) => {
+      await topics.removeAll(isNamed(call.parameters));
+      return {};
+    }),
+    adminRoute('DELETE', 'topic-permissions/:/:/:', async (call) => {
+      const isMeant = isNamed(call.parameters);
+      await topics.removeAll((of) => isMeant(of) && of.exchange === call.parameters[2]);
+      return {};
+    }),
   ];
-}
-
-/** Exchange, write and read of a topic permission. */
-export function topicPatternsOf(input: Input): Pick<TopicPermissionRecord, 'exchange' | 'write' | 'read'> {
-  return { exchange: input.text('exchange'), write: input.text('write'), read: input.text('read') };
 }

@@ -1,10 +1,11 @@
+import type { Table } from '../../kit/shapes/read.js';
 import type { UserRecord } from '../access/local-access.js';
 import { DEFAULT_HASHING, hashPassword, isKnownHashing } from '../access/password.js';
 import type { Api } from './api.js';
 import { badRequest, notFound } from './http-error.js';
-import type { Input } from './json-input.js';
+import { read, tagList, textOr } from './json-input.js';
 import { listed } from './lists.js';
-import type { ApiAnswer, ApiCall, Handler, Route } from './routes.js';
+import type { ApiAnswer, ApiCall, Route } from './routes.js';
 import {
   SALT_BYTES,
   keepUser,
@@ -13,62 +14,31 @@ import {
   userSeenBy,
   usersSeenBy,
 } from './known-users.js';
-import { route } from './routes.js';
+import { adminRoute, route } from './routes.js';
 import type { Json } from './views.js';
-
-type Admin = (handler: Handler) => Handler;
-
-/** Only administrators get to the handler. */
-export function administratorsOf(api: Api): Admin {
-  return (handler) => (call) => {
-    api.requireAdministrator(call.identity);
-    return handler(call);
-  };
-}
 
 /** Users: list, look, make, remove. */
 export function userRoutes(api: Api): readonly Route[] {
-  const admin = administratorsOf(api);
   return [
     route('GET', 'whoami', ({ identity }) => ({
       body: { name: identity.user, tags: [...identity.tags], is_internal_user: true },
     })),
-    route(
-      'GET',
-      'users',
-      admin((call) => ({
-        body: listed(
-          usersSeenBy(api, call).map((user) => userJson(api, user)),
-          call.query,
-        ),
-      })),
-    ),
-    route(
-      'GET',
-      'users/without-permissions',
-      admin((call) => {
-        const permissions = permissionsSeenBy(api, call);
-        const without = usersSeenBy(api, call).filter(
-          ({ name }) => !permissions.some(({ user }) => user === name),
-        );
-        return { body: without.map((user) => userJson(api, user)) };
-      }),
-    ),
-    route(
-      'GET',
-      'users/:',
-      admin((call) => ({ body: userJson(api, userNamed(api, call)) })),
-    ),
-    route(
-      'PUT',
-      'users/:',
-      admin((call) => putUser(api, call)),
-    ),
-    route(
-      'DELETE',
-      'users/:',
-      admin((call) => removeUser(api, call)),
-    ),
+    adminRoute('GET', 'users', (call) => ({
+      body: listed(
+        usersSeenBy(api, call).map((user) => userJson(api, user)),
+        call.query,
+      ),
+    })),
+    adminRoute('GET', 'users/without-permissions', (call) => {
+      const permissions = permissionsSeenBy(api, call);
+      const without = usersSeenBy(api, call).filter(
+        ({ name }) => !permissions.some(({ user }) => user === name),
+      );
+      return { body: without.map((user) => userJson(api, user)) };
+    }),
+    adminRoute('GET', 'users/:', (call) => ({ body: userJson(api, userNamed(api, call)) })),
+    adminRoute('PUT', 'users/:', (call) => putUser(api, call)),
+    adminRoute('DELETE', 'users/:', (call) => removeUser(api, call)),
   ];
 }
 
@@ -88,29 +58,19 @@ function userNamed(api: Api, call: ApiCall): UserRecord {
   return user;
 }
 
-/** Tags stand in a list, or in a text with commas. */
-export function tagsOf(input: Input): readonly string[] {
-  const tags = input.values['tags'] ?? '';
-  const parts: readonly unknown[] = Array.isArray(tags)
-    ? tags
-    : typeof tags === 'string'
-      ? tags.split(',')
-      : [];
-  return parts.flatMap((tag) => (typeof tag === 'string' && tag.trim() !== '' ? [tag.trim()] : []));
-}
-
 /** A user from what a request or a definitions file says: a password, or the hash of one. */
-export function userOf(name: string, input: Input, salt: Uint8Array): UserRecord {
-  const { values } = input;
-  const tags = tagsOf(input);
+export function userOf(name: string, values: Table, salt: Uint8Array): UserRecord {
+  const { tags } = read(values, { tags: tagList });
   if (name === '' || Buffer.byteLength(name) > 255)
     throw badRequest('a user name must be 1 to 255 bytes long');
   if (typeof values['password'] === 'string') {
     return { name, passwordHash: hashPassword(values['password'], salt), hashing: DEFAULT_HASHING, tags };
   }
-  const hashing = input.text('hashing_algorithm', DEFAULT_HASHING);
+  const { hashing_algorithm: hashing, password_hash: passwordHash } = read(values, {
+    hashing_algorithm: textOr(DEFAULT_HASHING),
+    password_hash: textOr(''),
+  });
   if (!isKnownHashing(hashing)) throw badRequest(`unknown hashing_algorithm: ${hashing}`);
-  const passwordHash = input.text('password_hash', '');
   if (!/^[A-Za-z0-9+/]*={0,2}$/.test(passwordHash) || passwordHash.length % 4 !== 0) {
     throw badRequest('password_hash is not base64');
   }
@@ -120,8 +80,8 @@ export function userOf(name: string, input: Input, salt: Uint8Array): UserRecord
 async function putUser(api: Api, call: ApiCall): Promise<ApiAnswer> {
   const [name = ''] = call.parameters;
   const known = knowsUser(api, call, name);
-  api.warnIgnored(call.input, 'limits');
-  await keepUser(api, call, userOf(name, call.input, api.context.ids.bytes(SALT_BYTES)));
+  api.warnIgnored(call.body, 'limits');
+  await keepUser(api, call, userOf(name, call.body, api.context.ids.bytes(SALT_BYTES)));
   return { status: known ? 204 : 201 };
 }
 

@@ -1,0 +1,135 @@
+import {
+  fastify,
+  type FastifyError,
+  type FastifyInstance,
+  type FastifyReply,
+  type FastifyRequest,
+} from 'fastify';
+import { countRequestBodies } from '../../kit/api/body-budget.js';
+import { allRoutes } from './all-routes.js';
+import type { Api } from './api.js';
+import { badRequest, HttpError, httpErrorOf, notAuthorised, notFound } from './http-error.js';
+import { parseBody } from './json-input.js';
+import type { ApiAnswer, ApiCall, Route } from './routes.js';
+
+/** Definitions files and messages come as one body. */
+const BODY_BYTES_MAX = 128 * 1024 * 1024;
+/** Longer than any name, with every byte escaped. */
+const PATH_PART_MAX = 8192;
+const METHODS = ['GET', 'PUT', 'POST', 'DELETE'];
+const CHALLENGE = { 'www-authenticate': 'Basic realm="RabbitMQ Management"' };
+/** RabbitMQ's first user. */
+const DEFAULT_LOGIN = { user: 'guest', password: 'guest' };
+
+type Login = Pick<ApiCall, 'identity' | 'password'>;
+
+/** The management API without a listener: RabbitMQ's paths and answers below `/api`. */
+export function managementApp(api: Api): FastifyInstance {
+  const fail = (caught: unknown, _: unknown, reply: FastifyReply): void => {
+    const { status, word, message, cause } = errorOf(caught);
+    if (status === 500)
+      api.context.log.error('Internal error in an AMQP management API request', { error: cause ?? caught });
+    send(reply, { status, body: { error: word, reason: message }, headers: status === 401 ? CHALLENGE : {} });
+  };
+  const app = fastify({
+    bodyLimit: BODY_BYTES_MAX,
+    routerOptions: { maxParamLength: PATH_PART_MAX },
+    rewriteUrl: ({ url = '' }) =>
+      url.replace(/^[^?]*/, (path) => `/${path.replace(/^\/+|(?<!\/)\/+$/g, '')}`),
+    frameworkErrors: fail,
+  });
+  app.setErrorHandler(fail);
+  app.decorateRequest('login');
+  // This runs before the body is read.
+  app.addHook('onRequest', async (request) => {
+    request.setDecorator('login', await logIn(api, request.headers.authorization));
+    if (request.is404) throw noRoute(app, request.url);
+    // Clients send JSON under any content type, or under none.
+    request.headers = { 'content-type': 'application/octet-stream' };
+  });
+  app.addContentTypeParser('application/octet-stream', { parseAs: 'buffer' }, (_, body, done) =>
+    done(null, body),
+  );
+  countRequestBodies(app, api.context.bodies);
+  for (const route of allRoutes(api)) {
+    app.route({
+      method: route.method,
+      url: `/api/${route.path.map((part, i) => (part === ':' ? `:part${i}` : part)).join('/')}`,
+      onRequest: (request, _, done) => {
+        if (route.forAdministrators === true)
+          api.requireAdministrator(request.getDecorator<Login>('login').identity);
+        done();
+      },
+      handler: async (request, reply) => send(reply, await route.handler(await callOf(api, route, request))),
+    });
+  }
+  return app;
+}
+
+/** Checks HTTP basic authentication (RFC 7617). While there are no users, credentials are optional and not checked. */
+async function logIn(api: Api, authorization = ''): Promise<Login> {
+  const { access } = api.context;
+  const [, encoded = ''] = /^basic +(\S+)$/i.exec(authorization) ?? [];
+  const [, user, password = ''] =
+    /^([^:]+):(.*)$/s.exec(Buffer.from(encoded, 'base64').toString('utf8')) ?? [];
+  if (user === undefined && access.enforced) throw notAuthorised('Login failed');
+  const credentials = user === undefined ? DEFAULT_LOGIN : { user, password };
+  const known = await access.login({ mechanism: 'PLAIN', ...credentials });
+  const identity = known && api.admitted(known);
+  if (identity === undefined) throw notAuthorised('Login failed');
+  return { identity, password: credentials.password };
+}
+
+async function callOf(
+  api: Api,
+  { method, path, parse = parseBody }: Route,
+  request: FastifyRequest,
+): Promise<ApiCall> {
+  const login = request.getDecorator<Login>('login');
+  const parameters = Object.values(request.params as Record<string, string>);
+  if (method === 'GET') await api.recount([path[0] ?? '', ...parameters], login.identity);
+  const { headers } = request.raw;
+  return {
+    ...login,
+    parameters,
+    query: new URLSearchParams(request.url.split('?')[1]),
+    body: await parse(
+      Buffer.isBuffer(request.body) ? request.body : Buffer.alloc(0),
+      headers['content-type'],
+    ),
+    headers: { reason: headers['x-reason']?.toString() },
+  };
+}
+
+function noRoute(app: FastifyInstance, url: string): HttpError {
+  // `findRoute` gives null for a path without a route, although its type does not say so.
+  const allowed = METHODS.filter((method) => Boolean(app.findRoute({ method, url })));
+  return allowed.length === 0
+    ? notFound()
+    : new HttpError(405, 'method_not_allowed', `use ${allowed.join(' or ')}`);
+}
+
+function errorOf(caught: unknown): HttpError {
+  const { statusCode, message = '' } = caught as Partial<FastifyError>;
+  if (statusCode === 413)
+    return new HttpError(
+      413,
+      'too_large',
+      `the request body is too large: the limit is ${BODY_BYTES_MAX} bytes`,
+    );
+  return statusCode !== undefined && statusCode < 500 ? badRequest(message) : httpErrorOf(caught);
+}
+
+function send(reply: FastifyReply, { status, body, headers = {} }: ApiAnswer): FastifyReply {
+  if (body === undefined)
+    return reply
+      .status(status ?? 204)
+      .headers(headers)
+      .send();
+  // As bytes, so that Fastify adds no charset to the type: some clients compare it exactly.
+  return reply
+    .status(status ?? 200)
+    .headers(headers)
+    .type('application/json')
+    .send(Buffer.from(JSON.stringify(body)));
+}
