@@ -180,7 +180,7 @@ export class OutgoingHttp {
       const usable = found.filter(({ address }) => anywhere || allow.allowsAddress(address));
       const [first] = usable;
       if (first === undefined) {
-        done(Object.assign(new Error(NOT_ALLOWED), { code: 'EBLOCKED' }), []);
+        done(Object.assign(new Error('the address is not allowed'), { code: 'EBLOCKED' }), []);
       } else if (options.all === true) {
         done(null, usable);
       } else {
