@@ -2,7 +2,7 @@ import type { RoutingTarget } from '../../core/ports/placement.js';
 import type { RoutedService, TargetOf } from '../kit/forwarding/grpc/methods.js';
 import { parseResourceName, subscriptionChannel } from './resource-names.js';
 
-/** Where a subscription's messages are, and all that is kept in memory of it. */
+/** The partition that stores a subscription's messages. Its leader holds the subscription's in-memory state. */
 export function subscriptionSite(id: string): RoutingTarget {
   return { queue: subscriptionChannel(id) };
 }
@@ -10,10 +10,10 @@ export function subscriptionSite(id: string): RoutingTarget {
 const atSubscription = ({ subscription }: { readonly subscription: string }): RoutingTarget =>
   subscriptionSite(parseResourceName(subscription, 'subscriptions').id);
 
-/** There a write is checked against the registry as it is, and the times of birth come from one clock. */
-const atHome = (): RoutingTarget => 'home';
+/** On the controller, a write is checked against the current registry, and creation times come from one clock. */
+const atController = (): RoutingTarget => 'home';
 
-/** Where the methods of all services are served in a cluster with several partitions. Reads and Publish: where they arrive. */
+/** The routing target of each method in a cluster. Reads and Publish run on the node that receives them. */
 const TARGETS: Readonly<Record<string, TargetOf>> = {
   acknowledge: atSubscription,
   createSnapshot: atSubscription,
@@ -23,24 +23,24 @@ const TARGETS: Readonly<Record<string, TargetOf>> = {
   seek: atSubscription,
   streamingPull: atSubscription,
 
-  commitSchema: atHome,
-  createSchema: atHome,
-  createSubscription: atHome,
-  createTopic: atHome,
-  deleteSchema: atHome,
-  deleteSchemaRevision: atHome,
-  deleteSnapshot: atHome,
-  deleteSubscription: atHome,
-  deleteTopic: atHome,
-  modifyPushConfig: atHome,
-  rollbackSchema: atHome,
-  setIamPolicy: atHome,
-  updateSnapshot: atHome,
-  updateSubscription: atHome,
-  updateTopic: atHome,
+  commitSchema: atController,
+  createSchema: atController,
+  createSubscription: atController,
+  createTopic: atController,
+  deleteSchema: atController,
+  deleteSchemaRevision: atController,
+  deleteSnapshot: atController,
+  deleteSubscription: atController,
+  deleteTopic: atController,
+  modifyPushConfig: atController,
+  rollbackSchema: atController,
+  setIamPolicy: atController,
+  updateSnapshot: atController,
+  updateSubscription: atController,
+  updateTopic: atController,
 };
 
-/** All that routing has to know of the methods. A Pull that waits is answered at a drain as on one machine: with no messages. */
+/** As on a single node, a drain answers a waiting Pull with no messages. */
 export const GCP_ROUTING: Omit<RoutedService, 'definition' | 'handlers'> = {
   targets: TARGETS,
   waiting: new Set(['pull']),

@@ -13,26 +13,26 @@ import { Sessions } from '../sessions.js';
 import type { Request, Subscribe } from '../wire/messages.js';
 import { FollowingSubscriber, type ReadAtOwner } from './following-subscriber.js';
 
-/** What nodes call the reading of an Events Store channel at its owner. */
+/** The method that nodes use to read an Events Store channel on its leader. */
 const READ_PATH = '/polymq/ReadEventsStore';
 
 /**
- * The native API on a node of a cluster with several partitions. Calls are served where they arrive, but for those that need what is
- * kept in memory at one node: the readers of an Events Store channel are at its owner, the query cache and the lists at home.
+ * Routes the native API in a cluster. A call runs on the node that receives it, unless it needs another node's in-memory state:
+ * Events Store subscribers run on the channel's leader, and cached queries and channel management on the controller's leader.
  */
 export class NativeRouting {
   readonly calls: RoutedCalls;
   readonly #read: ReadAtOwner;
 
-  /** `here` reads a channel that this node owns. */
+  /** `here` reads a channel that this node leads. */
   constructor(context: ConnectorContext, service: NativeService, here: SubscribeToStore) {
     this.calls = new RoutedCalls({ context, name: 'native', refusal: nativeStatus });
-    // A subscriber is counted, and told of a shutdown, by the node that it is connected to.
-    const owner = nativeApi({ ...service, sessions: new Sessions(), counters: newCounters() }, here);
-    const method = { ...(owner.definition['SubscribeToEvents'] as MethodDefinition), path: READ_PATH };
+    // The node that a subscriber is connected to counts it and notifies it of a shutdown.
+    const leader = nativeApi({ ...service, sessions: new Sessions(), counters: newCounters() }, here);
+    const method = { ...(leader.definition['SubscribeToEvents'] as MethodDefinition), path: READ_PATH };
     this.#read = this.calls.wrap({
       definition: { SubscribeToEvents: method },
-      handlers: owner.handlers,
+      handlers: leader.handlers,
       targets: { SubscribeToEvents: ({ channel }: Subscribe) => ({ log: channel as ChannelName }) },
     })['SubscribeToEvents'] as ReadAtOwner;
   }
