@@ -197,7 +197,7 @@ export class AmqpConnector implements Connector {
     await Promise.all([
       ...this.#listeners.map(({ listener }) => listener.drain(graceMs)),
       this.#webSockets?.drain(graceMs),
-      this.#management.drain(graceMs),
+      this.#management?.drain(graceMs),
     ]);
   }
 
@@ -205,7 +205,7 @@ export class AmqpConnector implements Connector {
     await Promise.all([
       ...this.#listeners.map(({ listener }) => listener.stop()),
       this.#webSockets?.stop(),
-      this.#management.stop(),
+      this.#management?.stop(),
     ]);
     await Promise.all(this.#working);
     this.#shared.topology.stop();
