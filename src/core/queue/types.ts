@@ -16,7 +16,8 @@ export interface DeadLetterSettings {
   readonly reasons: readonly DeadLetterReason[];
   /**
    * Messages of an ordered sub-channel that have had their deliveries leave in its order, however they come back: when the last of their
-   * batch has come back, else at the next hand-out.
+   * batch has come back, else at the next hand-out. With a channel as the target, this selects SQS's other rules too: a dead letter's
+   * `attempt` continues there, and a `late` acknowledgement still removes it.
    */
   readonly inOrder?: boolean;
   /**
@@ -253,8 +254,8 @@ export interface SettleRequest {
    */
   readonly durable?: boolean;
   /**
-   * With `ack`: also what went back to the tail of its queue and is held by nobody now, whoever had it since. As far as
-   * memory goes: a restart forgets it.
+   * With `ack`: also removes a message that went back to the tail of its queue and is not in flight, or that was dead-lettered
+   * within this partition (see `DeadLetterSettings.inOrder`) and not delivered since. A restart forgets these messages.
    */
   readonly late?: boolean;
   /**
