@@ -252,7 +252,10 @@ export class ClusterRoot implements Instance, RunningBroker {
       name: 'peers',
       start: async () => {
         const node = this.#node;
-        if (node === undefined) return membership.acceptForwarded();
+        if (node === undefined) {
+          membership.acceptForwarded();
+          return;
+        }
         if (!this.config.nats.gateway) node.takePartitions();
         this.#takingOver = this.#takeOver();
         this.#takingOver.catch(() => undefined);
