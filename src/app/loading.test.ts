@@ -75,11 +75,15 @@ describe('a broker loads what is on', () => {
     ])
       expect(packages, name).not.toContain(name);
     const optional = [...files].filter((file) =>
-      /amqp\/(management|web-socket|declared\/topology)|src\/ops\/api\/admin|src\/app\/standby\/listeners|src\/journal\/(jetstream|memory)/.test(
+      /amqp\/(management|web-socket|declared\/topology)|src\/ops\/api\/admin|src\/journal\/(jetstream|memory)/.test(
         file,
       ),
     );
     expect(optional).toEqual([]);
+  });
+
+  it('and on a single node no cluster code', () => {
+    expect([...loadedWith(SERVE)].filter((file) => /^src\/(app\/)?cluster\//.test(file))).toEqual([]);
   });
 
   it.each(['aws', 'gcp', 'native'])('and with %s none of the other connectors', (name) => {
