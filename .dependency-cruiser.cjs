@@ -63,6 +63,19 @@ module.exports = {
       to: { path: '^src/', pathNot: '^src/(core|base|connectors/kit|connectors/$1)/' },
     },
     {
+      name: 'connectors-are-known-by-descriptor',
+      comment: "only the list of connectors imports from a connector's folder",
+      severity: 'error',
+      from: { path: '^src/(?!connectors/)', pathNot: ['^src/app/connector-list\\.ts$', '\\.test\\.ts$'] },
+      to: { path: '^src/connectors/(?!kit/)' },
+    },
+    {
+      name: 'connector-list-imports-descriptors',
+      severity: 'error',
+      from: { path: '^src/app/connector-list\\.ts$' },
+      to: { pathNot: '^src/connectors/[^/]+/descriptor\\.ts$' },
+    },
+    {
       name: 'wire-knows-bytes-only',
       comment: 'a codec is a pure function over bytes',
       severity: 'error',

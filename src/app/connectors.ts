@@ -10,7 +10,7 @@ export type Descriptor = ConnectorDescriptor<SettingsSchema, Config>;
 export const DESCRIPTORS: readonly Descriptor[] = CONNECTORS;
 
 const CHANNELS = DESCRIPTORS.flatMap(({ channels }) => channels);
-const channelPrefixes = CHANNELS.map(({ prefix }) => prefix);
+export const channelPrefixes = CHANNELS.map(({ prefix }) => prefix);
 
 /** Channels with these prefixes are always in the controller partition. */
 export const CONTROLLER_PREFIXES: readonly string[] = DESCRIPTORS.filter(

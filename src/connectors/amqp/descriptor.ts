@@ -1,8 +1,9 @@
 import * as v from 'valibot';
 import type { ConnectorDescriptor } from '../kit/descriptor.js';
+import { replacing } from '../kit/shapes/settings.js';
 import { amqpConfigSchema } from './config.js';
 
-const settings = v.object({ connectors: v.object({ amqp: amqpConfigSchema }) });
+const settings = v.object({ connectors: v.object({ amqp: replacing(amqpConfigSchema, 'rabbitmq') }) });
 
 const AMQP = { alpn: [], tryAgain: 'close' } as const;
 const HTTP = { alpn: ['http/1.1'], tryAgain: 'http' } as const;
@@ -30,7 +31,7 @@ export const amqpDescriptor: ConnectorDescriptor<typeof settings> = {
       isEnabled: amqp.managementEnable,
     },
   ],
-  channels: [{ prefix: 'amqp.', type: 'AMQP queue' }],
+  channels: [{ prefix: 'amqp.', kind: 'amqp-queue', type: 'AMQP queue' }],
   // A connection can affect every queue and connection of its virtual host, and a policy can give any queue a dead-letter route
   // that only this connector resolves.
   runsOn: 'controller',

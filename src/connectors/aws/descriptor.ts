@@ -1,8 +1,9 @@
 import * as v from 'valibot';
 import type { ConnectorDescriptor } from '../kit/descriptor.js';
+import { replacing } from '../kit/shapes/settings.js';
 import { awsConfigSchema } from './config.js';
 
-const settings = v.object({ connectors: v.object({ aws: awsConfigSchema }) });
+const settings = v.object({ connectors: v.object({ aws: replacing(awsConfigSchema, 'sqs', 'sns') }) });
 
 /** Amazon SQS and SNS, on one port. */
 export const awsDescriptor: ConnectorDescriptor<typeof settings> = {
@@ -19,8 +20,8 @@ export const awsDescriptor: ConnectorDescriptor<typeof settings> = {
     { name: 'aws', port: aws.port, variable: 'CONNECTORS_AWS_PORT', alpn: ['http/1.1'], tryAgain },
   ],
   channels: [
-    { prefix: 'sqs.', type: 'SQS queue' },
-    { prefix: 'sns.', type: 'SNS topic' },
+    { prefix: 'sqs.', kind: 'sqs-queue', type: 'SQS queue' },
+    { prefix: 'sns.', kind: 'sns-topic', type: 'SNS topic' },
   ],
   runsOn: 'every-node',
   async load({ connectors }) {

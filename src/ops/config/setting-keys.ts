@@ -4,13 +4,6 @@ import type { Setting } from './setting.js';
 /** Suggestions in one message. */
 const SUGGESTIONS_MAX = 3;
 
-/** Groups that people name after the product they replace. */
-const GROUPS_BY_PRODUCT: ReadonlyMap<string, string> = new Map([
-  ['sqs', 'connectors.aws'],
-  ['sns', 'connectors.aws'],
-  ['rabbitmq', 'connectors.amqp'],
-]);
-
 /** The keys that a configuration file may have, with dots between their parts. */
 export class SettingKeys {
   readonly #settings: readonly Setting[];
@@ -55,8 +48,8 @@ export class SettingKeys {
     );
     if (elsewhere.length > 0 && elsewhere.length <= SUGGESTIONS_MAX) return elsewhere.join(' or ');
     const similar = likelyName(name, this.namesIn(group));
-    const byProduct = GROUPS_BY_PRODUCT.get(folded(name));
-    if (byProduct !== undefined && this.isGroup(byProduct)) return byProduct;
+    const byProduct = this.#settings.find(({ products }) => products.includes(folded(name)));
+    if (byProduct !== undefined) return byProduct.path.slice(0, -1).join('.');
     // A dotted or a variable-style key is compared as a whole.
     return (/[._]/.test(name) ? closestName(key, all) : undefined) ?? (similar && full(similar));
   }

@@ -19,6 +19,8 @@ export interface Setting {
   /** Places where people write it by mistake. They are not read. */
   readonly mistakenKeys: readonly string[];
   readonly mistakenEnvironments: readonly string[];
+  /** The products that its group replaces, such as `sqs`. */
+  readonly products: readonly string[];
   /** e.g. `--connectors-aws-account-id`. */
   readonly flag: string;
   readonly kind: SettingKind;
@@ -62,6 +64,7 @@ type Path = readonly string[];
 interface Places {
   readonly also: readonly Path[];
   readonly mistaken: readonly Path[];
+  readonly products?: readonly string[] | undefined;
 }
 
 function leavesOf(entries: v.ObjectEntries, above: Path, places: Places): Setting[] {
@@ -76,6 +79,7 @@ function leavesOf(entries: v.ObjectEntries, above: Path, places: Places): Settin
     const others = {
       also: below(places.also, notes.alsoAt),
       mistaken: below(places.mistaken, notes.mistakenAt),
+      products: notes.products ?? places.products,
     };
     const group = parts.find(({ type }) => type === 'object')?.entries;
     return group === undefined ? [settingOf(field, path, others)] : leavesOf(group, path, others);
@@ -86,7 +90,7 @@ function wordsOf(path: Path): string {
   return path.map((name) => name.replace(/([a-z0-9])([A-Z])/g, '$1_$2')).join('_');
 }
 
-function settingOf(field: v.GenericSchema, path: Path, { also, mistaken }: Places): Setting {
+function settingOf(field: v.GenericSchema, path: Path, { also, mistaken, products = [] }: Places): Setting {
   const parts = partsOf(field);
   const notes = notesOf(parts);
   const words = wordsOf(path);
@@ -100,6 +104,7 @@ function settingOf(field: v.GenericSchema, path: Path, { also, mistaken }: Place
     otherEnvironments: also.map((other) => wordsOf(other).toUpperCase()),
     mistakenKeys: mistaken.map((other) => other.join('.')),
     mistakenEnvironments: mistaken.map((other) => wordsOf(other).toUpperCase()),
+    products,
     flag: `--${words.toLowerCase().replaceAll('_', '-')}`,
     // A list of structures, for which text is JSON.
     kind: notes.declarations === true ? 'declarations' : kindOf(parts),

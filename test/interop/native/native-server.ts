@@ -1,5 +1,6 @@
 import * as v from 'valibot';
 import type { ClusterRoot } from '../../../src/app/cluster/root.js';
+import { channelPrefixes } from '../../../src/app/connectors.js';
 import { SystemClock, type Clock, type ManualClock } from '../../../src/base/clock.js';
 import { SystemIds } from '../../../src/base/ids.js';
 import { silentLog } from '../../../src/base/log.js';
@@ -64,6 +65,7 @@ export async function startMemoryServer(options: NativeServerOptions = {}): Prom
     ids: new SystemIds(),
     log: silentLog,
     host: '127.0.0.1',
+    channelPrefixes,
     version: '0.0.0',
   };
   const connector = createNativeConnector(

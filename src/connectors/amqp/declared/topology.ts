@@ -1,3 +1,4 @@
+import * as v from 'valibot';
 import { BrokerError, type ErrorKind } from '../../../core/errors.js';
 import { applyDeclarations, declarationsIn } from '../../kit/declarations.js';
 import {
@@ -6,6 +7,7 @@ import {
   withOperations,
   type Actor,
   type ConnectorResources,
+  type Definition,
   type Publish,
   type Resource,
   type ResourceOperations,
@@ -26,7 +28,8 @@ import { bindingDefinition, exchangeDefinition, queueDefinition } from './schema
 type Declared<List extends 'exchanges' | 'queues' | 'bindings'> = AmqpConfig[List][number];
 
 const COMMON = { ticket: 0, nowait: true } as const;
-const ROUTING_KEY_BYTES_MAX = 255;
+/** Longest name or routing key that a frame can carry. */
+const SHORT_STRING_BYTES_MAX = 255;
 const KIND_OF_REPLY: Readonly<Record<number, ErrorKind>> = {
   320: 'draining',
   403: 'forbidden',
@@ -67,7 +70,7 @@ export function runningResources(context: ConnectionContext): ConnectorResources
 
 function exchangeOperations(context: ConnectionContext): ResourceOperations<Declared<'exchanges'>> {
   return {
-    schema: exchangeDefinition,
+    schema: withShortStrings(exchangeDefinition),
     idOf: ({ vhost, name }) => resourceKey(vhost, name),
     async create(actor, { vhost, name: exchange, ...rest }) {
       const args = { ...COMMON, ...rest, exchange, passive: false, arguments: tableOf(rest.arguments) };
@@ -82,7 +85,7 @@ function exchangeOperations(context: ConnectionContext): ResourceOperations<Decl
 
 function queueOperations(context: ConnectionContext): ResourceOperations<Declared<'queues'>> {
   return {
-    schema: queueDefinition,
+    schema: withShortStrings(queueDefinition),
     idOf: ({ vhost, name }) => resourceKey(vhost, name),
     async create(actor, { vhost, name: queue, ...rest }) {
       const args = {
@@ -118,7 +121,7 @@ function bindingOperations(context: ConnectionContext): ResourceOperations<Decla
       : client.call(`exchange.${method}`, { ...args, destination: destination.name, source });
   };
   return {
-    schema: bindingDefinition,
+    schema: withShortStrings(bindingDefinition),
     idOf(one) {
       // A client may have created an equal binding whose arguments have other number types.
       const wanted = bindingOf(one);
@@ -147,10 +150,10 @@ function publisherOf(context: ConnectionContext): Publish {
         rejectGroups('AMQP messages', message);
         const { body, tags, metadata = '', routingKey = '' } = message;
         if (
-          Buffer.byteLength(routingKey) > ROUTING_KEY_BYTES_MAX ||
+          Buffer.byteLength(routingKey) > SHORT_STRING_BYTES_MAX ||
           body.length > context.config.maxMessageSize
         ) {
-          const limits = `${ROUTING_KEY_BYTES_MAX} bytes, and a body ${context.config.maxMessageSize} (CONNECTORS_AMQP_MAX_MESSAGE_SIZE)`;
+          const limits = `${SHORT_STRING_BYTES_MAX} bytes, and a body ${context.config.maxMessageSize} (CONNECTORS_AMQP_MAX_MESSAGE_SIZE)`;
           throw new BrokerError('invalid-argument', `A routing key may have ${limits}.`);
         }
         const headers = tableOf({
@@ -194,6 +197,18 @@ async function clientOf(
     (client === undefined ? await topology.createVhost(name) : topology.openVhost(name));
   const access = client === undefined ? FREE_ACCESS : rules;
   return new InProcessClient({ ...context, access }, vhost, { user: client?.clientId ?? senderId, tags: [] });
+}
+
+function withShortStrings<D extends Definition>(
+  schema: v.GenericSchema<unknown, D>,
+): v.GenericSchema<unknown, D> {
+  const fits = (value: unknown): boolean =>
+    typeof value !== 'string' || Buffer.byteLength(value) <= SHORT_STRING_BYTES_MAX;
+  const text = `has a name or a routing key of more than ${SHORT_STRING_BYTES_MAX} bytes`;
+  return v.pipe(
+    schema,
+    v.check((definition) => Object.values(definition).every(fits), text),
+  );
 }
 
 function vhostOf(resource: Resource): string {

@@ -14,6 +14,8 @@ export type SettingNotes = {
   readonly alsoAt?: string;
   /** A place where people look for this group by mistake. Settings written there get a pointer to the right one. */
   readonly mistakenAt?: string;
+  /** Names of the products that a group replaces. A key with such a name gets a pointer to the group. */
+  readonly products?: readonly string[];
 };
 
 /** A setting of any shape. The description is what the reference page says of it. */
@@ -34,6 +36,11 @@ export function alsoAt<Group extends v.GenericSchema>(group: Group, place: strin
 /** A group of settings that people tend to write under another place. */
 export function mistakenAt<Group extends v.GenericSchema>(group: Group, place: string) {
   return v.pipe(group, v.metadata({ mistakenAt: place } satisfies SettingNotes));
+}
+
+/** A group of settings that people tend to name after the products it replaces. */
+export function replacing<Group extends v.GenericSchema>(group: Group, ...products: readonly string[]) {
+  return v.pipe(group, v.metadata({ products } satisfies SettingNotes));
 }
 
 /** Text of comma-separated items. A file may give the items as a list. */
