@@ -38,8 +38,9 @@ describe('a publish to more queues than one batch of the store holds', () => {
     expect(await raw.answer(60_000)).toBe('confirm.select-ok');
     raw.publish('', 'to all', { exchange: 'amq.fanout' });
     raw.publish('', 'again', { exchange: 'amq.fanout' });
-    const acks = await raw.rest(2_000);
-    expect(acks.at(-1)).toMatch(/^basic\.ack 2 /);
+    let ack = await raw.answer(60_000);
+    if (ack.startsWith('basic.ack 1 ')) ack = await raw.answer(60_000);
+    expect(ack).toMatch(/^basic\.ack 2 /);
     const ready = Array.from(
       { length: count },
       (_, i) => server.broker.queueStats(channel(`w.${String(i)}`))?.ready,
