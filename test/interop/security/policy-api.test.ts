@@ -61,6 +61,7 @@ const ROWS: readonly PolicyCase[] = [
     '/api/v1/logs',
     '/api/v1/channels',
     '/api/v1/aliases',
+    '/api/v1/resources',
   ].map((path) => row(`GET ${path}`, [], path)),
   {
     ...row('GET /api/v1/cluster', [], '/api/v1/cluster'),
@@ -152,6 +153,7 @@ describe('the admin API', () => {
     expect(await named('queues')).toEqual(['q']);
     expect(await named('logs')).toEqual(['l']);
     expect(await named('channels')).toEqual(['l', 'q']);
+    expect(await named('resources')).toEqual(['l', 'q']);
     expect(await named('aliases')).toEqual([]);
   });
 });

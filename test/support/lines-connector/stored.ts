@@ -1,0 +1,38 @@
+import type { StoredData } from '../../../src/connectors/kit/descriptor.js';
+import { registryCollection, type ConnectorResources } from '../../../src/connectors/kit/resources.js';
+import { channelName, type ChannelName } from '../../../src/core/channel-name.js';
+import type { Translator } from '../../../src/core/message.js';
+import type { RegistryView } from '../../../src/core/registry/types.js';
+
+export const BOX_KIND = 'lines.box';
+const PREFIX = 'lines.';
+
+export const boxChannel = (name: string): ChannelName => channelName(PREFIX + name);
+
+/** A message's origin is its colour, which other protocols see as a tag. */
+export const translate: Translator = (origin) => ({
+  tags: new Map([['colour', Buffer.from(origin).toString()]]),
+});
+
+export function boxResources(registry: RegistryView): ConnectorResources {
+  const boxes = registryCollection<{ readonly note: string }>(registry, BOX_KIND, (name, { note }) => ({
+    kind: 'lines-box',
+    id: name,
+    type: 'Lines box',
+    name,
+    channel: boxChannel(name),
+    role: 'queue',
+    usesLog: false,
+    queueDeletion: 'Remove it from connectors.lines.boxes.',
+    describe: () => ({ definition: { name, note }, links: [] }),
+  }));
+  return {
+    collections: [{ kind: 'lines-box', ...boxes }],
+    find: (channel) => (channel.startsWith(PREFIX) ? boxes.get(channel.slice(PREFIX.length)) : undefined),
+  };
+}
+
+export const stored: StoredData = {
+  translators: { lines: translate },
+  resources: ({ registry }) => boxResources(registry),
+};
