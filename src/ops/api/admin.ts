@@ -1,4 +1,5 @@
 import { fastify, type FastifyError, type FastifyInstance } from 'fastify';
+import * as v from 'valibot';
 import type { BodyBudget } from '../../base/body-budget.js';
 import { CHANNEL_NAME_BYTES_MAX } from '../../core/channel-name.js';
 import { channelName } from '../../core/channel-name.js';
@@ -15,6 +16,7 @@ import { ApiClients, type ApiAccess } from './clients.js';
 import { HTTP_STATUS } from './errors.js';
 import { EventStreams } from './event-streams.js';
 import { logRoutes } from './logs.js';
+import { readBody } from './message-json.js';
 import { overviewOf, type OverviewSources } from '../overview.js';
 import { queueRoutes } from './queues.js';
 import { limitRequestBodies } from './request-bodies.js';
@@ -25,6 +27,8 @@ import type { ResourceSource } from './resources.js';
 const BODY_BYTES_MAX = 64 * 1024;
 /** Longest part of a path: a channel's name with every byte escaped. */
 const PATH_PART_MAX = 3 * CHANNEL_NAME_BYTES_MAX;
+
+const clusterQuery = v.object({ channel: v.optional(v.string('may be given only once')) });
 
 export interface AdminOptions extends ApiAccess {
   readonly clock: Clock;
@@ -72,13 +76,11 @@ export function buildAdmin(options: AdminOptions): AdminApi {
   const clients = new ApiClients(app, options);
   limitRequestBodies(app, options.bodies);
 
-  app.get<{ Querystring: { channel?: unknown } }>('/api/v1/cluster', async (request) => {
+  app.get('/api/v1/cluster', async (request) => {
     if (options.cluster === undefined)
       throw new BrokerError('not-found', 'This broker is a single node, not part of a cluster.');
-    const { channel } = request.query;
+    const { channel } = readBody(clusterQuery, request.query);
     if (channel === undefined) return options.cluster();
-    if (typeof channel !== 'string')
-      throw new BrokerError('invalid-argument', "The 'channel' parameter may be given only once.");
     const [broker, name] = [clients.brokerOf(request), channelName(channel)];
     await broker.refresh([]);
     const isQueue = broker.queueStats(broker.baseOf(name)) !== undefined;

@@ -5,7 +5,7 @@ import { channelName } from '../../core/channel-name.js';
 import { BrokerError } from '../../core/errors.js';
 import type { LogEvent } from '../../core/log/types.js';
 import type { ApiClients } from './clients.js';
-import { messageJson, newMessages, outgoing, readBody, wholeInQuery } from './message-json.js';
+import { messageJson, newMessages, outgoing, prefixQuery, readBody, wholeInQuery } from './message-json.js';
 import { ANSWER_BYTES_MAX, MESSAGES_BYTES_MAX, WAIT_MS_MAX } from './limits.js';
 import { Resources, withWarnings, type ResourceSource } from './resources.js';
 import { isForTopic, rejectTopicOptions, sendToTopic } from './topics.js';
@@ -38,10 +38,10 @@ export function logRoutes(
   clock: Clock,
   source: ResourceSource | undefined,
 ): void {
-  app.get<{ Querystring: { prefix?: string } }>('/api/v1/logs', async (request) => {
+  app.get('/api/v1/logs', async (request) => {
     const broker = clients.brokerOf(request);
     await broker.refresh([]);
-    const names = broker.logs(request.query.prefix ?? '');
+    const names = broker.logs(readBody(prefixQuery, request.query).prefix);
     const page = names.slice(0, LOGS_PER_ANSWER_MAX);
     await broker.refresh(page);
     return {

@@ -78,3 +78,5 @@ export function readBody<S extends v.GenericSchema>(shape: S, body: unknown): v.
 export function wholeInQuery(least: number, most?: number) {
   return v.pipe(v.string(), v.toNumber('must be a whole number'), whole(least, most));
 }
+
+export const prefixQuery = v.object({ prefix: v.optional(v.string('may be given only once'), '') });

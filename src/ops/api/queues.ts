@@ -13,6 +13,7 @@ import {
   MESSAGES_PER_REQUEST_MAX,
   newMessages,
   outgoing,
+  prefixQuery,
   readBody,
   wholeInQuery,
 } from './message-json.js';
@@ -70,10 +71,10 @@ export function queueRoutes(
 
 function inspectionRoutes(app: FastifyInstance, context: Context): void {
   const { clients } = context;
-  app.get<{ Querystring: { prefix?: string } }>('/api/v1/queues', async (request) => {
+  app.get('/api/v1/queues', async (request) => {
     const broker = clients.brokerOf(request);
     await broker.refresh([]);
-    const names = broker.queues(request.query.prefix ?? '');
+    const names = broker.queues(readBody(prefixQuery, request.query).prefix);
     const page = names.slice(0, QUEUES_PER_ANSWER_MAX);
     await broker.refresh(page);
     return {
