@@ -34,7 +34,7 @@ async function start(options: ConstructorParameters<typeof MemoryJournal>[0] = {
 async function stop(): Promise<void> {
   await raw.close();
   await server.stop();
-  expect(server.logged).toEqual([]);
+  expect(server.logged.filter((line) => !line.includes('at-least-once, without'))).toEqual([]);
 }
 
 afterEach(stop);

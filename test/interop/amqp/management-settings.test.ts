@@ -169,6 +169,9 @@ describe('warnings', () => {
       await call(server, 'PUT', `vhosts/${name}`, { protected_from_deletion: true });
       await call(server, 'PUT', 'global-parameters/mqtt_default_vhosts', { value: {} });
     }
+    await channel.assertQueue('c', {
+      arguments: { 'x-queue-type': 'quorum', 'x-dead-letter-strategy': 'at-least-once' },
+    });
     expect(server.logged.map((line) => /has no effect.*setting: '(.*?)'/s.exec(line)?.[1])).toEqual([
       'x-queue-mode',
       'x-cache-size',
@@ -176,6 +179,7 @@ describe('warnings', () => {
       'ha-mode',
       'protected_from_deletion',
       'mqtt_default_vhosts',
+      expect.stringContaining('at-least-once, without'),
     ]);
   });
 

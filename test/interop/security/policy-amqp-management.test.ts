@@ -182,6 +182,31 @@ describe("AMQP's management API", () => {
     },
   );
 
+  it('traces only what the administrator who turned tracing on may read', async () => {
+    server().allowAll();
+    for (const name of ['traces', 'open', 'closed']) await ask('PUT', `queues/%2F/${name}`, {});
+    await ask('POST', 'bindings/%2F/e/amq.rabbitmq.trace/q/traces', { routing_key: 'publish.#' });
+    await ask('PUT', 'vhosts/%2F', { tracing: true });
+    server().allow([
+      queue('open', 'Write'),
+      queue('open', 'Read'),
+      queue('closed', 'Write'),
+      queue('traces', 'Read'),
+    ]);
+    for (const name of ['closed', 'open']) {
+      const answer = await ask('POST', 'exchanges/%2F/amq.default/publish', {
+        routing_key: name,
+        payload: name,
+      });
+      expect(answer.body).toEqual({ routed: true });
+    }
+    const traced = async (): Promise<unknown> =>
+      (await ask('POST', 'queues/%2F/traces/get', { count: 5 })).body;
+    await expect.poll(traced, { timeout: 20_000 }).toMatchObject([{ payload: 'open' }]);
+    server().allowAll();
+    await ask('PUT', 'vhosts/%2F', { tracing: false });
+  });
+
   it('is administered by who has both rights to `amqp`', async () => {
     server().allow([right('Queues', 'Read', 'amqp'), right('Queues', 'Write', 'amqp')]);
     expect((await ask('GET', 'whoami')).body).toMatchObject({ tags: ['administrator'] });

@@ -5,6 +5,7 @@ import {
   type FastifyReply,
   type FastifyRequest,
 } from 'fastify';
+import { BrokerError } from '../../../core/errors.js';
 import { countRequestBodies } from '../../kit/api/body-budget.js';
 import { allRoutes } from './all-routes.js';
 import type { Api } from './api.js';
@@ -110,6 +111,8 @@ function noRoute(app: FastifyInstance, url: string): HttpError {
 }
 
 function errorOf(caught: unknown): HttpError {
+  // Fastify gives the status 400 to any error of a body's stream, the budget's included.
+  if (caught instanceof BrokerError) return httpErrorOf(caught);
   const { statusCode, message = '' } = caught as Partial<FastifyError>;
   if (statusCode === 413)
     return new HttpError(
