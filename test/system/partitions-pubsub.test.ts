@@ -186,15 +186,21 @@ describe.skipIf(natsMissing !== undefined)(
       expect(await pull(third, id)).toEqual([]);
     });
 
-    it('get the messages of a key in order, one at a time, wherever they were published', async () => {
+    it('get the messages of a key in order, one batch at a time, wherever they were published', async () => {
       const id = await subscribed({ enableMessageOrdering: true });
       const all = [gateway, home, third, gateway];
       for (const [i, clients] of all.entries()) await publish(clients, id, [`${i}`], 'key');
-      for (const [i, clients] of all.entries()) {
-        const taken = await pull(clients, id, false);
-        expect([textsOf(taken), await pull(home, id)]).toEqual([[`${i}`], []]);
-        await acknowledge(gateway, id, taken);
-      }
+      const batch = await pull(third, id, false);
+      await publish(home, id, ['4'], 'key');
+      expect([textsOf(batch), await pull(home, id)]).toEqual([numbers(4).map(String), []]);
+      await acknowledge(gateway, id, batch.slice(0, 2));
+      const nack = {
+        subscription: subscriptionName(id),
+        ackIds: ackIdsOf(batch.slice(2, 3)),
+        ackDeadlineSeconds: 0,
+      };
+      await gateway.subscriber.modifyAckDeadline(nack);
+      expect(textsOf(await pull(home, id, false))).toEqual(['2', '3', '4']);
     });
 
     it('get message ids that no other node gave, and each message is pushed once', async () => {
