@@ -1,8 +1,8 @@
 #!/usr/bin/env node
 import { SystemClock } from '../base/clock.js';
-import { setCompilers } from './v8-settings.js';
+import './v8-settings.js';
 
-if (process.argv[2] === 'serve') setCompilers('off');
+// Imported dynamically, so that the V8 flags are set before it loads.
 const { runProgram } = await import('./cli/program.js');
 const code = await runProgram(process.argv.slice(2), {
   environment: process.env,

@@ -1,62 +1,45 @@
 import { getHeapSpaceStatistics, setFlagsFromString } from 'node:v8';
 import { withinMemory } from './memory-limit.js';
 
-/*
- * What V8 is told before anything large is loaded; imported first.
- *
- * It doubles the young generation whenever much of it survives a collection, and what a program loads survives: it would be as
- * large after the start as it should be under load, and stay so while nobody does anything.
- */
+/* The V8 flags of the `polymq` command. ADR-0033 has the measured gain of each. Import this file before anything large. */
+
+// Loaded code survives every collection, which would grow the young generation to its maximum in an idle broker.
 setFlagsFromString('--semi-space-growth-factor=1');
 
-/*
- * Where most of what one line of code made survived a collection, V8 makes it in the old generation from then on. In a broker that is any
- * line that ran while the disk stalled, and its dead objects then keep every message they point to (ADR-0020).
- */
+// After one disk stall, V8 would allocate short-lived objects in the old generation, where they keep messages alive (ADR-0020).
 setFlagsFromString('--no-allocation-site-pretenuring');
 
-/**
- * How many bytes of bytecode a function runs before Node.js 20 thinks of compiling it for speed; by itself that waits seven times as long. A
- * broker that got some hundred messages a second spent its first minutes in the interpreter, at half as much time again for each. Newer
- * lines count calls instead, and are quick by themselves.
- */
+/** The bytes of bytecode that a function runs before V8 considers optimizing it. This is a seventh of V8's default. */
 const OPTIMIZE_AFTER_BYTES = 10_000;
-const FIRST_THAT_COUNTS_CALLS = 12;
+/** From this version on, V8 counts calls instead of bytes. */
+const V8_COUNTS_CALLS_FROM = 12;
 
 /**
- * What the old generation may grow by at least before all of the heap is collected. V8 counts buffers against that, young ones too, and
- * gives a heap as small as a broker's a few MiB: under load it then collected everything several times a second.
+ * The least that the old generation may grow between full collections. V8 counts buffers against this allowance and gives a small
+ * heap only a few MiB, so a busy broker would have several full collections a second.
  */
 const HEADROOM_BYTES = withinMemory(96 << 20, 1 / 8);
 
-/** Hears of each collection of the whole heap: no other finds what is registered here. */
-const collections = new FinalizationRegistry<undefined>(keepHeadroom);
+/** Only a full collection finalizes a registered object, so the callback runs after each one. */
+const fullCollections = new FinalizationRegistry<undefined>(keepHeadroom);
 
-/** V8 takes it as a share of what survived only. A heap that is larger than the headroom is left to V8. */
+/** V8 takes the allowance as a percentage of the live heap. A heap larger than the headroom gets V8's default. */
 function keepHeadroom(): void {
   const old = getHeapSpaceStatistics().filter((space) => !space.space_name.startsWith('new_'));
   const bytes = old.reduce((sum, space) => sum + space.space_used_size, 0);
   const percent = bytes < HEADROOM_BYTES ? Math.ceil((100 * HEADROOM_BYTES) / bytes) : 0;
   setFlagsFromString(`--heap-growing-percent=${percent}`);
-  collections.register({}, undefined);
+  fullCollections.register({}, undefined);
 }
 
-/**
- * V8's compilers take the module loader and the settings for hot code, and keep 10 MiB for work that is done once. They rest while a broker
- * is loaded, and no longer: the recovery of its store needs them.
- */
-export function setCompilers(state: 'on' | 'off'): void {
-  setFlagsFromString(state === 'on' ? '--turbofan --sparkplug' : '--no-turbofan --no-sparkplug');
-}
+let isServing = false;
 
-let grows = false;
-
-/** The broker serves: from now on the heap grows as it is used, and what runs often is soon compiled. */
+/** Call this once the broker serves. From then on the heap grows with the load, and hot functions are optimized early. */
 export function growWithUse(): void {
-  if (grows) return;
-  grows = true;
+  if (isServing) return;
+  isServing = true;
   setFlagsFromString('--semi-space-growth-factor=2');
-  if (Number.parseInt(process.versions.v8, 10) < FIRST_THAT_COUNTS_CALLS)
+  if (Number.parseInt(process.versions.v8, 10) < V8_COUNTS_CALLS_FROM)
     setFlagsFromString(`--interrupt-budget=${OPTIMIZE_AFTER_BYTES}`);
   keepHeadroom();
 }

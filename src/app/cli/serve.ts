@@ -7,7 +7,7 @@ import { warnIfExposed } from '../../ops/security/exposure.js';
 import { loadConnectors } from '../connectors.js';
 import type { Instance, RunningBroker } from '../start.js';
 import { VERSION } from '../version.js';
-import { growWithUse, setCompilers } from '../v8-settings.js';
+import { growWithUse } from '../v8-settings.js';
 import { addSettings, configOf, warningsOf } from './options.js';
 import { CommandFailure, EXIT, type Terminal } from './output.js';
 import { stopOnSignal } from './stop-signals.js';
@@ -38,8 +38,6 @@ async function serve(command: Command, terminal: Terminal): Promise<void> {
   const { createInstance } = await import('../start.js');
   const { runUntilStopped, StartFailed, StoreLost } = await import('../run.js');
   if ((await loadConnectors(config)).size === 0) log.warn(NO_CONNECTOR);
-  if (config.store.engine === 'disk') await import('../../journal/disk/index.js');
-  setCompilers('on');
   const clock = new SystemClock();
   const make = (isPatient: boolean): Instance =>
     createInstance({ config, clock, ids: new SystemIds(), log, isPatient, onStandby: growWithUse });
