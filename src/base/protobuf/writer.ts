@@ -121,7 +121,13 @@ export class ProtobufWriter {
     return codes <= 0x7f;
   }
 
+  /** Kept small so that V8 inlines it: most tags and lengths take one byte. */
   #uint32(value: number): void {
+    if (value < 0x80 && this.at > 0) this.buffer[--this.at] = value;
+    else this.#longUint32(value);
+  }
+
+  #longUint32(value: number): void {
     let at = this.reserve(varintLength(value));
     const { buffer } = this;
     for (; value >= 0x80; value >>>= 7) buffer[at++] = value | 0x80;

@@ -12,8 +12,24 @@ import {
   type WritesItself,
 } from './queue-message-codec.js';
 
-const POLICY = text(8);
+const MESSAGE_ID = text(1);
+const CLIENT_ID = text(2);
+const CHANNEL = text(3);
+const METADATA = text(4);
+const BODY = text(5);
+const TAGS = text(6);
 const ATTRIBUTES = text(7);
+const POLICY = text(8);
+
+// The fields of the attributes.
+const TIMESTAMP = number(1);
+const SEQUENCE = number(2);
+const MD5_OF_BODY = text(3);
+const RECEIVE_COUNT = number(4);
+const RE_ROUTED = number(5);
+const RE_ROUTED_FROM = text(6);
+const EXPIRATION_AT = number(7);
+const DELAYED_TO = number(8);
 
 /** A delivered queue message. It encodes itself directly, without building an object for its attributes. */
 export abstract class DeliveredQueueMessage implements WritesItself {
@@ -60,23 +76,23 @@ export abstract class DeliveredQueueMessage implements WritesItself {
     mark = writer.length;
     this.#writeAttributes(writer);
     writer.header(ATTRIBUTES, mark);
-    writer.stringMap(text(6), this.tags);
-    if (body.byteLength > 0) writer.bytes(text(5), body);
-    putText(text(4), this.metadata, writer);
-    putText(text(3), this.channel, writer);
-    putText(text(2), this.clientId, writer);
-    this.writeId(text(1), writer);
+    writer.stringMap(TAGS, this.tags);
+    if (body.byteLength > 0) writer.bytes(BODY, body);
+    putText(METADATA, this.metadata, writer);
+    putText(CHANNEL, this.channel, writer);
+    putText(CLIENT_ID, this.clientId, writer);
+    this.writeId(MESSAGE_ID, writer);
   }
 
   #writeAttributes(writer: ProtobufWriter): void {
     const { reRoutedFrom } = this;
-    putBig(number(8), this.delayedTo, writer);
-    putBig(number(7), this.expirationAt, writer);
-    putText(text(6), reRoutedFrom, writer);
-    putBool(number(5), reRoutedFrom !== '', writer);
-    putNumber(number(4), this.receiveCount, writer);
-    writer.string(text(3), hash('md5', this.body, 'hex'));
-    putNumber(number(2), this.sequence, writer);
-    putBig(number(1), this.timestamp, writer);
+    putBig(DELAYED_TO, this.delayedTo, writer);
+    putBig(EXPIRATION_AT, this.expirationAt, writer);
+    putText(RE_ROUTED_FROM, reRoutedFrom, writer);
+    putBool(RE_ROUTED, reRoutedFrom !== '', writer);
+    putNumber(RECEIVE_COUNT, this.receiveCount, writer);
+    writer.string(MD5_OF_BODY, hash('md5', this.body, 'hex'));
+    putNumber(SEQUENCE, this.sequence, writer);
+    putBig(TIMESTAMP, this.timestamp, writer);
   }
 }
