@@ -63,6 +63,7 @@ describe('a broker loads what is on', () => {
     expect(packages).toContain('commander');
     for (const name of [
       'fastify',
+      'prom-client',
       'ws',
       'jose',
       'yaml',
