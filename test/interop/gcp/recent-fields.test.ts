@@ -128,11 +128,11 @@ describe('a compiled Protocol Buffers schema', () => {
 });
 
 describe('a message storage policy', () => {
-  it('must allow a region, and can be removed', async () => {
+  it('cannot be emptied by an update, and can be removed', async () => {
     const refusal = /^INVALID_ARGUMENT.*allowed_persistence_regions/;
     const empty = { messageStoragePolicy: { allowedPersistenceRegions: [] } };
     const stored = { messageStoragePolicy: { allowedPersistenceRegions: ['europe-west3'] } };
-    await expect(call('PUT', 'topics/regional', empty)).rejects.toThrow(refusal);
+    await call('PUT', 'topics/anywhere', empty);
     await call('PUT', 'topics/regional', stored);
     for (const updateMask of ['messageStoragePolicy', 'messageStoragePolicy.allowedPersistenceRegions'])
       await expect(call('PATCH', 'topics/regional', { topic: empty, updateMask })).rejects.toThrow(refusal);

@@ -1,7 +1,7 @@
 import { creationFault, resourceExists } from '../errors.js';
 import { runChecks } from '../extensions.js';
 import { TOPIC_KIND, topicRecord } from '../registry/records.js';
-import { checkRegions, checkTopic, logRetentionMs } from '../registry/topic-rules.js';
+import { checkTopic, logRetentionMs } from '../registry/topic-rules.js';
 import { checkNewTopicId, parseResourceName, topicChannel } from '../resource-names.js';
 import type { GcpServices } from '../services.js';
 import type { Operation } from '../unary.js';
@@ -17,8 +17,6 @@ export function createTopic(services: GcpServices): Operation<Topic, Topic> {
     const { id } = parseResourceName(request.name, 'topics');
     checkNewTopicId(request.name, id);
     checkTopic(request);
-    if (request.messageStoragePolicy !== undefined)
-      checkRegions(request.messageStoragePolicy.allowedPersistenceRegions);
     if (catalog.topic(id) !== undefined) throw resourceExists(id);
     await runChecks(extensions.topicChecks, request, undefined);
     const topic: Topic = { ...request, state: Topic_State.ACTIVE };
