@@ -6,7 +6,7 @@ import { Catalog } from '../../src/cluster/catalog/catalog.js';
 import { QueueChannelMapping } from '../../src/connectors/amqp/mapping/queue-channel.js';
 import { delayQueueOf } from '../../src/connectors/amqp/topology/stream-delays.js';
 import * as aws from '../../src/connectors/aws/names.js';
-import { groupPlace } from '../../src/connectors/aws/sqs/group-place.js';
+import { groupPlace } from '../../src/connectors/aws/sqs/messages/message-group-channel.js';
 import * as gcp from '../../src/connectors/gcp/resource-names.js';
 import { openBroker, type OpenBroker } from '../../src/core/broker.js';
 import { channelName, type ChannelName } from '../../src/core/channel-name.js';

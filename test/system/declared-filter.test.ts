@@ -1,5 +1,5 @@
 import { expect, it, onTestFinished } from 'vitest';
-import { SUBSCRIPTION_KIND } from '../../src/connectors/aws/sns/topic-registry.js';
+import { SUBSCRIPTION_KIND } from '../../src/connectors/aws/sns/topics/topic-registry.js';
 import { temporaryFolder } from '../support/folder.js';
 import { startServer } from '../support/server.js';
 

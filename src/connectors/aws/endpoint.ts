@@ -15,7 +15,7 @@ import { OperationDurations } from './operation-durations.js';
 import { findOperation, headOf, mayComeUnsigned } from './query-operation.js';
 import { RequestCall } from './request-call.js';
 import type { CallHost, Exchange } from './request-call.js';
-import { SQS_OPERATIONS } from './sqs/operations.js';
+import { SQS_OPERATIONS } from './sqs/operations/index.js';
 import type { OwnPlace } from './urls.js';
 import { AwsFault } from './wire/fault.js';
 import { JsonLimitError, parseJsonInput, queryErrorHeader, writeJsonFault } from './wire/json.js';

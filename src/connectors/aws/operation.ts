@@ -10,11 +10,11 @@ import type { Authentication } from './authentication.js';
 import type { AwsConfig } from './config.js';
 import type { Input } from './input.js';
 import type { StructureShape } from './wire/shape.js';
-import type { MoveTasks } from './sqs/move-tasks.js';
-import type { ReceiveAttempts } from './sqs/receive-attempts.js';
-import type { QueueRegistry } from './sqs/queue-registry.js';
-import type { Replays } from './sns/replays.js';
-import type { TopicRegistry } from './sns/topic-registry.js';
+import type { MoveTasks } from './sqs/redrive/move-tasks.js';
+import type { ReceiveAttempts } from './sqs/receiving/receive-attempts.js';
+import type { QueueRegistry } from './sqs/queues/queue-registry.js';
+import type { Replays } from './sns/archive/replays.js';
+import type { TopicRegistry } from './sns/topics/topic-registry.js';
 import type { Signing } from './webhooks/signing.js';
 import type { Webhooks } from './webhooks/webhooks.js';
 

@@ -12,12 +12,12 @@ import {
   SQS_PREFIX,
   topicArn,
 } from './names.js';
-import { readSubscription, type SubscriptionRecord } from './sns/subscription.js';
-import { shownEndpoint } from './sns/subscription-shape.js';
-import { SUBSCRIPTION_KIND, TOPIC_KIND, type TopicRecord } from './sns/topic-registry.js';
-import { effectiveAttributes } from './sqs/queue-attributes.js';
-import { QUEUE_KIND, type QueueRecord } from './sqs/queue-registry.js';
-import { deadLetterQueueOf } from './sqs/redrive-policy.js';
+import { readSubscription, type SubscriptionRecord } from './sns/subscriptions/subscription.js';
+import { shownEndpoint } from './sns/subscriptions/subscription-shape.js';
+import { SUBSCRIPTION_KIND, TOPIC_KIND, type TopicRecord } from './sns/topics/topic-registry.js';
+import { effectiveAttributes } from './sqs/queues/queue-attributes.js';
+import { QUEUE_KIND, type QueueRecord } from './sqs/queues/queue-registry.js';
+import { deadLetterQueueOf } from './sqs/redrive/redrive-policy.js';
 import { queueUrl } from './urls.js';
 
 /** The topic and the subscription id in the name of a subscription's delivery queue or replay queue. */

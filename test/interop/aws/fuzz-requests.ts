@@ -1,7 +1,7 @@
 import { createHash, createHmac } from 'node:crypto';
 import fc from 'fast-check';
-import { SNS_OPERATIONS } from '../../../src/connectors/aws/sns/operations.js';
-import { SQS_OPERATIONS } from '../../../src/connectors/aws/sqs/operations.js';
+import { SNS_OPERATIONS } from '../../../src/connectors/aws/sns/operations/index.js';
+import { SQS_OPERATIONS } from '../../../src/connectors/aws/sqs/operations/index.js';
 
 /** Requests made at random: names, values of every kind, and bytes that were damaged on the way. */
 

@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { SQS_OPERATIONS } from '../../../src/connectors/aws/sqs/operations.js';
+import { SQS_OPERATIONS } from '../../../src/connectors/aws/sqs/operations/index.js';
 import { startAwsServer, type AwsServer } from './aws-server.js';
 import { ARN, RawSqs, type Fields } from './raw-client.js';
 

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { requireAccess } from '../../../src/connectors/aws/access.js';
-import { SNS_OPERATIONS } from '../../../src/connectors/aws/sns/operations.js';
+import { SNS_OPERATIONS } from '../../../src/connectors/aws/sns/operations/index.js';
 import { PolicyGate } from '../../../src/core/access/gatekeeper.js';
 import { AccessPolicy } from '../../../src/core/access/policy.js';
 import { ACCESSES } from '../../../src/core/access/resource.js';

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import { moveTaskHandle } from '../../../src/connectors/aws/sqs/move-task-handle.js';
-import { SQS_OPERATIONS } from '../../../src/connectors/aws/sqs/operations.js';
-import { STS_OPERATIONS } from '../../../src/connectors/aws/sts/operations.js';
+import { moveTaskHandle } from '../../../src/connectors/aws/sqs/redrive/move-task-handle.js';
+import { SQS_OPERATIONS } from '../../../src/connectors/aws/sqs/operations/index.js';
+import { STS_OPERATIONS } from '../../../src/connectors/aws/sts/operations/index.js';
 import { channelName } from '../../../src/core/channel-name.js';
 import { arnOf, callSqs, on, queueArn, says, type Fields } from './aws-calls.js';
 import { testCases, testComplete, useRuledServer, type PolicyCase, type Right } from './policy-cases.js';

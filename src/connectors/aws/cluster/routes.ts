@@ -3,7 +3,7 @@ import type { Service } from '../errors.js';
 import { optionalInteger, optionalText } from '../input.js';
 import { FIFO_SUFFIX } from '../names.js';
 import type { Call } from '../operation.js';
-import { queueOf } from '../sqs/queue-registry.js';
+import { queueOf } from '../sqs/queues/queue-registry.js';
 import { AwsFault } from '../wire/fault.js';
 
 /** Where a request must run in a cluster. */

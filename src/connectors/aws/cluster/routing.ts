@@ -7,7 +7,7 @@ import type { Service } from '../errors.js';
 import { queueChannel } from '../names.js';
 import type { AwsServices, Call } from '../operation.js';
 import type { Exchange } from '../request-call.js';
-import { QUEUE_KIND } from '../sqs/queue-registry.js';
+import { QUEUE_KIND } from '../sqs/queues/queue-registry.js';
 import { routeOf, type Route } from './routes.js';
 
 /** A request that has been authenticated, parsed and authorized. */

@@ -11,13 +11,13 @@ import { brokerErrorOf, runnerOf } from '../in-process-call.js';
 import type { Input } from '../input.js';
 import { FIFO_SUFFIX, queueArn } from '../names.js';
 import type { AwsServices } from '../operation.js';
-import { attributesOf as messageAttributesOf } from '../sns/publish-input.js';
-import { createQueue } from '../sqs/create-queue-action.js';
-import { deleteQueue } from '../sqs/delete-queue-action.js';
-import { checkAttributes, effectiveAttribute } from '../sqs/queue-attributes.js';
-import { sendMessage } from '../sqs/send-message-action.js';
-import { setQueueAttributes } from '../sqs/set-queue-attributes-action.js';
-import { tagQueue } from '../sqs/tag-queue-action.js';
+import { attributesOf as messageAttributesOf } from '../sns/publishing/publish-input.js';
+import { createQueue } from '../sqs/operations/create-queue.js';
+import { deleteQueue } from '../sqs/operations/delete-queue.js';
+import { checkAttributes, effectiveAttribute } from '../sqs/queues/queue-attributes.js';
+import { sendMessage } from '../sqs/operations/send-message.js';
+import { setQueueAttributes } from '../sqs/operations/set-queue-attributes.js';
+import { tagQueue } from '../sqs/operations/tag-queue.js';
 import { declaredQueue, type DeclaredQueue } from './schema.js';
 
 /** Creates, updates, deletes and sends to SQS queues through the SQS operations. */

@@ -3,15 +3,15 @@ import type { ResourceOperations } from '../../kit/resources.js';
 import { runnerOf } from '../in-process-call.js';
 import { FIFO_SUFFIX, queueArn, topicArn } from '../names.js';
 import type { AwsServices } from '../operation.js';
-import { createTopic } from '../sns/create-topic-action.js';
-import { deleteTopic } from '../sns/delete-topic-action.js';
-import { setSubscriptionAttributes } from '../sns/set-subscription-attributes-action.js';
-import { setTopicAttributes } from '../sns/set-topic-attributes-action.js';
-import { subscribe } from '../sns/subscribe-action.js';
-import { readSubscriptionAttributes } from '../sns/subscription-attributes.js';
-import { tagResource } from '../sns/tag-resource-action.js';
-import { readTopicAttributes } from '../sns/topic-attributes.js';
-import { unsubscribe } from '../sns/unsubscribe-action.js';
+import { createTopic } from '../sns/operations/create-topic.js';
+import { deleteTopic } from '../sns/operations/delete-topic.js';
+import { setSubscriptionAttributes } from '../sns/operations/set-subscription-attributes.js';
+import { setTopicAttributes } from '../sns/operations/set-topic-attributes.js';
+import { subscribe } from '../sns/operations/subscribe.js';
+import { readSubscriptionAttributes } from '../sns/subscriptions/subscription-attributes.js';
+import { tagResource } from '../sns/operations/tag-resource.js';
+import { readTopicAttributes } from '../sns/topics/topic-attributes.js';
+import { unsubscribe } from '../sns/operations/unsubscribe.js';
 import {
   subscriptionDefinition,
   topicDefinition,

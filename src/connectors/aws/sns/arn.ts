@@ -3,7 +3,7 @@ import { optionalText } from '../input.js';
 import type { Input } from '../input.js';
 import type { Call } from '../operation.js';
 import { AwsFault } from '../wire/fault.js';
-import type { Topic } from './topic-registry.js';
+import type { Topic } from './topics/topic-registry.js';
 
 const ARN_PARTS = 6;
 

@@ -7,8 +7,8 @@ import { BrokerError } from '../../../core/errors.js';
 import type { OutgoingMessage } from '../../../core/message.js';
 import type { Consumer, Delivery, Settlement } from '../../../core/queue/types.js';
 import type { OutgoingHttp, PostOutcome } from '../../kit/outgoing/http-client.js';
-import { retryDelay } from '../sns/delivery-policy.js';
-import type { DeliveryPolicy } from '../sns/delivery-policy.js';
+import { retryDelay } from '../sns/subscriptions/delivery-policy.js';
+import type { DeliveryPolicy } from '../sns/subscriptions/delivery-policy.js';
 import type { Slots } from './slots.js';
 
 /** Posts of one lane under way at once. */

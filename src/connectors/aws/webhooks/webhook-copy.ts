@@ -2,7 +2,7 @@ import type { ChannelName } from '../../../core/channel-name.js';
 import type { OutgoingMessage, StoredMessage } from '../../../core/message.js';
 import type { AwsConfig } from '../config.js';
 import { topicArn } from '../names.js';
-import type { Content } from '../sns/publication.js';
+import type { Content } from '../sns/publishing/publication.js';
 import { decodeAttributes, encodeAttributes } from '../wire/message-attributes.js';
 import { md5Hex } from '../wire/md5.js';
 import { decodeOrigin, encodeOrigin } from '../wire/origin.js';

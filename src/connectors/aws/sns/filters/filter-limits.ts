@@ -1,0 +1,20 @@
+import { SNS_FAULTS } from '../../errors.js';
+import { AwsFault } from '../../wire/fault.js';
+import type { TopicRegistry } from '../topics/topic-registry.js';
+
+const TOPIC_POLICIES_MAX = 200;
+const ACCOUNT_POLICIES_MAX = 10_000;
+
+/** Whether one more subscription of the topic may have a filter policy. Throws FilterPolicyLimitExceeded. */
+export function checkFilterCount(
+  topics: Pick<TopicRegistry, 'topicFilterCount' | 'filterCount'>,
+  topic: string,
+): void {
+  const count = topics.topicFilterCount(topic);
+  if (count >= TOPIC_POLICIES_MAX || topics.filterCount >= ACCOUNT_POLICIES_MAX) {
+    throw new AwsFault(
+      SNS_FAULTS.filterPolicyLimitExceeded,
+      `At most ${TOPIC_POLICIES_MAX} filter policies are allowed per topic and ${ACCOUNT_POLICIES_MAX} across all topics.`,
+    );
+  }
+}

@@ -1,0 +1,163 @@
+import { StepBudget, StepLimitError } from '../../../../base/step-budget.js';
+import { invalidSnsParameter } from '../../errors.js';
+import type { MessageAttribute } from '../../wire/message-attributes.js';
+import { comparable, isObject, satisfies } from './filter-policy.js';
+import type { FilterPolicy, Leaf } from './filter-policy.js';
+
+/** Steps for all filter policies of a topic on one message: a base, and an allowance for each character of the message. */
+const STEPS_BASE = 300_000;
+const STEPS_PER_CHAR = 10;
+/** Steps to visit one array element, or one key of an object. */
+const VISIT_STEPS = 3;
+
+/** What filters see of one message: read when the first filter asks, once for all subscriptions. */
+export class FilterValues {
+  readonly #attributes: readonly MessageAttribute[];
+  #byName: Map<string, readonly Leaf[]> | undefined;
+  #bodyText: string | undefined;
+  #body: unknown;
+  #bodyHasKeys = false;
+  /** Values in the body by path, because the filters of a topic mostly ask for the same paths. */
+  #byPath: Map<string, readonly Leaf[] | undefined> | undefined;
+  #budget: StepBudget | undefined;
+
+  /** Without a `budget`, it follows from the size of the message. */
+  constructor(attributes: readonly MessageAttribute[], budget?: StepBudget) {
+    this.#budget = budget;
+    this.#attributes = attributes;
+  }
+
+  /** Whether a subscription with this filter gets the message. `text`: the message as its protocol gets it. Throws InvalidParameter when the filters exceed their step budget. */
+  passes(filter: FilterPolicy, text: string): boolean {
+    this.#budget ??= new StepBudget(
+      STEPS_BASE +
+        STEPS_PER_CHAR * this.#attributes.reduce((sum, { value }) => sum + value.length, text.length),
+    );
+    try {
+      return this.#passes(filter, text, this.#budget);
+    } catch (caught) {
+      if (!(caught instanceof StepLimitError)) throw caught;
+      throw invalidSnsParameter(
+        `Message Reason: Cannot match the message against the topic's filter policies: ${caught.message}. Send fewer values under the filtered keys, or simplify the policies.`,
+      );
+    }
+  }
+
+  #passes(filter: FilterPolicy, text: string, budget: StepBudget): boolean {
+    budget.spend(filter.paths.length);
+    if (filter.scope === 'attributes') {
+      this.#byName ??= valuesByName(this.#attributes);
+      const byName = this.#byName;
+      const values = filter.paths.map((path) => byName.get(path));
+      return satisfies(filter, values, this.#attributes.length > 0, budget);
+    }
+    const body = this.#bodyOf(text);
+    if (!isObject(body)) return false;
+    const byPath = (this.#byPath ??= new Map<string, readonly Leaf[] | undefined>());
+    const missing = filter.paths.filter((path) => !byPath.has(path));
+    if (missing.length > 0) {
+      const found = bodyValues(body, missing, budget);
+      for (const [index, path] of missing.entries()) byPath.set(path, found[index]);
+    }
+    return satisfies(
+      filter,
+      filter.paths.map((path) => byPath.get(path)),
+      this.#bodyHasKeys,
+      budget,
+    );
+  }
+
+  #bodyOf(text: string): unknown {
+    if (this.#bodyText !== text) {
+      this.#bodyText = text;
+      this.#body = parse(text);
+      this.#bodyHasKeys = isObject(this.#body) && Object.keys(this.#body).length > 0;
+      this.#byPath = undefined;
+    }
+    return this.#body;
+  }
+}
+
+function parse(text: string): unknown {
+  try {
+    return JSON.parse(text);
+  } catch {
+    return undefined;
+  }
+}
+
+/** Binary attributes are not looked at; arrays stand for each of their elements. */
+function valuesByName(attributes: readonly MessageAttribute[]): Map<string, readonly Leaf[]> {
+  const out = new Map<string, readonly Leaf[]>();
+  for (const { name, dataType, value } of attributes) {
+    if (typeof value !== 'string') continue;
+    if (dataType === 'String.Array' || dataType === 'Number.Array') {
+      const leaves: Leaf[] = [];
+      addLeaves(leaves, parse(value));
+      out.set(name, leaves);
+    } else out.set(name, [dataType.startsWith('Number') ? comparable(Number(value)) : value]);
+  }
+  return out;
+}
+
+/** Adds the scalars in a value: itself, or those of an array at any depth. */
+function addLeaves(out: Leaf[], value: unknown, budget?: StepBudget): void {
+  const rest: unknown[] = [value];
+  while (rest.length > 0) {
+    const one = rest.pop();
+    budget?.spend(1);
+    if (Array.isArray(one)) {
+      for (const element of one as readonly unknown[]) rest.push(element);
+    } else if (typeof one === 'number') {
+      out.push(comparable(one));
+    } else if (one === null || typeof one === 'string' || typeof one === 'boolean') {
+      out.push(one);
+    }
+  }
+}
+
+/** A path that may still lead somewhere, and how much of it has been walked. */
+interface Trail {
+  readonly index: number;
+  readonly path: string;
+  readonly at: number;
+}
+
+/**
+ * The scalars of a body under each path. A dot in a path is a step down or a dot in a key, whichever is there; arrays on
+ * the way are searched through. Only parts that a path leads to are visited.
+ */
+function bodyValues(
+  body: unknown,
+  paths: readonly string[],
+  budget: StepBudget,
+): (readonly Leaf[] | undefined)[] {
+  const found: (Leaf[] | undefined)[] = paths.map(() => undefined);
+  const start = paths.map((path, index): Trail => ({ index, path, at: 0 }));
+  const rest: { readonly node: unknown; readonly trails: readonly Trail[] }[] = [
+    { node: body, trails: start },
+  ];
+  for (let next = rest.pop(); next !== undefined; next = rest.pop()) {
+    const { node, trails } = next;
+    budget.spend(VISIT_STEPS);
+    if (Array.isArray(node)) {
+      for (const element of node as readonly unknown[]) rest.push({ node: element, trails });
+      continue;
+    }
+    if (!isObject(node)) continue;
+    for (const [key, value] of Object.entries(node)) {
+      budget.spend(VISIT_STEPS + trails.length * (1 + (key.length >> 4)));
+      const on: Trail[] = [];
+      for (const { index, path, at } of trails) {
+        if (!path.startsWith(key, at)) continue;
+        const end = at + key.length;
+        if (end === path.length) addLeaves((found[index] ??= []), value, budget);
+        else if (path.charCodeAt(end) === DOT) on.push({ index, path, at: end + 1 });
+      }
+      if (on.length > 0) rest.push({ node: value, trails: on });
+    }
+  }
+  return found;
+}
+
+const DOT = '.'.charCodeAt(0);

@@ -1,0 +1,51 @@
+import { SNS_FAULTS } from '../../errors.js';
+import { optionalText } from '../../input.js';
+import { queueChannel } from '../../names.js';
+import { retriedOperation } from '../../operation.js';
+import { AwsFault } from '../../wire/fault.js';
+import { scalars } from '../../wire/shape.js';
+import { subscriptionKeyOf } from '../arn.js';
+import { checkFilterCount } from '../filters/filter-limits.js';
+import { replayChanges } from '../archive/replay-progress.js';
+import { withSubscriptionAttribute } from '../subscriptions/subscription-attributes.js';
+import { SUBSCRIPTION_KIND } from '../topics/topic-registry.js';
+
+/** SetSubscriptionAttributes: one attribute a call; an empty value takes it back. */
+export const setSubscriptionAttributes = retriedOperation({
+  name: 'SetSubscriptionAttributes',
+  input: scalars('SubscriptionArn', 'AttributeName', 'AttributeValue'),
+  output: undefined,
+  async run(call) {
+    const { broker, topics, clock, ids, replays } = call.services;
+    const name = optionalText(call.input, 'AttributeName') ?? '';
+    const value = optionalText(call.input, 'AttributeValue') ?? '';
+    const subscription = topics.findSubscription(subscriptionKeyOf(call.input));
+    if (subscription === undefined) throw new AwsFault(SNS_FAULTS.notFound, 'Subscription does not exist');
+    const { key, record, version, filter, queueName } = subscription;
+    const { topic, protocol, endpoint } = record;
+    const attributes = withSubscriptionAttribute(
+      record.attributes,
+      { name, value, prefix: '' },
+      {
+        topicFifo: topics.find(topic)?.fifo === true,
+        protocol,
+        endpoint,
+        archived: topics.find(topic)?.archives === true,
+        now: clock.now(),
+      },
+    );
+    if (filter === undefined && attributes['FilterPolicy'] !== undefined) checkFilterCount(topics, topic);
+    const begins = name === 'ReplayPolicy' && attributes[name] !== undefined;
+    const ends = name === 'ReplayPolicy' && !begins && record.replay !== undefined;
+    // A replay sends the archive to the subscribed queue again.
+    if (begins && queueName !== undefined) call.client?.require('queue', 'write', queueChannel(queueName));
+    if (begins && record.replay === undefined) replays.checkRoom();
+    // Setting a policy begins anew, whether or not it is the one that was there.
+    const replay = begins ? ({ id: ids.uuid(), status: 'Pending' } as const) : record.replay;
+    const changed = { ...record, attributes, replay: ends ? undefined : replay };
+    await broker.change([
+      { do: 'put', kind: SUBSCRIPTION_KIND, key, value: changed, expected: version },
+      ...(begins || ends ? replayChanges(key, begins) : []),
+    ]);
+  },
+});

@@ -1,0 +1,37 @@
+import { optionalText } from '../../input.js';
+import { operation } from '../../operation.js';
+import { scalar, structure } from '../../wire/shape.js';
+import { topicOf } from '../arn.js';
+import { readTopicAttribute } from '../topics/topic-attributes.js';
+import { allowsLargeMessages, checkLargeMessageSubscriptions } from '../topics/topic-limits.js';
+import { updateTopic } from '../topics/update-topic.js';
+
+/** SetTopicAttributes: one attribute a call; an empty value takes it back. */
+export const setTopicAttributes = operation({
+  name: 'SetTopicAttributes',
+  input: structure({ TopicArn: scalar, AttributeName: scalar, AttributeValue: scalar }),
+  output: undefined,
+  async run(call) {
+    const { input } = call;
+    const name = optionalText(input, 'AttributeName') ?? '';
+    const value = optionalText(input, 'AttributeValue') ?? '';
+    await updateTopic(
+      call,
+      () => topicOf(call, input),
+      ({ name: topic, record, fifo, archives }) => {
+        const read = readTopicAttribute(name, value, fifo);
+        const attributes = Object.fromEntries(
+          Object.entries(record.attributes).filter(([key]) => key !== name),
+        );
+        const changed = { ...record, attributes: read === '' ? attributes : { ...attributes, [name]: read } };
+        if (name === 'MaximumMessageSize' && allowsLargeMessages(changed.attributes))
+          checkLargeMessageSubscriptions(
+            [...call.services.topics.subscriptionsOf(topic)].map((each) => each.record),
+          );
+        if (name !== 'ArchivePolicy') return changed;
+        const since = archives ? record.archivedSince : call.services.clock.now();
+        return { ...changed, archivedSince: read === '' ? undefined : since };
+      },
+    );
+  },
+});

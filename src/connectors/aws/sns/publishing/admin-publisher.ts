@@ -1,0 +1,107 @@
+import { BrokerError } from '../../../../core/errors.js';
+import type { PublishRequest, PublishResult } from '../../../kit/resources.js';
+import { requireAccess } from '../../access.js';
+import { BATCH_ENTRIES_MAX } from '../../batch.js';
+import { brokerErrorOf, inProcessCall } from '../../in-process-call.js';
+import type { Input } from '../../input.js';
+import { topicArn } from '../../names.js';
+import type { AwsServices } from '../../operation.js';
+import { deliver } from './fan-out.js';
+import { readPublication, type Publication } from './publication.js';
+import { publishInput } from './publish-input.js';
+import type { Topic } from '../topics/topic-registry.js';
+
+/** The name under which nodes forward batches to each other. */
+const SERVICE = 'aws-admin-publish';
+
+/** Publish parameters that are valid and authorized. Travels between nodes as JSON. */
+interface Batch {
+  readonly topic: string;
+  readonly senderId: string;
+  readonly inputs: readonly Input[];
+}
+
+/** Publishes the admin API's messages to SNS topics, through the same checks and fan-out as Publish. */
+export class AdminPublisher {
+  readonly #services: AwsServices;
+  #stopServing: (() => void) | undefined;
+
+  constructor(services: AwsServices) {
+    this.#services = services;
+  }
+
+  /** In a cluster, begins to accept the batches that other nodes forward. */
+  start(): void {
+    const { placement } = this.#services;
+    this.#stopServing ??= placement?.serve(SERVICE, {
+      call: async (body) => {
+        await placement.current();
+        return encode(await this.#deliver(decode(body) as Batch));
+      },
+    });
+  }
+
+  stop(): void {
+    this.#stopServing?.();
+    this.#stopServing = undefined;
+  }
+
+  async publish({ resource: { name }, client, senderId, messages }: PublishRequest): Promise<PublishResult> {
+    const services = this.#services;
+    const input = { TopicArn: topicArn(services.config, name) };
+    requireAccess(client, { service: 'sns', operation: 'Publish', input, path: '/' });
+    const topic = this.#topic(name);
+    const call = inProcessCall(services, senderId, input);
+    const inputs: Input[] = [];
+    let invalid: BrokerError | undefined;
+    try {
+      for (const message of messages) {
+        const parameters = publishInput(topic, message);
+        // Validated before any batch is formed, so that the messages before an invalid one are all published.
+        readPublication(call, topic, parameters);
+        inputs.push(parameters);
+      }
+    } catch (caught) {
+      invalid = brokerErrorOf(caught);
+    }
+    const ids: string[] = [];
+    try {
+      for (let from = 0; from < inputs.length; from += BATCH_ENTRIES_MAX) {
+        const batch = { topic: name, senderId, inputs: inputs.slice(from, from + BATCH_ENTRIES_MAX) };
+        ids.push(...(await this.#route(topic, batch)));
+      }
+    } catch (caught) {
+      return { ids, error: brokerErrorOf(caught) };
+    }
+    return invalid === undefined ? { ids } : { ids, error: invalid };
+  }
+
+  /** A FIFO topic's order and duplicates are decided by the leader of the controller partition. */
+  async #route({ fifo }: Topic, batch: Batch): Promise<readonly string[]> {
+    const { placement } = this.#services;
+    if (!fifo || placement === undefined) return this.#deliver(batch);
+    const answer = await placement.call(SERVICE, 'home', encode(batch));
+    return answer === 'here' ? this.#deliver(batch) : (decode(answer) as readonly string[]);
+  }
+
+  async #deliver({ topic: name, senderId, inputs }: Batch): Promise<readonly string[]> {
+    const topic = this.#topic(name);
+    const call = inProcessCall(this.#services, senderId, {});
+    const publications: Publication[] = inputs.map((input) => readPublication(call, topic, input));
+    return (await deliver(call, topic, publications)).map(({ MessageId }) => MessageId);
+  }
+
+  #topic(name: string): Topic {
+    const topic = this.#services.topics.find(name);
+    if (topic === undefined) throw new BrokerError('not-found', `SNS topic '${name}' does not exist.`);
+    return topic;
+  }
+}
+
+function encode(value: Batch | readonly string[]): Uint8Array {
+  return Buffer.from(JSON.stringify(value));
+}
+
+function decode(bytes: Uint8Array): unknown {
+  return JSON.parse(Buffer.from(bytes).toString('utf8'));
+}

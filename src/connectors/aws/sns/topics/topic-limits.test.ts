@@ -1,0 +1,30 @@
+import { expect, it } from 'vitest';
+import { checkFilterCount } from '../filters/filter-limits.js';
+import { checkSubscriptionCount, checkTopicCount } from './topic-limits.js';
+
+const countOf = (count: number) => ({ topicCount: () => count, subscriptionCount: () => count });
+
+it.each([
+  ['standard', false, 100_000],
+  ['FIFO', true, 1_000],
+])('a last %s topic is made, one more is TopicLimitExceeded', (kind, fifo, max) => {
+  checkTopicCount(countOf(max - 1), fifo);
+  expect(() => checkTopicCount(countOf(max), fifo)).toThrow(`At most ${max} ${kind} topics are allowed.`);
+});
+
+it.each([
+  ['standard', false, 12_500_000],
+  ['FIFO', true, 100],
+])('a %s topic has its last subscription, and not one more', (kind, fifo, max) => {
+  const topic = { name: 't', fifo };
+  checkSubscriptionCount(countOf(max - 1), topic);
+  expect(() => checkSubscriptionCount(countOf(max), topic)).toThrow(
+    `A ${kind} topic can have at most ${max} subscriptions.`,
+  );
+});
+
+it('a topic of few filter policies has no more when there are ten thousand in all', () => {
+  const countOfAll = (filterCount: number) => ({ topicFilterCount: () => 0, filterCount });
+  checkFilterCount(countOfAll(9_999), 't');
+  expect(() => checkFilterCount(countOfAll(10_000), 't')).toThrow('10000 across all topics.');
+});

@@ -1,0 +1,59 @@
+import { invalidSnsParameter, SNS_FAULTS } from '../../errors.js';
+import { AwsFault } from '../../wire/fault.js';
+
+/** As many as AWS allows an account. */
+const STANDARD_TOPICS_MAX = 100_000;
+const FIFO_TOPICS_MAX = 1_000;
+/** As many as AWS allows a topic; those of a FIFO topic also bound the entry of a publish. */
+const STANDARD_SUBSCRIPTIONS_MAX = 12_500_000;
+const FIFO_SUBSCRIPTIONS_MAX = 100;
+
+/** The range and the default of the attribute MaximumMessageSize. */
+export const MESSAGE_BYTES = { min: 1_024, max: 1_048_576, default: 262_144 } as const;
+const LARGE_MESSAGE_SUBSCRIPTIONS_MAX = 100;
+
+export function messageBytesMax(attributes: Readonly<Record<string, string>>): number {
+  return Number(attributes['MaximumMessageSize'] ?? MESSAGE_BYTES.default);
+}
+
+export function allowsLargeMessages(attributes: Readonly<Record<string, string>>): boolean {
+  return messageBytesMax(attributes) > MESSAGE_BYTES.default;
+}
+
+/** Checks the subscriptions that a topic with large messages would have. Throws InvalidParameter. */
+export function checkLargeMessageSubscriptions(
+  subscriptions: readonly { readonly protocol: string }[],
+): void {
+  if (
+    subscriptions.length <= LARGE_MESSAGE_SUBSCRIPTIONS_MAX &&
+    subscriptions.every(({ protocol }) => protocol === 'sqs')
+  )
+    return;
+  throw invalidSnsParameter(
+    `MaximumMessageSize: a topic with a value above ${MESSAGE_BYTES.default} can have at most ` +
+      `${LARGE_MESSAGE_SUBSCRIPTIONS_MAX} subscriptions, and all of them must be SQS queues`,
+  );
+}
+
+/** Whether there may be one more topic. Throws TopicLimitExceeded. */
+export function checkTopicCount(topics: { topicCount(fifo: boolean): number }, fifo: boolean): void {
+  const max = fifo ? FIFO_TOPICS_MAX : STANDARD_TOPICS_MAX;
+  if (topics.topicCount(fifo) < max) return;
+  throw new AwsFault(
+    SNS_FAULTS.topicLimitExceeded,
+    `At most ${max} ${fifo ? 'FIFO' : 'standard'} topics are allowed.`,
+  );
+}
+
+/** Whether the topic may have one more subscription. Throws SubscriptionLimitExceeded. */
+export function checkSubscriptionCount(
+  topics: { subscriptionCount(topic: string): number },
+  { name, fifo }: { readonly name: string; readonly fifo: boolean },
+): void {
+  const max = fifo ? FIFO_SUBSCRIPTIONS_MAX : STANDARD_SUBSCRIPTIONS_MAX;
+  if (topics.subscriptionCount(name) < max) return;
+  throw new AwsFault(
+    SNS_FAULTS.subscriptionLimitExceeded,
+    `A ${fifo ? 'FIFO' : 'standard'} topic can have at most ${max} subscriptions.`,
+  );
+}

@@ -1,0 +1,115 @@
+import type { Change } from '../../../../core/registry/types.js';
+import type { QueueSettings } from '../../../../core/queue/types.js';
+import { invalidParameterValue, missingParameter, SQS_FAULTS } from '../../errors.js';
+import { optionalText, textMapOf } from '../../input.js';
+import { FIFO_SUFFIX, isSameAttribute, queueArn, queueChannel } from '../../names.js';
+import { retriedOperation } from '../../operation.js';
+import type { Call } from '../../operation.js';
+import { queueUrl } from '../../urls.js';
+import { AwsFault } from '../../wire/fault.js';
+import { flatMap, scalar, structure } from '../../wire/shape.js';
+import { requireRested } from '../queues/deleted-queues.js';
+import {
+  checkAttributes,
+  effectiveAttribute,
+  mergeAttributes,
+  settingsBehindAlias,
+  settingsOf,
+} from '../queues/queue-attributes.js';
+import { QUEUE_KIND } from '../queues/queue-registry.js';
+import type { QueueRecord } from '../queues/queue-registry.js';
+import { checkDeadLetterQueue } from '../redrive/redrive-policy.js';
+import { checkTags, tagMap } from '../queues/queue-tags.js';
+
+const NAME_CHARS_MAX = 80;
+const NAME = /^[A-Za-z0-9_-]+$/;
+
+/** CreateQueue: registry entry and channel appear together; the same again gives the same URL. */
+export const createQueue = retriedOperation({
+  name: 'CreateQueue',
+  input: structure({
+    QueueName: scalar,
+    Attributes: flatMap('Attribute'),
+    tags: tagMap,
+  }),
+  output: structure({ QueueUrl: scalar }),
+  async run(call) {
+    const { services, input } = call;
+    const given = textMapOf(input, 'Attributes');
+    const name = readName(optionalText(input, 'QueueName'), given);
+    const fifo = name.endsWith(FIFO_SUFFIX);
+    const attributes = checkAttributes(given, fifo);
+    const tags = textMapOf(input, 'tags');
+    checkTags(name, tags);
+    const answer = { QueueUrl: queueUrl(call.origin, services.config, name) };
+    if (isThere(call, name, attributes)) return answer;
+    requireRested(services, name);
+    const policy = attributes.get('RedrivePolicy');
+    if (policy !== undefined && policy !== '') {
+      checkDeadLetterQueue(policy, { arn: queueArn(services.config, name), fifo }, (dlq) =>
+        services.queues.find(dlq),
+      );
+    }
+    await services.broker.change(changesFor(call, name, { attributes, tags }));
+    return answer;
+  },
+});
+
+/** Whether the queue exists with all the given values. Throws QueueNameExists when one differs. */
+function isThere(call: Call, name: string, attributes: ReadonlyMap<string, string>): boolean {
+  const queue = call.services.queues.find(name);
+  if (queue === undefined) return false;
+  for (const [attribute, value] of attributes) {
+    const current = effectiveAttribute(queue.record.attributes, attribute, queue.fifo) ?? '';
+    if (!isSameAttribute(attribute, current, value)) {
+      throw new AwsFault(
+        SQS_FAULTS.queueNameExists,
+        `A queue already exists with the same name and a different value for attribute ${attribute}`,
+      );
+    }
+  }
+  return true;
+}
+
+function changesFor(
+  call: Call,
+  name: string,
+  given: { readonly attributes: ReadonlyMap<string, string>; readonly tags: ReadonlyMap<string, string> },
+): readonly Change[] {
+  const { broker, clock } = call.services;
+  const channel = queueChannel(name);
+  const now = Math.floor(clock.now() / 1000);
+  const attributes = mergeAttributes({}, given.attributes);
+  const record: QueueRecord = {
+    createdAt: now,
+    modifiedAt: now,
+    attributes,
+    tags: Object.fromEntries(given.tags),
+  };
+  const settings: Partial<QueueSettings> = settingsOf(attributes, name.endsWith(FIFO_SUFFIX));
+  const changes: Change[] = [{ do: 'put', kind: QUEUE_KIND, key: name, value: record, expected: 0 }];
+  if (broker.queueStats(channel) === undefined) {
+    changes.push({ do: 'create-queue', channel, settings, ifMissing: true });
+  } else {
+    // A native channel of this name becomes an SQS queue. Behind an alias is another protocol's queue: it keeps its ways.
+    const own = broker.resolve(channel) === channel;
+    changes.push({ do: 'update-queue', channel, settings: own ? settings : settingsBehindAlias(attributes) });
+  }
+  return changes;
+}
+
+const LEGAL_NAME = 'Can only include alphanumeric characters, hyphens, or underscores. 1 to 80 in length';
+const LEGAL_FIFO_NAME =
+  'The name of a FIFO queue can only include alphanumeric characters, hyphens, or underscores, must end with .fifo ' +
+  'suffix and be 1 to 80 in length.';
+
+/** A name ends in `.fifo` exactly when the attribute FifoQueue is true. */
+function readName(name: string | undefined, given: ReadonlyMap<string, string>): string {
+  if (name === undefined || name === '') throw missingParameter('QueueName');
+  const fifo = given.get('FifoQueue')?.toLowerCase() === 'true';
+  const stem = fifo && name.endsWith(FIFO_SUFFIX) ? name.slice(0, -FIFO_SUFFIX.length) : name;
+  if (name.length > NAME_CHARS_MAX || !NAME.test(stem) || (fifo && stem === name)) {
+    throw invalidParameterValue(fifo ? LEGAL_FIFO_NAME : LEGAL_NAME);
+  }
+  return name;
+}

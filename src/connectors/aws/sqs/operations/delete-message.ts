@@ -1,0 +1,17 @@
+import { operation } from '../../operation.js';
+import { scalar, structure } from '../../wire/shape.js';
+import { deleteAll } from '../receiving/deletion.js';
+import { queueOf } from '../queues/queue-registry.js';
+import { readReceipt } from '../receiving/receipt.js';
+
+/** DeleteMessage. The answer waits for the disk on FIFO queues only. On standard queues a lost deletion means one more delivery. */
+export const deleteMessage = operation({
+  name: 'DeleteMessage',
+  input: structure({ QueueUrl: scalar, ReceiptHandle: scalar }),
+  output: undefined,
+  async run(call) {
+    const queue = queueOf(call);
+    const [fault] = await deleteAll(call, queue, [readReceipt(call, queue, call.input)]);
+    if (fault !== undefined) throw fault;
+  },
+});

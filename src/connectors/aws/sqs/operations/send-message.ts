@@ -1,0 +1,20 @@
+import { operation } from '../../operation.js';
+import { scalar, structure } from '../../wire/shape.js';
+import { checkMessage, prepareMessage, sentFieldsJson, sentMessage } from '../messages/outgoing-message.js';
+import type { SentMessage } from '../messages/outgoing-message.js';
+import { queueOf } from '../queues/queue-registry.js';
+import { outgoingFields, sentFields } from '../shapes.js';
+
+/** SendMessage: one message, answered when it is durable. */
+export const sendMessage = operation<SentMessage>({
+  name: 'SendMessage',
+  input: structure({ QueueUrl: scalar, ...outgoingFields }),
+  output: structure(sentFields),
+  async run(call) {
+    const queue = queueOf(call);
+    const prepared = prepareMessage(call, checkMessage(call, queue, call.input));
+    const [outcome] = await call.services.broker.send([prepared.message]);
+    return sentMessage(queue, prepared, outcome);
+  },
+  toJson: (sent) => `{${sentFieldsJson(sent)}}`,
+});

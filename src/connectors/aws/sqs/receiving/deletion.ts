@@ -1,0 +1,36 @@
+import { invalidValue } from '../../errors.js';
+import type { Call } from '../../operation.js';
+import type { AwsFault } from '../../wire/fault.js';
+import type { Queue } from '../queues/queue-registry.js';
+import type { Receipt } from './receipt.js';
+
+/**
+ * Deletes the messages of the receipts in one step, and returns the fault of each receipt at its index.
+ *
+ * Standard queues do not wait for the disk, and an expired receipt still deletes unless somebody else has received the message since.
+ * FIFO queues answer once the deletion is durable, and success means that the message is gone for good: a receipt that has expired or
+ * lost its lease is an error. Repeating a deletion is not.
+ */
+export async function deleteAll(
+  call: Call,
+  queue: Queue,
+  receipts: readonly Receipt[],
+): Promise<readonly (AwsFault | undefined)[]> {
+  if (queue.fifo) call.services.attempts.spend(receipts.map(({ token }) => token));
+  const { refused, kept } = await call.services.broker.settle({
+    tokens: receipts.map(({ token }) => token),
+    settlement: { kind: 'ack' },
+    // A group has moved on when a receipt of it expired.
+    late: !queue.fifo,
+    durable: queue.fifo,
+  });
+  const faults: (AwsFault | undefined)[] = receipts.map(() => undefined);
+  if (!queue.fifo) return faults;
+  for (const i of refused) {
+    const receipt = receipts[i];
+    if (receipt !== undefined && (receipt.expired || kept?.includes(i) === true)) {
+      faults[i] = invalidValue(receipt.text, 'ReceiptHandle', 'The receipt handle has expired.');
+    }
+  }
+  return faults;
+}

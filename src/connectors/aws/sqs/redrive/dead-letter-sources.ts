@@ -1,0 +1,18 @@
+import type { RegistryEntry, RegistryIndex } from '../../../../core/registry/types.js';
+import type { AwsServices } from '../../operation.js';
+import { QUEUE_KIND, type QueueRecord } from '../queues/queue-registry.js';
+import { deadLetterQueueOf } from './redrive-policy.js';
+
+const BY_DEAD_LETTER_QUEUE: RegistryIndex = {
+  kind: QUEUE_KIND,
+  groupOf: ({ value }) => deadLetterQueueOf({ record: value as QueueRecord }),
+};
+
+/** The queues whose RedrivePolicy names `queue`, by name, starting at the name `from`. */
+export function deadLetterSources(
+  { broker }: AwsServices,
+  queue: string,
+  from = '',
+): Iterable<RegistryEntry> {
+  return broker.registry.scanGroup(BY_DEAD_LETTER_QUEUE, queue, from);
+}
