@@ -64,11 +64,17 @@ export class ApiListener extends TcpListener {
 
 /** Serves requests with a Fastify application that is built at the first request, because Fastify is costly to load. */
 export function lazyApp(log: Log, build: () => Promise<{ readonly app: FastifyInstance }>): RequestListener {
-  let loading: Promise<FastifyInstance> | undefined;
+  let loading: ReturnType<typeof build> | undefined;
   return (request, response) => {
-    loading ??= build().then(({ app }) => app.ready());
+    loading ??= build().then(async (built) => {
+      await built.app.ready();
+      return built;
+    });
     loading.then(
-      (app) => app.routing(request, response),
+      ({ app }) => {
+        // The client may have gone, or the listener stopped, while the application was loading.
+        if (!request.socket.destroyed) app.routing(request, response);
+      },
       (error: unknown) => {
         log.error('Failed to load an HTTP API', { error });
         response.destroy();
