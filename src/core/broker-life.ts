@@ -22,17 +22,17 @@ import { QueueStore } from './queue/queue-store.js';
 import { Changes } from './registry/changes.js';
 import { RegistryStore } from './registry/registry-store.js';
 
-/** What an alias takes in memory. */
+/** Estimated memory per alias. */
 const ALIAS_BYTES = 300;
 
 /** Journal bytes for the delivery and the acknowledgement of one message, and checkpoint bytes for one event. */
 const SETTLEMENT_BYTES = 48;
 const EVENT_BYTES = 20;
 
-/** How soon what the journal refused, and must not be lost, is written again. */
+/** Delay before a failed entry that must not be lost is written again. */
 const WRITE_AGAIN_MS = 100;
 
-/** The parts of a broker, and what happens to them as a whole: they are put together, recovered, told of commits, counted and closed. */
+/** Assembles a broker's services and runs their life cycle: recovery, commit handling, stats and shutdown. */
 export class BrokerLife {
   readonly core: CoreContext;
   readonly queues: QueueService;
@@ -90,7 +90,7 @@ export class BrokerLife {
     });
   }
 
-  /** Known once it has recovered. */
+  /** Set by `recover`, and only in a partition that has peers. */
   get post(): PostOffice | undefined {
     return this.#post;
   }
@@ -116,7 +116,7 @@ export class BrokerLife {
     recovery.finish();
     if (crashed) directory.passOverLost();
     if (journal.position > 0) {
-      // Where the time of a slow start went.
+      // These timings explain a slow start.
       log.info('Loaded the store', {
         messages: this.core.queues.table.used,
         checkpointBytes: checkpoint?.data.length ?? 0,
@@ -136,7 +136,7 @@ export class BrokerLife {
     this.queues.returnEndless();
     this.#post?.look();
     for (const log of this.logs.byId.values()) this.logs.retain(log);
-    // In a later turn: what is too much leaves its queue then, and routers of dead letters register once the broker is open.
+    // Wait a tick: this may dead-letter messages, and routers register only once the broker is open.
     this.core.timeouts.set(this.core.clock.now(), () => {
       this.queues.handOut.serveDirty();
     });
@@ -157,7 +157,7 @@ export class BrokerLife {
     this.#housekeeping?.look();
     if (!this.core.pipeline.writesAgain) return;
     const { pipeline, tenure, journal } = this.core;
-    // Another node may serve by now, or nobody until a restart: no one here may be left waiting for what this broker cannot say.
+    // A retry cannot succeed after fencing or a store failure, so do not leave callers waiting for it.
     if (!tenure.held) pipeline.refuseWaiters(notOwner(), false);
     else if (journal.broken)
       pipeline.refuseWaiters(
@@ -170,7 +170,7 @@ export class BrokerLife {
     this.#writeAgainSoon();
   }
 
-  /** Somebody may wait for what is to be written again, and nothing else may come that would take it along. */
+  /** Schedules a retry of lost entries, because callers may be waiting and no other write may trigger one. */
   #writeAgainSoon(): void {
     if (this.#writesAgainSoon) return;
     this.#writesAgainSoon = true;
@@ -259,7 +259,7 @@ export class BrokerLife {
     const checkpoints = this.#lastCheckpoint();
     await this.#housekeeping?.close(checkpoints);
     const { tenure } = this.core;
-    // Who follows reads no checkpoint, and may do so without this node having heard of it yet.
+    // Followers read no checkpoint, and this node may have followers that it does not know of yet.
     if ((!checkpoints || tenure !== UNCONTESTED) && tenure.held) {
       this.core.pipeline.flushSide();
       this.core.pipeline.side(1).u8(RecordType.closed);

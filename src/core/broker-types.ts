@@ -12,33 +12,33 @@ import type { CountedEvent } from './queue/counted-events.js';
 import type { RegistryEntry } from './registry/types.js';
 
 export interface BrokerOptions {
-  /** Opened, not started: the broker replays it, starts it and closes it. */
+  /** Opened but not started. The broker replays, starts and closes it. */
   readonly journal: Journal;
   readonly clock: Clock;
   readonly log: Log;
   readonly limits?: Partial<CoreLimits>;
-  /** Default: the system's. */
+  /** Default: `SystemIds`. */
   readonly ids?: IdSource;
-  /** The other nodes of live traffic. Default: there are none. */
+  /** The other nodes that exchange live events and requests. Default: none. */
   readonly peers?: LivePeers;
-  /** While it is not held nothing is answered from memory. Default: nobody else has the journal. */
+  /** Nothing is answered from memory without leadership. Default: always held. */
   readonly tenure?: Tenure;
-  /** The other partitions. Default: this one has all channels. */
+  /** Default: none, so this partition holds all channels. */
   readonly neighbours?: Neighbours;
-  /** Asked at the close: whether a last checkpoint is written. Default: yes. No, when somebody waits who has the state already. */
+  /** Whether `close` writes a last checkpoint. Default: true. False when a caught-up follower is waiting. */
   readonly lastCheckpoint?: () => boolean;
 }
 
-/** Figures of the whole broker, read at scrape time. */
+/** Stats of the whole broker, read at scrape time. */
 export interface BrokerFigures {
   readonly queues: number;
   readonly subChannels: number;
   readonly logs: number;
   readonly messages: number;
-  /** Letters that wait in the outboxes for other partitions. */
+  /** Outbox messages that wait for peer partitions. */
   readonly letters: number;
   readonly memoryBytes: number;
-  /** Bytes that messages and events refer to: what several share counts once for each. */
+  /** Bytes that messages and events refer to. Shared bytes count once per reference. */
   readonly liveBytes: number;
   readonly checkpoints: number;
   readonly cleanedBytes: number;
@@ -46,34 +46,34 @@ export interface BrokerFigures {
   readonly damagedMessages?: number;
   /** The message counts of the queues that were deleted since the start. */
   readonly deletedQueueEvents?: Readonly<Record<CountedEvent, number>>;
-  /** Why sends are refused now; undefined when they are not. */
+  /** The resource alarm that makes sends fail, or undefined if there is none. */
   readonly shortage: string | undefined;
   /** Why consumers cannot be served now; undefined when they can, as during a disk or memory alarm. */
   readonly outage?: string | undefined;
 }
 
-/** A broker with its life: connectors see `Broker` only. */
+/** A broker with its life cycle methods. Connectors see only `Broker`. */
 export interface OpenBroker extends Broker {
   figures(): BrokerFigures;
-  /** That of `figures`, for whoever asks with every send. */
+  /** The same value as in the stats, but cheap enough to read on every send. */
   readonly memoryBytes: number;
-  /** Likewise. */
+  /** The number of waiting outbox messages, also cheap to read. */
   readonly letters: number;
-  /** Stores what the outbox of a partition has for this one, each letter once however often it comes. Resolves when they are durable. */
+  /** Stores outbox messages from a partition, ignoring duplicates. Resolves when they are durable. */
   acceptLetters(letters: Uint8Array): Promise<void>;
-  /** Resolves when the letters that wait here now are at their partitions; also when that takes too long. Undefined: there are none. */
+  /** Resolves when the current outbox messages are delivered, or on a timeout. Undefined if none wait. */
   lettersDelivered(): Promise<void> | undefined;
   /** Every entry of the registry, of all kinds. */
   records(): Iterable<RegistryEntry>;
-  /** The number of a channel, by its real name: one that is made again has another. */
+  /** The id of a channel, by its real name. A channel that is created again gets a new id. */
   idOf(kind: 'queue' | 'log', name: ChannelName): number | undefined;
-  /** Refuses new messages and ends waits; what is under way goes on. */
+  /** Refuses new messages and ends long polls. Operations in progress continue. */
   drain(): void;
   /** Writes a checkpoint now. */
   checkpoint(): Promise<void>;
   /**
-   * Before a hand-over, while all is still served: begins no more checkpoints by itself, and resolves when the one under way is written.
-   * `close` would wait for that one, and the next owner with it.
+   * Stops automatic checkpoints and resolves when the running one is written. Call it before a hand-over,
+   * while still serving. Otherwise `close`, and so the next leader, would wait for that checkpoint.
    */
   rest(): Promise<void>;
   /** Drains, commits, writes a last checkpoint and closes the journal. Idempotent. */

@@ -16,7 +16,7 @@ export interface CoreContext {
   readonly log: Log;
   readonly journal: Journal;
   readonly tenure: Tenure;
-  /** Absent: this partition has all channels. */
+  /** Undefined when this partition holds all channels. */
   readonly neighbours?: Neighbours | undefined;
   readonly pipeline: Pipeline;
   readonly queues: QueueStore;
@@ -27,46 +27,46 @@ export interface CoreContext {
   readonly limits: CoreLimits;
 }
 
-/** How often whoever may not answer looks whether the tenure is held again. */
+/** How often paused work checks whether this node holds leadership again. */
 export const NOT_HELD_RETRY_MS = 100;
 
-/** Every bound of the core in one place. */
+/** All limits of the core. */
 export interface CoreLimits {
   /** Body, tags, metadata and origin of one message together. */
   readonly messageBytesMax: number;
-  /** Messages of one send or append. */
+  /** Messages per send or append. */
   readonly batchMax: number;
-  /** Bytes of one send or append: an entry is atomic and must fit in memory. */
+  /** Bytes per send or append. An entry is atomic and must fit in memory. */
   readonly batchBytesMax: number;
   readonly queuesMax: number;
-  /** Sub-channels of all families together. */
+  /** Message groups of all queues together. */
   readonly subChannelsMax: number;
   /** Waiting receives of all queues together. */
   readonly waitersMax: number;
   /** Consumers of all queues together. */
   readonly consumersMax: number;
-  /** Memory of all that stays: messages kept off the journal, the message table, channels, dedup windows, the registry. Above it sends are refused. */
+  /** Memory for unjournaled bodies, the table, channels, dedup windows and registry. Sends fail above it. */
   readonly memoryBytesMax: number;
   /**
-   * Memory of what waits for the journal: above it, messages and changes are refused; above twice as much nothing is handed out, for
-   * that is journaled, too.
+   * Memory for writes that wait for the journal. Above it, messages and changes are refused. Above twice as
+   * much, dispatch stops too, because it is also journaled.
    */
   readonly backlogBytesMax: number;
   /** Deliveries handed to one consumer in one call. */
   readonly deliveriesPerTurnMax: number;
-  /** Letters that wait for one other partition: with so many, sends and appends that have more for it are refused. */
+  /** Outbox messages waiting for one peer partition. At the limit, sends and appends to it are refused. */
   readonly outboxLettersMax: number;
-  /** Retention of logs that were made without settings. */
+  /** Retention of logs that were created without settings. */
   readonly logRetention: LogSettings;
-  /** Events and messages that a rewind looks at, or puts back, in one turn of the event loop. */
+  /** Events and messages that a rewind scans or requeues in one tick. */
   readonly rewindSliceMax: number;
   /** Journal bytes after which a checkpoint is written (or one and a half times the size of the last one, if larger). */
   readonly checkpointEveryBytes: number;
-  /** Likewise commits (or one for every 2 KiB of the last checkpoint, if more): for a journal whose replay takes time for each. */
+  /** Commits between checkpoints (at least one per 2 KiB of the last), where replay costs time per commit. */
   readonly checkpointEveryCommits: number;
-  /** The cleaner copies survivors of extents that are live below this share. */
+  /** An extent is compacted when its live bytes fall below this share of its size. */
   readonly cleanBelowShare: number;
-  /** Bytes the cleaner copies for each checkpoint. */
+  /** Bytes that compaction may copy after each checkpoint. */
   readonly cleanBytesPerRound: number;
 }
 

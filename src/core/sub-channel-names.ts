@@ -1,28 +1,29 @@
 import { channelName, type ChannelName } from './channel-name.js';
 
 /*
- * A sub-channel is named `{queue}{mark}{group}`, and a queue's own name may end in a part of a mark: `x.k.k.a` is group `a` of queue `x.k`,
- * and also group `k.a` of queue `x`. Connectors encode the dots in a group, so the longest queue that exists is the one they mean.
+ * A message group's channel is named `{queue}{separator}{group}`; the code calls the separator a mark. Names
+ * can be ambiguous: `x.k.k.a` is group `a` of queue `x.k`, and also group `k.a` of queue `x`. Connectors
+ * encode the dots in a group, so they always mean the longest queue that exists.
  */
 
-/** Appended to the name of a sub-channel that is taken. No encoded group ends with it. */
+/** Appended to a group's channel name if that name is taken. No encoded group ends with it. */
 export const TAKEN_SUFFIX = '%';
 
 /** What names are resolved against: one broker's channels, or the catalog of a cluster. */
 export interface ChannelNames {
-  /** The sub-channel marks in use. */
+  /** The group separators in use. */
   marks(): Iterable<string>;
-  /** Whether a queue of exactly this name has sub-channels with this mark. */
+  /** Whether a queue with exactly this name has message groups with this separator. */
   hasMark(queue: ChannelName, mark: string): boolean;
 }
 
 export interface AliasedNames extends ChannelNames {
   aliasTarget(alias: ChannelName): ChannelName | undefined;
-  /** Whether a queue or log, not a sub-channel, has exactly this name. */
+  /** Whether a queue or log, not a message group, has exactly this name. */
   exists(name: ChannelName): boolean;
 }
 
-/** The longest queue that `name` can be a sub-channel of. Only the last and the first place of each mark are tried. */
+/** The longest queue that `name` can be a group of. Tries each separator's last and first occurrence only. */
 export function queueOfSubChannel(name: string, names: ChannelNames): ChannelName | undefined {
   let longest: ChannelName | undefined;
   for (const mark of names.marks()) {
@@ -41,7 +42,7 @@ export function queueOfSubChannel(name: string, names: ChannelNames): ChannelNam
   return longest;
 }
 
-/** The real name behind an alias. A sub-channel of an alias is a sub-channel of its target, unless the name belongs to another channel. */
+/** Resolves an alias. A group of an alias is a group of its target, unless another channel has the name. */
 export function resolveAlias(name: ChannelName, names: AliasedNames): ChannelName {
   const direct = names.aliasTarget(name);
   if (direct !== undefined) return direct;
@@ -54,7 +55,7 @@ export function resolveAlias(name: ChannelName, names: AliasedNames): ChannelNam
       const target = at > longest ? names.aliasTarget(name.slice(0, at) as ChannelName) : undefined;
       if (target === undefined) continue;
       const real = (target + name.slice(at)) as ChannelName;
-      // Earlier versions created channels under the resolved name even when the target had no such mark.
+      // Earlier versions created channels under the resolved name even if the target lacked the separator.
       if (!names.hasMark(target, mark) && !names.exists(real)) continue;
       resolved = real;
       longest = at;
@@ -71,8 +72,8 @@ export interface QueueLookup {
 }
 
 /**
- * The sub-channel of a group of `queue`: its `usual` name, or another one when a separate queue has that name.
- * Returns `queue` when it has no such sub-channels.
+ * The channel of a message group of `queue`: its `usual` name, or a suffixed one if a separate queue has that
+ * name. Returns `queue` if it has no such groups.
  */
 export function subChannelOf(broker: QueueLookup, queue: ChannelName, usual: string): ChannelName {
   for (let name = usual as ChannelName; ; name = channelName(name + TAKEN_SUFFIX)) {

@@ -3,11 +3,11 @@ import type { Journal, JournalListener, Position } from '../ports/journal.js';
 import { EntryWriter } from './entry-writer.js';
 import { RecordType } from './records.js';
 
-/** Bytes of bodies in one entry, and between two waits for the journals. */
+/** Body bytes per journal entry, and body bytes that all writers together append between flushes. */
 const ENTRY_BYTES = 1 << 20;
 const AHEAD_BYTES = 16 << 20;
 
-/** Puts bodies into the journal, and knows where. */
+/** Writes message bodies to a journal and records their new positions. */
 export class BodyWriter {
   readonly places = new Map<Position, Position>();
   readonly #journal: Journal;
@@ -18,7 +18,7 @@ export class BodyWriter {
   #openBytes = 0;
   #ahead = 0;
 
-  /** Starts the journal. `writers`: how many write side by side. */
+  /** Starts the journal. `writers` is the number of writers that share the `AHEAD_BYTES` budget. */
   constructor(journal: Journal, writers: number) {
     this.#journal = journal;
     this.#aheadBytes = Math.max(ENTRY_BYTES, AHEAD_BYTES / writers);
@@ -55,12 +55,12 @@ export class BodyWriter {
   }
 }
 
-/** Hears whether the journal lost something. */
+/** A journal listener that remembers a failed write, for `check` to throw. */
 export class Losses implements JournalListener {
   #error: BrokerError | undefined;
 
   committed(): void {
-    // `flush` tells.
+    // Callers wait for `flush` instead.
   }
 
   lost(_from: Position, error: BrokerError): void {

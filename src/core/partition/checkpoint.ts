@@ -14,10 +14,11 @@ import type { RegistryStore } from '../registry/registry-store.js';
 import { restoreTable, usedOf } from './table-image.js';
 
 /*
- * A checkpoint: magic and version, length of the description, the description (channels, settings, lists, extras, deadlines,
- * registry, aliases, shared extents, numbers of queues that went), padding to eight bytes, then the message table chunk by chunk as it lies in memory, of the last one the
- * part of each column that was ever used. Lists are linked through the table, so they need no order of their own here, and
- * opening costs one read.
+ * Checkpoint layout: magic, version, length of the description, the description (channels, settings, lists,
+ * extras, deadlines, registry, aliases, shared extents, next sequences of deleted queues), padding to eight
+ * bytes, then the message table chunk by chunk in its in-memory layout. The last chunk holds only the used
+ * part of each column. Lists are linked through the table, so their order needs no separate encoding and
+ * loading takes one read.
  */
 const MAGIC = 0x31435150;
 const VERSION = 3;
@@ -31,7 +32,7 @@ export interface PartitionState {
   readonly registry: RegistryStore;
 }
 
-/** The whole state as bytes, taken in one go; later changes do not show. Slots in `arriving` count as arrived. */
+/** Serializes a snapshot of the whole state. The pending slots in `arriving` count as enqueued. */
 export function writeCheckpoint(
   state: PartitionState,
   arriving: readonly number[],
@@ -57,7 +58,7 @@ export function writeCheckpoint(
   // The table never shrinks in memory, but a drained backlog must not leave large checkpoints behind.
   let end = table.end;
   while (end > 0 && table.state(end - 1) === State.free) end--;
-  // A message that was delivered early can be gone before its entry is durable.
+  // A message that was dispatched early can be removed before its entry is durable.
   for (const slot of arriving) end = Math.max(end, slot + 1);
   w.varint(end);
   writeShared(w, core);
@@ -74,7 +75,7 @@ export function writeCheckpoint(
   return parts;
 }
 
-/** Settings never change, they are replaced: each is encoded for its first checkpoint. */
+/** Settings objects are immutable, so each is encoded once and reused in later checkpoints. */
 const ENCODED = new WeakMap<QueueSettings, Uint8Array>();
 
 function bytesOf(settings: QueueSettings): Uint8Array {
@@ -171,14 +172,14 @@ function writeNames(w: ByteWriter, queues: QueueService, registry: RegistryStore
   }
 }
 
-/** Behind all else of the description: programs that do not know it read past it. */
+/** Follows the required part of the description, so that older versions can ignore it. */
 function writeShared(w: ByteWriter, { queues }: CoreContext): void {
   w.varint(queues.live.shared.size);
   for (const extent of queues.live.shared) w.u64(extent);
 }
 
 function readShared(r: ByteReader, { queues: { live } }: CoreContext): void {
-  // Written by a program that did not say.
+  // An older version wrote this checkpoint without the list, so any extent may be shared.
   if (r.done) live.shareAll();
   else for (let left = r.varint(); left > 0; left--) live.shareExtent(r.u64());
 }
@@ -193,12 +194,12 @@ function writeRetired(w: ByteWriter, { queues }: CoreContext): void {
 }
 
 function readRetired(r: ByteReader, { queues }: CoreContext): void {
-  // Written by a program that forgot them.
+  // An older version wrote this checkpoint without the sequences of deleted queues.
   if (r.done) return;
   for (let left = r.varint(); left > 0; left--) queues.directory.retired.set(r.text(), r.u64());
 }
 
-/** Rebuilds an empty state from a checkpoint's bytes. Throws `internal` when they are none. `owned`: they may be kept and changed. */
+/** Loads a checkpoint into an empty state, or throws `internal`. If `owned`, may keep and modify `data`. */
 export function readCheckpoint(state: PartitionState, data: Uint8Array, owned = false): void {
   const head = new ByteReader(data, 0, HEAD_BYTES);
   if (head.u32() !== MAGIC)
@@ -222,7 +223,7 @@ export function readCheckpoint(state: PartitionState, data: Uint8Array, owned = 
   const deadlines = readExtras(r, core);
   for (let left = r.varint(); left > 0; left--) readLog(r, core, logs);
   readNames(r, queues, registry);
-  // A table that stays where it was read keeps the description in memory, too.
+  // Using the table in place also keeps the description in memory, so that must be small.
   const inPlace = owned && data.byteOffset % 8 === 0 && end < data.length * DESCRIPTION_SHARE_MAX;
   restoreTable(core, { data, inPlace, at: Math.ceil(end / 8) * 8, isFormat1, slots: r.varint(), arriving });
   for (const [slot, deadline] of deadlines) {
@@ -256,7 +257,7 @@ function readFamily(r: ByteReader, core: CoreContext): void {
 function readMember(r: ByteReader, member: Queue): void {
   member.delayedCount = r.varint();
   member.held = r.varint();
-  // Counted anew with the table: format 1 counted other bytes.
+  // `readyBytes` is recomputed from the table, because format 1 counted it differently.
   r.skip(8);
   const levels = r.varint();
   for (let i = 0; i < levels; i++) {

@@ -12,7 +12,7 @@ import { readStored } from './stored-bytes.js';
  * journal has kept a copy of the bytes by then. An event keeps its sequence number, with a length of 0, which no message has.
  */
 
-/** A longer id is taken for damage and cut in the log. */
+/** A longer id is assumed to be damaged and is truncated in the log. */
 const LOGGED_ID_CHARS_MAX = 256;
 
 /** Like `readStored`, but returns damage instead of rejecting with it. */

@@ -1,20 +1,20 @@
 import { ByteWriter } from '../../base/bytes.js';
 import { ENTRY_HEADER_BYTES } from '../ports/journal.js';
 
-/** Bytes of one arena: entries are laid into it back to back, so that a commit writes few, large pieces. */
+/** Size of an arena. Entries are placed in it back to back, so that a commit writes a few large buffers. */
 const ARENA_BYTES = 1024 * 1024;
-/** The first is small, and each so many times as large as the one before: brokers come and go that say little. */
+/** Arenas start small and grow by a factor, because many brokers are short-lived and write little. */
 const FIRST_ARENA_BYTES = 64 * 1024;
 const ARENA_GROWTH = 4;
 
-/** Where arenas come from; nothing is laid into `former` any more. */
+/** Allocates the next arena. The caller writes no more entries to `former`. */
 export type ArenaSource = (bytes: number, former: Buffer) => Buffer;
 
 const freshArena: ArenaSource = (bytes) => Buffer.allocUnsafeSlow(bytes);
 
 /**
- * Builds journal entries in arenas. A message's body is copied once, from the socket's buffer to its place here; from then on
- * the same bytes are written to disk and handed to consumers.
+ * Builds journal entries in arenas. A message body is copied once, from the socket's buffer into an arena.
+ * The same bytes are then written to disk and delivered to consumers.
  */
 export class EntryWriter extends ByteWriter {
   #start = 0;
@@ -31,7 +31,6 @@ export class EntryWriter extends ByteWriter {
     this.#nextArenaBytes = Math.min(FIRST_ARENA_BYTES, arenaBytes);
   }
 
-  /** Whether an entry is being built. */
   get open(): boolean {
     return this.#open;
   }
@@ -45,12 +44,12 @@ export class EntryWriter extends ByteWriter {
     this.#open = true;
   }
 
-  /** Payload bytes written so far: the offset of what comes next. */
+  /** Payload bytes written so far, which is the offset of the next write. */
   get offset(): number {
     return this.length - this.#start - ENTRY_HEADER_BYTES;
   }
 
-  /** A view of payload bytes of the open entry; good until more is written. */
+  /** A view of the open entry's payload, valid until the next write. */
   view(offset: number, length: number): Uint8Array {
     const at = this.#start + ENTRY_HEADER_BYTES + offset;
     return this.buffer.subarray(at, at + length);
@@ -64,15 +63,15 @@ export class EntryWriter extends ByteWriter {
     this.length = length;
   }
 
-  /** Ends the entry: header room and payload. The bytes are the caller's for good. */
+  /** Ends the entry and returns its header space and payload. The caller owns these bytes from now on. */
   take(): Uint8Array {
     this.#open = false;
     return this.buffer.subarray(this.#start, this.length);
   }
 
   /**
-   * Lays the open entry of `other` down here and ends it: neighbours in memory are one piece to the disk. `other` goes on in
-   * the same place. Only between entries of its own.
+   * Moves the open entry of `other` into this arena and ends it, because adjacent entries are written to disk
+   * as one buffer. `other` reuses its space. Call only while this writer has no open entry.
    */
   adopt(other: EntryWriter): Uint8Array {
     const size = other.length - other.#start;
@@ -88,7 +87,6 @@ export class EntryWriter extends ByteWriter {
     return this.length - this.#start;
   }
 
-  /** Drops the open entry. */
   abandon(): void {
     this.#open = false;
     this.length = this.#start;

@@ -13,25 +13,25 @@ import { RecordType } from './records.js';
 import { SparseExtents } from './sparse-extents.js';
 import { blankChunk } from './table-image.js';
 
-/** Journal bytes between checkpoints, in sizes of the last one: fewer replay faster, more write less. */
+/** Journal bytes between checkpoints, as a multiple of the last one's size. Lower means faster replay. */
 const CHECKPOINT_SPACING = 1.5;
 
-/** Bytes of checkpoints that a commit may cause, where commits are counted. */
+/** Checkpoint bytes allowed per commit, where the number of commits triggers checkpoints. */
 const CHECKPOINT_BYTES_PER_COMMIT = 2048;
 
-/** Of the commits between two checkpoints, how many may be those of earlier owners. */
+/** The share of the commit interval between checkpoints that earlier leaders' commits may fill. */
 const INHERITED_SHARE_MAX = 0.75;
 
-/** Bytes of survivors the cleaner puts into one entry. */
+/** Bytes of live bodies that compaction puts into one entry. */
 const CLEAN_ENTRY_BYTES = 1024 * 1024;
 
-/** Room for acknowledgements repeated behind a checkpoint; it grows when there are more. */
+/** Initial buffer size for the acknowledgements that are repeated after a checkpoint. */
 const CHECKPOINT_ACKS_BYTES = 4096;
 
-/** Chunks of the message table that one turn gets new memory for. */
+/** How many buffers for message table chunks are allocated per tick. */
 const CHUNKS_PER_TURN = 4;
 
-/** A body to be copied, and who refers to it. */
+/** A live body that compaction copies, with the messages and events that refer to it. */
 interface Survivor {
   readonly position: number;
   readonly length: number;
@@ -40,8 +40,8 @@ interface Survivor {
 }
 
 /**
- * Keeps restart short and the disk small: writes checkpoints by the amount journaled since the last one, gives up extents that
- * nothing refers to, and copies what is left in sparse ones forward.
+ * Keeps restarts fast and the store small: writes a checkpoint when enough was journaled since the last one,
+ * discards unreferenced extents, and compacts sparse extents by copying their live bodies forward.
  */
 export class Housekeeping {
   readonly #state: PartitionState;
@@ -49,14 +49,14 @@ export class Housekeeping {
   readonly #sparse: SparseExtents;
   readonly #reclaimer: Reclaimer;
   readonly #writer = new EntryWriter(CLEAN_ENTRY_BYTES + 64 * 1024);
-  /** Made ahead of the one turn in which the table is copied. */
+  /** Buffers allocated in advance, to shorten the tick in which the table is copied. */
   readonly #blanks: Uint8Array[] = [];
   #running: Promise<void> | undefined;
   #checkpointAt: number;
-  /** Where the journal stood when that one was begun: counted from there, the turns that it took put the next one no further away. */
+  /** The journal position when the last checkpoint began, so that its duration does not delay the next. */
   #begunAt: number;
   #checkpointBytes = 0;
-  /** Since then. */
+  /** Commits since the last checkpoint began. */
   #commits: number;
   #failedAt = -Infinity;
   #cleans = true;
@@ -64,7 +64,7 @@ export class Housekeeping {
   checkpoints = 0;
   cleanedBytes = 0;
 
-  /** `replayed`: the position that the state was recovered from, and the entries behind it, each of which may have been a commit. */
+  /** `replayed`: where replay began, and how many entries it read. Each entry counts as one commit. */
   constructor(state: PartitionState, changes: Changes, replayed: { from: number; entries: number }) {
     this.#state = state;
     this.#changes = changes;
@@ -76,14 +76,14 @@ export class Housekeeping {
     });
     this.#checkpointAt = replayed.from;
     this.#begunAt = replayed.from;
-    // Not at once: a new owner has all clients of the old one to take.
+    // Capped to avoid an immediate checkpoint: a new leader is busy taking over the old one's clients.
     this.#commits = Math.min(
       replayed.entries,
       state.core.limits.checkpointEveryCommits * INHERITED_SHARE_MAX,
     );
   }
 
-  /** Called after each committed group: starts a checkpoint when enough was written since the last. */
+  /** Called after each group commit. Starts a checkpoint if enough was written since the last one. */
   look(): void {
     const { journal, limits, clock } = this.#state.core;
     this.#commits++;
@@ -98,12 +98,12 @@ export class Housekeeping {
     void this.run();
   }
 
-  /** The journal is short of space, and senders are refused: frees whatever can be freed now. */
+  /** Frees whatever can be freed now. Called while sends are refused for lack of space. */
   makeRoom(): void {
     if (this.#mayBegin) this.#occupy(this.#reclaimer.whenShort());
   }
 
-  /** Time has passed: frees the space of consumed messages, even if nothing is being written. */
+  /** Called periodically to free the space of consumed messages, even if nothing is being written. */
   tick(): void {
     if (this.#mayBegin) this.#occupy(this.#reclaimer.atRest());
   }
@@ -118,7 +118,7 @@ export class Housekeeping {
     return !this.#rests && this.#running === undefined && this.#state.logs.rewinds.active === 0;
   }
 
-  /** Resolves when nothing of it is at work. */
+  /** Resolves when the running housekeeping work, if any, has finished. */
   async idle(): Promise<void> {
     await this.#running;
   }
@@ -130,7 +130,7 @@ export class Housekeeping {
     return this.idle();
   }
 
-  /** Writes a checkpoint and cleans; resolves when done, whatever came of it. One at a time. */
+  /** Writes a checkpoint and compacts, or joins the work in progress. Resolves even if that fails. */
   run(): Promise<void> {
     this.#running ??= this.#round().finally(() => {
       this.#running = undefined;
@@ -151,7 +151,7 @@ export class Housekeeping {
         ),
       );
     } catch (caught) {
-      // Nothing is lost without it: the journal stays as it is and the next start replays more.
+      // A failed checkpoint loses nothing: the journal is intact, and the next start replays more.
       this.#failedAt = clock.now();
       log.warn('Failed to write a checkpoint; retrying later', {
         error: BrokerError.from(caught).message,
@@ -166,14 +166,14 @@ export class Housekeeping {
       for (let i = 0; i < CHUNKS_PER_TURN; i++) this.#blanks.push(blankChunk());
       await nextTurn();
     }
-    // Registry changes take effect when durable; a state between the two has no name.
+    // Registry changes apply only once durable, so a checkpoint cannot represent a pending one.
     if (this.#changes.pending > 0 || this.#state.logs.rewinds.active > 0) return false;
     pipeline.flushSide();
     const position = journal.position;
     const arriving = pipeline.waiting().flatMap((operation) => operation.slots ?? []);
     const parts = writeCheckpoint(this.#state, arriving, this.#blanks.splice(0));
     this.#repeatAcks();
-    // What the state rests on must be on disk before the state is.
+    // The entries that the checkpoint depends on must be durable before it is.
     await journal.flush();
     await journal.writeCheckpoint(position, parts);
     this.#checkpointAt = position;
@@ -185,20 +185,20 @@ export class Housekeeping {
     return true;
   }
 
-  /** Entries before the checkpoint are not read again: what is still to leave with one of them is said once more behind it. */
+  /** Repeats the acknowledgements of uncommitted entries after the checkpoint, where replay begins. */
   #repeatAcks(): void {
     const { pipeline } = this.#state.core;
     const waiting = pipeline.waiting().filter((operation) => operation.acks?.durable === true);
     if (waiting.length === 0) return;
     pipeline.main.begin(CHECKPOINT_ACKS_BYTES);
     for (const { acks } of waiting) acks?.write(pipeline.main);
-    // Lost only together with the entries it repeats.
+    // This entry is lost only together with the entries that it repeats.
     pipeline.append(pipeline.main, false, undefined);
   }
 
   #discard(): void {
     const { journal, queues, pipeline } = this.#state.core;
-    // What emptied the extents has to be in the journal before they are given up.
+    // The records that emptied the extents must be in the journal before the extents are discarded.
     pipeline.flushSide();
     const boundary = Math.floor(this.#checkpointAt / journal.extentBytes);
     const live = new Set(queues.live.extents());
@@ -206,7 +206,7 @@ export class Housekeeping {
     if (idle.length > 0) journal.discard(idle);
   }
 
-  /** Copies the survivors of sparse extents forward; the next checkpoint gives the extents up. */
+  /** Copies the live bodies of sparse extents forward. The next checkpoint discards those extents. */
   async #clean(bytesMax: number): Promise<void> {
     const { journal } = this.#state.core;
     const sparse = this.#sparse.choose(Math.floor(this.#checkpointAt / journal.extentBytes), bytesMax);
@@ -240,7 +240,7 @@ export class Housekeeping {
     return [...found.values()].sort((a, b) => a.position - b.position);
   }
 
-  /** Copies survivors from index `from` on, about one entry's worth; resolves to the next index when they have their new place. */
+  /** Copies about one entry's worth of bodies, starting at `from`. Resolves to the next index on commit. */
   async #copy(survivors: readonly Survivor[], from: number): Promise<number> {
     const { journal, pipeline } = this.#state.core;
     const copied: Survivor[] = [];
@@ -273,7 +273,7 @@ export class Housekeeping {
       return offset;
     });
     await new Promise<void>((resolve, reject) => {
-      // Forced, since it is waited for: an unforced entry goes out by a timer, and no timer keeps a closing process alive.
+      // Synced, because we await it: an unsynced entry waits for a timer that keeps no process alive.
       const base = pipeline.append(w, true, {
         position: -1,
         commit: () => {
@@ -296,13 +296,13 @@ export class Housekeeping {
     for (const event of events) setAsideEvent(core, { ...event, position }, damage);
   }
 
-  /** Points those who still refer to a body at its new place. */
+  /** Points the messages and events that still refer to a body at its new position. */
   #place(survivor: Survivor, place: number): void {
     const { table, live } = this.#state.core.queues;
     const { position, length } = survivor;
     let moved = 0;
     for (const slot of survivor.slots) {
-      // Gone, or its slot belongs to another message by now.
+      // The message was removed, or its slot now belongs to another message.
       if (table.state(slot) === State.free || table.position(slot) !== position) continue;
       table.chunk(slot).position[table.index(slot)] = place;
       live.remove(position, length);
@@ -311,7 +311,7 @@ export class Housekeeping {
     }
     for (const { log, sequence } of survivor.events) {
       if (log.deleted || sequence < log.index.first || sequence >= log.index.end) continue;
-      // Set aside meanwhile.
+      // The event was set aside as damaged in the meantime.
       if (log.index.length(sequence) === 0) continue;
       log.index.setPosition(sequence, place);
       live.remove(position, length);
@@ -321,7 +321,7 @@ export class Housekeeping {
     if (moved > 1) live.share(place);
   }
 
-  /** Waits for a running round, then writes a last checkpoint when it is wanted. If not, the next owner waits, and can clean by itself. */
+  /** Waits for running work, then checkpoints if asked. If not, compaction is left to the next leader. */
   async close(lastCheckpoint: boolean): Promise<void> {
     this.#rests = true;
     this.#cleans = lastCheckpoint;

@@ -1,14 +1,14 @@
 import type { Position } from '../ports/journal.js';
 
-/** Bytes still referred to, by extent of the journal: what the cleaner and the deletion of old extents go by. */
+/** Counts the referenced bytes in each journal extent, to decide which extents to compact or delete. */
 export class LiveExtents {
   readonly #bytes = new Map<number, number>();
   readonly #extentBytes: number;
   #total = 0;
-  // Most changes hit one extent again and again; its figure is kept here and written back when another one comes.
+  // Most updates hit the same extent, so its count is cached here and written back when the extent changes.
   #hot = -1;
   #hotBytes = 0;
-  /** Extents in which several may refer to the same bytes, which are counted once for each. */
+  /** Extents in which several messages may refer to the same bytes, which count once per reference. */
   readonly #shared = new Set<number>();
   #sharedLast = -1;
 
@@ -31,13 +31,12 @@ export class LiveExtents {
     this.add(position, -bytes);
   }
 
-  /** Live bytes of an extent. */
   of(extent: number): number {
     this.#load(extent);
     return this.#hotBytes;
   }
 
-  /** Somebody else may refer to what lies here, too. To be said when it is counted: of an extent without live bytes nothing is kept. */
+  /** Marks the extent at `position` as shared. Call it after `add`, because an empty extent is unmarked. */
   share(position: Position): void {
     if (position < 0) return;
     const extent = Math.floor(position / this.#extentBytes);
@@ -46,12 +45,12 @@ export class LiveExtents {
     this.#shared.add(extent);
   }
 
-  /** Likewise for all there is: nobody knows. */
+  /** Marks every extent as shared, for when it is unknown which ones are. */
   shareAll(): void {
     for (const extent of this.extents()) this.#shared.add(extent);
   }
 
-  /** The extents that are shared, for those who come after a restart. */
+  /** The shared extents, which a checkpoint stores. */
   get shared(): ReadonlySet<number> {
     return this.#shared;
   }
@@ -60,7 +59,7 @@ export class LiveExtents {
     this.#shared.add(extent);
   }
 
-  /** An extent whose figure may be too high. */
+  /** Whether the extent's count may be too high because of shared bodies. */
   isShared(extent: number): boolean {
     return this.#shared.has(extent);
   }
@@ -69,7 +68,7 @@ export class LiveExtents {
     return this.#shared.has(Math.floor(position / this.#extentBytes));
   }
 
-  /** What lies in the extent is referred to once each. */
+  /** Records that each body in the extent has only one reference. */
   unshare(extent: number): void {
     this.#sharedLast = -1;
     this.#shared.delete(extent);

@@ -1,45 +1,46 @@
 import type { BrokerError } from '../errors.js';
 import type { Position } from '../ports/journal.js';
 
-/** An entry that is written again when its commit fails, and what follows from it. */
+/** An entry that is written again if its commit fails, with its callbacks. */
 export interface Lasting {
   readonly entry: Uint8Array;
   readonly forced: boolean;
   readonly slots?: readonly number[];
-  /** Hears where its payload is, each time it is written. */
+  /** Called with the payload's position each time the entry is written. */
   readonly placed?: (position: Position) => void;
   readonly size?: number;
   readonly commit: () => void;
-  /** It waits to be written again, which may never be: whoever waits for it is told. More than once. */
+  /** Fails the waiting callers, because the retry may never happen. May be called more than once. */
   readonly refused?: (error: BrokerError) => void;
 }
 
-/** Entries written again after a failure, before it is known whether the journal takes any. */
+/** How many entries are retried first after a failure, to test whether the journal accepts writes. */
 export const FIRST_TRY = 16;
 
 /**
- * Entries that must be written before anything else: they say what already holds, and their commit failed. A journal that failed once
- * may go on failing for hours, so it is tried with a few of them, and with twice as many each time those were committed.
+ * Entries whose commit failed but whose changes are already applied in memory, so they must be written before
+ * anything else. A journal may keep failing for hours, so retries start with a few entries and double the
+ * number after each successful commit.
  */
 export class LostEntries {
   #entries: Lasting[] = [];
-  /** Of the loss that is being told, newest first. */
+  /** The entries of the failure that is being reported, newest first. */
   #lately: Lasting[] = [];
   #most = FIRST_TRY;
-  /** Memory that their entries hold. */
+  /** Total size of the entries. */
   bytes = 0;
 
   get size(): number {
     return this.#entries.length + this.#lately.length;
   }
 
-  /** Called newest first. A copy: the journal has written into the buffer it was given, and may look at it again. */
+  /** Called newest first. Copies the entry, because the journal may still use the original buffer. */
   add(lasting: Lasting): void {
     this.#lately.push({ ...lasting, entry: Buffer.from(lasting.entry) });
     this.bytes += lasting.entry.length;
   }
 
-  /** The loss has been told: what it took goes in front of what waits already, for that was not tried again. */
+  /** Ends the report of a failure. Its entries go before those already waiting, which were not retried. */
   tell(): void {
     this.#most = FIRST_TRY;
     this.#gather();
@@ -51,7 +52,7 @@ export class LostEntries {
     this.#lately = [];
   }
 
-  /** As many as are worth a try. */
+  /** Takes the entries for the next retry. */
   takeSome(): Lasting[] {
     return this.#take(this.#most);
   }
@@ -67,7 +68,7 @@ export class LostEntries {
     return taken;
   }
 
-  /** Tells those who wait. */
+  /** Fails the callers that wait for these entries. The entries stay queued. */
   refuse(error: BrokerError): void {
     this.#gather();
     for (const { refused } of this.#entries) refused?.(error);
@@ -78,7 +79,7 @@ export class LostEntries {
     this.bytes += bytesOf(entries);
   }
 
-  /** What `takeSome` gave was committed. */
+  /** Called when the entries from `takeSome` were committed. */
   succeeded(): void {
     this.#most *= 2;
   }

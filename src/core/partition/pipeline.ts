@@ -4,15 +4,15 @@ import type { Journal, JournalListener, Position } from '../ports/journal.js';
 import { EntryWriter } from './entry-writer.js';
 import { LostEntries, type Lasting } from './lost-entries.js';
 
-/** What waits for an entry: `commit` when it is durable (written, when unforced), `lose` when it never will be. */
+/** Waits for an entry: `commit` runs when it is durable (written, if unsynced), `lose` if it fails. */
 export interface PendingOperation {
   /** Set by the pipeline: where the entry begins. */
   position: Position;
-  /** Messages or events whose senders wait with it; none when absent. The same from its append to its end. */
+  /** How many messages or events it carries (default 0). Must not change while it is pending. */
   readonly size?: number;
-  /** Slots that arrive in their queues with it: a checkpoint taken meanwhile counts them as arrived. */
+  /** The slots that it enqueues. A checkpoint taken while it is pending counts them as enqueued. */
   readonly slots?: readonly number[];
-  /** What leaves with it: a checkpoint taken meanwhile still has it, and is followed by an entry that says so again. */
+  /** Acknowledgements in the same entry. A checkpoint taken meanwhile lacks them, so they are repeated. */
   readonly acks?: { readonly durable: boolean; write(writer: EntryWriter): void } | undefined;
   commit(): void;
   lose(error: BrokerError): void;
@@ -44,17 +44,18 @@ class LastingOperation implements PendingOperation {
 const NO_SLOTS: readonly number[] = [];
 
 /**
- * Memory that one operation holds until its commit, whatever it carries: itself, its promise, and the call of a client behind it
+ * Memory that any operation holds until its commit: the object, its promise and the client's request
  * (measured: 0.9 KiB in process, 2.8 KiB with a gRPC call).
  */
 const OPERATION_BYTES = 4096;
-/** Likewise for each of its messages, beside the bytes in the entry (measured: 0.1 KiB in process, 0.35 KiB with an AMQP publish). */
+/** Memory per message, on top of its entry bytes (measured: 0.1 KiB in process, 0.35 KiB over AMQP). */
 const MESSAGE_BYTES = 512;
 
 /**
- * The way from the core to its journal. Arrivals go out as entries of their own (`main`, `append`). Effects on messages that are
- * already there (hand-out, settlement) gather in the side entry and go out together at the end of the turn. An arrival may
- * overtake effects, never the other way round: what was handed out early has its entry in front of its effects.
+ * The write path from the core to its journal. Enqueues are written as entries of their own (`main`,
+ * `append`). Records about existing messages (dispatch, settlement) collect in the deferred batch, which is
+ * written at the end of the tick. An enqueue may overtake deferred records, but never the reverse, so the
+ * entry of a message that was dispatched early precedes the records about it.
  */
 export class Pipeline implements JournalListener {
   readonly main: EntryWriter;
@@ -64,27 +65,27 @@ export class Pipeline implements JournalListener {
   #sideForced = false;
   #sideWaiting: PendingOperation[] = [];
   #scheduled = false;
-  // Operations in order of their entries; those before #head are done.
+  // Operations in entry order. Those before #head are done.
   #pending: PendingOperation[] = [];
   #head = 0;
-  /** Messages of operations that wait, bytes that were put aside, and where the entries of those that wait begin. */
+  /** For `backlogBytes`: pending messages, bytes from `setAside`, and the start of uncommitted entries. */
   #messages = 0;
   #setAside = 0;
   #committedBelow: Position | undefined;
-  /** The newest entry was not forced: when it is written it is not on disk. */
+  /** The newest entry is unsynced, so its commit does not make it durable. */
   #loose = false;
   #closed: BrokerError | undefined;
   #refusal: BrokerError | undefined;
   readonly #lost = new LostEntries();
-  /** What to do when the journal is short of space. */
+  /** Called when the journal is short of space. */
   lacksSpace = NOTHING;
   /** See `JournalListener`. */
   tick = NOTHING;
   recoveryBytes = (): number => 0;
-  /** Some of what was lost is being written again. */
+  /** A retry of lost entries is in progress. */
   #retrying = false;
 
-  /** `afterCommit` runs once a committed group was applied, before the journal goes on. */
+  /** `afterCommit` runs after each group commit or failure is applied, before the journal continues. */
   constructor(journal: Journal, afterCommit: () => void) {
     this.#journal = journal;
     const memory = journal.arena?.bind(journal);
@@ -93,7 +94,7 @@ export class Pipeline implements JournalListener {
     this.#afterCommit = afterCommit;
   }
 
-  /** About how much memory is held by what waits for the journal: entries, operations, their messages, and what was put aside. */
+  /** Estimated memory held by uncommitted work: entries, operations, their messages and `setAside` bytes. */
   get backlogBytes(): number {
     const operations = this.#pending.length - this.#head + this.#lost.size;
     const written = this.#journal.position - (this.#committedBelow ?? this.#journal.position);
@@ -102,12 +103,12 @@ export class Pipeline implements JournalListener {
     return operations * OPERATION_BYTES + this.#messages * MESSAGE_BYTES + entries + this.#setAside;
   }
 
-  /** Something that holds already is to be written again: the next append or `flushSide` does, or `tryAgain` does by and by. */
+  /** Whether lost entries await a retry, by the next append or `flushSide`, or gradually by `tryAgain`. */
   get writesAgain(): boolean {
     return this.#lost.size > 0;
   }
 
-  /** Counts something that waits for its turn to be written: `bytes` and what an operation takes. Call what is returned at its end, once. */
+  /** Counts a queued operation of `bytes` in the backlog. Call the returned function once when it ends. */
   setAside(bytes: number): () => void {
     const held = OPERATION_BYTES + bytes;
     this.#setAside += held;
@@ -116,7 +117,7 @@ export class Pipeline implements JournalListener {
     };
   }
 
-  /** Appends the open entry of `writer`; `operation` hears what becomes of it. */
+  /** Appends the open entry of `writer` and reports the outcome to `operation`. */
   append(writer: EntryWriter, forced: boolean, operation: PendingOperation | undefined): Position {
     this.#writeLost();
     const position = this.#write(writer.take(), forced);
@@ -130,7 +131,7 @@ export class Pipeline implements JournalListener {
     return position;
   }
 
-  /** Likewise, unforced, for an entry about what already holds: when its commit fails, it is written again. */
+  /** Appends an unsynced entry for changes that are already applied. It is retried if its commit fails. */
   appendLasting(writer: EntryWriter, settled: () => void): void {
     this.#writeLost();
     const entry = this.#takeBehindMain(writer);
@@ -143,8 +144,8 @@ export class Pipeline implements JournalListener {
   }
 
   /**
-   * Likewise, forced unless it says otherwise, for messages that are nowhere else any more, or that somebody has already: `arrival`
-   * hears of the commit that succeeds in the end.
+   * Appends an entry, synced by default, for messages that exist nowhere else or were already delivered. It
+   * is retried after a failure, and its `commit` callback runs when an attempt succeeds.
    */
   appendKept(
     writer: EntryWriter,
@@ -154,7 +155,7 @@ export class Pipeline implements JournalListener {
     this.#lasting({ ...arrival, entry: writer.take(), forced: arrival.forced ?? true });
   }
 
-  /** Ends the open entry of `writer`; a small one is laid behind the arrivals, so that they stay one piece of memory. */
+  /** Ends the open entry of `writer`. A small one is copied into `main`'s arena to keep writes contiguous. */
   #takeBehindMain(writer: EntryWriter): Uint8Array {
     return !this.main.open && writer.size <= ADOPT_BYTES_MAX ? this.main.adopt(writer) : writer.take();
   }
@@ -177,14 +178,14 @@ export class Pipeline implements JournalListener {
     this.#pending.push(operation);
   }
 
-  /** An entry for the next append to begin with. For `lose`, which runs newest first: the last one called goes first. */
+  /** Queues an entry to precede the next append. Called from `lose`, so the last one queued goes first. */
   writeAgain(entry: Uint8Array): void {
     this.#lost.add({ entry, forced: false, commit: NOTHING });
   }
 
   /**
-   * At the end of a turn, and again later: when something was lost, a little of it first, and all else, the side entry too, when that
-   * was committed. While the disk is full, turns do not write all of it over and over.
+   * Flushes the deferred batch at the end of a tick or on a timer. If entries were lost, it retries a few of
+   * them first and writes the rest once those commit, so a full disk is not sent everything on every tick.
    */
   tryAgain(): void {
     if (this.#lost.size === 0 || this.#closed !== undefined) {
@@ -195,7 +196,7 @@ export class Pipeline implements JournalListener {
     try {
       this.#writeAgain(this.#lost.takeSome());
     } catch (caught) {
-      // The journal closed underneath.
+      // The journal was closed.
       this.#closed = BrokerError.from(caught);
       this.#lost.refuse(this.#closed);
       this.flushSide();
@@ -231,7 +232,7 @@ export class Pipeline implements JournalListener {
     }
   }
 
-  /** `operation` hears when everything appended before is committed; at once when nothing waits. */
+  /** Notifies `operation` when everything appended so far is committed, or at once if nothing is pending. */
   afterPending(operation: PendingOperation): void {
     const last = this.#pending[this.#pending.length - 1];
     if (last === undefined) {
@@ -242,7 +243,7 @@ export class Pipeline implements JournalListener {
     this.#push(operation);
   }
 
-  /** The side entry, to write a record to. It goes out at the end of this turn of the event loop at the latest. */
+  /** Returns the deferred batch, to add a record to. It is appended by the end of this tick. */
   side(sizeHint: number): EntryWriter {
     if (!this.#side.open) this.#side.begin(Math.max(sizeHint, SIDE_BYTES));
     if (!this.#scheduled) {
@@ -252,13 +253,13 @@ export class Pipeline implements JournalListener {
     return this.#side;
   }
 
-  /** Makes the side entry forced; `operation` hears when it is durable. Write at least one record first. */
+  /** Makes the deferred batch synced and notifies `operation` once it is durable. Write a record first. */
   forceSide(operation: PendingOperation | undefined): void {
     this.#sideForced = true;
     if (operation !== undefined) this.#sideWaiting.push(operation);
   }
 
-  /** `operation` hears when everything said so far is durable. */
+  /** Notifies `operation` when every record written so far is durable. */
   whenDurable(operation: PendingOperation): void {
     if (this.#loose || this.#lost.size > 0) this.side(0);
     if (this.#side.open) this.forceSide(operation);
@@ -270,7 +271,7 @@ export class Pipeline implements JournalListener {
     this.tryAgain();
   };
 
-  /** Sends the side entry out now: before anything whose record must come after it. */
+  /** Appends the deferred batch now. Call it before writing a record that must follow the batch. */
   flushSide(): void {
     if (this.#closed === undefined) this.#writeLost();
     if (!this.#side.open) return;
@@ -287,7 +288,7 @@ export class Pipeline implements JournalListener {
     try {
       position = this.#lasting({ entry, forced, commit: NOTHING });
     } catch (caught) {
-      // The journal closed underneath: whoever waits hears so, now and from here on.
+      // The journal was closed, so these and all later waiters fail.
       this.#closed = BrokerError.from(caught);
       for (const operation of waiting) operation.lose(this.#closed);
       return;
@@ -301,7 +302,7 @@ export class Pipeline implements JournalListener {
     for (;;) {
       const operation = pending[head];
       if (operation === undefined || operation.position >= below) break;
-      // Not kept until the list is cut: what it leads to would outlive the young generation.
+      // Drop the reference now, or the operation's objects would outlive V8's young generation.
       pending[head] = DONE;
       head++;
       this.#head = head;
@@ -315,20 +316,20 @@ export class Pipeline implements JournalListener {
 
   lost(from: Position, error: BrokerError): void {
     const pending = this.#pending;
-    // Newest first, so that each finds the state its own append left.
+    // Roll back newest first, so that each operation sees the state that its own append left.
     let kept = this.#head;
     while (kept < pending.length && (pending[kept]?.position ?? 0) < from) kept++;
     const gone = pending.splice(kept);
     for (const { size } of gone) this.#messages -= size ?? 0;
     for (const operation of gone.reverse()) operation.lose(error);
     this.#lost.tell();
-    // Who waits with the side entry waits for what comes before it, and that just failed.
+    // The deferred batch must follow the entries that just failed, so its waiters fail too.
     if (this.#lost.size > 0) for (const operation of this.#sideWaiting.splice(0)) operation.lose(error);
     const refusal = this.#closed ?? this.#refusal;
     if (refusal !== undefined) this.#lost.refuse(refusal);
     this.#compact();
     if (this.#pending.length === 0) this.#committedBelow = undefined;
-    // What was to force it is gone.
+    // The entry that would have synced the earlier ones may be among those lost.
     this.#loose = true;
     this.#afterCommit();
   }
@@ -349,15 +350,15 @@ export class Pipeline implements JournalListener {
   }
 
   /**
-   * Nobody waits any longer for what is to be written again: they are told now, and do not know whether it will be. `lasting`: from here
-   * on, too.
+   * Fails the callers that wait for lost entries. The entries may still be written, so the outcome is unknown
+   * to them. With `lasting`, callers that wait for entries lost later fail too.
    */
   refuseWaiters(error: BrokerError, lasting: boolean): void {
     if (lasting) this.#refusal = error;
     this.#lost.refuse(error);
   }
 
-  /** Ends it: what the side entry gathers from now on is refused. */
+  /** Flushes the deferred batch and refuses any records that are added to it later. */
   close(): void {
     this.flushSide();
     const error = new BrokerError('draining', 'The broker is shutting down');
@@ -368,11 +369,10 @@ export class Pipeline implements JournalListener {
 
 const NOTHING = (): void => undefined;
 
-/** Stands in the place of an operation that is done. */
 const DONE: PendingOperation = { position: -1, commit: NOTHING, lose: NOTHING };
 
-/** Side entries up to this size are copied behind the arrivals in front of them. */
+/** Deferred batches up to this size are copied into the main arena, after the preceding enqueues. */
 const ADOPT_BYTES_MAX = 64 * 1024;
 
-/** Room a side entry begins with; it grows when a turn has more to say. */
+/** Initial capacity of a deferred batch, which grows as needed. */
 const SIDE_BYTES = 4096;

@@ -9,14 +9,14 @@ import { Recovery } from './recovery.js';
 import { emptyState, recoveredState, type StoppedParts } from './stopped-state.js';
 
 /**
- * Everything a store holds: all parts of its state, and the bodies that it refers to. The state comes first, so that it is known where
- * each body belongs; earlier builds wrote it last.
+ * One item of an export: a part of the state, or a body that the state refers to. The state comes first, so
+ * that an import knows where each body belongs. Earlier versions wrote it last.
  */
 export type PortableItem =
   | { readonly kind: 'body'; readonly position: Position; readonly bytes: Uint8Array }
   | { readonly kind: 'state'; readonly bytes: Uint8Array };
 
-/** What was carried over. */
+/** Counts of what was exported or imported. */
 export interface PortableFigures {
   messages: number;
   events: number;
@@ -24,10 +24,10 @@ export interface PortableFigures {
   bytes: number;
 }
 
-/** Positions of bodies on their way: no journal has such, so that old and new places never meet. */
+/** Exported bodies get positions from here on. No journal reaches it, so old and new ones never collide. */
 const CARRIED_FROM = 2 ** 50;
 
-/** The state of a store as its journal tells it, and a body at a time. Nobody else may use the store meanwhile. */
+/** Yields a store's recovered state, then its bodies one by one. Nothing else may use the store meanwhile. */
 export async function* exportState(parts: StoppedParts): AsyncGenerator<PortableItem, PortableFigures> {
   const state = await recoveredState(parts);
   if (parts.journal.detectsDamage === true) await leaveOutDamaged(state);
@@ -61,8 +61,8 @@ async function leaveOutDamaged(state: PartitionState): Promise<void> {
 }
 
 /**
- * Likewise for several states, as one. `join` makes it of them, when no two of their bodies have the same place any more. Each journal
- * is closed behind its last body: what it read ahead goes with it.
+ * Exports several states as one. `join` merges them, after every body has been given a unique position. Each
+ * journal is closed after its last body, which frees its read-ahead memory.
  */
 export async function* exportStates(
   states: readonly PartitionState[],
@@ -94,7 +94,7 @@ export async function* exportStates(
   return figures;
 }
 
-/** Fills an empty store. Rejects with `precondition` when it is not; until it resolves, the store is of no use. */
+/** Imports into an empty store, or rejects with `precondition`. The store is unusable until this resolves. */
 export function importState(
   parts: StoppedParts,
   items: AsyncIterable<PortableItem>,
@@ -103,8 +103,8 @@ export function importState(
 }
 
 /**
- * Likewise for several stores. `divide` makes a state for each of them, in their order; `allInFirst`: the bodies came before the state,
- * and lie in the first store. That one is finished last.
+ * Imports into several stores. `divide` returns one state per store, in order. `allInFirst` means that the
+ * bodies preceded the state and were all written to the first store. The first store is finished last.
  */
 export async function importStates(
   stores: readonly [StoppedParts, ...StoppedParts[]],
@@ -154,14 +154,14 @@ export async function mustBeEmpty(journal: Journal): Promise<void> {
     throw new BrokerError('precondition', 'The store is not empty. Import into a new, empty store');
 }
 
-/** What one store gets of an import. */
+/** The part of an import that goes to one store. */
 interface Share {
   readonly state: PartitionState;
   readonly bodies: Bodies;
   readonly writer: BodyWriter;
 }
 
-/** Points the state at where its bodies were written. */
+/** Updates the state with the positions at which its bodies were written. */
 async function place({ state, bodies, writer }: Share): Promise<void> {
   await writer.flush();
   const carried = new Recovery(state);
@@ -171,7 +171,7 @@ async function place({ state, bodies, writer }: Share): Promise<void> {
       throw new BrokerError('invalid-argument', 'The export is incomplete: the body of a message is missing');
     carried.relocate(position, written);
   }
-  // Said anew: the file tells it by the extents of the journal it came from.
+  // Recompute the shared extents, because the export lists those of its source journal.
   const { live } = state.core.queues;
   for (const extent of [...live.shared]) live.unshare(extent);
   for (const position of bodies.shared) live.share(position);
@@ -180,7 +180,7 @@ async function place({ state, bodies, writer }: Share): Promise<void> {
 
 interface Bodies {
   readonly lengths: ReadonlyMap<Position, number>;
-  /** Those that several refer to. */
+  /** Bodies with more than one reference. */
   readonly shared: ReadonlySet<Position>;
 }
 

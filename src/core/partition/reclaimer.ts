@@ -12,7 +12,7 @@ const PAUSE_MS_MAX = 15_000;
 const FULL_DISK_COPY_SHARE = 1 / 64;
 /** While space is short, the extent being written is freed too, if it is empty and has reached this share of its size. */
 const CURRENT_EXTENT_SHARE_MIN = 1 / 16;
-/** The journal keeps two checkpoints, and the older one keeps the extents behind it. */
+/** The journal keeps two checkpoints, and retains the extents that replay from the older one needs. */
 const CHECKPOINTS_KEPT = 2;
 
 /** The steps of housekeeping that free extents. */
@@ -36,7 +36,7 @@ export class Reclaimer {
   #restAgainAt: number;
   /** The live bytes of sparse extents at the previous check. One that is still being consumed is not worth copying. */
   #sparseBefore = new Map<number, number>();
-  /** What the last complete attempt could not free: the same is not attempted again. */
+  /** The extents that the last complete attempt could not free, so that it is not repeated in vain. */
   #stuck = '';
 
   constructor(core: CoreContext, steps: ReclaimSteps) {
@@ -126,7 +126,7 @@ export class Reclaimer {
     await journal.flush();
   }
 
-  /** The finished extents that are empty or worth copying, and hold at most `most` live bytes, with those bytes. */
+  /** Maps each finished extent that is empty or worth compacting to its live bytes, if at most `most`. */
   #sparse(most: number): Map<number, number> {
     const { journal, limits } = this.#core;
     const current = Math.floor(journal.position / journal.extentBytes);

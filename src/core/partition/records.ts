@@ -4,8 +4,8 @@ import { bodyBytesAt } from '../message-codec.js';
 import type { Stored } from '../queue/message-table.js';
 
 /*
- * What an entry's payload holds: records, one after the other. Each is an effect that happened, with every choice already made
- * (sequences, times, targets), so that replaying them needs no clock, no settings and no policy.
+ * An entry's payload is a sequence of records. Each record describes an outcome, with its sequence numbers,
+ * times and targets already chosen, so replay needs no clock, settings or policy.
  */
 export const RecordType = {
   openChannel: 1,
@@ -28,11 +28,11 @@ export const RecordType = {
   aliasRemove: 18,
   relocate: 19,
   copies: 20,
-  /** What a rewind wrote before it went in slices; read, not written any more. */
+  /** Written by older versions, whose rewinds were not split into slices. Now only read. */
   reference: 21,
   stage: 22,
   rewound: 23,
-  /** An entry by itself, the last of a broker that ended in order and left no checkpoint: nothing it did is missing. */
+  /** A broker's last entry after a clean shutdown, for readers without its checkpoint: nothing was lost. */
   closed: 24,
 } as const;
 
@@ -111,7 +111,7 @@ export function readArrival(r: ByteReader): Arrival {
   };
 }
 
-/** Sequences as runs: count of runs, then first and length of each. Order is kept. */
+/** Writes sequences in order, as runs: the number of runs, then the first sequence and length of each. */
 export function writeSequences(w: ByteWriter, sequences: readonly number[]): void {
   let runs = 0;
   for (let i = 0; i < sequences.length; i++) {
@@ -140,23 +140,23 @@ export function readSequences(r: ByteReader, each: (sequence: number) => void): 
 /** Bits of a purge's scope. */
 export const PurgeBits = { ready: 1, delayed: 2, inFlight: 4 } as const;
 
-/** What replay does with each record. Positions are absolute; sequences come one by one. */
+/** Receives each record during replay. Positions are absolute, and runs of sequences are expanded. */
 export interface RecordVisitor {
   openChannel(channel: OpenChannel): void;
   channelSettings(id: number, settings: string): void;
   deleteChannel(id: number): void;
-  /** `payload` is absent for what refers to another message's bytes. */
+  /** `payload` is undefined for a copy that refers to another message's bytes. */
   send(arrival: Arrival, position: number, stored: Stored, payload: Uint8Array | undefined): void;
-  /** A message that enters its queue with the `rewound` record of its family, or not at all. */
+  /** A message that is enqueued only if the `rewound` record of its queue follows. */
   stage(arrival: Arrival, position: number, stored: Stored): void;
-  /** What the family held below this sequence is gone; what was staged from it on is in. */
+  /** Completes a rewind: removes the messages below `first` and enqueues those staged from `first` on. */
   rewound(queue: number, first: number): void;
   deliver(queue: number, at: number, leaseEndsAt: number, sequences: readonly number[]): void;
   remove(queue: number, sequences: readonly number[]): void;
   giveBack(back: GiveBack): void;
   extend(queue: number, leaseEndsAt: number, sequences: readonly number[]): void;
   transfer(fromQueue: number, sequence: number, arrival: Arrival): void;
-  /** `at`: Unix ms; delays that were over by then were so for the purge, too. */
+  /** `at` is in Unix ms. Messages whose delay had ended by then count as ready. */
   purge(queue: number, scope: number, belowSequence: number, at: number): void;
   logAppend(event: LoggedEvent): void;
   cursor(log: number, name: string, sequence: number): void;
@@ -168,13 +168,13 @@ export interface RecordVisitor {
   relocate(from: number, position: number, length: number): void;
 }
 
-/** A channel coming into being. `baseId` 0 = a queue or log of its own, else the family it is a sub-channel of. */
+/** A new channel. `baseId` is 0 for a queue or log, and the id of its queue for a message group. */
 export interface OpenChannel {
   readonly id: number;
   readonly kind: number;
   readonly name: string;
   readonly baseId: number;
-  /** As JSON; '' for a sub-channel. */
+  /** JSON, or '' for a message group. */
   readonly settings: string;
 }
 
@@ -187,7 +187,7 @@ export function writeOpenChannel(w: ByteWriter, c: OpenChannel): void {
   w.text(c.settings);
 }
 
-/** An event of a log; `position` and `length` are its message's in the journal. */
+/** An event of a log. `position` and `length` locate its message in the journal. */
 export interface LoggedEvent {
   readonly log: number;
   readonly sequence: number;
@@ -196,14 +196,14 @@ export interface LoggedEvent {
   readonly length: number;
 }
 
-/** Messages that go back to their queue. `newSequence` 0 = old place, else the first of their new sequences. */
+/** Requeued messages. `newSequence` is the first of their new sequences, or 0 to keep their place. */
 export interface GiveBack {
   readonly queue: number;
   readonly sequences: readonly number[];
   readonly newSequence: number;
   /** Unix ms; 0 = ready at once. */
   readonly delayedTo: number;
-  /** The delivery does not count. */
+  /** The delivery does not add to the receive count. */
   readonly uncounted: boolean;
 }
 
@@ -287,7 +287,7 @@ function visitRecord(position: number, r: ByteReader, v: RecordVisitor): void {
   }
 }
 
-/** Copies of bytes in the same entry, one after the other in one queue: queue, first sequence, time; then place and length of each. */
+/** Consecutive copies from this entry: queue, first sequence, time, count, then each offset and length. */
 function visitCopies(position: number, r: ByteReader, v: RecordVisitor): void {
   const queue = r.u32();
   const first = r.u64();
@@ -300,7 +300,7 @@ function visitCopies(position: number, r: ByteReader, v: RecordVisitor): void {
   }
 }
 
-/** The length of what lies at `offset` of the same entry, which comes next, and the length of its body. */
+/** Reads the length of the message at `offset` in this entry, and finds the length of its body. */
 function storedAt(r: ByteReader, offset: number): Stored {
   const length = r.u32();
   return { length, bodyBytes: bodyBytesAt(r.buffer, offset, length) };
@@ -349,7 +349,7 @@ function visitRareRecord(type: number, position: number, r: ByteReader, v: Recor
       const arrival = readArrival(r);
       const position = r.u64();
       const length = r.u32();
-      // How much of it is body stands with the message itself, elsewhere.
+      // This record has no body length, so the length of the whole message stands in for it.
       v.send(arrival, position, { length, bodyBytes: length }, undefined);
       return;
     }

@@ -27,14 +27,14 @@ interface Parts {
 }
 
 /**
- * Applies the records of the journal to a state that is a checkpoint's, or empty. Records about what is no longer there are
- * passed over: an unforced record before them may have been lost with the machine.
+ * Applies journal records to an empty state or one loaded from a checkpoint. Records about missing channels
+ * or messages are skipped, because an earlier unsynced record may have been lost in a machine crash.
  */
 export class Recovery implements RecordVisitor {
   readonly #parts: Parts;
-  /** Sequence to slot of families whose messages were looked for elsewhere than at the front. */
+  /** Sequence-to-slot indexes, built for a queue when a record names a message that is not at its front. */
   readonly #found = new Map<Family, Map<number, number>>();
-  /** Where the cleaner took bodies: old position to new. */
+  /** Maps the old position of each compacted body to its new one. */
   readonly #moved = new Map<number, number>();
 
   readonly #staged: StagedSlots;
@@ -65,14 +65,14 @@ export class Recovery implements RecordVisitor {
       });
       return;
     }
-    // A sub-channel's id is used again only after its former channel ran empty, as has a former channel of this name: if
-    // anything is staged there, its rewind was given up.
+    // A message group's id or name is reused only after the former group became empty. Anything still staged
+    // there belongs to an abandoned rewind.
     for (const former of [before, core.queues.byName.get(name)]) {
       if (former === undefined || core.queues.dropIfEmpty(former)) continue;
       this.#staged.dropIn(former);
       core.queues.dropIfEmpty(former);
     }
-    // Its queue may be gone, or have lived in memory only: then all that is known is that the id means something else now.
+    // The queue may be deleted or non-durable. The record then only shows that the id was reused.
     const family = core.queues.byId.get(baseId)?.family;
     if (family !== undefined) core.queues.directory.createSubChannel(id, channel, family);
   }
@@ -206,7 +206,7 @@ export class Recovery implements RecordVisitor {
         delayedTo: back.delayedTo,
         uncounted: back.uncounted,
       });
-      // Asked for here: looking for the slot may have made it.
+      // Fetched only now, because `#slot` may have just built the index.
       const index = this.#found.get(family);
       index?.delete(sequence);
       index?.set(core.queues.table.sequence(slot), slot);
@@ -287,14 +287,14 @@ export class Recovery implements RecordVisitor {
     this.#moved.set(from, position);
   }
 
-  /** After the last record: bodies that were moved are found in their new places, empty sub-channels go. */
+  /** Call after the last record. Updates the positions of moved bodies and drops empty message groups. */
   finish(): void {
     const { core, logs } = this.#parts;
     if (this.#moved.size > 0) relocateBodies(core, logs, (position) => this.#placeOf(position));
     this.#staged.dropAll();
     core.queues.keepsEmpty = false;
     for (const queue of core.queues.byId.values()) core.queues.dropIfEmpty(queue);
-    // An id may have been freed and taken again on the way here.
+    // An id may have been freed and reused during the replay.
     core.queues.directory.freeIds = [...new Set(core.queues.directory.freeIds)].filter(
       (id) => !core.queues.byId.has(id),
     );
@@ -332,7 +332,7 @@ function indexOf(core: CoreContext, family: Family): Map<number, number> {
   return index;
 }
 
-/** Points every message and event at the new place of its body (shared there as in the old one), where `placeOf` knows one. */
+/** Points messages and events at the new positions that `placeOf` returns. Shared bodies stay shared. */
 function relocateBodies(
   core: Pick<CoreContext, 'queues'>,
   logs: LogService,

@@ -1,9 +1,9 @@
 import { State } from '../queue/message-table.js';
 import type { PartitionState } from './checkpoint.js';
 
-/** Extents whose shared bodies are counted in one round: one pass over all messages, and a bit for each 8 bytes of each extent. */
+/** Shared extents measured per round. That takes one pass over all messages and a bit per 8 extent bytes. */
 const LOOKS_MAX = 8;
-/** No two messages begin within so many bytes: each has its own header in front. */
+/** Messages start at least this many bytes apart, because each has a header. */
 const GRAIN_BYTES = 8;
 
 interface Look {
@@ -12,19 +12,19 @@ interface Look {
 }
 
 /**
- * Finds the extents that hold little, for the cleaner. Live bytes are counted once for each that refers to them, so an extent with
- * bodies that many subscriptions share may look full for as long as one body waits: such are looked into, some each round.
+ * Finds extents with few live bytes, for compaction. Bytes count once per reference, so an extent whose
+ * bodies many subscriptions share can look full when it is not. A few such extents are measured each round.
  */
 export class SparseExtents {
   readonly #state: PartitionState;
-  /** The last one that was looked into: the next round goes on behind it. */
+  /** The last extent that was measured. The next round continues after it. */
   #lookedInto = -1;
 
   constructor(state: PartitionState) {
     this.#state = state;
   }
 
-  /** Those below `boundary` that are worth copying, the emptiest first, up to `bytesMax` in all. */
+  /** The extents below `boundary` that are worth compacting, emptiest first, up to `bytesMax` live bytes. */
   choose(boundary: number, bytesMax: number): Set<number> {
     const { journal, queues, limits } = this.#state.core;
     const { live } = queues;
@@ -53,7 +53,7 @@ export class SparseExtents {
     return chosen;
   }
 
-  /** Some of them, in turn. */
+  /** Picks the next extents to measure, in rotation. */
   #next(extents: readonly number[]): number[] {
     const behind = extents.filter((extent) => extent > this.#lookedInto);
     const some = behind.concat(extents.slice(0, extents.length - behind.length)).slice(0, LOOKS_MAX);
@@ -61,7 +61,7 @@ export class SparseExtents {
     return some;
   }
 
-  /** Bytes of the bodies in these extents, each body once. */
+  /** Measures the live bytes of these extents, counting each body once. */
   #lookInto(extents: readonly number[]): Map<number, Look> {
     const { journal, queues } = this.#state.core;
     const { extentBytes } = journal;
@@ -70,7 +70,7 @@ export class SparseExtents {
     const looks = new Map<number, Look>();
     for (const extent of extents)
       looks.set(extent, { begins: new Uint8Array(Math.ceil(bits / 8)), bytes: 0 });
-    // Neighbours lie in the same extent, as a rule.
+    // Cache the lookup, because consecutive messages are usually in the same extent.
     let extent = -1;
     let look: Look | undefined;
     const see = (position: number, length: number): void => {

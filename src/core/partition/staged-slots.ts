@@ -5,7 +5,7 @@ import type { Family, Queue } from '../queue/family.js';
 import type { Stored } from '../queue/message-table.js';
 import type { Arrival } from './records.js';
 
-/** What rewinds staged, while the journal is replayed: pending until the last record of their rewind says that they are in. */
+/** Messages staged by rewinds during replay. They stay pending until their rewind's final record. */
 export class StagedSlots {
   readonly #core: CoreContext;
   readonly #families = new Map<Family, { readonly slots: number[]; readonly queues: Queue[] }>();
@@ -29,7 +29,7 @@ export class StagedSlots {
     staged.queues.push(queue);
   }
 
-  /** Takes what the family held below `first`, and lets in what was staged from there on. Lower ones are of a rewind that was given up. */
+  /** Removes messages below `first` and enqueues those staged from there on, dropping abandoned rewinds. */
   letIn(family: Family, first: number): void {
     const { queues } = this.#core;
     const { table } = queues;
@@ -43,7 +43,7 @@ export class StagedSlots {
     });
   }
 
-  /** What was staged in one channel is not to be. */
+  /** Discards the messages staged in one channel. */
   dropIn(queue: Queue): void {
     const staged = this.#families.get(queue.family);
     if (staged === undefined) return;
@@ -59,17 +59,17 @@ export class StagedSlots {
     this.#families.set(queue.family, kept);
   }
 
-  /** What was staged is not to be. */
+  /** Discards the messages staged in a queue and its message groups. */
   drop(family: Family): void {
     this.#end(family, (queue, slot) => this.#core.queues.abandon(queue, slot));
   }
 
-  /** Likewise for all: their rewinds ended with the process. */
+  /** Discards all staged messages, because their rewinds were interrupted when the process ended. */
   dropAll(): void {
     for (const family of [...this.#families.keys()]) this.drop(family);
   }
 
-  /** The last first: each finds its place at the front. */
+  /** Visits the staged messages last first, so that each one is inserted at the front of its list. */
   #end(family: Family, end: (queue: Queue, slot: number) => void): void {
     const staged = this.#families.get(family);
     if (staged === undefined) return;

@@ -7,11 +7,11 @@ import type { RegistryEntry } from '../registry/types.js';
 import type { PartitionState } from './checkpoint.js';
 
 /*
- * Copies from one state that nothing serves to another. A channel gets the next id of its new state and is in all else what it was;
- * bodies keep their places.
+ * Copies channels between states that are not being served. A copy gets the next id of the target state and
+ * is otherwise identical. Bodies keep their positions.
  */
 
-/** The queues of a state, without their sub-channels. */
+/** The queues of a state, without their message groups. */
 export function familiesOf({ core }: PartitionState): Family[] {
   return core.queues.byId.values().flatMap((queue) => (queue.isSubChannel ? [] : [queue.family]));
 }
@@ -39,7 +39,7 @@ function copySlot(from: QueueStore, slot: number, to: QueueStore, queue: Queue):
   const state = table.state(slot);
   const deadline = from.deadlines.of(slot) ?? 0;
   to.arrivePicked(queue, copy);
-  // Before its history, to which a lease adds; the other states go by that.
+  // Lease before copying the receive history, which a lease changes. The other states need it copied first.
   if (state === State.inFlight) to.lease(queue, copy, enqueuedAt, deadline);
   const chunk = to.table.chunk(copy);
   chunk.count[to.table.index(copy)] = table.count(slot);
@@ -68,7 +68,7 @@ export function putEntry({ registry }: PartitionState, entry: RegistryEntry): vo
   registry.put(entry, JSON.stringify(entry.value).length);
 }
 
-/** The aliases, and the entries of the registry that are `wanted`. */
+/** Copies all aliases, and the registry entries that `wanted` accepts. */
 export function copyNames(
   from: PartitionState,
   to: PartitionState,
@@ -78,7 +78,7 @@ export function copyNames(
   for (const [alias, channel] of from.queues.channels.aliases) to.queues.channels.aliases.set(alias, channel);
 }
 
-/** What keeps numbers from being given twice: ids of channels, of which those of messages are minted, and sequences of queues that went. */
+/** Copies the counters that prevent reuse: channel ids (in message ids) and deleted queues' sequences. */
 export function countOn(from: PartitionState, to: PartitionState): void {
   const { ids } = to.queues.channels;
   ids.next = Math.max(ids.next, from.queues.channels.ids.next);

@@ -16,13 +16,13 @@ import { Recovery } from './recovery.js';
 import { RecordType, visitRecords } from './records.js';
 
 export interface StoppedParts {
-  /** Opened, not started; whoever opened it closes it. */
+  /** Opened but not started. The caller closes it. */
   readonly journal: Journal;
   readonly clock: Clock;
   readonly log: Log;
 }
 
-/** The state of a store as its journal tells it. Nothing serves it: no time passes in it, and nothing is written. */
+/** Recovers a store's state from its journal without serving it: no timers run, and nothing is written. */
 export async function recoveredState(parts: StoppedParts): Promise<PartitionState> {
   const { journal, clock } = parts;
   const state = emptyState(parts);
@@ -35,7 +35,7 @@ export async function recoveredState(parts: StoppedParts): Promise<PartitionStat
     visitRecords(position, payload, recovery);
   });
   recovery.finish();
-  // As a start does: where the state is carried to, nothing tells of the crash any more.
+  // Skip ahead as a normal start does, because the importing store will have no trace of the crash.
   if (crashed) {
     state.core.queues.directory.begin(clock.now());
     state.core.queues.directory.passOverLost();

@@ -2,7 +2,7 @@ import type { CoreContext } from '../core-context.js';
 import type { Position } from '../ports/journal.js';
 import { notOwner } from '../ports/tenure.js';
 
-/** `Journal.read` for a caller's sake. What a former owner looks for, the next one may have discarded: that is no damage. */
+/** `Journal.read`, but failures after leadership is lost become `notOwner`: the data may be discarded. */
 export function readStored(
   { journal, tenure }: Pick<CoreContext, 'journal' | 'tenure'>,
   position: Position,

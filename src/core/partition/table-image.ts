@@ -2,17 +2,17 @@ import type { CoreContext } from '../core-context.js';
 import type { Queue } from '../queue/family.js';
 import { Chunk, CHUNK_SLOTS, SLOT_BYTES, State } from '../queue/message-table.js';
 
-/* The message table as it stands in a checkpoint, behind the description: see `checkpoint.ts`. */
+/* The message table's format in a checkpoint, where it follows the description. See `checkpoint.ts`. */
 const CHUNK_BYTES = CHUNK_SLOTS * SLOT_BYTES;
-/** Chunks of format 1 end before the bytes of bodies, and are whole. Format 2 was never released. */
+/** Format 1 chunks lack the `bodyBytes` column and are always stored whole. Format 2 was never released. */
 const CHUNK_BYTES_1 = CHUNK_BYTES - CHUNK_SLOTS * 4;
 
-/** Room for the copy of a chunk, written to once: the first write to a page costs several times what the copy does. */
+/** A buffer for a chunk's copy. It is filled now, because page faults cost several times the copy itself. */
 export function blankChunk(): Uint8Array {
   return new Uint8Array(CHUNK_BYTES).fill(1);
 }
 
-/** A copy of the first `slots` of a chunk; a whole one takes one of `blanks`, while there are some. */
+/** Copies the first `slots` slots of a chunk. A full chunk uses a buffer from `blanks` if one is left. */
 export function usedOf(chunk: Chunk, slots: number, blanks: Uint8Array[]): Uint8Array[] {
   if (slots >= CHUNK_SLOTS) {
     const copy = blanks.pop() ?? new Uint8Array(CHUNK_BYTES);
@@ -24,7 +24,7 @@ export function usedOf(chunk: Chunk, slots: number, blanks: Uint8Array[]): Uint8
   );
 }
 
-/** A chunk with the first `slots` of it read from `data`. */
+/** Builds a chunk whose first `slots` slots are read from `data`. */
 function chunkOf(data: Uint8Array, slots: number): Chunk {
   const chunk = new Chunk();
   const bytes = chunk.memory;
@@ -43,12 +43,12 @@ function chunkOf(data: Uint8Array, slots: number): Chunk {
 function chunkOfFormat1(data: Uint8Array): Chunk {
   const chunk = new Chunk();
   chunk.memory.set(data.subarray(0, CHUNK_BYTES_1));
-  // As format 1 counted them.
+  // Format 1 counted the whole message length as body bytes.
   chunk.bodyBytes.set(chunk.length);
   return chunk;
 }
 
-/** Fills the empty table from `data[at..]`, and counts its messages into their queues. `inPlace`: whole chunks are not copied. */
+/** Fills the empty table from `data[at..]` and updates queue counts. `inPlace`: full chunks aren't copied. */
 export function restoreTable(
   core: CoreContext,
   source: {
@@ -73,7 +73,7 @@ export function restoreTable(
   }
   const arriving = new Set(source.arriving);
   const picked: number[] = [];
-  // Free: what never came to be, and what lived in memory only.
+  // Also free the slots of messages that were never enqueued or were held in memory only.
   const isFree = (chunk: Chunk, i: number, slot: number): boolean =>
     chunk.state[i] === State.free ||
     (chunk.state[i] === State.pending && !arriving.has(slot)) ||

@@ -2,8 +2,8 @@ import type { DurationHistogram } from '../../base/duration-histogram.js';
 import { BrokerError } from '../errors.js';
 
 /**
- * Place of a byte in the journal: whole, rising, never reused, below 2^53. Position p lies in extent
- * floor(p / extentBytes); an entry never crosses the start of an extent unless it is larger than one.
+ * A byte offset in the journal: an increasing integer below 2^53 that is never reused. Position p is in
+ * extent floor(p / extentBytes). An entry crosses an extent boundary only if it is larger than an extent.
  */
 export type Position = number;
 
@@ -22,7 +22,7 @@ export class DamagedBytes extends BrokerError {
   readonly reason: string;
   /** Where the operator finds a copy of the bytes; undefined when there is none. */
   readonly kept: { readonly file: string; readonly offset: number } | undefined;
-  /** The bytes as they were found, where they are still at hand. */
+  /** The damaged bytes, if they are available. */
   readonly bytes: Uint8Array | undefined;
 
   constructor(reason: string, kept?: DamagedBytes['kept'], bytes?: Uint8Array) {
@@ -34,15 +34,15 @@ export class DamagedBytes extends BrokerError {
 }
 
 export interface JournalListener {
-  /** Every forced entry with a position below this is durable, every unforced one written. Called in order, once a group. */
+  /** Synced entries below this position are durable, unsynced ones written. Called per group, in order. */
   committed(below: Position): void;
   /**
-   * Entries at or above `from` that were appended until now are not part of the log. Later appends may succeed, at new
-   * positions; once one of those is durable the lost ones are gone for good. Should the process end before that, a restart may
-   * find the first ones of them after all: as with any failed call, the outcome is then unknown.
+   * The entries appended so far at or above `from` have failed. Later appends may succeed at new positions,
+   * and once one of them is durable, the failed entries are gone permanently. If the process ends before
+   * that, a restart may still find the first of them: as with any failed call, the outcome is unknown.
    */
   lost(from: Position, error: BrokerError): void;
-  /** Space is short; said again and again while it is. Whoever can give something up does so now. */
+  /** Called repeatedly while space is short. The listener should free what it can. */
   lacksSpace?(): void;
   /** Called about once a second while space is not short, by a journal that should shrink when nothing is being written. */
   tick?(): void;
@@ -56,7 +56,7 @@ export interface Checkpoint {
   readonly data: Uint8Array;
 }
 
-/** Read at scrape time: finding it may take a look at everything that is stored. */
+/** Read only at scrape time, because computing it may scan the whole store. */
 export interface JournalSpace {
   readonly freeBytes: number;
   readonly usedBytes: number;
@@ -76,63 +76,65 @@ export interface JournalStats {
 }
 
 /**
- * An append-only log of atomic entries, the only thing that makes anything durable. Life: `checkpoint`, `replay`, `start`,
- * then everything else, then `close`. Nothing here throws synchronously but `append` after close.
+ * An append-only log of atomic entries, and the broker's only durable storage. Call `checkpoint`, `replay`
+ * and `start` in that order first, and `close` last. Only `append` after `close` throws synchronously.
  */
 export interface Journal {
   readonly extentBytes: number;
   /**
-   * End of the log: everything appended before lies below, everything appended later at or above. A checkpoint written for it
-   * covers everything appended before.
+   * The end of the log: earlier appends are below it, and later ones at or above it. A checkpoint written for
+   * this position covers all earlier appends.
    */
   readonly position: Position;
-  /** Why sends are refused now, as people read it; undefined: they are not. Settling goes on. Asked for every send. */
+  /** The text of the resource alarm, if any. It blocks sends but not settlements. Read on every send. */
   readonly shortage: string | undefined;
-  /** Nothing is written any more until it is opened again. */
+  /** The journal has failed and writes nothing until it is reopened. */
   readonly broken: boolean;
 
-  /** The data of `checkpoint` is the caller's alone, to keep and to change. */
+  /** The caller may keep and modify the data that `checkpoint` returns. */
   readonly givesCheckpointAway?: boolean;
   /** `read` may reject with `DamagedBytes`. */
   readonly detectsDamage?: boolean;
 
-  /** The newest whole checkpoint, or undefined. */
+  /** The newest intact checkpoint, or undefined. */
   checkpoint(): Promise<Checkpoint | undefined>;
-  /** Visits every whole entry from `from` on, in order: position of its first payload byte, and the payload. */
+  /** Visits each complete entry from `from` on, in order, with its payload and the payload's position. */
   replay(from: Position, visit: (position: Position, payload: Uint8Array) => void): Promise<void>;
   /** Opens for writing. */
   start(listener: JournalListener): void;
 
   /**
-   * Memory of `bytes` to lay entries into; nothing is laid into `former`, which came from here, any more. A journal that has
-   * this uses the memory again: whatever else is in it must have been appended, and be read through the journal alone.
+   * Allocates an arena of `bytes` for entries and takes back `former`, the previous one. The journal reuses
+   * arenas, so everything in `former` must have been appended and may be read only through the journal.
    */
   arena?(bytes: number, former: Buffer): Buffer;
 
   /**
-   * Queues one entry: `entry` holds ENTRY_HEADER_BYTES of room, then the payload. Returns the position of the first payload
-   * byte. The buffer belongs to the journal from here on and must not change. It is atomic: whole or absent after a crash.
-   * `forced` entries are durable when `committed` passes them; unforced ones ride along or go out within a few ms unsynced.
+   * Queues one entry: ENTRY_HEADER_BYTES of free space, then the payload. Returns the payload's position. The
+   * journal owns the buffer from now on, and it must not change. After a crash, the entry is whole or absent.
+   * A synced (`forced`) entry is durable once `committed` passes it. An unsynced one joins the next commit,
+   * or is written without a sync within a few ms.
    */
   append(entry: Uint8Array, forced: boolean): Position;
 
   /** The bytes at [position, position + length) when they are in memory, else undefined. The view is read-only. */
   peek(position: Position, length: number): Uint8Array | undefined;
-  /** Reads bytes from the store, reading ahead so that `peek` finds its neighbours. Never returns bytes that are known to be damaged. */
+  /** Reads from the store, and reads ahead for `peek`. Never returns bytes that are known to be damaged. */
   read(position: Position, length: number): Promise<Uint8Array>;
 
   /** Resolves when everything appended before is durable. */
   flush(): Promise<void>;
-  /** Stores a checkpoint atomically; older ones go. Resolves when it is durable. */
+  /** Stores a checkpoint atomically and deletes older ones. Resolves when it is durable. */
   writeCheckpoint(position: Position, parts: readonly Uint8Array[]): Promise<void>;
   /**
-   * Extents that hold anything, rising. After a restart some may be there that nothing refers to any more (a crash came
-   * between `discard` and the deletion): whoever knows discards them again.
+   * The non-empty extents, in ascending order. A crash between `discard` and the deletion can leave
+   * unreferenced extents in the list, which the caller must discard again.
    */
   extents(): readonly number[];
   /**
-   * Extents that nothing refers to any more and that lie below the last checkpoint. The journal may keep them for a while, and forgets about those
-   * it still keeps when entries are lost: one of these may say why nothing refers to them. Whoever knows discards them again.
+   * Releases unreferenced extents below the last checkpoint. The journal may delay the deletion. It cancels
+   * pending deletions when entries are lost, because those entries may be what emptied the extents. The
+   * caller must then discard them again.
    */
   discard(extents: readonly number[]): void;
   /** The extents that can only be freed together with this one, itself included. Default: each extent is freed by itself. */

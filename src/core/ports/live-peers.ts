@@ -1,24 +1,24 @@
 /**
- * The other nodes, as live traffic sees them: messages one way, at most once. Those between two members keep their order.
- * An implementation gathers what is sent in one turn.
+ * Carries live events and requests to other nodes as one-way messages, at most once, and in order between any
+ * two members. An implementation batches the messages sent in one tick.
  */
 export interface LivePeers {
   /** This node's name, unique among the members. */
   readonly self: string;
-  /** Rejects when it is not known to have arrived. */
+  /** Rejects if the delivery is not confirmed. */
   send(member: string, message: Uint8Array): Promise<void>;
-  /** Tells of members that are there already and of those to come. Called once, before anything is sent. */
+  /** Reports current and future members to `handlers`. Called once, before anything is sent. */
   attach(handlers: LivePeerHandlers): void;
 }
 
 export interface LivePeerHandlers {
   joined(member: string): void;
   left(member: string): void;
-  /** A view: it may be kept, and does not change. Must not throw. */
+  /** `message` is a view that never changes, so the handler may keep it. Must not throw. */
   message(from: string, message: Uint8Array): void;
 }
 
-/** Nobody else is there. */
+/** For a broker without other nodes. */
 export const NO_PEERS: LivePeers = {
   self: 'local',
   send: () => Promise.resolve(),

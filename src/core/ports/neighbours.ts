@@ -1,31 +1,31 @@
 import type { ChannelName } from '../channel-name.js';
 import type { QueueSettings } from '../queue/types.js';
 
-/** The partition that holds the registry, and the channels that were given no other place. */
+/** The controller partition, which holds the registry and the channels that are placed nowhere else. */
 export const HOME = 0;
 
-/** Where a channel is. */
+/** The location of a channel. */
 export interface Place {
   readonly partition: number;
-  /** Tells it from an earlier channel of its name. */
+  /** Distinguishes the channel from an earlier one with the same name. */
   readonly incarnation?: string;
 }
 
-/** The other partitions of a cluster, as one of them sees them. What it has for their channels goes through its outbox. */
+/** A partition's view of its peer partitions. Messages for their channels go through its outbox. */
 export interface Neighbours {
-  /** The number of the partition that asks. */
+  /** This partition's own number. */
   readonly partition: number;
-  /** The channel behind a name, by the cluster's aliases. */
+  /** Resolves a name through the cluster's aliases. */
   resolve(name: ChannelName): ChannelName;
-  /** Where the queue of this real name (or the family of this sub-channel) is; undefined when there is none. */
+  /** Locates the queue with this real name, or the queue of this message group, if there is one. */
   queueAt(name: ChannelName): (Place & { readonly settings: QueueSettings }) | undefined;
   logAt(name: ChannelName): Place | undefined;
-  /** No new channel gets a lower id: messages that were imported may have ids that were minted of those. */
+  /** The lowest id for a new channel. Imported messages may have ids derived from lower channel ids. */
   firstChannelId(): number;
-  /** Gives letters to `acceptLetters` of a partition, which may be this one. Rejects when it is not known that they are durable there. */
+  /** Calls `acceptLetters` on a partition, possibly this one. Rejects unless known to be durable there. */
   deliver(partition: number, letters: Uint8Array): Promise<void>;
-  /** Makes those of these queues at home that exist nowhere. */
+  /** Creates on the controller partition those of these queues that do not exist anywhere. */
   createAtHome(queues: readonly ChannelName[]): Promise<void>;
-  /** Memory that the other partitions of this node take: the watermark is for all together. */
+  /** Memory used by this node's other partitions, because the memory limit applies to their sum. */
   memoryBytes(): number;
 }

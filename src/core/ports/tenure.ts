@@ -1,15 +1,15 @@
 import { BrokerError } from '../errors.js';
 
 /**
- * This node's right to speak for the journal. The journal itself refuses what a deposed owner appends; this is for what is answered
- * from memory. Asked at every operation, so it must be cheap.
+ * Whether this node leads the partition. The journal itself rejects a fenced leader's appends, so this guards
+ * only answers from memory. Every operation checks it, so it must be cheap.
  */
 export interface Tenure {
-  /** False from the moment on when another node may have taken over, whatever this one slept through. */
+  /** False as soon as another node may have taken over, even if this process was suspended meanwhile. */
   readonly held: boolean;
 }
 
-/** Of a broker that has its journal to itself. */
+/** For a broker that is the only user of its journal. */
 export const UNCONTESTED: Tenure = { held: true };
 
 export function notOwner(): BrokerError {

@@ -3,47 +3,47 @@ import type { Clock, Timer } from '../../base/clock.js';
 import type { Batch } from './batch.js';
 import type { Committer } from './committer.js';
 
-/** A batch of this size goes out before the turn ends, beside the one that is being written. */
+/** A batch of this size is written before the tick ends, in parallel with the write in progress. */
 const BATCH_BYTES_MAX = 512 * 1024;
-/** Runs of a batch, below what the system takes in one call. */
+/** Buffers per batch, kept below the system's limit for one vectored write. */
 const BATCH_RUNS_MAX = 1000;
-/** An unforced entry waits this long for a forced one to ride with. */
+/** How long an unsynced entry waits to share the commit of a synced one. */
 const UNFORCED_DELAY_MS = 2;
 /**
- * How long a commit waits for callers that are about to come back: those the commit before it has just answered. A commit costs
- * the processor more than a dozen entries do, so one for all of them beats two for a few each.
+ * How long a commit waits for the callers that the previous commit just answered to send again. A commit
+ * costs more CPU than a dozen entries, so one large commit is cheaper than two small ones.
  */
 const GATHER_MS = 0.5;
-/** So many entries are worth a commit of their own: it goes out while the callers of the one before are being served. */
+/** A batch with this many entries is committed while the previous commit's callers are being answered. */
 const WORTH_ENTRIES = 64;
-/** So many bytes wait for nobody at the end of a turn, not for the batch being written either: a few callers with much each fill no count. */
+/** A batch of this size is written at the end of the tick without waiting, even if it has few entries. */
 const WORTH_BYTES = 32 * 1024;
 /**
- * Entries that are worth a commit of their own while as many more are encoded. Fewer are not: where one processor serves and writes, each
- * commit costs it more than the disk would wait.
+ * The fewest entries that are committed early while as many more are encoded. For fewer, the CPU cost of the
+ * extra commit exceeds the disk wait that it saves, when one core both serves and writes.
  */
 const HALF_ENTRIES = 128;
 
 export interface BatchQueueOptions {
   readonly committer: Committer;
   readonly clock: Clock;
-  /** A turn that `endTurn` was called in is over. */
+  /** Called at the end of a tick in which `endTurn` was called. */
   readonly onTurnEnded: () => void;
 }
 
-/** Batches on their way to the disk: the one that gathers entries, those that are full, and when each goes out. */
+/** Holds the open batch and the full batches that wait for the disk, and decides when each is written. */
 export class BatchQueue {
-  /** The one that entries are added to. */
+  /** The batch that new entries are added to. */
   open: Batch | undefined;
-  /** Bytes taken and not yet committed. */
+  /** Bytes appended but not yet committed. */
   pendingBytes = 0;
   readonly #o: BatchQueueOptions;
   readonly #committer: Committer;
   #full: Batch[] = [];
   #turnEnds = false;
-  /** Entries of the newest batch that began to be written. */
+  /** The number of entries in the last batch whose write began. */
   #takenEntries = 0;
-  /** Entries that may be expected soon: those of the commit that ended last, and those that waited for its end. */
+  /** Entries expected soon: as many as the last commit had, plus those that waited for it. */
   #expected = 0;
   #committedAt = -Infinity;
   #due = false;
@@ -62,7 +62,7 @@ export class BatchQueue {
     if (batch.bytes >= BATCH_BYTES_MAX || batch.runs >= BATCH_RUNS_MAX) {
       this.#sendOpen();
     } else if (forced) {
-      // Half of those who are expected: the disk writes theirs while the other half is encoded. With one batch of all, each would wait for the other.
+      // Write half of the expected entries now, so that the disk works while the other half is encoded.
       if (batch.entries >= Math.max(HALF_ENTRIES, this.#expected / 2) && this.#committer.hasRoom)
         this.#sendOpen();
       else if (!this.#due && !this.#turnEnds) this.endTurn();
@@ -71,14 +71,14 @@ export class BatchQueue {
     }
   }
 
-  /** Nothing more is added to the open batch. */
+  /** Closes the open batch to further entries. */
   closeOpen(): void {
     if (this.open === undefined) return;
     this.#full.push(this.open);
     this.open = undefined;
   }
 
-  /** What is open goes out as soon as the disk takes it. */
+  /** Makes the open batch due, so that it is written as soon as the disk is free. */
   hurry(): void {
     this.#due = this.open !== undefined;
   }
@@ -104,7 +104,7 @@ export class BatchQueue {
     }
   }
 
-  /** A commit ended; `answer` tells its callers, who are expected to come back. */
+  /** Called after a commit. `answer` notifies its callers, which are expected to send again. */
   committed(answer: () => void): void {
     this.pendingBytes = this.#full.reduce((sum, batch) => sum + batch.bytes, this.open?.bytes ?? 0);
     this.#expected = this.#takenEntries + (this.open?.entries ?? 0);
@@ -113,7 +113,7 @@ export class BatchQueue {
     if (this.open?.forced === true && !this.#due && !this.#turnEnds) this.endTurn();
   }
 
-  /** Gives up what waits, oldest first. */
+  /** Removes and returns the waiting batches, oldest first. */
   clear(): Batch[] {
     this.closeOpen();
     const given = this.#full;
@@ -126,7 +126,7 @@ export class BatchQueue {
     this.#timer?.cancel();
   }
 
-  /** Everything that this turn of the event loop appends goes out together, and what the next ones bring while it is worth it. */
+  /** Schedules a commit for the end of this tick, or a later tick while more entries are expected. */
   endTurn(): void {
     if (this.#turnEnds) return;
     this.#turnEnds = true;
@@ -143,9 +143,9 @@ export class BatchQueue {
       return;
     }
     this.#turnEnds = false;
-    // While a batch is being written, its end looks again: until then more may come.
+    // The batch being written checks again when it finishes, and more entries may arrive until then.
     if (this.#committer.busy && !this.#committer.hurried) return;
-    // What was open may have gone out already, behind the batch that was being written.
+    // The open batch may already have been written, right after the previous one.
     this.hurry();
     this.#committer.pump();
   };

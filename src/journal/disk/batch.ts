@@ -10,13 +10,13 @@ export class Batch {
   forced = false;
   entries = 0;
   state: 'gathering' | 'writing' | 'written' | 'failed' = 'gathering';
-  /** Nothing follows in its segment. */
+  /** This is the last batch of its segment. */
   last = false;
   durable = false;
   startedAt = 0;
-  /** The first entry, to be stamped again with what is known when the write begins. */
+  /** The first entry, whose header is updated with the durable position when the write begins. */
   first: Uint8Array | undefined;
-  /** Pieces of memory that its entries lie in. */
+  /** The number of contiguous buffers that hold its entries. */
   runs = 0;
   readonly #recent: RecentBytes;
 
@@ -39,7 +39,7 @@ export class Batch {
     this.entries += 1;
   }
 
-  /** Its runs, ready to be written one after the other. */
+  /** Its contiguous buffers, in write order. */
   buffers(): Uint8Array[] {
     return this.#recent.buffers(this.start, this.end);
   }

@@ -3,7 +3,7 @@ import type { Segment } from './segments.js';
 import type { VerifiedReads } from './verified-reads.js';
 import { copyOf, isCopied } from '../recent/views.js';
 
-/** Memory of blocks that were given up, kept for the next ones, as a share of the blocks: so many may be on their way at once. */
+/** Buffers of evicted blocks kept for reuse, as a share of `blocksMax`. This covers concurrent loads. */
 const SPARE_SHARE = 1 / 8;
 const NO_BYTES = Buffer.alloc(0);
 
@@ -11,37 +11,37 @@ export type BlockSource = Pick<VerifiedReads, 'at' | 'fill'>;
 
 export interface BlockCacheOptions {
   readonly blockBytes: number;
-  /** This much of both neighbours is read with a block, so that few messages and few entries lie across its borders. */
+  /** Extra bytes read on both sides of a block, so that few messages and entries cross its boundaries. */
   readonly overlapBytes: number;
   readonly blocksMax: number;
 }
 
 export interface Block {
   readonly number: number;
-  /** The verified bytes. Empty once the block was given up: its memory may hold another by then. */
+  /** The verified bytes. Empty after eviction, because the memory may then hold another block. */
   bytes: Buffer;
   readonly start: Position;
   /** How far the disk was read. Between the end of `bytes` and this position, verification failed or was not needed. */
   readonly readTo: Position;
-  /** What `bytes` are a part of, and where in it they begin. */
+  /** The buffer that backs `bytes`, and their offset in it. */
   readonly memory: ArrayBufferLike;
   readonly offset: number;
-  /** It was asked for since it was last passed over. */
+  /** The block was accessed since eviction last skipped it. */
   used: boolean;
-  /** A reader found something in it. */
+  /** A read has been served from this block. */
   entered: boolean;
-  /** Somebody has a view of it, and nobody knows for how long. */
+  /** A caller holds a view of the block for an unknown time, so its memory cannot be reused. */
   shared: boolean;
 }
 
 /**
- * Pieces of the store in memory, the oldest that nobody asked for lately given up first (second chance). Their memory is used again: blocks outlive the young
- * generation, and whoever drains a backlog reads hundreds of them a second.
+ * Caches blocks of the store, with second-chance eviction. Their buffers are reused, because blocks outlive
+ * V8's young generation and draining a backlog reads hundreds of them per second.
  */
 export class BlockCache {
   readonly #source: BlockSource;
   readonly #o: BlockCacheOptions;
-  /** By number, the oldest first. */
+  /** By block number, oldest first. */
   readonly #blocks = new Map<number, Block>();
   readonly #loading = new Map<number, Promise<Block>>();
   readonly #spares: ArrayBufferLike[] = [];
@@ -55,7 +55,7 @@ export class BlockCache {
     return Math.floor(position / this.#o.blockBytes);
   }
 
-  /** Whether a block is there or on its way. */
+  /** Whether a block is cached or being loaded. */
   has(number: number): boolean {
     return this.#blocks.has(number) || this.#loading.has(number);
   }
@@ -86,12 +86,12 @@ export class BlockCache {
     return loading;
   }
 
-  /** Reads a block ahead of time, when all of it is written. */
+  /** Reads a block ahead of time, if it is completely written. */
   prefetch(number: number): void {
     if (this.has(number)) return;
     const segment = this.#source.at(number * this.#o.blockBytes);
     if (segment === undefined || segment.end < (number + 1) * this.#o.blockBytes) return;
-    // Whoever needs the block asks again, and then sees the error.
+    // A reader that needs the block loads it again and sees the error then.
     this.load(number, segment).catch(() => undefined);
   }
 
@@ -157,7 +157,7 @@ function holds(block: Block, position: Position, length: number): boolean {
   return at >= 0 && at + length <= block.bytes.length;
 }
 
-/** The bytes at [position, position + length) when the block holds them all: the caller's for as long as it likes. */
+/** The bytes at [position, position + length), if the block holds them all. The caller may keep them. */
 export function view(block: Block, position: Position, length: number): Uint8Array | undefined {
   if (!holds(block, position, length)) return undefined;
   const at = position - block.start;

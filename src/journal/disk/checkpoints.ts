@@ -12,7 +12,7 @@ import { checkpointName, parseCheckpointName } from './layout.js';
 const MAGIC = Buffer.from('PMQCHKPT', 'latin1');
 const HEADER_BYTES = 24;
 const TRAILER_BYTES = 4;
-/** The newest one, and one to fall back to when it is damaged. */
+/** The newest checkpoint, and one to fall back to if that is damaged. */
 const KEPT = 2;
 
 interface KnownCheckpoint {
@@ -34,7 +34,7 @@ export class Checkpoints {
     this.#log = log;
   }
 
-  /** Entries below this are needed by no checkpoint. */
+  /** No checkpoint needs the entries below this position. */
   get oldest(): Position {
     return this.#known[0]?.position ?? 0;
   }
@@ -47,14 +47,14 @@ export class Checkpoints {
     return this.#known.reduce((sum, known) => sum + known.bytes, 0);
   }
 
-  /** The newest whole one. Damaged ones are reported, and passed over for an older one. */
+  /** Loads the newest intact checkpoint. Damaged ones are logged and skipped. */
   async load(): Promise<Checkpoint | undefined> {
     const positions = await listCheckpoints(this.#files, this.#directory);
     let found: Checkpoint | undefined;
     for (const position of positions.reverse()) {
       const path = join(this.#directory, checkpointName(position));
       if (found !== undefined) {
-        // Kept to fall back to, and read only then.
+        // A fallback checkpoint is read only when it is needed.
         this.#known.unshift({ position, bytes: await dataBytesOf(this.#files, path) });
         continue;
       }
@@ -69,7 +69,7 @@ export class Checkpoints {
     return found;
   }
 
-  /** Stores one durably, then lets go of those beyond `kept`. */
+  /** Stores a checkpoint durably, then deletes all but the newest `kept`. */
   async write(position: Position, parts: readonly Uint8Array[], kept = KEPT): Promise<void> {
     const name = checkpointName(position);
     const bytes = parts.reduce((sum, part) => sum + part.byteLength, 0);
@@ -87,7 +87,7 @@ export class Checkpoints {
     await this.#removeOthers();
   }
 
-  /** Damaged and left over ones go too, now that there is a newer one. */
+  /** Deletes every checkpoint file that is not in `#known`, including damaged and leftover ones. */
   async #removeOthers(): Promise<void> {
     for (const position of await listCheckpoints(this.#files, this.#directory)) {
       if (this.#known.some((known) => known.position === position)) continue;
@@ -96,13 +96,13 @@ export class Checkpoints {
   }
 }
 
-/** Bytes of data by the length of the file; 0 when that cannot be told. */
+/** The data size, derived from the file's length, or 0 if that cannot be read. */
 async function dataBytesOf(files: FileLayer, path: string): Promise<number> {
   const size = await withFile(files, path, (file) => file.size()).catch(() => 0);
   return Math.max(0, size - HEADER_BYTES - TRAILER_BYTES);
 }
 
-/** Positions of the checkpoint files, rising. */
+/** The positions of the checkpoint files, in ascending order. */
 export async function listCheckpoints(files: FileLayer, directory: string): Promise<Position[]> {
   const names = await files.list(directory);
   return names
@@ -111,7 +111,7 @@ export async function listCheckpoints(files: FileLayer, directory: string): Prom
     .sort((a, b) => a - b);
 }
 
-/** The data of a checkpoint file, or undefined when it is not whole. */
+/** The data of a checkpoint file, or undefined if the file is incomplete or damaged. */
 export async function readCheckpoint(
   files: FileLayer,
   path: string,
