@@ -3,12 +3,15 @@ import type { Service } from './errors.js';
 import type { Operation } from './operation.js';
 import type { Exchange } from './request-call.js';
 import { SNS_OPERATIONS } from './sns/operations/index.js';
-import { NOT_ON_QUEUE_PATH, SQS_OPERATIONS } from './sqs/operations/index.js';
+import { SQS_OPERATIONS } from './sqs/operations/index.js';
 import { STS_OPERATIONS } from './sts/operations/index.js';
 import { AwsFault } from './wire/fault.js';
 import { readQuery } from './wire/query.js';
 import { pathOf, QUEUE_PATH } from './wire/request.js';
 import type { QueryRequest, RequestHead } from './wire/request.js';
+
+/** Operations that are asked of the endpoint, not of a queue's own URL. */
+const NOT_ON_QUEUE_PATH: ReadonlySet<string> = new Set(['CreateQueue', 'ListQueues']);
 
 const OPERATIONS: Readonly<Record<Service, ReadonlyMap<string, Operation>>> = {
   sqs: SQS_OPERATIONS,

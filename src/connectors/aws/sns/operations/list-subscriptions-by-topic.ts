@@ -1,7 +1,7 @@
 import { operation } from '../../operation.js';
 import { scalar, structure } from '../../wire/shape.js';
 import { topicOf } from '../arn.js';
-import { snsPage } from './list-topics.js';
+import { snsPage } from '../paging.js';
 import { subscriptionItem, subscriptionList } from '../subscriptions/subscription-shape.js';
 
 /** ListSubscriptionsByTopic: those of one topic, a hundred a page. */

@@ -1,7 +1,7 @@
 import { topicResource } from '../../access.js';
 import { operation } from '../../operation.js';
 import { scalar, structure } from '../../wire/shape.js';
-import { snsPage } from './list-topics.js';
+import { snsPage } from '../paging.js';
 import { subscriptionItem, subscriptionList } from '../subscriptions/subscription-shape.js';
 
 /** ListSubscriptions: all of the account, a hundred a page. */

@@ -8,9 +8,8 @@ import { AwsFault } from '../../wire/fault.js';
 import { memberList, scalar, scalars, structure } from '../../wire/shape.js';
 import { topicOf } from '../arn.js';
 import { deliver } from '../publishing/fan-out.js';
-import { checkBatch, readPublication } from '../publishing/publication.js';
+import { checkBatch, publicationFields, readPublication } from '../publishing/publication.js';
 import type { Publication } from '../publishing/publication.js';
-import { publicationFields } from './publish.js';
 
 const ID_CHARS_MAX = 80;
 

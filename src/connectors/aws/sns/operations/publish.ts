@@ -1,20 +1,10 @@
 import { invalidSnsParameter } from '../../errors.js';
 import { optionalText } from '../../input.js';
 import { operation } from '../../operation.js';
-import { entryMap, scalar, scalars, structure } from '../../wire/shape.js';
+import { scalar, scalars, structure } from '../../wire/shape.js';
 import { topicOf } from '../arn.js';
 import { deliver } from '../publishing/fan-out.js';
-import { readPublication } from '../publishing/publication.js';
-
-/** Fields of a message to publish: of Publish itself and of each batch entry. */
-export const publicationFields = {
-  Message: scalar,
-  Subject: scalar,
-  MessageStructure: scalar,
-  MessageAttributes: entryMap(scalars('DataType', 'StringValue', 'BinaryValue')),
-  MessageGroupId: scalar,
-  MessageDeduplicationId: scalar,
-} as const;
+import { publicationFields, readPublication } from '../publishing/publication.js';
 
 /** Publish: one MessageId for all deliveries, which are stored in one entry before the answer. No subscriber is fine. */
 export const publish = operation({

@@ -6,6 +6,7 @@ import { contentDedupId } from '../../sqs/messages/outgoing-message.js';
 import { traceOf } from '../../trace.js';
 import { attributeSize } from '../../wire/message-attributes.js';
 import type { MessageAttribute } from '../../wire/message-attributes.js';
+import { entryMap, scalar, scalars } from '../../wire/shape.js';
 import { isLegalId } from '../../wire/text.js';
 import { FilterValues } from '../filters/filter-values.js';
 import { readSnsAttributes } from './message-attributes.js';
@@ -169,3 +170,13 @@ function readStructure(
   }
   return entries;
 }
+
+/** Fields of a message to publish: of Publish itself and of each batch entry. */
+export const publicationFields = {
+  Message: scalar,
+  Subject: scalar,
+  MessageStructure: scalar,
+  MessageAttributes: entryMap(scalars('DataType', 'StringValue', 'BinaryValue')),
+  MessageGroupId: scalar,
+  MessageDeduplicationId: scalar,
+} as const;

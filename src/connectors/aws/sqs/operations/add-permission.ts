@@ -1,14 +1,11 @@
 import { invalidValue, missingParameter, SQS_FAULTS } from '../../errors.js';
-import { optionalText, textsOf } from '../../input.js';
-import type { Input } from '../../input.js';
+import { textsOf } from '../../input.js';
 import { operation } from '../../operation.js';
 import { AwsFault } from '../../wire/fault.js';
 import { flatList, scalar, structure } from '../../wire/shape.js';
-import { withStatement } from '../queues/access-policy.js';
+import { readLabel, withStatement } from '../queues/access-policy.js';
 import { mergeChecked } from '../queues/queue-attributes.js';
-import { updateQueue } from './set-queue-attributes.js';
-
-const LABEL = /^[A-Za-z0-9_-]{1,80}$/;
+import { updateQueue } from '../queues/update-queue.js';
 const ACTIONS_MAX = 7;
 /** What others than the owner can be allowed to do. */
 const SHARED_ACTIONS: ReadonlySet<string> = new Set([
@@ -64,16 +61,3 @@ export const addPermission = operation({
     });
   },
 });
-
-export function readLabel(input: Input): string {
-  const label = optionalText(input, 'Label');
-  if (label === undefined || label === '') throw missingParameter('Label');
-  if (!LABEL.test(label)) {
-    throw invalidValue(
-      label.slice(0, 200),
-      'Label',
-      'Can only include alphanumeric characters, hyphens, or underscores. 1 to 80 in length.',
-    );
-  }
-  return label;
-}

@@ -51,6 +51,3 @@ export const SQS_OPERATIONS: ReadonlyMap<string, Operation> = new Map(
     untagQueue,
   ].map((operation) => [operation.name, operation]),
 );
-
-/** Operations that are asked of the endpoint, not of a queue's own URL. */
-export const NOT_ON_QUEUE_PATH: ReadonlySet<string> = new Set(['CreateQueue', 'ListQueues']);

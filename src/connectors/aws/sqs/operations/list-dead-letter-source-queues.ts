@@ -4,8 +4,8 @@ import { operation } from '../../operation.js';
 import { pageOf } from '../../paging.js';
 import { queueUrl } from '../../urls.js';
 import { flatList, scalar, structure } from '../../wire/shape.js';
+import { readPaging } from '../paging.js';
 import { deadLetterSources } from '../redrive/dead-letter-sources.js';
-import { readPaging } from './list-queues.js';
 import { queueOf } from '../queues/queue-registry.js';
 
 /** ListDeadLetterSourceQueues: the queues whose RedrivePolicy names this one. */

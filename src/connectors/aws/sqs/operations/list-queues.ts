@@ -1,14 +1,12 @@
-import { invalidParameterValue, invalidValue } from '../../errors.js';
-import { optionalInteger, optionalText } from '../../input.js';
-import type { Input } from '../../input.js';
+import { invalidParameterValue } from '../../errors.js';
+import { optionalText } from '../../input.js';
 import { queueChannel } from '../../names.js';
 import { operation } from '../../operation.js';
 import { pageOf } from '../../paging.js';
 import { queueUrl } from '../../urls.js';
 import { flatList, scalar, structure } from '../../wire/shape.js';
+import { readPaging } from '../paging.js';
 import { QUEUE_KIND } from '../queues/queue-registry.js';
-
-const RESULTS_MAX = 1_000;
 
 /** ListQueues: by name, with prefix and pages. Without MaxResults at most a thousand and no token, as AWS does. */
 export const listQueues = operation({
@@ -35,16 +33,3 @@ export const listQueues = operation({
     };
   },
 });
-
-/** MaxResults (1–1000) and NextToken of a listing. */
-export function readPaging(input: Input): {
-  readonly token: string | undefined;
-  readonly max: number;
-  readonly asked: boolean;
-} {
-  const max = optionalInteger(input, 'MaxResults');
-  if (max !== undefined && (max < 1 || max > RESULTS_MAX)) {
-    throw invalidValue(String(max), 'MaxResults', `MaxResults must be >= 1 and <= ${RESULTS_MAX}.`);
-  }
-  return { token: optionalText(input, 'NextToken'), max: max ?? RESULTS_MAX, asked: max !== undefined };
-}

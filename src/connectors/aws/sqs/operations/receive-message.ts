@@ -14,10 +14,10 @@ import { queueOf, RECEIVED_MAX } from '../queues/queue-registry.js';
 import type { Queue } from '../queues/queue-registry.js';
 import type { Received } from '../receiving/receive-attempts.js';
 import { ReceivedMessage, writeReceivedMessage } from '../receiving/received-message.js';
+import { readRange, readVisibilitySeconds } from '../receiving/visibility.js';
 import { messageAttributes } from '../shapes.js';
 
 const WAIT_SECONDS_MAX = 20;
-export const VISIBILITY_SECONDS_MAX = 43_200;
 /** Bodies of one answer, so that ten messages of the largest size fit. */
 const ANSWER_BYTES_MAX = 12 * 1024 * 1024;
 /** Lease of messages that a visibility timeout of 0 gives back at once. */
@@ -169,14 +169,6 @@ async function receive(
   return deliveries;
 }
 
-function readRange(input: Input, name: string, low: number, high: number): number | undefined {
-  const value = optionalInteger(input, name);
-  if (value !== undefined && (value < low || value > high)) {
-    throw invalidValue(String(value), name, `Must be between ${low} and ${high}, if provided.`);
-  }
-  return value;
-}
-
 function readWaitSeconds(input: Input): number | undefined {
   const value = optionalInteger(input, 'WaitTimeSeconds');
   if (value !== undefined && (value < 0 || value > WAIT_SECONDS_MAX)) {
@@ -187,11 +179,6 @@ function readWaitSeconds(input: Input): number | undefined {
     );
   }
   return value;
-}
-
-/** A VisibilityTimeout parameter, 0 to 12 hours, in seconds. */
-export function readVisibilitySeconds(input: Input): number | undefined {
-  return readRange(input, 'VisibilityTimeout', 0, VISIBILITY_SECONDS_MAX);
 }
 
 /** Standard queues ignore the id, as AWS does. */

@@ -1,9 +1,8 @@
 import { operation } from '../../operation.js';
 import { scalars } from '../../wire/shape.js';
-import { withoutStatement } from '../queues/access-policy.js';
-import { readLabel } from './add-permission.js';
+import { readLabel, withoutStatement } from '../queues/access-policy.js';
 import { mergeChecked } from '../queues/queue-attributes.js';
-import { updateQueue } from './set-queue-attributes.js';
+import { updateQueue } from '../queues/update-queue.js';
 
 /** RemovePermission: takes a statement out of the queue's Policy; with the last one the Policy goes. */
 export const removePermission = operation({

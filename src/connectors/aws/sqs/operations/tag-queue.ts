@@ -3,7 +3,7 @@ import { textMapOf } from '../../input.js';
 import { operation } from '../../operation.js';
 import { scalar, structure } from '../../wire/shape.js';
 import { checkTags, tagMap } from '../queues/queue-tags.js';
-import { updateQueue } from './set-queue-attributes.js';
+import { updateQueue } from '../queues/update-queue.js';
 
 /** TagQueue: adds tags; a known key gets the new value. */
 export const tagQueue = operation({

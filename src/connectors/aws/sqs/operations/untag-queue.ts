@@ -2,7 +2,7 @@ import { invalidParameterValue } from '../../errors.js';
 import { textsOf } from '../../input.js';
 import { operation } from '../../operation.js';
 import { flatList, scalar, structure } from '../../wire/shape.js';
-import { updateQueue } from './set-queue-attributes.js';
+import { updateQueue } from '../queues/update-queue.js';
 
 /** UntagQueue: unknown keys are fine. */
 export const untagQueue = operation({

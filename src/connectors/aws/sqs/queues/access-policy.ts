@@ -1,8 +1,12 @@
-import { invalidValue } from '../../errors.js';
+import { invalidValue, missingParameter } from '../../errors.js';
+import { optionalText } from '../../input.js';
+import type { Input } from '../../input.js';
 import { queueArn } from '../../names.js';
 import type { AwsConfig } from '../../config.js';
 import { checkStatements } from './queue-attributes.js';
 import type { Queue } from './queue-registry.js';
+
+const LABEL = /^[A-Za-z0-9_-]{1,80}$/;
 
 /** Of the policy language; what AddPermission writes. */
 const VERSION = '2008-10-17';
@@ -59,4 +63,17 @@ function statementsOf(policy: Json | undefined): readonly Json[] {
 
 function oneOrMany(values: readonly string[]): string | readonly string[] | undefined {
   return values.length === 1 ? values[0] : values;
+}
+
+export function readLabel(input: Input): string {
+  const label = optionalText(input, 'Label');
+  if (label === undefined || label === '') throw missingParameter('Label');
+  if (!LABEL.test(label)) {
+    throw invalidValue(
+      label.slice(0, 200),
+      'Label',
+      'Can only include alphanumeric characters, hyphens, or underscores. 1 to 80 in length.',
+    );
+  }
+  return label;
 }

@@ -1,13 +1,15 @@
 import type { Settlement } from '../../../../core/queue/types.js';
 import { invalidValue, missingParameter } from '../../errors.js';
 import type { Input } from '../../input.js';
+import { optionalInteger } from '../../input.js';
 import type { Call } from '../../operation.js';
 import type { AwsFault } from '../../wire/fault.js';
 import { mayLeavePartition } from './last-delivery.js';
 import type { Queue } from '../queues/queue-registry.js';
 import { readReceipt } from './receipt.js';
 import type { Receipt } from './receipt.js';
-import { readVisibilitySeconds, VISIBILITY_SECONDS_MAX } from '../operations/receive-message.js';
+
+const VISIBILITY_SECONDS_MAX = 43_200;
 
 /** One change of visibility. */
 export interface VisibilityChange {
@@ -75,4 +77,17 @@ export async function changeAll(
 function settlementOf(queue: Queue, seconds: number): Settlement {
   if (seconds > 0) return { kind: 'extend', leaseMs: seconds * 1000 };
   return { kind: 'nack', to: queue.fifo ? 'origin' : 'tail' };
+}
+
+export function readRange(input: Input, name: string, low: number, high: number): number | undefined {
+  const value = optionalInteger(input, name);
+  if (value !== undefined && (value < low || value > high)) {
+    throw invalidValue(String(value), name, `Must be between ${low} and ${high}, if provided.`);
+  }
+  return value;
+}
+
+/** A VisibilityTimeout parameter, 0 to 12 hours, in seconds. */
+export function readVisibilitySeconds(input: Input): number | undefined {
+  return readRange(input, 'VisibilityTimeout', 0, VISIBILITY_SECONDS_MAX);
 }

@@ -1,0 +1,30 @@
+import { retryOnConflict } from '../../../../core/registry/conflicts.js';
+import type { Call } from '../../operation.js';
+import { settingsBehindAlias, settingsOf } from './queue-attributes.js';
+import type { QueueAttributes } from './queue-attributes.js';
+import { QUEUE_KIND, queueOf } from './queue-registry.js';
+import type { Queue, QueueRecord } from './queue-registry.js';
+
+/** Writes a changed record of the request's queue, compare-and-set, with the settings that follow from it. */
+export async function updateQueue(
+  call: Call,
+  change: (queue: Queue) => { readonly attributes: QueueAttributes; readonly tags: QueueRecord['tags'] },
+): Promise<void> {
+  const { broker, clock } = call.services;
+  await retryOnConflict(broker, () => {
+    const queue = queueOf(call);
+    const record: QueueRecord = {
+      ...change(queue),
+      createdAt: queue.record.createdAt,
+      modifiedAt: Math.floor(clock.now() / 1000),
+    };
+    const own = broker.resolve(queue.channel) === queue.channel;
+    const settings = own
+      ? settingsOf(record.attributes, queue.fifo)
+      : settingsBehindAlias(record.attributes, queue.record.attributes);
+    return broker.change([
+      { do: 'put', kind: QUEUE_KIND, key: queue.name, value: record, expected: queue.version },
+      { do: 'update-queue', channel: queue.channel, settings },
+    ]);
+  });
+}
