@@ -17,8 +17,8 @@ import type { Outboxes } from './outboxes.js';
 import { PostedMessage } from './posted-message.js';
 
 /**
- * Says by the catalog what goes through which outbox. What it places here, and is not made yet, waits in the outbox for this partition
- * itself.
+ * Uses the catalog to choose the outbox for each message. Messages for a channel that is placed on this
+ * partition but not yet created wait in the partition's outbox to itself.
  */
 export class Addresses implements Post {
   readonly #core: CoreContext;
@@ -56,7 +56,7 @@ export class Addresses implements Post {
       );
   }
 
-  /** Whether the queue of a real name, or its family, is made here. */
+  /** Whether the queue with this real name, or the queue of this message group, exists on this partition. */
   isMade(queue: ChannelName): boolean {
     const { directory } = this.#core.queues;
     return directory.byName.has(queue) || directory.familyOf(queue) !== undefined;
@@ -66,20 +66,20 @@ export class Addresses implements Post {
     return partition === this.#neighbours.partition && this.isMade(queue);
   }
 
-  /** A name that no channel can have is refused here, where somebody hears of it. */
+  /** Validates the name here, while the sender can still be given the error. */
   #address(to: ChannelName, partition: number): Address {
     return { to: channelName(to), outbox: this.#outboxes.queueFor(partition) };
   }
 
   /**
-   * What is sent goes by a catalog that is current, and is for that very channel. Dead letters leave whatever the catalog is: one that
-   * named a channel which is gone would be lost.
+   * A send uses a current catalog, so it is bound to that incarnation of the channel. Dead letters are not,
+   * because their catalog may be stale and they would be lost if that incarnation were gone.
    */
   #addressAt(to: ChannelName, { partition, incarnation }: Place, isSent: boolean): Address {
     return { ...this.#address(to, partition), incarnation: isSent ? incarnation : undefined };
   }
 
-  /** What is on its way in does not count: the backlog bounds that, and a batch of any size gets in while there is room. */
+  /** Ignores uncommitted messages, which the backlog limit bounds. Any batch fits while there is room. */
   #refuseWhenFull(outbox: Queue): void {
     if (outbox.ready >= this.#core.limits.outboxLettersMax)
       throw new BrokerError(
@@ -163,7 +163,7 @@ export class Addresses implements Post {
     if (partition !== this.#neighbours.partition) return this.#address(real, partition);
     if (!this.isMade(real))
       return { ...this.#address(real, partition), createMissing: createMissing || undefined };
-    // It does not overtake those that came before the queue was made.
+    // Do not overtake messages that entered the outbox before the queue was created.
     return this.#outboxes.hasLettersFor(partition) ? this.#address(real, partition) : undefined;
   }
 

@@ -26,30 +26,30 @@ export interface IntakeParts {
   readonly writer: ArrivalWriter;
 }
 
-/** A letter whose next place is known. */
+/** An outbox message whose next destination is known. */
 export interface Incoming {
   readonly envelope: Envelope;
   readonly at: number;
   readonly content: Uint8Array;
-  /** Undefined: its channel is here. */
+  /** The outbox to forward it through, or undefined if its channel is on this partition. */
   readonly onward: Address | undefined;
 }
 
-/** What one letter has put into the entry. */
+/** What one outbox message added to the entry. */
 type Written = Pick<EventsAlong, 'slots' | 'place' | 'commit' | 'lose'>;
 
-/** The entry that takes a batch of letters in: for queues, logs and other outboxes, in the order of the batch. */
+/** The journal entry that stores a batch of outbox messages, in order, in queues, logs and other outboxes. */
 export class IntakeEntry {
   readonly #parts: IntakeParts;
   readonly #written: Written[] = [];
-  /** The slot that has a content in this entry. */
+  /** The slot that first stored each content in this entry, so that copies can share it. */
   readonly #stored = new Map<Uint8Array, number>();
 
   constructor(parts: IntakeParts) {
     this.#parts = parts;
   }
 
-  /** Adds the letters to the open main entry and appends it. Throws what a channel is refused with; nothing is left behind then. */
+  /** Adds the messages to the open main entry and appends it. If one is refused, undoes all and throws. */
   append(letters: readonly Incoming[], ended: (error?: BrokerError) => void): void {
     const { pipeline } = this.#parts.core;
     let position: number;
@@ -58,7 +58,7 @@ export class IntakeEntry {
       position = pipeline.append(pipeline.main, true, this.#operation(ended));
     } catch (caught) {
       if (pipeline.main.open) pipeline.main.abandon();
-      // Placed anywhere, so that letting go of them comes out even.
+      // Give them a dummy position, so that releasing them leaves the byte counts balanced.
       for (const written of this.#written) written.place(0);
       this.#lose(BrokerError.from(caught));
       throw caught;
@@ -103,7 +103,7 @@ export class IntakeEntry {
       const queue = queues.channels.forArrival(envelope.to, false);
       const refuses = envelope.reRoutedFrom === undefined ? isFull : refusesDeadLetter;
       const isRefused = envelope.refusable === true && refuses(queue, view.bodyBytes);
-      // Its sender has been answered: while nobody can say where it goes instead, the queue takes it beyond its bound.
+      // The send is already confirmed, so if no dead-letter route is known, the queue exceeds its limit.
       const instead = isRefused ? queues.deadLetters.copiesOfRefused(queue, view) : undefined;
       if (instead !== undefined) this.#deadLetter(view, instead);
       else if (core.queues.dedupIds.recall(queue.family, envelope.dedupId, at) === undefined)
@@ -135,13 +135,13 @@ export class IntakeEntry {
     queues.dedupIds.remember(queue.family, arrival.dedupId, known);
   }
 
-  /** Its dead letters are part of this entry: one of their own would be written again with a batch that comes again. */
+  /** Dead letters go into this entry, because a separate one would be duplicated when a batch is resent. */
   #deadLetter(view: MessageView, copies: readonly DeadLetterCopy[]): void {
     const { core, queues, addresses } = this.#parts;
     const at = core.clock.now();
     for (const copy of copies) {
       const message = copyOf(view, copy, false);
-      // Not refusable again: two full queues that dead-letter to each other would pass it back and forth for ever.
+      // Not refusable again, or two full queues that dead-letter to each other would loop forever.
       const handling = { priority: message.priority, reRoutedFrom: copy.reRoutedFrom };
       const toLog = copy.toLog === true;
       const address = toLog ? addresses.forEvent(copy.channel) : addresses.forMove(copy.channel, true);
@@ -154,7 +154,7 @@ export class IntakeEntry {
   #store(queue: Queue, arrival: Arrival, message: OutgoingMessage | EncodedMessage): number {
     const { core, queues, writer } = this.#parts;
     const store = core.queues;
-    // Replay finds the id that a dedup window answers with in the content itself.
+    // A message with a dedup id needs its own content, because replay reads the message id from it.
     const content = 'encoded' in message && arrival.dedupId === '' ? message.encoded : undefined;
     const original = content === undefined ? undefined : this.#stored.get(content);
     let slot: number;
@@ -182,7 +182,7 @@ export class IntakeEntry {
   }
 }
 
-/** Whether the queue refuses one more message; those in front of it in the entry are on their way in already. */
+/** Whether the queue refuses one more message. Earlier messages of this entry count as `arriving`. */
 function isFull({ family: { settings, base } }: Queue, bodyBytes: number): boolean {
   return (
     settings.overflow !== 'drop-head' &&

@@ -7,20 +7,20 @@ import { IntakeEntry, type Incoming, type IntakeParts } from './intake-entry.js'
 import { decodeBatch, unsealed, type Batch, type Envelope } from './letters.js';
 import type { Outboxes } from './outboxes.js';
 
-/** A log without events. Its cursors, named by partition, are the marks: the number of the last letter that came from there. */
+/** A log without events. Its cursors hold each source partition's high-water mark: the last number stored. */
 export const MARKS = `${INTERNAL_PREFIX}marks` as ChannelName;
 
-/** Bytes of an entry around one letter's content, to size the entry. */
+/** Estimated entry bytes per outbox message, on top of its content. */
 const LETTER_BYTES = 128;
 
 type Opened = Omit<Incoming, 'onward'>;
 
-/** Takes letters in, each once: those above the mark of their source, in one entry with the new mark. */
+/** Stores outbox messages exactly once: those above their source's high-water mark, with the new mark. */
 export class Intake {
   readonly #parts: IntakeParts;
   readonly #neighbours: Neighbours;
   readonly #outboxes: Outboxes;
-  /** Of each source the end of its last call: a mark that the next one reads is durable. */
+  /** Each source's last call. Calls run one at a time, so each reads a durable high-water mark. */
   readonly #last = new Map<number, Promise<void>>();
 
   constructor(parts: IntakeParts, neighbours: Neighbours, outboxes: Outboxes) {
@@ -32,7 +32,7 @@ export class Intake {
   async accept(bytes: Uint8Array): Promise<void> {
     const batch = decodeBatch(bytes);
     this.#admit();
-    // Calls that are given up and made again gather behind a journal that stands still: they count as its backlog.
+    // Retried calls pile up behind a stalled journal, so they count towards its backlog.
     const release = this.#parts.core.pipeline.setAside(bytes.length);
     const before = this.#last.get(batch.source) ?? Promise.resolve();
     const done = before.then(() => {
@@ -67,7 +67,7 @@ export class Intake {
     return [...names].filter((name) => this.#neighbours.queueAt(name) === undefined);
   }
 
-  /** Undefined: its channel is gone. Throws `unavailable` when that is still to be made here. */
+  /** Routes a message. Undefined if its channel is gone. Throws `unavailable` if it is not yet created. */
   #placed(letter: Opened): Incoming | undefined {
     const { addresses, logs } = this.#parts;
     const to = this.#neighbours.resolve(letter.envelope.to);
@@ -116,7 +116,7 @@ export class Intake {
         marks.cursors.set(mark.source, mark.before);
         reject(error);
       });
-      // Now, and not when it is durable: a checkpoint that is taken meanwhile counts the letters as arrived.
+      // Set before the commit, because a checkpoint taken meanwhile counts the messages as enqueued.
       marks.cursors.set(mark.source, mark.after);
     });
   }

@@ -3,23 +3,23 @@ import { BrokerError } from '../errors.js';
 import type { Address, Handling } from '../queue/post.js';
 
 /*
- * A batch of letters: format (u8), source partition and count (varints), then of each letter its number and time (u64), its envelope (JSON
- * text), and its content: 0 and a block, or 1 + the place in the batch of an earlier letter that has the same.
+ * A batch of outbox messages: format (u8), source partition and count (varints), then each message's number
+ * and time (u64), envelope (JSON text) and content (0 and a block, or 1 + the index of an earlier equal one).
  */
 const FORMAT = 1;
 const LETTER_BYTES = 40;
 
-/** All that is known of a letter beside its content. In the outbox it stands where other messages name the queue they came from. */
+/** An outbox message's address and options. The outbox stores it in the message's `reRoutedFrom` field. */
 export type Envelope = Omit<Address, 'outbox'> & Handling;
 
 export interface Letter {
-  /** Its sequence in the outbox. They rise, with gaps. */
+  /** Its sequence number in the outbox. Numbers increase, but may have gaps. */
   readonly number: number;
   /** Unix ms when it would have entered its channel. */
   readonly at: number;
-  /** As `sealed` gives it. */
+  /** The envelope as `sealed` serializes it. */
   readonly envelope: string;
-  /** A stored message. Letters that share one have the same object. */
+  /** The message in its stored encoding. Outbox messages with shared content have the same object. */
   readonly content: Uint8Array;
 }
 
@@ -74,7 +74,7 @@ export function encodeBatch({ source, letters }: Batch): Uint8Array {
   return w.buffer.subarray(0, w.length);
 }
 
-/** Contents are views of `bytes`. Throws `invalid-argument` when they are no batch. */
+/** Contents are views of `bytes`. Throws `invalid-argument` if the batch is malformed. */
 export function decodeBatch(bytes: Uint8Array): Batch {
   try {
     const r = new ByteReader(bytes);

@@ -6,11 +6,11 @@ import { Effects } from '../queue/effects.js';
 import type { Queue } from '../queue/family.js';
 import { encodeBatch, type Letter } from './letters.js';
 
-/** Letters of one batch, and the bytes of their contents and envelopes; one letter always passes. */
+/** Limits per batch: messages, and bytes of contents and envelopes. A single message always fits. */
 export const BATCH_LETTERS_MAX = 1000;
 export const BATCH_BYTES_MAX = 512 * 1024;
 
-/** Pause after a batch that did not arrive: twice as long each time, up to the longest. */
+/** The pause after a failed batch. It doubles each time, up to the longest. */
 const FIRST_PAUSE_MS = 20;
 export const LONGEST_PAUSE_MS = 500;
 
@@ -18,14 +18,14 @@ interface Parts {
   readonly neighbours: Neighbours;
   readonly target: number;
   readonly queue: Queue;
-  /** Letters have left. */
+  /** Called after a batch was delivered and removed. */
   readonly delivered: () => void;
 }
 
 /**
- * The letters for one partition, and the pump that takes them there: one batch at a time, from the front. They are not leased, for nobody
- * else takes any, so a restart finds them in their order. The target knows a letter by its number: only those go out whose entry is
- * durable, and with it those of all lower numbers.
+ * The outbox messages for one partition, and the loop that delivers them in order, one batch at a time. They
+ * are not leased, because there is no other consumer, so a restart finds them in order. The target
+ * deduplicates by number, so a message is sent only once it and all lower numbers are durable.
  */
 export class Outbox {
   readonly #core: CoreContext;
@@ -33,11 +33,11 @@ export class Outbox {
   readonly #bodies: Bodies;
   readonly #effects: Effects;
   readonly queue: Queue;
-  /** How many letters the partition had written with the last one of these. */
+  /** The value of `Outboxes.written` when this outbox last received a message. */
   writtenAt = 0;
-  /** Some of them may not be durable. */
+  /** Some of its messages may not be durable yet. */
   doubtful = false;
-  /** A batch is on its way, or the pause after one lasts. */
+  /** A batch is being delivered, or the pause after a failed one is running. */
   #busy = false;
   #stopped = false;
   #pauseMs = 0;
@@ -54,13 +54,13 @@ export class Outbox {
     return this.queue.family.nextSequence - 1;
   }
 
-  /** Whether none of the letters up to this number is here or on its way in. */
+  /** Whether no message up to this number is still waiting or being enqueued. */
   isPast(number: number): boolean {
     const { front, arriving } = this.queue;
     return front < 0 ? arriving === 0 : this.#core.queues.table.sequence(front) > number;
   }
 
-  /** Starts the pump when there is something to do. */
+  /** Starts delivering, if messages are waiting and no batch is in progress. */
   wake(): void {
     if (this.#busy || this.#stopped || this.queue.ready === 0) return;
     this.#busy = true;
@@ -87,7 +87,7 @@ export class Outbox {
     const { timeouts, clock, scheduler, log } = this.#core;
     const before = this.#pauseMs;
     this.#pauseMs = Math.min(Math.max(before * 2, FIRST_PAUSE_MS), LONGEST_PAUSE_MS);
-    // Once, and not for the moment in which a partition moves or makes a queue.
+    // Warn once, and not for the brief failures while a partition moves or creates a queue.
     if (before < LONGEST_PAUSE_MS && this.#pauseMs === LONGEST_PAUSE_MS)
       log.warn('Failed to forward outbox messages to their partition; retrying', {
         partition: this.#parts.target,
@@ -105,7 +105,7 @@ export class Outbox {
     const letters = await this.#read(slots);
     this.#requireTenure();
     await neighbours.deliver(target, encodeBatch({ source: neighbours.partition, letters }));
-    // Who owns the journal next delivers them again, and the target knows them.
+    // If leadership was lost, the next leader delivers them again and the target drops the duplicates.
     this.#requireTenure();
     this.#effects.remove(
       this.queue.family,
@@ -151,7 +151,7 @@ export class Outbox {
     const letters: Letter[] = [];
     for (const slot of slots) {
       const position = table.position(slot);
-      // A copy: what was peeked at is not ours to keep while another one is read.
+      // Copy it, because peeked bytes may be reused while the next body is read.
       const content =
         contents.get(position) ?? Buffer.from(this.#bodies.peek(slot) ?? (await this.#bodies.read(slot)));
       contents.set(position, content);

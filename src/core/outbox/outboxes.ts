@@ -7,22 +7,22 @@ import type { Channels } from '../queue/channels.js';
 import type { Queue } from '../queue/family.js';
 import { Outbox } from './outbox.js';
 
-/** The outbox for a partition is the queue of this name and its number. */
+/** An outbox is a queue named with this prefix and the number of its target partition. */
 const OUTBOX_PREFIX = `${INTERNAL_PREFIX}outbox.`;
 
-/** Longest wait for letters: a partition that is away must not hold up those who have been served here. */
+/** The longest wait for delivery, so that an unavailable partition does not hold up callers here. */
 export const DELIVERY_WAIT_MS = 2000;
 
-/** Of some outboxes the last letter that is waited for. */
+/** Pairs of an outbox and the number of the last message to wait for in it. */
 export type Awaited = readonly (readonly [Outbox, number])[];
 
 interface Wait {
-  /** Undefined: not known yet. */
+  /** Undefined while the messages to wait for are not known yet. */
   letters: Awaited | undefined;
   readonly end: () => void;
 }
 
-/** The outboxes of a partition, and those who wait for their letters. */
+/** The outboxes of a partition, and the callers that wait for their messages to be delivered. */
 export class Outboxes {
   readonly #core: CoreContext;
   readonly #neighbours: Neighbours;
@@ -31,11 +31,11 @@ export class Outboxes {
   readonly #byQueue = new Map<Queue, Outbox>();
   readonly #waits = new Set<Wait>();
   #stopped = false;
-  /** The side entry may hold letters. */
+  /** The deferred batch may contain outbox messages. */
   #aside = false;
-  /** Letters written since the start. */
+  /** Outbox messages written since the start. */
   written = 0;
-  /** Letters that wait, as of the last commit or delivery. */
+  /** Outbox messages waiting, as of the last commit or delivery. */
   letters = 0;
 
   constructor(core: CoreContext, neighbours: Neighbours, channels: Channels) {
@@ -51,7 +51,7 @@ export class Outboxes {
     return this.#byTarget.size;
   }
 
-  /** Made when there is none. */
+  /** Returns the outbox queue for a partition, and creates it if needed. */
   queueFor(target: number): Queue {
     const known = this.#byTarget.get(target);
     if (known !== undefined) return known.queue;
@@ -72,7 +72,7 @@ export class Outboxes {
     return this.#byTarget.get(target)?.queue.empty === false;
   }
 
-  /** Numbers a letter. Numbers rise in the order of the journal, so what the side entry has goes out before one of the main entry. */
+  /** Numbers a message. Numbers must follow journal order, so deferred ones are flushed before others. */
   enter(queue: Queue, letter: { envelope: string; at: number; aside: boolean }): Arrival {
     if (this.#aside && !letter.aside) this.#core.pipeline.flushSide();
     this.#aside = letter.aside;
@@ -90,7 +90,7 @@ export class Outboxes {
     if (outbox !== undefined) outbox.doubtful = true;
   }
 
-  /** Letters may have come or gone. */
+  /** Recounts the messages, wakes the outboxes and ends finished waits. Call it after any change. */
   look(): void {
     this.letters = 0;
     for (const outbox of this.#byTarget.values()) {
@@ -100,14 +100,14 @@ export class Outboxes {
     for (const wait of this.#waits) if (wait.letters !== undefined && arePast(wait.letters)) wait.end();
   }
 
-  /** The letters that are there now, of the outboxes that got some since `written` was `since`; of all when it is absent. */
+  /** The current messages of the outboxes written to since `written` was `since` (default: all). */
   awaited(since = -1): Awaited {
     return [...this.#byTarget.values()]
       .filter((outbox) => outbox.writtenAt > since && !outbox.queue.empty)
       .map((outbox) => [outbox, outbox.lastNumber]);
   }
 
-  /** Resolves when these are delivered, or that takes too long; undefined when they are. A promise of them must not reject. */
+  /** Resolves on delivery or timeout; undefined if already delivered. A promise argument must not reject. */
   delivered(letters: Awaited | Promise<Awaited>): Promise<void> | undefined {
     const known = letters instanceof Promise ? undefined : letters;
     if (this.#stopped || (known !== undefined && arePast(known))) return undefined;
@@ -133,7 +133,7 @@ export class Outboxes {
     });
   }
 
-  /** What waits stays for the next owner. */
+  /** Stops delivering. Waiting messages stay in the journal for the next leader. */
   stop(): void {
     this.#stopped = true;
     for (const outbox of this.#byTarget.values()) outbox.stop();

@@ -11,13 +11,13 @@ import { Addresses } from './addresses.js';
 import { Intake, MARKS } from './intake.js';
 import { Outboxes } from './outboxes.js';
 
-/** What the envelope of a letter takes in memory, with names of usual length. */
+/** Estimated memory of an outbox message's envelope, with names of typical length. */
 const ENVELOPE_BYTES = 160;
 
-/** No dead letter goes here: who waits for those on their way to it waits for all that may still go anywhere. */
+/** No dead letter targets this name, so waiting on it waits only for those whose target is still unknown. */
 const NOWHERE = INTERNAL_PREFIX as ChannelName;
 
-/** All that a partition does because it has neighbours. Made when its state has been recovered. */
+/** Exchanges outbox messages between a partition and its peers. Created after the partition's recovery. */
 export class PostOffice {
   readonly #core: CoreContext;
   readonly #queues: QueueService;
@@ -38,7 +38,7 @@ export class PostOffice {
     queues.channels.post = addresses;
   }
 
-  /** Channels of its own. */
+  /** The numbers of internal queues and logs, which the stats leave out. */
   get queues(): number {
     return this.#outboxes.size;
   }
@@ -55,7 +55,7 @@ export class PostOffice {
     return this.#outboxes.letters * ENVELOPE_BYTES;
   }
 
-  /** After a commit, and at the start. */
+  /** Called after each commit, and at the start. */
   look(): void {
     this.#outboxes.look();
   }
@@ -84,7 +84,7 @@ export class PostOffice {
     return this.#after(this.#logs.append(events, options), since);
   }
 
-  /** The answer of an operation, once the letters it wrote are delivered: who has it finds them, as on one machine. */
+  /** Delays an answer until its outbox messages are delivered, so the caller sees them as on one node. */
   #after<T>(answer: Promise<T>, since: number): Promise<T> {
     const outboxes = this.#outboxes;
     if (outboxes.written === since) return answer;
@@ -101,7 +101,7 @@ export class PostOffice {
     const since = outboxes.written;
     const answer = this.#queues.settle(request);
     if (request.durable !== true || kind === 'ack' || kind === 'extend') return answer;
-    // Its letters are written later when a body has to be read first, or a message is not durable yet.
+    // Its outbox messages are written later if a body must be read first or a message is not yet durable.
     if (!this.#queues.lettersUnderWay.someLeaveLater && this.#core.queues.early.size === 0)
       return this.#after(answer, since);
     return answer.then((result) => this.#after(Promise.resolve(result), since));

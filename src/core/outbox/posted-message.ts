@@ -7,7 +7,7 @@ import type { Address, Post, Posted } from '../queue/post.js';
 import { Acceptance } from '../queue/send-operation.js';
 import type { QueueSettings } from '../queue/types.js';
 
-/** A message of a send that goes as a letter. Its sequence stays 0; its times are those that its queue will give it. */
+/** A sent message that goes through an outbox. Its sequence stays 0, and its times are its target queue's. */
 export class PostedMessage extends Acceptance implements Posted {
   readonly #post: Post;
   readonly #address: Address;

@@ -7,23 +7,23 @@ import type { Done } from './file-layer.js';
 import { Preallocator } from './preallocator.js';
 import type { Segment, SegmentStore } from './segments.js';
 
-/** Batches being written at once; one of libuv's four threads is left for reads. */
+/** Concurrent batch writes. One of libuv's four threads is left for reads. */
 const IN_FLIGHT_MAX = 3;
-/** Beside so many, only a full batch is worth its commit. */
+/** With this many writes in progress, only a full batch starts another. */
 const IN_FLIGHT_USUAL = 2;
-/** First entries up to this size are stamped again when their batch is written. */
+/** A batch's first entry gets an updated header at write time if it is at most this large. */
 const RESTAMP_BYTES_MAX = 64 * 1024;
-/** A batch that nobody waits for is synced with its own write up to this size, when it follows a forced one. */
+/** An unsynced batch of up to this size is synced anyway when it follows a synced one. */
 const SIDE_BYTES_MAX = 64 * 1024;
 
-/** Where batches come from and who is told what became of them. */
+/** Supplies batches and is told their outcome. */
 export interface BatchSource {
-  /** The batch to write next, if its time has come; `busy` while others are being written. */
+  /** The next batch to write, if one is due. `busy` is true while others are being written. */
   peek(busy: boolean): Batch | undefined;
-  /** The batch of `peek` is being written. */
+  /** Called when the write of the batch from `peek` begins. */
   take(batch: Batch): void;
   committed(below: Position): void;
-  /** Nothing is being written any more; `batches` were, in vain. With `fatal`, synced bytes apart, nothing can be trusted. */
+  /** `batches` failed, and no write is in progress. With `fatal`, only synced bytes can be trusted. */
   failed(error: Error, fatal: boolean, batches: readonly Batch[]): void;
 }
 
@@ -31,9 +31,9 @@ export interface CommitterOptions {
   readonly segments: SegmentStore;
   readonly extentBytes: number;
   readonly epoch: number;
-  /** Whether a forced batch is synced before it counts as committed. */
+  /** Whether a batch marked `forced` is synced before it counts as committed. */
   readonly syncForced: boolean;
-  /** System errors of a write (not of a sync) after which the file's earlier bytes are still good. */
+  /** Error codes of a write (not of a sync) that leave the file's earlier bytes intact. */
   readonly harmless: ReadonlySet<string>;
 }
 
@@ -53,8 +53,8 @@ interface Waiter {
 }
 
 /**
- * Writes batches and knows what is durable. Batches may be written side by side; they are reported in order, and one that
- * has to be durable never before everything in front of it is.
+ * Writes batches and tracks what is durable. Writes may overlap, but they are reported in order, and a synced
+ * batch is reported only when everything before it is durable too.
  */
 export class Committer {
   readonly stats: CommitStats = {
@@ -68,19 +68,19 @@ export class Committer {
   readonly #source: BatchSource;
   readonly #preallocator: Preallocator;
   #inFlight: Batch[] = [];
-  /** Everything below was written and reported; everything below `#synced` is durable. */
+  /** Everything below `#committed` was written and reported. Everything below `#synced` is durable. */
   #committed: Position;
   #synced: Position;
   /** Segments with bytes that were written and not synced, oldest first. */
   #dirty: Segment[] = [];
-  /** One sync of all dirty segments runs, and nothing else. */
+  /** A sync of all dirty segments is running, and no write may start. */
   #syncing = false;
   #syncDue = false;
   #forcedBefore = false;
   #failure: { readonly error: Error; readonly fatal: boolean } | undefined;
   #waiters: Waiter[] = [];
 
-  /** `logEnd`: where the log ends that is there already, durably. */
+  /** `logEnd` is the end of the existing log, all of which is durable. */
   constructor(options: CommitterOptions, source: BatchSource, logEnd: Position) {
     this.#o = options;
     this.#source = source;
@@ -101,17 +101,16 @@ export class Committer {
     return this.#synced;
   }
 
-  /** A batch is being written. */
   get busy(): boolean {
     return this.#inFlight.length > 0;
   }
 
-  /** One more batch could be written beside those that are, also one that is not full. */
+  /** Whether another batch may start now, even one that is not full. */
   get hasRoom(): boolean {
     return this.#inFlight.length < IN_FLIGHT_USUAL && !this.#syncing;
   }
 
-  /** Somebody waits until all of the log is durable. */
+  /** Whether a `flush` is waiting. */
   get hurried(): boolean {
     return this.#waiters.length > 0;
   }
@@ -132,7 +131,7 @@ export class Committer {
         if (busy === 0 && (this.#syncDue || this.#waiters.length > 0)) this.#syncAll();
         return;
       }
-      // A sync that covers more than the batch's own bytes has to be the only thing that happens.
+      // A sync that covers more than the batch's own bytes must not overlap with other writes.
       if (busy > 0 && this.#dirty.length > 0 && this.#mustSync(batch)) return;
       if (batch.segment.file === undefined || this.#preallocator.blocks(batch)) return;
       this.#source.take(batch);
@@ -149,14 +148,14 @@ export class Committer {
     });
   }
 
-  /** Makes what was written durable as soon as nothing is being written. */
+  /** Syncs what was written as soon as no write is in progress. */
   syncSoon(): void {
     if (this.#dirty.length === 0) return;
     this.#syncDue = true;
     this.pump();
   }
 
-  /** Something outside a batch failed: the batches behind it cannot be written. */
+  /** Reports a failure outside a batch, which makes the waiting batches fail too. */
   fail(error: Error, fatal: boolean): void {
     if (this.#failure === undefined || fatal) this.#failure = { error, fatal };
     this.pump();
@@ -167,8 +166,8 @@ export class Committer {
   }
 
   /**
-   * Under little load a forced batch (a send) and an unforced one (its delivery and acknowledgement) take turns. Left dirty, the unforced
-   * one would cost the next sender a sync of its own behind the write. In a row of unforced ones nobody would be spared anything.
+   * Under light load, a synced batch (a send) alternates with an unsynced one (its delivery and ack). Syncing
+   * the second one too saves the next sender a separate sync. A run of unsynced batches gains nothing.
    */
   #sparesSync(batch: Batch): boolean {
     return (
@@ -210,7 +209,7 @@ export class Committer {
     if (batch.durable) this.#syncing = false;
     batch.state = 'written';
     const below = this.#retire();
-    // The device works on while the callers of what it finished are served.
+    // Start the next write first, so that the disk works while callers are being answered.
     this.pump();
     if (below === undefined) return;
     this.#resolveWaiters();
@@ -223,7 +222,7 @@ export class Committer {
     this.fail(error, fatal);
   }
 
-  /** Takes finished batches off the front; returns where they end. */
+  /** Removes the finished batches from the front and returns their end position. */
   #retire(): Position | undefined {
     let below: Position | undefined;
     for (let batch = this.#inFlight[0]; batch?.state === 'written'; batch = this.#inFlight[0]) {
@@ -259,7 +258,7 @@ export class Committer {
       return;
     }
     if (segment.file === undefined) {
-      // Given up meanwhile: none of its entries was ever committed.
+      // The segment was abandoned in the meantime, and none of its entries was committed.
       this.#dirty.shift();
       this.#syncDirty(done);
       return;

@@ -9,21 +9,21 @@ import type { Position } from '../../core/ports/journal.js';
  * | -- | ----- | ----- |
  * | 0  | 4 | CRC-32 of the whole entry, this field taken as zero |
  * | 4  | 4 | bytes of payload |
- * | 8  | 4 | distance back to the position below which everything was durable when this was stamped; all ones = unknown |
+ * | 8  | 4 | distance back to the position that was durable at the time; all ones = unknown |
  * | 12 | 7 | this header's own position (53 bits), then 3 bits of kind |
  * | 19 | 1 | magic |
  * | 20 | 4 | epoch of the writer |
  *
- * Position and epoch bind an entry to its place: what a recycled file still holds never passes for new.
+ * Position and epoch bind an entry to its place: stale bytes in a recycled file are never valid.
  */
 export type EntryKind = 0 | 1 | 2 | 3;
 export const DATA: EntryKind = 0;
-/** First entry of a segment; payload: position where the log before it ends (8 bytes). */
+/** The first entry of a segment. Its 8-byte payload is the position where the preceding log ends. */
 export const BEGIN: EntryKind = 1;
-/** Last entry of a clean end; no payload. */
+/** The last entry of a clean shutdown. It has no payload. */
 export const END: EntryKind = 2;
 
-/** Stands where a repair dropped something; its payload means nothing. */
+/** Replaces bytes that a repair dropped. Its payload is ignored. */
 export const FILLER: EntryKind = 3;
 
 export const BEGIN_BYTES = ENTRY_HEADER_BYTES + 8;
@@ -37,14 +37,14 @@ const MAGIC = 0xb7;
 const UNKNOWN = 0xffffffff;
 const TWO_32 = 0x1_0000_0000;
 
-/** `inspectEntry`: there is no entry of this writer at this place. */
+/** Result of `inspectEntry`: there is no entry of this epoch at this position. */
 export const ABSENT = -1;
-/** `inspectEntry`: an entry was begun here but it is not whole. */
+/** Result of `inspectEntry`: the header matches, but the checksum does not. */
 export const DAMAGED = -2;
-/** `inspectEntry`: more bytes are needed to judge. */
+/** Result of `inspectEntry`: more bytes are needed to decide. */
 export const SHORT = -3;
 
-/** Where an entry stands and what its writer knew. */
+/** The header fields that the writer chooses. */
 export interface EntryStamp {
   readonly position: Position;
   readonly epoch: number;
@@ -78,7 +78,7 @@ function seal(entry: Uint8Array, position: Position, behind: number, kind: Entry
   put32(entry, 0, crc32(entry));
 }
 
-/** Stamps an entry again, with what is known to be durable by now. */
+/** Rewrites an entry's header with the current durable position. */
 export function restampEntry(
   entry: Uint8Array,
   position: Position,
@@ -89,10 +89,7 @@ export function restampEntry(
   stampKind(entry, { position, epoch, syncedBelow, kind });
 }
 
-/**
- * Looks at the bytes at `at` for the entry that belongs at `position`. Returns its whole length in bytes, or why there is
- * none.
- */
+/** Checks the bytes at `at` for the entry of `position`. Returns its total length or a negative code. */
 export function inspectEntry(bytes: Buffer, at: number, position: Position, epoch: number): number {
   const available = bytes.length - at;
   if (available < ENTRY_HEADER_BYTES) return SHORT;
@@ -155,7 +152,7 @@ export function verifyRun(
   return isIntact ? end : from;
 }
 
-/** Whole length in bytes that the header at `at` claims. */
+/** The total entry length according to the header at `at`. */
 export function claimedLength(bytes: Buffer, at: number): number {
   return ENTRY_HEADER_BYTES + bytes.readUInt32LE(at + 4);
 }
@@ -177,12 +174,12 @@ export function beginEntry(stamp: Omit<EntryStamp, 'kind'>, logEnd: Position): B
   return entry;
 }
 
-/** Where the log in front of this segment ends, from its first entry. */
+/** Reads from a segment's first entry where the preceding log ends. */
 export function logEndOf(bytes: Buffer, at: number): Position {
   return Number(bytes.readBigUInt64LE(at + ENTRY_HEADER_BYTES));
 }
 
-/** Bytes that every header of this epoch holds, and where in the header they stand: what a search for entries looks for. */
+/** The bytes that every header of this epoch contains, and their offset in it, for finding entries. */
 export function searchPattern(epoch: number): { readonly pattern: Buffer; readonly headerOffset: number } {
   const pattern = Buffer.alloc(5);
   pattern[0] = MAGIC;

@@ -1,22 +1,22 @@
 /** Called once; `error` carries the system's `code` (`ENOSPC`, `EIO`, …). */
 export type Done = (error: NodeJS.ErrnoException | null) => void;
 
-/** Place in bytes on the file system that holds a directory. */
+/** Size and free space of the file system that holds a directory. */
 export interface DiskSpace {
   readonly freeBytes: number;
   readonly totalBytes: number;
 }
 
-/** One open file. Calls on one file may overlap; the hot ones take callbacks, since a promise a group costs more than it says. */
+/** An open file. Calls may overlap. The hot ones take callbacks, to avoid a promise for each commit. */
 export interface StoreFile {
   /**
-   * Writes all of `buffers` at `offset`. With `durable`, these bytes (not others of the file) are on the device when
-   * `done` is called without error. After an error, nobody knows which of them were written.
+   * Writes all of `buffers` at `offset`. With `durable`, these bytes (but not the rest of the file) are on
+   * the device when `done` reports success. After an error, it is unknown which bytes were written.
    */
   write(buffers: readonly Uint8Array[], offset: number, durable: boolean, done: Done): void;
-  /** Makes everything written before durable, and the file's length. */
+  /** Makes all earlier writes and the file's length durable. */
   sync(done: Done): void;
-  /** Fills `target` from `offset` on; resolves with the number of bytes read, less than asked only at the end of the file. */
+  /** Fills `target` from `offset` and resolves to the bytes read, which are fewer only at end of file. */
   read(target: Uint8Array, offset: number): Promise<number>;
   truncate(length: number): Promise<void>;
   size(): Promise<number>;
@@ -33,7 +33,6 @@ export interface LockLease {
   readonly lost: Promise<string>;
 }
 
-/** A held directory. */
 export interface DirectoryLock {
   /** Absent when the lock cannot be lost. */
   readonly lease?: LockLease;
@@ -41,20 +40,20 @@ export interface DirectoryLock {
 }
 
 /**
- * What the disk journal asks of a file system: everything it does goes through here, so that tests can take the power
- * away, fill the disk and break it. Paths are absolute.
+ * The file operations of the disk journal. All its I/O goes through here, so that tests can simulate power
+ * loss, a full disk and I/O errors. Paths are absolute.
  */
 export interface FileLayer {
   makeDirectory(path: string): Promise<void>;
   /** Names in a directory, in no order. */
   list(directory: string): Promise<string[]>;
-  /** `create` makes the file when it is absent and leaves it as it is otherwise. */
+  /** `create` creates a missing file and does not truncate an existing one. */
   open(path: string, mode: 'read' | 'write' | 'create'): Promise<StoreFile>;
   /** Replaces `to` atomically. Durable after `syncDirectory`. */
   rename(from: string, to: string): Promise<void>;
   remove(path: string): Promise<void>;
   syncDirectory(directory: string): Promise<void>;
   space(directory: string): Promise<DiskSpace>;
-  /** Takes the directory for this process; rejects with `precondition` naming the holder when another one has it. */
+  /** Locks the directory. Rejects with `precondition`, naming the holder, if another process has it. */
   lock(directory: string): Promise<DirectoryLock>;
 }

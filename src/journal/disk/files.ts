@@ -4,12 +4,12 @@ import { BrokerError } from '../../core/errors.js';
 import type { FileLayer, StoreFile } from './file-layer.js';
 import { TEMPORARY_SUFFIX } from './layout.js';
 
-/** Bytes written or read in one step: between two of them the event loop is free. */
+/** Bytes written or read in one step. The event loop runs between steps. */
 export const STEP_BYTES = 1 << 20;
-/** Bytes of a large file that may wait to be synced, so that the log's own syncs do not wait behind them. */
+/** A large file is synced after this many bytes, so that the log's own syncs do not queue behind it. */
 const UNSYNCED_BYTES_MAX = 8 << 20;
 
-/** Does what writes to a store; rejects with `precondition` and the directory's name when that cannot be. */
+/** Runs a write to the store, and turns a system error into `precondition` that names the directory. */
 export async function writable<T>(directory: string, act: () => Promise<T>): Promise<T> {
   try {
     return await act();
@@ -20,7 +20,7 @@ export async function writable<T>(directory: string, act: () => Promise<T>): Pro
   }
 }
 
-/** Opens a file for reading for as long as `use` takes. */
+/** Opens a file for reading, runs `use`, and closes the file. */
 export async function withFile<T>(
   files: FileLayer,
   path: string,
@@ -34,7 +34,7 @@ export async function withFile<T>(
   }
 }
 
-/** Up to `length` bytes from `offset` on, in memory of their own. */
+/** Reads up to `length` bytes at `offset` into a new, unpooled buffer. */
 export async function readChunk(file: StoreFile, offset: number, length: number): Promise<Buffer> {
   const chunk = Buffer.allocUnsafeSlow(length);
   const count = await file.read(chunk, offset);
@@ -45,7 +45,7 @@ export function readWhole(files: FileLayer, path: string): Promise<Buffer> {
   return withFile(files, path, async (file) => readChunk(file, 0, await file.size()));
 }
 
-/** Writes a file so that its name stands for all of it or nothing: under another name first, synced, then renamed. */
+/** Writes a file atomically: under a temporary name first, then synced and renamed. */
 export async function writeWhole(
   files: FileLayer,
   directory: string,
@@ -88,7 +88,7 @@ export function syncFile(file: StoreFile): Promise<void> {
   });
 }
 
-/** What is written between two syncs, as one write: under load each trip to the thread pool takes a whole turn of the event loop. */
+/** Groups the bytes between two syncs into one write. Under load, each thread pool call costs a tick. */
 function* runsOf(parts: Iterable<Uint8Array>): Iterable<{ buffers: Uint8Array[]; bytes: number }> {
   let run = { buffers: new Array<Uint8Array>(), bytes: 0 };
   for (const part of parts) {

@@ -7,11 +7,11 @@ import { FORMAT_FILE } from './layout.js';
 /** The newest format this program writes, and the oldest it can upgrade. */
 export const FORMAT = 1;
 
-/** What a store says about itself. */
+/** The contents of a store's format file. */
 export interface StoreFormat {
   readonly format: number;
   readonly extentBytes: number;
-  /** How often it was opened for writing; every entry carries its writer's. */
+  /** How many times the store was opened for writing. Every entry carries its writer's epoch. */
   readonly epoch: number;
 }
 

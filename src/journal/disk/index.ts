@@ -28,14 +28,14 @@ export const DEFAULT_FRESH_BYTES_MAX = 64 << 20;
 
 export interface DiskJournalOptions {
   readonly directory: string;
-  /** `always`: a forced entry is on the device when it is committed. `interval`: at most `syncIntervalMs` later. */
+  /** When a synced entry is on the device: at its commit (`always`), or within `syncIntervalMs` of it. */
   readonly sync?: 'always' | 'interval';
   readonly syncIntervalMs?: number;
-  /** Bytes of a segment, for a new store; a store that exists keeps its own. */
+  /** Segment size for a new store. An existing store keeps its own. */
   readonly extentBytes?: number;
-  /** A shortage of space below this. */
+  /** Free space below this raises a resource alarm. */
   readonly minFreeBytes?: number;
-  /** The newest bytes, kept in memory. */
+  /** How many of the most recently written bytes are kept in memory. */
   readonly freshBytesMax?: number;
   readonly clock: Clock;
   readonly log: Log;
@@ -45,8 +45,8 @@ export interface DiskJournalOptions {
 }
 
 /**
- * Opens the store in a directory, making it when there is none. Rejects with `precondition` when another process has it, when
- * it was written by a newer version, or when it cannot be written to.
+ * Opens the store in a directory, or creates it. Rejects with `precondition` if another process has locked
+ * it, a newer version wrote it, or it is not writable.
  */
 export async function openDiskJournal(options: DiskJournalOptions): Promise<Journal> {
   const { directory, files: unlocked = nodeFiles, clock, log } = options;
@@ -66,7 +66,7 @@ export async function openDiskJournal(options: DiskJournalOptions): Promise<Jour
     };
     await removeLeftovers(files, directory);
     const found = await findSegments(files, directory, format.extentBytes);
-    // Entries of this run must differ from all that a recycled file may hold, so the number is durable before any is written.
+    // The new epoch tells new entries from stale ones in recycled files, so it must be durable first.
     await writable(directory, () =>
       evenWhenFull(files, directory, () => writeFormat(files, directory, format)),
     );
@@ -100,7 +100,7 @@ export async function storeExists(directory: string): Promise<boolean> {
   }
 }
 
-/** Extents are whole numbers of blocks, or smaller than one. */
+/** Rounds an extent size up to a multiple of the read block size, unless it is smaller than a block. */
 function wholeExtent(bytes: number): number {
   const whole = bytes > STREAM_BYTES ? Math.ceil(bytes / STREAM_BYTES) * STREAM_BYTES : bytes;
   return Math.max(EXTENT_BYTES_MIN, whole);
@@ -115,10 +115,10 @@ async function refuseForeign(files: FileLayer, directory: string): Promise<void>
   );
 }
 
-/** Files that a crash left half made. */
+/** Deletes the temporary files that a crash left behind. */
 async function removeLeftovers(files: FileLayer, directory: string): Promise<void> {
   for (const name of await files.list(directory)) {
-    // Temporary files of the lock belong to whoever is asking for it.
+    // Temporary lock files belong to other processes that are trying to take the lock.
     if (name.startsWith('lock-')) continue;
     if (name.endsWith(TEMPORARY_SUFFIX)) await files.remove(join(directory, name));
   }

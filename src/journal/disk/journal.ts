@@ -25,9 +25,9 @@ import { SpaceWatch } from './space.js';
 import { VerifiedReads } from './verified-reads.js';
 import { Writer } from './writer.js';
 
-/** Bytes handed in and not yet written beyond which senders are refused. */
+/** Sends are refused while more than this many bytes wait to be written. */
 const PENDING_BYTES_MAX = 256 << 20;
-/** Freed segment files kept to be written over. */
+/** How many freed segment files are kept for reuse. */
 const SPARES_MAX = 8;
 /** Spare files that remain once less than half a segment has been written in `REST_MS`. */
 const SPARES_AT_REST = 1;
@@ -50,7 +50,7 @@ export interface DiskJournalParts {
   readonly log: Log;
 }
 
-/** The journal in a directory; docs/storage.md describes its files, docs/adr/ why they are as they are. */
+/** The journal in a directory. docs/storage.md describes its files, and docs/adr/ gives the reasons. */
 export class DiskJournal implements Journal {
   readonly extentBytes: number;
   readonly givesCheckpointAway = true;
@@ -63,17 +63,17 @@ export class DiskJournal implements Journal {
   readonly #checkpoints: Checkpoints;
   readonly #space: SpaceWatch;
   readonly #reserve: RecoveryReserve;
-  /** Undefined until the log was read. */
+  /** Undefined until the log has been replayed. */
   #writer: Writer | undefined;
   #logEnd: Position = 0;
   #checkpointing: Promise<void> = Promise.resolve();
-  /** Given up, but perhaps needed after a crash: until what was appended before is durable, and the oldest checkpoint is newer. */
+  /** Discarded segments, kept until the log is durable up to `after` and the oldest checkpoint is newer. */
   #discarded: { readonly segment: Segment; readonly after: Position }[] = [];
   #listener: JournalListener | undefined;
-  /** The last commit, or the last checkpoint, found no room. A quota does that without showing in the free space. */
+  /** The last commit or checkpoint ran out of space. A quota can cause that despite reported free space. */
   #commitFailed = false;
   #checkpointFailed = false;
-  /** The reserve is given up and in use: sends must not take its room. */
+  /** The recovery reserve has been released, and sends must not use its space. */
   #usesReserve = false;
   /** When the journal last grew by half a segment, and how many bytes had been written by then. */
   #busy = { at: 0, bytes: 0 };
@@ -214,7 +214,7 @@ export class DiskJournal implements Journal {
       this.#freeDiscarded();
       // Only now: until a checkpoint covers them, consumed messages still need their part of the reserve.
       await this.#reserve.shrink(2 * this.#reserveBytes());
-      // A start on a full disk may have had to use it.
+      // A start on a full disk may have used up the startup reserve.
       await keepReserve(this.#o.files, this.#o.directory);
     });
     this.#checkpointing = write.catch((error: unknown) => {

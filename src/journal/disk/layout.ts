@@ -1,7 +1,7 @@
-/** Names in a store directory, and the numbers they carry. */
+/** The names of the files in a store directory. */
 
 export const FORMAT_FILE = 'format';
-/** Room that a start gets when the disk has no other. */
+/** Reserved space that lets the broker start on a full disk. */
 export const RESERVE_FILE = 'reserve';
 /** Room for the acknowledgements and the checkpoint that free a full disk. */
 export const RECOVERY_RESERVE_FILE = 'reserve-recovery';
@@ -45,7 +45,7 @@ export function damagedName(position: number): string {
   return `damaged-${String(position).padStart(16, '0')}`;
 }
 
-/** Bytes that were cut off, kept for whoever wants to look at them. */
+/** Bytes that recovery or a repair removed, kept for inspection. */
 export function tornName(position: number): string {
   return `torn-${String(position).padStart(16, '0')}`;
 }

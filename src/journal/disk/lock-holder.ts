@@ -11,7 +11,7 @@ const BEAT_DIGITS = 12;
 export interface Holder extends ProcessIdentity {
   /** Absent in the lock files of version 0.1.0, which wrote no heartbeat. */
   readonly beat?: string;
-  /** Name of the socket the holder listens on, for those who cannot inspect its process. */
+  /** The name of the holder's socket, for contenders that cannot inspect its process. */
   readonly socket: string | undefined;
 }
 

@@ -11,7 +11,7 @@ import { Lease } from './lock-lease.js';
 import { isListening, listenInStore, type LockSocket } from './lock-socket.js';
 import { ownIdentity, stateOf } from './process-identity.js';
 
-/** Contenders for a dead holder's directory: each round one of them wins. */
+/** Attempts to take over from a dead holder. Each round is won by one of the contenders. */
 const ROUNDS_MAX = 100;
 
 /** The machine's real time, unless a test moves it. Other processes see the heartbeat, so it never follows a broker's own clock. */
@@ -23,8 +23,8 @@ export interface LockTime {
 const REAL_TIME: LockTime = { clock: new SystemClock(), pause: setTimeout };
 
 /**
- * Takes a directory for this process (docs/storage.md). Lock files are numbered and the highest one counts. It is made in one step, so of
- * several processes that find the holder dead exactly one makes the next number. SIGKILL leaves nothing to clean up.
+ * Locks a directory (see docs/storage.md). Lock files are numbered, and the highest one counts. Each is
+ * created atomically, so only one contender gets the next number. SIGKILL leaves nothing to clean up.
  */
 export async function lockDirectory(directory: string, time = REAL_TIME): Promise<DirectoryLock> {
   for (let round = 0; round < ROUNDS_MAX; round++) {
@@ -78,14 +78,14 @@ async function take(
     await fs.link(temporary, path);
   } catch (error) {
     await server?.close();
-    // Somebody else made this number, or a later one and has tidied up.
+    // Another process created this number, or created a later one and deleted our temporary file.
     const { code } = error as NodeJS.ErrnoException;
     if (code === 'EEXIST' || code === 'ENOENT') return undefined;
     throw error;
   } finally {
     await fs.rm(temporary, { force: true });
   }
-  // A slow contender may have made a number that was passed long ago.
+  // A slow contender may have created a number that later locks have already superseded.
   const isNewest = async (): Promise<boolean> => (await newestNumber(directory)) === number;
   const before = await readHolder(lockPath(directory, number - 1));
   if (!(await isNewest()) || (before !== undefined && before.beat !== dead?.beat)) {
@@ -105,7 +105,7 @@ async function release(path: string, lease: Lease, server: LockSocket | undefine
   await server?.close();
   // An empty lock file has no holder, and truncating works on a full disk too.
   await fs.truncate(path).catch((error: unknown) => {
-    // Gone: somebody took this process for dead and has a later one.
+    // ENOENT: another process assumed this one was dead and took over the lock.
     if ((error as NodeJS.ErrnoException).code !== 'ENOENT') throw error;
   });
 }

@@ -7,7 +7,7 @@ import type { DirectoryLock, Done, FileLayer, StoreFile } from './file-layer.js'
 
 /** Buffers in one system call; Linux allows 1024. */
 const IOV_MAX = 1024;
-// Elsewhere O_DSYNC promises less than fdatasync does, or is absent.
+// On other systems, O_DSYNC is missing or guarantees less than fdatasync.
 const DSYNC = process.platform === 'linux' ? fs.constants.O_DSYNC : 0;
 
 /** The machine's file system. */
@@ -98,7 +98,7 @@ class NodeFile implements StoreFile {
   }
 }
 
-/** Writes all, however the system splits it. */
+/** Writes all buffers, continuing after partial writes. */
 function writeAll(fd: number, buffers: readonly Uint8Array[], offset: number, done: Done): void {
   const first = buffers[0];
   if (first === undefined) {
@@ -144,8 +144,8 @@ function closeFd(fd: number): Promise<void> {
 }
 
 /**
- * A directory and those above it. Node's `recursive` goes round for ever, in a thread that nothing ends, where a name above is there and yet
- * nothing can be made below it: in /proc, behind a link to nowhere.
+ * Creates a directory and its parents. Node's `recursive` option loops forever in an unstoppable thread if a
+ * parent exists but nothing can be created in it, as in /proc or behind a dangling symlink.
  */
 async function makeDirectory(path: string): Promise<void> {
   const refusal = await refusalToMake(path);
@@ -157,7 +157,7 @@ async function makeDirectory(path: string): Promise<void> {
   if (again !== undefined) throw again;
 }
 
-/** Undefined: it is there now, whoever made it. */
+/** Returns the error of `mkdir`, or undefined if the directory now exists, whoever created it. */
 async function refusalToMake(path: string): Promise<NodeJS.ErrnoException | undefined> {
   try {
     await fs.promises.mkdir(path);

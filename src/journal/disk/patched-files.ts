@@ -2,14 +2,14 @@ import { basename } from 'node:path';
 import { BrokerError } from '../../core/errors.js';
 import type { FileLayer, StoreFile } from './file-layer.js';
 
-/** Bytes that would stand at a place of a file. */
+/** Bytes to be written at an offset of a file. */
 export interface Patch {
   readonly path: string;
   readonly offset: number;
   readonly bytes: Buffer;
 }
 
-/** Files as they would be with patches written and some names gone. Nothing can be changed through it. */
+/** A read-only view of the files as they would be with `patches` applied and the `gone` names deleted. */
 export function patchedFiles(
   below: FileLayer,
   patches: readonly Patch[],

@@ -3,10 +3,10 @@ import { setTimeout as pause } from 'node:timers/promises';
 
 /* File operations that differ between operating systems. */
 
-/** What file systems answer that cannot sync a directory: SMB mounts, and the shared folders of some virtual machines. */
+/** Errors of file systems that cannot sync a directory: SMB, and some virtual machines' shared folders. */
 const SYNC_UNSUPPORTED = new Set(['EINVAL', 'ENOTSUP', 'ENOSYS']);
 
-/** What Windows answers while a virus scanner or the search indexer has a file open. */
+/** Errors on Windows while a virus scanner or the search indexer has a file open. */
 const BUSY = new Set(['EPERM', 'EACCES', 'EBUSY']);
 /** The pauses between attempts, about two seconds in all. */
 const BUSY_PAUSES_MS = [1, 5, 20, 50, 100, 250, 500, 1000];

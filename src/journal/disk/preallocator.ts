@@ -2,33 +2,33 @@ import { deferred } from '../../base/deferred.js';
 import type { Batch } from './batch.js';
 import type { Segment } from './segments.js';
 
-/** Shares of an extent. So much is written with zeros at once, … */
+/** How much is zero-filled at once, as a share of an extent. */
 const FILL_SHARE = 1 / 64;
-/** … when less than this lies ahead … */
+/** Filling starts when less than this share is preallocated ahead of the writer. */
 const AHEAD_SHARE_MIN = 1 / 128;
-/** … and this is left free for what is appended meanwhile: a batch that reaches into the zeros waits for them. */
+/** The share left unfilled for concurrent appends, because a batch that reaches the zeros must wait. */
 const MARGIN_SHARE = 1 / 512;
-/** Larger batches gain nothing: the device's bandwidth is what they wait for, and zeros would take some of it. */
+/** Larger batches gain nothing: they are limited by disk bandwidth, which the zeros would compete for. */
 const BATCH_BYTES_MAX = 64 * 1024;
-/** What one batch counts for in the average. */
+/** The weight of one batch in the moving average of batch sizes. */
 const BATCH_WEIGHT = 1 / 16;
 
 export interface PreallocatorOptions {
   readonly extentBytes: number;
-  /** Zeros have been written: batches may have waited for it. */
+  /** Called when a zero fill ends, because batches may be waiting for it. */
   readonly onAllocated: () => void;
-  /** A sync failed: what was written before may not be on the device, whatever it says later. */
+  /** Called when a sync fails. Earlier writes may then be lost, even if a later sync succeeds. */
   readonly onSyncFailed: (error: Error) => void;
 }
 
 /**
- * Writes zeros ahead of small batches. A durable write to blocks that are there already costs the device and the processor half of one
- * that makes its file longer, which has to store where the new blocks are as well.
+ * Writes zeros ahead of small batches. A durable write to allocated blocks costs half the disk and CPU time
+ * of one that extends the file, which must also store the metadata of the new blocks.
  */
 export class Preallocator {
   readonly #o: PreallocatorOptions;
   readonly #zeros: Buffer;
-  /** Of the latest batches, about. */
+  /** The moving average of recent batch sizes. */
   #batchBytes = 0;
 
   constructor(options: PreallocatorOptions) {
@@ -36,13 +36,13 @@ export class Preallocator {
     this.#zeros = Buffer.alloc(Math.ceil(options.extentBytes * FILL_SHARE));
   }
 
-  /** Whether the batch has to wait: zeros on their way to its place might come after it. */
+  /** Whether the batch must wait, because a zero fill in progress could overwrite it. */
   blocks(batch: Batch): boolean {
     const { segment } = batch;
     return segment.allocating !== undefined && batch.end - segment.start > segment.allocating.from;
   }
 
-  /** `batch` is being written: makes room behind it when there is little left and batches are small. */
+  /** Called as `batch` is written. Preallocates after it if little is left and batches are small. */
   follow(batch: Batch): void {
     const { segment } = batch;
     const end = batch.end - segment.start;
@@ -68,7 +68,7 @@ export class Preallocator {
     };
     file.write([this.#zeros.subarray(0, length)], from, false, (error) => {
       if (error !== null) {
-        // No place, most likely: the batches will say so themselves when they need it.
+        // Probably out of space. The batches will report that themselves when they need the space.
         segment.unallocatable = true;
         ended();
         return;

@@ -4,7 +4,7 @@ import { hostname } from 'node:os';
 /** Stands for a value that the system does not tell. macOS and Windows have no /proc, and Linux may hide other users' processes. */
 const UNKNOWN = '';
 
-/** What tells a process from every other one that had, or will have, its id. */
+/** Distinguishes a process from every other one that had, or will have, the same id. */
 export interface ProcessIdentity {
   readonly pid: number;
   /** Start time, in the kernel's ticks. */

@@ -3,10 +3,10 @@ import { readChunk } from './files.js';
 
 /** Bytes read in one step of a scan. */
 export const CHUNK_BYTES = 4 << 20;
-/** A chunk read ahead begins this far inside the one before it, where the entry that was cut begins as a rule. */
+/** A prefetched chunk overlaps the previous one by this much, which usually covers the entry that was cut. */
 const OVERLAP_BYTES = 256 << 10;
 
-/** Reads a file from front to back: the device fetches the next chunk while the caller works through this one. */
+/** Reads a file sequentially, fetching the next chunk while the caller processes the current one. */
 export class ReadAhead {
   readonly #file: StoreFile;
   readonly #size: number;
@@ -17,7 +17,7 @@ export class ReadAhead {
     this.#size = size;
   }
 
-  /** Bytes from `offset` on, the caller's for good: `least` or more, unless the file ends before. */
+  /** At least `least` bytes from `offset`, unless the file ends first. The caller may keep them. */
   async from(offset: number, least: number): Promise<Buffer> {
     const skipped = offset - (this.#ahead?.offset ?? Infinity);
     const ahead = await this.#ahead?.bytes;
@@ -27,7 +27,7 @@ export class ReadAhead {
         : await this.#read(offset, Math.max(least, CHUNK_BYTES));
     const end = offset + chunk.length;
     const next = Math.max(offset, end - OVERLAP_BYTES);
-    // Whoever needs these bytes reads them again, and then sees the error.
+    // A caller that needs these bytes reads them again and sees the error then.
     this.#ahead =
       end < this.#size
         ? { offset: next, bytes: this.#read(next, CHUNK_BYTES).catch(() => undefined) }
@@ -35,7 +35,7 @@ export class ReadAhead {
     return chunk;
   }
 
-  /** Resolves when nothing is being read any more: the file may be closed. */
+  /** Resolves when no read is in progress, so that the file can be closed. */
   async idle(): Promise<void> {
     await this.#ahead?.bytes;
   }

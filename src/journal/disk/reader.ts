@@ -7,30 +7,30 @@ import type { RecentBytes } from '../recent/recent-bytes.js';
 import type { Segment } from './segments.js';
 import type { VerifiedReads } from './verified-reads.js';
 
-/** What one read brings into memory when a reader walks forward. Extents are whole numbers of these, or smaller than one. */
+/** Block size for sequential reads. An extent is a multiple of it, or smaller than one block. */
 export const STREAM_BYTES = 1 << 20;
 const STREAM_OVERLAP_BYTES = 64 << 10;
 const STREAM_BLOCKS_MAX = 32;
-/** Blocks fetched ahead of a reader that walks forward. */
+/** Blocks prefetched for a sequential reader. */
 const AHEAD = 3;
-/** What one read brings into memory when readers jump: many queues are drained side by side, and were filled so. */
+/** Block size for scattered reads, as when many queues were filled and are drained concurrently. */
 const CHUNK_BYTES = 64 << 10;
 const CHUNK_OVERLAP_BYTES = 4 << 10;
 const CHUNKS_MAX = 512;
 const CHUNKS_AHEAD = 2;
-/** So many neighbours in a row mean that somebody walks; fewer may be readers side by side. */
+/** This many consecutive small blocks indicate a sequential reader. Fewer may be concurrent readers. */
 const RUN_MIN = 12;
 
-/** Reads the store: what is in memory at once, what lies in order by large blocks ahead of time, everything else by small ones. */
+/** Reads from memory if possible, else in large prefetched blocks (sequential) or small ones (scattered). */
 export class Reader {
   readonly #source: VerifiedReads;
   readonly #recent: RecentBytes;
   readonly #extentBytes: number;
   readonly #streams: BlockCache;
   readonly #chunks: BlockCache;
-  /** The block used last: readers walk forward. */
+  /** The last large block used, which a sequential reader probably needs again. */
   #last: Block | undefined;
-  /** The small block that a reader came to last, and how many in a row were each other's neighbours until then. */
+  /** The last small block that was read, and the length of the run of consecutive blocks up to it. */
   #lastChunk = -1;
   #run = 0;
   /** Positions below this were written by earlier runs. Above it, a missing range may be a failed write that is retried. */
@@ -80,13 +80,13 @@ export class Reader {
     if (!cache.canProvide(position, length)) return this.#source.read(segment, position, length);
     const block = await cache.load(walks ? stream : chunk, segment);
     const bytes = view(block, position, length);
-    // In or behind a damaged entry, or in a block of the segment being written that was read when it was shorter.
+    // The range is in or after a damaged entry, or the block was read while its segment was shorter.
     if (bytes === undefined) return this.#source.read(segment, position, length);
     if (walks) this.#use(block);
     return bytes;
   }
 
-  /** Forgets what a segment held that is gone. */
+  /** Drops the cached data of a freed segment. */
   forget(segment: Segment): void {
     const end = segment.start + segment.extents * this.#extentBytes;
     this.#source.forget(segment);
@@ -108,12 +108,12 @@ export class Reader {
     return view(chunk, position, length);
   }
 
-  /** Queues that were filled by turns are read at many places, each of which moves forward: a trail of blocks shows one. */
+  /** Prefetches for one of several interleaved readers, recognized by the cached blocks just before it. */
   #enter(chunk: Block): void {
     const chunks = this.#chunks;
     chunk.entered = true;
     this.#stepTo(chunk.number);
-    // The only one that moves: its next miss brings a large block.
+    // A single sequential reader gets a large block on its next miss instead.
     if (this.#run >= RUN_MIN) return;
     if (!chunks.has(chunk.number - 1) || !chunks.has(chunk.number - 2)) return;
     for (let next = 1; next <= CHUNKS_AHEAD; next++) chunks.prefetch(chunk.number + next);

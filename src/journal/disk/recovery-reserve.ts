@@ -36,7 +36,7 @@ export class RecoveryReserve {
     });
   }
 
-  /** Gives back everything beyond `bytes`. */
+  /** Truncates the file to at most `bytes`. */
   async shrink(bytes: number): Promise<void> {
     await this.#changing;
     if (

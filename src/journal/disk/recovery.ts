@@ -13,32 +13,32 @@ import type { FoundSegment } from './scan.js';
 
 export type Visit = (position: Position, payload: Uint8Array) => void;
 
-/** A place below which everything was known to be durable and is not whole. */
+/** A broken part of the log that is known to have been durable. */
 export interface Damage {
   readonly path: string;
   readonly offset: number;
   readonly position: Position;
-  /** Where the part of the log ends that must be whole; undefined when only entries behind the place tell that it must. */
+  /** Where this segment's part of the log ends, or undefined if no later segment says so. */
   readonly end: Position | undefined;
-  /** What was found there, in a few words. */
+  /** A short description of the damage. */
   readonly what: string;
 }
 
-/** What was never known to be durable and is not whole: cut off, as if it had not been written. */
+/** A broken end of the log that was never known to be durable. It is cut off as if never written. */
 export interface TornTail {
   readonly position: Position;
-  /** The segment it lies in; undefined when not even that is there. */
+  /** The segment that contains it, or undefined if the segment's first entry is missing too. */
   readonly segment: FoundSegment | undefined;
-  /** Whole entries behind the first broken one; they go too, since what was between is gone. */
+  /** Intact entries after the first broken one. They are cut off too, because of the gap before them. */
   readonly entries: number;
   readonly bytes: number;
 }
 
-/** What a scan of the log from some position on found. */
+/** The result of scanning the log from a position. */
 export interface LogScan {
   readonly logEnd: Position;
   readonly entries: number;
-  /** The log ends with the mark of a clean close. */
+  /** The log ends with the entry of a clean shutdown. */
   readonly clean: boolean;
   /** Everything below is known to be durable. */
   readonly syncedBelow: Position;
@@ -46,20 +46,20 @@ export interface LogScan {
   readonly torn: TornTail | undefined;
   /** Segments that hold part of the log. */
   readonly live: readonly FoundSegment[];
-  /** Segments that hold nothing of it: lost groups, files made and never used, what lies behind a torn place. */
+  /** Segments with no part of the log: failed commits, unused files, and everything after a torn write. */
   readonly empty: readonly FoundSegment[];
 }
 
 interface ChainLink {
   readonly segment: FoundSegment;
-  /** Where its part of the log ends, as the next segment says; undefined when that one is not there or cannot say. */
+  /** Where its part of the log ends according to the next segment, if that exists and is readable. */
   readonly end: Position | undefined;
   readonly isLast: boolean;
 }
 
 /**
- * Reads the log from `from` on. Entries tell what was durable when they were written: a place that is not whole is damage
- * when a later entry knew it to be durable, and the torn tail of the last writes otherwise.
+ * Reads the log from `from` on. Each entry records what was durable when it was written, so a broken entry is
+ * damage if a later entry says it was durable, and a torn tail otherwise.
  */
 export async function scanLog(
   files: FileLayer,
@@ -97,7 +97,7 @@ class Scan {
     this.#syncedBelow = from;
   }
 
-  /** Visits one segment's part of the log. False when the log ends in it. */
+  /** Visits one segment's part of the log. Returns false if the log ends in it. */
   async walk(link: ChainLink, visit: Visit): Promise<boolean> {
     const { segment, end } = link;
     const walked = await walkSegment(this.#files, {
@@ -122,7 +122,7 @@ class Scan {
     if (walked.stop === 'end') return true;
     if (end === undefined && holdsSome && walked.stop === 'absent') {
       if (link.isLast && this.#clean) return false;
-      // The next one cannot say where this one ends: nothing is wrong as long as nothing lies behind.
+      // The next segment does not say where this one ends. That is fine if no entries follow in this one.
       const behind = link.isLast ? undefined : await searchSegment(this.#files, segment, walked.end);
       if (behind?.entries === 0) return true;
     }
@@ -130,7 +130,7 @@ class Scan {
     return false;
   }
 
-  /** Damage or torn tail? Whatever entries lie behind the place know. */
+  /** Decides between damage and a torn tail, using the entries that follow the hole. */
   async #judge({ segment, end }: ChainLink, hole: Position, broken: boolean): Promise<void> {
     let entries = 0;
     let bytes = 0;
@@ -153,7 +153,7 @@ class Scan {
     }
   }
 
-  /** The log cannot be followed from where it should begin: is what is missing there known to have been durable? */
+  /** The start of the log to replay is missing. That is damage if a later entry says it was durable. */
   async judgeMissing(missing: Damage): Promise<void> {
     const hole = this.#logEnd;
     let entries = 0;
@@ -185,7 +185,7 @@ class Scan {
   }
 }
 
-/** The segments that hold the log from `from` on, each with its end: every segment says where the log in front of it ends. */
+/** The segments that hold the log from `from` on. Each one's end is recorded in the segment after it. */
 function chainOf(
   segments: readonly FoundSegment[],
   from: Position,
@@ -193,9 +193,9 @@ function chainOf(
   const chain: ChainLink[] = [];
   let end: Position | undefined;
   for (const segment of [...segments].reverse()) {
-    // The log goes back no further.
+    // No earlier segment is needed.
     if (end !== undefined && end <= from) break;
-    // Never made part of the log: the segment behind it begins where an earlier one ended.
+    // This segment never became part of the log: the next one continues from an earlier one.
     if (end !== undefined && segment.start >= end) continue;
     chain.unshift({ segment, end, isLast: chain.length === 0 });
     if (segment.start <= from) return { chain, missing: undefined };
@@ -208,7 +208,7 @@ function chainOf(
   return { chain, missing: damage };
 }
 
-/** Refuses a damaged store, saying where and what can be done. */
+/** The error that refuses a damaged store, with the location and the remedy. */
 export function damageError(directory: string, damage: Damage): BrokerError {
   return new BrokerError(
     'precondition',
@@ -217,7 +217,7 @@ export function damageError(directory: string, damage: Damage): BrokerError {
   );
 }
 
-/** Makes the found end of the log the real one: what lies behind is set aside, what may only be in memory is written again. */
+/** Ends the log where the scan did: sets a torn tail aside and rewrites what may not be on disk. */
 export async function settleLog(files: FileLayer, directory: string, scan: LogScan, log: Log): Promise<void> {
   if (scan.torn !== undefined) {
     const { torn } = scan;
@@ -242,7 +242,7 @@ export async function settleLog(files: FileLayer, directory: string, scan: LogSc
   await files.syncDirectory(directory);
 }
 
-/** False when the disk has no room for a copy. Nobody was told that these bytes were stored, and others wait to be consumed. */
+/** Copies a torn tail. Returns false on a full disk: unconfirmed bytes must not block the start. */
 async function setAside(
   files: FileLayer,
   directory: string,
@@ -268,8 +268,8 @@ async function setAside(
 }
 
 /**
- * Writes what nobody knows to be durable once more, then syncs it. A sync alone would not do: after a failed one the system
- * may hold pages in memory that it believes written.
+ * Rewrites and syncs the bytes that are not known to be durable. A sync alone is not enough, because after a
+ * failed sync the kernel may treat cached pages as written.
  */
 async function rewriteTail(files: FileLayer, scan: LogScan): Promise<void> {
   for (const segment of scan.live) {

@@ -18,7 +18,7 @@ import { findSegments, searchSegment, withSegmentBytes } from './scan.js';
 import type { FoundSegment } from './scan.js';
 import { verifyStore } from './verify.js';
 
-/** Damaged places one call deals with. */
+/** The most damaged places that one repair handles. */
 const STEPS_MAX = 10_000;
 const ENTRY_BYTES_MIN = 24;
 
@@ -26,11 +26,11 @@ const ENTRY_BYTES_MIN = 24;
 export interface RepairStep {
   readonly path: string;
   readonly offset: number;
-  /** Bytes from `offset` on that are given up; 0 when what is missing is a whole file. */
+  /** How many bytes from `offset` on are dropped, or 0 if a whole file is missing. */
   readonly bytes: number;
-  /** In a sentence, for people. */
+  /** A description for the operator. */
   readonly what: string;
-  /** Where the bytes are kept. */
+  /** The file that keeps a copy of the bytes. */
   readonly keptIn: string | undefined;
   /** The bytes are restored to what was written, and nothing is lost. */
   readonly corrected?: true;
@@ -39,20 +39,20 @@ export interface RepairStep {
 export interface RepairReport {
   readonly directory: string;
   readonly steps: readonly RepairStep[];
-  /** Whole entries that a start would replay afterwards. */
+  /** Intact entries that a start would replay after the repair. */
   readonly entriesToReplay: number;
   readonly applied: boolean;
 }
 
 export interface RepairOptions {
-  /** Do it, instead of only saying what would be done. */
+  /** Whether to apply the repair instead of only reporting it. */
   readonly apply: boolean;
   readonly files?: FileLayer;
 }
 
 /**
- * Makes a damaged store open again by giving up what is damaged and nothing else: entries behind it stay. With `apply` the
- * bytes given up are kept in `torn-*` files first. A torn tail needs no repair: opening deals with it.
+ * Makes a damaged store open again by dropping only what is damaged. Later entries are kept. With `apply`,
+ * dropped bytes are first saved in `torn-*` files. A torn tail needs no repair, because a start handles it.
  */
 export async function repairStore(directory: string, options: RepairOptions): Promise<RepairReport> {
   const files = options.files ?? nodeFiles;
@@ -80,7 +80,7 @@ async function planRepair(files: FileLayer, directory: string, extentBytes: numb
   const gone = new Set<string>();
   const from = await dropCheckpoints({ files, directory, steps, gone });
   for (;;) {
-    // Seen as it would be with all that was decided so far, so that the next damage comes to light.
+    // Scan the store as it would be after the fixes so far, to find the next damage.
     const view = patchedFiles(files, patches, gone);
     const segments = await findSegments(view, directory, extentBytes);
     const scan = await scanLog(view, segments, from, () => undefined);
@@ -104,7 +104,7 @@ async function planRepair(files: FileLayer, directory: string, extentBytes: numb
   }
 }
 
-/** Damaged checkpoints go. Returns where the replay then begins. */
+/** Plans the removal of damaged checkpoints. Returns the position where replay then begins. */
 async function dropCheckpoints(plan: {
   readonly files: FileLayer;
   readonly directory: string;
@@ -196,7 +196,7 @@ function fixOfEntry(segment: FoundSegment, diagnosis: Diagnosis, logEnd: Positio
   return { step: dropped(segment, start, end, what), patches: [...patches, filler(segment, first, end)] };
 }
 
-/** A filler takes the place of what is damaged, up to the next whole entry. */
+/** Replaces the damaged bytes with a filler, up to the next intact entry. */
 async function dropEntries(files: FileLayer, segment: FoundSegment, damage: Damage): Promise<Fix> {
   const { first } = await searchSegment(files, segment, damage.position + 1);
   const next = first ?? damage.end;
@@ -206,7 +206,7 @@ async function dropEntries(files: FileLayer, segment: FoundSegment, damage: Dama
   return { step, patches: [filler(segment, damage.position, next)] };
 }
 
-/** The first entry of a segment is made anew: it follows what was found in front of it. */
+/** Rebuilds the first entry of a segment, so that the segment continues the log found before it. */
 async function rebuildBegin(files: FileLayer, segment: FoundSegment, logEnd: Position): Promise<Fix> {
   const { first } = await searchSegment(files, segment, segment.start + 1);
   const after = segment.start + BEGIN_BYTES;
@@ -220,7 +220,7 @@ async function rebuildBegin(files: FileLayer, segment: FoundSegment, logEnd: Pos
   return { step: dropped(segment, segment.start, next, what), patches };
 }
 
-/** What a segment should follow is not there: it is made to follow what is. */
+/** Links a segment whose predecessor is missing to the end of the log that remains. */
 function bridge(segment: FoundSegment, from: Position, to: Position): Fix {
   const what = `the segments between positions ${to} and ${from} are missing; the messages in them are lost`;
   return {
@@ -255,7 +255,7 @@ interface Changes {
   readonly gone: ReadonlySet<string>;
 }
 
-/** First everything that is given up is kept, durably; then it is written over. */
+/** Saves durable copies of all dropped bytes before it overwrites any of them. */
 async function applyPlan(files: FileLayer, directory: string, changes: Changes): Promise<void> {
   for (const { path, offset, bytes, keptIn } of changes.steps) {
     if (keptIn === undefined) continue;

@@ -5,7 +5,7 @@ import { RESERVE_FILE } from './layout.js';
 
 /** Enough for a lock, a format file and what a crash usually leaves of the last commit. */
 const RESERVE_BYTES = 256 << 10;
-/** What the system says when there is no room. */
+/** The error codes for a full disk or an exceeded quota. */
 const FULL: ReadonlySet<string> = new Set(['ENOSPC', 'EDQUOT']);
 
 export function isFull(error: unknown): boolean {
@@ -13,8 +13,8 @@ export function isFull(error: unknown): boolean {
 }
 
 /**
- * Does what a start has to write before anything can be consumed. Where something has filled the disk it gets the room of the reserve:
- * a broker that ended then could otherwise not even be drained.
+ * Runs a write that a start needs. On a full disk, it deletes the reserve file and tries again. Otherwise a
+ * broker that stopped on a full disk could not even be started to drain its queues.
  */
 export async function evenWhenFull<T>(
   files: FileLayer,
@@ -30,13 +30,13 @@ export async function evenWhenFull<T>(
   }
 }
 
-/** Takes room for the next start: all of it, or what the disk still has. */
+/** Reserves space for the next start, or as much of it as the disk has left. */
 export async function keepReserve(files: FileLayer, directory: string): Promise<void> {
   const file = await files.open(join(directory, RESERVE_FILE), 'create');
   try {
     const size = await file.size();
     if (size >= RESERVE_BYTES) return;
-    // No zeros: some file systems store none.
+    // Not zeros, because some file systems allocate no space for them.
     await writeAt(file, Buffer.alloc(RESERVE_BYTES - size, 0xff), size);
     await syncFile(file);
   } catch (error) {

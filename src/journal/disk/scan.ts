@@ -19,7 +19,7 @@ import { readChunk, withFile } from './files.js';
 import { parseSegmentName, segmentName } from './layout.js';
 import { CHUNK_BYTES, ReadAhead } from './read-ahead.js';
 
-/** A segment file as it is found. */
+/** A segment file as found on disk. */
 export interface FoundSegment {
   readonly extent: number;
   readonly epoch: number;
@@ -27,18 +27,18 @@ export interface FoundSegment {
   readonly start: Position;
   /** Bytes in the file, valid or not. */
   readonly size: number;
-  /** Where the log in front of it ends, when its first entry is whole. */
+  /** Where the preceding log ends, or undefined if the segment's first entry is not intact. */
   readonly logEnd: Position | undefined;
 }
 
-/** Why a walk along a segment stopped: at its given end, at something that is no entry, or at an entry that is not whole. */
+/** Why a walk through a segment stopped: it reached the given end, found no entry, or found a broken one. */
 export type Stop = 'end' | 'absent' | 'damaged';
 
 export interface WalkOptions {
   readonly segment: FoundSegment;
   readonly from: Position;
   readonly to: Position | undefined;
-  /** Called for each whole entry; the bytes stay valid afterwards. */
+  /** Called for each intact entry. The bytes stay valid afterwards. */
   readonly visit: (bytes: Buffer, at: number, position: Position, length: number) => void;
 }
 
@@ -91,13 +91,12 @@ export function withSegmentBytes<T>(
   );
 }
 
-/** Where a walk stopped, and why. */
 interface Walked {
   readonly end: Position;
   readonly stop: Stop;
 }
 
-/** Visits whole entries one after the other. */
+/** Visits a segment's intact entries in order, up to the first gap or damage. */
 export function walkSegment(files: FileLayer, options: WalkOptions): Promise<Walked> {
   return withFile(files, options.segment.path, (file) => {
     const chunks = new ReadAhead(file, options.segment.size);
@@ -124,7 +123,7 @@ async function walk(chunks: ReadAhead, { segment, from, to, visit }: WalkOptions
         continue;
       }
       if (length === SHORT && !atEnd) {
-        // The rest of this entry is in the next chunk, or in a larger one when it was the first.
+        // Continue in the next chunk, which must be larger if this entry already began the chunk.
         if (at === 0) wanted = claimedLength(chunk, 0);
         break;
       }
@@ -135,9 +134,9 @@ async function walk(chunks: ReadAhead, { segment, from, to, visit }: WalkOptions
   }
 }
 
-/** What lies behind a place where the entries stop. */
+/** The intact entries found after the position where a walk stopped. */
 export interface Remains {
-  /** The furthest position below which some entry found everything to be durable; 0 when there is no entry. */
+  /** The highest durable position that any of the entries records, or 0 if there are none. */
   readonly syncedBelow: Position;
   readonly entries: number;
   /** Where the first entry begins; undefined when there is none. */
@@ -146,7 +145,7 @@ export interface Remains {
   readonly end: Position;
 }
 
-/** Searches everything at or above `from` in the segment for whole entries, wherever they begin. */
+/** Searches the segment from `from` on for intact entries, at any offset. */
 export async function searchSegment(
   files: FileLayer,
   segment: FoundSegment,

@@ -178,7 +178,7 @@ export class SegmentVerifier {
   }
 }
 
-/** Such an entry is remembered even if the window holds all of it, because the next window begins inside it. */
+/** A large entry that crosses `border` is remembered, because the next window begins inside it. */
 function isLargeAndCrosses({ bytes, start }: Window, position: Position, border: Position): boolean {
   if (position - start + ENTRY_HEADER_BYTES > bytes.length) return false;
   const length = claimedLength(bytes, position - start);

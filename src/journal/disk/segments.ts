@@ -5,10 +5,10 @@ import type { Position } from '../../core/ports/journal.js';
 import type { Done, FileLayer, StoreFile } from './file-layer.js';
 import { parseSpareName, segmentName, spareName } from './layout.js';
 
-/** Files of segments kept open for reading. */
+/** How many segment files are kept open for reading. */
 const READERS_MAX = 128;
 
-/** One file of the log: the extent it is named after and, when its one entry is larger, those that follow. */
+/** One file of the log. It covers the extent in its name, and later ones if its only entry is larger. */
 export interface Segment {
   readonly extent: number;
   readonly epoch: number;
@@ -18,23 +18,23 @@ export interface Segment {
   end: Position;
   /** Holds bytes that were written and not synced. */
   dirty: boolean;
-  /** Nothing more is written to it. */
+  /** It receives no more writes. */
   finished: boolean;
-  /** The file's length beforehand: below it, writing makes nothing longer. */
+  /** The preallocated length of the file. Writes below it do not extend the file. */
   allocatedBytes: number;
-  /** Zeros that are being written; nothing else may be written behind their beginning meanwhile. */
+  /** The zero fill in progress. Nothing else may be written at or after `from` until it ends. */
   allocating: { readonly from: number; readonly ended: Promise<unknown> } | undefined;
   unallocatable: boolean;
-  /** Undefined until the file is ready, and again when nobody writes to it any more. */
+  /** The handle for writing. Undefined until the file is ready, and again after the last write. */
   file: StoreFile | undefined;
   reader: Promise<StoreFile> | undefined;
-  /** Reads that are under way, and who waits for them to end. */
+  /** The number of reads in progress, and a callback for when they have all ended. */
   readers: number;
   whenUnread: (() => void) | undefined;
   readonly discarded: Set<number>;
 }
 
-/** A file to be written, and how long it is from its earlier use. */
+/** A file to write to, and its length if it is a recycled one. */
 interface NewFile {
   readonly file: StoreFile;
   readonly bytes: number;
@@ -45,26 +45,26 @@ export interface SegmentStoreOptions {
   readonly files: FileLayer;
   readonly extentBytes: number;
   readonly epoch: number;
-  /** Freed files kept to be written over. */
+  /** How many freed files are kept for reuse. */
   readonly sparesMax: number;
   readonly log: Log;
 }
 
-/** The segment files of a store: made, read, given up. Freed ones are written over later instead of deleted. */
+/** Creates, reads and frees the segment files of a store. Freed files are recycled instead of deleted. */
 export class SegmentStore {
   readonly #options: SegmentStoreOptions;
-  /** By every extent a segment covers. */
+  /** Maps every extent to the segment that covers it. */
   readonly #byExtent = new Map<number, Segment>();
   readonly #segments = new Set<Segment>();
   readonly #open = new Set<Segment>();
   #spares: string[] = [];
   #spareNumber = 0;
   #keepsSpares = true;
-  /** The file of the next segment, made ahead of time. */
+  /** The file of the next segment, created in advance. */
   #prepared: { readonly extent: number; readonly path: string; readonly file: Promise<NewFile> } | undefined;
-  /** Renames and deletions run one after the other; nobody waits for them but `close`. */
+  /** Runs renames and deletions one at a time in the background. `idle` and `close` wait for them. */
   #housekeeping: Promise<void> = Promise.resolve();
-  /** Called when a segment's bytes are no longer there. */
+  /** Called when a segment is freed and can no longer be read. */
   onFreed: (segment: Segment) => void = () => undefined;
 
   constructor(options: SegmentStoreOptions) {
@@ -77,7 +77,7 @@ export class SegmentStore {
     return bytes;
   }
 
-  /** The extents of all segments, rising. */
+  /** The extents of all segments, in ascending order. */
   extents(): number[] {
     return [...this.#byExtent.keys()].sort((a, b) => a - b);
   }
@@ -90,7 +90,7 @@ export class SegmentStore {
     return join(this.#options.directory, segmentName(segment.extent, segment.epoch));
   }
 
-  /** Takes in a segment that is there already. */
+  /** Registers an existing segment file. */
   adopt(extent: number, epoch: number, endOffset: number): Segment {
     const extents = Math.max(1, Math.ceil(endOffset / this.#options.extentBytes));
     const segment = this.#make(extent, epoch, extents);
@@ -98,13 +98,13 @@ export class SegmentStore {
     return segment;
   }
 
-  /** Leaves a segment out whose file is gone. */
+  /** Unregisters a segment without touching its file. */
   forget(segment: Segment): void {
     this.#segments.delete(segment);
     for (let i = 0; i < segment.extents; i++) this.#byExtent.delete(segment.extent + i);
   }
 
-  /** Takes in the spare files of an earlier run, up to the limit; the others go. */
+  /** Keeps the spare files of an earlier run, up to the limit, and deletes the rest. */
   adoptSpares(names: readonly string[]): void {
     for (const name of names) {
       const number = parseSpareName(name);
@@ -115,14 +115,14 @@ export class SegmentStore {
     }
   }
 
-  /** Makes the file of a segment before it is needed. */
+  /** Creates the file of a segment before it is needed. */
   prepare(extent: number): void {
     if (this.#prepared?.extent === extent) return;
     this.#dropPrepared();
     const path = join(this.#options.directory, segmentName(extent, this.#options.epoch));
     const file = this.#createFile(path);
     this.#prepared = { extent, path, file };
-    // Whoever takes it sees the error.
+    // `#takeFile` handles the error.
     file.catch(() => undefined);
   }
 
@@ -140,11 +140,11 @@ export class SegmentStore {
     const prepared = this.#prepared;
     if (prepared?.extent !== extent) return this.#createFile(path);
     this.#prepared = undefined;
-    // What failed ahead of time may succeed now.
+    // A creation that failed in advance may succeed now.
     return prepared.file.catch(() => this.#createFile(path));
   }
 
-  /** A new segment; `ready` is called when its file is there, by name and durably. */
+  /** Creates a segment. `ready` is called once its file exists and the name is durable. */
   create(extent: number, extents: number, ready: Done): Segment {
     const segment = this.#make(extent, this.#options.epoch, extents);
     this.#takeFile(extent, this.path(segment)).then(
@@ -180,7 +180,7 @@ export class SegmentStore {
     );
   }
 
-  /** Nothing more is written to the segment; its file is closed once it is synced. */
+  /** Ends writing to the segment. Its file is closed once it is synced. */
   finish(segment: Segment): void {
     segment.finished = true;
     if (!segment.dirty) this.#closeWriter(segment);
@@ -196,7 +196,7 @@ export class SegmentStore {
     });
   }
 
-  /** Gives up a segment; its file becomes a spare or goes. */
+  /** Frees a segment. Its file becomes a spare or is deleted. */
   free(segment: Segment): void {
     if (!this.#segments.has(segment)) return;
     this.forget(segment);
@@ -213,7 +213,7 @@ export class SegmentStore {
     });
   }
 
-  /** Whether freed files are kept. While the disk is nearly full they go at once, and those that are there go with them. */
+  /** Sets whether freed files are kept as spares. False, on a nearly full disk, also deletes all spares. */
   keepSpares(keeps: boolean): void {
     this.#keepsSpares = keeps;
     if (keeps) return;
@@ -320,7 +320,7 @@ export class SegmentStore {
   }
 }
 
-/** Takes the reading file away from a segment at once; the result closes it when the last read under way has ended. */
+/** Detaches a segment's read handle. The returned function closes it after the running reads end. */
 function closingReader(segment: Segment): () => Promise<void> {
   const reader = segment.reader;
   segment.reader = undefined;

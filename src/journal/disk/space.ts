@@ -2,21 +2,21 @@ import type { Clock, Timer } from '../../base/clock.js';
 import type { Log } from '../../base/log.js';
 import type { FileLayer } from './file-layer.js';
 
-/** How often the file system is asked. */
+/** How often the free space is checked. */
 const POLL_MS = 1000;
 
 export interface SpaceWatchOptions {
   readonly files: FileLayer;
   readonly directory: string;
-  /** Below this many free bytes the store is low. */
+  /** Space is low below this many free bytes. */
   readonly minFreeBytes: number;
   readonly clock: Clock;
   readonly log: Log;
-  /** Told when the store becomes low or recovers. */
+  /** Called when space becomes low or recovers. */
   readonly onChange: (low: boolean) => void;
-  /** Told each time it is found low. */
+  /** Called after each check that finds space low. */
   readonly onLow: () => void;
-  /** Told after each periodic check. */
+  /** Called after each periodic check. */
   readonly onPolled: () => void;
 }
 
@@ -38,12 +38,12 @@ export class SpaceWatch {
     this.#arm();
   }
 
-  /** A write found the disk full: nothing is accepted until the file system says otherwise. */
+  /** Called when a write found the disk full. Space counts as low until a check finds enough. */
   full(): void {
     this.#set(true);
   }
 
-  /** Asks now. */
+  /** Checks the free space now. */
   check(): Promise<void> {
     this.#running ??= this.#ask().finally(() => (this.#running = undefined));
     return this.#running;

@@ -107,7 +107,7 @@ export class VerifiedReads {
   }
 
   #record(segment: Segment, diagnosis: Diagnosis): Fault {
-    // A full or failing disk must not hold up the messages behind the damaged one.
+    // A full or failing disk must not hold up the messages after the damaged one.
     const fault = { diagnosis, keptIn: this.#keep(segment, diagnosis).catch(() => undefined) };
     if (this.#faults.push(fault) > FAULTS_MAX) this.#faults.shift();
     return fault;

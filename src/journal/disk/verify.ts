@@ -25,7 +25,7 @@ export interface SegmentReport {
   readonly path: string;
   readonly extent: number;
   readonly epoch: number;
-  /** Bytes of the log in it. */
+  /** How many bytes of the log it holds. */
   readonly bytes: number;
   readonly entries: number;
 }
@@ -41,12 +41,12 @@ export interface StoreReport {
   readonly replayFrom: Position;
   readonly entriesToReplay: number;
   readonly logEnd: Position;
-  /** It was closed; otherwise the process was cut off, which is no damage. */
+  /** The store was closed cleanly. False means that the process was interrupted, which is not damage. */
   readonly closed: boolean;
-  /** The last writes before the end that are not whole. The next start cuts them off and keeps them aside. */
+  /** Incomplete writes at the end of the log. The next start moves them to a `torn-*` file. */
   readonly torn:
     { readonly position: Position; readonly entries: number; readonly bytes: number } | undefined;
-  /** Places that were durable and are not whole any more. With one in front of `logEnd` the store does not open. */
+  /** Places that were durable and are now broken. One in the replayed part keeps the store from opening. */
   readonly damages: readonly Damage[];
 }
 
@@ -83,7 +83,7 @@ async function reportCheckpoints(files: FileLayer, directory: string): Promise<C
   return reports;
 }
 
-/** Walks each segment by itself: what lies in front of the replayed part is only looked at here. */
+/** Walks each segment separately. This is the only check of the log before the replayed part. */
 class OldSegments {
   readonly reports: SegmentReport[] = [];
   readonly damages: Damage[] = [];
@@ -106,7 +106,7 @@ class OldSegments {
   }
 
   async walk(segment: FoundSegment): Promise<void> {
-    // What the log does not need: it goes when the store is opened.
+    // The log does not need this segment, and the next start removes it.
     if (this.#scan.empty.includes(segment) && this.#scan.damage === undefined) return;
     let entries = 0;
     let position = segment.start;
@@ -124,7 +124,7 @@ class OldSegments {
       if (walked.stop === 'end') break;
       const { first } = await searchSegment(this.#files, segment, position + 1);
       const next = first !== undefined && (to === undefined || first < to) ? first : undefined;
-      // Behind the start of the replay the scan has judged already.
+      // The scan has already checked everything from `#replayFrom` on.
       if (position < this.#replayFrom) {
         const end = next ?? to ?? (await this.#endOfLastEntry(segment, position));
         const offset = position - segment.start;
@@ -143,7 +143,7 @@ class OldSegments {
     const next = this.#segments.find((other) => other.extent > segment.extent && other.logEnd !== undefined);
     const end = next?.logEnd;
     if (end === undefined || end <= segment.start) return undefined;
-    // Segments between the two were given up: the end it names is that of another one.
+    // If segments between the two were freed, the recorded end belongs to one of those.
     return this.#covers(segment, end) ? end : undefined;
   }
 

@@ -12,9 +12,9 @@ import { BEGIN_BYTES, beginEntry, END, END_BYTES, stampEntry, stampKind } from '
 import type { RecentBytes } from '../recent/recent-bytes.js';
 import type { Segment, SegmentStore } from './segments.js';
 
-/** After a write failed for want of space, how long nothing is tried. */
+/** How long writing pauses after a write failed for lack of space. */
 const RETRY_DELAY_MS = 100;
-/** Errors of a write that say nothing against the bytes written before: no space, too many open files. */
+/** Write errors that leave earlier bytes intact: no space, or too many open files. */
 const HARMLESS: ReadonlySet<string> = new Set(['ENOSPC', 'EDQUOT', 'EFBIG', 'EMFILE', 'ENFILE']);
 
 export interface WriterOptions {
@@ -25,20 +25,20 @@ export interface WriterOptions {
   readonly epoch: number;
   /** First extent that was never used. */
   readonly nextExtent: number;
-  /** Where the log ends that is there already; all of it durable. */
+  /** The end of the existing log, all of which is durable. */
   readonly logEnd: Position;
   readonly sync: 'always' | 'interval';
   readonly syncIntervalMs: number;
   readonly clock: Clock;
   readonly log: Log;
-  /** Told when a write failed. */
+  /** Called when a write fails. */
   readonly onFailed: () => void;
 }
 
 /**
- * The one writer of a store: gives entries their positions, fills segments with them, and takes back what could not be
- * written. Positions of lost entries are never used again: writing goes on in a fresh extent, whose first
- * entry says where the log in front of it ends.
+ * The store's only writer. It assigns positions to entries, fills segments, and reports failed entries as
+ * lost. Their positions are never reused: writing continues in a new extent, whose first entry records where
+ * the preceding log ends.
  */
 export class Writer implements BatchSource {
   entries = 0;
@@ -53,16 +53,16 @@ export class Writer implements BatchSource {
   #next: Position;
   #limit: Position = 0;
   #nextExtent: number;
-  /** Behind this, the file of the next segment is made ahead of time. */
+  /** Once the log passes this position, the next segment's file is created in advance. */
   #prepareAt: Position = Number.POSITIVE_INFINITY;
-  /** End of the last entry that was taken and not lost. */
+  /** The end of the last entry that was accepted and not lost. */
   #logEnd: Position;
 
   #segment: Segment | undefined;
   #newest: Batch | undefined;
   #syncTimer: Timer | undefined;
 
-  /** Why nothing is written at the moment. */
+  /** The error that has paused or stopped writing, if any. */
   #stall: BrokerError | undefined;
   #refusal = new BrokerError('unavailable', 'Cannot write to the store');
   /** The first entry that was refused and not yet reported as lost. */
@@ -86,12 +86,12 @@ export class Writer implements BatchSource {
     });
   }
 
-  /** End of the log: what was taken so far lies below, what comes next at or above. */
+  /** The end of the log. Accepted entries are below it, and later ones will be at or above it. */
   get position(): Position {
     return this.#logEnd;
   }
 
-  /** What comes now is lost, or something was and nobody has heard of it yet. */
+  /** Whether new entries are refused: writing has stalled, or a refusal has not been reported yet. */
   get refuses(): boolean {
     return this.#stall !== undefined || this.#refusedFrom !== undefined;
   }
@@ -104,12 +104,12 @@ export class Writer implements BatchSource {
     return this.#committer.stats;
   }
 
-  /** Bytes taken and not yet committed. */
+  /** Bytes appended but not yet committed. */
   get pendingBytes(): number {
     return this.#batches.pendingBytes;
   }
 
-  /** Nothing is written any more until the store is opened again. */
+  /** The writer has failed and writes nothing until the store is reopened. */
   get broken(): boolean {
     return this.#state === 'failed';
   }
@@ -125,7 +125,7 @@ export class Writer implements BatchSource {
     if (this.#state !== 'running' && this.#state !== 'failed') {
       throw new BrokerError('unavailable', 'The journal is not open for writing');
     }
-    // An entry behind one that was refused and not yet reported would be reported with it.
+    // A pending loss report covers all later positions, so later entries must be refused too.
     if (this.refuses) return this.#refuse(entry);
     const length = entry.length;
     if (this.#segment === undefined || this.#next + length > this.#limit) this.#roll(length);
@@ -154,7 +154,7 @@ export class Writer implements BatchSource {
       this.#state = 'closing';
       try {
         await this.flush();
-        // Behind everything and known to be, so that the next opening has nothing to doubt.
+        // Appended after the flush, so its header tells the next start that the whole log is durable.
         if (this.#segment !== undefined) {
           this.#appendEnd();
           await this.flush();
@@ -256,7 +256,7 @@ export class Writer implements BatchSource {
     this.#endSegment();
     const extents = Math.max(1, Math.ceil((BEGIN_BYTES + length) / extentBytes));
     const segment = segments.create(this.#nextExtent, extents, (error) => {
-      // Whatever goes wrong while a file is made, the bytes of the others are still good.
+      // A failure to create a file is not fatal, because the other files are unaffected.
       if (error === null) this.#committer.pump();
       else this.#committer.fail(error, false);
     });
@@ -269,7 +269,7 @@ export class Writer implements BatchSource {
     this.#begin(batch);
     this.#next = batch.end;
     this.#prepareAt = segment.start + extentBytes / 2;
-    // An entry larger than an extent has its segment to itself: the segment goes when the entry does.
+    // An entry larger than an extent gets its own segment, which can be freed with the entry.
     this.#limit = extents > 1 ? batch.end + length : segment.start + extentBytes;
   }
 
@@ -278,13 +278,13 @@ export class Writer implements BatchSource {
     this.#newest = batch;
   }
 
-  /** Nothing more goes to the segment: it is finished with its newest batch. */
+  /** Closes the segment to new entries. It is finished when its newest batch is committed. */
   #endSegment(): void {
     this.#batches.closeOpen();
     const newest = this.#newest;
     if (newest === undefined) return;
     newest.last = true;
-    // Written is not enough: the batch in front of it may still need the file.
+    // Committed, not just written: an earlier batch may still need the file.
     if (newest.end <= this.#committer.committed) this.#o.segments.finish(newest.segment);
   }
 
@@ -303,11 +303,11 @@ export class Writer implements BatchSource {
     });
   }
 
-  /** Gives an entry that will not be written a position of its own all the same. */
+  /** Refuses an entry. It still gets a unique position, and is reported as lost at the end of the tick. */
   #refuse(entry: Uint8Array): Position {
     const { extentBytes, arenas } = this.#o;
     const length = entry.length;
-    // Never released: whoever hears that it is lost may want to read it once more.
+    // Never released, because the listener may read the entry again when it learns of the loss.
     arenas.hold(entry.buffer);
     if (this.#next + length > this.#limit) {
       const extents = Math.max(1, Math.ceil(length / extentBytes));
