@@ -77,7 +77,7 @@ export interface JournalStats {
 
 /**
  * An append-only log of atomic entries, and the broker's only durable storage. Call `checkpoint`, `replay`
- * and `start` in that order first, and `close` last. Only `append` after `close` throws synchronously.
+ * and `start` first, and `close` last. Only misuse, such as `append` after `close`, throws synchronously.
  */
 export interface Journal {
   readonly extentBytes: number;
@@ -124,7 +124,7 @@ export interface Journal {
 
   /** Resolves when everything appended before is durable. */
   flush(): Promise<void>;
-  /** Stores a checkpoint atomically and deletes older ones. Resolves when it is durable. */
+  /** Stores a checkpoint atomically, and may delete older ones. Resolves when it is durable. */
   writeCheckpoint(position: Position, parts: readonly Uint8Array[]): Promise<void>;
   /**
    * The non-empty extents, in ascending order. A crash between `discard` and the deletion can leave
