@@ -32,55 +32,55 @@ import type {
 } from './log/types.js';
 import type { Change, RegistryView } from './registry/types.js';
 
-/** A name that is another name's channel. */
+/** A second name for a channel. */
 export interface Alias {
   readonly alias: ChannelName;
   readonly channel: ChannelName;
 }
 
 /**
- * What connectors know of the broker. Channel names may be aliases everywhere; results carry the real channel.
- * Methods reject with BrokerError: `not-found` for a missing channel, `invalid-argument`, `unavailable` when space or
- * memory is short (sends only) and `draining` at shutdown.
+ * The broker's interface for connectors. Any channel name may be an alias; results carry the real name.
+ * Methods reject with BrokerError: `not-found` for a missing channel, `invalid-argument`, `unavailable`
+ * during a resource alarm (sends only) and `draining` at shutdown.
  *
- * In a cluster with several partitions `remembers`, `holds`, `sequenceAt`, `copiesLeft` and `rewind` are answered by the channel's owner
- * only (see `Placement`), and are `unavailable` elsewhere. There `consume` and `subscribe` tell all refusals but `not-found` later: by
- * `onCancel` and `next`.
+ * In a cluster with several partitions, only the channel's leader (see `Placement`) answers `remembers`,
+ * `holds`, `sequenceAt`, `copiesLeft` and `rewind`; other nodes fail with `unavailable`. On those nodes,
+ * `consume` and `subscribe` report every error except `not-found` later, through `onCancel` and `next`.
  */
 export interface Broker {
   // Queues ---------------------------------------------------------------------------------------------------
-  /** Stores a batch as one atomic entry; resolves when it is durable. Outcomes stand at their message's place. */
+  /** Stores a batch as one atomic entry, and resolves when it is durable. Outcomes are in batch order. */
   send(messages: readonly OutgoingMessage[], options?: SendOptions): Promise<readonly SendOutcome[]>;
-  /** What sends are refused for want of now; empty while they are taken. */
+  /** The current resource alarms. Empty while sends are accepted. */
   shortages(): readonly Shortage[];
   receive(request: ReceiveRequest): Promise<readonly Delivery[]>;
   /** Throws `not-found`, `forbidden` (exclusive). */
   consume(request: ConsumeRequest): Consumer;
   settle(request: SettleRequest): Promise<SettleResult>;
-  /** Whether the queue's dedup window knows the id now: a send with it would be a duplicate. */
+  /** Whether the id is in the queue's dedup window, so that a send with it would be a duplicate. */
   remembers(channel: ChannelName, dedupId: string): boolean;
-  /** Whether the token owns its message now. */
+  /** Whether the token's lease is still valid. */
   holds(token: LeaseToken): boolean;
-  /** Ready messages from the front, without touching them. */
+  /** The first ready messages, without leasing them. */
   peek(channel: ChannelName, max: number): Promise<readonly PeekedMessage[]>;
-  /** Removes everything in the scope, however deep, as one operation. */
+  /** Removes all messages in the scope as one operation, however many there are. */
   purge(channel: ChannelName, scope: PurgeScope): Promise<PurgeResult>;
   /**
-   * Resolves when the dead letters that are on their way into the queue now are there: those of settlements, sends and lives that
-   * ended before. Also when that takes too long or fails. Undefined, mostly: there are none.
+   * Resolves when the dead letters of earlier settlements, sends and expiries have reached the queue, or when
+   * that fails or times out. Returns undefined if none are pending, which is the usual case.
    */
   lettersInto(channel: ChannelName): Promise<void> | undefined;
   /**
-   * Resolves when `queueStats` and `logStats` of these names say what holds now; undefined when they do anyway, as always on one
-   * machine. Of a channel that another node owns they give exact settings, and the counts that were asked for last (at first: none).
+   * Resolves when `queueStats` and `logStats` are current for these names; undefined if they are, as on a
+   * single node. For another node's channel they give exact settings and the last refreshed counts, if any.
    */
   refresh(channels: readonly ChannelName[]): Promise<void> | undefined;
   queueStats(channel: ChannelName): QueueStats | undefined;
-  /** Queues (no sub-channels) whose name begins with `prefix`, by name. */
+  /** The sorted names of the queues that begin with `prefix`, without message groups. */
   queues(prefix: string): readonly ChannelName[];
 
   // Logs -----------------------------------------------------------------------------------------------------
-  /** Appends a batch to logs and, in the same entry, to their fan-out targets; all or nothing, resolves when durable. */
+  /** Atomically appends events to their logs and fan-out targets, and resolves when they are durable. */
   append(
     events: readonly OutgoingMessage[],
     options?: { readonly createMissing?: boolean },
@@ -93,11 +93,11 @@ export interface Broker {
   logs(prefix: string): readonly ChannelName[];
   /** Replaces a log's fan-out targets. The array is not copied: a caller may change it in place and then call this again. */
   setFanOut(channel: ChannelName, targets: readonly FanOutTarget[]): void;
-  /** Which events of a log a queue (sub-channels included) still holds its copies of. Throws `not-found`. */
+  /** The events of a log whose copies are still in a queue or its groups. Throws `not-found`. */
   copiesLeft(queue: ChannelName, log: ChannelName): CopiesLeft;
   /**
-   * Sets a queue back to events of a log: in one entry everything it holds goes, leases included, and copies of what it is to
-   * hold come in the order of the log. Copies that arrive meanwhile stay. Resolves when durable. Throws `not-found`, `limit`.
+   * Replaces a queue's messages, including leased ones, with copies of the wanted events in log order, in one
+   * entry. Copies that arrive meanwhile stay. Resolves when durable. Throws `not-found` or `limit`.
    */
   rewind(request: RewindRequest): Promise<RewindResult>;
 
@@ -106,16 +106,17 @@ export interface Broker {
 
   // Registry and names ---------------------------------------------------------------------------------------
   readonly registry: RegistryView;
-  /** Applies all changes or none, in one entry; resolves when durable, visible to every later call. Returns put versions at their place, else 0. */
+  /** Applies all changes atomically. Resolves when durable, with each put's version and 0 for others. */
   change(changes: readonly Change[]): Promise<readonly number[]>;
   /** The channel behind a name: itself when it is no alias. */
   resolve(name: ChannelName): ChannelName;
-  /** The same, and a sub-channel's name becomes the one of the queue it belongs to. */
+  /** Like `resolve`, but the name of a message group resolves to its queue. */
   baseOf(name: ChannelName): ChannelName;
   /** All aliases, or only those that are called `name` or point to it. */
   aliases(name?: ChannelName): readonly Alias[];
 
-  // What connectors bring -------------------------------------------------------------------------------------
+  // Connector hooks
+  // ------------------------------------------------------------------------------------------
   registerTranslator(protocol: string, translator: Translator): void;
   registerRouter(scheme: string, router: DeadLetterRouter): void;
 }

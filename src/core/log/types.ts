@@ -2,11 +2,11 @@ import type { ChannelName } from '../channel-name.js';
 import type { StoredMessage } from '../message.js';
 
 export interface LogSettings {
-  /** Events older, more than, or larger together than this leave from the front; 0 = no bound. */
+  /** Limits on age, number and total size, beyond which the oldest events are dropped; 0 = unlimited. */
   readonly retentionMs: number;
   readonly retentionCount: number;
   readonly retentionBytes: number;
-  /** Nobody gave it settings: its bounds are the broker's `logRetention`, as that is at each start. */
+  /** The log has no settings of its own and uses the broker's `logRetention`, read at each start. */
   readonly inherited?: true;
 }
 
@@ -35,20 +35,20 @@ export interface SubscribeRequest {
   readonly channel: ChannelName;
   readonly start: StartPosition;
   /**
-   * Name of the position kept on the broker, e.g. client or group. When it exists, `start` is ignored and reading goes on
-   * behind the last event taken. One live subscription a name: another is refused with `already-exists`.
+   * The name of a stored position, such as a client or group id. If it exists, reading resumes after it and
+   * `start` is ignored. A second live subscription with the same name fails with `already-exists`.
    */
   readonly durable?: string | undefined;
   readonly createMissing?: boolean;
 }
 
-/** One reader, pull-driven: a slow one is never dropped. */
+/** A pull-based reader, so a slow one is never dropped. */
 export interface LogSubscription {
-  /** Up to `max` next events; waits until there is one, or gives [] when `close` is called. Never two at once. */
+  /** Waits for up to `max` events, or resolves with [] on `close`. Calls must not overlap. */
   next(max: number): Promise<readonly LogEvent[]>;
-  /** The durable position: everything up to `sequence` was taken. */
+  /** Advances the durable position past all events up to `sequence`. */
   advance(sequence: number): void;
-  /** Ends it; the durable position stays. Idempotent. */
+  /** Ends the subscription and keeps its durable position. Idempotent. */
   close(): void;
 }
 
@@ -59,23 +59,23 @@ export interface LogReadRequest {
   readonly maxBytes?: number;
 }
 
-/** What a queue is to hold instead of what it holds; see `Broker.rewind`. */
+/** Describes the new content of a queue; see `Broker.rewind`. */
 export interface RewindRequest {
   readonly queue: ChannelName;
-  /** The log whose events it is about. Absent: nothing but what the queue holds. */
+  /** The log to restore events from. Absent: only the queue's current messages are considered. */
   readonly log: ChannelName | undefined;
-  /** Whether the queue is to hold an event. `held`: it holds its copy now. Pure: it may be asked more than once. */
+  /** Whether the queue should hold an event. `held`: it has a copy now. Must be pure; calls may repeat. */
   readonly wants: (sequence: number, storedAt: number, held: boolean) => boolean;
-  /** Whether it keeps a message that is no event of the log, by the time it came. */
+  /** Whether to keep a message that is not a copy of one of the log's events. */
   readonly keeps: (enqueuedAt: number) => boolean;
-  /** Where an event goes that the queue does not hold, as with a fan-out target. Absent: on the queue. */
+  /** Chooses the channel for a restored event, as for a fan-out target. Absent: the queue itself. */
   readonly route?: FanOutTarget['route'];
-  /** Most events that it gets and does not hold now; the oldest of more are left out. */
+  /** Most events to restore. If there are more, the oldest are skipped. */
   readonly restoreMax: number;
 }
 
 export interface RewindResult {
-  /** Events it got that it did not hold. */
+  /** Events that the queue did not hold before. */
   readonly restored: number;
   readonly kept: number;
   readonly removed: number;
@@ -83,11 +83,11 @@ export interface RewindResult {
   readonly skipped: number;
 }
 
-/** Which events of a log a queue holds its copies of. */
+/** The events of a log whose copies are still in a queue. */
 export interface CopiesLeft {
   /** The log's last durable event at that moment. */
   readonly upTo: number;
-  /** First sequence and length of each run, one after the other. */
+  /** Runs of consecutive events, as flat pairs of first sequence and length. */
   readonly runs: readonly number[];
 }
 
@@ -110,15 +110,15 @@ export interface LogStats {
 }
 
 /**
- * A queue that gets a copy of what is appended to a log, in the same entry. Set by the connector that owns it at start and
- * whenever its registry changes; not stored.
+ * A queue that gets a copy of each event appended to a log, in the same entry. Targets are not stored: the
+ * connector sets them at startup and whenever its registry entries change.
  */
 export interface FanOutTarget {
-  /** The queue (or family base). */
+  /** A queue, never one of its message groups. */
   readonly queue: ChannelName;
   /**
-   * The channel to put this event on (the queue itself or a sub-channel), or undefined when its filter says no. Pure.
-   * The message has no sequence yet; `sequence` is the one the log gives it. Absent: every event goes on the queue.
+   * Returns the queue or one of its message groups for this event, or undefined to filter it out. Must be
+   * pure. `sequence` is the event's sequence in the log. Absent: every event goes to the queue itself.
    */
   readonly route?: (message: StoredMessage, sequence: number) => ChannelName | undefined;
 }

@@ -5,11 +5,11 @@ import type { EarlyDelivery } from './early-deliveries.js';
 import type { Family } from './family.js';
 import type { LeaseToken } from './types.js';
 
-/** Deliveries acknowledged in the entry of a send: they leave when it is durable, and stay when it is lost. */
+/** Acks in the journal entry of a send. Their messages are removed only if that entry becomes durable. */
 export class AcksAlong {
   readonly #core: CoreContext;
   readonly #tokens: readonly LeaseToken[];
-  /** Nobody else may have these until it is known whether they leave. */
+  /** These messages cannot be redelivered until the outcome of the entry is known. */
   readonly #leaving = new Map<number, EarlyDelivery>();
   #hasBegun = false;
 
@@ -18,13 +18,13 @@ export class AcksAlong {
     this.#tokens = tokens;
   }
 
-  /** Whether one of them is known to the journal: then there has to be an entry. */
+  /** Whether any of the messages is in a durable queue, which makes a journal entry necessary. */
   get durable(): boolean {
     for (const family of this.#owned().keys()) if (family.settings.durable) return true;
     return false;
   }
 
-  /** The slots of tokens that own their message now, by family; a token named twice counts once. */
+  /** The slots of the tokens that are still valid, by queue. A repeated token counts once. */
   #owned(): Map<Family, Set<number>> {
     const { byName, table } = this.#core.queues;
     const owned = new Map<Family, Set<number>>();
@@ -32,7 +32,7 @@ export class AcksAlong {
       const family = byName.get(token.channel)?.family;
       const slot = family?.inFlight.get(token.sequence);
       if (family === undefined || slot === undefined || table.count(slot) !== token.attempt) continue;
-      // After a crash a token may come to own its message again, and the entry that is on its way does not name that.
+      // After a crash a token may become valid again, but the entry being written does not include it.
       if (this.#hasBegun && !this.#leaving.has(slot)) continue;
       const slots = owned.get(family);
       if (slots === undefined) owned.set(family, new Set([slot]));
@@ -41,7 +41,7 @@ export class AcksAlong {
     return owned;
   }
 
-  /** Writes what the journal has to know into an open entry. */
+  /** Writes the remove records into an open entry. */
   write(w: EntryWriter): void {
     const { table } = this.#core.queues;
     for (const [family, slots] of this.#owned()) {
@@ -55,7 +55,7 @@ export class AcksAlong {
     }
   }
 
-  /** The entry is on its way. */
+  /** Call when the entry is about to be appended. */
   begin(): void {
     const { early } = this.#core.queues;
     for (const slots of this.#owned().values())
@@ -63,12 +63,12 @@ export class AcksAlong {
     this.#hasBegun = true;
   }
 
-  /** The entry is lost: they stay with their holders. */
+  /** The write failed, so the messages stay in flight. */
   lose(): void {
     for (const [slot, delivery] of this.#leaving) this.#core.queues.early.stay(slot, delivery);
   }
 
-  /** The entry is durable: they leave. */
+  /** The entry is durable, so the messages are removed. */
   commit(): void {
     const { queues } = this.#core;
     for (const [family, slots] of this.#owned()) {

@@ -5,25 +5,25 @@ import { BEHIND, isBehind } from '../partition/backlog.js';
 import { SLOT_BYTES } from './message-table.js';
 import type { Shortage } from './types.js';
 
-// What objects take on the heap, measured with names of usual length and rounded up.
+// Heap bytes per object, measured with names of typical length and rounded up.
 const QUEUE_BYTES = 2048;
 const SUB_CHANNEL_BYTES = 512;
 const EXTRAS_BYTES = 160;
 const KEPT_MESSAGE_BYTES = 100;
 const DEDUP_ID_BYTES = 700;
 
-/** Decides whether messages may come in at all: sizes, space and memory. Settling and consuming are never held back. */
+/** Checks sends against size limits and resource alarms. It never blocks settling or consuming. */
 export class Admission {
   readonly #core: CoreContext;
   draining = false;
-  /** Bytes that others hold for good: the registry. */
+  /** Memory held outside the queues, by the registry. */
   otherBytes: () => number = () => 0;
 
   constructor(core: CoreContext) {
     this.#core = core;
   }
 
-  /** About how much memory is held by what stays: messages, bodies kept off the journal, channels, dedup windows, the registry. */
+  /** Estimated memory of message slots, non-durable bodies, channels, dedup ids and the registry. */
   get memoryBytes(): number {
     const { table, directory, dedupIds } = this.#core.queues;
     const { families, byId } = directory;
@@ -39,12 +39,12 @@ export class Admission {
     );
   }
 
-  /** Why nothing more is taken now, or undefined. */
+  /** The reason for the current resource alarm, or undefined when there is none. */
   shortage(): string | undefined {
     return this.#core.journal.shortage ?? this.#ownShortage();
   }
 
-  /** The same by kind. */
+  /** The kinds of all current resource alarms. */
   shortages(): Shortage[] {
     const short: Shortage[] = [];
     if (this.#core.journal.shortage !== undefined || isBehind(this.#core)) short.push('disk');
@@ -62,14 +62,14 @@ export class Admission {
     return isBehind(this.#core) ? BEHIND : undefined;
   }
 
-  /** Whether a change of the registry or of channels may be made; `adds` when it does not only take away. A disk that is nearly full has room for it. */
+  /** Throws if the registry or channels may not change now. Unlike sends, changes pass a nearly full disk. */
   checkChange(adds: boolean): void {
     if (this.draining) throw new BrokerError('draining', 'The broker is shutting down');
     const shortage = adds ? this.#ownShortage() : isBehind(this.#core) ? BEHIND : undefined;
     if (shortage !== undefined) throw new BrokerError('unavailable', shortage);
   }
 
-  /** Checks a batch; returns about how many bytes it takes, shared content counted once. Throws `limit`, `unavailable`, `draining`. */
+  /** Checks a batch and sizes it, counting shared content once. Throws `limit`, `unavailable`, `draining`. */
   check(messages: readonly OutgoingMessage[]): number {
     const { limits } = this.#core;
     if (this.draining) throw new BrokerError('draining', 'The broker is shutting down');
@@ -103,7 +103,7 @@ export class Admission {
   }
 }
 
-/** About what a message takes; texts counted as if every character were three bytes would overstate, so by length. */
+/** Estimated size. Strings count one byte per character, since the worst case of three would overstate it. */
 function messageBytes(message: OutgoingMessage): number {
   let bytes = message.body.length + (message.origin?.bytes.length ?? 0) + (message.metadata?.length ?? 0);
   if (message.tags !== undefined && message.tags.size > 0) {

@@ -2,24 +2,24 @@ import type { BrokerError } from '../errors.js';
 import type { OutgoingMessage } from '../message.js';
 import type { AcksAlong } from './acks-along.js';
 
-/** Events that go into the entry of a send: see `SendOptions.append`. */
+/** Log events that are written in the journal entry of a send: see `SendOptions.append`. */
 export interface EventsAlong {
-  /** About what they take in the entry. */
+  /** Their estimated size in the entry. */
   readonly bytes: number;
-  /** Copies that logs put on queues. */
+  /** The slots of the copies that fan out to queues. */
   readonly slots: readonly number[];
-  /** Writes them into the open entry, which is abandoned when that throws. */
+  /** Writes the events into the open entry. If this throws, the entry is abandoned. */
   write(): void;
-  /** The entry has its position. */
+  /** Called once the entry's journal position is known. */
   place(position: number): void;
   commit(): void;
   lose(error: BrokerError): void;
 }
 
-/** Prepares events for an entry that is not theirs. Throws `not-found` and what an append throws. */
+/** Prepares events for the entry of a send. Throws `not-found` and the errors of an append. */
 export type AppendAlong = (events: readonly OutgoingMessage[]) => EventsAlong;
 
-/** What goes into the entry of a send beside its messages. */
+/** What the entry of a send holds besides its messages. */
 export interface Along {
   readonly acks: AcksAlong | undefined;
   readonly events: EventsAlong | undefined;

@@ -8,8 +8,8 @@ import type { Queue } from './family.js';
 const SCRATCH_BYTES = 4096;
 
 /**
- * Puts the content of an arriving message where it stays, and takes its slot. Positions in the main entry are offsets until the entry
- * has its own.
+ * Stores the content of a new message and allocates its slot. Positions are offsets into the main entry until
+ * that entry is appended.
  */
 export class ArrivalWriter {
   readonly #core: CoreContext;
@@ -19,7 +19,7 @@ export class ArrivalWriter {
     this.#core = core;
   }
 
-  /** Into the open main entry. */
+  /** Writes the message into the open main entry. */
   store(queue: Queue, arrival: Arrival, message: OutgoingMessage): number {
     const { main } = this.#core.pipeline;
     main.u8(RecordType.send);
@@ -33,7 +33,7 @@ export class ArrivalWriter {
     return this.#core.queues.allocateUnplaced(queue, arrival, at, { length, bodyBytes: message.body.length });
   }
 
-  /** As a reference to the content of slot `original`, which lies in the same entry. */
+  /** Writes a reference to the content of slot `original`, which is in the same entry. */
   refer(queue: Queue, arrival: Arrival, original: number): number {
     const { queues, pipeline } = this.#core;
     const { main } = pipeline;
@@ -49,7 +49,7 @@ export class ArrivalWriter {
     });
   }
 
-  /** In memory, off the journal. */
+  /** Keeps the message in memory, without journaling it. */
   keep(queue: Queue, arrival: Arrival, message: OutgoingMessage): number {
     const { queues } = this.#core;
     const scratch = this.#scratch;

@@ -4,7 +4,7 @@ import type { Arrival } from '../partition/records.js';
 import { endOfLife } from './bounds.js';
 import type { Queue } from './family.js';
 
-/** An arrival that is filled anew for each message of a batch. */
+/** An enqueue record that is reused for each message of a batch. */
 export type MutableArrival = { -readonly [K in keyof Arrival]: Arrival[K] };
 
 export function blankArrival(): MutableArrival {
@@ -22,7 +22,7 @@ export function blankArrival(): MutableArrival {
   };
 }
 
-/** The arrival of `message` in `queue`: the next sequence, and its times by the message's policy and the queue's settings. */
+/** Fills the record with the next sequence, and with times from the message's policy and queue settings. */
 export function fillArrival(a: MutableArrival, queue: Queue, message: OutgoingMessage, now: number): void {
   const { family } = queue;
   const { settings } = family;
@@ -47,7 +47,7 @@ export function newArrival(queue: Queue, message: OutgoingMessage, now: number):
   return arrival;
 }
 
-/** Keeps what few messages have beside the table. */
+/** Stores the rarely used fields, which have no column in the message table. */
 export function setExtras(core: Pick<CoreContext, 'queues'>, slot: number, a: Arrival): void {
   if (a.expiresAt === 0 && a.delayedTo === 0 && a.maxReceiveCount === 0 && a.reRoutedFrom === '') return;
   const extras = core.queues.table.extrasOf(slot);

@@ -16,10 +16,10 @@ import { mayBePatient, PatientSend } from './patient-send.js';
 import { Acceptance, SendOperation } from './send-operation.js';
 import type { SendOptions, SendOutcome, SendResult } from './types.js';
 
-/** Bytes of an entry around one message's content, to size the entry. */
+/** Estimated bytes that an entry needs for each message, besides its content. */
 const ARRIVAL_BYTES = 128;
 
-/** Sends: checks, the entry, and what happens when it is durable. */
+/** Validates sends, journals them, and enqueues their messages once they are durable. */
 export class Arrivals {
   readonly #core: CoreContext;
   readonly #channels: Channels;
@@ -27,14 +27,14 @@ export class Arrivals {
   readonly #admission: Admission;
   readonly #handOut: HandOut;
   readonly #writer: ArrivalWriter;
-  /** What the batch at hand has taken so far of the room of queues that refuse when they are full. */
+  /** Capacity that the current batch has used in queues that reject messages when full. */
   readonly #taken = new Map<Queue, { messages: number; bytes: number }>();
-  // Filled anew for each message: it is read at once and never kept.
+  // Reused for each message, so nothing may keep a reference to it.
   readonly #arrival = blankArrival();
-  // What writing the batch at hand came to: records in the journal's entry, and whether one of them must be on disk before it is acknowledged.
+  // For the current batch: how many records it wrote, and whether the entry must be synced before the answer.
   #records = 0;
   #forced = false;
-  /** Set once there are logs. */
+  /** Set when the log service is connected. */
   appendAlong: AppendAlong | undefined;
 
   constructor(
@@ -57,16 +57,16 @@ export class Arrivals {
     const duplicates = this.#decide(messages, options, outcomes, now);
     const along = this.#along(options, outcomes);
     const { acks, events } = along;
-    // Its records must find the deliveries they are about.
+    // The remove records must follow the deferred records of their deliveries.
     if (acks !== undefined) this.#core.pipeline.flushSide();
     this.#records = 0;
     this.#forced = false;
-    // First, for this is what may be refused, and nothing has to be taken back then.
+    // Events go first: they may be rejected, and at this point there is nothing to undo.
     if (events !== undefined) this.#writeEvents(events, bytes + messages.length * ARRIVAL_BYTES);
     this.#write(messages, outcomes, bytes, now);
     if (acks?.durable === true) this.#writeAcks(acks);
     acks?.begin();
-    // Kept here: who gets messages now may send in the same call.
+    // Copied to locals, because a consumer that gets an early delivery may call `send` again.
     const written = this.#records > 0;
     const forced = this.#forced;
     const operation = new SendOperation(this, outcomes, along);
@@ -82,7 +82,7 @@ export class Arrivals {
     }
     const done = operation.wait();
     if (!written) {
-      // Duplicates answer when their original is safe; memory-only messages need no disk.
+      // Duplicates are answered once their original is durable. Non-durable messages need no write.
       if (!duplicates) operation.commit();
       else if (this.#core.pipeline.writesAgain) this.#core.pipeline.whenDurable(operation);
       else this.#core.pipeline.afterPending(operation);
@@ -96,7 +96,7 @@ export class Arrivals {
     if (original !== undefined) queues.live.share(queues.table.position(slot));
   }
 
-  /** What goes to those who wait for it before it is durable. */
+  /** The messages that may be dispatched before they are durable. */
   #early(outcomes: readonly SendOutcome[]): readonly Acceptance[] {
     const early: Acceptance[] = [];
     for (const outcome of outcomes)
@@ -105,7 +105,7 @@ export class Arrivals {
     return early;
   }
 
-  /** Sends out an entry of which some is handed out now: that is not taken back, so it is written until the disk has it. */
+  /** Appends an entry and dispatches early. A dispatch cannot be undone, so failed writes are retried. */
   #appendEarly(operation: SendOperation, early: readonly Acceptance[], forced: boolean): void {
     const { pipeline, queues } = this.#core;
     const all = operation.outcomes.filter((outcome) => outcome instanceof Acceptance);
@@ -141,7 +141,7 @@ export class Arrivals {
     patient?.handedOut();
   }
 
-  /** An entry of nothing, which syncs what was written in front of it; `slots` arrive with it. */
+  /** Appends an empty entry to sync everything before it. `slots` are enqueued when it commits. */
   #force(operation: SendOperation, slots: readonly number[], durable: () => void): void {
     const { pipeline } = this.#core;
     try {
@@ -153,12 +153,12 @@ export class Arrivals {
         refused: (error) => operation.refuse(error),
       });
     } catch (caught) {
-      // The journal closes, and takes what was written with it to the disk.
+      // The journal is closing, which syncs what was already written.
       operation.refuse(BrokerError.from(caught));
     }
   }
 
-  /** The acknowledgements and events that go with a batch, unless all of it was refused. */
+  /** The acks and events that accompany a batch, unless the whole batch was rejected. */
   #along(options: SendOptions, outcomes: readonly SendOutcome[]): Along {
     const { acks = [], append = [] } = options;
     const refused = options.allOrNothing === true && outcomes[0]?.ok === false;
@@ -184,7 +184,7 @@ export class Arrivals {
     acks.write(main);
   }
 
-  /** Who is taken, who is refused, who was here before; true when there are duplicates. */
+  /** Marks each message as accepted, rejected or a duplicate. Returns whether there are duplicates. */
   #decide(
     messages: readonly OutgoingMessage[],
     options: SendOptions,
@@ -198,7 +198,7 @@ export class Arrivals {
     let lastName: string | undefined;
     for (let i = 0; i < messages.length; i++) {
       const message = messages[i] as OutgoingMessage;
-      // What is for another partition has its outcome.
+      // Messages for other partitions already have an outcome.
       const posted = this.#channels.post === undefined ? undefined : outcomes[i];
       if (posted !== undefined) {
         if (!posted.ok) refused = posted.error;
@@ -249,7 +249,7 @@ export class Arrivals {
     throw new BrokerError('limit', `Queue '${queue.name}' is full`);
   }
 
-  /** Writes the entry and takes slots; their positions are offsets until the entry has its own. */
+  /** Writes the entry and allocates slots. Their positions are offsets until the entry is appended. */
   #write(messages: readonly OutgoingMessage[], outcomes: SendOutcome[], bytes: number, now: number): void {
     const { main } = this.#core.pipeline;
     const { post } = this.#channels;
@@ -261,7 +261,7 @@ export class Arrivals {
       const message = messages[i] as OutgoingMessage;
       const { queue } = outcome;
       if (message.dedupId !== undefined) {
-        // The same id twice in one batch: the second finds the first.
+        // Catches an id that occurs twice in one batch.
         const known = this.#core.queues.dedupIds.recall(queue.family, message.dedupId, now);
         if (known !== undefined) {
           outcomes[i] = duplicateOf(known);
@@ -273,7 +273,7 @@ export class Arrivals {
       const arrival = letter ?? this.#arrival;
       if (queue.family.settings.durable) {
         if (this.#records++ === 0) main.begin(bytes + messages.length * ARRIVAL_BYTES);
-        // The number of a letter that was delivered must not be given again after a crash.
+        // Outbox messages are always synced, so that a crash cannot cause their sequence to be reused.
         if (message.transient !== true || letter !== undefined) this.#forced = true;
         if (original !== undefined && sharesContent(message, stored)) {
           outcome.original = original;
@@ -304,7 +304,7 @@ export class Arrivals {
     this.#core.queues.dedupIds.remember(family, message.dedupId, entry);
   }
 
-  /** An arrival is durable: into its queue. False when that was deleted before it. */
+  /** Enqueues a message that is now durable. Returns false if its queue was deleted meanwhile. */
   land(queue: Queue, slot: number): boolean {
     const store = this.#core.queues;
     if (queue.deleted) {
@@ -316,14 +316,14 @@ export class Arrivals {
     return true;
   }
 
-  /** Likewise for one that somebody had before. */
+  /** Like `land`, for a message that was dispatched early. */
   landEarly(queue: Queue, slot: number, early: EarlyDelivery): void {
     queue.family.sent++;
     const deliveries = this.#core.queues.early;
     if (deliveries.isOf(slot, early)) deliveries.end(slot);
   }
 
-  /** An arrival will never be durable. `accepted`: what its sender was to hear; a rewind may have renumbered the message since. */
+  /** Discards a message whose write failed. Uses `accepted.sequence`, since a rewind may renumber slots. */
   abandon(queue: Queue, slot: number, accepted?: Pick<Acceptance, 'dedupId' | 'sequence'>): void {
     const store = this.#core.queues;
     if (accepted?.dedupId !== undefined)

@@ -10,7 +10,7 @@ export class DamagedSlots extends Error {
   readonly slots = new Map<number, DamagedBytes>();
 }
 
-/** Finds the bytes of stored messages: in memory when they are fresh, else from the journal. */
+/** Reads stored messages from memory when they are cached, and otherwise from the journal. */
 export class Bodies {
   readonly #core: CoreContext;
 
@@ -18,7 +18,7 @@ export class Bodies {
     this.#core = core;
   }
 
-  /** The message's bytes when they are in memory. */
+  /** The message's bytes, if they are in memory. */
   peek(slot: number): Uint8Array | undefined {
     const table = this.#core.queues.table;
     const position = table.position(slot);
@@ -31,7 +31,7 @@ export class Bodies {
     return this.peek(slot) ?? readStored(this.#core, table.position(slot), table.length(slot));
   }
 
-  /** All at once when they are in memory, else undefined. */
+  /** The bytes of all these messages, or undefined if any of them is not in memory. */
   peekAll(slots: readonly number[]): Uint8Array[] | undefined {
     const out: Uint8Array[] = [];
     for (const slot of slots) {
@@ -42,13 +42,13 @@ export class Bodies {
     return out;
   }
 
-  /** In order: the journal reads ahead, so that one wait usually serves many of a run. May reject with `DamagedSlots`. */
+  /** Reads one by one, since the journal's read-ahead serves most. May reject with `DamagedSlots`. */
   async readAll(slots: readonly number[]): Promise<Uint8Array[]> {
     const out: Uint8Array[] = [];
     const { table } = this.#core.queues;
     let damaged: DamagedSlots | undefined;
     for (const slot of slots) {
-      // The journal itself, not `read`: that would look for it in memory once more.
+      // Bypasses `read`, which would repeat the lookup in memory.
       const body =
         this.peek(slot) ?? (await readOrDamage(this.#core, table.position(slot), table.length(slot)));
       if (body instanceof DamagedBytes) (damaged ??= new DamagedSlots()).slots.set(slot, body);

@@ -12,7 +12,7 @@ import type { Post } from './post.js';
 import type { QueueSettings } from './types.js';
 import { DEFAULT_QUEUE_SETTINGS } from './types.js';
 
-/** Hands out channel ids; queues and logs share them. */
+/** Allocates channel ids, which queues and logs share. */
 export class ChannelIds {
   next = 1;
   readonly #neighbours: Neighbours | undefined;
@@ -29,22 +29,22 @@ export class ChannelIds {
 
 const OPENING_ARENA_BYTES = 64 * 1024;
 
-/** A family, or only the sub-channel `only` of it (by name: it may come and go). */
+/** A queue with all its message groups, or `only` one group, named because groups come and go. */
 export interface ConsumePlace {
   readonly family: Family;
   readonly only: ChannelName | undefined;
 }
 
-/** Finds queues by name, aliases and sub-channels included, and makes the ones that come into being by use. */
+/** Finds queues and message groups by name or alias, and creates them on first use. */
 export class Channels {
   readonly #core: CoreContext;
   readonly ids: ChannelIds;
-  // Of its own: a channel may open while another entry is being written.
+  // A separate writer, because a channel may be created while another entry is being written.
   readonly #writer = new EntryWriter(OPENING_ARENA_BYTES);
   readonly aliases = new AliasTable();
-  /** Set when there are neighbours. */
+  /** Set only when there are peer partitions. */
   post: Post | undefined;
-  /** The logs by their real names; set by their service. */
+  /** The logs by their real names. The log service sets this. */
   logs: ReadonlyMap<string, unknown> | undefined;
   readonly #names: AliasedNames;
 
@@ -58,7 +58,7 @@ export class Channels {
     };
   }
 
-  /** The real name behind an alias; a sub-channel of an alias is a sub-channel of what it stands for. */
+  /** The real name behind an alias. A group of an alias resolves to that group of the alias's target. */
   resolve(name: ChannelName): ChannelName {
     const { neighbours } = this.#core;
     if (neighbours !== undefined) return neighbours.resolve(name);
@@ -69,7 +69,7 @@ export class Channels {
     return this.#core.queues.byName.get(name) ?? this.#core.queues.byName.get(this.resolve(name));
   }
 
-  /** The queue for an arrival: sub-channels come into being, plain queues only when asked. Throws `not-found`. */
+  /** The queue to send to. Creates message groups on demand, and queues if asked. Throws `not-found`. */
   forArrival(name: ChannelName, createMissing: boolean): Queue {
     const found = this.find(name);
     if (found !== undefined) return found;
@@ -80,7 +80,7 @@ export class Channels {
     return this.open(real, DEFAULT_QUEUE_SETTINGS);
   }
 
-  /** What to consume from: a family, or one sub-channel of it when that is what the name says. Throws `not-found`. */
+  /** The queue, or the single message group, that `name` selects for consuming. Throws `not-found`. */
   forConsumer(name: ChannelName, createMissing: boolean): ConsumePlace {
     const found = this.find(name);
     if (found !== undefined)
@@ -92,21 +92,21 @@ export class Channels {
     return { family: this.open(real, DEFAULT_QUEUE_SETTINGS).family, only: undefined };
   }
 
-  /** Makes a queue at once; its record goes out before anything that refers to it. */
+  /** Creates a queue at once, and journals it ahead of any record that refers to it. */
   open(name: ChannelName, settings: QueueSettings): Queue {
     const queue = this.create(name, settings);
     if (settings.durable) this.#record(queue, 0, JSON.stringify(settings));
     return queue;
   }
 
-  /** Likewise one of the core's own, which no bound refuses. */
+  /** Like `open`, for an internal queue, to which no limit applies. */
   openInternal(name: ChannelName): Queue {
     const queue = this.#core.queues.createQueue(this.ids.take(), name, DEFAULT_QUEUE_SETTINGS);
     this.#record(queue, 0, JSON.stringify(DEFAULT_QUEUE_SETTINGS));
     return queue;
   }
 
-  /** Makes a queue in memory; the caller journals it. */
+  /** Creates a queue in memory. The caller journals it. */
   create(name: ChannelName, settings: QueueSettings): Queue {
     const fault = channelNameFault(name);
     if (fault !== undefined) throw new BrokerError('invalid-argument', fault);
@@ -130,10 +130,10 @@ export class Channels {
       );
     }
     const free = queues.directory.freeIds.pop();
-    // The removals that emptied the id's former channel must stand before its new use.
+    // The removals that emptied the id's previous group must be journaled before the id is reused.
     if (free !== undefined) pipeline.flushSide();
     const queue = queues.directory.createSubChannel(free ?? this.ids.take(), name, family);
-    // Of one in memory only the journal has to know that a former channel's id is its own now.
+    // A non-durable group is journaled only to record that it has taken over a used id.
     if (family.settings.durable || free !== undefined) this.#record(queue, family.base.id, '');
     return queue;
   }
@@ -142,7 +142,7 @@ export class Channels {
     const w = this.#writer;
     w.begin(64 + queue.name.length * 3 + settings.length * 3);
     writeOpenChannel(w, { id: queue.id, kind: ChannelKind.queue, name: queue.name, baseId, settings });
-    // Until it is written the queue does not go, and nothing sent to it could be found again without it.
+    // Keeps the channel alive until its record is written, since replay needs it to find the messages.
     queue.arriving++;
     this.#core.pipeline.appendLasting(w, () => {
       queue.arriving--;

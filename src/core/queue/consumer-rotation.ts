@@ -2,25 +2,25 @@ import type { ChannelName } from '../channel-name.js';
 import type { Family, Queue } from './family.js';
 import type { ConsumeRequest } from './types.js';
 
-/** A consumer and what it may still get. */
+/** A consumer and its remaining credit. */
 export interface ConsumerState {
   readonly only: ChannelName | undefined;
   readonly request: ConsumeRequest;
   readonly priority: number;
   credit: number;
   creditBytes: number;
-  /** Waits for bodies from the disk; gets nothing else meanwhile, so that its order holds. */
+  /** True while its bodies are read from disk. It gets nothing else meanwhile, to keep the order. */
   loading: boolean;
   cancelled: boolean;
   batch: number[];
 }
 
-/** Whether a consumer may get something now. */
+/** Whether a consumer can take a message now. */
 export function hungry(consumer: ConsumerState): boolean {
   return consumer.credit > 0 && consumer.creditBytes > 0 && !consumer.loading && !consumer.cancelled;
 }
 
-/** The consumer whose turn it is: the highest priority that has credit, in rotation within it. */
+/** The next consumer to serve: round-robin among those of the highest priority that have credit. */
 export function nextConsumer(family: Family, byName: ReadonlyMap<string, Queue>): ConsumerState | undefined {
   const { consumers } = family;
   let best: ConsumerState | undefined;
@@ -39,7 +39,7 @@ export function nextConsumer(family: Family, byName: ReadonlyMap<string, Queue>)
   return best;
 }
 
-/** Takes a consumer off its family. True when it was the active one of those that stand by, and another took its place. */
+/** Removes a consumer. Returns true if it was the single active consumer and another one took over. */
 export function leave(family: Family, consumer: ConsumerState): boolean {
   consumer.cancelled = true;
   const at = family.consumers.indexOf(consumer);

@@ -16,11 +16,11 @@ interface Parts {
   readonly picker: Picker;
   readonly leases: Leases;
   readonly unreadable: UnreadableBodies;
-  /** Serves every family that has something new. */
+  /** Dispatches from every queue that is marked dirty. */
   readonly serveDirty: () => void;
 }
 
-/** Those who have messages pushed to them, by their credit. */
+/** Push consumers, which receive messages while they have credit. */
 export class Consumers {
   readonly #core: CoreContext;
   readonly #bodies: Bodies;
@@ -28,7 +28,7 @@ export class Consumers {
   readonly #leases: Leases;
   readonly #unreadable: UnreadableBodies;
   readonly #serveDirty: () => void;
-  /** In all families. */
+  /** Consumers across all queues. */
   #count = 0;
 
   constructor(core: CoreContext, parts: Parts) {
@@ -63,7 +63,7 @@ export class Consumers {
     if (request.early !== true) family.lateConsumers++;
     this.#count++;
     if (request.single === true) family.active ??= consumer;
-    // In a turn of its own: the holder gets its handle before its first delivery.
+    // Deferred, so that the caller has its handle before the first delivery.
     queueMicrotask(() => {
       this.#core.queues.touch(family);
       this.#serveDirty();
@@ -85,7 +85,7 @@ export class Consumers {
     };
   }
 
-  /** It gets nothing more. Others may have what it left. */
+  /** Removes a consumer. If a standby consumer takes over, it gets the ready messages. */
   drop(family: Family, consumer: ConsumerState): void {
     if (!consumer.cancelled) {
       this.#count--;
@@ -98,7 +98,7 @@ export class Consumers {
     });
   }
 
-  /** Hands out an arrival that may go before it is durable; undefined when nobody has room. */
+  /** Dispatches a message before it is durable. Returns undefined if no consumer has credit. */
   handEarly(queue: Queue, slot: number): EarlyDelivery | undefined {
     const store = this.#core.queues;
     const body = this.#bodies.peek(slot);
@@ -112,7 +112,7 @@ export class Consumers {
     return delivery;
   }
 
-  /** One round over the consumers; true when something was handed out. */
+  /** Runs one round over the consumers. Returns whether anything was dispatched. */
   serve(family: Family): boolean {
     const most = this.#core.limits.deliveriesPerTurnMax;
     const { consumers } = family;
@@ -125,13 +125,13 @@ export class Consumers {
         const { turn } = family;
         const consumer = nextConsumer(family, this.#core.queues.byName);
         if (consumer !== undefined && this.#feed(family, consumer, 1)) continue;
-        // Nobody took anything: it is still the same one's turn.
+        // Nothing was dispatched, so the rotation must not advance.
         family.turn = turn;
         break;
       }
     }
     let progress = false;
-    // A holder's code may cancel consumers while this runs.
+    // Iterates over a copy, because a delivery callback may cancel consumers.
     for (const consumer of [...consumers]) {
       if (consumer.batch.length === 0) continue;
       const slots = consumer.batch;
@@ -191,7 +191,7 @@ export class Consumers {
     );
   }
 
-  /** For what was picked for a consumer and did not reach it. */
+  /** Refunds the credit for messages that were picked but not delivered. */
   #giveCreditBack(consumer: ConsumerState, slots: readonly number[]): void {
     consumer.credit += slots.length;
     if (consumer.creditBytes === Infinity) return;
@@ -204,7 +204,7 @@ export class Consumers {
       handOut: consumer.request.handOut,
     });
     if (consumer.creditBytes !== Infinity) {
-      // Picking knew stored lengths only; credit is of bodies, which is what holders count and give back.
+      // Picking charged stored lengths. Correct that to body sizes, which consumers count and grant.
       for (const payload of batch.bodies) consumer.creditBytes += payload.length;
       for (const { message } of deliveries) consumer.creditBytes -= message.body.length;
     }

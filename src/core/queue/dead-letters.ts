@@ -16,10 +16,10 @@ import type { LettersUnderWay } from './letters-under-way.js';
 import type { Mover } from './mover.js';
 import type { DeadLetterCopy, DeadLetterReason, DeadLetterTarget } from './types.js';
 
-/** Pause before a dead letter that could not be moved is tried again. */
+/** Pause before retrying a dead letter that could not be moved. */
 const RETRY_MS = 1000;
 
-/** Decides where a message goes that cannot stay, and takes it there in one journal entry. */
+/** Chooses the target of a dead letter and moves it there in one journal entry. */
 export class DeadLetters {
   readonly #core: CoreContext;
   readonly #effects: Effects;
@@ -28,7 +28,7 @@ export class DeadLetters {
   readonly #underWay: LettersUnderWay;
   readonly #routes: LetterRoutes;
   readonly #held: HeldLetterRetries;
-  /** Of each queue the last letter whose body is waited for: later ones leave behind it, also those that are in memory. */
+  /** The last pending body read of each queue. Later dead letters wait for it, to keep their order. */
   readonly #reads = new Map<Queue, Promise<Uint8Array>>();
 
   constructor(
@@ -63,7 +63,7 @@ export class DeadLetters {
     this.#held.resume();
   }
 
-  /** Letters may go to these logs from now on. */
+  /** Enables dead-lettering to logs. */
   set logs(logs: LetterLogs) {
     this.#routes.logs = logs;
   }
@@ -73,13 +73,13 @@ export class DeadLetters {
     return expiresAt > 0 && expiresAt <= now;
   }
 
-  /** Whether the queue has kept it as long as it keeps anything. */
+  /** Whether the message is older than the queue's retention period. */
   pastRetention(family: Family, slot: number, now: number): boolean {
     const { retentionMs } = family.settings;
     return retentionMs > 0 && this.#core.queues.table.enqueuedAt(slot) + retentionMs <= now;
   }
 
-  /** Lets a message go whose time is over; false when it is not. `later` gets what ends only when a body was read from the disk. */
+  /** Removes a message past its TTL or retention, else returns false. `later` collects pending disk reads. */
   endLife(
     queue: Queue,
     slot: number,
@@ -96,7 +96,7 @@ export class DeadLetters {
     return true;
   }
 
-  /** Whether the message has had all the deliveries it may have. */
+  /** Whether the message has reached its delivery limit. */
   overLimit(queue: Queue, slot: number): boolean {
     const { table } = this.#core.queues;
     const own = table.extras.size > 0 ? (table.extras.get(slot)?.maxReceiveCount ?? 0) : 0;
@@ -105,8 +105,8 @@ export class DeadLetters {
   }
 
   /**
-   * Takes a message out of its queue for good, from any state: to its dead-letter target, or nowhere. Gives a promise when
-   * its body has to be read first.
+   * Dead-letters a message from any state, or drops it if there is no target. Returns a promise if its body
+   * has to be read first.
    */
   bury(queue: Queue, slot: number, reason: DeadLetterReason): Promise<void> | undefined {
     const { family } = queue;
@@ -172,7 +172,7 @@ export class DeadLetters {
   ): Promise<void> | undefined {
     try {
       const keepExpiry = reason !== 'expired';
-      // The limit has done its work, or would send the letter on from where it is looked for.
+      // The message loses its own delivery limit, which would otherwise dead-letter it again.
       const order = {
         target,
         reRoutedFrom: queue.name,
@@ -183,7 +183,7 @@ export class DeadLetters {
       };
       return this.#mover.move(queue, slot, order);
     } catch (caught) {
-      // Only a bound of the core refuses a move that makes its own target. The message is kept and tried again.
+      // The move creates its target, so only a core limit can fail it. Keep the message and retry.
       this.#core.log.error('Failed to move a message to its dead-letter target; retrying', {
         target,
         error: String(caught),
@@ -194,7 +194,7 @@ export class DeadLetters {
     }
   }
 
-  /** A picked message that cannot leave now stays in its queue, out of sight for a while. */
+  /** Keeps a picked message that cannot be moved now in its queue, hidden until the retry. */
   #keep(queue: Queue, slot: number): void {
     if (queue.deleted) this.#core.queues.discardPicked(slot);
     else if (!this.#held.holdAgain(queue, slot))
@@ -218,7 +218,7 @@ export class DeadLetters {
     return settings?.reasons.includes(reason) === true ? settings.target : undefined;
   }
 
-  /** Overflow: drops from the front of the highest priority until the queue is within its bounds. */
+  /** Drops from the front of the highest priority until the queue is within its length limits. */
   trim(queue: Queue): void {
     const { maxLength, maxLengthBytes } = queue.family.settings;
     for (;;) {
@@ -229,7 +229,7 @@ export class DeadLetters {
     }
   }
 
-  /** Where a letter goes that a full queue refuses; whoever asks takes it there. Undefined when nobody can say. */
+  /** Targets of a message that a full queue rejects, for the caller to write. Undefined if routing fails. */
   copiesOfRefused(queue: Queue, view: MessageView): readonly DeadLetterCopy[] | undefined {
     const { overflow, deadLetter } = queue.family.settings;
     if (overflow !== 'reject-dead-letter' || deadLetter?.reasons.includes('overflow') !== true) return [];
@@ -239,7 +239,7 @@ export class DeadLetters {
     return copies;
   }
 
-  /** A message that was refused at the door of a full queue: dead-lettered as it came. */
+  /** Dead-letters a message that a full queue rejected, without enqueuing it first. */
   refuse(queue: Queue, message: OutgoingMessage): void {
     const settings = queue.family.settings.deadLetter;
     if (settings?.reasons.includes('overflow') !== true) return;

@@ -15,7 +15,7 @@ export const EXPIRED_PER_STEP_MAX = 20_000;
 export class DedupWindows {
   /** Ids in all windows. */
   count = 0;
-  /** By base id: when the family's window is swept next. */
+  /** By queue id: when the queue's window is swept next. */
   readonly #ends = new DeadlineHeap();
 
   /** The first send with this id, while its window lasts. */
@@ -46,14 +46,14 @@ export class DedupWindows {
     if (family.dedup.get(dedupId)?.sequence === sequence) this.#delete(family, dedupId);
   }
 
-  /** Removes all ids of a family. */
+  /** Removes all ids of a queue. */
   clear(family: Family): void {
     this.count -= family.dedup.size;
     family.dedup = new LinkedMap();
     this.#ends.remove(family.base.id);
   }
 
-  /** Expires ids when nothing is sent. `familyOf` finds a family by its base's id. */
+  /** Expires ids when nothing is sent. `familyOf` finds a grouped queue by the id of its base. */
   source(familyOf: (id: number) => Family | undefined): DeadlineSource {
     const ends = this.#ends;
     const run = (now: number): void => {

@@ -6,7 +6,7 @@ import type { Queue } from './family.js';
 import type { MessageTable } from './message-table.js';
 import type { Delivery, PeekedMessage } from './types.js';
 
-/** A message handed out or peeked at, over the bytes of the journal; decoded when looked into. */
+/** A delivered or peeked message. It wraps the journal's bytes and decodes them on first access. */
 export class MessageOut implements Delivery, PeekedMessage {
   readonly channel: ChannelName;
   readonly sequence: number;
@@ -46,7 +46,7 @@ export class MessageOut implements Delivery, PeekedMessage {
     this.#translators = source.translators;
   }
 
-  /** Gives the content later, when it had to be read from the disk. Before the first look at `message`. */
+  /** Supplies content that had to be read from disk. Call before the first access to `message`. */
   fill(payload: Uint8Array): void {
     this.#payload = payload;
   }
@@ -56,7 +56,7 @@ export class MessageOut implements Delivery, PeekedMessage {
   }
 }
 
-/** Where a MessageOut gets its content from, and its lease's end (undefined = none). */
+/** The content of a `MessageOut`, and the end of its lease (undefined = no lease). */
 export interface MessageSource {
   readonly payload: Uint8Array;
   readonly translators: Translators;

@@ -8,24 +8,24 @@ import { COUNTED_EVENTS } from './counted-events.js';
 import { Family, Queue } from './family.js';
 import type { QueueSettings } from './types.js';
 
-/** Names of deleted queues that are remembered; the oldest go first. */
+/** Most names of deleted queues to remember. The oldest are forgotten first. */
 const RETIRED_MAX = 10_000;
 
-/** Numbers of messages count from here: room for 100 000 a second in each queue, for as long as a process lives. */
+/** Epoch for clock-based sequences, which leave room for 100,000 messages a second in each queue. */
 const COUNTING_SINCE_MS = 1_700_000_000_000;
 const SEQUENCES_PER_MS = 100;
 
-/** Which queues and sub-channels there are, by id and by name. What they hold is the store's. */
+/** Indexes queues and message groups by id and by name. `QueueStore` holds their messages. */
 export class Directory {
   readonly byId = new IdTable<Queue>();
   readonly byName = new Map<string, Queue>();
-  /** Set before the first queue is made. */
+  /** Set before the first queue is created. */
   partition = 0;
-  /** Queues, their sub-channels not counted. */
+  /** Number of queues, not counting message groups. */
   families = 0;
   /** The counts of deleted queues, so that the broker's totals never fall. */
   readonly deletedQueueEvents = { sent: 0, delivered: 0, acknowledged: 0, expired: 0, deadLettered: 0 };
-  /** Sub-channel marks in use, with the number of families that have them. */
+  /** The group separators in use, each with the number of queues that use it. */
   readonly marks = new Map<string, number>();
   readonly names: ChannelNames = {
     marks: () => this.marks.keys(),
@@ -34,25 +34,25 @@ export class Directory {
       return queue?.isSubChannel === false && queue.family.settings.subChannelMarks.includes(mark);
     },
   };
-  /** Sub-channels with a second mark in their names, by the queue that would have a better claim to those names. */
+  /** Groups with a second separator in their name, by the queue that would have a better claim to it. */
   readonly #contested = new Map<string, Set<Queue>>();
-  /** Ids of sub-channels that went, to be used again: there may be many in a day. */
+  /** Ids of removed message groups. They are reused, because groups can be very short-lived. */
   freeIds: number[] = [];
-  /** Next sequences of queues that went: a token of theirs must not fit a later queue of the same name. */
+  /** Next sequences of deleted queues, so that old tokens never match a new queue of the same name. */
   readonly retired = new LinkedMap<string, number>();
-  /** No process before this one got so far with its numbers. */
+  /** A sequence higher than any that an earlier process can have assigned. */
   #firstOfLife = 1;
-  /** Queues made one after the other mostly have equal settings: one object for all stays in the processor's cache. */
+  /** Consecutive queues usually have equal settings. Sharing one object keeps it in the CPU cache. */
   #lastSettings: QueueSettings | undefined;
 
-  /** A process begins, now. */
+  /** Call when the process starts. */
   begin(now: number): void {
     this.#firstOfLife = Math.max(1, (now - COUNTING_SINCE_MS) * SEQUENCES_PER_MS);
   }
 
   /**
-   * After a crash: what was handed out last may have had numbers that the journal does not know. They are not given again, for whoever
-   * has such a token would settle another message with it.
+   * After a crash, skips the sequences that may have been dispatched but not journaled. If they were reused,
+   * an old token could settle a different message.
    */
   passOverLost(): void {
     for (const { isSubChannel, family } of this.byId.values())
@@ -63,7 +63,7 @@ export class Directory {
     if (this.#lastSettings === undefined || !isDeepStrictEqual(this.#lastSettings, settings))
       this.#lastSettings = settings;
     const family = new Family(id, name, this.#lastSettings, mintIdOf(id, this.partition));
-    // Of one that lived in memory only, nothing is known after a restart.
+    // A non-durable queue leaves no record of its sequences, so it starts from the clock.
     family.nextSequence = Math.max(this.retired.get(name) ?? 1, settings.durable ? 1 : this.#firstOfLife);
     this.#adopt(family.base);
     this.families++;
@@ -75,7 +75,7 @@ export class Directory {
   createSubChannel(id: number, name: ChannelName, family: Family): Queue {
     const member = new Queue(id, name, family);
     this.#adopt(member);
-    // An encoded group has no dots, so its mark holds the last one.
+    // An encoded group id has no dots, so the last dot normally belongs to the separator.
     const groupAt = family.base.name.length + (family.settings.subChannelMarks[0]?.length ?? 0);
     if (!name.includes('.', groupAt)) return member;
     const claimants = this.#claimants(member);
@@ -107,7 +107,7 @@ export class Directory {
     }
   }
 
-  /** The family that `name` is, or would be, a sub-channel of. Undefined for the name of a queue. */
+  /** The queue of which `name` is, or would be, a message group. Undefined for the name of a queue. */
   familyOf(name: string): Family | undefined {
     const known = this.byName.get(name);
     if (known !== undefined) return known.isSubChannel ? known.family : undefined;
@@ -119,7 +119,7 @@ export class Directory {
     return queue === undefined ? undefined : this.byName.get(queue)?.family;
   }
 
-  /** The queues, existing or not, that have a better claim to the name of this sub-channel than its own. */
+  /** The queues, existing or not, that have a better claim to this group's name than its own queue. */
   #claimants({ name, family }: Queue): readonly string[] {
     const { length } = family.base.name;
     return family.settings.subChannelMarks
@@ -128,8 +128,8 @@ export class Directory {
   }
 
   /**
-   * Renames the sub-channels of other queues whose names now belong to this one. Earlier versions stored messages for `x.k` in such
-   * sub-channels of `x`; they stay in `x`. Replay repeats the renaming, so it needs no record.
+   * Renames other queues' groups whose names now belong to this queue. Earlier versions stored messages for
+   * `x.k` in such groups of `x`, where they stay. Replay repeats the renaming, so it needs no record.
    */
   #claimNames(queue: string): void {
     for (const member of [...(this.#contested.get(queue) ?? [])]) {
@@ -155,7 +155,7 @@ export class Directory {
     }
   }
 
-  /** A family that holds nothing any more goes. */
+  /** Removes an emptied queue with all its message groups. */
   forgetFamily(family: Family): void {
     if (!family.base.deleted) this.families--;
     if (!family.base.deleted && !isInternal(family.base.name))
@@ -165,11 +165,11 @@ export class Directory {
     this.#retire(family);
   }
 
-  /** One member of a family goes. */
+  /** Removes one message group, or the base of a grouped queue. */
   forget(queue: Queue): void {
     queue.deleted = true;
     if (this.byId.get(queue.id) === queue) this.byId.delete(queue.id);
-    // While a message of it is still on its way, its id must not mean another channel.
+    // The id must not be reused while a pending or picked message still refers to it.
     if (queue.isSubChannel && queue.arriving + queue.picked === 0) this.freeIds.push(queue.id);
     this.#dropName(queue);
     queue.family.members.delete(queue);

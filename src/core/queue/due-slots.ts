@@ -1,7 +1,7 @@
 import type { DeadlineHeap } from '../../base/deadline-heap.js';
 import type { MessageTable } from './message-table.js';
 
-/** Takes what is due off the clock, earliest first; what is due at the same time comes in the order of its numbers. */
+/** Pops the slots that are due, ordered by deadline and then by sequence. */
 export function takeDue(deadlines: DeadlineHeap, table: MessageTable, now: number): number[] {
   const due: number[] = [];
   let together = 0;

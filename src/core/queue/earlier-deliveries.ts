@@ -10,8 +10,8 @@ export function totalDeliveries(table: MessageTable, slot: number): number {
 }
 
 /**
- * Gives an arriving dead letter its earlier deliveries. They are uncounted ones: they raise the `attempt` of later deliveries, but not
- * their `receiveCount`, so a delivery limit of the new queue starts at zero. `w` is the entry that holds the arrival's record.
+ * Gives a new dead letter its earlier deliveries, as uncounted ones: they raise `attempt` but not
+ * `receiveCount`, so the new queue's delivery limit starts at zero. `w` holds its enqueue record.
  */
 export function addEarlierDeliveries(
   table: MessageTable,

@@ -1,20 +1,20 @@
 import { NumberMap } from '../../base/number-map.js';
 
-/** Whose message it is; may be waiting to be told that it is safe. */
+/** The send that an early delivery belongs to, which may still be waiting for its answer. */
 export interface EarlySender {
-  /** A holder is done with one of its messages. */
+  /** A consumer has acknowledged one of its messages. */
   acknowledged(): void;
-  /** Others want one of its messages, and may have it when it is durable. */
+  /** An operation is waiting for one of its messages to become durable. */
   awaited(): void;
 }
 
-/** One message that somebody has before it is durable, or that is to leave with an entry that is not. */
+/** A message that was dispatched before it is durable, or acknowledged in an entry that is not durable. */
 export class EarlyDelivery {
   readonly #waits: (() => void)[] = [];
   #acknowledged = false;
   #sender: EarlySender | undefined;
 
-  /** `sender` is told from here on, and of what was before. */
+  /** Reports earlier and future events to `sender`. */
   tell(sender: EarlySender): void {
     this.#sender = sender;
     if (this.#acknowledged) sender.acknowledged();
@@ -26,7 +26,7 @@ export class EarlyDelivery {
     this.#sender?.acknowledged();
   }
 
-  /** Runs `then` once the message is durable, or gone. */
+  /** Runs `then` once the message is durable or removed. */
   wait(then: () => void): void {
     this.#waits.push(then);
     this.#sender?.awaited();
@@ -38,8 +38,8 @@ export class EarlyDelivery {
 }
 
 /**
- * Messages handed out before they are durable, by slot (ADR-0015), and those acknowledged in an entry that is not durable. Their holders
- * may acknowledge them at once; whatever would let others have them waits.
+ * Tracks by slot the messages dispatched before they are durable (ADR-0015), and those acknowledged in a
+ * pending entry. They can be acknowledged at once, but anything that could redeliver them must wait.
  */
 export class EarlyDeliveries {
   readonly #bySlot = new NumberMap<EarlyDelivery>();
@@ -55,7 +55,7 @@ export class EarlyDeliveries {
     return delivery;
   }
 
-  /** Whether `delivery` is of the message that has the slot now: the one it was made for may be gone. */
+  /** Whether `delivery` belongs to the message now in the slot, which may have been reused. */
   isOf(slot: number, delivery: EarlyDelivery): boolean {
     return this.#bySlot.get(slot) === delivery;
   }
@@ -64,28 +64,28 @@ export class EarlyDeliveries {
     return this.#bySlot.get(slot) ?? this.#leaving.get(slot);
   }
 
-  /** The message in the slot goes when an entry is durable that is being written. */
+  /** Marks the message as acknowledged in an entry that is being written. */
   leave(slot: number): EarlyDelivery {
     const delivery = this.#leaving.get(slot) ?? new EarlyDelivery();
     this.#leaving.set(slot, delivery);
     return delivery;
   }
 
-  /** That entry was lost. */
+  /** Undoes `leave` after the write failed. */
   stay(slot: number, delivery: EarlyDelivery): void {
     if (this.#leaving.get(slot) !== delivery) return;
     this.#leaving.delete(slot);
     delivery.end();
   }
 
-  /** The slot is free. */
+  /** Call when the slot is freed. */
   forget(slot: number): void {
     this.end(slot);
     const leaving = this.#leaving.get(slot);
     if (leaving !== undefined) this.stay(slot, leaving);
   }
 
-  /** The message in the slot is durable. */
+  /** Call when the message in the slot is durable. */
   end(slot: number): void {
     const delivery = this.#bySlot.get(slot);
     if (delivery === undefined) return;

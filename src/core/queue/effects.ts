@@ -3,13 +3,13 @@ import type { GiveBack } from '../partition/records.js';
 import { RecordType, writeGiveBack, writeSequences } from '../partition/records.js';
 import type { Family } from './family.js';
 
-/** Bytes one sequence takes in a record at most, to size the side entry. */
+/** Most bytes that one sequence takes in a record, used to size the deferred batch. */
 const SEQUENCE_BYTES = 20;
 const RECORD_BYTES = 48;
 
 /**
- * Journals what happened to messages that are already in their queue. Records name the family (its base's id): sequences are
- * unique within it. Families that live in memory only leave no trace.
+ * Journals changes to enqueued messages in the deferred batch. Records name the base queue's id, since
+ * sequences are unique across its groups. Non-durable queues write nothing.
  */
 export class Effects {
   readonly #pipeline: Pipeline;

@@ -19,30 +19,30 @@ export interface DedupEntry {
   readonly delayedTo: number;
 }
 
-/** A sub-channel is loud with so many messages out, when that is more than one in so many of all. */
+/** A group is noisy when it has at least 30 messages in flight and more than 10 % of the queue's. */
 const LOUD_OUT_MIN = 30;
 const LOUD_PART = 10;
 
-/** One channel's messages: a queue, or a sub-channel of one. Kept lean, there may be hundreds of thousands. */
+/** The messages of a queue or of one message group. Kept small: there may be hundreds of thousands. */
 export class Queue {
   readonly id: number;
-  /** Changes only for a sub-channel whose name turns out to belong to another queue. */
+  /** Changes only for a message group whose name turns out to belong to another queue. */
   name: ChannelName;
   readonly family: Family;
-  /** Ready messages of priority 0: most have no other. */
+  /** Ready messages of priority 0, the only priority in most queues. */
   readonly #lowest = new SlotList();
-  /** Those above, index = priority - 1. */
+  /** Ready messages of higher priorities, at index priority - 1. */
   #above: SlotList[] | undefined;
   ready = 0;
   inFlight = 0;
-  /** On their way in: appended, not yet committed. */
+  /** Messages that are appended but not yet committed. */
   arriving = 0;
-  /** Taken from a list and not yet in their next place. */
+  /** Messages taken from a list and not yet in their next state. */
   picked = 0;
   delayedCount = 0;
-  /** Delayed ones that were handed out before: an ordered sub-channel waits for them. */
+  /** Delayed messages that were dispatched before. An ordered group waits for them. */
   held = 0;
-  /** Durable acknowledgements that are not on disk yet: an ordered sub-channel waits for them. See `GroupHold`. */
+  /** Durable acknowledgements that are not on disk yet. An ordered group waits: see `GroupHold`. */
   unsyncedAcks = 0;
   /** The last batch of an ordered group, if its consumer asked for `groupBatches`. */
   batch: OrderedBatch | undefined;
@@ -67,7 +67,7 @@ export class Queue {
     return this.#above === undefined ? [this.#lowest] : [this.#lowest, ...this.#above];
   }
 
-  /** The list of a priority, made when there is none yet. */
+  /** The list of a priority, created on first use. */
   list(priority: number): SlotList {
     if (priority === 0) return this.#lowest;
     const above = (this.#above ??= []);
@@ -75,7 +75,7 @@ export class Queue {
     return above[priority - 1] as SlotList;
   }
 
-  /** The slot that is next in turn: highest priority, then front of the list; -1 when none is ready. */
+  /** The next slot to dispatch: the head of the highest priority, or -1 if none is ready. */
   get front(): number {
     const above = this.#above;
     for (let i = (above?.length ?? 0) - 1; i >= 0; i--) {
@@ -89,14 +89,14 @@ export class Queue {
     return this.family.base !== this;
   }
 
-  /** Nothing in any state: a sub-channel can go. */
+  /** True when it has no messages in any state, so that a group can be removed. */
   get empty(): boolean {
     return (
       this.ready + this.inFlight + this.arriving + this.picked + this.delayedCount + this.unsyncedAcks === 0
     );
   }
 
-  /** A sub-channel whose messages keep their order. */
+  /** Whether this is a message group that keeps its order. */
   get isOrdered(): boolean {
     return this.family.base !== this && this.family.settings.subChannels !== 'fair';
   }
@@ -120,61 +120,61 @@ export class Queue {
     );
   }
 
-  /** Holds a large share of what its family has out, so that others come first. What is in no sub-channel never does. */
+  /** Whether this group has a large share of the messages in flight. The base queue is never noisy. */
   get isLoud(): boolean {
     const out = this.inFlight + this.picked;
     return out >= LOUD_OUT_MIN && this.isSubChannel && out * LOUD_PART > this.family.inFlight.size;
   }
 }
 
-/** A queue with its sub-channels: what is consumed together. A queue without sub-channels is a family of one. */
+/** A queue and its message groups, which are consumed together. Without groups, its only member is `base`. */
 export class Family {
   readonly base: Queue;
   /** See `mintIdOf`. */
   readonly mintId: number;
   settings: QueueSettings;
-  /** Next sequence; one counter for all members, so that a token never fits a later incarnation of a sub-channel. */
+  /** One counter for all members, so that an old token never matches a message of a re-created group. */
   nextSequence = 1;
   readonly members = new Set<Queue>();
-  /** Leases of all members: sequence (unique in the family) to slot. */
+  /** The leases of all members, as a map from sequence to slot. */
   readonly inFlight = new NumberMap<number>();
   readonly delayed = new SlotList();
   dedup = new LinkedMap<string, DedupEntry>();
 
-  // Members that may hand out, served in turn.
+  // The ring of members that may dispatch, served round-robin.
   #ringHead: Queue | undefined;
   #ringTail: Queue | undefined;
-  /** How many of them wait for their turn. */
+  /** Number of members in the ring. */
   ringSize = 0;
-  /** Members whose turn came while they were loud: they have it when nobody else does. */
+  /** Noisy groups taken out of the ring. They are served only when the ring is empty. */
   #loud: Set<Queue> | undefined;
 
   readonly waiters = new LinkedList<Waiter>();
-  /** Messages picked for receives whose bodies are being read: leases soon. */
+  /** Messages picked for receives whose bodies are being read. They will be in flight soon. */
   reading = 0;
   readonly consumers: ConsumerState[] = [];
-  /** Those of them that take nothing before it is durable. */
+  /** Number of consumers that do not accept early dispatch. */
   lateConsumers = 0;
-  /** Early messages in a row that were not acknowledged soon, and how many more are synced at once because of that. */
+  /** Consecutive early messages that were acked slowly, and how many more to sync at once as a result. */
   slowAcks = 0;
   syncsAtOnce = 0;
-  /** Who is served of those that want only one of them to be. */
+  /** The single active consumer, among those that asked for `single`. */
   active: ConsumerState | undefined;
-  /** Where the rotation over consumers stands. */
+  /** Index of the consumer that was served last. */
   turn = -1;
-  /** Above zero nothing is handed out: its content is about to be replaced. */
+  /** Above zero, dispatch is paused because a rewind is about to replace the messages. */
   paused = 0;
-  /** Ends with the rewind under way. */
+  /** Resolves when the running rewind ends. */
   rewinding: Promise<void> | undefined;
-  /** While it is: numbers of those that left meanwhile. */
+  /** During a rewind: the sequences of the messages removed since it began. */
   departed: Set<number> | undefined;
-  /** Above zero: messages with lower sequences are gone, and only not out of the lists yet. */
+  /** Above zero: messages with lower sequences count as removed, but are still in the lists. */
   rewoundBelow = 0;
-  /** Members that took messages and drop what is too much from the front: once those who wait have had their share. */
+  /** Members that may be over their length limit. They are trimmed after waiting consumers are served. */
   readonly grown = new Set<Queue>();
-  /** On the list of families to serve at the end of this turn. */
+  /** Whether it is on the list of queues to dispatch from at the end of this tick. */
   dirty = false;
-  /** It has, or had, waiters, consumers or grown members. Else there is nothing to serve, and three cold objects need no look. */
+  /** False until it has a waiter, consumer or grown member. Saves checking those three cold objects. */
   attended = false;
 
   ready = 0;
@@ -191,7 +191,7 @@ export class Family {
     this.base = new Queue(id, name, this);
   }
 
-  /** Puts a member that may hand out at the end of the rotation. */
+  /** Adds a member that may dispatch to the end of the ring. */
   enroll(member: Queue): void {
     if (member.inRing || !member.eligible) return;
     member.inRing = true;
@@ -202,7 +202,7 @@ export class Family {
     this.ringSize++;
   }
 
-  /** Takes the member whose turn it is; undefined when none may hand out. */
+  /** Takes the next member to serve, or undefined if none may dispatch. */
   nextMember(): Queue | undefined {
     if (this.#loud !== undefined) this.#hush(this.#loud);
     for (;;) {
@@ -220,7 +220,7 @@ export class Family {
     }
   }
 
-  /** Those that are loud no longer are in turn again. A share over a tenth is had by nine at most, so the rest are few. */
+  /** Returns groups that are no longer noisy to the ring. At most nine can exceed 10 %, so this is cheap. */
   #hush(loud: Set<Queue>): void {
     for (const member of loud) {
       if (member.eligible && member.isLoud) continue;

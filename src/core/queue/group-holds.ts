@@ -41,7 +41,7 @@ export class GroupHold implements PendingOperation {
   lose(): void {
     const { timeouts, clock, scheduler, pipeline } = this.#core;
     timeouts.set(clock.now() + NOT_HELD_RETRY_MS, () => {
-      // Opening the side entry guarantees a commit, after which waiting consumers are served.
+      // Opening the deferred batch guarantees a commit, after which waiting consumers are served.
       pipeline.side(0);
       this.releaseWhenDurable();
     });

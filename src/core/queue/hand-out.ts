@@ -17,7 +17,7 @@ import type { Consumer, ConsumeRequest, Delivery, ReceiveRequest } from './types
 import { UnreadableBodies } from './unreadable-bodies.js';
 import { Waits, type Waiter } from './waits.js';
 
-/** Hands messages out: to waiting receives in order of arrival, to consumers in turn by their credit. */
+/** Dispatches messages: to waiting receives in order, and to consumers round-robin within their credit. */
 export class HandOut {
   readonly #core: CoreContext;
   readonly #bodies: Bodies;
@@ -50,9 +50,9 @@ export class HandOut {
     });
   }
 
-  /** Serves every family that has something new. Ends each turn of the broker. */
+  /** Dispatches from every queue that is marked dirty. Runs at the end of each tick. */
   serveDirty(): void {
-    // Deliveries run the holders' code, which may call back in: the loop below picks up what that adds.
+    // Delivery callbacks may re-enter here. The running loop picks up whatever they add.
     if (this.#serving) return;
     const store = this.#core.queues;
     if (store.dirty.length > 0 || store.landed.size > 0) this.#serveTurn();
@@ -65,13 +65,13 @@ export class HandOut {
       this.#serveLater();
       return;
     }
-    // The next commit looks again.
+    // The next commit tries again.
     if (isFarBehind(this.#core)) return;
     this.#serving = true;
     try {
       do {
         const grown = this.#serveAll();
-        // What is over leaves before what is too much: it takes no living one with it.
+        // Expire before trimming, so that expired messages do not push out live ones.
         if (store.landed.size > 0) this.#endLives();
         if (grown !== undefined) for (const family of grown) this.#trim(family);
       } while (store.dirty.length > 0);
@@ -82,7 +82,7 @@ export class HandOut {
     this.#core.scheduler.poke();
   }
 
-  /** Serves them; those that took messages and may hold too much now. */
+  /** Serves the dirty queues. Returns those that may now be over their length limit. */
   #serveAll(): Set<Family> | undefined {
     const store = this.#core.queues;
     let grown: Set<Family> | undefined;
@@ -98,7 +98,7 @@ export class HandOut {
     return grown;
   }
 
-  /** What came, or had its delay behind it, when its time was over, and nobody took, leaves. */
+  /** Expires the messages that became ready in this tick, are past their TTL, and were not dispatched. */
   #endLives(): void {
     const store = this.#core.queues;
     const { table, landed } = store;
@@ -106,13 +106,13 @@ export class HandOut {
     for (const slot of landed) {
       const queue = table.state(slot) === State.ready ? store.byId.get(table.queue(slot)) : undefined;
       if (queue === undefined || this.#deadLetters.endLife(queue, slot, { now })) continue;
-      // Its clock rang, and was left to this look; settings may have changed since it was set.
+      // The sweeper left its deadline to this check. The settings may have changed, so set it again.
       if (store.deadlines.of(slot) === undefined) store.armLife(queue.family, slot);
     }
     landed.clear();
   }
 
-  /** Somebody else may serve them now; should the tenure go on after all, nobody may be left waiting. */
+  /** Leadership is in doubt. Retries later, so that nobody is left waiting if it is confirmed. */
   #serveLater(): void {
     if (this.#servesLater || this.#core.queues.dirty.length === 0) return;
     this.#servesLater = true;
@@ -123,9 +123,9 @@ export class HandOut {
     this.#core.scheduler.poke();
   }
 
-  /** What nobody took and is too much leaves from the front. */
+  /** Drops messages from the front of the members that are over their length limit. */
   #trim(family: Family): void {
-    // Its content is about to be replaced: then, it is looked at again.
+    // A rewind is about to replace the messages. The queue is trimmed after that.
     if (family.paused > 0) return;
     const grown = [...family.grown];
     family.grown.clear();
@@ -136,7 +136,7 @@ export class HandOut {
     const { family, only } = place;
     if (request.signal?.aborted === true) return Promise.resolve([]);
     refuseWhenFarBehind(this.#core);
-    // Waiters were served when the messages came: what is ready now, none of them may have.
+    // This cannot overtake a waiter: waiters were served when the messages became ready.
     const slots = this.#picker.pick(family, limitsOf(family, request, only));
     if (slots.length === 0 && request.waitMs <= 0) return Promise.resolve([]);
     if (slots.length === 0 && this.#waits.full) {
@@ -166,7 +166,7 @@ export class HandOut {
     return this.#consumers.consume(place, request);
   }
 
-  /** The family goes away: waiting receives end empty-handed, consumers are told. */
+  /** Tells waiting receives and consumers that the queue was deleted. */
   cancelAll(family: Family): void {
     const error = new BrokerError('not-found', `Queue '${family.base.name}' was deleted`);
     this.#waits.endAll(family, error);
@@ -177,7 +177,7 @@ export class HandOut {
     }
   }
 
-  /** Ends all waits with nothing: the broker is going away. */
+  /** Gives all waiting receives an empty answer, at shutdown. */
   endWaits(families: Iterable<Family>): void {
     for (const family of families) this.#waits.endAll(family);
   }
@@ -189,7 +189,7 @@ export class HandOut {
         const waiter = link.value;
         const slots = this.#picker.pick(family, limitsOf(family, waiter.request, waiter.only));
         if (slots.length === 0) {
-          // One that takes a single sub-channel may find nothing while the next one would.
+          // A waiter for a single group may find nothing while the next waiter would.
           if (waiter.only !== undefined) continue;
           break;
         }
@@ -203,7 +203,7 @@ export class HandOut {
     }
   }
 
-  /** Whether an arrival may go to a consumer before it is durable: all who are there take such, and nothing comes before it. */
+  /** Whether a message may be dispatched before it is durable: all consumers opt in, and it is next. */
   takesEarly(queue: Queue, slot: number): boolean {
     const { family } = queue;
     if (family.consumers.length === 0 || family.lateConsumers > 0 || family.waiters.size > 0) return false;
@@ -212,7 +212,7 @@ export class HandOut {
     return (this.#core.queues.table.extras.get(slot)?.delayedTo ?? 0) === 0;
   }
 
-  /** Hands out an arrival for which that holds; undefined when nobody has room. */
+  /** Dispatches a message that passed `takesEarly`. Returns undefined if no consumer has credit. */
   handEarly(queue: Queue, slot: number): EarlyDelivery | undefined {
     return this.#consumers.handEarly(queue, slot);
   }

@@ -17,7 +17,7 @@ const RETRY_MS_MAX = 1000;
 const ROUND_MESSAGES_MAX = 256;
 const BYTES_PER_MESSAGE = 64 * 1024;
 
-/** A round leaves the oldest messages after so many failures, and tries the next part of the others. */
+/** After this many failures, a round moves on from the oldest messages to the next part of the others. */
 const OLDEST_FAILURES_MAX = 32;
 const OTHER_FAILURES_MAX = 64;
 
@@ -29,7 +29,7 @@ interface Parts {
   readonly release: (queue: Queue, letter: HeldLetter) => void;
 }
 
-/** What is kept of a queue between rounds. */
+/** The retry state of one queue. */
 interface Retries {
   pauseMs: number;
   /** Targets that were full since the last round began. Later messages must not overtake the ones that wait for them. */

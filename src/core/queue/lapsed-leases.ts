@@ -4,22 +4,22 @@ import { State } from './message-table.js';
 import type { QueueStore } from './queue-store.js';
 import type { LeaseToken } from './types.js';
 
-/** Of one family; the oldest are forgotten first. */
+/** Most lapsed leases to remember for one queue. The oldest are forgotten first. */
 const OF_FAMILY_MAX = 10_000;
-/** Of all; the families that noted none for longest are forgotten first. */
+/** Most to remember in total. The queues with the least recent entries are forgotten first. */
 export const LAPSED_LEASES_MAX = 100_000;
 
 interface Lapsed {
   readonly slot: number;
-  /** The message's new one: as long as the slot has it, in the same family, it is the same message. */
+  /** The message's new sequence. While the slot has it, in the same queue, it is the same message. */
   readonly sequence: number;
   /** The dead-letter queue that it is in, and its deliveries when it arrived there. */
   readonly deadLetter?: { readonly family: Family; readonly count: number };
 }
 
 /**
- * Messages that went back to the tail of their queue or on to its dead-letter queue, by the sequence that a holder of theirs knows them under: it may still
- * acknowledge them while nobody holds them. Only in memory: a restart forgets it.
+ * Maps the old sequences of messages that were requeued at the tail or dead-lettered to their slots. A former
+ * holder can then still acknowledge them while they are not in flight. A restart forgets this.
  */
 export class LapsedLeases {
   readonly #store: QueueStore;
@@ -30,7 +30,7 @@ export class LapsedLeases {
     this.#store = store;
   }
 
-  /** Notes what is about to get new sequences, the first of which is `newSequence`. */
+  /** Records messages that are about to be renumbered, starting at `newSequence`. */
   note(family: Family, slots: readonly number[], newSequence: number): void {
     const { table } = this.#store;
     this.#add(
@@ -39,7 +39,7 @@ export class LapsedLeases {
     );
   }
 
-  /** Notes a message that had `sequence` in `family` and has just been transferred to the dead-letter queue. */
+  /** Records a message that had `sequence` in this queue and has just been dead-lettered. */
   noteDeadLetter(family: Family, sequence: number, slot: number): void {
     const { table } = this.#store;
     const deadLetter = { family: this.#store.queueOf(slot).family, count: table.count(slot) };
@@ -52,7 +52,7 @@ export class LapsedLeases {
     this.forget(family);
     for (const [sequence, entry] of entries) lapsed.set(sequence, entry);
     lapsed.trim(OF_FAMILY_MAX);
-    // Behind all others.
+    // Reinserting moves the queue to the end of the eviction order.
     this.#families.set(family, lapsed);
     this.#count += lapsed.size;
     for (const [quietest] of this.#families) {
@@ -66,7 +66,7 @@ export class LapsedLeases {
     this.#families.delete(family);
   }
 
-  /** The slot of the message that the token's holder had; -1 when there is none or somebody holds it now. */
+  /** The slot of the token's message, or -1 if it is gone or in flight again. */
   slotOf(family: Family, token: LeaseToken): number {
     const slot = this.#find(family, token);
     const state = slot < 0 ? undefined : this.#store.table.state(slot);
@@ -86,10 +86,10 @@ export class LapsedLeases {
   #find(family: Family, { sequence }: LeaseToken): number {
     const leases = this.#families.get(family);
     const { table, byId } = this.#store;
-    // Each later lease that lapsed gave it one more sequence, higher than the one before.
+    // Follow the chain: each later lapsed lease gave the message a new, higher sequence.
     for (let at = leases?.get(sequence); at !== undefined; at = leases?.get(at.sequence)) {
       const { slot, deadLetter } = at;
-      // The slot may be another message's by now, and numbers are of one family only.
+      // The slot may have been reused, and sequences are unique only within a queue.
       const isSame =
         table.sequence(slot) === at.sequence &&
         byId.get(table.queue(slot))?.family === (deadLetter?.family ?? family);

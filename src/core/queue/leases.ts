@@ -4,13 +4,13 @@ import type { Effects } from './effects.js';
 import type { Family, Queue } from './family.js';
 import type { HandOut } from './types.js';
 
-/** What is handed out, and how. */
+/** The bodies to deliver, and the dispatch mode. */
 interface Content {
   readonly bodies: readonly Uint8Array[];
   readonly handOut: HandOut;
 }
 
-/** Makes deliveries of picked messages. */
+/** Turns picked messages into deliveries. */
 export class Leases {
   readonly #core: CoreContext;
   readonly #effects: Effects;
@@ -20,7 +20,7 @@ export class Leases {
     this.#effects = effects;
   }
 
-  /** Picked messages become leases (or are removed, for `auto`). Those whose queue went meanwhile are left out. */
+  /** Leases picked messages, or removes them for `auto`. Skips those whose queue was deleted meanwhile. */
   grant(family: Family, slots: readonly number[], content: Content): MessageOut[] {
     const store = this.#core.queues;
     const { table } = store;

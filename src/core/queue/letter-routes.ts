@@ -18,14 +18,14 @@ const REFUSALS_MAX = 64;
 /** What became of a held dead letter. `unavailable`: no other message of its queue can be forwarded now either. */
 export type Forwarding = 'left' | 'waits' | 'unavailable';
 
-/** Where letters to logs go. */
+/** The log operations that dead-lettering needs. */
 export interface LetterLogs {
   has(name: ChannelName): boolean;
-  /** The log's own name, when it goes by another one here. */
+  /** The log's real name, if `name` is an alias. */
   nameOf(name: ChannelName): ChannelName;
   /**
-   * Appends the letter and, in the same entry, takes the picked slot out of its queue, when there is one. `ended` hears whether
-   * it was written; the slot is still picked when it was not. Throws what an append throws.
+   * Appends the events and, in the same entry, removes the picked slot `from`, if given. `ended` reports
+   * whether the write succeeded; if not, the slot is still picked. Throws the errors of an append.
    */
   forward(
     events: readonly OutgoingMessage[],
@@ -34,7 +34,7 @@ export interface LetterLogs {
   ): void;
 }
 
-/** Where a letter is until it has left: a picked slot. */
+/** The picked slot that holds a dead letter until it has moved. */
 export interface LetterPlace {
   readonly queue: Queue;
   readonly slot: number;
@@ -53,7 +53,7 @@ interface PartedCopies {
   readonly toLogs: readonly DeadLetterCopy[];
 }
 
-/** Takes dead letters where a route says: to queues, to logs, or to both. */
+/** Moves dead letters to the targets of a route: queues, logs or both. */
 export class LetterRoutes {
   readonly #core: CoreContext;
   readonly #channels: Channels;
@@ -62,7 +62,7 @@ export class LetterRoutes {
   readonly #keep: (from: LetterPlace) => void;
   logs: LetterLogs | undefined;
 
-  /** `keep` gets picked letters that cannot leave now. */
+  /** `keep` is called with picked dead letters that cannot be moved now. */
   constructor(
     core: CoreContext,
     parts: { channels: Channels; mover: Mover; underWay: LettersUnderWay },
@@ -75,7 +75,7 @@ export class LetterRoutes {
     this.#keep = keep;
   }
 
-  /** Sends a picked letter on its way. Gives a promise when it leaves for queues later. */
+  /** Routes a picked dead letter. Returns a promise if its copies for queues are written later. */
   send(
     from: LetterPlace,
     letter: { route: string; reason: DeadLetterReason; body: Uint8Array },
@@ -90,8 +90,8 @@ export class LetterRoutes {
   }
 
   /**
-   * Sends a held dead letter to those of its targets that have room; it leaves its queue with the last copy. `full` has the targets that
-   * earlier letters wait for, and gets the ones that this letter waits for.
+   * Sends a held dead letter to those of its targets that have room; it leaves its queue with the last copy.
+   * `full` lists the targets that earlier dead letters wait for, and this one adds its own.
    */
   sendHeld(
     queue: Queue,
@@ -129,13 +129,13 @@ export class LetterRoutes {
     return { queue, reason, at, view, receiveCount: table.receives(slot), reRoutedFrom };
   }
 
-  /** The target of a copy when it has no room. The length of a queue in another partition is checked there, on arrival. */
+  /** The target of a copy, if it is full. A queue in another partition is checked there, on delivery. */
   #refusing({ channel, toLog }: DeadLetterCopy, view: MessageView): Queue | undefined {
     const target = toLog === true ? undefined : this.#channels.find(channel);
     return target !== undefined && refusesDeadLetter(target, view.bodyBytes) ? target : undefined;
   }
 
-  /** The copies that their targets take. A full queue drops its copy, or passes it on when it dead-letters what it refuses. */
+  /** The copies that fit. A full queue drops its copy, or passes it on under `reject-dead-letter`. */
   #withinBounds(
     view: MessageView,
     copies: readonly DeadLetterCopy[],
@@ -197,13 +197,13 @@ export class LetterRoutes {
     return undefined;
   }
 
-  /** Undefined when nobody can say. */
+  /** The targets of a message that a full queue rejected. Undefined if routing fails. */
   copiesOfRefused(queue: Queue, route: string, view: MessageView): readonly DeadLetterCopy[] | undefined {
     const copies = this.#routeRefused(queue, route, view, '');
     return copies === undefined ? undefined : this.#withinBounds(view, copies, queue);
   }
 
-  /** Sends on what was refused at the door of a queue, as the route says. */
+  /** Dead-letters a message that a full queue rejected, by the queue's route. */
   resend(queue: Queue, route: string, view: MessageView): void {
     const { toQueues, toLogs } = parted(this.copiesOfRefused(queue, route, view) ?? []);
     if (toQueues.length > 0) this.#mover.resend(view, toQueues, undefined);
@@ -214,11 +214,11 @@ export class LetterRoutes {
   }
 
   /**
-   * Logs first, then queues: what is written to logs only when the broker ends stays in its queue, and comes once more. Resolves
-   * when the second step is taken.
+   * Writes to logs first, then to queues. If the broker stops in between, the message stays in its queue and
+   * is dead-lettered again. Resolves when the second step has begun.
    */
   #sendToBoth(from: LetterPlace, body: Uint8Array, { toQueues, toLogs }: PartedCopies): Promise<void> {
-    // What was peeked at is not ours to keep.
+    // Copied, because peeked bytes may be overwritten.
     const view = new MessageView(Buffer.from(body), this.#core.translators);
     return new Promise((resolve) => {
       const ended = (written: boolean): void => {
@@ -234,7 +234,7 @@ export class LetterRoutes {
     });
   }
 
-  /** As with a move, only a bound of the core refuses: nothing has changed then, and the letter is tried again. */
+  /** Runs a move. Only a core limit can fail it; nothing has changed then, and the message is retried. */
   #trying(from: LetterPlace | undefined, move: () => void): boolean {
     try {
       move();
@@ -280,12 +280,12 @@ export class LetterRoutes {
     return toLog === true ? this.logs?.has(channel) === true : this.#channels.find(channel) !== undefined;
   }
 
-  /** Where a route says the message goes; undefined when nobody can say. */
+  /** The existing targets that a route gives for the message. Undefined if routing fails. */
   #resolve(route: string, letter: Routable): readonly DeadLetterCopy[] | undefined {
     const colon = route.indexOf(':');
     const router = this.#core.routers.get(route.slice(0, colon));
     if (router === undefined) {
-      // At a start, its connector may still be on its way.
+      // During startup, the route's connector may not have registered yet.
       this.#core.log.warn(
         'No connector is registered for a dead-letter route; the message stays in its queue',
         { route },

@@ -3,26 +3,26 @@ import type { CoreContext } from '../core-context.js';
 import type { Family } from './family.js';
 import { dropsHead } from './bounds.js';
 
-/** Longest wait for dead letters: a journal that stands still must not hold up who only looks. */
+/** Longest wait for dead letters, so that a stalled journal does not block read-only calls. */
 const WAIT_MS = 5_000;
 
-/** Where a letter goes: a queue, or a log by its name. */
+/** The target of a dead letter: a queue, or the name of a log. */
 type Destination = Family | ChannelName;
 
-/** Queues a dead letter goes through in one go, each over its bound. */
+/** Most consecutive queues to follow a dead letter through, when each one passes it on at once. */
 const HOPS_MAX = 16;
 
 /**
- * Dead letters that have left their queue and are not in the next one yet, for those whose answer should count them. Costs
- * nothing but for dead letters themselves.
+ * Tracks dead letters that have left their queue but not reached their target, so that calls which report
+ * counts can wait for them. Other messages cost nothing here.
  */
 export class LettersUnderWay {
   readonly #core: CoreContext;
-  /** How many are on their way into a queue or log, which is not listed when there are none. */
+  /** Number of pending dead letters for each target. Targets with none are not listed. */
   readonly #into = new Map<Destination, number>();
-  /** Those that leave later, read from the disk first or written to logs: it is not known where they go then. */
+  /** Moves that first wait for a disk read or a write to logs. Their targets are not known here. */
   readonly #read = new Set<Promise<void>>();
-  /** Ends the waits under way. */
+  /** Callbacks that end the current waits. */
   readonly #waits = new Set<() => void>();
 
   constructor(core: CoreContext) {
@@ -39,7 +39,7 @@ export class LettersUnderWay {
     else this.#into.delete(to);
   }
 
-  /** A letter leaves when `reading` is over. */
+  /** Registers a dead letter that leaves its queue when `reading` settles. */
   leavesAfter(reading: Promise<void>): void {
     const forget = (): void => void this.#read.delete(over);
     const over: Promise<void> = reading.then(forget, forget);
@@ -50,7 +50,7 @@ export class LettersUnderWay {
     return this.#read.size > 0;
   }
 
-  /** Resolves when those that are on their way there now have come, or cannot be; undefined when there are none. */
+  /** Resolves when the dead letters now pending for `to` have arrived or failed. Undefined if none. */
   awaited(to: Destination): Promise<void> | undefined {
     if (this.#into.size === 0 && this.#read.size === 0) return undefined;
     if (!this.#concern(to)) return undefined;
@@ -71,16 +71,16 @@ export class LettersUnderWay {
     });
   }
 
-  /** Whether one of them goes, or may go, there. */
+  /** Whether any pending dead letter may end up in `to`. */
   #concern(to: Destination): boolean {
     return this.#into.has(to) || this.#mayGoOn();
   }
 
-  /** Whether one of them may go on to another queue as soon as it is where it goes. */
+  /** Whether any pending dead letter may be dead-lettered again as soon as it reaches its target. */
   #mayGoOn(): boolean {
     if (this.#read.size > 0) return true;
     for (const to of this.#into.keys()) {
-      // A log keeps what it has.
+      // Logs never dead-letter.
       if (typeof to === 'string') continue;
       const { settings } = to;
       const leavesAtOnce = dropsHead(settings) || settings.messageTtlMs < 0;
@@ -98,7 +98,7 @@ export class LettersUnderWay {
     }
   }
 
-  /** Resolves when everything said so far is durable, or was lost: their entries go out in the order of their leaving. */
+  /** Resolves when all entries appended so far, and so all moves begun so far, are durable or failed. */
   #written(): Promise<void> {
     return new Promise((resolve) => {
       const done = (): void => {
@@ -108,7 +108,7 @@ export class LettersUnderWay {
     });
   }
 
-  /** Nobody waits any more: the broker is going away. */
+  /** Ends all waits, at shutdown. */
   endWaits(): void {
     for (const end of [...this.#waits]) end();
   }

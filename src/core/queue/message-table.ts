@@ -1,4 +1,4 @@
-/** Slots a chunk holds; a slot is chunk number * this + index. */
+/** Slots per chunk. A slot is chunk number * CHUNK_SLOTS + index. */
 export const CHUNK_SLOTS = 16384;
 const SHIFT = 14;
 const MASK = CHUNK_SLOTS - 1;
@@ -8,7 +8,7 @@ export const SLOT_BYTES = 8 + 8 + 8 + 4 + 4 + 4 + 4 + 4 + 2 + 1 + 1 + 4;
 
 export const NO_SLOT = -1;
 
-/** What a slot's message is doing. */
+/** The state of the message in a slot. */
 export const State = {
   free: 0,
   /** Appended, not yet committed. */
@@ -20,10 +20,10 @@ export const State = {
   picked: 5,
 } as const;
 
-/** The columns of CHUNK_SLOTS messages, laid over one block of memory so that a checkpoint copies it at once. */
+/** The columns of CHUNK_SLOTS messages, in one block of memory so that a checkpoint can copy it at once. */
 export class Chunk {
   readonly memory: Uint8Array;
-  /** Where its columns begin in it, and what one slot takes of each. */
+  /** The offset of each column in `memory`, and its bytes per slot. */
   readonly columns: { readonly start: number; readonly bytesPerSlot: number }[] = [];
   readonly sequence: Float64Array;
   /** Journal position of the message's bytes; -1 = kept in memory only. */
@@ -34,15 +34,15 @@ export class Chunk {
   readonly next: Int32Array;
   readonly prev: Int32Array;
   readonly queue: Uint32Array;
-  /** Ms after enqueuedAt of the first delivery; 0 = never delivered. */
+  /** Time of the first delivery, in ms after `enqueuedAt`; 0 = never delivered. */
   readonly firstReceived: Uint32Array;
   readonly count: Uint16Array;
   readonly state: Uint8Array;
   readonly priority: Uint8Array;
-  /** Of `length`, what is body: what bounds of bytes count. Last, so that older checkpoints are chunks without it. */
+  /** The body's part of `length`, which byte limits count. Last, because older checkpoints lack it. */
   readonly bodyBytes: Uint32Array;
 
-  /** `bytes` begin at a multiple of eight. */
+  /** `bytes` must start at an offset that is a multiple of eight. */
   constructor(bytes: Uint8Array = new Uint8Array(CHUNK_SLOTS * SLOT_BYTES)) {
     this.memory = bytes;
     const memory = bytes.buffer;
@@ -68,31 +68,31 @@ export class Chunk {
   }
 }
 
-/** What a slot refers to: so many bytes, and how many of them are body. */
+/** The size of a stored message, and of its body alone. */
 export interface Stored {
   readonly length: number;
   readonly bodyBytes: number;
 }
 
-/** What few messages have: kept beside the columns. Unix ms; 0 or '' = none. */
+/** Rarely used fields, kept outside the columns. Times are Unix ms; 0 or '' = none. */
 export interface Extras {
   expiresAt: number;
   delayedTo: number;
   maxReceiveCount: number;
   maxReceiveQueue: string;
   reRoutedFrom: string;
-  /** Deliveries that were made and do not count. */
+  /** Deliveries that do not count towards the delivery limit. */
   uncounted: number;
 }
 
 /**
- * Every message of a partition, whatever its queue: columns in typed arrays, by slot. A waiting message costs SLOT_BYTES
- * and no object, so millions of them neither fill the heap nor slow the collector.
+ * All messages of a partition, as columns in typed arrays indexed by slot. A waiting message costs SLOT_BYTES
+ * and no object, so millions of them neither fill the heap nor slow the garbage collector.
  */
 export class MessageTable {
   readonly chunks: Chunk[] = [];
   readonly extras = new Map<number, Extras>();
-  /** Bytes of messages that are kept off the journal, by slot. */
+  /** The bytes of non-durable messages, by slot. */
   readonly memory = new Map<number, Uint8Array>();
   memoryBytes = 0;
   #freeHead = NO_SLOT;
@@ -104,7 +104,7 @@ export class MessageTable {
     return this.#used;
   }
 
-  /** Slots handed out so far, used or free again: every used slot is below it. */
+  /** High-water mark: every slot in use is below it. */
   get end(): number {
     return this.#fresh;
   }
@@ -118,7 +118,7 @@ export class MessageTable {
     return slot & MASK;
   }
 
-  /** A pending slot of a queue; what else it has is set by the caller. */
+  /** Allocates a pending slot for a queue. The caller sets the other columns. */
   allocate(queue: number, position: number, stored: Stored): number {
     let slot = this.#freeHead;
     if (slot !== NO_SLOT) {
@@ -192,12 +192,12 @@ export class MessageTable {
     return this.chunk(slot).queue[slot & MASK] as number;
   }
 
-  /** Deliveries made, those that do not count included: no two leases of a message have the same. */
+  /** All deliveries, including uncounted ones, so it differs for each lease of a message. */
   count(slot: number): number {
     return this.chunk(slot).count[slot & MASK] as number;
   }
 
-  /** Deliveries that count. */
+  /** Deliveries that count towards the delivery limit. */
   receives(slot: number): number {
     const uncounted = this.extras.size > 0 ? (this.extras.get(slot)?.uncounted ?? 0) : 0;
     return this.count(slot) - uncounted;
@@ -219,7 +219,7 @@ export class MessageTable {
     this.chunk(slot).state[slot & MASK] = state;
   }
 
-  /** The slot's extras, made when it has none. */
+  /** The slot's extras, created on first use. */
   extrasOf(slot: number): Extras {
     let extras = this.extras.get(slot);
     if (extras === undefined) {
@@ -236,7 +236,7 @@ export class MessageTable {
     return extras;
   }
 
-  /** Takes over chunks read from a checkpoint: `end` slots, of which `isFree` tells the free ones. */
+  /** Adopts chunks from a checkpoint. They hold `end` slots, and `isFree` identifies the free ones. */
   restore(
     chunks: readonly Chunk[],
     end: number,

@@ -24,25 +24,25 @@ export interface MoveOrder {
   readonly target: ChannelName;
   readonly reRoutedFrom: string;
   readonly keepExpiry: boolean;
-  /** Whether the limit of deliveries that the message itself names goes with it. */
+  /** Whether the message keeps its own delivery limit. */
   readonly keepLimit: boolean;
   readonly createMissing: boolean;
   /** The message keeps the number of its deliveries, and a late acknowledgement still finds it. */
   readonly redrive?: boolean;
 }
 
-/** An order with its way: through an outbox when it has an address. */
+/** A move order. With an `address`, it goes through the outbox to another partition. */
 interface Move extends MoveOrder {
   readonly address?: Address;
 }
 
-/** A message on its way into a queue. */
+/** A pending message and the queue that it will enter. */
 interface Landing {
   readonly target: Queue;
   readonly slot: number;
 }
 
-/** Takes messages from one queue to another in one journal entry, without copying their bodies where they have a place. */
+/** Moves messages between queues in one journal entry. Between durable queues the body is not copied. */
 export class Mover {
   readonly #core: CoreContext;
   readonly #channels: Channels;
@@ -70,8 +70,8 @@ export class Mover {
   }
 
   /**
-   * Moves one message from any state. Throws `not-found` without `createMissing`; nothing has changed then. Gives a promise
-   * when its body has to be read first.
+   * Moves one message from any state. Without `createMissing`, a missing target throws `not-found` and
+   * nothing changes. Returns a promise if the body has to be read first.
    */
   move(queue: Queue, slot: number, given: MoveOrder): Promise<void> | undefined {
     const place = this.#placeIn(queue, given.target);
@@ -83,7 +83,7 @@ export class Mover {
       this.#transfer(queue, slot, target, order);
       return undefined;
     }
-    // Between memory and disk the body itself has to travel.
+    // One of the queues is not durable, so the body has to be copied.
     const body = this.#bodies.peek(slot);
     if (body !== undefined) {
       this.#carry({ queue, slot, target, order, body });
@@ -107,13 +107,13 @@ export class Mover {
     );
   }
 
-  /** A picked message that could not leave; its queue may have gone meanwhile. */
+  /** Puts back a picked message that could not be moved, unless its queue was deleted meanwhile. */
   #return(queue: Queue, slot: number): void {
     if (queue.deleted) this.#core.queues.discardPicked(slot);
     else this.#core.queues.putBack(queue, slot);
   }
 
-  /** A message of a sub-channel goes to the same sub-channel of its target when the target has such. */
+  /** A message keeps its message group if the target uses the same group separator. */
   #placeIn(queue: Queue, target: ChannelName): ChannelName {
     if (!queue.isSubChannel) return target;
     const suffix = queue.name.slice(queue.family.base.name.length);
@@ -127,7 +127,7 @@ export class Mover {
     return place as ChannelName;
   }
 
-  /** What `#arrival` makes of a message, for the partition of its target. */
+  /** The fields that the target's partition needs to enqueue a moved message. */
   #handling(slot: number, order: MoveOrder): Handling {
     const { table } = this.#core.queues;
     const { expiresAt = 0, maxReceiveCount = 0, maxReceiveQueue = '' } = table.extras.get(slot) ?? {};
@@ -185,7 +185,7 @@ export class Mover {
     const land = (): void => {
       this.#land(target, slot);
     };
-    // Lost on disk, the message is still in its old queue there; in memory it goes on in the new one.
+    // If the write fails, the journal still has the message in its old queue. In memory the move stands.
     const lose = (): void => {
       this.#channels.post?.doubt(target);
       land();
@@ -281,7 +281,7 @@ export class Mover {
     this.#keep(landings);
   }
 
-  /** Sends out the main entry, which holds the only bytes of these messages: until it is durable it is written again. */
+  /** Appends the main entry and retries until it is durable, since it has the only copy of the messages. */
   #keep(landings: readonly Landing[]): void {
     const { queues, pipeline } = this.#core;
     for (const { target } of landings) this.#underWay.left(target.family);
@@ -302,7 +302,7 @@ export class Mover {
   }
 }
 
-/** The in-memory half of a transfer record; the slot is pending in `target` afterwards. Replay uses it, too. */
+/** Applies a transfer record in memory, leaving the slot pending in `target`. Replay uses this too. */
 export function applyTransfer(
   core: Pick<CoreContext, 'queues'>,
   t: { queue: Queue; slot: number; target: Queue; arrival: Arrival },
@@ -325,7 +325,7 @@ export function applyTransfer(
 
 const NO_MESSAGE: OutgoingMessage = { channel: '' as ChannelName, body: new Uint8Array(0) };
 
-/** A dead letter as a message of its own: its policy has done its work and is gone. */
+/** A dead letter as a new message, without the original's delivery policy. */
 export function copyOf(view: MessageView, copy: DeadLetterCopy, keepMinted: boolean): OutgoingMessage {
   const protocol = copy.originProtocol ?? view.origin?.protocol;
   const bytes = copy.originBytes ?? view.origin?.bytes;
@@ -334,7 +334,7 @@ export function copyOf(view: MessageView, copy: DeadLetterCopy, keepMinted: bool
     body: view.body,
     id: keepMinted || view.hasOwnId ? view.id : undefined,
     clientId: view.clientId,
-    // With origin bytes of its own, tags and metadata come from their translator.
+    // If the origin protocol is unchanged, its translator derives the tags and metadata.
     ...(protocol !== undefined && protocol === view.origin?.protocol
       ? {}
       : { metadata: view.metadata, tags: view.tags }),

@@ -1,15 +1,15 @@
 import type { EarlySender } from './early-deliveries.js';
 import type { Acceptance, SendOperation } from './send-operation.js';
 
-/** At most so many early messages of a queue are synced at once after one that was not acknowledged soon; after the first one, one. */
+/** After a slow ack, the next early messages are synced at once: 1, then 2, 4 and so on up to this. */
 const SYNCS_AT_ONCE_MAX = 64;
 
-/** Whether such a send may be patient: every message in it goes out early, and the ones before were acknowledged soon. */
+/** Whether a send may skip the sync: all its messages are dispatched early, and recent acks were fast. */
 export function mayBePatient(all: readonly Acceptance[], early: readonly Acceptance[]): boolean {
   if (early.length < all.length) return false;
   let patient = true;
   for (const { queue, dedupId } of early) {
-    // Who sends the same again takes the first one's entry for durable.
+    // The answer to a duplicate assumes that the original's entry is synced.
     if (dedupId !== undefined) patient = false;
     if (queue.family.syncsAtOnce === 0) continue;
     queue.family.syncsAtOnce--;
@@ -19,9 +19,9 @@ export function mayBePatient(all: readonly Acceptance[], early: readonly Accepta
 }
 
 /**
- * A send whose entry is written without a sync at first (ADR-0016): consumers mostly acknowledge sooner than a disk syncs, and then there is
- * nothing left to lose, so its sender has the answer at once. What is not acknowledged when it is written, or what others want, is
- * forced to the disk.
+ * A send whose entry is first written without a sync (ADR-0016). Consumers usually acknowledge faster than a
+ * disk syncs. Then nothing can be lost, and the sender is answered at once. The entry is synced if a message
+ * is still unacknowledged after the write, or if an operation waits for it.
  */
 export class PatientSend implements EarlySender {
   readonly #operation: SendOperation;
@@ -31,7 +31,7 @@ export class PatientSend implements EarlySender {
   #forced = false;
   #committed = false;
 
-  /** `force` sees to it that `commit` is called once everything written so far is durable. */
+  /** `force` must arrange for `commit` to be called once everything written so far is durable. */
   constructor(operation: SendOperation, messages: readonly Acceptance[], force: () => void) {
     this.#operation = operation;
     this.#messages = messages;
@@ -39,7 +39,7 @@ export class PatientSend implements EarlySender {
     this.#unacknowledged = messages.length;
   }
 
-  /** Everybody was served who could be. */
+  /** Call after the early dispatch has been attempted for every message. */
   handedOut(): void {
     for (const { early } of this.#messages) {
       if (early === undefined) this.awaited();

@@ -4,7 +4,7 @@ import type { DeadLetters } from './dead-letters.js';
 import type { Family, Queue } from './family.js';
 import { orderedBatch, type OrderedBatch } from './ordered-batches.js';
 
-/** How much one look takes, and from where. */
+/** How much one pick may take, and from which message group. */
 export interface PickLimits {
   readonly only: ChannelName | undefined;
   readonly max: number;
@@ -14,12 +14,12 @@ export interface PickLimits {
   readonly batchRoom: number;
 }
 
-/** How many slots a pick may have after this member's turn, when it had `picked` before. */
+/** The most slots a pick may hold after serving this member, given that it already has `picked`. */
 function mostOf(member: Queue, { max, perSubChannelMax }: PickLimits, picked: number): number {
   return member.isSubChannel ? Math.min(max, picked + perSubChannelMax) : max;
 }
 
-/** Chooses what is handed out next: by turns over the members of a family, by priority and place within one. */
+/** Chooses the messages to dispatch: round-robin across groups, then by priority and sequence. */
 export class Picker {
   readonly #core: CoreContext;
   readonly #deadLetters: DeadLetters;
@@ -29,7 +29,7 @@ export class Picker {
     this.#deadLetters = deadLetters;
   }
 
-  /** Takes up to `max` messages that are next in turn; dead ones met on the way are buried. */
+  /** Picks up to `max` messages. Expired and over-limit ones on the way are dead-lettered or dropped. */
   pick(family: Family, limits: PickLimits): number[] {
     const slots: number[] = [];
     if (family.paused > 0) return slots;
@@ -70,7 +70,7 @@ export class Picker {
     return orderedBatch(slots.slice(start).map((slot) => table.sequence(slot)));
   }
 
-  /** Picks the front message; -1 when there is none that lives. */
+  /** Picks the first deliverable message, or returns -1 if there is none. */
   #takeFront(queue: Queue): number {
     const store = this.#core.queues;
     const { table } = store;
@@ -100,7 +100,7 @@ export class Picker {
     }
   }
 
-  /** Picked but not handed out: to their old places, the last first, uncounted. */
+  /** Returns picked messages to their old positions, in reverse order, without counting a delivery. */
   putBack(slots: readonly number[]): void {
     const store = this.#core.queues;
     for (let i = slots.length - 1; i >= 0; i--) {

@@ -6,70 +6,70 @@ import type { Queue } from './family.js';
 import type { Acceptance } from './send-operation.js';
 import type { QueueSettings, SendOutcome } from './types.js';
 
-/** Where a letter goes, and the outbox it waits in. */
+/** The target of an outbox message, and the outbox that it waits in. */
 export interface Address {
   readonly outbox: Queue;
-  /** The real name. */
+  /** The target's real name, never an alias. */
   readonly to: ChannelName;
   readonly toLog?: true | undefined;
-  /** It is for this channel of that name, and goes with it. Absent: for whichever there is when it arrives. */
+  /** Binds the message to this incarnation of the channel. Absent: any channel of that name takes it. */
   readonly incarnation?: string | undefined;
-  /** The queue is made when it exists nowhere. */
+  /** Create the queue if no partition has it. */
   readonly createMissing?: true | undefined;
 }
 
-/** How a letter enters its queue: what an arrival is made of, before the queue's settings have had their say. */
+/** How an outbox message is to be enqueued, before the target queue's settings are applied. */
 export interface Handling {
   readonly priority?: number | undefined;
   readonly policy?: MessagePolicy | undefined;
   readonly dedupId?: string | undefined;
-  /** Unix ms; the end of a life that began in another queue. */
+  /** Unix ms. An expiry time carried over from another queue. */
   readonly expiresAt?: number | undefined;
   readonly reRoutedFrom?: string | undefined;
   /** See `addEarlierDeliveries`. */
   readonly deliveries?: number | undefined;
-  /** A full queue may refuse it, as it does what is sent, and never what is moved or copied. */
+  /** A full queue may reject it, like a sent message. Moves and copies are otherwise never rejected. */
   readonly refusable?: true | undefined;
 }
 
-/** A message of a send that was taken as a letter. */
+/** A message of a send that was accepted into an outbox. */
 export interface Posted extends Acceptance {
-  /** Its arrival in the outbox, for the main entry. */
+  /** Its enqueue record in the outbox, for the main entry. */
   enter(now: number): Arrival;
 }
 
-/** A batch of events of which some are for logs elsewhere. */
+/** A batch of events, some of which are for logs in other partitions. */
 export interface PartedEvents {
   readonly here: readonly OutgoingMessage[];
-  /** Writes the others as letters into the main entry, and puts their results among those of `here`. */
+  /** Writes the remote events to outboxes in the main entry, and merges their results into `results`. */
   write(letters: { readonly slots: number[]; readonly queues: Queue[] }, results: AppendResult[]): void;
 }
 
 /**
- * What queues and logs know of the outboxes of a partition that has neighbours. A letter is a message in an outbox: its content is what
- * it would be in its channel, and is shared or moved like any other. Names may be aliases. No address: the channel is here.
+ * How queues and logs reach the outboxes for peer partitions. An outbox message is stored, shared and moved
+ * like any other. Names may be aliases. An undefined address means that the channel is local.
  */
 export interface Post {
-  /** Of a queue in any partition. */
+  /** The settings of a queue in any partition. */
   settingsOf(queue: ChannelName): QueueSettings | undefined;
   hasLog(name: ChannelName): boolean;
   /** Throws `precondition` when one of them is in another partition. */
   requireHere(queue: ChannelName, log: ChannelName | undefined): void;
-  /** Sets the outcomes of the messages that are for elsewhere. Throws `unavailable` when an outbox of theirs is full. */
+  /** Sets the outcomes of messages for other partitions. Throws `unavailable` if an outbox is full. */
   sortMessages(messages: readonly OutgoingMessage[], outcomes: SendOutcome[]): void;
   isPosted(outcome: Acceptance): outcome is Posted;
-  /** Undefined when all are for here. Throws `unavailable` likewise, when they are `refusable`. */
+  /** Undefined if all events are local. If `refusable`, a full outbox throws `unavailable`. */
   sortEvents(events: readonly OutgoingMessage[], refusable: boolean): PartedEvents | undefined;
-  /** For what leaves another queue. Throws `not-found` without `createMissing`. */
+  /** The address for a moved message. A missing queue throws `not-found` unless `createMissing`. */
   forMove(queue: ChannelName, createMissing: boolean): Address | undefined;
-  /** For the copies of a log's events. Throws `unavailable` likewise. */
+  /** The address for fan-out copies. If `refusable`, a full outbox throws `unavailable`. */
   forCopies(queue: ChannelName, refusable: boolean): Address | undefined;
-  /** The same outbox, for a sub-channel. Throws `invalid-argument`. */
+  /** The address of a message group, in the same outbox. Throws `invalid-argument`. */
   within(address: Address, channel: ChannelName): Address;
-  /** The arrival of a letter in its outbox, for the main entry. `at`: when it would have entered its channel. */
+  /** The enqueue record of an outbox message, for the main entry. `at` is its enqueue time. */
   enter(address: Address, handling: Handling, at: number): Arrival;
-  /** Likewise for the side entry. */
+  /** Like `enter`, for the deferred batch. */
   enterAside(address: Address, handling: Handling, at: number): Arrival;
-  /** A letter is in this outbox although its entry was lost, and is written again. */
+  /** Reports that this outbox holds a message whose write failed and is being retried. */
   doubt(outbox: Queue): void;
 }

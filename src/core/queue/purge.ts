@@ -4,14 +4,14 @@ import type { Family, Queue } from './family.js';
 import type { SlotList } from './slot-list.js';
 import type { PurgeResult } from './types.js';
 
-/** What a purge takes: states by PurgeBits, sequences below `below`, one sub-channel or the whole family. */
+/** What to purge: the states in `scope` (`PurgeBits`), below a sequence, in one group or the whole queue. */
 export interface PurgeOrder {
   readonly scope: number;
   readonly below: number;
   readonly only: Queue | undefined;
 }
 
-/** The in-memory half of a purge record; replay uses it, too. */
+/** Applies a purge record in memory. Replay uses this too. */
 export function applyPurge(
   core: Pick<CoreContext, 'queues'>,
   family: Family,
@@ -30,7 +30,7 @@ export function applyPurge(
   if ((scope & PurgeBits.inFlight) !== 0) {
     for (const slot of family.inFlight.values()) if (removeIf(core, slot, order)) inFlight++;
   }
-  // A purge of everything forgets what it accepted before, so that the same ids may be sent again.
+  // A full purge also clears the dedup window, so that the same ids can be sent again.
   if (order.only === undefined && scope === (PurgeBits.ready | PurgeBits.delayed | PurgeBits.inFlight))
     core.queues.dedupIds.clear(family);
   return { ready, delayed, inFlight };

@@ -48,10 +48,10 @@ import type {
   SettleResult,
 } from './types.js';
 
-/** Looking at so many members of a family is quicker than making an object with a getter. */
+/** Up to this many members, scanning them is faster than defining a lazy getter. */
 const EAGER_MEMBERS_MAX = 32;
 
-/** Most messages one peek looks at. */
+/** Most messages that one peek returns. */
 const PEEK_MAX = 10_000;
 
 /** All operations on queues of one partition. */
@@ -103,7 +103,7 @@ export class QueueService {
     core.scheduler.add(core.queues.dedupIds.source((id) => core.queues.byId.get(id)?.family));
   }
 
-  /** Dead letters, and events in the entry of a send, may go to these logs from now on. */
+  /** Enables dead-lettering to logs, and events in the entry of a send. */
   connectLogs(logs: LetterLogs, appendAlong: AppendAlong): void {
     this.deadLetters.logs = logs;
     this.#arrivals.appendAlong = appendAlong;
@@ -127,11 +127,11 @@ export class QueueService {
       this.#sweeper.sweep(now);
       this.handOut.serveDirty();
     };
-    // What would be journaled waits until the journal is there again.
+    // A sweep writes records, so it waits while the journal is far behind.
     return { deadlines, run: sweep, isSuspended: () => isFarBehind(core) };
   }
 
-  /** After a restart: leases without an end had a holder that is gone. They go back to their places; the delivery counts. */
+  /** After a restart, requeues leases without a deadline, whose holders are gone. The delivery counts. */
   returnEndless(): void {
     this.deadLetters.resume();
     const { byId, deadlines } = this.#core.queues;
@@ -142,7 +142,7 @@ export class QueueService {
     }
   }
 
-  // These do not await what they return: a promise less for each call.
+  // These methods are not async, which saves one promise per call.
   send(messages: readonly OutgoingMessage[], options: SendOptions): Promise<readonly SendOutcome[]> {
     if (messages.length === 0 && (options.append?.length ?? 0) + (options.acks?.length ?? 0) === 0)
       return Promise.resolve([]);
@@ -155,7 +155,7 @@ export class QueueService {
     }
   }
 
-  /** Whether the dedup window knows the id now; a queue that is not there knows none. */
+  /** Whether the id is in the queue's dedup window. False for a missing queue. */
   remembers(name: ChannelName, dedupId: string): boolean {
     const queue = this.channels.find(name);
     const { dedupIds } = this.#core.queues;
@@ -164,12 +164,12 @@ export class QueueService {
     );
   }
 
-  /** Copies made by a log are durable: into their queues. */
+  /** Enqueues a log's fan-out copies once they are durable. */
   land(slots: readonly number[], queues: readonly Queue[]): void {
     slots.forEach((slot, i) => this.#arrivals.land(queues[i] as Queue, slot));
   }
 
-  /** Copies made by a log will never be durable. */
+  /** Discards a log's fan-out copies after their write failed. */
   abandon(slots: readonly number[], queues: readonly Queue[]): void {
     for (let i = slots.length - 1; i >= 0; i--)
       this.#arrivals.abandon(queues[i] as Queue, slots[i] as number);
@@ -215,7 +215,7 @@ export class QueueService {
     return this.#core.tenure.held ? this.settle(request) : this.refuseToSettle(request);
   }
 
-  /** This process may not answer now. */
+  /** Rejects a settlement because leadership is in doubt. See `UnansweredSettlements`. */
   refuseToSettle(request: SettleRequest): Promise<never> {
     this.#unanswered.add(request);
     return Promise.reject(notOwner());
@@ -246,7 +246,7 @@ export class QueueService {
         }
       }
     }
-    // All is noted before the first wait: the messages may move on meanwhile.
+    // Capture everything before the first await, since the messages may change state meanwhile.
     const { translators } = this.#core;
     const found = slots.map((slot) => {
       const queue = this.#core.queues.byId.get(table.queue(slot)) as Queue;
@@ -276,7 +276,7 @@ export class QueueService {
   async purge(name: ChannelName, scope: PurgeScope): Promise<PurgeResult> {
     const { family, only } = this.channels.forConsumer(name, false);
     refuseWhenFarBehind(this.#core);
-    // What a rewind brings back is purged like all else.
+    // Wait for a running rewind, so that the messages it restores are purged too.
     while (family.rewinding !== undefined) await family.rewinding;
     if (family.base.deleted) throw new BrokerError('not-found', `Queue '${name}' does not exist`);
     const bits =
@@ -285,19 +285,19 @@ export class QueueService {
       (scope.inFlight ? PurgeBits.inFlight : 0);
     const member = only === undefined ? undefined : this.#core.queues.byName.get(only);
     if (only !== undefined && member === undefined) return { ready: 0, delayed: 0, inFlight: 0 };
-    // What is due has happened: a delay that is over makes a message ready, whenever the clock's turn comes.
+    // Apply overdue deadlines first: a message whose delay has ended counts as ready.
     const now = this.#core.clock.now();
     this.#sweeper.sweep(now);
-    // Messages still on their way to the disk are not there yet and stay.
+    // Messages that are not durable yet are not purged.
     const below = this.#firstArriving(family);
     const gone: Mutable<PurgeResult> = { ready: 0, delayed: 0, inFlight: 0 };
     if (member === undefined) {
       this.#effects.purge(family, bits, below, now);
-      // In front of what is sent from now on: a purge of everything forgets the ids that were known before it.
+      // The record must precede later sends, because a full purge clears the dedup window.
       this.#core.pipeline.flushSide();
       add(gone, applyPurge(this.#core, family, { scope: bits, below, only: undefined }));
     }
-    // One by one: a single sub-channel, and what was put behind a message that is still on its way.
+    // A purge record covers neither a single group nor messages behind a pending one.
     if (member !== undefined || below < family.nextSequence) this.#removeEach(family, { bits, member, gone });
     this.handOut.serveDirty();
     if (!family.settings.durable) return gone;
@@ -339,7 +339,7 @@ export class QueueService {
     order.gone.inFlight += take(PurgeBits.inFlight, inFlight);
   }
 
-  /** The lowest sequence that is still on its way; the next one when none is. */
+  /** The lowest pending sequence, or the next sequence if no message is pending. */
   #firstArriving(family: Family): number {
     let arriving = false;
     for (const member of family.members) if (member.arriving > 0) arriving = true;
@@ -353,13 +353,13 @@ export class QueueService {
     return lowest;
   }
 
-  /** New settings in memory; the caller has journaled them. */
+  /** Applies new settings in memory. The caller has journaled them. */
   update(family: Family, settings: QueueSettings): void {
     this.#core.queues.updateSettings(family, settings);
     this.#core.queues.touch(family);
   }
 
-  /** Deletes a family in memory; the caller has journaled it. */
+  /** Deletes a queue and its groups in memory. The caller has journaled it. */
   drop(family: Family): void {
     this.handOut.cancelAll(family);
     this.#lapsed.forget(family);
@@ -391,13 +391,13 @@ export class QueueService {
       deadLettered: family.deadLettered,
       heldDeadLetters: this.#core.queues.heldLetters.of(family)?.bySlot.size,
     };
-    // It takes a look at every member: of many, for who asks for it only.
+    // `firstSequence` scans every member, so with many members it is computed on access.
     return isSmall
       ? stats
       : Object.defineProperty(stats, 'firstSequence', { get: () => this.#firstSequence(family) });
   }
 
-  /** Of the first ready message; 0 = none. */
+  /** The sequence of the first ready message; 0 = none. */
   #firstSequence(family: Family): number {
     const { queues } = this.#core;
     let first = Infinity;

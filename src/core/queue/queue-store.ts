@@ -12,7 +12,7 @@ import { MessageTable, State, type Stored } from './message-table.js';
 import type { SlotList } from './slot-list.js';
 import type { QueueSettings } from './types.js';
 
-/** What a slot takes over from an arrival. */
+/** The fields that a slot copies from an enqueue record. */
 export interface SlotArrival {
   readonly sequence: number;
   readonly enqueuedAt: number;
@@ -20,14 +20,14 @@ export interface SlotArrival {
 }
 
 /**
- * The state of all queues and its transitions. No policy, no clock, no journal: live traffic and replay drive the same code, so
- * a restart arrives where the running broker was.
+ * The state of all queues and its transitions, without policy, clock or journal. Live traffic and replay use
+ * the same code, so a restart reaches the state that the running broker had.
  */
 export class QueueStore {
   readonly table = new MessageTable();
-  /** By slot: end of the delay, of the lease, or of the message's life, as its state says. */
+  /** By slot: the end of the delay, lease or TTL, depending on the message's state. */
   readonly deadlines = new DeadlineHeap();
-  /** By base id: when the family's retention should next be looked at. */
+  /** By queue id: when to check the queue's retention next. */
   readonly retention = new DeadlineHeap();
   readonly dedupIds = new DedupWindows();
   readonly heldLetters = new HeldLetters();
@@ -35,17 +35,17 @@ export class QueueStore {
   readonly byId = this.directory.byId;
   readonly byName = this.directory.byName;
   readonly live: LiveExtents;
-  /** Families with something new to hand out. */
+  /** Queues that may have something new to dispatch. */
   dirty: Family[] = [];
   /**
-   * Came in this turn, or were due in it, with a life that may have ended by now: whoever waits for them gets them all the
-   * same.
+   * Messages that were enqueued or became due in this tick. Waiting consumers get them even if they have
+   * already expired.
    */
   readonly landed = new Set<number>();
   readonly early = new EarlyDeliveries();
   /**
-   * While the journal is replayed, sub-channels stay when they run empty: a message may have left in the entry of another one that was
-   * not durable yet, and the next one of its sub-channel came meanwhile.
+   * Set during replay, to keep empty message groups. A group's last message may have been removed in a
+   * pending entry while its next message was being enqueued.
    */
   keepsEmpty = false;
   /** Messages and events that were set aside because their stored bytes are damaged. */
@@ -61,9 +61,9 @@ export class QueueStore {
 
   updateSettings(family: Family, settings: QueueSettings): void {
     this.directory.setSettings(family, settings);
-    // A bound that became smaller holds for what is there, too.
+    // A lowered length limit also applies to existing messages.
     for (const member of family.members) this.#noteGrown(member);
-    // Looked at soon, whatever the bound was before.
+    // Check retention soon, whatever the previous period was.
     if (settings.retentionMs > 0 && family.ready > 0) this.retention.set(family.base.id, 0);
     else this.retention.remove(family.base.id);
     if (settings.retentionMs > 0) this.#armLives(family);
@@ -79,7 +79,7 @@ export class QueueStore {
     if (most === undefined || !queue.isOrdered || this.wasOut(slot)) return;
     const extras = this.table.extrasOf(slot);
     extras.delayedTo = Math.min(extras.delayedTo, this.table.enqueuedAt(slot) + most);
-    // Not left to the clock: the next message of its sub-channel may be ready in this very turn.
+    // End the delay now, not by timer: the group's next message may become ready in this tick.
     if (most === 0) this.endDelay(queue, slot);
     else this.deadlines.set(slot, extras.delayedTo);
   }
@@ -92,14 +92,14 @@ export class QueueStore {
     }
   }
 
-  /** Drops a sub-channel that became empty. Returns whether it went. */
+  /** Removes a message group if it is empty. Returns whether it did. */
   dropIfEmpty(queue: Queue): boolean {
     if (!queue.isSubChannel || queue.deleted || !queue.empty) return false;
     this.directory.forget(queue);
     return true;
   }
 
-  /** Drops a family with all its messages. */
+  /** Removes a queue with all its groups and messages. */
   dropFamily(family: Family): void {
     for (const member of family.members) {
       for (const list of member.lists) this.#releaseList(list);
@@ -126,7 +126,6 @@ export class QueueStore {
     list.count = 0;
   }
 
-  /** The queue that a message is in. */
   queueOf(slot: number): Queue {
     const queue = this.byId.get(this.table.queue(slot));
     if (queue === undefined) throw new BrokerError('internal', 'A stored message belongs to no queue');
@@ -135,13 +134,13 @@ export class QueueStore {
 
   // Slots ------------------------------------------------------------------------------------------------------
 
-  /** A slot for a message on its way in; `arrive` puts it in its queue. The position is final (or -1). */
+  /** Allocates a pending slot, which `arrive` enqueues later. `position` is final, or -1. */
   allocate(queue: Queue, arrival: SlotArrival, position: number, stored: Stored): number {
     this.live.add(position, stored.length);
     return this.allocateUnplaced(queue, arrival, position, stored);
   }
 
-  /** Likewise, while the position is still an offset into an entry that is being written: `place` makes it final. */
+  /** Like `allocate`, but `position` is an offset into the open entry until `place` makes it final. */
   allocateUnplaced(queue: Queue, arrival: SlotArrival, position: number, stored: Stored): number {
     queue.arriving++;
     queue.arrivingBytes += stored.bodyBytes;
@@ -155,7 +154,7 @@ export class QueueStore {
     return slot;
   }
 
-  /** The entry of a new slot begins at `base`. Messages kept in memory stay where they are. */
+  /** Makes a slot's offset final, given that its entry starts at `base`. Skips non-durable messages. */
   place(slot: number, base: number): void {
     const c = this.table.chunk(slot);
     const i = this.table.index(slot);
@@ -165,7 +164,7 @@ export class QueueStore {
     this.live.add(base + offset, c.length[i] as number);
   }
 
-  /** The entry of a placed slot was written again, this much further on. */
+  /** Updates a placed slot whose entry was rewritten `by` bytes further on. */
   shift(slot: number, by: number): void {
     const c = this.table.chunk(slot);
     const i = this.table.index(slot);
@@ -179,7 +178,7 @@ export class QueueStore {
     if (isShared) this.live.share(position + by);
   }
 
-  /** Gives up a slot whose message never came to be. */
+  /** Frees a pending slot whose message will not be enqueued. */
   abandon(queue: Queue, slot: number): void {
     queue.arriving--;
     queue.arrivingBytes -= this.table.bodyBytes(slot);
@@ -197,7 +196,7 @@ export class QueueStore {
     table.release(slot);
   }
 
-  /** Pending, into its queue: delayed when its extras say so, else ready. */
+  /** Makes a pending message ready, or delayed if it has a delay. */
   arrive(queue: Queue, slot: number): void {
     queue.arriving--;
     queue.arrivingBytes -= this.table.bodyBytes(slot);
@@ -210,13 +209,13 @@ export class QueueStore {
     this.#makeReady(queue, slot);
   }
 
-  /** Likewise, in a turn of the broker. */
+  /** Like `arrive`, for live traffic. See `landed`. */
   land(queue: Queue, slot: number): void {
     this.arrive(queue, slot);
     if (this.table.extras.size > 0 && this.table.extras.has(slot)) this.landed.add(slot);
   }
 
-  /** Pending, `picked` at once: it is its turn. */
+  /** Takes a pending message straight to `picked`, for early dispatch. */
   arrivePicked(queue: Queue, slot: number): void {
     queue.arriving--;
     queue.arrivingBytes -= this.table.bodyBytes(slot);
@@ -240,7 +239,7 @@ export class QueueStore {
       this.heldLetters.add(queue.family, { ...deathOf(until), slot, bodyBytes: this.table.bodyBytes(slot) });
   }
 
-  /** A message's place among those of its priority is its sequence, whatever it went through: so it is the same after a restart. */
+  /** Within a priority, messages are always ordered by sequence, so a restart keeps their order. */
   #makeReady(queue: Queue, slot: number): void {
     const table = this.table;
     const family = queue.family;
@@ -262,8 +261,8 @@ export class QueueStore {
   }
 
   /**
-   * Sets the clock for the end of a ready message's life. Retention looks at the fronts of the lists: what came back, or late,
-   * may stand behind younger messages and is looked at by itself.
+   * Sets the expiry deadline of a ready message. The retention sweep checks only the heads of the lists, so a
+   * requeued or delayed message, which may stand behind younger ones, gets its own retention deadline.
    */
   armLife(family: Family, slot: number): void {
     const { table } = this;
@@ -277,12 +276,12 @@ export class QueueStore {
     if (endsAt > 0) this.deadlines.set(slot, endsAt);
   }
 
-  /** Whether the message was handed out before, counted or not. */
+  /** Whether the message was dispatched before, including uncounted deliveries. */
   wasOut(slot: number): boolean {
     return (this.table.chunk(slot).firstReceived[this.table.index(slot)] as number) > 0;
   }
 
-  /** Sets the clock for a family that was read from a checkpoint. */
+  /** Schedules the retention check of a queue that was read from a checkpoint. */
   armRetention(family: Family): void {
     if (family.settings.retentionMs > 0 && family.ready > 0) this.retention.set(family.base.id, 0);
   }
@@ -293,7 +292,7 @@ export class QueueStore {
     this.dirty.push(family);
   }
 
-  /** Takes a slot out of wherever it stands; it is `picked` until one of the methods below places it. */
+  /** Takes a slot out of its current state. It is `picked` until one of the methods below places it. */
   pick(queue: Queue, slot: number): void {
     const table = this.table;
     const family = queue.family;
@@ -313,7 +312,7 @@ export class QueueStore {
       queue.inFlight--;
       const at = queue.leased?.indexOf(table.sequence(slot)) ?? -1;
       if (at >= 0) queue.leased?.splice(at, 1);
-      // They may wait for room below their `inFlightMax`.
+      // Receives may be waiting for the number of leases to fall below their `inFlightMax`.
       if (family.ready > 0 && family.waiters.size > 0) this.touch(family);
     } else {
       return;
@@ -323,7 +322,7 @@ export class QueueStore {
     queue.picked++;
   }
 
-  /** A picked slot found its next place; the last one of an ordered sub-channel frees it for its next message. */
+  /** Call when a slot is no longer picked. This may let an ordered group dispatch again. */
   #unpick(queue: Queue): void {
     queue.picked--;
     this.#compareFront(queue);
@@ -333,7 +332,7 @@ export class QueueStore {
     }
   }
 
-  /** Picked to in flight. `leaseEndsAt` 0 = until settled. */
+  /** Puts a picked message in flight. `leaseEndsAt` 0 = until settled. */
   lease(queue: Queue, slot: number, at: number, leaseEndsAt: number): void {
     const table = this.table;
     const c = table.chunk(slot);
@@ -372,42 +371,42 @@ export class QueueStore {
     else this.deadlines.remove(slot);
   }
 
-  /** Picked, back to its old place. */
+  /** Makes a picked message ready again, at the position of its sequence. */
   putBack(queue: Queue, slot: number): void {
     queue.picked--;
     this.#makeReady(queue, slot);
   }
 
-  /** Gives a message that is in no list a new place, behind all others. It is no younger for that: retention counts from its arrival. */
+  /** Gives a picked message a new sequence. Retention still counts from its enqueue time. */
   renumber(slot: number, sequence: number): void {
     this.table.chunk(slot).sequence[this.table.index(slot)] = sequence;
   }
 
-  /** Picked, back but not to be handed out before `until`. */
+  /** Delays a picked message until `until`. */
   putDelayed(queue: Queue, slot: number, until: number): void {
     this.table.extrasOf(slot).delayedTo = until;
     this.#delay(queue, slot, until);
     this.#unpick(queue);
   }
 
-  /** A picked slot whose queue went away meanwhile. */
+  /** Frees a picked slot whose queue was deleted meanwhile. */
   discardPicked(slot: number): void {
     if (this.table.state(slot) === State.picked) this.#release(slot);
   }
 
-  /** The delivery is not to count. */
+  /** Excludes the last delivery from the receive count. */
   uncount(slot: number): void {
     if (this.table.receives(slot) > 0) this.table.extrasOf(slot).uncounted++;
   }
 
-  /** Delay over: it stands where its number says. */
+  /** Makes a delayed message ready, at the position of its sequence. */
   endDelay(queue: Queue, slot: number): void {
     this.pick(queue, slot);
     queue.picked--;
     this.#makeReady(queue, slot);
   }
 
-  /** Out of its queue for good, from any state. */
+  /** Removes a message from any state. */
   remove(queue: Queue, slot: number): void {
     this.pick(queue, slot);
     queue.family.departed?.add(this.table.sequence(slot));
@@ -416,7 +415,7 @@ export class QueueStore {
     if (!this.keepsEmpty) this.dropIfEmpty(queue);
   }
 
-  /** Picked slot changes hands: it belongs to `to` (arriving there) as a new arrival, its bytes stay where they are. */
+  /** Makes a picked slot a new pending message of `to`. Its stored bytes do not move. */
   rehome(from: Queue, slot: number, to: Queue, sequence: number): void {
     const table = this.table;
     const c = table.chunk(slot);

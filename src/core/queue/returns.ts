@@ -8,10 +8,10 @@ import type { LapsedLeases } from './lapsed-leases.js';
 import { recallBatches } from './ordered-batches.js';
 import type { BackoffSettings, Settlement } from './types.js';
 
-/** Where messages go back to; see `GiveBack`. */
+/** Where and when requeued messages become ready; see `GiveBack`. */
 type Place = Omit<GiveBack, 'queue' | 'sequences'>;
 
-/** The ways back into a queue. */
+/** Requeues messages that were released or whose lease expired. */
 export class Returns {
   readonly #core: CoreContext;
   readonly #effects: Effects;
@@ -28,7 +28,7 @@ export class Returns {
     this.#lapsed = parts.lapsed;
   }
 
-  /** Leases go back to their queue; those over their limit or past their life are dead-lettered instead. */
+  /** Requeues leased messages. Those that expired or reached their delivery limit are dead-lettered. */
   giveBack(
     family: Family,
     leases: readonly number[],
@@ -40,7 +40,7 @@ export class Returns {
     const slots = family.members.size > 1 ? this.#recallFollowing(family, leases, now) : leases;
     const back: number[] = [];
     let ordered: Set<Queue> | undefined;
-    // By sequence, so that those that leave together arrive elsewhere in the order of their queue.
+    // Sorted by sequence, so that dead letters reach their target in queue order.
     const inOrder =
       slots.length > 1 ? [...slots].sort((a, b) => store.table.sequence(a) - store.table.sequence(b)) : slots;
     for (const slot of inOrder) {
@@ -75,7 +75,7 @@ export class Returns {
       note(later, this.#deadLetters.bury(queue, queue.front, 'max-receives'));
   }
 
-  /** A queue over its bound drops from its front before anybody is served, as RabbitMQ does: that may be what just came back. */
+  /** As in RabbitMQ, an overfull queue is trimmed before any dispatch, even of just-requeued messages. */
   #trim(returned: readonly number[]): void {
     const queues = new Set(returned.map((slot) => this.#core.queues.queueOf(slot)));
     for (const queue of queues) this.#deadLetters.trim(queue);
@@ -93,12 +93,12 @@ export class Returns {
     const delayedTo = (how.delayMs ?? 0) > 0 ? now + (how.delayMs ?? 0) : 0;
     const uncounted = how.uncounted === true;
     const place = { newSequence: 0, delayedTo, uncounted };
-    // What is about to be replaced keeps its number: that is what it is known by.
+    // During a rewind (`paused`), messages keep their sequence, because it identifies them.
     if (how.to === 'origin' || delayedTo > 0 || family.paused > 0) {
       this.place(family, back, place);
       return;
     }
-    // Ordered sub-channels keep their order, whatever else comes back with them.
+    // Messages of ordered groups keep their position. The others go to the tail.
     const ordered = back.filter((slot) => this.#core.queues.queueOf(slot).isOrdered);
     const others =
       ordered.length === 0 ? back : back.filter((slot) => !this.#core.queues.queueOf(slot).isOrdered);
@@ -109,7 +109,7 @@ export class Returns {
     this.place(family, others, { ...place, newSequence });
   }
 
-  /** Back to their old places, each as late as its deliveries so far say. */
+  /** Requeues messages at their old positions, each with a delay that grows with its receive count. */
   #backOff(family: Family, slots: readonly number[], backoff: BackoffSettings, now: number): void {
     const byDelay = new Map<number, number[]>();
     for (const slot of slots) {
@@ -125,8 +125,8 @@ export class Returns {
   }
 
   /**
-   * Leases whose holder went with the process that gave them, as the broker opens. Those that leave their queue wait for
-   * the first sweep: routers of dead letters register after the broker has opened.
+   * Requeues leases without a deadline at startup. Those that must leave their queue wait for the first
+   * sweep, because dead-letter routers register after the broker has opened.
    */
   returnEndless(family: Family, slots: readonly number[]): void {
     const now = this.#core.clock.now();
@@ -155,16 +155,16 @@ function backoffMs({ minMs, maxMs }: BackoffSettings, deliveries: number): numbe
   return Math.min(minMs * 2 ** Math.max(deliveries - 1, 0), maxMs);
 }
 
-/** Adds what is not over yet to those who are waited for. */
+/** Adds `done` to the promises to wait for, if there is one. */
 export function note(later: Promise<void>[], done: Promise<void> | undefined): void {
   if (done !== undefined) later.push(done);
 }
 
-/** The in-memory half of a giveBack record; replay uses it, too. Slots may be in any state. */
+/** Applies a requeue record in memory, to slots in any state. Replay uses this too. */
 export function placeBack(core: Pick<CoreContext, 'queues'>, slots: readonly number[], back: Place): void {
   const store = core.queues;
   const { table } = store;
-  // For old places the highest goes first, so that each finds its own at the front.
+  // When sequences are kept, insert the highest first, so that each insertion is at the head.
   const order =
     back.newSequence === 0 && slots.length > 1
       ? [...slots].sort((a, b) => table.sequence(b) - table.sequence(a))

@@ -12,7 +12,7 @@ import type { SendOutcome, SendResult } from './types.js';
 
 const QUEUE_GONE = new BrokerError('not-found', 'The queue was deleted');
 
-/** A message that was taken, and the result its sender gets. */
+/** An accepted message, which is also the result that its sender gets. */
 export class Acceptance implements SendResult {
   readonly ok = true;
   readonly duplicate = false;
@@ -22,9 +22,9 @@ export class Acceptance implements SendResult {
   enqueuedAt = 0;
   expiresAt = 0;
   delayedTo = 0;
-  /** Somebody had it before it is durable. */
+  /** Set if the message was dispatched before it was durable. */
   early: EarlyDelivery | undefined;
-  /** The one whose stored content it shares. */
+  /** The message whose stored content this one shares. */
   original: Acceptance | undefined;
   readonly dedupId: string | undefined;
   readonly #ownId: string | undefined;
@@ -39,20 +39,20 @@ export class Acceptance implements SendResult {
     return this.queue.name;
   }
 
-  // Minting costs more than all else here, and few senders look.
+  // Lazy, because generating an id is the most expensive step here and few senders read it.
   get id(): string {
     return this.#ownId ?? this.original?.id ?? mintedId(this.queue.family.mintId, this.sequence);
   }
 }
 
-/** What becomes of arrivals. */
+/** Enqueues or discards the messages of a send when its write ends. */
 interface Ends {
   land(queue: Queue, slot: number): boolean;
   landEarly(queue: Queue, slot: number, early: EarlyDelivery): void;
   abandon(queue: Queue, slot: number, accepted: Acceptance): void;
 }
 
-/** One send on its way to the disk. */
+/** A send whose journal entry is pending. */
 export class SendOperation implements PendingOperation {
   position = -1;
   readonly size: number;
@@ -69,14 +69,14 @@ export class SendOperation implements PendingOperation {
     this.#along = along;
   }
 
-  /** Its end, for the sender. Not before nothing more can be thrown at them. */
+  /** The sender's promise. Call it only once nothing can throw, or a rejection would go unhandled. */
   wait(): Promise<readonly SendOutcome[]> {
     this.#done ??= deferred<readonly SendOutcome[]>();
     if (this.#answered) this.answer();
     return this.#done.promise;
   }
 
-  /** Its sender has nothing to wait for any more. */
+  /** Answers the sender, which may happen before the commit. */
   answer(): void {
     this.#answered = true;
     this.#done?.resolve(this.outcomes);
@@ -106,7 +106,7 @@ export class SendOperation implements PendingOperation {
     this.answer();
   }
 
-  /** Its sender waits no longer; it may come to be all the same. */
+  /** Fails the sender's promise. The messages may still be stored. */
   refuse(error: BrokerError): void {
     this.#done?.reject(error);
   }

@@ -14,18 +14,18 @@ import { acknowledgeInOrder, restoreBatches } from './ordered-batches.js';
 import { note, type Returns } from './returns.js';
 import type { LeaseToken, SettleRequest, SettleResult } from './types.js';
 
-/** Leases of one family that a call settles. */
+/** The leases of one queue that a call settles. */
 interface Batch {
   readonly family: Family;
   readonly slots: number[];
-  /** Their sequences rise, so none is named twice. */
+  /** True while the sequences are strictly ascending, which rules out duplicates. */
   rising: boolean;
   last: number;
   /** Set for durable acknowledgements in a queue with ordered groups. */
   readonly hold: GroupHold | undefined;
 }
 
-/** A settlement on its way to the disk. */
+/** A settlement that waits until it is durable. */
 class SettleOperation implements PendingOperation {
   position = -1;
   readonly done = deferred<SettleResult>();
@@ -58,7 +58,7 @@ function hasDurableGroups({ settings, members }: Family): boolean {
   return settings.durable && settings.subChannels === 'ordered' && members.size > 1;
 }
 
-/** What holders decide about their deliveries. */
+/** Acknowledges, requeues, rejects, extends and moves deliveries. */
 export class Settlements {
   readonly #core: CoreContext;
   readonly #effects: Effects;
@@ -76,7 +76,7 @@ export class Settlements {
     this.#returns = parts.returns;
   }
 
-  /** The slot a token owns; -1 when it owns nothing any more. */
+  /** The slot of a token's message, or -1 if the token is no longer valid. */
   slotOf(token: LeaseToken): number {
     const queue = this.#core.queues.byName.get(token.channel);
     return queue === undefined ? -1 : this.#slotIn(queue.family, token);
@@ -90,7 +90,7 @@ export class Settlements {
 
   settle(request: SettleRequest): Promise<SettleResult> {
     const { tokens, settlement } = request;
-    // The one that a holder may repeat forever.
+    // Only extensions can be repeated without end, so only they are rejected when the journal lags.
     if (settlement.kind === 'extend') refuseWhenFarBehind(this.#core);
     const late = request.late === true && settlement.kind === 'ack';
     const isDurableAck = request.durable === true && settlement.kind === 'ack';
@@ -129,7 +129,7 @@ export class Settlements {
       if (sequence <= batch.last) batch.rising = false;
       batch.last = sequence;
     }
-    // A token named twice owns its message once: the batch is applied slot by slot and skips what is settled already.
+    // A repeated token is settled once, because `#apply` removes duplicate slots.
     if (batch !== undefined) this.#apply(batch, request, later);
     if (request.inOrder === 'refuse' && settlement.kind === 'ack') {
       for (const [i, token] of tokens.entries()) if (this.slotOf(token) >= 0) refused.push(i);
@@ -137,7 +137,7 @@ export class Settlements {
     }
     const result = refused.length === 0 ? NOTHING_REFUSED : this.#refusal(tokens, refused, isDurableAck);
     if (request.durable !== true) return Promise.resolve(result);
-    // What a refused token owned is settled already: that may not be on disk yet, and its holder takes this for the answer.
+    // Refused tokens wait too: their earlier settlement may not be durable, and callers assume it is.
     if (!durable && refused.length === 0) return Promise.resolve(result);
     if (later.length === 0) return this.#whenDurable(result);
     return Promise.all(later).then(() => this.#whenDurable(result));
@@ -165,7 +165,7 @@ export class Settlements {
     return false;
   }
 
-  /** A message that is not durable yet and may come to others by this: it has to wait, for a crash may not take it back from them. */
+  /** An early delivery that this settlement could redeliver. It must become durable first. */
   earlyOf({ tokens, settlement }: SettleRequest): EarlyDelivery | undefined {
     if (settlement.kind === 'ack' || settlement.kind === 'extend') return undefined;
     const { early } = this.#core.queues;
@@ -183,7 +183,7 @@ export class Settlements {
     return operation.done.promise;
   }
 
-  /** `later` gets what ends only when a body was read from the disk. */
+  /** `later` collects the moves that wait for a read from disk. */
   #apply(batch: Batch, { settlement, inOrder }: SettleRequest, later: Promise<void>[]): void {
     const store = this.#core.queues;
     const { family } = batch;

@@ -1,17 +1,17 @@
 import type { MessageTable } from './message-table.js';
 import { NO_SLOT } from './message-table.js';
 
-/** So many steps from an end are not worth remembering where they led. */
+/** A search this short is not worth remembering in `#lastReturn`. */
 const FEW_STEPS = 4;
 
-/** A doubly linked list of slots, linked through the table's own columns. Kept in the order of sequences by `insertBySequence`. */
+/** A doubly linked list of slots, linked through the table's columns. `insertBySequence` keeps it sorted. */
 export class SlotList {
   head = NO_SLOT;
   tail = NO_SLOT;
   count = 0;
-  /** Where the last one went that belonged in the middle: the next one belongs near it, as a rule. */
+  /** The last slot inserted in the middle. The next insertion is usually near it. */
   #lastReturn = NO_SLOT;
-  /** Of the last search. */
+  /** Steps taken by the last search. */
   #steps = 0;
 
   append(table: MessageTable, slot: number): void {
@@ -26,9 +26,9 @@ export class SlotList {
   }
 
   /**
-   * Puts a slot where its sequence belongs: at the end, as what is new does, or before the first one with a higher sequence. Many may
-   * come back one after the other (leases end over a while, as delays do), so the search begins at the nearest of both ends and the
-   * place where the last one went.
+   * Inserts a slot in sequence order, which for a new message is at the tail. Many messages may be requeued
+   * in a row as their leases or delays end, so the search starts at the nearest of the head, the tail and the
+   * previous insertion.
    */
   insertBySequence(table: MessageTable, slot: number): void {
     const sequence = table.sequence(slot);
@@ -44,11 +44,11 @@ export class SlotList {
     const start = isNearLast ? last : fromHead <= fromTail ? this.head : this.tail;
     this.#steps = 0;
     this.#insertBefore(table, slot, this.#firstAbove(table, start, sequence));
-    // What comes back to an end is found from there: the place in the middle is kept for what belongs there.
+    // An insertion near either end is cheap, so it does not replace the remembered position.
     if (isNearLast || this.#steps > FEW_STEPS) this.#lastReturn = slot;
   }
 
-  /** The first slot with a higher sequence, looked for from `start`; NO_SLOT when there is none. */
+  /** The first slot with a higher sequence, searching from `start`; NO_SLOT if there is none. */
   #firstAbove(table: MessageTable, start: number, sequence: number): number {
     let at = start;
     if (table.sequence(at) < sequence) {

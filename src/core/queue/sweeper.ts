@@ -5,13 +5,13 @@ import type { Family, Queue } from './family.js';
 import { State } from './message-table.js';
 import type { Returns } from './returns.js';
 
-/** Shortest time between two looks at a family's retention. */
+/** Shortest time between two retention checks of a queue. */
 const RETIRE_EVERY_MS = 1000;
 
-/** How soon the end of a lease is looked at again whose message is not durable yet. */
+/** How long to postpone a deadline whose message is not durable yet. */
 const NOT_DURABLE_RETRY_MS = 10;
 
-/** What the clock decides: delays are over, leases and lives end, and what was kept too long goes. */
+/** Handles the deadlines of delays, leases, TTLs and retention. */
 export class Sweeper {
   readonly #core: CoreContext;
   readonly #deadLetters: DeadLetters;
@@ -23,7 +23,7 @@ export class Sweeper {
     this.#returns = parts.returns;
   }
 
-  /** Drops what a family kept longer than it may, and sets when to look again. */
+  /** Drops the messages that are past the retention period, and schedules the next check. */
   retire(family: Family, now: number): void {
     const store = this.#core.queues;
     const { retentionMs } = family.settings;
@@ -45,17 +45,17 @@ export class Sweeper {
         }
       }
     }
-    // Not more often than this, however many members there are; hand-out looks at each message's age itself.
+    // Rate-limited, since there may be many groups. Dispatch checks each message's age anyway.
     if (oldest !== Infinity)
       store.retention.set(family.base.id, Math.max(oldest + retentionMs, now + RETIRE_EVERY_MS));
   }
 
-  /** The clock's part: delays over, leases and lives ended. */
+  /** Ends the delays, leases and TTLs that are due. */
   sweep(now: number): void {
     const store = this.#core.queues;
     const { table, deadlines } = store;
     const expired = new Map<Family, number[]>();
-    // What is put back may be due at once.
+    // Loops, because handling a deadline may set another one that is already due.
     for (let due = takeDue(deadlines, table, now); due.length > 0; due = takeDue(deadlines, table, now))
       for (const slot of due) this.#end(slot, now, expired);
     for (const [family, slots] of expired) {
@@ -63,7 +63,7 @@ export class Sweeper {
     }
   }
 
-  /** The time of a message is over, for what it is in. `expired` gets the leases. */
+  /** Handles a message's deadline according to its state. `expired` collects the ended leases. */
   #end(slot: number, now: number, expired: Map<Family, number[]>): void {
     const store = this.#core.queues;
     const queue = store.byId.get(store.table.queue(slot));
@@ -74,9 +74,9 @@ export class Sweeper {
       if (store.wasOut(slot)) store.endDelay(queue, slot);
       else this.#join(queue, slot);
     } else if (state === State.ready) {
-      // Its delay is over in this turn: whoever waits comes first, and then its life ends if that is over, too.
+      // It became ready in this tick. Waiting consumers get it first, and the dispatcher expires it.
       if (store.landed.has(slot)) return;
-      // Neither: the settings have changed since its clock was set.
+      // If it has not expired, the settings have changed since its deadline was set.
       if (!this.#deadLetters.endLife(queue, slot, { now })) store.armLife(queue.family, slot);
     } else if (state === State.inFlight) {
       const slots = expired.get(queue.family);
@@ -85,12 +85,12 @@ export class Sweeper {
     }
   }
 
-  /** The delay of a message is over that nobody had yet: it joins its queue now, behind what is there; an ordered one stands where it was sent. */
+  /** Ends a message's initial delay. It goes to the tail, but keeps its position in an ordered group. */
   #join(queue: Queue, slot: number): void {
     const store = this.#core.queues;
     const { family } = queue;
     store.landed.add(slot);
-    // What is about to be replaced keeps its number.
+    // During a rewind (`paused`), messages keep their sequence.
     if (queue.isOrdered || family.paused > 0) store.endDelay(queue, slot);
     else
       this.#returns.place(family, [slot], {

@@ -2,22 +2,22 @@ import type { ChannelName } from '../channel-name.js';
 import type { BrokerError } from '../errors.js';
 import type { OutgoingMessage, StoredMessage } from '../message.js';
 
-/** Why a message left its queue for another place. */
+/** Why a message was dead-lettered. */
 export type DeadLetterReason = 'max-receives' | 'expired' | 'rejected' | 'overflow';
 
-/** Where dead letters go: a channel, or a route that a connector resolves when it happens (see `DeadLetterRouter`). */
+/** A channel, or a route that a connector resolves for each dead letter (see `DeadLetterRouter`). */
 export type DeadLetterTarget = { readonly channel: ChannelName } | { readonly route: string };
 
 export interface DeadLetterSettings {
   readonly target: DeadLetterTarget;
-  /** Deliveries allowed; a message's own policy wins. Absent: no bound from the queue. */
+  /** The delivery limit, unless the message has its own. Absent: no limit. */
   readonly maxReceiveCount?: number | undefined;
   /** Which reasons are dead-lettered; others are dropped. */
   readonly reasons: readonly DeadLetterReason[];
   /**
-   * Messages of an ordered sub-channel that have had their deliveries leave in its order, however they come back: when the last of their
-   * batch has come back, else at the next hand-out. With a channel as the target, this selects SQS's other rules too: a dead letter's
-   * `attempt` continues there, and a `late` acknowledgement still removes it.
+   * Messages of an ordered group that reached their delivery limit are dead-lettered in order: once their
+   * whole batch is requeued, or else at the next dispatch. With a channel as the target, SQS's other rules
+   * apply too: a dead letter's `attempt` continues there, and a `late` acknowledgement still removes it.
    */
   readonly inOrder?: boolean;
   /**
@@ -27,9 +27,9 @@ export interface DeadLetterSettings {
   readonly atLeastOnce?: boolean | undefined;
 }
 
-/** How long a message that was given back, or whose lease ran out, waits until it is handed out again. */
+/** How long a message waits for redelivery after it was released or its lease expired. */
 export interface BackoffSettings {
-  /** After the first delivery; twice as long after each further one, up to `maxMs`. */
+  /** The delay after the first delivery. It doubles after each further one, up to `maxMs`. */
   readonly minMs: number;
   readonly maxMs: number;
 }
@@ -38,33 +38,33 @@ export interface BackoffSettings {
 export interface QueueSettings {
   /** False: queue and messages live in memory only and are gone after a restart. */
   readonly durable: boolean;
-  /** Highest priority kept apart; 0 = one level. Messages above it count as it. */
+  /** The highest priority; 0 = no priorities. Higher message priorities are capped to it. */
   readonly maxPriority: number;
-  /** Ready messages allowed, and their body bytes; 0 = no bound, `NOTHING` = none of them. */
+  /** Limits on ready messages and on their body bytes; 0 = unlimited, `NOTHING` = zero. */
   readonly maxLength: number;
   readonly maxLengthBytes: number;
   readonly overflow: 'drop-head' | 'reject' | 'reject-dead-letter';
-  /** Upper bound of every message's expirationMs; 0 = none, `NOTHING` = no time. Expired ones are dead-lettered when `deadLetter` says so. */
+  /** Caps each message's `expirationMs`; 0 = no TTL, `NOTHING` = zero. Expiry follows `deadLetter`. */
   readonly messageTtlMs: number;
   /** Unconsumed messages older than this are dropped, never dead-lettered; 0 = kept. */
   readonly retentionMs: number;
-  /** Longest that a message of an ordered sub-channel is delayed from its arrival, also one that waits already. Absent: no bound. */
+  /** Longest delay in an ordered group, from enqueue time, also for waiting messages. Absent: no limit. */
   readonly orderedDelayMsMax?: number;
   readonly deadLetter: DeadLetterSettings | undefined;
-  /** Where an expired lease puts the message back. Sub-channels and `origin` keep the old place. */
+  /** Where an expired lease requeues its message. `origin` and ordered groups keep the old position. */
   readonly expiredLeaseTo: 'tail' | 'origin';
-  /** Absent: no wait. A nack that names a delay of its own, or does not count, is not held back. */
+  /** Absent: no backoff. It does not apply to a nack that is uncounted or has its own delay. */
   readonly backoff: BackoffSettings | undefined;
-  /** How long a dedupId answers with the first result; 0 = ids are ignored. */
+  /** How long a repeated `dedupId` returns the first result; 0 = ids are ignored. */
   readonly dedupWindowMs: number;
   /**
-   * Texts that mark a sub-channel: with `.g.`, channel `{name}.g.x` belongs to this queue's family. Sub-channels come with
-   * their first message and vanish when empty.
+   * Group separators: with `.g.`, channel `{name}.g.x` is a message group of this queue. A group is created
+   * by its first message and removed when empty.
    */
   readonly subChannelMarks: readonly string[];
   /**
-   * `ordered`: at most one batch of each is in flight. `fair`: as many as are wanted, but one that has a large share of
-   * all that is in flight is served after the others.
+   * `ordered`: each group has at most one batch in flight. `fair`: there is no such limit, but a noisy group,
+   * which has a large share of the messages in flight, is served last.
    */
   readonly subChannels: 'ordered' | 'fair';
 }
@@ -87,14 +87,14 @@ export const DEFAULT_QUEUE_SETTINGS: QueueSettings = {
 
 /** The right to settle one delivery: plain data, valid through every node and across restarts. */
 export interface LeaseToken {
-  /** The channel the message was delivered from (a sub-channel of a family, never its alias). */
+  /** The queue or message group that delivered the message, never an alias. */
   readonly channel: ChannelName;
   readonly sequence: number;
-  /** Which delivery of the message it was, from 1; those returned uncounted are numbered, too. */
+  /** The number of this delivery, from 1. Uncounted deliveries are numbered too. */
   readonly attempt: number;
 }
 
-/** A message handed out. It is its own lease token. */
+/** A dispatched message. It is also its own lease token. */
 export interface Delivery extends LeaseToken {
   readonly message: StoredMessage;
   /** Unix ms when this copy entered the queue. */
@@ -105,11 +105,11 @@ export interface Delivery extends LeaseToken {
   readonly firstReceivedAt: number;
   /** Unix ms; 0 = never. */
   readonly expiresAt: number;
-  /** Unix ms the message was delayed to; 0 = was not. */
+  /** Unix ms until which the message was delayed; 0 = not delayed. */
   readonly delayedTo: number;
   /** Channel it was dead-lettered or moved from; '' = none. */
   readonly reRoutedFrom: string;
-  /** Deliveries that the message itself allows here; 0 = it says nothing. */
+  /** The message's own delivery limit; 0 = none. */
   readonly maxReceiveCount: number;
   /** Unix ms the lease ends; 0 = lives until settled; undefined = no lease, already removed. */
   readonly leaseEndsAt: number | undefined;
@@ -117,7 +117,7 @@ export interface Delivery extends LeaseToken {
 
 export interface SendResult {
   readonly ok: true;
-  /** The channel after aliases. */
+  /** The real channel, with aliases resolved. */
   readonly channel: ChannelName;
   readonly id: string;
   readonly sequence: number;
@@ -126,7 +126,7 @@ export interface SendResult {
   /** Unix ms; 0 = never / not delayed. */
   readonly expiresAt: number;
   readonly delayedTo: number;
-  /** True: the dedup window knew the id, nothing new was stored, the fields are the first send's. */
+  /** True if the id was in the dedup window. Nothing was stored, and the fields are the first send's. */
   readonly duplicate: boolean;
 }
 
@@ -135,122 +135,122 @@ export interface SendRefusal {
   readonly error: BrokerError;
 }
 
-/** Outcome of one message of a batch, at its place. */
+/** The outcome of one message, at the same index as in its batch. */
 export type SendOutcome = SendResult | SendRefusal;
 
 export interface SendOptions {
-  /** Make missing queues (with default settings) instead of refusing. */
+  /** Create missing queues with default settings instead of rejecting their messages. */
   readonly createMissing?: boolean;
-  /** One refusal refuses all; nothing is stored then and the outcomes of the others are refusals too. */
+  /** If one message is rejected, all are, and nothing is stored. */
   readonly allOrNothing?: boolean;
   /**
-   * Deliveries acknowledged in the same entry: together with the messages or not at all. They stay when the batch is refused
-   * or lost; tokens that own nothing are passed over. Whoever holds them settles them no other way meanwhile.
+   * Deliveries to acknowledge atomically with the send. They stay in flight if the batch is rejected or its
+   * write fails. Invalid tokens are ignored. The caller must not settle them in any other way meanwhile.
    */
   readonly acks?: readonly LeaseToken[];
   /**
-   * Events appended to logs in the same entry: together with the messages or not at all. Left out when the batch is refused as
-   * a whole. The send rejects with `not-found`, and nothing is stored, when a log is missing.
+   * Events to append to logs atomically with the send. They are left out if the whole batch is rejected. If a
+   * log is missing, the send rejects with `not-found` and nothing is stored.
    */
   readonly append?: readonly OutgoingMessage[];
   /**
-   * Messages may go to waiting consumers that say `early`, too, before they are durable. The send still resolves when they are.
-   * A crash in between takes back what somebody had seen; a disk that fails does not: they are written again until it takes them.
+   * Lets waiting consumers that also set `early` get the messages before they are durable and the send
+   * resolves. A crash can then lose a delivered message. A disk error cannot, because the write is retried.
    */
   readonly early?: boolean;
   /**
-   * The batch stays one entry also when its queues lie in several partitions, as it does with `allOrNothing`, `acks` or `append`; else
-   * each partition stores its part. That entry is written where the acks are, else the events, else the first message, and holds what is
-   * for other partitions in its outbox. The outcomes of those messages have the sequence 0, and say only that their queues exist.
+   * Keeps a batch for several partitions in one entry, as `allOrNothing`, `acks` and `append` do, instead of
+   * one per partition. The entry goes to the partition of the acks, else the events, else the first message.
+   * Remote messages go to its outbox; their outcomes have sequence 0 and confirm only that the queue exists.
    */
   readonly together?: boolean;
 }
 
-/** `disk`: the journal is full, fails or does not keep up. `memory`: the watermark is passed. */
+/** A resource alarm. `disk`: the journal is full, failing or too slow. `memory`: use is over the limit. */
 export type Shortage = 'disk' | 'memory';
 
-/** `auto`: removed as handed out. Otherwise a lease of `leaseMs` (0 = until settled, or until a restart returns it). */
+/** `auto` removes messages on dispatch. A lease lasts `leaseMs`; 0 = until settled or until a restart. */
 export type HandOut = { readonly kind: 'auto' } | { readonly kind: 'lease'; readonly leaseMs: number };
 
 export interface ReceiveRequest {
-  /** A queue, or the base of a family (its sub-channels included, round-robin). */
+  /** A queue. Its message groups are included and served round-robin. */
   readonly channel: ChannelName;
   readonly max: number;
-  /** Bound of the bodies together; one message always passes. Absent: none. */
+  /** Limit on the total size. The first message is always allowed. Absent: no limit. */
   readonly maxBytes?: number;
-  /** 0 = answer at once. Else wait until one message is ready, this long at most. */
+  /** Longest wait for a message to become ready; 0 = answer at once. */
   readonly waitMs: number;
   readonly handOut: HandOut;
-  /** Most messages of one sub-channel in one answer. Absent: no bound of its own. */
+  /** Most messages of one group in one answer. Absent: no separate limit. */
   readonly perSubChannelMax?: number;
   /**
    * Each ready ordered group gives one batch, an equal share of `max`, whatever `perSubChannelMax` says. A message that is released
    * or whose lease ends takes the later messages of its batch back with it, and that delivery does not count for them.
    */
   readonly groupBatches?: boolean;
-  /** It gets no more than brings the family to so many leases, and waits for room as for messages. Absent: no bound. */
+  /** Limit on the queue's messages in flight. At the limit, the receive waits. Absent: no limit. */
   readonly inFlightMax?: number;
   readonly createMissing?: boolean;
-  /** Ends the wait; messages already picked go back to their place, uncounted. The promise then gives []. */
+  /** Aborting resolves the receive with [], and puts picked messages back without counting a delivery. */
   readonly signal?: AbortSignal | undefined;
 }
 
 export interface ConsumeRequest {
   readonly channel: ChannelName;
   readonly handOut: HandOut;
-  /** Messages that may be handed out before `grant`. */
+  /** Initial credit in messages. `grant` adds more. */
   readonly credit: number;
-  /** Body bytes likewise; one larger message passes while any credit is left. Absent: no bound. */
+  /** Initial credit in body bytes. One larger message is allowed while any is left. Absent: no limit. */
   readonly creditBytes?: number;
-  /** Higher ones are served first while they have credit. Default 0. */
+  /** Consumers of higher priority are served first while they have credit. Default 0. */
   readonly priority?: number;
-  /** Refused with `forbidden` while others consume; others are refused while it lives. */
+  /** Fails with `forbidden` if the queue has consumers, and locks others out while it exists. */
   readonly exclusive?: boolean;
-  /** Of the consumers that say so one is served, and the others stand by: the first, then the first of the highest priority. */
+  /** Single active consumer: the first to set this is served, and then the oldest of highest priority. */
   readonly single?: boolean;
   readonly perSubChannelMax?: number;
   /** As in `ReceiveRequest`. The groups share the credit. */
   readonly groupBatches?: boolean;
-  /** Takes messages before they are durable, from senders that say `early`, too; while all who consume the queue do. */
+  /** Accepts early dispatch (see `SendOptions.early`). All consumers of the queue must set it. */
   readonly early?: boolean;
-  /** At least one delivery. Called from the broker's turn: it must not throw and should only queue bytes. */
+  /** Gets at least one delivery. It runs in the broker's tick, so it must be fast and must not throw. */
   readonly onDeliveries: (deliveries: readonly Delivery[]) => void;
-  /** The queue went away; nothing follows. */
+  /** Called when the queue is deleted. No deliveries follow. */
   readonly onCancel: (reason: BrokerError) => void;
 }
 
 export interface Consumer {
-  /** False while it stands by for another, see `single`. */
+  /** False while another consumer is the active one; see `single`. */
   readonly active: boolean;
-  /** Adds credit; returned when the holder has settled or written out what it got. */
+  /** Adds credit, typically after the consumer has settled or written out its deliveries. */
   grant(messages: number, bytes?: number): void;
-  /** Stops hand-out at once. Leases stay with their holder. Idempotent. */
+  /** Stops dispatch at once. Existing leases stay valid. Idempotent. */
   cancel(): void;
 }
 
-/** What to do with deliveries of one kind of decision. */
+/** What to do with a set of deliveries. */
 export type Settlement =
   | { readonly kind: 'ack' }
-  /** Back to the queue: `origin` = its old place, `tail` = behind all, with a new sequence. Over its limit: dead-lettered. */
+  /** Requeue at the old position, or at the tail with a new sequence. Dead-letters at the delivery limit. */
   | {
       readonly kind: 'nack';
       readonly to: 'origin' | 'tail';
       readonly delayMs?: number;
       readonly uncounted?: boolean;
     }
-  /** Refused for good: dead-lettered with reason `rejected`, else dropped. */
+  /** Dead-letter with reason `rejected`, or drop if the queue has no target for that reason. */
   | { readonly kind: 'reject' }
   /** The lease ends `leaseMs` from now. */
   | { readonly kind: 'extend'; readonly leaseMs: number }
-  /** To another queue in one step; receive count starts again. */
+  /** Move to another queue atomically. The receive count starts again. */
   | { readonly kind: 'move'; readonly channel: ChannelName };
 
 export interface SettleRequest {
   readonly tokens: readonly LeaseToken[];
   readonly settlement: Settlement;
   /**
-   * Wait until it is on disk. Default false: answered as soon as it holds in memory and is queued for the next commit.
-   * A durable `ack` also blocks the ordered sub-channels of its messages until then.
+   * Wait until the settlement is on disk. By default the answer comes once it is applied in memory and queued
+   * for the next commit. A durable `ack` also blocks the ordered groups of its messages until then.
    */
   readonly durable?: boolean;
   /**
@@ -266,13 +266,13 @@ export interface SettleRequest {
 }
 
 export interface SettleResult {
-  /** Indexes into `tokens` that owned nothing any more; nothing was changed for these. Usually empty. */
+  /** Indexes of the tokens that were refused and changed nothing. Usually empty. */
   readonly refused: readonly number[];
-  /** For a durable `ack`: those of `refused` whose message is still in its ordered sub-channel. Absent when there are none. */
+  /** For a durable `ack`: those of `refused` whose message is still in its ordered group. Absent: none. */
   readonly kept?: readonly number[];
 }
 
-/** One message seen by `peek`: the state of the moment, no lease, no count. */
+/** A snapshot of a message from `peek`, which takes no lease and counts no delivery. */
 export interface PeekedMessage {
   readonly channel: ChannelName;
   readonly sequence: number;
@@ -297,7 +297,7 @@ export interface PurgeResult {
   readonly inFlight: number;
 }
 
-/** Exact figures of one queue (a family's base counts its sub-channels too). Counters are since the start of the process. */
+/** Exact stats of one queue, including its message groups. Counters start with the process. */
 export interface QueueStats {
   readonly channel: ChannelName;
   readonly settings: QueueSettings;
@@ -320,12 +320,12 @@ export interface QueueStats {
   readonly heldDeadLetters?: number | undefined;
 }
 
-/** What a route says: copies for these channels, made in the same entry that removes the dead letter. */
+/** One target of a route. Copies are written in the same entry that removes the dead letter. */
 export interface DeadLetterCopy {
   readonly channel: ChannelName;
-  /** Replaces the message's origin bytes (a trail of deaths, a changed key). Absent: the message as it is. */
+  /** Replaces the origin bytes, for example to add a death history. Absent: they are unchanged. */
   readonly originBytes?: Uint8Array;
-  /** Protocol of `originBytes`. Absent: the message's own; another one keeps what the message says neutrally beside it. */
+  /** Protocol of `originBytes`; default: the message's. With another one, tags and metadata are copied. */
   readonly originProtocol?: string;
   /** The channel is a log. */
   readonly toLog?: boolean;
@@ -342,9 +342,9 @@ export interface DeadLetter {
   readonly receiveCount: number;
   /** The channel from which it was dead-lettered or moved to `channel`; '' = a client sent it there. */
   readonly reRoutedFrom: string;
-  /** Unix ms of its death. */
+  /** Unix ms when it was dead-lettered. */
   readonly now: number;
 }
 
-/** Resolves the part of a route behind its scheme (`scheme:rest`), synchronously. No copies: the message is dropped. */
+/** Synchronously resolves `rest` of a route `scheme:rest`. Returning no copies drops the message. */
 export type DeadLetterRouter = (rest: string, letter: DeadLetter) => readonly DeadLetterCopy[];

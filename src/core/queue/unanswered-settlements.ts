@@ -2,20 +2,20 @@ import { NOT_HELD_RETRY_MS, type CoreContext } from '../core-context.js';
 import type { LeaseToken, SettleRequest, Settlement } from './types.js';
 
 interface Parts {
-  /** The slot a token owns; -1 when it owns nothing any more. */
+  /** The slot of a token's message, or -1 if the token is no longer valid. */
   readonly slotOf: (token: LeaseToken) => number;
   readonly settle: (request: SettleRequest) => Promise<unknown>;
 }
 
 /**
- * Settlements that were refused because this process may not answer now. A lease without an end lasts until its holder settles it, and
- * who was refused may never come again: should the tenure go on after all, what they decided is done. Leases with an end come back by
- * themselves.
+ * Remembers settlements that were rejected while leadership was in doubt, and applies them if it is
+ * confirmed. Their callers may never retry, and a lease without a deadline would then stay in flight for
+ * ever. Leases with a deadline expire by themselves and are not tracked.
  */
 export class UnansweredSettlements {
   readonly #core: CoreContext;
   readonly #parts: Parts;
-  /** By slot: what was decided last. No more than there are leases. */
+  /** The latest settlement for each slot, so the number of leases limits its size. */
   readonly #decided = new Map<number, { readonly token: LeaseToken; readonly settlement: Settlement }>();
   #looksAgain = false;
 

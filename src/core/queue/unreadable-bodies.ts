@@ -9,7 +9,7 @@ import type { Picker } from './picker.js';
 const UNREADABLE_RETRY_MS = 30_000;
 const UNANSWERED_RETRY_MS = 1_000;
 
-/** What becomes of messages that were picked and whose bodies the disk did not give. */
+/** Handles picked messages whose bodies could not be read from the store. */
 export class UnreadableBodies {
   readonly #core: CoreContext;
   readonly #picker: Picker;
@@ -28,7 +28,7 @@ export class UnreadableBodies {
     this.#core.queues.touch(family);
   }
 
-  /** Unless they are damaged they are kept, and tried again later; soon when the disk only did not answer. */
+  /** Removes damaged messages. After other errors, retries later, and sooner if the store was unavailable. */
   setAside(family: Family, slots: readonly number[], caught: unknown): void {
     if (caught instanceof DamagedSlots) {
       this.removeDamaged(family, slots, caught);
@@ -47,7 +47,7 @@ export class UnreadableBodies {
       else store.putDelayed(queue, slot, until);
     }
     if (ordered.length > 0) {
-      // Still picked, so that their sub-channel waits for them: nothing overtakes them.
+      // They stay picked, which blocks their group so that no later message overtakes them.
       this.#core.timeouts.set(until, () => {
         this.#picker.putBack(ordered);
         this.#serveDirty();

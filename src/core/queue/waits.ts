@@ -5,7 +5,7 @@ import type { BrokerError } from '../errors.js';
 import type { Family } from './family.js';
 import type { Delivery, ReceiveRequest } from './types.js';
 
-/** A receive that waits. */
+/** A receive that waits for messages (a long poll). */
 export interface Waiter {
   readonly only: ChannelName | undefined;
   readonly request: ReceiveRequest;
@@ -13,16 +13,16 @@ export interface Waiter {
   readonly reject: (error: BrokerError) => void;
   /** Handle in the timeouts; -1 = none. */
   timeout: number;
-  /** Its place among those who wait, while it has one. */
+  /** Its node in the queue's list of waiters, while it is listed. */
   link: Link<Waiter> | undefined;
   cancelled: boolean;
   readonly abort: () => void;
 }
 
-/** The receives that wait, in order of arrival, each until it is served, its time is over, or whoever asked goes away. */
+/** Keeps waiting receives in order until each is served, times out or is aborted. */
 export class Waits {
   readonly #core: Pick<CoreContext, 'timeouts' | 'clock' | 'limits'>;
-  /** In all families. */
+  /** Waiters across all queues. */
   #count = 0;
 
   constructor(core: Pick<CoreContext, 'timeouts' | 'clock' | 'limits'>) {
@@ -33,7 +33,7 @@ export class Waits {
     return this.#count >= this.#core.limits.waitersMax;
   }
 
-  /** A receive that is not on the list yet; its signal is heard from now on. */
+  /** Creates a waiter and listens to its abort signal. `add` puts it on the list. */
   create(family: Family, parts: Pick<Waiter, 'only' | 'request' | 'resolve' | 'reject'>): Waiter {
     const waiter: Waiter = {
       only: parts.only,
@@ -62,7 +62,7 @@ export class Waits {
     });
   }
 
-  /** Off the list: it is being served, or ends. Its signal is heard until it is answered. */
+  /** Takes a waiter off the list. It can still be aborted until it is answered. */
   remove(family: Family, waiter: Waiter): void {
     if (waiter.link === undefined) return;
     family.waiters.remove(waiter.link);
@@ -72,7 +72,6 @@ export class Waits {
     waiter.timeout = -1;
   }
 
-  /** Its answer is known. */
   answer(waiter: Waiter, deliveries: readonly Delivery[]): void {
     waiter.request.signal?.removeEventListener('abort', waiter.abort);
     waiter.resolve(deliveries);
@@ -83,13 +82,13 @@ export class Waits {
     waiter.reject(error);
   }
 
-  /** Ends a wait with nothing. */
+  /** Ends a wait with an empty answer. */
   end(family: Family, waiter: Waiter): void {
     this.remove(family, waiter);
     this.answer(waiter, []);
   }
 
-  /** Ends all waits of a family: with nothing, or with an error. */
+  /** Ends all waits of a queue, with `error` or else with an empty answer. */
   endAll(family: Family, error?: BrokerError): void {
     for (const waiter of family.waiters.values()) {
       if (error === undefined) {
