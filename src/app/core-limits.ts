@@ -2,10 +2,10 @@ import { getHeapStatistics } from 'node:v8';
 import { DEFAULT_CORE_LIMITS, type CoreLimits } from '../core/core-context.js';
 import type { Config } from './settings.js';
 
-/** What waits for the disk may take this part of the heap: twice as much with its reserve, and the rest is for all else. */
+/** The share of the heap for unwritten journal data. With its reserve, it can take twice as much. */
 const BACKLOG_PART = 1 / 8;
 
-/** The core's bounds on this machine: small ones have a small heap. */
+/** The core's limits for this machine, scaled down for a small heap. */
 export function coreLimits({ store }: Config): Partial<CoreLimits> {
   const heapBytes = getHeapStatistics().heap_size_limit;
   return {

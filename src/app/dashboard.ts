@@ -3,5 +3,5 @@ import { join } from 'node:path';
 
 const beside = join(import.meta.dirname, '../web');
 
-/** Folder of the built dashboard: beside this program's own build, also when it runs from its sources. */
+/** The folder of the built dashboard: next to the compiled code, or in `dist` when run from source. */
 export const DASHBOARD = existsSync(beside) ? beside : join(import.meta.dirname, '../../dist/web');

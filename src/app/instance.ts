@@ -12,7 +12,7 @@ import type { Config } from './settings.js';
 
 export interface RunningBroker {
   readonly broker: Broker;
-  /** In a cluster with several partitions: which channels are this node's. */
+  /** In a cluster with several partitions: tells which channels this node leads. */
   readonly placement?: Placement | undefined;
   readonly config: Config;
   readonly phase: Phase;
@@ -24,7 +24,7 @@ export interface RunningBroker {
   stop(graceMs?: number): Promise<void>;
   /** Resolves with the reason when another process has taken over the store or the controller partition. Stop this broker then. */
   readonly ended: Promise<string>;
-  /** Reads certificates, token key and policy again. What is no good is logged, and the old one stays in force. */
+  /** Reloads certificates, token key and policy. An invalid file is logged, and the old one stays in use. */
   reload(): void;
 }
 
@@ -36,17 +36,17 @@ export interface InstanceParts {
   readonly log: Log;
   readonly journal?: Journal | undefined;
   readonly limits?: Partial<CoreLimits> | undefined;
-  /** Wait for a NATS that does not answer. By default that is an error, because the address may be wrong. */
+  /** Keep waiting for an unreachable NATS. By default that is an error, since the address may be wrong. */
   readonly isPatient?: boolean;
   /** Called when a cluster node starts to forward connections to the leader. */
   readonly onStandby?: () => void;
 }
 
-/** A broker that has not started yet; `stop` may come at any time. */
+/** A broker that has not started yet. `stop` may be called at any time. */
 export interface Instance {
   start(): Promise<RunningBroker>;
   stop(graceMs?: number): Promise<void>;
-  /** See `RunningBroker`; a node that waits has its files, too. */
+  /** See `RunningBroker.reload`. It also works while the node is waiting to serve. */
   reload(): void;
 }
 

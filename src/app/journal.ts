@@ -15,7 +15,7 @@ export interface JournalParts {
   readonly onLockLost?: (reason: string) => void;
 }
 
-/** The journal that the configuration asks for; the others are not loaded. Rejects when the directory is in use, damaged or of a newer version. */
+/** Loads and opens the configured journal. Rejects if the directory is in use, damaged or too new. */
 export async function openJournal({ config, ...parts }: JournalParts): Promise<Journal> {
   switch (config.engine) {
     case 'memory': {
@@ -39,7 +39,7 @@ export async function openJournal({ config, ...parts }: JournalParts): Promise<J
           ...parts,
         });
       } catch (error) {
-        // Said of a directory; whoever starts the broker gave a setting.
+        // The journal's error names a directory, so add the setting that chose it.
         if (!(error instanceof BrokerError)) throw error;
         throw new BrokerError(error.kind, `STORE_PATH: ${error.message}`, { cause: error });
       }

@@ -2,21 +2,21 @@ import type { Clock } from '../base/clock.js';
 import type { Log } from '../base/log.js';
 import type { Phase } from '../ops/health.js';
 
-/** One part of the product. What it needs stands before it in the list. */
+/** One component of the broker. It may depend only on the stages before it. */
 export interface Stage {
   readonly name: string;
   start(): Promise<void>;
-  /** Stops taking new work and lets running work end, within `graceMs`. */
+  /** Stops accepting work and waits up to `graceMs` for running work. */
   drain?(graceMs: number): Promise<void>;
   stop(): Promise<void>;
 }
 
-/** A drain that has not answered by then, on top of its own grace, is left behind. */
+/** A drain is abandoned when it overruns its grace period by this much. */
 const DRAIN_SLACK_MS = 2_000;
 
 /**
- * Runs a list of stages: started in order, drained and stopped in reverse. A failed start stops what was started.
- * `stop` is idempotent; every stage is stopped whatever the others do, and the first failure is thrown at the end.
+ * Starts stages in order, drains them together, and stops them in reverse. A failed start stops what was
+ * started. `stop` is idempotent, continues past failures, and throws the first one at the end.
  */
 export class Lifecycle {
   readonly #stages: readonly Stage[];
@@ -51,7 +51,7 @@ export class Lifecycle {
         await stage.start();
         this.#log.debug('started', { stage: stage.name, ms: this.#clock.now() - began });
       } catch (error) {
-        // Somebody's `stop` waits for the end of this start and does the same; what waited for a cluster ends so.
+        // A pending `stop` does the cleanup itself. It may have caused this error by cancelling a wait.
         if (!this.#stopAsked()) {
           this.#log.error('Failed to start a component', { stage: stage.name });
           this.#stopping = this.#stop(0);
@@ -65,7 +65,7 @@ export class Lifecycle {
     if (!this.#stopAsked()) this.#phase = 'serving';
   }
 
-  /** Asked anew after every wait. */
+  /** A method, because the answer can change during each await. */
   #stopAsked(): boolean {
     return this.#stopping !== undefined;
   }
@@ -75,7 +75,7 @@ export class Lifecycle {
     return this.#stopping;
   }
 
-  /** The stage that starts right now is let through: half a stage cannot be stopped. */
+  /** Waits for the stage that is starting, because a half-started stage cannot be stopped. */
   async #stopAfterStart(graceMs: number): Promise<void> {
     this.#phase = 'draining';
     await this.#starting?.catch(() => undefined);
@@ -85,7 +85,7 @@ export class Lifecycle {
   async #stop(graceMs: number): Promise<void> {
     this.#phase = 'draining';
     const stages = this.#started.toReversed();
-    // Together: peers of every protocol hear of it at once, and the grace is not spent one after the other.
+    // Drain in parallel, so that clients of all protocols are told at once and share one grace period.
     await Promise.all(stages.map((stage) => this.#drain(stage, graceMs)));
     let failure: { readonly error: unknown } | undefined;
     for (const stage of stages) {

@@ -1,7 +1,7 @@
 import { portSettings } from './listeners.js';
 import type { Config } from './settings.js';
 
-/** Errors of a chain of causes that are examined. */
+/** Most errors to examine in a chain of causes. */
 const CAUSES_MAX = 8;
 
 interface SystemError extends NodeJS.ErrnoException {

@@ -16,10 +16,10 @@ const code = await runProgram(process.argv.slice(2), {
   interruption: () => {
     const interrupted = new AbortController();
     for (const signal of ['SIGINT', 'SIGTERM'] as const) process.once(signal, () => interrupted.abort());
-    // Its reader has gone, such as `head`.
+    // The reader of stdout, such as `head`, has exited.
     process.stdout.once('error', () => interrupted.abort());
     return interrupted.signal;
   },
 });
-// Sockets of clients that linger must not hold the process after everything was closed.
+// Exit explicitly, so that lingering client sockets cannot keep the process alive.
 process.exit(code);

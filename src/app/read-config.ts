@@ -9,14 +9,14 @@ import { CONNECTOR_SWITCHES, crossFaults, SETTINGS, settingsSchema, type Config 
 export interface ConfigInput {
   /** Values from the command line, by setting key. */
   readonly flags: ReadonlyMap<string, unknown>;
-  /** File of `--config`; else POLYMQ_CONFIG. */
+  /** The file given by `--config`. Default: POLYMQ_CONFIG. */
   readonly file?: string | undefined;
   readonly environment: Readonly<Record<string, string | undefined>>;
-  /** Every connector is on unless a flag, a variable or the file says no. */
+  /** Enable every connector that no flag, variable or file disables. */
   readonly all: boolean;
 }
 
-/** The product's configuration: flags, then environment, then file, then defaults. Rejects with ConfigError. */
+/** Loads the configuration. Precedence: flags, environment, file, defaults. Rejects with ConfigError. */
 export async function readConfig(input: ConfigInput): Promise<Loaded<Config>> {
   const file = input.file ?? input.environment['POLYMQ_CONFIG'];
   const sources: Source[] = [flagSource(input.flags), environmentSource(input.environment)];
@@ -34,7 +34,7 @@ export async function readConfig(input: ConfigInput): Promise<Loaded<Config>> {
   );
 }
 
-/** Parts of the configuration given by a program: a nested object of which everything may be absent. */
+/** Configuration given by a program: a nested object in which every field is optional. */
 export type ConfigOverrides = Overrides<Config>;
 type Overrides<T> = T extends readonly unknown[]
   ? T

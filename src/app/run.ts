@@ -2,10 +2,10 @@ import type { Clock } from '../base/clock.js';
 import type { Log } from '../base/log.js';
 import { TakeOverFailed, type Instance, type RunningBroker } from './instance.js';
 
-/** Pause before a node begins anew that could not take over. */
+/** Pause before a node that failed to take over as leader starts again. */
 const AGAIN_MS = 500;
 
-/** An instance cannot start, with the reason as its cause. */
+/** An instance failed to start. `cause` has the reason. */
 export class StartFailed extends Error {
   constructor(cause: unknown) {
     super(cause instanceof Error ? cause.message : String(cause), { cause });
@@ -19,10 +19,10 @@ export class StoreLost extends Error {
 }
 
 export interface RunParts {
-  /** A patient one waits for a cluster that does not answer. */
+  /** Creates an instance. With `isPatient`, it keeps waiting for an unreachable NATS. */
   readonly make: (isPatient: boolean) => Instance;
   readonly stopAsked: () => boolean;
-  /** Resolves when what was made last has been stopped because somebody asked for it. */
+  /** Resolves when a requested stop of the latest instance has finished. */
   readonly stopped: Promise<void>;
   readonly onReady: (running: RunningBroker) => void;
   readonly clock: Clock;
@@ -30,8 +30,8 @@ export interface RunParts {
 }
 
 /**
- * Runs one instance after the other until somebody asks to stop: a node that loses the channels, or cannot take them over because NATS does
- * not answer, begins anew. Rejects with `StartFailed` when one cannot start, and with whatever a stop says.
+ * Runs instances until a stop is requested. A node starts again when it is fenced, or when NATS is
+ * unavailable as it takes over. Rejects with `StartFailed`, `StoreLost` or the error of a failed stop.
  */
 export async function runUntilStopped(parts: RunParts): Promise<void> {
   const { make, stopAsked, stopped, log, clock } = parts;
@@ -47,7 +47,7 @@ export async function runUntilStopped(parts: RunParts): Promise<void> {
       if (running.config.store.engine === 'disk') throw new StoreLost(reason);
       log.warn('This node is no longer the leader and is becoming a standby', { reason });
       await instance.stop(0);
-      // A signal that came meanwhile was for the one that is gone.
+      // A stop requested meanwhile applied to the old instance, so do not create a new one.
       if (stopAsked()) break;
     } else {
       await new Promise<void>((resolve) => clock.after(AGAIN_MS, resolve));
@@ -58,7 +58,7 @@ export async function runUntilStopped(parts: RunParts): Promise<void> {
   await stopped;
 }
 
-/** Undefined: it was stopped before it served, or could not take over. */
+/** Resolves to undefined if the instance was stopped while starting, or failed to take over. */
 async function started(instance: Instance, { stopAsked, log }: RunParts): Promise<RunningBroker | undefined> {
   try {
     return await instance.start();

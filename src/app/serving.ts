@@ -17,20 +17,20 @@ import type { Stage } from './lifecycle.js';
 import { withinMemory } from './memory-limit.js';
 import { VERSION } from './version.js';
 
-/** What the API port tells of the broker behind it. */
+/** The sources of the metrics, readiness and cluster status that the API port reports. */
 export type ApiSources = Pick<MetricsSources, 'broker' | 'figures' | 'journal' | 'cluster'> & {
   readonly readiness: () => Readiness;
   readonly partitionOf?: (site: Site) => number;
 };
 
-/** What stands between clients and a broker, whichever that is: certificates and rules, connectors, the API port. */
+/** The client-facing parts that both composition roots share: security, connectors and the API port. */
 export class Serving {
   /** Every bound listener. */
   readonly addresses: Address[] = [];
   readonly connectors: Connector[] = [];
   readonly #parts: InstanceParts;
   readonly #bodies: BodyBudget;
-  /** What serves a connection by the listener that it was meant for. */
+  /** Connection handlers by listener name. */
   readonly #doors = new Map<string, (socket: Socket) => void>();
   /** The connectors that have finished starting and have not begun to stop. */
   readonly #running: Connector[] = [];
@@ -65,7 +65,7 @@ export class Serving {
     this.#security?.reload();
   }
 
-  /** First, so that a certificate or a policy that is no good stops the start before the store is touched. */
+  /** Runs first, so that an invalid certificate or policy fails the start before the store is opened. */
   securityStage(): Stage {
     const { config, clock, log } = this.#parts;
     return {
@@ -82,12 +82,12 @@ export class Serving {
     };
   }
 
-  /** Says which broker is served, before connectors or the API start. */
+  /** Sets the broker to serve. Call before the connectors or the API start. */
   serve(broker: Broker, placement?: Placement): void {
     this.#served = { broker, gate: this.security.gateOf(broker), ...(placement && { placement }) };
   }
 
-  /** The configuration's word is the last one: an alias that is kept as another channel's name moves. */
+  /** Applies the configured aliases. They replace stored aliases of the same name. */
   async setAliases(): Promise<void> {
     for (const { alias, channel } of this.#parts.config.aliases) {
       await setAlias(this.#serves().broker, { alias, channel, replace: true }).catch((error: unknown) => {
@@ -101,7 +101,7 @@ export class Serving {
     }
   }
 
-  /** Starts the connectors that the configuration turns on, and that are `wanted`. */
+  /** Starts the enabled connectors that are `wanted`. */
   async startConnectors(wanted: (name: string) => boolean = () => true): Promise<void> {
     const { config, clock, ids, log } = this.#parts;
     const { identity, tls } = this.security;
@@ -132,7 +132,7 @@ export class Serving {
     for (const connector of this.connectors) await connector.lead?.().catch(cannotStart(connector));
   }
 
-  /** These listeners are there, instead of any of their names. */
+  /** Records bound listeners, replacing any of the same name. */
   bound(addresses: readonly Address[]): void {
     for (const address of addresses) {
       const at = this.addresses.findIndex(({ name }) => name === address.name);
@@ -140,7 +140,7 @@ export class Serving {
     }
   }
 
-  /** Drains those that are `wanted`, and were not before. */
+  /** Drains the `wanted` connectors that have not been drained yet. */
   async drainConnectors(graceMs: number, wanted: (name: string) => boolean = () => true): Promise<void> {
     const due = this.connectors.filter((one) => wanted(one.name) && !this.#drained.has(one));
     for (const connector of due) this.#drained.add(connector);

@@ -12,17 +12,17 @@ import { SingleNodeRoot } from './single-node-root.js';
 export type { Instance, RunningBroker } from './instance.js';
 
 export interface StartOptions {
-  /** On top of the defaults: connectors are off unless enabled here. */
+  /** Overrides the defaults. Connectors are off unless enabled here. */
   readonly config?: ConfigOverrides;
   readonly clock?: Clock;
-  /** Time of leases and of calls between nodes. Default: `clock`. */
+  /** The clock for node leases and calls between nodes. Default: `clock`. */
   readonly clusterClock?: Clock;
   readonly ids?: IdSource;
   /** Default: silent. */
   readonly log?: Log;
-  /** Instead of the one that `config.store` describes; the broker closes it. */
+  /** Replaces the journal that `config.store` describes. The broker closes it. */
   readonly journal?: Journal;
-  /** The core's bounds, on top of those of this machine. */
+  /** Overrides the core's limits for this machine. */
   readonly limits?: Partial<CoreLimits>;
 }
 

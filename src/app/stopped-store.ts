@@ -20,13 +20,13 @@ export interface StoppedStoreParts {
 export async function exportStore(parts: StoppedStoreParts, file: string): Promise<PortableFigures> {
   const { engine, path } = parts.config.store;
   if (engine === 'nats') return (await import('./cluster/stopped.js')).exportFromNats(parts, file);
-  // A mistyped path would look like a store that holds nothing.
+  // Without this check, a mistyped path would look like an empty store.
   if (engine === 'disk' && !(await storeExists(path)))
     throw new BrokerError('not-found', `STORE_PATH: there is no store in ${path}`);
   return withJournal(parts, (store) => writeStoreFile(file, exportState(store)));
 }
 
-/** Fills the configured store, which it makes, from a file. Rejects while a broker runs on it. */
+/** Creates the configured store and fills it from a file. Rejects while a broker runs on it. */
 export async function importStore(parts: StoppedStoreParts, file: string): Promise<PortableFigures> {
   if (parts.config.store.engine === 'nats')
     return (await import('./cluster/stopped.js')).importIntoNats(parts, file);

@@ -5,18 +5,18 @@ import { BrokerError } from '../core/errors.js';
 import type { PortableFigures, PortableItem } from '../core/partition/portable.js';
 
 /*
- * A store in one file: eight bytes of magic with the version of the format, then frames of kind (1), length of the payload (4), CRC-32
- * over kind and payload (4), payload; little endian. A body's payload begins with its place (8). The last frame says how many frames
- * there are: a file without it is not whole.
+ * The export format, little endian: 8 bytes of magic that end in the format version, then frames. A frame is
+ * its kind (1 byte), payload length (4), CRC-32 of kind and payload (4), and payload. A body's payload begins
+ * with its journal position (8). The last frame holds the frame count and marks the file complete.
  */
 const MAGIC = Buffer.from('PMQSTOR1');
 const FRAME_HEAD_BYTES = 9;
 const PLACE_BYTES = 8;
-/** Longest payload: the largest message, and the largest part of a state. */
+/** Largest payload, enough for any message or any part of the state. */
 const PAYLOAD_BYTES_MAX = 1 << 30;
 const Kind = { body: 1, state: 2, end: 3 } as const;
 
-/** Writes a new file; rejects when there is one. A file that did not become whole is left, and says so when it is read. */
+/** Rejects if the file exists. A failed export leaves a partial file, which an import rejects. */
 export async function writeStoreFile(
   path: string,
   items: AsyncGenerator<PortableItem, PortableFigures>,
@@ -63,13 +63,13 @@ function frame(kind: number, ...parts: readonly Uint8Array[]): Buffer {
 
 /** Rejects when a file cannot be read at all. */
 export async function requireStoreFile(path: string): Promise<void> {
-  // Not opened: that would use up a pipe.
+  // Does not open the file, because that would consume a pipe.
   await access(path, constants.R_OK);
   if ((await stat(path)).isDirectory())
     throw new BrokerError('invalid-argument', `${path} cannot be read: it is a directory`);
 }
 
-/** Reads a file, frame by frame. Throws `invalid-argument` for what is no such file, damaged or cut off, by its place. */
+/** Reads an export. Throws `invalid-argument` if the file is foreign, damaged or truncated. */
 export async function* readStoreFile(path: string): AsyncGenerator<PortableItem> {
   const source = new Source(path);
   try {
@@ -79,7 +79,7 @@ export async function* readStoreFile(path: string): AsyncGenerator<PortableItem>
   }
 }
 
-/** Likewise, with the state in front also where an earlier build wrote it last: such a file is read twice, unless it is a pipe. */
+/** Like `readStoreFile`, but state first. Older exports have it last, and are read twice unless piped. */
 export async function* readStoreFileStateFirst(path: string): AsyncGenerator<PortableItem> {
   const canRepeat = (await stat(path)).isFile();
   let skipsBodies: boolean | undefined;
@@ -122,7 +122,7 @@ function fault(what: string): BrokerError {
   return new BrokerError('invalid-argument', `Cannot import the file: ${what}`);
 }
 
-/** A file as a run of bytes. */
+/** Reads a file in pieces of a given length. */
 class Source {
   offset = 0;
   readonly #chunks: AsyncIterator<Buffer>;

@@ -21,7 +21,7 @@ import { bucketName, planClusterStreams, type Streams } from './streams.js';
 import { natsFiles, requireNatsFiles } from './nats-files.js';
 import type { Config } from '../settings.js';
 
-/** Renewals within a lease. */
+/** Number of lease renewals per lease period. */
 const BEATS_PER_LEASE = 5;
 
 /** A node's membership in a cluster. */
@@ -41,14 +41,14 @@ export interface Cluster {
   checkSyncInterval(): Promise<void>;
 }
 
-/** Joins the cluster that the configuration names. Rejects when NATS cannot be used, naming why. */
+/** Joins the configured cluster. Rejects with the reason when NATS cannot be used. */
 export async function joinCluster(parts: {
   readonly config: Config;
   readonly id: string;
   readonly about: () => MemberAbout;
-  /** Rejects with `not-found`, and makes nothing, when there is no journal of that name. */
+  /** Reject with `not-found`, and create nothing, if no cluster of that name exists. */
   readonly mustExist?: boolean;
-  /** Any server will do: the first may answer, and be cut off from the others. */
+  /** A retry connects to any server, because the first may be reachable but cut off from the others. */
   readonly isRetry?: boolean;
   readonly clock: Clock;
   readonly log: Log;
@@ -109,7 +109,7 @@ export async function joinCluster(parts: {
   }
 }
 
-/** How the configuration says that NATS is reached. */
+/** The NATS connection options from the configuration. */
 function natsAccess({ nats }: Config): Omit<Parameters<typeof connectNats>[0], 'name' | 'log'> {
   const given = (text: string): string | undefined => (text === '' ? undefined : text);
   return {

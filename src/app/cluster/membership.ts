@@ -29,9 +29,9 @@ type MembershipParts = InstanceParts & {
   readonly about: () => MemberAbout;
 };
 
-/** A node's connection to its cluster: NATS, the partitions' journals, and client connections forwarded to the controller's leader. */
+/** A node's link to its cluster: NATS, the partitions' journals, and forwarded client connections. */
 export class Membership {
-  /** The ports whose connections this node forwards. Undefined if it has led the controller partition from the start. */
+  /** The ports that this node forwards. Undefined if it has led the controller partition from the start. */
   standbyAddresses: readonly Address[] | undefined;
   readonly #p: MembershipParts;
   readonly #id: string;
@@ -69,7 +69,7 @@ export class Membership {
     return {
       name: 'membership',
       start: async () => {
-        // A patient node may wait long for NATS, and answers probes meanwhile.
+        // With `isPatient`, the wait for NATS can be long, so probes are answered meanwhile.
         const options = { config, tls: serving.security.tls, version: VERSION, clock, log };
         const probes = isPatient ? (await import('./standby/api.js')).joiningApi(options) : undefined;
         await probes?.start();
@@ -136,7 +136,7 @@ export class Membership {
     await this.#standby?.unbind();
   }
 
-  /** Passes to this node's connectors the connections that waited here for a leader, and those that other nodes forward. */
+  /** Passes waiting connections, and those that other nodes forward, to this node's connectors. */
   acceptForwarded(): void {
     const { admit } = this.#p.serving;
     this.#ownConnectors.resolve(admit);
@@ -165,7 +165,7 @@ export class Membership {
       requirePartitions(config, await cluster.partitionCount());
       // Now, so that a node never reports ready and then finds that a partition's streams cannot be created.
       if (!config.nats.gateway) await cluster.createStreams();
-      // A patient node has started before in this process.
+      // `isPatient` means a restart within this process, so the check has already run.
       if (!isPatient) await cluster.checkSyncInterval();
       this.#streams.set(HOME, await cluster.openStreams(HOME));
       return cluster;
@@ -176,7 +176,7 @@ export class Membership {
   }
 }
 
-/** To a node with too few partitions, the channels of the others would seem to be gone. */
+/** Rejects too low a partition count, with which the other partitions' channels would seem to be gone. */
 export function requirePartitions({ nats }: Config, count: number): void {
   if (count <= nats.partitions) return;
   throw new BrokerError(

@@ -5,7 +5,7 @@ import type { Config } from '../settings.js';
 
 type Read = (setting: string, path: string) => string;
 
-/** Readers for the files that NATS is reached with. They are called at each connection, so renewed files take effect. */
+/** Readers for the NATS credential and TLS files. They run on each connect, to pick up renewed files. */
 export function natsFiles(nats: Config['nats']): NatsFiles {
   const reader = (read: Read, setting: string, path: string): (() => string) | undefined =>
     path === '' ? undefined : () => read(setting, path);

@@ -19,7 +19,7 @@ const PARTITION_SIZES = {
   backlogShare: 1 / 4,
 } as const;
 
-/** Each commit is a message of the stream, which a replay fetches by itself: a thousand take about a third of a second. */
+/** Replay fetches each commit as a separate stream message. A thousand take about a third of a second. */
 const CHECKPOINT_EVERY_COMMITS = 1_000;
 
 /** Wires up a node of a cluster with several partitions. */

@@ -262,7 +262,7 @@ export class ClusterRoot implements Instance, RunningBroker {
         await this.#until(() => node.access.isHome || membership.standbyAddresses !== undefined);
         if (node.access.isHome) await this.#takingOver;
         else this.#serving.bound(membership.standbyAddresses ?? []);
-        // A partition that has no leader is no reason not to serve the others.
+        // A partition without a leader must not stop this node from serving the others.
         await node.reachAll().catch(() => undefined);
       },
       drain: async () => membership.refuseForwarded(),

@@ -10,12 +10,12 @@ import type { StoppedStoreParts } from '../stopped-store.js';
 import { readStoreFile, readStoreFileStateFirst, writeStoreFile } from '../store-file.js';
 import { prepareForLetters, sitesBy } from '../stored-channels.js';
 
-/** What all journals together keep of what they wrote. */
+/** Total cache for recently written bytes, shared among all journals. */
 const FRESH_BYTES_MAX = 64 << 20;
 
-/** Writes all journals that there are, whatever the configuration says of their number, into one file. */
+/** Exports all existing partitions into one file, however many the configuration names. */
 export function exportFromNats(parts: StoppedStoreParts, file: string): Promise<PortableFigures> {
-  // A mistyped name would look like a cluster that holds nothing.
+  // Without `mustExist`, a mistyped name would look like an empty cluster.
   return withCluster(parts, { mustExist: true, partitionsMin: 1 }, (cluster) =>
     writeStoreFile(file, exportCluster(cluster, prepareForLetters)),
   );
@@ -25,7 +25,7 @@ export function importIntoNats(parts: StoppedStoreParts, file: string): Promise<
   const { config, ids } = parts;
   const { partitions } = config.nats;
   return withCluster(parts, { mustExist: false, partitionsMin: partitions }, async (cluster, found) => {
-    // Before any journal is added: a cluster that is refused must be left with as many as it had.
+    // Check before creating any journal, so that a rejected import leaves the partition count unchanged.
     for (let partition = 0; partition < found; partition++) {
       const journal = await cluster.open(partition);
       await mustBeEmpty(journal);
@@ -40,7 +40,7 @@ export function importIntoNats(parts: StoppedStoreParts, file: string): Promise<
   });
 }
 
-/** Gives `use` a cluster all of whose partitions this process has claimed, and how many of them had a journal. */
+/** Acquires leadership of all partitions and calls `use`. `found` is how many already had a journal. */
 async function withCluster<T>(
   { config, clock, ids, log }: StoppedStoreParts,
   { mustExist, partitionsMin }: { readonly mustExist: boolean; readonly partitionsMin: number },

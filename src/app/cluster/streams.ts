@@ -18,7 +18,7 @@ const CREATIONS_AT_ONCE = 16;
 const ACCOUNT_RESERVE_SHARE = 1 / 10;
 
 export interface Streams extends Pick<JetStreamJournalOptions, 'names' | 'stream' | 'checkpoints'> {
-  /** With less free space than this, sends are refused. Set when the NATS account has a storage limit. */
+  /** Sends are rejected below this much free space. Set when the NATS account has a storage limit. */
   readonly accountReserveBytes?: number;
 }
 
@@ -36,7 +36,7 @@ export function bucketName({ nats }: Config): string {
   return `${nats.name}-cluster`;
 }
 
-/** Creates nothing yet. Rejects with `precondition` when the account's limits leave no room for the streams of so many partitions. */
+/** Plans the streams without creating them. Rejects with `precondition` if the account has no room. */
 export async function planClusterStreams(parts: {
   readonly nc: NatsConnection;
   readonly config: Config;

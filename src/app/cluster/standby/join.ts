@@ -2,10 +2,10 @@ import type { Socket } from 'node:net';
 import type { Clock } from '../../../base/clock.js';
 import type { ForwardedSocket } from '../../../connectors/kit/forwarded-socket.js';
 
-/** How long the owner may take for what a client sent that is gone. */
+/** How long the leader may take to process the last bytes of a client that has disconnected. */
 const LINGER_MS = 5_000;
 
-/** Makes one connection of a client's socket, paused so far, and its way to the owner: bytes, back-pressure and endings pass in both directions. */
+/** Pipes a paused client socket to the leader and back, including back-pressure and connection ends. */
 export function join(client: Socket, way: ForwardedSocket, clock: Clock): void {
   client.pipe(way);
   way.pipe(client);
@@ -16,7 +16,7 @@ export function join(client: Socket, way: ForwardedSocket, clock: Clock): void {
       way.destroy();
       return;
     }
-    // A client may send its last words and go: they still get there.
+    // A client may write and disconnect at once. Its last bytes must still reach the leader.
     way.resume();
     const timer = clock.after(LINGER_MS, () => way.destroy());
     way.once('close', () => timer.cancel());

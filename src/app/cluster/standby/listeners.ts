@@ -63,7 +63,7 @@ export class StandbyListeners {
     await this.#api?.stop();
   }
 
-  /** Takes nothing new; calls that run are answered, within `graceMs`. Rejects at once when no owner could answer them. */
+  /** Stops accepting and waits up to `graceMs` for running calls. Rejects at once if there is no leader. */
   async drain(graceMs: number): Promise<void> {
     const gone = this.#listeners.map((listener) => listener.drain(graceMs));
     if (this.#open > 0) await this.#o.connections.leave();
@@ -83,7 +83,7 @@ export class StandbyListeners {
     return { drain: () => undefined, destroy: () => void socket.destroy() };
   }
 
-  /** Owns the socket, whatever happens. */
+  /** Takes over the socket, also when forwarding fails. */
   async #forward(plan: ListenerPlan, socket: Socket): Promise<void> {
     const { connections, clock, log } = this.#o;
     const head = this.#headOf(plan, socket);

@@ -33,7 +33,7 @@ export class Refusals {
     this.#log = log;
   }
 
-  /** Takes over a socket that was paused. */
+  /** Takes over a paused socket. */
   take(kind: TryAgain, socket: Socket): void {
     if (kind === 'close') {
       socket.destroy();
@@ -46,7 +46,7 @@ export class Refusals {
     socket.resume();
   }
 
-  /** The ports of gRPC serve HTTP/1, too. */
+  /** gRPC ports also serve HTTP/1. */
   #takeEither(socket: Socket): void {
     const preface = new PrefaceReader();
     const read = (chunk: Buffer): void => {
