@@ -13,11 +13,11 @@ import type { EventLog } from './event-log.js';
 import { FanOut, type Copies } from './fan-out.js';
 import type { AppendResult } from './types.js';
 
-/** Bytes of an entry around one event, and around one copy of it. */
+/** Estimated bytes that an entry needs for each event and each copy, besides the content. */
 const EVENT_BYTES = 64;
 const COPY_BYTES = 16;
 
-/** Events of one log that stand side by side in a batch: sequences `[first, end)`, of which `at` is the first's place in the batch. */
+/** Consecutive events of one log in a batch: sequences `[first, end)`, starting at batch index `at`. */
 export interface Run {
   readonly log: EventLog;
   readonly at: number;
@@ -25,7 +25,7 @@ export interface Run {
   end: number;
 }
 
-/** How events come: whether their logs are made for them, and whether a full outbox refuses them. */
+/** Whether an append creates missing logs, and whether a full outbox rejects it. */
 interface Manner {
   readonly createMissing: boolean;
   readonly refusable: boolean;
@@ -35,15 +35,15 @@ const SENT: Manner = { createMissing: false, refusable: true };
 const MAKING: Manner = { createMissing: true, refusable: true };
 const ADMITTED: Manner = { createMissing: false, refusable: false };
 
-/** What the service does for its appends. */
+/** What appends need from the log service. */
 export interface AppendHost {
-  /** The log of a name; throws `not-found` unless it may be made. */
+  /** Finds a log. A missing one throws `not-found` unless `createMissing`. */
   forAppend(name: ChannelName, createMissing: boolean): EventLog;
-  /** Something was appended to it and is durable. */
+  /** Called when an append to the log is durable. */
   appended(log: EventLog): void;
 }
 
-/** What the sender of one event hears. */
+/** The result that the sender of one event gets. */
 class Appended implements AppendResult {
   readonly sequence: number;
   readonly storedAt: number;
@@ -57,13 +57,13 @@ class Appended implements AppendResult {
     this.#logId = log.mintId;
   }
 
-  // Minting costs more than the rest of an append, and few senders look.
+  // Lazy, because generating an id costs more than the rest of an append and few senders read it.
   get id(): string {
     return this.#ownId ?? mintedId(this.#logId, this.sequence);
   }
 }
 
-/** Appends to logs: the entry, the copies for their fan-out targets, and what happens when it is durable. */
+/** Journals events with their fan-out copies, and makes both visible once they are durable. */
 export class Appends {
   readonly #core: CoreContext;
   readonly #queues: QueueService;
@@ -97,8 +97,8 @@ export class Appends {
   }
 
   /**
-   * Appends dead letters and, in the same entry, takes the picked slot they come from out of its queue, when there is one.
-   * `ended` hears whether that could be written.
+   * Appends dead letters and, in the same entry, removes the picked slot `from`, if given. `ended` reports
+   * whether the write succeeded.
    */
   forward(
     events: readonly OutgoingMessage[],
@@ -107,7 +107,7 @@ export class Appends {
   ): void {
     const operation = this.#operation(events, ADMITTED, from);
     operation.ended = ended;
-    // Its record must find the delivery it is about.
+    // The remove record must follow the deferred record of its delivery.
     this.#core.pipeline.flushSide();
     this.write(
       operation,
@@ -116,13 +116,13 @@ export class Appends {
     );
   }
 
-  /** Events for the entry of a send. Throws `not-found`, and what an append is refused with. */
+  /** Prepares events for the entry of a send. Throws `not-found` and the errors of an append. */
   along(events: readonly OutgoingMessage[]): EventsAlong {
     const operation = this.#operation(events, SENT);
     return this.#along(operation, events, this.#queues.admission.check(events));
   }
 
-  /** Likewise an event that another partition has taken from its sender: no bound of a batch or an outbox refuses it. */
+  /** Like `along`, for an event that another partition has accepted. No batch or outbox limit applies. */
   admitted(event: OutgoingMessage): EventsAlong {
     return this.#along(this.#operation([event], ADMITTED), [event], eventBytes(event));
   }
@@ -140,7 +140,7 @@ export class Appends {
     };
   }
 
-  /** The record that takes a slot out of its queue. */
+  /** The record that removes a dead letter from its source queue. */
   departure({ queue, slot }: Sender): NonNullable<PendingOperation['acks']> {
     const { family } = queue;
     const sequence = this.#core.queues.table.sequence(slot);
@@ -164,7 +164,7 @@ export class Appends {
     return operation;
   }
 
-  /** Runs of events of the same log; what they will be numbered is known when they are written. */
+  /** Splits a batch into runs by log. Sequences are assigned later, when the events are written. */
   #runsOf(events: readonly OutgoingMessage[], createMissing: boolean): Run[] {
     const runs: Run[] = [];
     let name: ChannelName | undefined;
@@ -177,7 +177,7 @@ export class Appends {
     return runs;
   }
 
-  /** Writes the batch as one entry. Throws what a copy's channel is refused with; nothing is left behind then. */
+  /** Writes the batch as one entry. If a copy's channel is rejected, undoes everything and throws. */
   write(operation: AppendOperation, events: readonly OutgoingMessage[], bytes: number): void {
     const { main } = this.#core.pipeline;
     main.begin(bytes + this.#overhead(operation, events));
@@ -185,14 +185,14 @@ export class Appends {
     this.#placeAll(operation, this.#core.pipeline.append(main, true, operation));
   }
 
-  /** Bytes of the entry around the events and their copies. */
+  /** Estimated bytes of the entry besides the events' content. */
   #overhead(operation: AppendOperation, events: readonly OutgoingMessage[]): number {
     let targets = 0;
     for (const run of operation.runs) targets += run.log.targets.length;
     return events.length * (EVENT_BYTES + targets * COPY_BYTES);
   }
 
-  /** Writes events and copies into the open entry. When it throws, that is abandoned and nothing is left behind. */
+  /** Writes events and copies into the open entry. On error, abandons the entry and undoes everything. */
   #fill(operation: AppendOperation, all: readonly OutgoingMessage[]): void {
     const events = operation.parted?.here ?? all;
     const { main } = this.#core.pipeline;
@@ -216,7 +216,7 @@ export class Appends {
     for (const run of operation.runs) this.#place(run, position);
   }
 
-  /** Positions are offsets into the entry until it has one. */
+  /** Positions are offsets into the entry until it is appended. */
   #writeEvents(operation: AppendOperation, events: readonly OutgoingMessage[]): void {
     const now = this.#core.clock.now();
     const { runs, results } = operation;
@@ -281,7 +281,7 @@ export class Appends {
     else queues.remove(queue, slot);
   }
 
-  /** The batch will never be durable. */
+  /** The batch's write failed. */
   lose(operation: AppendOperation, error: BrokerError): void {
     const { live } = this.#core.queues;
     for (const { log, first, end } of operation.runs) {
@@ -293,7 +293,7 @@ export class Appends {
     operation.reject?.(error);
   }
 
-  /** Takes the events and copies back out of memory, last ones first. */
+  /** Removes the events and copies from memory, in reverse order. */
   undo(operation: AppendOperation): void {
     const { runs } = operation;
     for (let r = runs.length - 1; r >= 0; r--) {
@@ -306,20 +306,20 @@ export class Appends {
   }
 }
 
-/** What a dead letter takes beside its body; an estimate that sizes the entry. */
+/** The estimated size of a dead letter, used to size the entry. */
 function eventBytes({ body, origin, tags }: OutgoingMessage): number {
   let bytes = body.length + (origin?.bytes.length ?? 0);
   for (const [key, value] of tags ?? []) bytes += key.length + value.length;
   return bytes;
 }
 
-/** Where a dead letter is until its append is durable: a picked slot. */
+/** The picked slot that holds a dead letter until its append is durable. */
 export interface Sender {
   readonly queue: Queue;
   readonly slot: number;
 }
 
-/** One append on its way to the disk. */
+/** An append whose journal entry is pending. */
 export class AppendOperation implements PendingOperation {
   position = -1;
   readonly runs: Run[];
@@ -327,7 +327,7 @@ export class AppendOperation implements PendingOperation {
   readonly copies: Copies = { slots: [], queues: [] };
   resolve: ((results: readonly AppendResult[]) => void) | undefined;
   reject: ((error: BrokerError) => void) | undefined;
-  /** Hears whether it was written, also of a log that has gone since. */
+  /** Reports whether the write succeeded, even if a log has been deleted since. */
   ended: ((written: boolean) => void) | undefined;
   /** Set when some of its events are for other partitions. */
   parted: PartedEvents | undefined;
@@ -345,7 +345,7 @@ export class AppendOperation implements PendingOperation {
     return this.results.length;
   }
 
-  /** What leaves its queue with this entry. */
+  /** The removal of a dead letter from its source queue, in the same entry. */
   get acks(): PendingOperation['acks'] {
     return this.from === undefined ? undefined : this.#appends.departure(this.from);
   }

@@ -1,4 +1,4 @@
-/** Events a full chunk holds: two to the power of CHUNK_BITS. */
+/** A full chunk holds 2 ** CHUNK_BITS events. */
 const CHUNK_BITS = 12;
 const CHUNK_EVENTS = 1 << CHUNK_BITS;
 const IN_CHUNK = CHUNK_EVENTS - 1;
@@ -20,10 +20,10 @@ class IndexChunk {
   }
 }
 
-/** Where the events of a log lie in the journal, by sequence: three columns, 20 bytes an event. */
+/** The journal positions of a log's events, by sequence: three columns, 20 bytes per event. */
 export class EventIndex {
   #chunks: IndexChunk[] = [];
-  /** Sequence of the first place of the first chunk. */
+  /** The sequence at index 0 of the first chunk. */
   #base = 1;
   #first = 1;
   #end = 1;
@@ -54,7 +54,7 @@ export class EventIndex {
     const i = offset & IN_CHUNK;
     let chunk = this.#chunks[at];
     if (chunk === undefined) {
-      // Many logs hold a handful of events: only a log that grew beyond one chunk gets full ones at once.
+      // Many logs hold few events, so the first chunk starts small. Later chunks have their full size.
       chunk = new IndexChunk(at === 0 ? FIRST_CAPACITY : CHUNK_EVENTS);
       this.#chunks[at] = chunk;
     } else if (i >= chunk.capacity) {
@@ -114,7 +114,7 @@ export class EventIndex {
     }
   }
 
-  /** Takes back what was pushed from `sequence` on. */
+  /** Undoes the pushes from `sequence` on. */
   truncate(sequence: number): void {
     this.#end = Math.max(this.#first, Math.min(sequence, this.#end));
   }

@@ -14,7 +14,7 @@ export class EventLog {
   /** Last durable sequence: readers see up to here. */
   committed = 0;
   bytes = 0;
-  /** Times never go back within a log, so that they can be searched. */
+  /** Timestamps never decrease within a log, which allows a binary search. */
   lastStoredAt = 0;
   deleted = false;
   readonly cursors = new Map<string, number>();
@@ -28,7 +28,7 @@ export class EventLog {
     this.settings = settings;
   }
 
-  /** The sequence retention would keep as the first; the last event goes only by age. */
+  /** The first sequence that retention keeps. Only the age limit can remove the last event. */
   retainFrom(now: number): number {
     const { retentionCount, retentionBytes, retentionMs } = this.settings;
     let first = this.index.first;

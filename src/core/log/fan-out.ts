@@ -10,7 +10,7 @@ import type { QueueService } from '../queue/queue-service.js';
 import type { Run } from './appends.js';
 import type { FanOutTarget } from './types.js';
 
-/** The copies that one append makes in queues: slot by slot, with its queue. */
+/** The fan-out copies of one append, as parallel arrays of slots and their queues. */
 export interface Copies {
   readonly slots: number[];
   readonly queues: Queue[];
@@ -18,15 +18,15 @@ export interface Copies {
 
 type Route = NonNullable<FanOutTarget['route']>;
 
-/** Puts what is appended to a log on the queues of its targets, in the entry of the append. */
+/** Copies appended events to the log's target queues, in the entry of the append. */
 export class FanOut {
   readonly #core: CoreContext;
   readonly #queues: QueueService;
-  // Filled anew for each copy: it is read at once and never kept.
+  // Reused for each copy, so nothing may keep a reference to it.
   readonly #arrival = blankArrival();
-  /** Messages of the run at hand as routes see them, made when one looks. */
+  /** The current run's messages, decoded on demand for routes. */
   #views: (MessageView | undefined)[] = [];
-  // A record of copies that is being written: more of its queue follow, or another record does.
+  // The open `copies` record, which consecutive copies for the same queue extend.
   #open: Queue | undefined;
   #openSequence = 0;
   #countAt = 0;
@@ -37,7 +37,7 @@ export class FanOut {
     this.#queues = queues;
   }
 
-  /** Writes the copies of a run, target after target. Throws what a channel is refused with. */
+  /** Writes the copies of a run, one target at a time. Throws if a copy's channel is rejected. */
   write(run: Run, events: readonly OutgoingMessage[], append: { copies: Copies; refusable: boolean }): void {
     const { copies } = append;
     const { post } = this.#queues.channels;
@@ -59,7 +59,7 @@ export class FanOut {
     this.#views = [];
   }
 
-  /** The copies for a queue in another partition: letters that refer to their events. */
+  /** Writes the copies for a queue in another partition, as outbox messages that refer to their events. */
   #post(
     run: Run,
     { post, address, route }: { post: Post; address: Address; route: FanOutTarget['route'] },
@@ -104,7 +104,7 @@ export class FanOut {
     const at = index.position(what.sequence);
     const length = index.length(what.sequence);
     const arrival = this.#arrival;
-    // The event's own delay and life are the log's affair; the queue has its settings.
+    // A copy ignores the event's own delay and TTL. Only the queue's settings apply.
     fillArrival(arrival, queue, NO_POLICY, index.storedAt(what.sequence));
     const { maxPriority } = queue.family.settings;
     if (maxPriority > 0) arrival.priority = Math.min(event.priority ?? 0, maxPriority);
@@ -117,7 +117,7 @@ export class FanOut {
     what.copies.queues.push(queue);
   }
 
-  /** Adds a plain copy to the open record when it follows on the last one, else to a new one. */
+  /** Adds a plain copy to the open record if its sequence is the next one there, else to a new record. */
   #add(queue: Queue, at: number, length: number): void {
     const { main } = this.#core.pipeline;
     const { sequence, enqueuedAt } = this.#arrival;
@@ -154,7 +154,7 @@ export class FanOut {
     main.u32(length);
   }
 
-  /** The entry begins at `base`: the copies have their places. */
+  /** Makes the copies' positions final, given that their entry starts at `base`. */
   place({ slots }: Copies, base: number): void {
     const { table, live } = this.#core.queues;
     for (const slot of slots) {
@@ -167,22 +167,22 @@ export class FanOut {
     }
   }
 
-  /** The entry was given up before it had a place. */
+  /** Call when the entry is abandoned before it was appended. */
   unwrite({ slots }: Copies): void {
     this.#open = undefined;
     this.#count = 0;
     this.#views = [];
-    // Count the copies as live, so that letting go of them comes out even.
+    // Count the copies as live, to balance the release that follows.
     const { live, table } = this.#core.queues;
     for (const slot of slots) live.add(table.position(slot), table.length(slot));
   }
 
-  /** The copies are durable: into their queues. */
+  /** Enqueues the copies once they are durable. */
   land({ slots, queues }: Copies): void {
     this.#queues.land(slots, queues);
   }
 
-  /** The copies will never be durable. */
+  /** Discards the copies after their write failed. */
   abandon({ slots, queues }: Copies): void {
     this.#queues.abandon(slots, queues);
   }

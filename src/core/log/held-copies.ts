@@ -5,11 +5,11 @@ import type { SlotList } from '../queue/slot-list.js';
 import type { EventIndex } from './event-index.js';
 import type { EventLog } from './event-log.js';
 
-/** What a family holds, by what it has to do with a log. */
+/** The slots of a queue and its message groups, by state. */
 export interface Content {
   /** Slots that are ready, delayed or in flight. */
   readonly slots: readonly number[];
-  /** Slots on their way in, by sequence. */
+  /** Pending slots, sorted by sequence. */
   readonly arriving: readonly number[];
   /** Slots between two states. */
   readonly picked: readonly number[];
@@ -28,7 +28,7 @@ export function listedSlots(core: Pick<CoreContext, 'queues'>, family: Family): 
   return slots;
 }
 
-/** All slots of a family. Looks through the whole table only while some are on their way. */
+/** All slots of a queue. Scans the whole table only if some are pending or picked. */
 export function contentOf(core: Pick<CoreContext, 'queues'>, family: Family): Content {
   const { table, byId } = core.queues;
   const slots = listedSlots(core, family);
@@ -48,13 +48,13 @@ export function contentOf(core: Pick<CoreContext, 'queues'>, family: Family): Co
 }
 
 /**
- * Which slots of a family are copies of which events of a log: a copy has its event's place in the journal. Good for the moment
- * it was made.
+ * Matches a queue's slots to a log's events, using the fact that a copy has its event's journal position. It
+ * is a snapshot and is not updated.
  */
 export class HeldCopies {
   readonly #first: number;
   readonly #slots: Int32Array;
-  /** Slots that are no copy of a durable event of the log. */
+  /** Slots that are not copies of a durable event of the log. */
   readonly others: readonly number[];
 
   constructor(core: Pick<CoreContext, 'queues'>, log: EventLog, slots: readonly number[]) {
@@ -78,12 +78,12 @@ export class HeldCopies {
   }
 }
 
-/** Finds the event that lies at a place: its sequence, or 0. */
+/** Returns a lookup from a journal position to the sequence of the event there, or 0. */
 function placesOf(index: EventIndex, end: number): (position: number) => number {
   const count = Math.max(end - index.first, 0);
   let inOrder = true;
   for (let s = index.first + 1; s < end && inOrder; s++) inOrder = index.position(s) > index.position(s - 1);
-  // The cleaner moves bodies forward: then they no longer lie in the order of their numbers.
+  // The cleaner relocates bodies, after which positions are no longer in sequence order.
   const order = inOrder ? undefined : sortedBy(count, (i) => index.position(index.first + i));
   const sequenceOf = (i: number): number => index.first + (order === undefined ? i : (order[i] ?? 0));
   return (position) => {

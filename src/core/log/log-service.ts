@@ -37,7 +37,7 @@ export class LogService {
   readonly byId = new Map<number, EventLog>();
   readonly byName = new Map<string, EventLog>();
   readonly #writer = new EntryWriter(OPENING_ARENA_BYTES);
-  /** By log id: when its oldest event is too old. */
+  /** By log id: when the log's oldest event passes its retention period. */
   readonly #ages = new DeadlineHeap();
   readonly #appends: Appends;
   readonly rewinds: Rewinds;
@@ -72,7 +72,7 @@ export class LogService {
     return log;
   }
 
-  /** Makes a log in memory; the caller journals it. */
+  /** Creates a log in memory. The caller journals it. */
   create(name: ChannelName, settings: LogSettings): EventLog {
     const fault = channelNameFault(name);
     if (fault !== undefined) throw new BrokerError('invalid-argument', fault);
@@ -84,12 +84,12 @@ export class LogService {
     return this.adopt(new EventLog(this.#queues.channels.ids.take(), name, settings));
   }
 
-  /** Makes a log at once; its record goes out before anything that refers to it. */
+  /** Creates a log at once, and journals it ahead of any record that refers to it. */
   open(name: ChannelName, settings: LogSettings): EventLog {
     return this.#record(this.create(name, settings), settings);
   }
 
-  /** Likewise one of the core's own, which no bound refuses. */
+  /** Like `open`, for an internal log, to which no limit applies. */
   openInternal(name: ChannelName): EventLog {
     const log = new EventLog(this.#queues.channels.ids.take(), name, DEFAULT_LOG_SETTINGS);
     return this.#record(this.adopt(log), DEFAULT_LOG_SETTINGS);
@@ -113,7 +113,7 @@ export class LogService {
   drop(log: EventLog): void {
     log.deleted = true;
     for (let s = log.index.first; s < log.index.end; s++) this.#unlive(log, s);
-    // What is still on its way to the disk finds nothing to take back.
+    // Leaves nothing for a pending append to undo if its write fails.
     log.index.truncate(log.index.first);
     log.bytes = 0;
     this.byId.delete(log.id);
@@ -138,7 +138,7 @@ export class LogService {
     return this.#appends.admitted(event);
   }
 
-  /** The log of a name; throws `not-found` unless it may be made. */
+  /** Finds a log. A missing one throws `not-found` unless `createMissing`. */
   forAppend(name: ChannelName, createMissing: boolean): EventLog {
     const log = this.find(name);
     if (log !== undefined) return log;
@@ -146,13 +146,13 @@ export class LogService {
     return this.open(this.#queues.channels.resolve(name), INHERITED_LOG_SETTINGS);
   }
 
-  /** Something was appended. Age alone is looked at when the oldest event is due, and not with every append. */
+  /** Applies retention after an append. An age limit alone is checked by timer, not on every append. */
   appended(log: EventLog): void {
     const { retentionCount, retentionBytes } = log.settings;
     if (retentionCount > 0 || retentionBytes > 0 || this.#ages.of(log.id) === undefined) this.retain(log);
   }
 
-  /** Lets retention take what it may and sets the clock for the next. */
+  /** Drops the events that are beyond retention, and schedules the next check. */
   retain(log: EventLog): void {
     const { retentionCount, retentionBytes, retentionMs } = log.settings;
     if (retentionCount === 0 && retentionBytes === 0 && retentionMs === 0) return;
@@ -169,7 +169,7 @@ export class LogService {
     }
   }
 
-  /** The in-memory half of a logTrim record. */
+  /** Applies a logTrim record in memory. */
   trim(log: EventLog, first: number): void {
     for (let s = log.index.first; s < Math.min(first, log.index.end); s++) {
       this.#unlive(log, s);
@@ -263,7 +263,7 @@ export class LogService {
         this.#core.journal.peek(position, length) ?? (await readOrDamage(this.#core, position, length));
       if (payload instanceof DamagedBytes) {
         setAsideEvent(this.#core, { log, sequence, position }, payload);
-        // Looked at again: it is empty now, gone, or has been copied to another place.
+        // Retry this sequence: the event is now empty, trimmed or relocated.
         sequence = Math.max(sequence, log.index.first);
         if (log.deleted) break;
         continue;
@@ -275,7 +275,7 @@ export class LogService {
         message: new MessageView(payload, this.#core.translators),
       });
       bytes += length;
-      // Retention may have moved on while the disk was read.
+      // Retention may have dropped events during the read.
       sequence = Math.max(sequence + 1, log.index.first);
     }
     return out;
@@ -321,7 +321,7 @@ export class LogService {
       .sort();
   }
 
-  /** Ends all reads: the broker is going away. */
+  /** Closes all subscriptions, at shutdown. */
   closeAll(): void {
     for (const log of this.byId.values())
       for (const subscription of [...log.subscriptions]) subscription.close();

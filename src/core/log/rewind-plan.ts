@@ -6,30 +6,30 @@ import { listedSlots } from './held-copies.js';
 import { sorted, type Sliced } from './slices.js';
 import type { RewindRequest } from './types.js';
 
-/** What a rewind is about. */
+/** The queue, log and sequence ranges of one rewind. */
 export interface RewindScope {
   readonly family: Family;
   readonly log: EventLog | undefined;
   readonly request: RewindRequest;
-  /** What the family held when it began has sequences below; what it is to hold begins here. */
+  /** The queue's old messages have lower sequences. Its new content is numbered from here. */
   readonly first: number;
-  /** The log's last durable event then. What is appended later has its own fan-out. */
+  /** The log's last durable event when the rewind began. Later events fan out as usual. */
   readonly upTo: number;
 }
 
-/** Events that the queue is to hold, and the slot of each that it holds now (-1: none), in the order of the log. */
+/** The wanted events in log order, each with the slot of its current copy (-1 = none). */
 export interface Plan {
   readonly sequences: readonly number[];
   readonly slots: readonly number[];
-  /** Slots to be kept that are no copy of an event, by time. */
+  /** Slots to keep that are not copies of an event, sorted by time. */
   readonly others: readonly number[];
-  /** How many of the oldest missing ones give way. */
+  /** How many of the oldest missing events are skipped because of `restoreMax`. */
   readonly skipped: number;
 }
 
 type Core = Pick<CoreContext, 'queues' | 'limits'>;
 
-/** Whether the slot is what the family held when the rewind began; also while it is between two places. */
+/** Whether the queue held this message when the rewind began. Picked messages count too. */
 export function isOld({ queues }: Core, { family, first }: RewindScope, slot: number): boolean {
   const { table, byId } = queues;
   const state = table.state(slot);
@@ -37,7 +37,7 @@ export function isOld({ queues }: Core, { family, first }: RewindScope, slot: nu
   return table.sequence(slot) < first && byId.get(table.queue(slot))?.family === family;
 }
 
-/** Visits what the family held when the rewind began and still holds. `visit` may remove it. */
+/** Visits the old messages that the queue still holds. `visit` may remove them. */
 export function* eachOld(core: Core, scope: RewindScope, visit: (slot: number) => void): Sliced<void> {
   const { table } = core.queues;
   const { family } = scope;
@@ -46,19 +46,19 @@ export function* eachOld(core: Core, scope: RewindScope, visit: (slot: number) =
     for (const slot of listedSlots(core, family)) if (isOld(core, scope, slot)) visit(slot);
     return;
   }
-  // Not along the lists: they change between the turns.
+  // Scans the table, because the lists change between ticks.
   for (let slot = 0; slot < table.end; slot++) {
     if (isOld(core, scope, slot)) visit(slot);
     if (slot % slice === slice - 1) yield;
   }
 }
 
-/** Decides what the queue is to hold of the events there are, and of what else it holds. */
+/** Decides which events, and which of its other messages, the queue will hold. */
 export function* planOf(core: Core, scope: RewindScope): Sliced<Plan> {
   const { table } = core.queues;
   const { log, request, upTo } = scope;
   const slice = core.limits.rewindSliceMax;
-  // A copy has its event's place in the journal.
+  // A copy has the same journal position as its event.
   const held = new Map<number, number>();
   yield* eachOld(core, scope, (slot) => held.set(table.position(slot), slot));
   const sequences: number[] = [];
@@ -66,7 +66,7 @@ export function* planOf(core: Core, scope: RewindScope): Sliced<Plan> {
   let missing = 0;
   for (let s = log?.index.first ?? 1; log !== undefined && s <= upTo; s++) {
     if (s % slice === 0) yield;
-    // Retention may have moved on.
+    // Retention may have dropped events meanwhile.
     if (s < log.index.first) continue;
     const position = log.index.position(s);
     const slot = held.get(position) ?? -1;

@@ -13,35 +13,35 @@ import { inSlices, type Sliced } from './slices.js';
 import { StagedCopies } from './staged-copies.js';
 import type { LogEvent, RewindResult } from './types.js';
 
-/** Events and body bytes looked at in one read. */
+/** Most events and body bytes in one read. */
 const READ_EVENTS = 1000;
 const READ_BYTES = 8 * 1024 * 1024;
-/** How soon deliveries that are being read from the disk are looked for again. */
+/** How often to poll until no message of the queue is picked or dispatched early. */
 const PICKED_AGAIN_MS = 1;
-/** Bytes of an entry around one copy. */
+/** Estimated bytes that an entry needs for each copy. */
 const STAGED_BYTES = 64;
 const COMMIT_BYTES = 256;
 
-/** What the service does for rewinds. */
+/** What rewinds need from the log service. */
 export interface RewindHost {
   find(name: ChannelName): EventLog | undefined;
   read(log: EventLog, from: number, limits: { max: number; maxBytes: number }): Promise<readonly LogEvent[]>;
 }
 
-/** A copy that was decided upon. */
+/** A copy that the plan calls for. */
 interface Wanted {
-  /** Its event; 0 = it is of none. */
+  /** The sequence of its event; 0 = not a copy of an event. */
   readonly event: number;
-  /** What the queue holds of it; -1 = nothing. */
+  /** The slot of the queue's current copy; -1 = none. */
   readonly slot: number;
   readonly channel: ChannelName;
-  /** Of the event's message, when it was read. */
+  /** Known only if the event was read. */
   readonly bodyBytes?: number;
 }
 
 /** A copy to be written. */
 interface Copy {
-  /** Its number in what the queue holds now; 0 = it is not there. */
+  /** The sequence of the queue's current copy; 0 = none. */
   readonly held: number;
   readonly channel: ChannelName;
   readonly arrival: MutableArrival;
@@ -50,8 +50,8 @@ interface Copy {
 }
 
 /**
- * One rewind under way. What the queue is to hold is staged: written, slice by slice, as records that count for nothing until
- * the last one, which takes what the queue held and lets them in. A crash before that leaves the queue as it was.
+ * One running rewind. The new content is staged in slices, as records that have no effect until the commit
+ * record replaces the old messages with them. A crash before that leaves the queue unchanged.
  */
 export class RewindWork {
   readonly #core: CoreContext;
@@ -64,11 +64,11 @@ export class RewindWork {
   #kept = 0;
   #removed = 0;
   #nextSequence: number;
-  // Events that were read ahead for their route.
+  // Events that were read ahead in order to route them.
   #read: readonly LogEvent[] = [];
   #readAt = 0;
 
-  /** Gives what there is, and what is on its way in, its place: before and behind what the queue is to hold. */
+  /** Reserves sequences for the new content: after the old messages and before the pending ones. */
   constructor(
     core: CoreContext,
     parts: { queues: QueueService; host: RewindHost },
@@ -83,7 +83,7 @@ export class RewindWork {
     const events = log === undefined ? 0 : Math.max(log.committed + 1 - log.index.first, 0);
     const held = family.ready + family.delayed.count + family.inFlight.size;
     const first = family.nextSequence;
-    // More than the copies that there can be.
+    // An upper bound on the number of copies.
     family.nextSequence += events + held;
     this.#scope = { ...what, first, upTo: log?.committed ?? 0 };
     this.#nextSequence = first;
@@ -91,20 +91,20 @@ export class RewindWork {
     this.#putBehind();
   }
 
-  /** What is on its way in came later than all events there are: its place is behind them. */
+  /** Renumbers pending messages to follow the new content, since they are newer than all durable events. */
   #putBehind(): void {
     const { queues, pipeline } = this.#core;
     const { table, byId } = queues;
     const { family } = this.#scope;
-    // Moves that wait for the end of the turn are on their way, too, and what is to be written again.
+    // Include the moves in the deferred batch and the entries that are to be rewritten.
     pipeline.flushSide();
-    // Some wait for two entries: the one they are in, and the one that syncs it.
+    // A set, because a slot may wait for two entries: its own, and the one that syncs it.
     const waiting = new Set(pipeline.waiting().flatMap(({ slots }) => slots ?? []));
     const arriving = [...waiting]
       .filter((slot) => table.state(slot) === State.pending && byId.get(table.queue(slot))?.family === family)
       .sort((a, b) => table.sequence(a) - table.sequence(b));
     const delayOf = (slot: number): number => table.extras.get(slot)?.delayedTo ?? 0;
-    // One record for each run that waits for the same moment.
+    // One record for each run of messages with the same delay.
     for (let at = 0; at < arriving.length;) {
       const delayedTo = delayOf(arriving[at] as number);
       const from = at;
@@ -127,7 +127,7 @@ export class RewindWork {
     await untilAllIsSettled(this.#core, this.#scope.family);
     this.#checkAlive();
     const durable = this.#commit(rest);
-    // The first slice in the same turn: a small rewind is done then.
+    // The first slice runs in this tick, which completes a small rewind.
     await inSlices(this.#apply());
     await durable;
     this.#checkAlive();
@@ -135,7 +135,7 @@ export class RewindWork {
     return { restored: this.#restored, kept: this.#kept, removed, skipped: plan.skipped };
   }
 
-  /** It failed before its last record: nothing of it is left. */
+  /** Discards what was staged, after a failure before the commit record. */
   async abandon(): Promise<void> {
     await inSlices(this.#staged.drop());
   }
@@ -148,7 +148,7 @@ export class RewindWork {
 
   // Staging ----------------------------------------------------------------------------------------------------
 
-  /** Stages what is wanted but the last slice, which goes with the last record. */
+  /** Stages all wanted copies except the last slice, which is returned for the commit entry. */
   async #stageAll(plan: Plan): Promise<readonly Wanted[]> {
     let wanted: Wanted[] = [];
     let looked = 0;
@@ -164,7 +164,7 @@ export class RewindWork {
     return wanted;
   }
 
-  /** Where an event goes that the queue does not hold; undefined: its filter says no, or it is gone. */
+  /** The channel for a restored event. Undefined if it is filtered out or no longer in the log. */
   async #route(event: number): Promise<Pick<Wanted, 'channel' | 'bodyBytes'> | undefined> {
     const { family, log, request } = this.#scope;
     const { route } = request;
@@ -176,13 +176,13 @@ export class RewindWork {
       this.#readAt = 0;
     }
     const found = this.#read[this.#readAt];
-    // Retention may have taken it meanwhile.
+    // Retention may have dropped it meanwhile.
     if (found?.sequence !== event) return undefined;
     const channel = route(found.message, event);
     return channel === undefined ? undefined : { channel, bodyBytes: found.message.body.length };
   }
 
-  /** One slice as an entry of its own; resolves when it is on the disk, so that no more than one is on its way. */
+  /** Writes one slice as its own entry and waits until it is durable, so that only one is pending. */
   async #stagePart(wanted: readonly Wanted[]): Promise<void> {
     this.#checkAlive();
     const { pipeline } = this.#core;
@@ -192,7 +192,7 @@ export class RewindWork {
     await nextTurn();
   }
 
-  /** Lays stage records down in an entry that it leaves open. Throws what a channel is refused with. */
+  /** Opens an entry and writes stage records into it. Throws if a copy's channel is rejected. */
   #write(wanted: readonly Wanted[]): void {
     const { main } = this.#core.pipeline;
     main.begin(wanted.length * STAGED_BYTES + COMMIT_BYTES);
@@ -207,7 +207,7 @@ export class RewindWork {
     }
   }
 
-  /** A copy as of now; undefined when it is not wanted any more. */
+  /** Builds a copy from the current state. Undefined if it is no longer wanted. */
   #copyOf({ event, slot, channel, bodyBytes }: Wanted): Copy | undefined {
     const { log, request } = this.#scope;
     if (slot >= 0 && isOld(this.#core, this.#scope, slot)) {
@@ -216,7 +216,7 @@ export class RewindWork {
     }
     if (event === 0 || log === undefined || event < log.index.first) return undefined;
     const storedAt = log.index.storedAt(event);
-    // Settled since it was decided about.
+    // It was settled after the plan was made, so ask again.
     if (slot >= 0 && !request.wants(event, storedAt, false)) return undefined;
     const length = log.index.length(event);
     // Set aside as damaged.
@@ -227,7 +227,7 @@ export class RewindWork {
       channel,
       arrival: { ...blankArrival(), enqueuedAt: storedAt },
       position: log.index.position(event),
-      // Nobody read it: all of it counts.
+      // If the event was not read, its whole length counts as body.
       stored: { length, bodyBytes: bodyBytes ?? length },
     };
   }
@@ -235,7 +235,7 @@ export class RewindWork {
   #slotCopy(slot: number): Copy {
     const { table, byId } = this.#core.queues;
     const extras = table.extras.get(slot);
-    // What was given back with a delay is looked at anew; its sender's own delay stays.
+    // A rewind drops the delay of a requeued message, but keeps the sender's initial delay.
     const isScheduled = table.state(slot) === State.delayed && !this.#core.queues.wasOut(slot);
     const arrival: MutableArrival = {
       ...blankArrival(),
@@ -271,7 +271,7 @@ export class RewindWork {
 
   // The change itself ------------------------------------------------------------------------------------------
 
-  /** The last record: from here on the queue holds what was staged, whatever its lists still say. */
+  /** Writes the commit record. The old messages count as removed now, though they are still listed. */
   #commit(rest: readonly Wanted[]): Promise<void> {
     const { pipeline } = this.#core;
     const { main } = pipeline;
@@ -292,7 +292,7 @@ export class RewindWork {
     return durable;
   }
 
-  /** What was settled, or left otherwise, since its copy was staged is not to come back; the numbers of such copies. */
+  /** Withdraws staged copies whose originals have left the queue since. Returns their sequences. */
   #withdraw(): number[] {
     const { family, log, request } = this.#scope;
     const departed = family.departed ?? new Set<number>();
@@ -306,7 +306,7 @@ export class RewindWork {
     });
   }
 
-  /** Sends the open entry out; resolves when it is durable. Throws when the journal has closed. */
+  /** Appends the open entry, and resolves when it is durable. Throws if the journal has closed. */
   #append(): Promise<void> {
     const { pipeline } = this.#core;
     let resolve: () => void;
@@ -320,7 +320,7 @@ export class RewindWork {
     return durable;
   }
 
-  /** Lets go of what the queue held, then lets in what was staged: the last first, each finds its place at the front. */
+  /** Removes the old messages, then enqueues the staged ones. */
   *#apply(): Sliced<void> {
     const { queues } = this.#core;
     const { family } = this.#scope;
@@ -333,7 +333,7 @@ export class RewindWork {
   }
 }
 
-/** Deliveries whose bodies are being read, those that are not durable, and dead letters, end soon: nothing new is handed out. */
+/** Waits until no message is picked or dispatched early. That is soon, because dispatch is paused. */
 export async function untilAllIsSettled(
   core: Pick<CoreContext, 'clock' | 'queues'>,
   family: Family,
@@ -342,7 +342,7 @@ export async function untilAllIsSettled(
     await new Promise<void>((resolve) => void core.clock.after(PICKED_AGAIN_MS, resolve));
 }
 
-/** Something was handed out before it is durable: its bytes may not stay where they are. */
+/** Whether a message was dispatched before it is durable. A rewrite may still change its position. */
 function holdsEarly({ queues }: Pick<CoreContext, 'queues'>, family: Family): boolean {
   if (queues.early.size === 0) return false;
   for (const slot of family.inFlight.values()) if (queues.early.at(slot) !== undefined) return true;
@@ -354,7 +354,7 @@ function isPicked(family: Family): boolean {
   return false;
 }
 
-/** Events and others as one list, by time; what came at the same time is in the order of the journal. The oldest missing ones give way. */
+/** Merges events and other messages by time, then journal position. Skips the oldest missing events. */
 function* inOrder(
   plan: Plan,
   { log, family }: Pick<RewindScope, 'log' | 'family'>,

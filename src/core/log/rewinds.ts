@@ -10,17 +10,17 @@ import { RewindWork, untilAllIsSettled, type RewindHost } from './rewind-work.js
 import type { CopiesLeft, RewindRequest, RewindResult } from './types.js';
 
 /**
- * Sets queues back to events of a log: what they are to hold then is written as references to the events' bytes, in the order of
- * the log, and takes the place of what they held in one step, however many turns of the event loop it took to write. Nothing is
- * handed out meanwhile, sending goes on.
+ * Rewinds queues to events of a log. The new content is written as references to the events' bytes, in log
+ * order, and replaces the old content atomically, however many ticks the writing took. Dispatch is paused
+ * meanwhile, but sends continue.
  */
 export class Rewinds {
   readonly #core: CoreContext;
   readonly #queues: QueueService;
   readonly #host: RewindHost;
-  /** Rewinds under way. While there are some no checkpoint is written: half of one has no name. */
+  /** Running rewinds. They block checkpoints, which cannot represent a partial rewind. */
   active = 0;
-  /** Resolves when no checkpoint and no cleaner is at work. */
+  /** Resolves when neither a checkpoint nor the cleaner is running. */
   housekeepingIdle: () => Promise<void> = () => Promise.resolve();
 
   constructor(core: CoreContext, queues: QueueService, host: RewindHost) {
@@ -46,7 +46,7 @@ export class Rewinds {
     return { upTo: events.committed, runs };
   }
 
-  /** Those of one queue one after the other. */
+  /** Rewinds of the same queue run one at a time. */
   async rewind(request: RewindRequest): Promise<RewindResult> {
     this.#queues.channels.post?.requireHere(request.queue, request.log);
     const family = this.#family(request.queue);
@@ -80,7 +80,7 @@ export class Rewinds {
     request: RewindRequest;
   }): Promise<RewindResult> {
     const { family } = what;
-    // The cleaner moves what is looked for by its place, and does not know the copies that are made meanwhile.
+    // The cleaner changes the positions that identify copies, and would miss copies made meanwhile.
     await this.housekeepingIdle();
     await untilAllIsSettled(this.#core, family);
     const work = new RewindWork(this.#core, { queues: this.#queues, host: this.#host }, what);

@@ -1,9 +1,9 @@
 import { nextTurn } from '../../base/turn.js';
 
-/** Work that stops wherever another turn of the event loop may come in between. */
+/** Work that yields wherever the event loop may run other tasks. */
 export type Sliced<T> = Generator<undefined, T, undefined>;
 
-/** Does work to its end, with a turn for everybody else wherever it stops. What never stops is done in this one. */
+/** Runs the work, waiting one tick at each yield. Work that never yields completes synchronously. */
 export async function inSlices<T>(work: Sliced<T>): Promise<T> {
   for (;;) {
     const step = work.next();
@@ -12,7 +12,7 @@ export async function inSlices<T>(work: Sliced<T>): Promise<T> {
   }
 }
 
-/** Sorts in runs of `slice` that are merged, pair by pair. Stable. */
+/** A stable merge sort that yields after every `slice` items. */
 export function* sorted<T>(
   items: readonly T[],
   compare: (a: T, b: T) => number,

@@ -2,17 +2,16 @@ import type { CoreContext } from '../core-context.js';
 import type { Queue } from '../queue/family.js';
 import type { Sliced } from './slices.js';
 
-/** A copy as it is staged. */
 interface StagedCopy {
   readonly slot: number;
   readonly queue: Queue;
-  /** Its event; 0 = it is of none. */
+  /** The sequence of its event; 0 = not a copy of an event. */
   readonly event: number;
-  /** Its number in what the queue holds now; 0 = it is not there. */
+  /** The sequence of the queue's current copy; 0 = none. */
   readonly held: number;
 }
 
-/** What a rewind has staged: slots that wait for its last record. */
+/** The slots that a rewind has staged, which wait for its commit record. */
 export class StagedCopies {
   readonly #core: Pick<CoreContext, 'queues'>;
   readonly #slice: number;
@@ -33,7 +32,7 @@ export class StagedCopies {
     this.#held.push(held);
   }
 
-  /** Gives up the copies of what left the queue since they were staged, unless `stays` says otherwise; their numbers. */
+  /** Discards the copies of `departed` messages, except where `stays`. Returns their sequences. */
   withdraw(departed: ReadonlySet<number>, stays: (event: number) => boolean): number[] {
     const sequences: number[] = [];
     if (departed.size === 0) return sequences;
@@ -53,7 +52,7 @@ export class StagedCopies {
     return sequences;
   }
 
-  /** Puts all in their queues, the last first: each finds its place at the front. */
+  /** Enqueues all copies in reverse order, so that each insertion is at the head. */
   *letIn(): Sliced<void> {
     yield* this.#each((queue, slot) => {
       if (queue.deleted) this.#core.queues.abandon(queue, slot);
@@ -61,7 +60,7 @@ export class StagedCopies {
     });
   }
 
-  /** Nothing of it is to be. */
+  /** Discards all copies. */
   *drop(): Sliced<void> {
     yield* this.#each((queue, slot) => {
       this.#core.queues.abandon(queue, slot);

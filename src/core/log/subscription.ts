@@ -6,13 +6,13 @@ import type { LogEvent, LogSubscription } from './types.js';
 export interface SubscriptionHost {
   read(log: EventLog, from: number, limits: { max: number; maxBytes: number }): Promise<readonly LogEvent[]>;
   saveCursor(log: EventLog, name: string, sequence: number): void;
-  /** False while somebody else may own the log: nothing is answered then. */
+  /** False while leadership is in doubt. No events are returned then. */
   mayAnswer(): boolean;
-  /** Calls when it is time to ask that again. */
+  /** Calls `wake` when `mayAnswer` should be checked again. */
   askAgain(wake: () => void): void;
 }
 
-/** Bodies one `next` returns at most; one event always passes. */
+/** Most bytes that one `next` returns. The first event is always allowed. */
 const NEXT_BYTES_MAX = 8 * 1024 * 1024;
 
 export class Subscription implements LogSubscription {
@@ -41,21 +41,21 @@ export class Subscription implements LogSubscription {
       await this.#untilReadable();
       if (this.#log.deleted) throw new BrokerError('not-found', `Log '${this.#log.name}' was deleted`);
       if (this.#closed) return [];
-      // What retention took meanwhile is passed over.
+      // Skip the events that retention has dropped meanwhile.
       const from = Math.max(this.#next, this.#log.index.first);
       const end = this.#log.committed + 1;
       const events = await this.#host.read(this.#log, from, { max, maxBytes: NEXT_BYTES_MAX });
-      // It may have been deposed while the disk was read.
+      // This leader may have been fenced during the read.
       if (!this.#host.mayAnswer()) continue;
       const last = events[events.length - 1];
       this.#next = last === undefined ? Math.max(from, max > 0 ? end : 0) : last.sequence + 1;
-      // All that it had not read was damaged or taken by retention: no events would say that it is closed.
+      // All unread events were damaged or dropped. Keep waiting, because [] would mean closed.
       if (last === undefined && max > 0) continue;
       return events;
     }
   }
 
-  /** Until there is something that may be told, or it ends. */
+  /** Waits until an event may be returned, the subscription closes, or the log is deleted. */
   async #untilReadable(): Promise<void> {
     for (;;) {
       if (this.#closed || this.#log.deleted) return;

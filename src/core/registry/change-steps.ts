@@ -16,10 +16,10 @@ import { versionConflict } from './conflicts.js';
 import type { RegistryStore } from './registry-store.js';
 import type { Change } from './types.js';
 
-/** Bytes of one registry value, as JSON. */
+/** Largest registry value, as JSON. */
 export const REGISTRY_VALUE_BYTES_MAX = 1024 * 1024;
 
-/** A checked change: its record, what it does once durable, and what it undoes when it never is. */
+/** A checked change: how to write its record, apply it once durable, and undo it if the write fails. */
 export interface Step {
   readonly write?: (w: EntryWriter) => void;
   readonly apply?: () => void;
@@ -28,14 +28,14 @@ export interface Step {
   readonly notify?: { readonly kind: string; readonly key: string };
 }
 
-/** What changes are about. */
+/** The services that changes apply to. */
 export interface ChangedParts {
   readonly queues: QueueService;
   readonly logs: LogService;
   readonly registry: RegistryStore;
 }
 
-/** What single changes come to, by what holds now. */
+/** Checks changes against the current state and turns them into steps. */
 export class ChangeSteps {
   readonly #core: CoreContext;
   readonly #parts: ChangedParts;
@@ -45,14 +45,14 @@ export class ChangeSteps {
     this.#parts = parts;
   }
 
-  /** What the changes of a batch come to. All are checked first: a refused batch leaves nothing behind, not even a queue. */
+  /** The steps of a batch. All changes are checked first, so a rejected batch creates nothing. */
   of(changes: readonly Change[]): readonly Step[] {
     for (const change of changes) this.#check(change);
     const steps: Step[] = [];
     try {
       for (const change of changes) steps.push(this.#step(change));
     } catch (caught) {
-      // One that could not be made takes back those before it.
+      // Undo the steps before the one that failed.
       for (const step of steps.reverse()) step.lose?.();
       throw BrokerError.from(caught);
     }
@@ -96,7 +96,7 @@ export class ChangeSteps {
     }
   }
 
-  /** What comes from now on has its entry behind the deletion's, and is told that the queue is gone. */
+  /** Later sends are journaled after the deletion and fail with `not-found`, so they need no check. */
   #checkEmpty(name: ChannelName): void {
     const family = this.#parts.queues.channels.find(name)?.family;
     if (family === undefined) return;
@@ -204,7 +204,7 @@ export class ChangeSteps {
         w.varint(version);
         w.text(json);
       },
-      // A copy: what the caller does to its value later is not a change.
+      // Stores a copy, so that the caller cannot change the value afterwards.
       apply: () => {
         this.#parts.registry.put({ kind, key, version, value: JSON.parse(json) }, json.length);
       },
@@ -241,12 +241,12 @@ export class ChangeSteps {
       lose: () => {
         if (queue.deleted) return;
         const { family } = queue;
-        // What its senders lost with it has left it already.
+        // Sends that failed with this entry have already been removed from the queue.
         if ([...family.members].every((member) => member.empty)) {
           this.#parts.queues.drop(family);
           return;
         }
-        // Messages were moved here meanwhile, or are on their way, and are nowhere else: it stays for them.
+        // Messages moved here meanwhile exist nowhere else, so keep the queue and write its record again.
         const w = new EntryWriter(0);
         w.begin(256);
         const open = { id: queue.id, kind: ChannelKind.queue, name: queue.name, baseId: 0 };

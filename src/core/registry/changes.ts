@@ -5,7 +5,7 @@ import { ChangeSteps } from './change-steps.js';
 import { Touched } from './touched.js';
 import type { Change } from './types.js';
 
-/** Batches of one round, so that a turn of the event loop stays short. */
+/** Most batches in one round, to keep each tick short. */
 const ROUND_MAX = 256;
 
 /** A batch that waits for its round. */
@@ -15,18 +15,18 @@ interface Waiting {
   readonly reject: (error: unknown) => void;
 }
 
-/** Whether a change makes something that stays. */
+/** Whether a change may add state, and so memory. */
 function isAddition({ do: kind }: Change): boolean {
   return kind === 'put' || kind === 'create-queue' || kind === 'create-log' || kind === 'set-alias';
 }
 
 /**
- * Applies batches of changes in rounds: those that gathered while the last round was written go out together, up to the first that
- * touches what another one before it in the round does. So each is checked against what all before it left, is one entry, in the order
- * of the calls, and takes effect when that is durable; and those about different things share a commit. Queues and logs come into
- * being when their batch is written, so that messages may follow at once.
+ * Applies batches of changes in rounds. A round takes the waiting batches in call order, up to the first that
+ * touches the same thing as an earlier one. So each batch is checked against the result of all before it,
+ * while independent batches share a commit. A batch is one entry and takes effect when that is durable.
  *
- * Between two rounds nothing is under way: that is when a checkpoint finds a state it can write.
+ * Queues and logs are created when their batch is written, so that messages can follow at once. Nothing is
+ * pending between rounds, which is when a checkpoint can be taken.
  */
 export class Changes {
   readonly #core: CoreContext;
@@ -45,7 +45,7 @@ export class Changes {
 
   change(changes: readonly Change[]): Promise<readonly number[]> {
     this.#parts.queues.admission.checkChange(changes.some(isAddition));
-    // Those that wait for their round are in no entry yet.
+    // Count the batch towards the write backlog while it waits, since it is in no entry yet.
     const release = this.#core.pipeline.setAside(JSON.stringify(changes).length);
     const done = new Promise<readonly number[]>((resolve, reject) => {
       this.#waiting.push({ changes, resolve, reject });
@@ -55,13 +55,13 @@ export class Changes {
     return done;
   }
 
-  /** In a microtask: the callers of one turn share a round, and nobody's change begins inside another's commit. */
+  /** A microtask lets one tick's callers share a round, and keeps a round from starting inside a commit. */
   #beginSoon(): void {
     if (this.#beginsSoon || this.pending > 0 || this.#waiting.length === 0) return;
     this.#beginsSoon = true;
     queueMicrotask(() => {
       this.#beginsSoon = false;
-      // Asked for while a round began: one of it was done at once, and others were not.
+      // This may have been scheduled during a round, some of whose batches are still pending.
       if (this.pending === 0) this.#round();
     });
   }
@@ -75,7 +75,7 @@ export class Changes {
       this.#run(batch);
     }
     this.#waiting.splice(0, count);
-    // When all of them were refused.
+    // Needed when every batch was rejected, since no commit will start the next round.
     this.#beginSoon();
   }
 
@@ -111,7 +111,7 @@ export class Changes {
         lose,
       });
     } catch (caught) {
-      // The journal closed underneath.
+      // The journal has closed.
       lose(BrokerError.from(caught));
     }
   }
@@ -130,7 +130,7 @@ export class Changes {
       pipeline.append(main, true, operation);
       return;
     }
-    // Nothing to write, as when all of it lives in memory only: done as soon as what came before it is.
+    // Nothing to write, as for non-durable queues. The batch completes after the entries before it.
     main.abandon();
     pipeline.afterPending(operation);
   }

@@ -1,7 +1,7 @@
 import { notOwner, type Tenure } from '../ports/tenure.js';
 import type { RegistryEntry, RegistryIndex, RegistryView } from './types.js';
 
-/** The registry of an owner: while the tenure is not held, another node may have changed what is read here. */
+/** A leader's registry. Reads fail while leadership is in doubt, since another node may have changed it. */
 export class OwnedRegistry implements RegistryView {
   readonly #registry: RegistryView;
   readonly #tenure: Tenure;
@@ -36,7 +36,7 @@ export class OwnedRegistry implements RegistryView {
     return this.#registry.count(kind);
   }
 
-  /** Watchers hear of what was committed, which only an owner does. */
+  /** Needs no check: watchers see only commits, and only a leader can commit. */
   watch(kind: string, seen: (key: string, entry: RegistryEntry | undefined) => void): () => void {
     return this.#registry.watch(kind, seen);
   }

@@ -2,7 +2,7 @@ import { SortedKeys } from '../../base/sorted-keys.js';
 import { GroupedKeys } from './grouped-keys.js';
 import type { RegistryEntry, RegistryIndex, RegistryView } from './types.js';
 
-/** What an entry takes beside its value, and how many times as large as its JSON a value is in memory. */
+/** Memory overhead per entry, and the ratio of a value's memory to the length of its JSON. */
 const ENTRY_BYTES = 256;
 const VALUE_FACTOR = 3;
 
@@ -15,7 +15,7 @@ class Kind {
   readonly indexes = new Map<RegistryIndex, GroupedKeys>();
 }
 
-/** The connectors' resources in memory: what committed changes made of them. */
+/** The committed state of the connectors' resources, in memory. */
 export class RegistryStore implements RegistryView {
   readonly #kinds = new Map<string, Kind>();
   readonly #watchers = new Map<string, Set<Seen>>();
@@ -29,7 +29,7 @@ export class RegistryStore implements RegistryView {
   }
 
   get<T>(kind: string, key: string): RegistryEntry<T> | undefined {
-    // The kind's owner is the only writer of it and knows its type.
+    // Only the connector that defines a kind writes it, and it knows the type.
     return this.#kinds.get(kind)?.entries.get(key) as RegistryEntry<T> | undefined;
   }
 
@@ -97,7 +97,7 @@ export class RegistryStore implements RegistryView {
     this.#sizes.delete(entry);
   }
 
-  /** Tells the watchers of a key's kind what it holds now. `failed` hears of watchers that threw. */
+  /** Calls the kind's watchers with the key's current entry. `failed` gets any error that they throw. */
   notify(kind: string, key: string, failed: (caught: unknown) => void): void {
     for (const seen of [...(this.#watchers.get(kind) ?? [])]) {
       try {

@@ -3,8 +3,8 @@ import type { Channels } from '../queue/channels.js';
 import type { Change } from './types.js';
 
 /**
- * What the batches of one round touch. Two that touch nothing in common come to the same in any order, so the second may be checked
- * before the first is durable.
+ * The keys and channels that the batches of one round touch. Batches with none in common give the same result
+ * in any order, so the second may be checked before the first is durable.
  */
 export class Touched {
   readonly #channels: Channels;
@@ -15,10 +15,10 @@ export class Touched {
     this.#channels = channels;
   }
 
-  /** Adds what a batch touches, and says so; or adds nothing when some of it is touched already. */
+  /** Adds what a batch touches. Returns false, and adds nothing, if it overlaps an earlier batch. */
   add(changes: readonly Change[]): boolean {
     if (this.#everything) return false;
-    // What a name stands for hangs on all aliases, and whether it may be one on all channels.
+    // An alias change runs alone: it can affect any name, and its validity depends on all channels.
     if (changes.some(({ do: kind }) => kind === 'set-alias' || kind === 'remove-alias')) {
       if (this.#names.size > 0) return false;
       this.#everything = true;
@@ -43,7 +43,7 @@ export class Touched {
     }
   }
 
-  /** A queue goes with its sub-channels: they are one thing, however they are called. */
+  /** A queue, its aliases and its message groups all count as one name. */
   #baseOf(name: ChannelName): ChannelName {
     return this.#channels.find(name)?.family.base.name ?? this.#channels.resolve(name);
   }

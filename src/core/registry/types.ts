@@ -3,16 +3,16 @@ import type { LogSettings } from '../log/types.js';
 import type { Site } from '../ports/placement.js';
 import type { QueueSettings } from '../queue/types.js';
 
-/** A connector's own resource (an SQS queue, a topic, an exchange): JSON value under a kind and key, with a version. */
+/** A connector's resource, such as a queue, topic or exchange: versioned JSON under a kind and a key. */
 export interface RegistryEntry<T = unknown> {
   readonly kind: string;
   readonly key: string;
   readonly value: T;
-  /** 1 at creation, +1 a write. */
+  /** Starts at 1 and rises by 1 with each write. */
   readonly version: number;
 }
 
-/** `expected`: compare-and-set. 0 = must not exist, n = must be at this version, absent = whatever is there. */
+/** `expected` is a compare-and-set: 0 = must not exist, n = must be at version n, absent = no check. */
 export type Change =
   | {
       readonly do: 'put';
@@ -22,19 +22,19 @@ export type Change =
       readonly expected?: number;
     }
   | { readonly do: 'remove'; readonly kind: string; readonly key: string; readonly expected?: number }
-  /** Makes a queue; `ifMissing` leaves an existing one (and its settings) alone, else it is `already-exists`. */
+  /** Creates a queue. An existing one fails with `already-exists`, or with `ifMissing` is left unchanged. */
   | {
       readonly do: 'create-queue';
       readonly channel: ChannelName;
       readonly settings?: Partial<QueueSettings>;
       readonly ifMissing?: boolean;
-      /** In a cluster with several partitions: which one it is to share. Absent: one of the emptiest. */
+      /** With several partitions: whose partition it is to share. Absent: one of the emptiest. */
       readonly at?: Site;
     }
   | { readonly do: 'update-queue'; readonly channel: ChannelName; readonly settings: Partial<QueueSettings> }
   /**
-   * Deletes the queue, its sub-channels and all messages. A missing one is fine. `ifEmpty`: refused (`precondition`) while messages are
-   * ready or on their way in, and always for a queue of another partition than home: who needs it makes the queue `at` home.
+   * Deletes the queue with its groups and messages, if it exists. `ifEmpty` fails with `precondition` while
+   * messages are ready or pending, and always outside the controller partition: use `at: 'home'`.
    */
   | { readonly do: 'delete-queue'; readonly channel: ChannelName; readonly ifEmpty?: boolean }
   | {
@@ -46,7 +46,7 @@ export type Change =
     }
   | { readonly do: 'update-log'; readonly channel: ChannelName; readonly settings: Partial<LogSettings> }
   | { readonly do: 'delete-log'; readonly channel: ChannelName }
-  /** `alias` becomes another name of `channel`. Refused while `alias` is a channel of its own, and with `keep` while it names another one. */
+  /** Makes `alias` a name of `channel`. Fails if it is a channel, or with `keep` an alias of another one. */
   | {
       readonly do: 'set-alias';
       readonly alias: ChannelName;
@@ -69,9 +69,9 @@ export interface RegistryView {
   list<T>(kind: string): readonly RegistryEntry<T>[];
   /** The entries whose keys start with `prefix` and are not below `from`, by key. Read them before the next `await`. */
   scan<T>(kind: string, from: string, prefix?: string): Iterable<RegistryEntry<T>>;
-  /** Likewise the entries of one group of an index. */
+  /** Like `scan`, for one group of an index. */
   scanGroup<T>(index: RegistryIndex, group: string, from?: string): Iterable<RegistryEntry<T>>;
   count(kind: string): number;
-  /** Called after each committed write of the kind, also another node's. Value undefined = removed. Returns the un-watch. */
+  /** Reports each committed write of the kind on any node (undefined = removed). Returns the unsubscribe. */
   watch(kind: string, seen: (key: string, entry: RegistryEntry | undefined) => void): () => void;
 }
