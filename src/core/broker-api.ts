@@ -115,8 +115,7 @@ export interface Broker {
   /** All aliases, or only those that are called `name` or point to it. */
   aliases(name?: ChannelName): readonly Alias[];
 
-  // Connector hooks
-  // ------------------------------------------------------------------------------------------
+  // Connector hooks -----------------------------------------------------------------------------------------
   registerTranslator(protocol: string, translator: Translator): void;
   registerRouter(scheme: string, router: DeadLetterRouter): void;
 }
