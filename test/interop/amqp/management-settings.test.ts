@@ -25,7 +25,9 @@ describe('the firehose', () => {
     const traces: ConsumeMessage[] = [];
     await channel.assertQueue('traces');
     await channel.bindQueue('traces', 'amq.rabbitmq.trace', '#');
-    await channel.consume('traces', (message) => void (message && traces.push(message)), { noAck: true });
+    await channel.consume('traces', (message) => void traces.push(message as ConsumeMessage), {
+      noAck: true,
+    });
     await call(server, 'PUT', 'vhosts/%2F', { tracing: true });
     return { server, channel, traces };
   }

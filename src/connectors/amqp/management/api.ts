@@ -1,7 +1,7 @@
 import type { Table } from '../../kit/shapes/read.js';
 import type { Identity } from '../access/access-policy.js';
 import type { LocalAccess } from '../access/local-access.js';
-import { recount } from '../channel/operations/remote-queue.js';
+import { recount } from '../channel/remote-queue.js';
 import type { ConnectionInfo } from '../connection/connection-info.js';
 import type { ConnectionContext } from '../connection/context.js';
 import type { Binding } from '../topology/types.js';

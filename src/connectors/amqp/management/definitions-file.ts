@@ -115,6 +115,7 @@ export function readDefinitions(body: Buffer): DefinitionsFile {
 export async function uploadedFile(body: Buffer, contentType = ''): Promise<Buffer> {
   if (!/^multipart\/form-data/i.test(contentType)) return body;
   const form = new Response(body, { headers: { 'content-type': contentType } });
+  // eslint-disable-next-line @typescript-eslint/no-deprecated -- it is discouraged because it buffers, and this body is in memory already
   const file = (await form.formData().catch(() => undefined))?.get('file') ?? undefined;
   if (file === undefined) throw refusal("the request is not a form with a field named 'file'");
   return typeof file === 'string' ? Buffer.from(file) : Buffer.from(await file.arrayBuffer());

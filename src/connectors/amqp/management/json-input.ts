@@ -49,7 +49,10 @@ export const flagOr = (fallback: boolean) =>
     v.transform((value) => String(value) === 'true'),
   );
 export const wholeNumber = v.pipe(
-  v.custom((value) => typeof value !== 'object' && /^\d{1,16}$/.test(String(value)), 'is not a whole number'),
+  v.custom(
+    (value) => (typeof value === 'string' || typeof value === 'number') && /^\d{1,16}$/.test(String(value)),
+    'is not a whole number',
+  ),
   v.transform(Number),
 );
 

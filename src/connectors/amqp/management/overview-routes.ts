@@ -1,6 +1,6 @@
 import { EXCHANGE_TYPES } from '../topology/types.js';
 import type { Vhost } from '../topology/vhost.js';
-import { requirePermission } from '../channel/operations/access.js';
+import { requirePermission } from '../channel/checks.js';
 import type { Api } from './api.js';
 import { declareQueue } from './declarations.js';
 import { failed, healthRoutes, protocolOf } from './health-routes.js';

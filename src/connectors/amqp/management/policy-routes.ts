@@ -101,7 +101,11 @@ const POLICY = v.object({
   ),
   priority: v.pipe(
     v.nullish(
-      v.custom((value) => typeof value !== 'object' && /^-?\d{1,16}$/.test(String(value)), wrongPriority),
+      v.custom(
+        (value) =>
+          (typeof value === 'string' || typeof value === 'number') && /^-?\d{1,16}$/.test(String(value)),
+        wrongPriority,
+      ),
       0,
     ),
     v.transform(Number),

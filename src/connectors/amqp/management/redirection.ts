@@ -1,6 +1,6 @@
 import type { AccessPolicy, Identity } from '../access/access-policy.js';
 import { FREE_ACCESS } from '../access/access-policy.js';
-import { requireAnyQueue, requirePermission } from '../channel/operations/access.js';
+import { requireAnyQueue, requirePermission } from '../channel/checks.js';
 import type { ChannelHost } from '../channel/host.js';
 import type { Policy } from '../topology/policy-set.js';
 import { PolicySet } from '../topology/policy-set.js';

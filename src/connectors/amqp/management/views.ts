@@ -2,7 +2,7 @@ import { integerOf, isAtLeastOnce } from '../mapping/queue-arguments.js';
 import type { ConnectionContext } from '../connection/context.js';
 import type { ConnectionInfo } from '../connection/connection-info.js';
 import type { AmqpChannel } from '../channel/amqp-channel.js';
-import type { Consumer } from '../channel/consumer.js';
+import type { Consumer } from '../channel/consuming/consumer.js';
 import { tableToJson } from '../mapping/json-headers.js';
 import { bindingKey } from '../topology/records.js';
 import type { Binding, Exchange, Queue } from '../topology/types.js';
