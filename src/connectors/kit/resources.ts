@@ -160,6 +160,7 @@ export function rejectGroups(what: string, { groupId, deduplicationId }: TopicMe
 }
 
 /** The reading half of a collection whose resources are the registry's entries of one kind, with their keys as ids. */
+// eslint-disable-next-line @typescript-eslint/no-unnecessary-type-parameters -- as in `RegistryView`, the caller names the type of its records
 export function registryCollection<T>(
   registry: RegistryView,
   registryKind: string,
