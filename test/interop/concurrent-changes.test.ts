@@ -189,6 +189,18 @@ describe('simultaneous AMQP calls', { timeout: TIMEOUT_MS }, () => {
     expect(await call('GET', 'queues/%2F/busy')).toMatchObject({ policy: `p${CALLS - 1}` });
   });
 
+  it('set different limits of one virtual host', async () => {
+    await atOnce(() => call('PUT', 'vhosts/limited', {}));
+    await Promise.all(
+      ['max-queues', 'max-connections'].map((name) =>
+        call('PUT', `vhost-limits/limited/${name}`, { value: 5 }),
+      ),
+    );
+    expect(await call('GET', 'vhost-limits/limited')).toMatchObject([
+      { value: { 'max-queues': 5, 'max-connections': 5 } },
+    ]);
+  });
+
   it('create users with permissions', async () => {
     await atOnce(async (i) => {
       await call('PUT', `users/user${i}`, { password: 'secret', tags: '' });

@@ -1,5 +1,6 @@
 import { percentEncode } from '../../../base/percent.js';
 import type { Broker } from '../../../core/broker-api.js';
+import { retryOnConflict } from '../../../core/registry/conflicts.js';
 import type { RegistryEntry } from '../../../core/registry/types.js';
 import { ReplyError } from '../wire/reply.js';
 
@@ -76,16 +77,26 @@ export class Limits {
     return this.#records[kind].get(percentEncode(name));
   }
 
-  /** Other bounds for one; without any, it is forgotten. */
-  async put(kind: LimitKind, name: string, values: LimitsRecord['values']): Promise<void> {
-    const key = percentEncode(name);
-    const registryKind = REGISTRY_KINDS[kind];
-    if (Object.keys(values).length > 0) {
-      const value: LimitsRecord = { of: name, values };
-      await this.#broker.change([{ do: 'put', kind: registryKind, key, value }]);
-    } else if (this.#records[kind].has(key)) {
-      await this.#broker.change([{ do: 'remove', kind: registryKind, key }]);
-    }
+  /** Replaces all limits of a virtual host or a user. */
+  put(kind: LimitKind, name: string, values: LimitsRecord['values']): Promise<void> {
+    return this.update(kind, name, () => values);
+  }
+
+  /** Changes the limits without losing a concurrent change. A record without limits is removed. */
+  update(
+    kind: LimitKind,
+    name: string,
+    change: (values: LimitsRecord['values']) => LimitsRecord['values'],
+  ): Promise<void> {
+    const place = { kind: REGISTRY_KINDS[kind], key: percentEncode(name) };
+    return retryOnConflict(this.#broker, async () => {
+      const entry = this.#broker.registry.get<LimitsRecord>(place.kind, place.key);
+      const expected = entry?.version ?? 0;
+      const value: LimitsRecord = { of: name, values: change(entry?.value.values ?? {}) };
+      if (Object.keys(value.values).length > 0)
+        await this.#broker.change([{ do: 'put', ...place, value, expected }]);
+      else if (entry !== undefined) await this.#broker.change([{ do: 'remove', ...place, expected }]);
+    });
   }
 
   /** 530 when the virtual host or the user has as many connections as it may. */

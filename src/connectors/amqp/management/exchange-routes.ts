@@ -107,7 +107,8 @@ async function publish(api: Api, call: ApiCall): Promise<ApiAnswer> {
   const encoding = given.payload_encoding;
   if (encoding !== 'string' && encoding !== 'base64') throw badRequest(`unsupported encoding: ${encoding}`);
   const body = Buffer.from(given.payload, encoding === 'base64' ? 'base64' : 'utf8');
-  if (body.length > api.context.config.maxMessageSize) throw badRequest('the payload is too large');
+  if (body.length > api.context.config.maxMessageSize)
+    throw badRequest('the payload is too large: see CONNECTORS_AMQP_MAX_MESSAGE_SIZE');
   const outcome = await api
     .client(vhost, call.identity)
     .publish(name, given.routing_key, propertiesOf(given.properties), body);

@@ -32,14 +32,15 @@ function routesOf(api: Api, kind: LimitKind): readonly Route[] {
       const [, limit = ''] = call.parameters;
       const of = named(call);
       const value = limitValues(kind, { [limit]: call.body['value'] });
-      await limits.put(kind, of, { ...limits.of(kind, of)?.values, ...value });
+      await limits.update(kind, of, (values) => ({ ...values, ...value }));
       return {};
     }),
     adminRoute('DELETE', `${kind}-limits/:/:`, async (call) => {
       const [, limit = ''] = call.parameters;
       const of = named(call);
-      const rest = Object.entries(limits.of(kind, of)?.values ?? {}).filter(([name]) => name !== limit);
-      await limits.put(kind, of, Object.fromEntries(rest));
+      await limits.update(kind, of, (values) =>
+        Object.fromEntries(Object.entries(values).filter(([name]) => name !== limit)),
+      );
       return {};
     }),
   ];
