@@ -14,10 +14,10 @@ function recordingStream(serverVersion: string | undefined, isReplicated = true)
     mayDiffer: isReplicated,
     publish: (_subject, _payload, { lastSeq }) =>
       record(lastSeq === undefined ? 'publish' : 'publish if last'),
-    purge: async () => void (await record('purge')),
+    purge: () => record('purge').then(() => undefined),
     find: (_subject, seq) => Promise.resolve(seq === 1 ? stored : undefined),
     get: () => Promise.resolve(stored),
-    remove: async () => void (await record('delete')),
+    remove: () => record('delete').then(() => undefined),
   } satisfies Partial<ServerStream>;
   return { calls, server, stream: withWorkarounds(server as unknown as ServerStream, new ManualClock()) };
 }
