@@ -46,7 +46,9 @@ function readCounts(list: number[], reader: ProtobufReader, tag: number): readon
 }
 
 export function readEntry(before: ReadonlyMap<string, string>, reader: ProtobufReader): Map<string, string> {
-  return reader.stringMapEntry(before === NO_MAP ? new Map() : (before as Map<string, string>));
+  return reader.stringMapEntry(
+    before === NO_MAP ? new Map<string, string>() : (before as Map<string, string>),
+  );
 }
 
 export function readNested(type: Nested, before: Values | undefined, reader: ProtobufReader): Values {
