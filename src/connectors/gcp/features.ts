@@ -5,11 +5,11 @@ import { checkPush } from './push/push-endpoint.js';
 import { PushWorkers } from './push/push-workers.js';
 import { TokenSigner } from './push/token-signer.js';
 import type { Page } from './rest/gateway.js';
-import { schemaOperations } from './schemas/operations.js';
+import { SCHEMA_OPERATIONS } from './schemas/operations/index.js';
 import { SchemaStore } from './schemas/schema-store.js';
 import { checkTopicSchema, validatePublished } from './schemas/topic-schemas.js';
 import type { GcpServices } from './services.js';
-import { transformOperations } from './transforms/operations.js';
+import { TRANSFORM_OPERATIONS } from './transforms/operations/index.js';
 import { Sandbox } from './transforms/sandbox.js';
 import { checkTransforms } from './transforms/transform-check.js';
 import { transformDelivered, transformPublished } from './transforms/transform-steps.js';
@@ -40,12 +40,12 @@ export class Features {
 
   /** google.pubsub.v1.SchemaService. */
   schemaHandlers(services: GcpServices): ServiceHandlers {
-    return unaryHandlers(services, 'schema', schemaOperations({ ...services, schemas: this.#schemas }));
+    return unaryHandlers({ ...services, schemas: this.#schemas }, 'schema', SCHEMA_OPERATIONS);
   }
 
   /** polymq.pubsub.v1.MessageTransformService. */
   transformHandlers(services: GcpServices): ServiceHandlers {
-    return unaryHandlers(services, 'transform', transformOperations(services, this.#sandbox));
+    return unaryHandlers({ ...services, sandbox: this.#sandbox }, 'transform', TRANSFORM_OPERATIONS);
   }
 
   /** Documents beside the API. `scheme` is that of the listener. */

@@ -31,23 +31,22 @@ import { noExtensions } from './extensions.js';
 import { Features } from './features.js';
 import { MessageIdBlocks } from './message-id-blocks.js';
 import { MessageIds } from './message-ids.js';
-import { iamOperations } from './iam/operations.js';
+import { IAM_OPERATIONS } from './iam/operations/index.js';
 import { GCP_PROTOCOL, translateOrigin } from './message-mapping.js';
-import { publisherOperations } from './publisher/operations.js';
-import { AllOperationFigures } from './operation-figures.js';
+import { PUBLISHER_OPERATIONS } from './publisher/operations/index.js';
+import { AllOperationStats } from './operation-stats.js';
 import { Catalog } from './registry/catalog.js';
 import type { RestService } from './rest/gateway.js';
 import { RestServer } from './rest/rest-server.js';
 import { Snapshots } from './registry/snapshots.js';
 import { DEAD_LETTER_SCHEME } from './registry/subscription-rules.js';
 import type { GcpServices } from './services.js';
-import { GCP_ROUTING } from './sites.js';
+import { GCP_ROUTING } from './routing.js';
 import { deadLetterRouter } from './subscriber/dead-letter-router.js';
-import { subscriberOperations } from './subscriber/operations.js';
-import { streamingPull } from './subscriber/streaming-pull.js';
+import { SUBSCRIBER_OPERATIONS, SUBSCRIBER_STREAMS } from './subscriber/operations/index.js';
 import { Subscriptions } from './subscriber/subscriptions.js';
-import { unaryHandlers } from './unary.js';
-import { Upkeep } from './upkeep.js';
+import { streamHandlers, unaryHandlers } from './unary.js';
+import { Cleanup } from './cleanup.js';
 import { IAMPolicy } from './wire/gen/google/iam/v1/iam_policy_pb.js';
 import { Publisher, Subscriber } from './wire/gen/google/pubsub/v1/pubsub_pb.js';
 import { SchemaService } from './wire/gen/google/pubsub/v1/schema_pb.js';
@@ -78,7 +77,7 @@ class GcpConnector implements Connector {
   readonly #served: (RestService & { readonly definition: ServiceDefinition })[] = [];
   readonly #rest: RestServer;
   readonly #routed: RoutedCalls;
-  readonly #upkeep: Upkeep;
+  readonly #cleanup: Cleanup;
   /** What ends each open stream of reflection. */
   readonly #reflections = new Set<() => void>();
   #addresses: Promise<readonly Address[]> | undefined;
@@ -105,10 +104,10 @@ class GcpConnector implements Connector {
       subscriptions,
       messageIds: placement === undefined ? new MessageIds(clock, ids) : new MessageIdBlocks(broker, clock),
       counters: { calls: 0, errors: 0, published: 0, delivered: 0, acknowledged: 0 },
-      figures: new AllOperationFigures(),
+      stats: new AllOperationStats(),
     };
     this.#features = new Features(this.#services, log);
-    this.#upkeep = new Upkeep(this.#services);
+    this.#cleanup = new Cleanup(this.#services);
     this.#routed = new RoutedCalls({
       context,
       name: this.name,
@@ -120,12 +119,12 @@ class GcpConnector implements Connector {
     catalog.open();
     // What an operation needs is asked for before it runs, by the names in its request.
     context.gate.describe('gcp.', () => []);
-    this.#serve(Publisher, (services) => unaryHandlers(services, 'publisher', publisherOperations(services)));
+    this.#serve(Publisher, (services) => unaryHandlers(services, 'publisher', PUBLISHER_OPERATIONS));
     this.#serve(Subscriber, (services) => ({
-      ...unaryHandlers(services, 'subscriber', subscriberOperations(services)),
-      streamingPull: streamingPull(services),
+      ...unaryHandlers(services, 'subscriber', SUBSCRIBER_OPERATIONS),
+      ...streamHandlers(services, SUBSCRIBER_STREAMS),
     }));
-    this.#serve(IAMPolicy, (services) => unaryHandlers(services, 'iam', iamOperations(services)));
+    this.#serve(IAMPolicy, (services) => unaryHandlers(services, 'iam', IAM_OPERATIONS));
     this.#serve(SchemaService, (services) => this.#features.schemaHandlers(services));
     this.#serve(MessageTransformService, (services) => this.#features.transformHandlers(services));
     this.#rest = new RestServer({
@@ -197,7 +196,7 @@ class GcpConnector implements Connector {
 
   async lead(): Promise<void> {
     await applyDeclarations(await this.loadResources(), declarationsOf(this.#services.config));
-    this.#upkeep.lead();
+    this.#cleanup.lead();
   }
 
   admit(_listener: string, socket: Socket): void {
@@ -217,7 +216,7 @@ class GcpConnector implements Connector {
 
   async stop(): Promise<void> {
     this.#unwatch?.();
-    await this.#upkeep.stop();
+    await this.#cleanup.stop();
     this.#services.subscriptions.endWaits();
     this.#routed.stop();
     this.#services.subscriptions.stop();
@@ -262,7 +261,7 @@ class GcpConnector implements Connector {
 
   /** Metrics under the names that KubeMQ gives them. */
   #families(): readonly MetricFamily[] {
-    const { catalog, figures, placement, snapshots, subscriptions } = this.#services;
+    const { catalog, stats, placement, snapshots, subscriptions } = this.#services;
     const features = this.#features.counters();
     const gauge = (name: string, help: string, value: number): MetricFamily => ({
       name: `kubemq_pubsub_${name}`,
@@ -272,7 +271,7 @@ class GcpConnector implements Connector {
     });
     const results = { ack: 'acknowledged', nack: 'refused', error: 'failed' } as const;
     return [
-      ...figures.families(),
+      ...stats.families(),
       {
         name: 'kubemq_pubsub_push_deliveries_total',
         help: 'Number of requests to push endpoints, by result.',
@@ -301,14 +300,14 @@ class GcpConnector implements Connector {
     this.#unwatch = placement?.watch(() => {
       subscriptions.placed(placement);
       this.#features.placed();
-      this.#upkeep.placed();
+      this.#cleanup.placed();
       messageIds.prepare?.();
     });
     // Dead letters cannot wait for ids.
     messageIds.prepare?.();
     await this.#routed.start();
     const port = await this.#listener.listen();
-    this.#upkeep.start();
+    this.#cleanup.start();
     this.#features.start();
     const { host, log } = this.#context;
     // Tools that wait for Google's emulator look for these words.

@@ -7,7 +7,7 @@ import type { Placement } from '../../core/ports/placement.js';
 import type { GcpConfig } from './config.js';
 import type { Extensions } from './extensions.js';
 import type { MessageIdSource } from './message-ids.js';
-import type { AllOperationFigures } from './operation-figures.js';
+import type { AllOperationStats } from './operation-stats.js';
 import type { Catalog } from './registry/catalog.js';
 import type { Snapshots } from './registry/snapshots.js';
 import type { Subscriptions } from './subscriber/subscriptions.js';
@@ -38,5 +38,5 @@ export interface GcpServices {
   readonly subscriptions: Subscriptions;
   readonly messageIds: MessageIdSource;
   readonly counters: GcpCounters;
-  readonly figures: AllOperationFigures;
+  readonly stats: AllOperationStats;
 }

@@ -4,17 +4,17 @@ import { ManualClock } from '../../../src/base/clock.js';
 import { silentLog } from '../../../src/base/log.js';
 import { gcpConfigSchema, type GcpConfig } from '../../../src/connectors/gcp/config.js';
 import { noExtensions } from '../../../src/connectors/gcp/extensions.js';
-import { iamOperations } from '../../../src/connectors/gcp/iam/operations.js';
+import { IAM_OPERATIONS } from '../../../src/connectors/gcp/iam/operations/index.js';
 import { MessageIds } from '../../../src/connectors/gcp/message-ids.js';
 import { GCP_PROTOCOL, translateOrigin } from '../../../src/connectors/gcp/message-mapping.js';
-import { AllOperationFigures } from '../../../src/connectors/gcp/operation-figures.js';
-import { publisherOperations } from '../../../src/connectors/gcp/publisher/operations.js';
+import { AllOperationStats } from '../../../src/connectors/gcp/operation-stats.js';
+import { PUBLISHER_OPERATIONS } from '../../../src/connectors/gcp/publisher/operations/index.js';
 import { Catalog } from '../../../src/connectors/gcp/registry/catalog.js';
 import { Snapshots } from '../../../src/connectors/gcp/registry/snapshots.js';
 import { DEAD_LETTER_SCHEME } from '../../../src/connectors/gcp/registry/subscription-rules.js';
 import type { GcpServices } from '../../../src/connectors/gcp/services.js';
 import { deadLetterRouter } from '../../../src/connectors/gcp/subscriber/dead-letter-router.js';
-import { subscriberOperations } from '../../../src/connectors/gcp/subscriber/operations.js';
+import { SUBSCRIBER_OPERATIONS } from '../../../src/connectors/gcp/subscriber/operations/index.js';
 import { Subscriptions } from '../../../src/connectors/gcp/subscriber/subscriptions.js';
 import type { Operations } from '../../../src/connectors/gcp/unary.js';
 import * as pubsub from '../../../src/connectors/gcp/wire/gen/google/pubsub/v1/pubsub_pb.js';
@@ -31,6 +31,8 @@ import {
 export const topicName = (id: string): string => `projects/p/topics/${id}`;
 export const subscriptionName = (id: string): string => `projects/p/subscriptions/${id}`;
 export const snapshotName = (id: string): string => `projects/p/snapshots/${id}`;
+
+const OPERATIONS: Operations = { ...PUBLISHER_OPERATIONS, ...SUBSCRIBER_OPERATIONS, ...IAM_OPERATIONS };
 
 /** Small, so that tests cross extents. */
 const EXTENT_BYTES = 16 * 1024;
@@ -54,7 +56,6 @@ export class World {
   broker!: OpenBroker;
   services!: GcpServices;
   #journal: MemoryJournal | undefined;
-  #operations!: Operations;
   readonly #config: Partial<GcpConfig>;
   readonly #limits: Partial<CoreLimits>;
 
@@ -93,16 +94,11 @@ export class World {
       subscriptions: new Subscriptions({ broker, clock, catalog, config }),
       messageIds: new MessageIds(clock, ids),
       counters: { calls: 0, errors: 0, published: 0, delivered: 0, acknowledged: 0 },
-      figures: new AllOperationFigures(),
+      stats: new AllOperationStats(),
     };
     broker.registerTranslator(GCP_PROTOCOL, translateOrigin);
     broker.registerRouter(DEAD_LETTER_SCHEME, deadLetterRouter(this.services));
     catalog.open();
-    this.#operations = {
-      ...publisherOperations(this.services),
-      ...subscriberOperations(this.services),
-      ...iamOperations(this.services),
-    };
     return this;
   }
 
@@ -123,10 +119,10 @@ export class World {
     request: unknown,
     metadata: Record<string, string> = {},
   ): Promise<T> {
-    const operation = this.#operations[method] as ((request: unknown, call: unknown) => unknown) | undefined;
+    const operation = OPERATIONS[method];
     if (operation === undefined) throw new Error(`no method ${method}`);
     const call = { metadata: { get: (name: string) => metadata[name] }, on: () => undefined };
-    return (await operation(request, call)) as T;
+    return (await operation(this.services, request as never, call)) as T;
   }
 
   async topic(id: string, more: Init<'TopicSchema'> = {}): Promise<pubsub.Topic> {

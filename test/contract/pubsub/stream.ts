@@ -1,5 +1,5 @@
 import { create, fromBinary, toBinary, type MessageInitShape } from '@bufbuild/protobuf';
-import { streamingPull } from '../../../src/connectors/gcp/subscriber/streaming-pull.js';
+import { streamingPull } from '../../../src/connectors/gcp/subscriber/operations/streaming-pull.js';
 import * as pubsub from '../../../src/connectors/gcp/wire/gen/google/pubsub/v1/pubsub_pb.js';
 import { HOT_CODECS } from '../../../src/connectors/gcp/wire/hot-codecs.js';
 import { subscriptionName, type World } from './fixture.js';
@@ -15,7 +15,7 @@ export class Stream {
   readonly unread: (() => void)[] = [];
 
   constructor(world: World, subscription: string, more: Fields = {}, reads = true) {
-    streamingPull(world.services)({
+    streamingPull(world.services, {
       on: (event: string, listener: (message?: unknown) => void) => this.#listeners.set(event, listener),
       write: (bytes: Uint8Array, accepted?: () => void) => {
         this.responses.push(fromBinary(pubsub.StreamingPullResponseSchema, bytes));

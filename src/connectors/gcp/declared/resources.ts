@@ -22,11 +22,11 @@ import { requireAccess } from '../access.js';
 import type { GcpConfig } from '../config.js';
 import { invalidArgument } from '../errors.js';
 import { brokerErrorOf, publishForAdmin } from '../publisher/admin-publish.js';
-import { publisherOperations } from '../publisher/operations.js';
+import { PUBLISHER_OPERATIONS } from '../publisher/operations/index.js';
 import { parseResourceName, resourceName, type Collection } from '../resource-names.js';
 import { gcpResources } from '../resources.js';
 import type { GcpServices } from '../services.js';
-import { subscriberOperations } from '../subscriber/operations.js';
+import { SUBSCRIBER_OPERATIONS } from '../subscriber/operations/index.js';
 import { SubscriptionSchema, TopicSchema } from '../wire/gen/google/pubsub/v1/pubsub_pb.js';
 import { subscriptionDefinition, topicDefinition } from './schema.js';
 
@@ -87,9 +87,8 @@ function operationsOf(servicesOf: ServicesOf, api: Api): ResourceOperations<Decl
   const field = noun.toLowerCase();
   const call = async ({ client }: Actor, method: string, request: object): Promise<unknown> => {
     if (client !== undefined) requireAccess(client, method, request);
-    const services = servicesOf(client);
-    const operation = { ...publisherOperations(services), ...subscriberOperations(services) }[method];
-    return operation?.(request as never, { on: () => undefined });
+    const operation = PUBLISHER_OPERATIONS[method] ?? SUBSCRIBER_OPERATIONS[method];
+    return operation?.(servicesOf(client), request as never, { on: () => undefined });
   };
   return {
     schema,

@@ -9,7 +9,7 @@ import { resourceName } from '../resource-names.js';
 import type { GcpServices } from '../services.js';
 import { PublishRequestSchema, PublishResponseSchema } from '../wire/gen/google/pubsub/v1/pubsub_pb.js';
 import { decodePublishRequest } from '../wire/publish.js';
-import { publish } from './publish.js';
+import { publish } from './operations/publish.js';
 
 /** Topic ids are global, so any valid project name will do. */
 const PROJECT = 'polymq';
@@ -69,7 +69,7 @@ async function callPublish(
 ): Promise<readonly string[]> {
   const request = create(PublishRequestSchema, { topic, messages: batch.map(pubsubMessageOf) });
   const view = decodePublishRequest(toBinary(PublishRequestSchema, request));
-  const response = await publish(services)(view, { on: () => undefined });
+  const response = await publish(services, view);
   return fromBinary(PublishResponseSchema, response).messageIds;
 }
 

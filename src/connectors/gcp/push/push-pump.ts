@@ -4,7 +4,7 @@ import type { Log } from '../../../base/log.js';
 import { BrokerError } from '../../../core/errors.js';
 import type { Consumer, Delivery, Settlement } from '../../../core/queue/types.js';
 import type { OutgoingHttp, PostOutcome } from '../../kit/outgoing/http-client.js';
-import { handOver, refusalOf } from '../hand-over.js';
+import { prepareDelivery, refusalOf } from '../prepare-delivery.js';
 import type { SubscriptionInfo } from '../registry/records.js';
 import { subscriptionChannel } from '../resource-names.js';
 import type { GcpServices } from '../services.js';
@@ -171,7 +171,7 @@ export class PushPump {
   async #deliver(delivery: Delivery, era: number): Promise<void> {
     const { services, counters } = this.#context;
     const info = this.#info;
-    const handed = await handOver(services, info, delivery);
+    const handed = await prepareDelivery(services, info, delivery);
     if (handed === 'drop' || handed === 'refuse') {
       // Its transform decided: that tells nothing of the endpoint.
       this.#window.abandoned();

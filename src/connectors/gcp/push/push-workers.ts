@@ -5,7 +5,7 @@ import { OutgoingHttp } from '../../kit/outgoing/http-client.js';
 import type { SubscriptionInfo } from '../registry/records.js';
 import type { GcpServices } from '../services.js';
 import { isHeldByTransforms } from '../transforms/transforms-off.js';
-import { subscriptionSite } from '../sites.js';
+import { subscriptionTarget } from '../routing.js';
 import { isPush } from './push-endpoint.js';
 import { PushPump, type PushContext, type PushCounters } from './push-pump.js';
 import { PUSH_LIMITS } from './limits.js';
@@ -93,14 +93,14 @@ export class PushWorkers {
       info !== undefined &&
       isPush(info.resource) &&
       !isHeldByTransforms(this.#services.config, info) &&
-      placement?.owns(subscriptionSite(id)) !== false;
+      placement?.owns(subscriptionTarget(id)) !== false;
     if (running !== undefined && isOurs && isSame) {
       running.pump.info = info;
       return;
     }
     // What is under way of a subscription that only changed to pull, or its node, may end; of one that is gone it need not.
     if (running !== undefined) this.#end(id, running.pump, info !== undefined && isSame);
-    if (!isOurs || placement?.isHere(subscriptionSite(id)) === false) return;
+    if (!isOurs || placement?.isHere(subscriptionTarget(id)) === false) return;
     const { createdAt } = info.record;
     this.#pumps.set(id, { pump: new PushPump(this.#context, info), createdAt });
   }

@@ -14,7 +14,7 @@ import {
   subscriptionChannel,
   topicChannel,
 } from '../resource-names.js';
-import { Births } from './births.js';
+import { CreationTimes } from './creation-times.js';
 import {
   SUBSCRIPTION_KIND,
   subscriptionInfo,
@@ -33,7 +33,7 @@ import { TopicSubscriptions } from './topic-subscriptions.js';
 export class Catalog {
   /** The broker itself, for what follows from an operation: what was asked for has been allowed by then. */
   readonly broker: Broker;
-  readonly births = new Births();
+  readonly creationTimes = new CreationTimes();
   readonly #topics = new Map<string, TopicInfo>();
   readonly #subscriptions = new Map<string, SubscriptionInfo>();
   /** By topic id. */

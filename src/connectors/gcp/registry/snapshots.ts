@@ -12,6 +12,9 @@ import {
 } from './records.js';
 import { decodeRuns, encodeRuns } from './unacked.js';
 
+/** How long a snapshot lives, less the age of its oldest unacknowledged message: the log keeps that one at least as long. */
+export const SNAPSHOT_LIFE_MS = 7 * 24 * 60 * 60 * 1000;
+
 interface PartRecord {
   readonly text: string;
 }

@@ -1,5 +1,5 @@
 import { SCHEMA_LIMITS } from './limits.js';
-import { Schema_Type } from '../wire/gen/google/pubsub/v1/schema_pb.js';
+import { Encoding, Schema_Type } from '../wire/gen/google/pubsub/v1/schema_pb.js';
 import { compileAvro } from './avro-schema.js';
 import type { MessageData } from './message-data.js';
 import { SchemaFault } from './schema-fault.js';
@@ -54,4 +54,9 @@ export function compileSchema(
     default:
       throw new SchemaFault('the type must be AVRO or PROTOCOL_BUFFER');
   }
+}
+
+export function dataEncoding(encoding: Encoding): DataEncoding | undefined {
+  if (encoding === Encoding.JSON) return 'JSON';
+  return encoding === Encoding.BINARY ? 'BINARY' : undefined;
 }

@@ -8,12 +8,12 @@ import type { SchemaSettings, Topic } from '../wire/gen/google/pubsub/v1/pubsub_
 import { attributeView } from '../wire/attribute-view.js';
 import type { AttributeView, PublishedMessage } from '../wire/publish.js';
 import type { CompiledSchema, DataEncoding } from './compiled-schema.js';
+import { dataEncoding } from './compiled-schema.js';
 import { dataFault, invalidData } from './faults.js';
 import { MessageData, validationBudget } from './message-data.js';
 import { DELETED_SCHEMA, parseSchemaName } from './names.js';
 import type { RevisionRecord, SchemaInfo } from './records.js';
 import type { SchemaStore } from './schema-store.js';
-import { dataEncoding } from './validate-message.js';
 
 /** What delivered messages say of the schema they were checked against. */
 const NAME_ATTRIBUTE = 'googclient_schemaname';

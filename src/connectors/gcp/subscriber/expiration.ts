@@ -4,8 +4,8 @@ import { durationMs } from '../durations.js';
 import { ACTIVITY_KIND, type SubscriptionInfo } from '../registry/records.js';
 import { isPush } from '../registry/subscription-rules.js';
 import type { GcpServices } from '../services.js';
-import { subscriptionSite } from '../sites.js';
-import { removalOf } from './delete-subscription.js';
+import { subscriptionTarget } from '../routing.js';
+import { removalOf } from './subscription-changes.js';
 
 /** How much of the last use a restart may forget. */
 const NOTE_EVERY_MS = 3600 * 1000;
@@ -41,7 +41,7 @@ export class Expiration {
   /** Partitions may have moved. */
   placed(): void {
     for (const id of this.#ownedSince.keys()) {
-      if (this.#services.placement?.owns(subscriptionSite(id)) === false) this.#ownedSince.delete(id);
+      if (this.#services.placement?.owns(subscriptionTarget(id)) === false) this.#ownedSince.delete(id);
     }
   }
 
@@ -52,7 +52,7 @@ export class Expiration {
     const notes: Change[] = [];
     for (const info of [...catalog.subscriptions()]) {
       const ttl = info.resource.expirationPolicy?.ttl;
-      if (ttl === undefined || placement?.isHere(subscriptionSite(info.id)) === false) continue;
+      if (ttl === undefined || placement?.isHere(subscriptionTarget(info.id)) === false) continue;
       const noted = this.#noted(info);
       const used = Math.max(noted, isPush(info.resource) ? now : subscriptions.usedAt(info.id, now));
       if (now - Math.max(used, this.#unseenUse(info, now)) > durationMs(ttl)) {

@@ -5,7 +5,7 @@ import type { BidiCall } from '../../kit/grpc-call.js';
 import { GCP_LIMITS } from '../config.js';
 import { resourceNotFound, statusOf, STREAM_CLOSED } from '../errors.js';
 import type { HandedMessage } from '../extensions.js';
-import { hasTransforms } from '../hand-over.js';
+import { hasTransforms } from '../prepare-delivery.js';
 import type { GcpServices } from '../services.js';
 import type { StreamingPullRequestView } from '../wire/streaming-pull.js';
 import type { CreditHolder } from './held-deliveries.js';

@@ -1,7 +1,7 @@
 import type { Delivery } from '../../../core/queue/types.js';
 import { GCP_LIMITS } from '../config.js';
 import type { HandedMessage } from '../extensions.js';
-import { handOver, refusalOf } from '../hand-over.js';
+import { prepareDelivery, refusalOf } from '../prepare-delivery.js';
 import { deliveredFields } from '../message-mapping.js';
 import type { GcpServices } from '../services.js';
 import { encodeReceivedMessages, receivedLength, type ReceivedParts } from '../wire/received-messages.js';
@@ -62,7 +62,7 @@ export async function transformed(
   for (const delivery of deliveries) {
     // A refused message has taken the later ones of its ordering key back with it.
     if (subscription.batchesKeys && !services.broker.holds(delivery)) continue;
-    const verdict = await handOver(services, subscription.info, delivery);
+    const verdict = await prepareDelivery(services, subscription.info, delivery);
     if (typeof verdict !== 'string') {
       kept.push(delivery);
       messages.push(verdict);

@@ -1,0 +1,54 @@
+import type { Timer } from '../../base/clock.js';
+import { GCP_LIMITS } from './config.js';
+import type { GcpServices } from './services.js';
+import { Expiration } from './subscriber/expiration.js';
+
+/** Lets go of what has expired, now and then. */
+export class Cleanup {
+  readonly #services: GcpServices;
+  readonly #expiration: Expiration;
+  #timer: Timer | undefined;
+  #tidying: Promise<void> | undefined;
+  #leads = false;
+  #isStopped = false;
+
+  constructor(services: GcpServices) {
+    this.#services = services;
+    this.#expiration = new Expiration(services);
+  }
+
+  start(): void {
+    if (this.#isStopped) return;
+    this.#timer = this.#services.clock.after(GCP_LIMITS.tidyMs, () => {
+      this.#tidying = this.#tidyUp().finally(() => this.start());
+    });
+  }
+
+  /** This node sweeps the snapshots, too. */
+  lead(): void {
+    this.#leads = true;
+  }
+
+  /** Partitions may have moved. */
+  placed(): void {
+    this.#expiration.placed();
+  }
+
+  async stop(): Promise<void> {
+    this.#isStopped = true;
+    this.#timer?.cancel();
+    await this.#tidying;
+  }
+
+  async #tidyUp(): Promise<void> {
+    const { log, placement, snapshots } = this.#services;
+    try {
+      if (placement !== undefined) await placement.current();
+      if (this.#leads) await snapshots.sweep();
+      await this.#expiration.sweep();
+    } catch (caught) {
+      // Tried again the next time.
+      log.warn('Failed to remove expired Pub/Sub subscriptions or snapshots', { error: String(caught) });
+    }
+  }
+}

@@ -1,0 +1,37 @@
+import { creationFault, resourceExists } from '../../errors.js';
+import { runChecks } from '../../extensions.js';
+import { TOPIC_KIND, topicRecord } from '../../registry/records.js';
+import { checkTopic, logRetentionMs } from '../../registry/topic-rules.js';
+import { checkNewTopicId, parseResourceName, topicChannel } from '../../resource-names.js';
+import type { GcpServices } from '../../services.js';
+import { Topic_State, type Topic } from '../../wire/gen/google/pubsub/v1/pubsub_pb.js';
+import { keepLog } from '../log-retention.js';
+
+/**
+ * Creates a topic and its log. A log of that name that exists already, filled by other protocols or by an earlier topic,
+ * is used as it is.
+ */
+export async function createTopic(services: GcpServices, request: Topic): Promise<Topic> {
+  const { broker, catalog, clock, extensions } = services;
+  const { id } = parseResourceName(request.name, 'topics');
+  checkNewTopicId(request.name, id);
+  checkTopic(request);
+  if (catalog.topic(id) !== undefined) throw resourceExists(id);
+  await runChecks(extensions.topicChecks, request, undefined);
+  const topic: Topic = { ...request, state: Topic_State.ACTIVE };
+  const createdAt = catalog.creationTimes.of(TOPIC_KIND, id, clock.now());
+  const created = broker.change([
+    {
+      do: 'create-log',
+      channel: topicChannel(id),
+      settings: { retentionMs: logRetentionMs(topic, 0) },
+      ifMissing: true,
+    },
+    { do: 'put', kind: TOPIC_KIND, key: id, value: topicRecord(topic, createdAt), expected: 0 },
+  ]);
+  await created.catch((caught: unknown) => {
+    throw creationFault(caught, id);
+  });
+  await keepLog(services, id);
+  return topic;
+}

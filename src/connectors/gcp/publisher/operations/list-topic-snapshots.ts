@@ -1,0 +1,29 @@
+import { create } from '@bufbuild/protobuf';
+import type { ChannelName } from '../../../../core/channel-name.js';
+import { pageOfListing } from '../../paging.js';
+import { parseResourceName, resourceName } from '../../resource-names.js';
+import type { GcpServices } from '../../services.js';
+import {
+  ListTopicSnapshotsResponseSchema,
+  type ListTopicSnapshotsRequest,
+  type ListTopicSnapshotsResponse,
+} from '../../wire/gen/google/pubsub/v1/pubsub_pb.js';
+
+/** Names of the snapshots of a topic, by id, under the project that was asked for: ids are global. */
+export function listTopicSnapshots(
+  { catalog, client, snapshots }: GcpServices,
+  request: ListTopicSnapshotsRequest,
+): ListTopicSnapshotsResponse {
+  const { id, record } = catalog.requireTopic(request.topic);
+  const { project } = parseResourceName(request.topic, 'topics');
+  const { items, nextPageToken } = pageOfListing(
+    {
+      from: (first: string) => snapshots.ofTopic(id, record.createdAt, first),
+      keyOf: (info) => info.id,
+      includes: (info) => client?.sees('queue', `gcp.snapshot.${info.id}` as ChannelName) !== false,
+    },
+    request,
+  );
+  const names = items.map((item) => resourceName(project, 'snapshots', item.id));
+  return create(ListTopicSnapshotsResponseSchema, { snapshots: names, nextPageToken });
+}

@@ -1,0 +1,29 @@
+import { create } from '@bufbuild/protobuf';
+import { pageOfListing } from '../../paging.js';
+import { parseResourceName, resourceName, subscriptionChannel } from '../../resource-names.js';
+import type { GcpServices } from '../../services.js';
+import {
+  ListTopicSubscriptionsResponseSchema,
+  type ListTopicSubscriptionsRequest,
+  type ListTopicSubscriptionsResponse,
+} from '../../wire/gen/google/pubsub/v1/pubsub_pb.js';
+
+/** Names of the subscriptions attached to a topic, by id, under the project that was asked for: ids are global. */
+export function listTopicSubscriptions(
+  { catalog, client }: GcpServices,
+  request: ListTopicSubscriptionsRequest,
+): ListTopicSubscriptionsResponse {
+  const { id } = catalog.requireTopic(request.topic);
+  const { project } = parseResourceName(request.topic, 'topics');
+  const { items, nextPageToken } = pageOfListing(
+    {
+      from: (first: string) => catalog.subscriptionsOf(id, first),
+      keyOf: (info) => info.id,
+      includes: (info) =>
+        !info.resource.detached && client?.sees('queue', subscriptionChannel(info.id)) !== false,
+    },
+    request,
+  );
+  const subscriptions = items.map((item) => resourceName(project, 'subscriptions', item.id));
+  return create(ListTopicSubscriptionsResponseSchema, { subscriptions, nextPageToken });
+}

@@ -1,0 +1,29 @@
+import { create } from '@bufbuild/protobuf';
+import { pageOfListing } from '../../paging.js';
+import { TOPIC_KIND, topicInfo } from '../../registry/records.js';
+import { parseProject, resourceName, topicChannel } from '../../resource-names.js';
+import type { GcpServices } from '../../services.js';
+import {
+  ListTopicsResponseSchema,
+  type ListTopicsRequest,
+  type ListTopicsResponse,
+} from '../../wire/gen/google/pubsub/v1/pubsub_pb.js';
+
+/** Lists all topics by id, under the project that was asked for: ids are global. */
+export function listTopics(services: GcpServices, request: ListTopicsRequest): ListTopicsResponse {
+  const { registry } = services.broker;
+  const project = parseProject(request.project);
+  const { items, nextPageToken } = pageOfListing(
+    {
+      from: (first: string) => registry.scan(TOPIC_KIND, first),
+      keyOf: ({ key }) => key,
+      includes: ({ key }) => services.client?.sees('log', topicChannel(key)) !== false,
+    },
+    request,
+  );
+  const topics = items.map((entry) => ({
+    ...topicInfo(entry).resource,
+    name: resourceName(project, 'topics', entry.key),
+  }));
+  return create(ListTopicsResponseSchema, { topics, nextPageToken });
+}

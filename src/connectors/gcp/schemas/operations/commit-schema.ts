@@ -1,0 +1,43 @@
+import { nextTurn } from '../../../../base/turn.js';
+import { invalidArgument } from '../../errors.js';
+import type { CommitSchemaRequest, Schema } from '../../wire/gen/google/pubsub/v1/schema_pb.js';
+import type { CompiledSchema } from '../compiled-schema.js';
+import { compileRequested, definitionOf } from '../faults.js';
+import { parseSchemaName } from '../names.js';
+import type { SchemaInfo } from '../records.js';
+import { addRevision, requestSchema, type SchemaServices } from '../revisions.js';
+import { SchemaFault } from '../schema-fault.js';
+import { schemaView } from '../views.js';
+
+/** Adds a revision. It must be of the schema's type and compatible with all revisions there are; it may say the same. */
+export async function commitSchema(services: SchemaServices, request: CommitSchemaRequest): Promise<Schema> {
+  const { schemas } = services;
+  const { project, id } = parseSchemaName(request.name);
+  const info = schemas.require(id);
+  const schema = requestSchema(request.schema);
+  const compiled = compileRequested(schema);
+  const definition = definitionOf(schema);
+  if (compiled.type !== info.record.type) {
+    throw invalidArgument(`The type of a schema cannot change: it is ${info.record.type}.`);
+  }
+  await checkFollowsAll(services, info, compiled);
+  const revision = await addRevision(services, info, definition);
+  return schemaView({ project, info, revision, definition });
+}
+
+async function checkFollowsAll(
+  { schemas }: SchemaServices,
+  info: SchemaInfo,
+  compiled: CompiledSchema,
+): Promise<void> {
+  for (const { id } of info.revisions) {
+    // A stored revision may have to be compiled first, so other requests get a turn between revisions.
+    if (info.revisions.length > 1) await nextTurn();
+    try {
+      compiled.checkFollows(schemas.compiled(info, id));
+    } catch (caught) {
+      if (!(caught instanceof SchemaFault)) throw caught;
+      throw invalidArgument(`The schema is incompatible with revision '${id}': ${caught.message}.`);
+    }
+  }
+}

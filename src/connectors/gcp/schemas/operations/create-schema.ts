@@ -1,0 +1,25 @@
+import { creationFault, resourceExists } from '../../errors.js';
+import { checkNewSchemaId, parseProject, resourceName } from '../../resource-names.js';
+import type { CreateSchemaRequest, Schema } from '../../wire/gen/google/pubsub/v1/schema_pb.js';
+import { compileRequested, definitionOf } from '../faults.js';
+import { newRevision, putDefinition, putSchema, requestSchema, type SchemaServices } from '../revisions.js';
+import { schemaView } from '../views.js';
+
+/** Creates a schema with its first revision. The name in the request's schema is ignored. */
+export async function createSchema(services: SchemaServices, request: CreateSchemaRequest): Promise<Schema> {
+  const { broker, schemas } = services;
+  const project = parseProject(request.parent);
+  const id = request.schemaId;
+  checkNewSchemaId(resourceName(project, 'schemas', id), id);
+  const schema = requestSchema(request.schema);
+  const compiled = compileRequested(schema);
+  const definition = definitionOf(schema);
+  if (schemas.get(id) !== undefined) throw resourceExists(id);
+  const revision = newRevision(services);
+  const record = { type: compiled.type, revisions: [revision] };
+  const created = broker.change([putSchema(id, record, 0), putDefinition(id, revision.id, definition)]);
+  await created.catch((caught: unknown) => {
+    throw creationFault(caught, id);
+  });
+  return schemaView({ project, info: { id, record }, revision, definition });
+}

@@ -1,0 +1,50 @@
+import { create } from '@bufbuild/protobuf';
+import { EmptySchema, type Empty } from '@bufbuild/protobuf/wkt';
+import type { Change, RegistryIndex } from '../../../../core/registry/types.js';
+import { TOPIC_KIND, topicInfo, topicRecord, type TopicInfo } from '../../registry/records.js';
+import type { DeleteSchemaRequest } from '../../wire/gen/google/pubsub/v1/schema_pb.js';
+import { DELETED_SCHEMA, parseSchemaName } from '../names.js';
+import { DEFINITION_KIND, definitionKey, SCHEMA_KIND, type SchemaInfo } from '../records.js';
+import type { SchemaServices } from '../revisions.js';
+
+const BY_SCHEMA: RegistryIndex = { kind: TOPIC_KIND, groupOf: (entry) => schemaIdOf(topicInfo(entry)) };
+
+/** Deletes a schema and its revisions. Topics that use it say `_deleted-schema_` from then on and take no messages. */
+export async function deleteSchema(services: SchemaServices, request: DeleteSchemaRequest): Promise<Empty> {
+  const { broker, schemas } = services;
+  const { id } = parseSchemaName(request.name);
+  const info = schemas.require(id);
+  const topics = [...broker.registry.scanGroup(BY_SCHEMA, id)].map(topicInfo);
+  await broker.change([...removals(info), ...topics.map(withoutSchema)]);
+  return create(EmptySchema);
+}
+
+function removals({ id, version, revisions }: SchemaInfo): readonly Change[] {
+  return [
+    { do: 'remove', kind: SCHEMA_KIND, key: id, expected: version },
+    ...revisions.map((revision): Change => ({
+      do: 'remove',
+      kind: DEFINITION_KIND,
+      key: definitionKey(id, revision.id),
+    })),
+  ];
+}
+
+function schemaIdOf({ resource }: TopicInfo): string | undefined {
+  const schema = resource.schemaSettings?.schema ?? DELETED_SCHEMA;
+  return schema === DELETED_SCHEMA ? undefined : parseSchemaName(schema).id;
+}
+
+function withoutSchema({ id, version, resource, record }: TopicInfo): Change {
+  const { schemaSettings } = resource;
+  const value = topicRecord(
+    {
+      ...resource,
+      ...(schemaSettings === undefined
+        ? {}
+        : { schemaSettings: { ...schemaSettings, schema: DELETED_SCHEMA } }),
+    },
+    record.createdAt,
+  );
+  return { do: 'put', kind: TOPIC_KIND, key: id, value, expected: version };
+}

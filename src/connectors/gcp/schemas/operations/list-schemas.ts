@@ -1,0 +1,40 @@
+import { create } from '@bufbuild/protobuf';
+import type { ChannelName } from '../../../../core/channel-name.js';
+import { pageOfListing } from '../../paging.js';
+import { parseProject } from '../../resource-names.js';
+import {
+  ListSchemasResponseSchema,
+  SchemaView,
+  type ListSchemasRequest,
+  type ListSchemasResponse,
+} from '../../wire/gen/google/pubsub/v1/schema_pb.js';
+import type { SchemaServices } from '../revisions.js';
+import { schemaView } from '../views.js';
+
+/** Lists the latest revisions of all schemas by id, without definitions unless the full view is asked for. */
+export function listSchemas(
+  { schemas, client }: SchemaServices,
+  request: ListSchemasRequest,
+): ListSchemasResponse {
+  const project = parseProject(request.parent);
+  const { items, nextPageToken } = pageOfListing(
+    {
+      from: (first: string) => schemas.list(first),
+      keyOf: (info) => info.id,
+      includes: ({ id }) => client?.sees('log', `gcp.schema.${id}` as ChannelName) !== false,
+    },
+    request,
+  );
+  const isFull = request.view === SchemaView.FULL;
+  return create(ListSchemasResponseSchema, {
+    schemas: items.map((info) =>
+      schemaView({
+        project,
+        info,
+        revision: info.latest,
+        definition: isFull ? schemas.definition(info.id, info.latest.id) : undefined,
+      }),
+    ),
+    nextPageToken,
+  });
+}

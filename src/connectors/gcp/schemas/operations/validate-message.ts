@@ -1,0 +1,48 @@
+import { create } from '@bufbuild/protobuf';
+import { badArgument } from '../../errors.js';
+import { parseProject } from '../../resource-names.js';
+import {
+  ValidateMessageResponseSchema,
+  type ValidateMessageRequest,
+  type ValidateMessageResponse,
+} from '../../wire/gen/google/pubsub/v1/schema_pb.js';
+import type { CompiledSchema } from '../compiled-schema.js';
+import { dataEncoding } from '../compiled-schema.js';
+import { compileRequested, dataFault, invalidData } from '../faults.js';
+import { MessageData } from '../message-data.js';
+import { parseSchemaName } from '../names.js';
+import { definitionKey } from '../records.js';
+import type { SchemaServices } from '../revisions.js';
+
+/** Checks data against a stored schema or one that the request brings. */
+export function validateMessage(
+  services: SchemaServices,
+  request: ValidateMessageRequest,
+): ValidateMessageResponse {
+  parseProject(request.parent);
+  const encoding = dataEncoding(request.encoding);
+  if (encoding === undefined) throw badArgument('encoding');
+  const { schema, revisionInfo } = schemaOf(services, request);
+  const fault = dataFault(schema, new MessageData(request.message), encoding);
+  if (fault !== undefined) throw invalidData({ schema, encoding, fault, revisionInfo });
+  return create(ValidateMessageResponseSchema);
+}
+
+function schemaOf(
+  { schemas }: SchemaServices,
+  { schemaSpec }: ValidateMessageRequest,
+): { readonly schema: CompiledSchema; readonly revisionInfo: string } {
+  switch (schemaSpec.case) {
+    case 'name': {
+      const { info, revision } = schemas.requireRevision(parseSchemaName(schemaSpec.value));
+      return {
+        schema: schemas.compiled(info, revision.id),
+        revisionInfo: definitionKey(info.id, revision.id),
+      };
+    }
+    case 'schema':
+      return { schema: compileRequested(schemaSpec.value), revisionInfo: '' };
+    default:
+      throw badArgument('schema_spec');
+  }
+}

@@ -1,0 +1,20 @@
+import { create } from '@bufbuild/protobuf';
+import { parseProject } from '../../resource-names.js';
+import {
+  ValidateSchemaResponseSchema,
+  type ValidateSchemaRequest,
+  type ValidateSchemaResponse,
+} from '../../wire/gen/google/pubsub/v1/schema_pb.js';
+import { compileRequested } from '../faults.js';
+import { requestSchema } from '../revisions.js';
+import type { SchemaServices } from '../revisions.js';
+
+/** Says whether a definition could be created; stores nothing. */
+export function validateSchema(
+  _services: SchemaServices,
+  request: ValidateSchemaRequest,
+): ValidateSchemaResponse {
+  parseProject(request.parent);
+  compileRequested(requestSchema(request.schema));
+  return create(ValidateSchemaResponseSchema);
+}

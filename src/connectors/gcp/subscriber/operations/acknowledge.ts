@@ -1,0 +1,16 @@
+import { create } from '@bufbuild/protobuf';
+import { EmptySchema, type Empty } from '@bufbuild/protobuf/wkt';
+import type { GcpServices } from '../../services.js';
+import type { AcknowledgeRequestView } from '../../wire/acknowledge.js';
+import { ackFailure, acknowledgeIds, namedMax, requireAckIds } from '../settle.js';
+
+export async function acknowledge(
+  services: GcpServices,
+  { subscription, ackIds }: AcknowledgeRequestView,
+): Promise<Empty> {
+  const live = services.subscriptions.require(subscription);
+  requireAckIds(ackIds);
+  const outcome = await acknowledgeIds(services, live, { ackIds, room: namedMax(ackIds) });
+  if (outcome.invalid.length + outcome.unordered.length > 0) throw ackFailure(ackIds, outcome);
+  return create(EmptySchema);
+}

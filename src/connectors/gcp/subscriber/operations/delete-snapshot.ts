@@ -1,0 +1,13 @@
+import { create } from '@bufbuild/protobuf';
+import { EmptySchema, type Empty } from '@bufbuild/protobuf/wkt';
+import type { GcpServices } from '../../services.js';
+import type { DeleteSnapshotRequest } from '../../wire/gen/google/pubsub/v1/pubsub_pb.js';
+
+/** Deletes a snapshot. Whoever was set back to it stays where it is. */
+export async function deleteSnapshot(
+  { broker, snapshots }: GcpServices,
+  request: DeleteSnapshotRequest,
+): Promise<Empty> {
+  await broker.change(snapshots.deletion(snapshots.require(request.snapshot)));
+  return create(EmptySchema);
+}

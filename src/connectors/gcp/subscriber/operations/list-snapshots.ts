@@ -1,0 +1,32 @@
+import { create } from '@bufbuild/protobuf';
+import type { ChannelName } from '../../../../core/channel-name.js';
+import { pageOfListing } from '../../paging.js';
+import { parseProject, resourceName } from '../../resource-names.js';
+import type { GcpServices } from '../../services.js';
+import {
+  ListSnapshotsResponseSchema,
+  type ListSnapshotsRequest,
+  type ListSnapshotsResponse,
+} from '../../wire/gen/google/pubsub/v1/pubsub_pb.js';
+
+/** Lists all snapshots by id, under the project that was asked for: ids are global. */
+export function listSnapshots(
+  { client, snapshots }: GcpServices,
+  request: ListSnapshotsRequest,
+): ListSnapshotsResponse {
+  const project = parseProject(request.project);
+  // To the access rules a snapshot is a queue of this name.
+  const { items, nextPageToken } = pageOfListing(
+    {
+      from: (first: string) => snapshots.list(first),
+      keyOf: (info) => info.id,
+      includes: (info) => client?.sees('queue', `gcp.snapshot.${info.id}` as ChannelName) !== false,
+    },
+    request,
+  );
+  const shown = items.map(({ id, resource }) => ({
+    ...resource,
+    name: resourceName(project, 'snapshots', id),
+  }));
+  return create(ListSnapshotsResponseSchema, { snapshots: shown, nextPageToken });
+}

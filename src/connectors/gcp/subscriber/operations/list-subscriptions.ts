@@ -1,0 +1,30 @@
+import { create } from '@bufbuild/protobuf';
+import { pageOfListing } from '../../paging.js';
+import { SUBSCRIPTION_KIND, subscriptionInfo } from '../../registry/records.js';
+import { parseProject, subscriptionChannel } from '../../resource-names.js';
+import type { GcpServices } from '../../services.js';
+import {
+  ListSubscriptionsResponseSchema,
+  type ListSubscriptionsRequest,
+  type ListSubscriptionsResponse,
+} from '../../wire/gen/google/pubsub/v1/pubsub_pb.js';
+import { shownSubscription } from '../subscription-view.js';
+
+/** Lists all subscriptions by id, under the project that was asked for: ids are global. */
+export function listSubscriptions(
+  services: GcpServices,
+  request: ListSubscriptionsRequest,
+): ListSubscriptionsResponse {
+  const { registry } = services.broker;
+  const project = parseProject(request.project);
+  const { items, nextPageToken } = pageOfListing(
+    {
+      from: (first: string) => registry.scan(SUBSCRIPTION_KIND, first),
+      keyOf: ({ key }) => key,
+      includes: ({ key }) => services.client?.sees('queue', subscriptionChannel(key)) !== false,
+    },
+    request,
+  );
+  const subscriptions = items.map((entry) => shownSubscription(services, subscriptionInfo(entry), project));
+  return create(ListSubscriptionsResponseSchema, { subscriptions, nextPageToken });
+}

@@ -1,0 +1,16 @@
+import { create } from '@bufbuild/protobuf';
+import { EmptySchema, type Empty } from '@bufbuild/protobuf/wkt';
+import type { GcpServices } from '../../services.js';
+import type { ModifyAckDeadlineRequestView } from '../../wire/acknowledge.js';
+import { ackFailure, modifyAckDeadlines, namedMax, requireAckIds } from '../settle.js';
+
+export async function modifyAckDeadline(
+  services: GcpServices,
+  { subscription, ackIds, ackDeadlineSeconds: seconds }: ModifyAckDeadlineRequestView,
+): Promise<Empty> {
+  const live = services.subscriptions.require(subscription);
+  requireAckIds(ackIds);
+  const outcome = await modifyAckDeadlines(services, live, { ackIds, seconds, room: namedMax(ackIds) });
+  if (outcome.invalid.length > 0) throw ackFailure(ackIds, outcome);
+  return create(EmptySchema);
+}

@@ -1,0 +1,16 @@
+import { create } from '@bufbuild/protobuf';
+import { EmptySchema, type Empty } from '@bufbuild/protobuf/wkt';
+import type { GcpServices } from '../../services.js';
+import { PushConfigSchema, type ModifyPushConfigRequest } from '../../wire/gen/google/pubsub/v1/pubsub_pb.js';
+import { storeSubscription } from '../subscription-changes.js';
+
+/** Sets where a subscription is pushed to; nothing makes it one that is pulled. Its backlog stays. */
+export async function modifyPushConfig(
+  services: GcpServices,
+  { subscription, pushConfig }: ModifyPushConfigRequest,
+): Promise<Empty> {
+  const info = services.catalog.requireSubscription(subscription);
+  const changed = { ...info.resource, pushConfig: pushConfig ?? create(PushConfigSchema) };
+  await storeSubscription(services, info, changed);
+  return create(EmptySchema);
+}

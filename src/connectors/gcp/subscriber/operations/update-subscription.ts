@@ -1,0 +1,47 @@
+import { invalidArgument } from '../../errors.js';
+import { masked } from '../../field-mask.js';
+import { parseResourceName, resourceName } from '../../resource-names.js';
+import type { GcpServices } from '../../services.js';
+import {
+  SubscriptionSchema,
+  type Subscription,
+  type UpdateSubscriptionRequest,
+} from '../../wire/gen/google/pubsub/v1/pubsub_pb.js';
+import { storeSubscription } from '../subscription-changes.js';
+import { withTopicRetention } from '../subscription-view.js';
+
+const RULE = {
+  request: 'UpdateSubscriptionRequest',
+  mutable: new Set([
+    'push_config',
+    'bigquery_config',
+    'cloud_storage_config',
+    'bigtable_config',
+    'ack_deadline_seconds',
+    'retain_acked_messages',
+    'message_retention_duration',
+    'labels',
+    'expiration_policy',
+    'dead_letter_policy',
+    'retry_policy',
+    'enable_exactly_once_delivery',
+    'message_transforms',
+  ]),
+};
+
+/** Changes the fields that the mask names; all of them or none. A field that the request does not have goes to its default. */
+export async function updateSubscription(
+  services: GcpServices,
+  { subscription: patch, updateMask }: UpdateSubscriptionRequest,
+): Promise<Subscription> {
+  const { catalog } = services;
+  if (patch === undefined) {
+    throw invalidArgument('The UpdateSubscriptionRequest must have a subscription.');
+  }
+  const info = catalog.requireSubscription(patch.name);
+  const changed = masked(SubscriptionSchema, { current: info.resource, patch }, updateMask, RULE);
+  const stored = await storeSubscription(services, info, changed);
+  const { project } = parseResourceName(patch.name, 'subscriptions');
+  const named: Subscription = { ...stored, name: resourceName(project, 'subscriptions', info.id) };
+  return withTopicRetention(named, catalog.topic(info.record.topicId)?.resource);
+}

@@ -1,0 +1,60 @@
+import type { Broker } from '../../../core/broker-api.js';
+import type { Change } from '../../../core/registry/types.js';
+import { requireRedirection } from '../access.js';
+import { runChecks } from '../extensions.js';
+import { forgetPolicy } from '../iam/policies.js';
+import { keepLog } from '../publisher/log-retention.js';
+import {
+  ACTIVITY_KIND,
+  SUBSCRIPTION_KIND,
+  type SubscriptionInfo,
+  withResource,
+} from '../registry/records.js';
+import { checkSubscription, queueSettings, withDefaults } from '../registry/subscription-rules.js';
+import { subscriptionChannel } from '../resource-names.js';
+import type { GcpServices } from '../services.js';
+import { type Subscription } from '../wire/gen/google/pubsub/v1/pubsub_pb.js';
+
+/** What removes a subscription, with all that belongs to it. */
+export function removalOf(broker: Broker, { id, version }: SubscriptionInfo): readonly Change[] {
+  const channel = subscriptionChannel(id);
+  const changes: Change[] = [
+    { do: 'remove', kind: SUBSCRIPTION_KIND, key: id, expected: version },
+    { do: 'remove', kind: ACTIVITY_KIND, key: id },
+    ...forgetPolicy(broker, 'subscriptions', id),
+  ];
+  if (broker.resolve(channel) === channel) changes.push({ do: 'delete-queue', channel });
+  return changes;
+}
+
+/** Checks and stores a subscription in place of `info`, with what follows for its queue. */
+export async function storeSubscription(
+  services: GcpServices,
+  info: SubscriptionInfo,
+  changed: Subscription,
+): Promise<Subscription> {
+  const { catalog, client, config, extensions } = services;
+  const { broker } = catalog;
+  const { id, version, record, resource } = info;
+  if (client !== undefined) requireRedirection(client, changed, resource);
+  checkSubscription(changed);
+  const letters = changed.deadLetterPolicy?.deadLetterTopic;
+  // The name of a topic that is gone stays as it is.
+  if (letters !== undefined && letters !== resource.deadLetterPolicy?.deadLetterTopic)
+    catalog.requireTopic(letters);
+  const subscription: Subscription = {
+    ...withDefaults(changed, config.defaultAckDeadlineSeconds),
+    detached: resource.detached,
+  };
+  await runChecks(extensions.subscriptionChecks, subscription, resource);
+  const value = withResource(record, subscription);
+  const changes: Change[] = [{ do: 'put', kind: SUBSCRIPTION_KIND, key: id, value, expected: version }];
+  const channel = subscriptionChannel(id);
+  // The queue behind an alias is another protocol's, and keeps its settings.
+  if (broker.resolve(channel) === channel && broker.queueStats(channel) !== undefined) {
+    changes.push({ do: 'update-queue', channel, settings: queueSettings(id, subscription) });
+  }
+  await broker.change(changes);
+  await keepLog(services, record.topicId);
+  return subscription;
+}

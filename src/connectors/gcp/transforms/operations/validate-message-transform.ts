@@ -1,0 +1,21 @@
+import { create } from '@bufbuild/protobuf';
+import { badArgument } from '../../errors.js';
+import { parseProject } from '../../resource-names.js';
+import {
+  ValidateMessageTransformResponseSchema,
+  type ValidateMessageTransformRequest,
+  type ValidateMessageTransformResponse,
+} from '../../wire/gen/polymq/pubsub/v1/message_transforms_pb.js';
+import type { TransformServices } from '../services.js';
+import { requireTransforms } from '../transform-check.js';
+
+/** Says whether a transform could be part of a topic or subscription; stores nothing. */
+export async function validateMessageTransform(
+  { sandbox }: TransformServices,
+  { project, messageTransform }: ValidateMessageTransformRequest,
+): Promise<ValidateMessageTransformResponse> {
+  parseProject(project);
+  if (messageTransform === undefined) throw badArgument('message_transform');
+  await requireTransforms(sandbox, [messageTransform]);
+  return create(ValidateMessageTransformResponseSchema);
+}
