@@ -9,14 +9,13 @@ import type { NativeConfig } from './config.js';
 import { nativeStatus } from './errors.js';
 import { addNativeApi, nativeApi, type NativeApi } from './grpc/api.js';
 import { NATIVE_LIMITS } from './limits.js';
-import { CHANNEL_KIND, channelRule } from './operations/channel-types.js';
-import { GroupReaders } from './operations/group-reader.js';
-import { StoreSubscriber } from './operations/store-subscriber.js';
-import type { SubscribeToStore } from './operations/subscribe-to-events.js';
+import { CHANNEL_KIND, channelRule } from './channels/channel-types.js';
+import { GroupReaders } from './events/group-reader.js';
+import { StoreSubscriber } from './events/store-subscriber.js';
 import { runningResources } from './resources.js';
 import type { RestConfig } from './rest/config.js';
 import { RestApi } from './rest/rest-api.js';
-import { newCounters, type NativeService } from './service.js';
+import { newCounters, type NativeService, type SubscribeToStore } from './service.js';
 import { Sessions } from './sessions.js';
 
 export { nativeConfigSchema, type NativeConfig } from './config.js';

@@ -32,8 +32,8 @@ export const NATIVE_LIMITS = {
   /** How long the end of the connector waits for cut calls to give back their messages. */
   stopMs: 5000,
   /** What a closed stream held is given back again after this time while its queue's node cannot be reached, so often at most. */
-  giveBackAgainMs: 1000,
-  giveBackAttemptsMax: 60,
+  requeueRetryMs: 1000,
+  requeueAttemptsMax: 60,
   /** A subscriber whose Events Store channel lost its owner asks for the next one so often, and ends when none served it for so long. */
   followAgainMs: 200,
   followMsMax: 20_000,

@@ -14,7 +14,7 @@ import {
   type ResourceOperations,
 } from '../kit/resources.js';
 import { filledText, structure } from '../kit/shapes/shapes.js';
-import { createChannel, deleteChannel, ManagementFault } from './operations/manage-channels.js';
+import { createChannel, deleteChannel, ManagementFault } from './channels/manage-channels.js';
 import type { NativeService } from './service.js';
 
 const definition = structure({ name: filledText });

@@ -1,11 +1,14 @@
 import type { Client, Gatekeeper } from '../../core/access/gatekeeper.js';
 import type { Broker } from '../../core/broker-api.js';
 import type { Placement } from '../../core/ports/placement.js';
+import type { ServerStreamCall } from '../kit/grpc-call.js';
 import type { Identity } from '../kit/identity.js';
 import type { Clock } from '../../base/clock.js';
 import type { IdSource } from '../../base/ids.js';
 import type { Log } from '../../base/log.js';
+import type { ChannelLists } from './channels/channel-lists.js';
 import type { Sessions } from './sessions.js';
+import type { EventReceive, Subscribe } from './wire/messages.js';
 
 /** Figures of the native API since the start of the process. */
 export interface NativeCounters {
@@ -68,4 +71,16 @@ export interface NativeService {
   readonly version: string;
   /** Unix ms. */
   readonly startedAt: number;
+}
+
+/** Serves a validated subscription to an Events Store channel. */
+export type SubscribeToStore = (
+  service: NativeService,
+  call: ServerStreamCall<Subscribe, EventReceive>,
+) => void;
+
+/** The context that the dispatcher passes to operations. There is one for each client. */
+export interface ClientService extends NativeService {
+  readonly subscribeToStore: SubscribeToStore;
+  readonly channelLists: ChannelLists;
 }

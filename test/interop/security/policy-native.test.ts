@@ -3,8 +3,8 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import {
   MANAGEMENT_CHANNEL,
   MANAGEMENT_REQUESTS,
-} from '../../../src/connectors/native/operations/manage-channels.js';
-import { CHANNEL_TYPES } from '../../../src/connectors/native/operations/channel-types.js';
+} from '../../../src/connectors/native/channels/manage-channels.js';
+import { CHANNEL_TYPES } from '../../../src/connectors/native/channels/channel-types.js';
 import { DownstreamType, StreamRequestType } from '../../../src/connectors/native/wire/messages.js';
 import type { DownstreamStream, Stream } from '../../support/native-streams.js';
 import type { StreamRequest, StreamResponse } from '../../support/native-shapes.js';

@@ -1,6 +1,6 @@
 import { afterAll, describe, expect, it } from 'vitest';
 import type { WebSocket } from 'ws';
-import { CONFIRMED_EVENTS } from '../../../src/connectors/native/grpc/api.js';
+import { CONFIRMED_EVENTS } from '../../../src/connectors/native/grpc/operation.js';
 import { ROUTES } from '../../../src/connectors/native/rest/routes.js';
 import { StreamRequestType } from '../../../src/connectors/native/wire/messages.js';
 import {

@@ -9,7 +9,7 @@ import { TEXTS } from '../error-texts.js';
 import { nativeStatus } from '../errors.js';
 import { startPosition } from '../event-mapping.js';
 import { NATIVE_LIMITS } from '../limits.js';
-import { onOver } from '../operations/calls.js';
+import { onOver } from '../calls.js';
 import type { NativeService } from '../service.js';
 import { EventsStoreType, type EventReceive, type Subscribe } from '../wire/messages.js';
 

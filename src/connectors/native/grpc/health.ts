@@ -6,7 +6,7 @@ import {
 } from '../../kit/grpc-call.js';
 import type { ServiceDefinition } from '../../kit/grpc-service.js';
 import { status } from '../../kit/grpc-status.js';
-import { onOver } from '../operations/calls.js';
+import { onOver } from '../calls.js';
 import type { Sessions } from '../sessions.js';
 import { HealthCheckRequest, HealthCheckResponse, ServingStatus } from '../wire/server-services.js';
 import { requestCodec } from './request-codec.js';

@@ -7,16 +7,16 @@ import type { NativeService } from '../service.js';
 const API_VERSION = '3.0.0';
 
 /** Ping: who answers, and since when. Open to everyone. */
-export function ping(service: NativeService) {
-  return async (): Promise<{
-    host: string;
-    version: string;
-    serverStartTime: number;
-    serverUpTimeSeconds: number;
-  }> => ({
+export async function ping(service: NativeService): Promise<{
+  host: string;
+  version: string;
+  serverStartTime: number;
+  serverUpTimeSeconds: number;
+}> {
+  return {
     host: service.hostName,
     version: `${API_VERSION}+polymq.${service.version}`,
     serverStartTime: Math.floor(service.startedAt / 1000),
     serverUpTimeSeconds: Math.floor((service.clock.now() - service.startedAt) / 1000),
-  });
+  };
 }

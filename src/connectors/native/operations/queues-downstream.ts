@@ -12,11 +12,11 @@ import {
   type QueuesDownstreamRequest,
   type QueuesDownstreamResponse,
 } from '../wire/messages.js';
-import { onOver } from './calls.js';
-import { channelNamer } from './channel-namer.js';
-import { decisionOf, settle } from './downstream-settlement.js';
-import { giveBack } from './give-back.js';
-import { Transaction } from './transaction.js';
+import { onOver } from '../calls.js';
+import { channelNamer } from '../queues/channel-namer.js';
+import { decisionOf, settle } from '../queues/downstream-settlement.js';
+import { requeueUnsettled } from '../queues/requeue.js';
+import { Transaction } from '../queues/transaction.js';
 
 type Call = BidiCall<QueuesDownstreamRequest, QueuesDownstreamResponse>;
 
@@ -25,10 +25,8 @@ type Call = BidiCall<QueuesDownstreamRequest, QueuesDownstreamResponse>;
  * is done in the order it arrives. Messages have no timer here: they are the stream's until settled, and go back to their
  * queue, counted, as soon as the stream ends.
  */
-export function queuesDownstream(service: NativeService) {
-  return (call: Call): void => {
-    new DownstreamSession(service, call).start();
-  };
+export function queuesDownstream(service: NativeService, call: Call): void {
+  new DownstreamSession(service, call).start();
 }
 
 class DownstreamSession {
@@ -122,7 +120,7 @@ class DownstreamSession {
       // A peer that does not read its answers is given no more of them.
       if (!(await this.#writer.ready())) return;
       const deliveries = await this.#receive(request, wait.signal);
-      if (this.#isOver) this.#giveBack(deliveries, request.autoAck);
+      if (this.#isOver) this.#requeue(deliveries, request.autoAck);
       else this.#writer.write({ ...head, ...this.#opened(id, request, deliveries) });
     } catch (caught) {
       this.#writer.write({ ...head, isError: true, error: nativeText(caught) });
@@ -206,7 +204,7 @@ class DownstreamSession {
     else {
       const transaction = this.#transactions.get(request.refTransactionId);
       this.#transactions.delete(request.refTransactionId);
-      if (transaction !== undefined) this.#giveBack(transaction.take().deliveries, false);
+      if (transaction !== undefined) this.#requeue(transaction.take().deliveries, false);
     }
     this.#endWhenDone();
   }
@@ -234,12 +232,12 @@ class DownstreamSession {
   #release(): void {
     const held = [...this.#transactions.values()].flatMap((transaction) => transaction.take().deliveries);
     this.#transactions.clear();
-    this.#giveBack(held, false);
+    this.#requeue(held, false);
   }
 
-  #giveBack(deliveries: readonly Delivery[], isRemoved: boolean): void {
+  #requeue(deliveries: readonly Delivery[], isRemoved: boolean): void {
     if (deliveries.length === 0 || isRemoved) return;
-    giveBack(this.#service, deliveries);
+    requeueUnsettled(this.#service, deliveries);
   }
 
   #endWhenDone(): void {

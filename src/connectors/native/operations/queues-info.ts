@@ -1,34 +1,36 @@
 import type { ChannelName } from '../../../core/channel-name.js';
 import type { QueueStats } from '../../../core/queue/types.js';
+import { enqueuedCount } from '../queues/enqueued-count.js';
 import type { NativeService } from '../service.js';
 import type { QueuesInfoRequest, QueuesInfoResponse } from '../wire/messages.js';
 
 /** QueuesInfo: figures of the queues that are named, separated by `;`; of all queues when none is. Unknown names are left out. */
-export function queuesInfo({ broker }: NativeService) {
-  return async (request: QueuesInfoRequest): Promise<QueuesInfoResponse> => {
-    await broker.refresh([]);
-    const names =
-      request.queueName === ''
-        ? broker.queues('').map((channel) => ({ asked: channel, channel }))
-        : [...new Set(request.queueName.split(';'))].map((asked) => ({
-            asked,
-            channel: asked as ChannelName,
-          }));
-    await broker.refresh(names.map(({ channel }) => channel));
-    const queues = names.flatMap(({ asked, channel }) => {
-      const stats = broker.queueStats(channel);
-      return stats === undefined ? [] : [queueInfo(asked, stats)];
-    });
-    return {
-      refRequestId: request.requestId,
-      info: {
-        totalQueue: queues.length,
-        sent: sum(queues, 'sent'),
-        delivered: sum(queues, 'delivered'),
-        waiting: sum(queues, 'waiting'),
-        queues,
-      },
-    };
+export async function queuesInfo(
+  { broker }: NativeService,
+  request: QueuesInfoRequest,
+): Promise<QueuesInfoResponse> {
+  await broker.refresh([]);
+  const names =
+    request.queueName === ''
+      ? broker.queues('').map((channel) => ({ asked: channel, channel }))
+      : [...new Set(request.queueName.split(';'))].map((asked) => ({
+          asked,
+          channel: asked as ChannelName,
+        }));
+  await broker.refresh(names.map(({ channel }) => channel));
+  const queues = names.flatMap(({ asked, channel }) => {
+    const stats = broker.queueStats(channel);
+    return stats === undefined ? [] : [queueInfo(asked, stats)];
+  });
+  return {
+    refRequestId: request.requestId,
+    info: {
+      totalQueue: queues.length,
+      sent: sum(queues, 'sent'),
+      delivered: sum(queues, 'delivered'),
+      waiting: sum(queues, 'waiting'),
+      queues,
+    },
   };
 }
 
@@ -52,27 +54,11 @@ function queueInfo(name: string, stats: QueueStats): Info {
     bytes: stats.bytes,
     firstSequence: stats.firstSequence,
     lastSequence: stats.lastSequence,
-    sent: cameIn(stats),
+    sent: enqueuedCount(stats),
     delivered: stats.delivered,
     waiting: stats.ready + stats.delayed,
     subscribers: stats.consumers + stats.waiters,
   };
-}
-
-/**
- * Messages that came into a queue. Sends are counted since the start of the broker; what came before it, or was moved here,
- * is known by what is there and what has left.
- */
-export function cameIn({
-  sent,
-  ready,
-  delayed,
-  inFlight,
-  acknowledged,
-  expired,
-  deadLettered,
-}: QueueStats): number {
-  return Math.max(sent, ready + delayed + inFlight + acknowledged + expired + deadLettered);
 }
 
 function sum(queues: readonly Info[], figure: 'sent' | 'delivered' | 'waiting'): number {

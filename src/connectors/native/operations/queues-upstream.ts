@@ -5,8 +5,8 @@ import { nativeStatus, nativeText } from '../errors.js';
 import { NATIVE_LIMITS } from '../limits.js';
 import type { NativeService } from '../service.js';
 import type { QueuesUpstreamRequest, QueuesUpstreamResponse } from '../wire/messages.js';
-import { onOver } from './calls.js';
-import { sendQueueMessages } from './send-queue-messages.js';
+import { onOver } from '../calls.js';
+import { sendQueueMessages } from '../queues/enqueue.js';
 
 type Call = BidiCall<QueuesUpstreamRequest, QueuesUpstreamResponse>;
 
@@ -14,10 +14,8 @@ type Call = BidiCall<QueuesUpstreamRequest, QueuesUpstreamResponse>;
  * QueuesUpstream: each request is one batch with one answer. Requests of a stream run side by side and may be answered out
  * of order. IsError speaks of the whole request only; each message has a result of its own.
  */
-export function queuesUpstream(service: NativeService) {
-  return (call: Call): void => {
-    new UpstreamSession(service, call).start();
-  };
+export function queuesUpstream(service: NativeService, call: Call): void {
+  new UpstreamSession(service, call).start();
 }
 
 class UpstreamSession {

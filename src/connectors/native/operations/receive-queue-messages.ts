@@ -6,35 +6,32 @@ import { deliveredQueueMessages } from '../queue-message-mapping.js';
 import { receiveFault } from '../rules.js';
 import type { NativeService } from '../service.js';
 import type { ReceiveQueueMessagesRequest, ReceiveQueueMessagesResponse } from '../wire/messages.js';
-import type { Caller } from './calls.js';
-import { channelNamer } from './channel-namer.js';
+import type { Caller } from '../calls.js';
+import { channelNamer } from '../queues/channel-namer.js';
 
 /**
  * ReceiveQueueMessages. Without IsPeek, messages are removed as they are handed out; the call waits until there is one. With
  * IsPeek it is a pure read of what is ready: no wait, no lock, no count. All faults are in the answer.
  */
-export function receiveQueueMessages(service: NativeService) {
-  return async (
-    request: ReceiveQueueMessagesRequest,
-    caller: Caller,
-  ): Promise<ReceiveQueueMessagesResponse> => {
-    const head = { requestId: request.requestId, isPeek: request.isPeek };
-    const fault = receiveFault(request);
-    if (fault !== undefined) {
-      service.counters.requests_refused++;
-      return { ...head, isError: true, error: fault };
-    }
-    try {
-      const seen = request.isPeek ? await peek(service, request) : await take(service, request, caller);
-      const nameOf = channelNamer(service.broker, request.channel);
-      const messages = deliveredQueueMessages<Delivery | PeekedMessage>(seen, ({ channel }) =>
-        nameOf(channel),
-      );
-      return { ...head, messages, messagesReceived: messages.length };
-    } catch (caught) {
-      return { ...head, isError: true, error: nativeText(caught) };
-    }
-  };
+export async function receiveQueueMessages(
+  service: NativeService,
+  request: ReceiveQueueMessagesRequest,
+  caller: Caller,
+): Promise<ReceiveQueueMessagesResponse> {
+  const head = { requestId: request.requestId, isPeek: request.isPeek };
+  const fault = receiveFault(request);
+  if (fault !== undefined) {
+    service.counters.requests_refused++;
+    return { ...head, isError: true, error: fault };
+  }
+  try {
+    const seen = request.isPeek ? await peek(service, request) : await take(service, request, caller);
+    const nameOf = channelNamer(service.broker, request.channel);
+    const messages = deliveredQueueMessages<Delivery | PeekedMessage>(seen, ({ channel }) => nameOf(channel));
+    return { ...head, messages, messagesReceived: messages.length };
+  } catch (caught) {
+    return { ...head, isError: true, error: nativeText(caught) };
+  }
 }
 
 async function peek(

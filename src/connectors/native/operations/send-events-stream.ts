@@ -3,16 +3,16 @@ import { BrokerError } from '../../../core/errors.js';
 import { FlowWriter, type BidiCall } from '../../kit/grpc-call.js';
 import { nativeStatus, nativeText } from '../errors.js';
 import { outgoingEvent } from '../event-mapping.js';
+import { publishEvent } from '../events/publish-event.js';
 import { NATIVE_LIMITS } from '../limits.js';
 import { eventFault } from '../rules.js';
 import type { NativeService } from '../service.js';
 import type { Event, Result } from '../wire/messages.js';
-import { onOver } from './calls.js';
-import { publishEvent } from './send-event.js';
+import { onOver } from '../calls.js';
 
 type Call = BidiCall<Event, Result>;
 
-export interface EventsStreamOptions {
+interface EventsStreamOptions {
   /** Live events get a Result each, too. gRPC clients expect none for those that went well. */
   readonly confirmLive: boolean;
 }
@@ -21,10 +21,12 @@ export interface EventsStreamOptions {
  * SendEventsStream: one Result for each stored event, found by its EventID, and for each that is bad; that does not end the
  * stream. Stored events that arrive together are stored together.
  */
-export function sendEventsStream(service: NativeService, options: EventsStreamOptions) {
-  return (call: Call): void => {
-    new EventStream(service, call, options).start();
-  };
+export function sendEventsStream(
+  service: NativeService,
+  call: Call,
+  options: EventsStreamOptions = { confirmLive: false },
+): void {
+  new EventStream(service, call, options).start();
 }
 
 class EventStream {

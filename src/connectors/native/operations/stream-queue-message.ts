@@ -15,10 +15,10 @@ import {
   type StreamQueueMessagesRequest,
   type StreamQueueMessagesResponse,
 } from '../wire/messages.js';
-import { onOver } from './calls.js';
-import { channelNamer } from './channel-namer.js';
-import { giveBack } from './give-back.js';
-import { makeMoveTarget } from './move-target.js';
+import { onOver } from '../calls.js';
+import { channelNamer } from '../queues/channel-namer.js';
+import { requeueUnsettled } from '../queues/requeue.js';
+import { makeMoveTarget } from '../queues/move-target.js';
 
 type Call = BidiCall<StreamQueueMessagesRequest, StreamQueueMessagesResponse>;
 
@@ -26,10 +26,8 @@ type Call = BidiCall<StreamQueueMessagesRequest, StreamQueueMessagesResponse>;
  * StreamQueueMessage: one message a stream, received and settled on it, with a visibility timer at the server. Every request
  * has exactly one answer; the stream ends with the settlement, with an empty wait, or when the timer runs out.
  */
-export function streamQueueMessage(service: NativeService) {
-  return (call: Call): void => {
-    new StreamSession(service, call).start();
-  };
+export function streamQueueMessage(service: NativeService, call: Call): void {
+  new StreamSession(service, call).start();
 }
 
 interface Held {
@@ -141,7 +139,7 @@ class StreamSession {
       if (delivery === undefined) {
         if (!this.#isEnded) this.#refuse(request, TEXTS.noNewMessage);
         this.#end(() => this.#writer.end());
-      } else if (this.#isEnded) giveBack(this.#service, [delivery]);
+      } else if (this.#isEnded) requeueUnsettled(this.#service, [delivery]);
       else this.#hold(request, delivery, visibilityMs);
     } catch (caught) {
       this.#wait = undefined;
@@ -249,7 +247,7 @@ class StreamSession {
 
   #putBack(held: Held): void {
     if (this.#isEnded) {
-      giveBack(this.#service, [held.delivery]);
+      requeueUnsettled(this.#service, [held.delivery]);
       return;
     }
     this.#held = held;
@@ -270,7 +268,7 @@ class StreamSession {
     this.#isEnded = true;
     this.#wait?.abort();
     const held = this.#takeHeld();
-    if (held !== undefined) giveBack(this.#service, [held.delivery]);
+    if (held !== undefined) requeueUnsettled(this.#service, [held.delivery]);
     close();
   }
 

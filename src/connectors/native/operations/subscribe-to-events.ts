@@ -4,32 +4,27 @@ import type { ServerStreamCall } from '../../kit/grpc-call.js';
 import { CallFault } from '../errors.js';
 import { liveEventReceive } from '../live-mapping.js';
 import { subscribeFault } from '../rules.js';
-import type { NativeService } from '../service.js';
+import type { ClientService, NativeService } from '../service.js';
 import { SubscribeType, type EventReceive, type Subscribe } from '../wire/messages.js';
-import { LiveSubscriber } from './live-subscriber.js';
+import { LiveSubscriber } from '../events/live-subscriber.js';
 
 type Call = ServerStreamCall<Subscribe, EventReceive>;
 
-/** Serves a checked subscription to an Events Store channel. */
-export type SubscribeToStore = (service: NativeService, call: Call) => void;
-
 /** What is wrong with a subscription to events, or undefined. */
-export function eventsSubscribeFault(request: Subscribe): string | undefined {
+function eventsSubscribeFault(request: Subscribe): string | undefined {
   return subscribeFault(request, [SubscribeType.events, SubscribeType.eventsStore]);
 }
 
 /** SubscribeToEvents: live ones, or those of an Events Store channel. */
-export function subscribeToEvents(service: NativeService, toStore: SubscribeToStore) {
-  return (call: Call): void => {
-    const { request } = call;
-    const fault = eventsSubscribeFault(request);
-    if (fault !== undefined) {
-      service.counters.requests_refused++;
-      call.fail(CallFault.input(fault).status);
-    } else if (request.subscribeType === SubscribeType.eventsStore) {
-      toStore(service, call);
-    } else subscribeLive(service, call);
-  };
+export function subscribeToEvents(service: ClientService, call: Call): void {
+  const { request } = call;
+  const fault = eventsSubscribeFault(request);
+  if (fault !== undefined) {
+    service.counters.requests_refused++;
+    call.fail(CallFault.input(fault).status);
+  } else if (request.subscribeType === SubscribeType.eventsStore) {
+    service.subscribeToStore(service, call);
+  } else subscribeLive(service, call);
 }
 
 function subscribeLive(service: NativeService, call: Call): void {

@@ -6,29 +6,30 @@ import { outgoingRequest } from '../live-mapping.js';
 import { subscribeFault } from '../rules.js';
 import type { NativeService } from '../service.js';
 import { SubscribeType, type OutgoingRequest, type Subscribe } from '../wire/messages.js';
-import { LiveSubscriber } from './live-subscriber.js';
+import { LiveSubscriber } from '../events/live-subscriber.js';
 
 /** What is wrong with a subscription to requests, or undefined. */
-export function requestsSubscribeFault(request: Subscribe): string | undefined {
+function requestsSubscribeFault(request: Subscribe): string | undefined {
   return subscribeFault(request, [SubscribeType.commands, SubscribeType.queries]);
 }
 
 /** SubscribeToRequests: commands or queries as they come; SendResponse answers them, over whatever connection. */
-export function subscribeToRequests(service: NativeService) {
-  return (call: ServerStreamCall<Subscribe, OutgoingRequest>): void => {
-    const { request } = call;
-    const fault = requestsSubscribeFault(request);
-    if (fault !== undefined) {
-      service.counters.requests_refused++;
-      call.fail(CallFault.input(fault).status);
-      return;
-    }
-    const kind = request.subscribeType === SubscribeType.commands ? 'commands' : 'queries';
-    const channel = request.channel as ChannelName;
-    new LiveSubscriber<LiveRequest, OutgoingRequest>(service, call, {
-      map: (message) => outgoingRequest(message, request.channel),
-      subscribe: (sink) => service.broker.live.serve({ kind, channel, group: request.group, sink }),
-      counter: 'requests_delivered',
-    }).start();
-  };
+export function subscribeToRequests(
+  service: NativeService,
+  call: ServerStreamCall<Subscribe, OutgoingRequest>,
+): void {
+  const { request } = call;
+  const fault = requestsSubscribeFault(request);
+  if (fault !== undefined) {
+    service.counters.requests_refused++;
+    call.fail(CallFault.input(fault).status);
+    return;
+  }
+  const kind = request.subscribeType === SubscribeType.commands ? 'commands' : 'queries';
+  const channel = request.channel as ChannelName;
+  new LiveSubscriber<LiveRequest, OutgoingRequest>(service, call, {
+    map: (message) => outgoingRequest(message, request.channel),
+    subscribe: (sink) => service.broker.live.serve({ kind, channel, group: request.group, sink }),
+    counter: 'requests_delivered',
+  }).start();
 }

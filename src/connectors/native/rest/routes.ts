@@ -1,4 +1,4 @@
-import { CONFIRMED_EVENTS } from '../grpc/api.js';
+import { CONFIRMED_EVENTS } from '../grpc/operation.js';
 import { jsonType, type JsonType } from '../wire/json.js';
 import type { Fields, MessageType } from '../wire/protobuf.js';
 import * as wire from '../wire/messages.js';

@@ -1,11 +1,11 @@
 import { describe, expect, it } from 'vitest';
-import type { BidiCall } from '../../kit/grpc-call.js';
-import { NATIVE_LIMITS } from '../limits.js';
-import type { NativeService } from '../service.js';
-import { newCounters } from '../service.js';
-import type { Event, QueuesUpstreamRequest } from '../wire/messages.js';
-import { queuesUpstream } from './queues-upstream.js';
-import { sendEventsStream } from './send-events-stream.js';
+import type { BidiCall } from '../kit/grpc-call.js';
+import { NATIVE_LIMITS } from './limits.js';
+import type { NativeService } from './service.js';
+import { newCounters } from './service.js';
+import type { Event, QueuesUpstreamRequest } from './wire/messages.js';
+import { queuesUpstream } from './operations/queues-upstream.js';
+import { sendEventsStream } from './operations/send-events-stream.js';
 
 /** A peer that sends as long as it is read from, and reads what it is answered unless told otherwise. */
 class Peer<Request> {
@@ -89,7 +89,7 @@ describe('a stream of stored events', () => {
   ])('is not read from while too many %s wait for the disk', async (_what, bytes, most) => {
     const disk = new Disk();
     const peer = new Peer<Event>();
-    sendEventsStream(serviceWith(disk), { confirmLive: false })(peer as unknown as BidiCall<Event, never>);
+    sendEventsStream(serviceWith(disk), peer as unknown as BidiCall<Event, never>);
     // The first batch is on its way to the disk when the second is gathered.
     peer.emit('data', eventOf(bytes));
     await turn();
@@ -104,7 +104,7 @@ describe('a stream of stored events', () => {
   it('is not read from while its peer reads no results', async () => {
     const disk = new Disk();
     const peer = new Peer<Event>();
-    sendEventsStream(serviceWith(disk), { confirmLive: false })(peer as unknown as BidiCall<Event, never>);
+    sendEventsStream(serviceWith(disk), peer as unknown as BidiCall<Event, never>);
     peer.reads = false;
     peer.emit('data', eventOf(1));
     await turn();
@@ -139,7 +139,7 @@ describe('a stream of messages for queues', () => {
   ])('is not read from while too many %s wait for the disk', async (_what, messages, bytes, most) => {
     const disk = new Disk();
     const peer = new Peer<QueuesUpstreamRequest>();
-    queuesUpstream(serviceWith(disk))(peer as unknown as BidiCall<QueuesUpstreamRequest, never>);
+    queuesUpstream(serviceWith(disk), peer as unknown as BidiCall<QueuesUpstreamRequest, never>);
     expect(peer.sendWhileRead(requestOf(messages, bytes), most * 2)).toBe(most);
     await disk.write();
     expect(peer.answers).toHaveLength(most);

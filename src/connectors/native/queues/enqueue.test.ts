@@ -1,8 +1,9 @@
 import { expect, it } from 'vitest';
 import { BrokerError } from '../../../core/errors.js';
+import { sendQueueMessage } from '../operations/send-queue-message.js';
 import type { NativeService } from '../service.js';
 import { QueueMessage } from '../wire/messages.js';
-import { sendQueueMessage, sendQueueMessages } from './send-queue-messages.js';
+import { sendQueueMessages } from './enqueue.js';
 
 /** A broker that refuses each message with this error. */
 function refusing(error: BrokerError): NativeService {
@@ -16,7 +17,7 @@ const message = () =>
 it('a refusal that passes by itself ends a call of one message, so that clients try again, and stands in the result of many', async () => {
   for (const kind of ['unavailable', 'draining'] as const) {
     const service = refusing(new BrokerError(kind, 'not now'));
-    await expect(sendQueueMessage(service)(message())).rejects.toMatchObject({ kind });
+    await expect(sendQueueMessage(service, message())).rejects.toMatchObject({ kind });
     const results = await sendQueueMessages(service, [message(), message()]);
     expect(results.map(({ isError }) => isError)).toEqual([true, true]);
   }
@@ -24,7 +25,7 @@ it('a refusal that passes by itself ends a call of one message, so that clients 
 
 it('a refusal that stays is in the answer', async () => {
   const service = refusing(new BrokerError('precondition', 'the queue is full'));
-  expect(await sendQueueMessage(service)(message())).toMatchObject({
+  expect(await sendQueueMessage(service, message())).toMatchObject({
     isError: true,
     error: 'the queue is full',
   });

@@ -8,7 +8,7 @@ import type { GroupReaders, ReaderMember, ReaderRequest } from './group-reader.j
 import { NATIVE_LIMITS } from '../limits.js';
 import type { NativeService } from '../service.js';
 import type { EventReceive, Subscribe } from '../wire/messages.js';
-import { onOver } from './calls.js';
+import { onOver } from '../calls.js';
 
 type Call = ServerStreamCall<Subscribe, EventReceive>;
 

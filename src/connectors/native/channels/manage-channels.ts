@@ -3,9 +3,8 @@ import { nativeText } from '../errors.js';
 import { nanoseconds } from '../queue-message-mapping.js';
 import { OWN_TEXTS } from '../error-texts.js';
 import { channelFault, queueNameFault } from '../rules.js';
-import type { NativeService } from '../service.js';
+import type { ClientService, NativeService } from '../service.js';
 import type { OutgoingResponse, Request } from '../wire/messages.js';
-import { ChannelLists } from './channel-lists.js';
 import { CHANNEL_KIND, channelKey, KIND_OF, isChannelType, type ChannelType } from './channel-types.js';
 
 /** Queries to this channel are answered by the broker itself. */
@@ -20,53 +19,43 @@ type ChannelService = Pick<NativeService, 'broker' | 'client' | 'clock' | 'forei
  * request is answered at once; what went wrong is Executed=false and a text. Creating twice and deleting what is not there
  * are fine. Live channels need not be created; those that were are listed before they are used.
  */
-export function manageChannels(service: NativeService) {
-  const lists = new ChannelLists(service);
-  return async (request: Request): Promise<OutgoingResponse> => {
-    try {
-      const body = await run(service, lists, request);
-      return answer(service, request, { executed: true, body });
-    } catch (caught) {
-      service.counters.requests_refused++;
-      const error = caught instanceof ManagementFault ? caught.message : nativeText(caught);
-      // Older clients read a list whether it was executed or not, and end over a body that is no list.
-      const body = request.metadata === LIST ? Buffer.from('[]') : undefined;
-      return answer(service, request, { executed: false, error, body });
-    }
-  };
+export async function manageChannels(service: ClientService, request: Request): Promise<OutgoingResponse> {
+  try {
+    const body = await run(service, request);
+    return answer(service, request, { executed: true, body });
+  } catch (caught) {
+    service.counters.requests_refused++;
+    const error = caught instanceof ManagementFault ? caught.message : nativeText(caught);
+    // Older clients read a list whether it was executed or not, and end over a body that is no list.
+    const body = request.metadata === LIST ? Buffer.from('[]') : undefined;
+    return answer(service, request, { executed: false, error, body });
+  }
 }
 
 /** A request that cannot be done as it is. */
 export class ManagementFault extends Error {}
 
 type ManagementRequest = (
-  service: NativeService,
-  lists: ChannelLists,
+  service: ClientService,
   tags: ReadonlyMap<string, string>,
 ) => Promise<Uint8Array | undefined>;
 
 /** What the metadata of a request may be. */
 const REQUESTS: Readonly<Record<string, ManagementRequest>> = {
-  'create-channel': (service, _lists, tags) =>
-    createChannel(service, typeOf(tags), tags.get('channel') ?? ''),
-  'delete-channel': (service, _lists, tags) =>
-    deleteChannel(service, typeOf(tags), tags.get('channel') ?? ''),
-  [LIST]: async (_service, lists, tags) => {
-    const list = await lists.list(typeOf(tags), tags.get('channel_search') ?? '');
+  'create-channel': (service, tags) => createChannel(service, typeOf(tags), tags.get('channel') ?? ''),
+  'delete-channel': (service, tags) => deleteChannel(service, typeOf(tags), tags.get('channel') ?? ''),
+  [LIST]: async ({ channelLists }, tags) => {
+    const list = await channelLists.list(typeOf(tags), tags.get('channel_search') ?? '');
     if (typeof list === 'string') throw new ManagementFault(list);
     return Buffer.from(JSON.stringify(list));
   },
 };
 export const MANAGEMENT_REQUESTS: readonly string[] = Object.keys(REQUESTS);
 
-async function run(
-  service: NativeService,
-  lists: ChannelLists,
-  { metadata, tags }: Request,
-): Promise<Uint8Array | undefined> {
+async function run(service: ClientService, { metadata, tags }: Request): Promise<Uint8Array | undefined> {
   const request = Object.hasOwn(REQUESTS, metadata) ? REQUESTS[metadata] : undefined;
   if (request === undefined) throw new ManagementFault(OWN_TEXTS.managementUnknown);
-  return request(service, lists, tags);
+  return request(service, tags);
 }
 
 function typeOf(tags: ReadonlyMap<string, string>): ChannelType {

@@ -4,10 +4,10 @@ import type { LogStats } from '../../../core/log/types.js';
 import type { QueueStats } from '../../../core/queue/types.js';
 import { OWN_TEXTS } from '../error-texts.js';
 import { NATIVE_LIMITS } from '../limits.js';
+import { enqueuedCount } from '../queues/enqueued-count.js';
 import type { NativeService } from '../service.js';
 import { searched } from './channel-search.js';
 import { CHANNEL_KIND, channelOfKey, type ChannelType } from './channel-types.js';
-import { cameIn } from './queues-info.js';
 
 /** Figures of one direction. Clients want every one of them to be there. */
 interface Flow {
@@ -99,7 +99,14 @@ export class ChannelLists {
         name,
         type: 'queues',
         ...this.#activity(`q ${name}`, sent + delivered + acknowledged + expired, listeners),
-        incoming: { ...NOTHING, messages: cameIn(stats), volume: stats.bytes, waiting, expired, delayed },
+        incoming: {
+          ...NOTHING,
+          messages: enqueuedCount(stats),
+          volume: stats.bytes,
+          waiting,
+          expired,
+          delayed,
+        },
         outgoing: { ...NOTHING, messages: delivered, waiting, expired, delayed },
       },
     ];

@@ -5,7 +5,7 @@ import { BrokerError, type ErrorKind } from '../../../core/errors.js';
 import { NATIVE_LIMITS } from '../limits.js';
 import type { NativeService } from '../service.js';
 import { Sessions } from '../sessions.js';
-import { giveBack } from './give-back.js';
+import { requeueUnsettled } from './requeue.js';
 
 /** How often a broker is asked that fails so many times. */
 async function attempts(placement: object | undefined, kind: ErrorKind, failures: number): Promise<number> {
@@ -15,13 +15,13 @@ async function attempts(placement: object | undefined, kind: ErrorKind, failures
   const settle = async (): Promise<void> => {
     if (++asked <= failures) throw new BrokerError(kind, 'no');
   };
-  giveBack(
+  requeueUnsettled(
     { ownBroker: { settle }, placement, clock, sessions, log: silentLog } as unknown as NativeService,
     [],
   );
-  for (let left = 2 * NATIVE_LIMITS.giveBackAttemptsMax; left > 0; left--) {
+  for (let left = 2 * NATIVE_LIMITS.requeueAttemptsMax; left > 0; left--) {
     await new Promise(setImmediate);
-    clock.advance(NATIVE_LIMITS.giveBackAgainMs);
+    clock.advance(NATIVE_LIMITS.requeueRetryMs);
   }
   await sessions.idle();
   return asked;
@@ -30,7 +30,7 @@ async function attempts(placement: object | undefined, kind: ErrorKind, failures
 describe('what a closed stream held', () => {
   it('is given back again while its owner is out of reach, but not for ever', async () => {
     expect(await attempts({}, 'unavailable', 2)).toBe(3);
-    expect(await attempts({}, 'unavailable', Infinity)).toBe(NATIVE_LIMITS.giveBackAttemptsMax);
+    expect(await attempts({}, 'unavailable', Infinity)).toBe(NATIVE_LIMITS.requeueAttemptsMax);
   });
 
   it('is given back once on one machine, and when it is refused for good', async () => {

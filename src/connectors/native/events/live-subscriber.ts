@@ -4,7 +4,7 @@ import { FlowWriter, type WritableCall } from '../../kit/grpc-call.js';
 import { TEXTS } from '../error-texts.js';
 import { nativeStatus } from '../errors.js';
 import type { NativeCounters, NativeService } from '../service.js';
-import { onOver } from './calls.js';
+import { onOver } from '../calls.js';
 
 export interface LiveSubscriberParts<T extends LiveMessage, Out> {
   readonly map: (message: T) => Out;

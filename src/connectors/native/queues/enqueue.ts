@@ -1,18 +1,10 @@
 import type { OutgoingMessage } from '../../../core/message.js';
 import { BrokerError } from '../../../core/errors.js';
-import { status } from '../../kit/grpc-status.js';
-import { TEXTS } from '../error-texts.js';
-import { CallFault } from '../errors.js';
 import { NATIVE_LIMITS } from '../limits.js';
 import { outgoingQueueMessage, sendFailure, sendResult } from '../queue-message-mapping.js';
 import { queueMessageFault } from '../rules.js';
 import type { NativeService } from '../service.js';
-import type {
-  QueueMessage,
-  QueueMessagesBatchRequest,
-  QueueMessagesBatchResponse,
-  SendQueueMessageResult,
-} from '../wire/messages.js';
+import type { QueueMessage, SendQueueMessageResult } from '../wire/messages.js';
 
 /**
  * What all three ways of sending share: checks every message, stores the good ones as one batch and answers each at its
@@ -55,29 +47,4 @@ export async function sendQueueMessages(
 
 function isPassing(error: BrokerError): boolean {
   return error.kind === 'unavailable' || error.kind === 'draining';
-}
-
-/** SendQueueMessage: faults of the message are in the answer, not in the status. */
-export function sendQueueMessage(service: NativeService) {
-  return async (message: QueueMessage): Promise<SendQueueMessageResult> => {
-    const [result] = await sendQueueMessages(service, [message]);
-    return result ?? {};
-  };
-}
-
-/**
- * SendQueueMessagesBatch: results stand at their message's place. Only an empty batch fails as a call, with the code that
- * the contract's server gives it.
- */
-export function sendQueueMessagesBatch(service: NativeService) {
-  return async (request: QueueMessagesBatchRequest): Promise<QueueMessagesBatchResponse> => {
-    if (request.messages.length === 0)
-      throw new CallFault({ code: status.UNKNOWN, details: TEXTS.batchEmpty });
-    const results = await sendQueueMessages(service, request.messages);
-    return {
-      batchId: request.batchId,
-      results,
-      haveErrors: results.some((result) => result.isError === true),
-    };
-  };
 }

@@ -1,0 +1,23 @@
+import { status } from '../../kit/grpc-status.js';
+import { TEXTS } from '../error-texts.js';
+import { CallFault } from '../errors.js';
+import { sendQueueMessages } from '../queues/enqueue.js';
+import type { NativeService } from '../service.js';
+import type { QueueMessagesBatchRequest, QueueMessagesBatchResponse } from '../wire/messages.js';
+
+/**
+ * SendQueueMessagesBatch: results stand at their message's place. Only an empty batch fails as a call, with the code that
+ * the contract's server gives it.
+ */
+export async function sendQueueMessagesBatch(
+  service: NativeService,
+  request: QueueMessagesBatchRequest,
+): Promise<QueueMessagesBatchResponse> {
+  if (request.messages.length === 0) throw new CallFault({ code: status.UNKNOWN, details: TEXTS.batchEmpty });
+  const results = await sendQueueMessages(service, request.messages);
+  return {
+    batchId: request.batchId,
+    results,
+    haveErrors: results.some((result) => result.isError === true),
+  };
+}
