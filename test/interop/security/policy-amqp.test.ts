@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { OPERATIONS } from '../../../src/connectors/amqp/channel/dispatch.js';
+import { OPERATIONS } from '../../../src/connectors/amqp/channel/operations/index.js';
 import { METHODS } from '../../../src/connectors/amqp/wire/methods.js';
 import { AmqpCalls, exchange, queue } from './amqp-calls.js';
 import { testCases, testComplete, useRuledServer, type PolicyCase, type Right } from './policy-cases.js';

@@ -3,7 +3,7 @@ import { refusedPermission } from '../access/refused.js';
 import type { Queue } from '../topology/types.js';
 import { ReplyError } from '../wire/reply.js';
 import { AckTimeouts } from './ack-timeouts.js';
-import type { Consumer } from './consumer.js';
+import type { Consumer } from './consuming/consumer.js';
 import type { ChannelHost, SettleHow } from './host.js';
 import type { HeldSettlement, Transaction } from './transaction.js';
 import type { Unacked } from './unacked.js';

@@ -9,11 +9,11 @@ import { ReplyError } from '../wire/reply.js';
 import type { AckedChannel } from './acknowledgements.js';
 import { Acknowledgements } from './acknowledgements.js';
 import { Confirms } from './confirms.js';
-import type { ConsumerOptions } from './consumer.js';
-import { Consumer, inExclusiveUse } from './consumer.js';
+import type { ConsumerOptions } from './consuming/consumer.js';
+import { Consumer, inExclusiveUse } from './consuming/consumer.js';
 import type { ReplyConsumer } from './direct-replies.js';
 import type { ChannelHost } from './host.js';
-import { StreamReader } from './stream-reader.js';
+import { StreamReader } from './consuming/stream-reader.js';
 import type { Transaction } from './transaction.js';
 
 /** What an AMQP channel holds between two commands. The operations in `operations/` work on it. */

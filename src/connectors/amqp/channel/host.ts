@@ -12,7 +12,7 @@ import type { Vhost } from '../topology/vhost.js';
 import type { FrameWriter } from '../wire/frame-writer.js';
 import type { ReplyError } from '../wire/reply.js';
 import type { AmqpChannel } from './amqp-channel.js';
-import type { Consumer } from './consumer.js';
+import type { Consumer } from './consuming/consumer.js';
 import type { DirectReplies } from './direct-replies.js';
 import type { HeldBytes } from './transaction.js';
 

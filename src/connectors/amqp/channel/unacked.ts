@@ -2,7 +2,7 @@ import { NumberMap } from '../../../base/number-map.js';
 import type { LeaseToken } from '../../../core/queue/types.js';
 import type { Queue } from '../topology/types.js';
 import { ReplyError } from '../wire/reply.js';
-import type { Consumer } from './consumer.js';
+import type { Consumer } from './consuming/consumer.js';
 
 /** Up to so many, counting through them costs less than sorting the tags there are. */
 const GAPS_PER_TAG_MAX = 8;

@@ -3,7 +3,7 @@ import type { Command } from '../channel/command-queue.js';
 import { CommandQueue } from '../channel/command-queue.js';
 import { isInOrder, operationOf, runSettled } from '../channel/dispatch.js';
 import type { ChannelHost } from '../channel/host.js';
-import { deleteUnused } from '../channel/operations/auto-delete.js';
+import { deleteUnused } from '../channel/consuming/auto-delete.js';
 import { replyErrorOf } from '../errors.js';
 import type { PublishMethod } from '../wire/command-reader.js';
 import type { Method, MethodName } from '../wire/methods.js';

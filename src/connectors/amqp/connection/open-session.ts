@@ -8,7 +8,7 @@ import type { LeaseToken } from '../../../core/queue/types.js';
 import type { AccessPolicy, Identity } from '../access/access-policy.js';
 import type { Limits } from '../access/limits.js';
 import type { AmqpChannel } from '../channel/amqp-channel.js';
-import type { Consumer } from '../channel/consumer.js';
+import type { Consumer } from '../channel/consuming/consumer.js';
 import type { ClientCapabilities, SettleHow } from '../channel/host.js';
 import type { DirectReplies } from '../channel/direct-replies.js';
 import { HeldBytes } from '../channel/transaction.js';

@@ -1,5 +1,5 @@
 import type { Duplex } from 'node:stream';
-import type { Consumer } from '../channel/consumer.js';
+import type { Consumer } from '../channel/consuming/consumer.js';
 import { AMQP_LIMITS } from '../config.js';
 import { FrameWriter } from '../wire/frame-writer.js';
 

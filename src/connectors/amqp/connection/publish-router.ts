@@ -1,6 +1,6 @@
 import type { Origin } from '../../../core/message.js';
 import type { AccessPolicy, Identity } from '../access/access-policy.js';
-import { requirePublish, requireTopic } from '../channel/operations/access.js';
+import { requirePublish, requireTopic } from '../channel/checks.js';
 import { encodeOrigin } from '../mapping/message-origin.js';
 import type { PublishProperties } from '../mapping/publish-properties.js';
 import { readPublishProperties } from '../mapping/publish-properties.js';

@@ -1,6 +1,6 @@
 import type { MethodArgs } from '../../wire/methods.js';
 import type { AmqpChannel } from '../amqp-channel.js';
-import { deleteUnused } from './auto-delete.js';
+import { deleteUnused } from '../consuming/auto-delete.js';
 
 /** basic.cancel: ends a consumer; an unknown tag is fine. The last one to leave an auto-delete queue takes it along. */
 export async function basicCancel(channel: AmqpChannel, args: MethodArgs<'basic.cancel'>): Promise<void> {

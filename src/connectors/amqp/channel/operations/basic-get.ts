@@ -3,9 +3,9 @@ import type { Queue } from '../../topology/types.js';
 import type { MethodArgs } from '../../wire/methods.js';
 import { ReplyError } from '../../wire/reply.js';
 import type { AmqpChannel } from '../amqp-channel.js';
-import { ackTimeoutOf } from './ack-timeout.js';
-import { queueName, requirePermission, usableQueue } from './access.js';
-import { recount } from './remote-queue.js';
+import { ackTimeoutOf } from '../consuming/ack-timeout.js';
+import { queueName, requirePermission, usableQueue } from '../checks.js';
+import { recount } from '../remote-queue.js';
 
 /** basic.get: one message, or none. Prefetch does not count here, and an exclusive consumer does not keep it away. */
 export async function basicGet(channel: AmqpChannel, args: MethodArgs<'basic.get'>): Promise<void> {

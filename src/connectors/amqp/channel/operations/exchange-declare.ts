@@ -12,7 +12,7 @@ import {
   refuseDefaultExchange,
   requirePermission,
   requireSight,
-} from './access.js';
+} from '../checks.js';
 
 /** exchange.declare: makes an exchange, or checks that the one that is there is the same; `passive` only looks. */
 export async function exchangeDeclare(

@@ -1,7 +1,7 @@
 import type { MethodArgs } from '../../wire/methods.js';
 import { ReplyError } from '../../wire/reply.js';
 import type { AmqpChannel } from '../amqp-channel.js';
-import { refuseDefaultExchange, requirePermission } from './access.js';
+import { refuseDefaultExchange, requirePermission } from '../checks.js';
 
 /** exchange.delete: with all its bindings; a missing exchange is fine. */
 export async function exchangeDelete(

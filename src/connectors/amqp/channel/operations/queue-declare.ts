@@ -19,9 +19,9 @@ import {
   requirePermission,
   requireSight,
   usableQueue,
-} from './access.js';
-import { recount } from './remote-queue.js';
-import { checkReplyName } from './reply-consumer.js';
+} from '../checks.js';
+import { recount } from '../remote-queue.js';
+import { checkReplyName } from '../consuming/reply-consumer.js';
 
 type Args = MethodArgs<'queue.declare'>;
 

@@ -2,7 +2,7 @@ import { BrokerError } from '../../../../core/errors.js';
 import type { MethodArgs } from '../../wire/methods.js';
 import { ReplyError } from '../../wire/reply.js';
 import type { AmqpChannel } from '../amqp-channel.js';
-import { queueName, readyCount, refuseLocked, requirePermission } from './access.js';
+import { queueName, readyCount, refuseLocked, requirePermission } from '../checks.js';
 
 /** queue.delete: a missing queue is fine and held no messages. Its consumers are cancelled. */
 export async function queueDelete(channel: AmqpChannel, args: MethodArgs<'queue.delete'>): Promise<void> {

@@ -1,7 +1,7 @@
 import type { MethodArgs } from '../../wire/methods.js';
 import { ReplyError } from '../../wire/reply.js';
 import type { AmqpChannel } from '../amqp-channel.js';
-import { queueName, requirePermission, usableQueue } from './access.js';
+import { queueName, requirePermission, usableQueue } from '../checks.js';
 
 /** queue.purge: removes what is ready; unacknowledged messages stay. */
 export async function queuePurge(channel: AmqpChannel, args: MethodArgs<'queue.purge'>): Promise<void> {

@@ -4,8 +4,7 @@ import { ReplyError } from '../../wire/reply.js';
 import type { AmqpChannel } from '../amqp-channel.js';
 import type { HeldPublish, Transaction } from '../transaction.js';
 import { isStreamDelivery } from '../unacked.js';
-import { requirePermission, requirePublish } from './access.js';
-import { transactionOf } from './tx-select.js';
+import { requirePermission, requirePublish, transactionOf } from '../checks.js';
 
 /**
  * tx.commit: everything published and acknowledged since the last one, in one entry of the store: all of it or nothing.

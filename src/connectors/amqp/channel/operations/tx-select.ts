@@ -8,9 +8,3 @@ export function txSelect(channel: AmqpChannel): void {
   channel.transaction ??= new Transaction(channel.host.heldBytes);
   channel.answer('tx.select-ok', {});
 }
-
-/** The transaction of a channel; 406 when it is not in tx mode. */
-export function transactionOf(channel: AmqpChannel): Transaction {
-  if (channel.transaction === undefined) throw new ReplyError(406, 'channel is not transactional');
-  return channel.transaction;
-}

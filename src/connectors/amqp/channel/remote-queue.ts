@@ -1,8 +1,8 @@
-import type { Broker } from '../../../../core/broker-api.js';
-import type { ChannelName } from '../../../../core/channel-name.js';
-import type { BrokerError } from '../../../../core/errors.js';
-import type { Queue } from '../../topology/types.js';
-import type { ChannelHost } from '../host.js';
+import type { Broker } from '../../../core/broker-api.js';
+import type { ChannelName } from '../../../core/channel-name.js';
+import type { BrokerError } from '../../../core/errors.js';
+import type { Queue } from '../topology/types.js';
+import type { ChannelHost } from './host.js';
 
 /*
  * In a cluster with several partitions this connector's channels are where it runs. But behind an alias there may be one that another

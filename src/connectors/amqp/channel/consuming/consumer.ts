@@ -1,7 +1,7 @@
-import type { Consumer as BrokerConsumer } from '../../../core/queue/types.js';
-import type { FieldTable } from '../wire/field-table.js';
-import { ReplyError } from '../wire/reply.js';
-import type { Queue } from '../topology/types.js';
+import type { Consumer as BrokerConsumer } from '../../../../core/queue/types.js';
+import type { FieldTable } from '../../wire/field-table.js';
+import { ReplyError } from '../../wire/reply.js';
+import type { Queue } from '../../topology/types.js';
 
 /** Who decides how much a consumer may get: its channel. */
 export interface ConsumerOwner {

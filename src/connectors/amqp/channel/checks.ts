@@ -1,14 +1,16 @@
-import type { Broker } from '../../../../core/broker-api.js';
-import { weightOf } from '../../topology/consistent-hash.js';
-import { matchMode } from '../../topology/headers-match.js';
-import type { Binding, Exchange, Queue } from '../../topology/types.js';
-import { routingTypeOf } from '../../topology/types.js';
-import { DEFAULT_EXCHANGE, type Permission } from '../../access/access-policy.js';
-import { refusedPermission } from '../../access/refused.js';
-import { ReplyError } from '../../wire/reply.js';
-import type { AmqpChannel } from '../amqp-channel.js';
-import { isReplyName } from '../direct-replies.js';
-import type { ChannelHost } from '../host.js';
+import type { Broker } from '../../../core/broker-api.js';
+import { weightOf } from '../topology/consistent-hash.js';
+import { matchMode } from '../topology/headers-match.js';
+import type { Binding, Exchange, Queue } from '../topology/types.js';
+import { routingTypeOf } from '../topology/types.js';
+import { DEFAULT_EXCHANGE, type Permission } from '../access/access-policy.js';
+import { refusedPermission } from '../access/refused.js';
+import type { Method } from '../wire/methods.js';
+import { ReplyError } from '../wire/reply.js';
+import type { AmqpChannel } from './amqp-channel.js';
+import { isReplyName } from './direct-replies.js';
+import type { ChannelHost } from './host.js';
+import type { Transaction } from './transaction.js';
 
 /** The name an operation means: `""` is the last queue declared on this channel, 404 when there is none. */
 export function queueName(channel: AmqpChannel, name: string): string {
@@ -139,4 +141,33 @@ export function refuseDefaultExchange(name: string): void {
 /** RabbitMQ takes carriage returns and line feeds out of names. */
 export function cleanName(name: string): string {
   return /[\r\n]/.test(name) ? name.replaceAll(/[\r\n]/g, '') : name;
+}
+
+export function requireBinding(
+  { host }: AmqpChannel,
+  ends: { readonly source: string; readonly destination: string; readonly routingKey: string },
+): void {
+  requirePermission(host, 'write', 'exchange', ends.destination);
+  requirePermission(host, 'read', 'exchange', ends.source);
+  requireTopic(host, 'read', host.vhost.exchanges.get(ends.source), ends.routingKey);
+}
+
+/** No queue and no key: the key is the name of the last queue declared on the channel. */
+export function bindingKeyOf(
+  args: { readonly queue: string; readonly routingKey: string },
+  queue: string,
+): string {
+  return args.queue === '' && args.routingKey === '' ? queue : args.routingKey;
+}
+
+/** The transaction of a channel; 406 when it is not in tx mode. */
+export function transactionOf(channel: AmqpChannel): Transaction {
+  if (channel.transaction === undefined) throw new ReplyError(406, 'channel is not transactional');
+  return channel.transaction;
+}
+
+/** The name of the queue that a method is about. */
+export function namedQueue(channel: AmqpChannel, args: Method['args']): string {
+  const name = 'queue' in args ? cleanName(args.queue) : '';
+  return name === '' ? channel.lastQueue : name;
 }

@@ -2,7 +2,7 @@ import type { MethodArgs } from '../../wire/methods.js';
 import { ReplyError } from '../../wire/reply.js';
 import type { AmqpChannel } from '../amqp-channel.js';
 import { REPLY_QUEUE } from '../direct-replies.js';
-import { noQueue } from './access.js';
+import { noQueue } from '../checks.js';
 
 /** basic.consume of direct reply-to: one a channel, and without acknowledgements. */
 export function consumeReplies(

@@ -1,0 +1,7 @@
+import type { MethodArgs } from '../../wire/methods.js';
+import type { AmqpChannel } from '../amqp-channel.js';
+
+/** Requeued messages go back to their old place; others are dead-lettered or dropped. */
+export function basicNack(channel: AmqpChannel, args: MethodArgs<'basic.nack'>): void {
+  channel.acknowledgements.settle(args.deliveryTag, args.multiple, args.requeue ? 'requeue' : 'reject');
+}

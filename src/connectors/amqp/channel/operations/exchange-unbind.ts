@@ -1,0 +1,22 @@
+import type { MethodArgs } from '../../wire/methods.js';
+import type { AmqpChannel } from '../amqp-channel.js';
+import { refuseDefaultExchange, requireBinding } from '../checks.js';
+
+/** exchange.unbind: removes exactly that binding; a missing one is fine. */
+export async function exchangeUnbind(
+  channel: AmqpChannel,
+  args: MethodArgs<'exchange.unbind'>,
+): Promise<void> {
+  const { host } = channel;
+  refuseDefaultExchange(args.source);
+  refuseDefaultExchange(args.destination);
+  requireBinding(channel, args);
+  await host.topology.unbind(host.vhost, {
+    source: args.source,
+    destination: { kind: 'exchange', name: args.destination },
+    routingKey: args.routingKey,
+    arguments: args.arguments,
+    durable: true,
+  });
+  if (!args.nowait) channel.answer('exchange.unbind-ok', {});
+}

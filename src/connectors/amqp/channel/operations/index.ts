@@ -1,0 +1,77 @@
+import { queueLock } from '../../topology/lock-names.js';
+import type { MethodArgs, MethodName } from '../../wire/methods.js';
+import type { AmqpChannel } from '../amqp-channel.js';
+import { namedQueue } from '../checks.js';
+import { accessRequest } from './access-request.js';
+import { basicAck } from './basic-ack.js';
+import { basicCancel } from './basic-cancel.js';
+import { basicConsume } from './basic-consume.js';
+import { basicGet } from './basic-get.js';
+import { basicNack } from './basic-nack.js';
+import { basicQos } from './basic-qos.js';
+import { basicRecoverAsync } from './basic-recover-async.js';
+import { basicRecover } from './basic-recover.js';
+import { basicReject } from './basic-reject.js';
+import { channelFlow } from './channel-flow.js';
+import { confirmSelect } from './confirm-select.js';
+import { exchangeBind } from './exchange-bind.js';
+import { exchangeDeclare } from './exchange-declare.js';
+import { exchangeDelete } from './exchange-delete.js';
+import { exchangeUnbind } from './exchange-unbind.js';
+import { queueBind } from './queue-bind.js';
+import { queueDeclare } from './queue-declare.js';
+import { queueDelete } from './queue-delete.js';
+import { queuePurge } from './queue-purge.js';
+import { queueUnbind } from './queue-unbind.js';
+import { txCommit } from './tx-commit.js';
+import { txRollback } from './tx-rollback.js';
+import { txSelect } from './tx-select.js';
+
+/** How a method on an open channel is carried out. A promise: later commands of the channel wait for it. */
+export interface Operation<N extends MethodName> {
+  readonly run: (channel: AmqpChannel, args: MethodArgs<N>) => void | Promise<void>;
+  /** It looks at queues, so every publish before it on the channel must have its outcome, and every settlement be known. */
+  readonly inOrder: boolean | ((channel: AmqpChannel, args: MethodArgs<N>) => boolean);
+  /** Its answer says what is in the queue it names. */
+  readonly looksInto?: boolean;
+}
+
+type Operations = { readonly [N in MethodName]?: Operation<N> };
+
+const inOrder = true;
+const looksInto = true;
+
+/** What clients may call on an open channel, besides publishing and closing. */
+export const OPERATIONS: Operations = {
+  'access.request': { run: accessRequest, inOrder: false },
+  'channel.flow': { run: channelFlow, inOrder: false },
+  'exchange.declare': { run: exchangeDeclare, inOrder },
+  'exchange.delete': { run: exchangeDelete, inOrder },
+  'exchange.bind': { run: exchangeBind, inOrder },
+  'exchange.unbind': { run: exchangeUnbind, inOrder },
+  'queue.declare': { run: queueDeclare, inOrder, looksInto },
+  'queue.bind': { run: queueBind, inOrder },
+  'queue.unbind': { run: queueUnbind, inOrder },
+  'queue.purge': { run: queuePurge, inOrder, looksInto },
+  'queue.delete': { run: queueDelete, inOrder, looksInto },
+  'basic.qos': { run: basicQos, inOrder: false },
+  'basic.consume': { run: basicConsume, inOrder: consumesInOrder, looksInto },
+  'basic.cancel': { run: basicCancel, inOrder: false },
+  'basic.get': { run: basicGet, inOrder, looksInto },
+  'basic.ack': { run: basicAck, inOrder: false },
+  'basic.nack': { run: basicNack, inOrder: false },
+  'basic.reject': { run: basicReject, inOrder: false },
+  'basic.recover': { run: basicRecover, inOrder: false },
+  'basic.recover-async': { run: basicRecoverAsync, inOrder: false },
+  'confirm.select': { run: confirmSelect, inOrder: false },
+  'tx.select': { run: txSelect, inOrder: false },
+  'tx.commit': { run: txCommit, inOrder },
+  'tx.rollback': { run: txRollback, inOrder: false },
+};
+
+/** A stream's end decides where its consumer starts, and no consumer may start on a queue that is being deleted. */
+function consumesInOrder(channel: AmqpChannel, args: MethodArgs<'basic.consume'>): boolean {
+  const name = namedQueue(channel, args);
+  const { topology, vhost } = channel.host;
+  return vhost.queues.get(name)?.type === 'stream' || topology.settles(queueLock(vhost, name)) !== undefined;
+}

@@ -1,0 +1,29 @@
+import type { MethodArgs } from '../../wire/methods.js';
+import type { AmqpChannel } from '../amqp-channel.js';
+import {
+  bindingKeyOf,
+  queueName,
+  refuseDefaultExchange,
+  requirePermission,
+  requireTopic,
+  usableQueue,
+} from '../checks.js';
+
+/** queue.unbind: removes exactly that binding; a missing one, or missing ends of it, are fine. */
+export async function queueUnbind(channel: AmqpChannel, args: MethodArgs<'queue.unbind'>): Promise<void> {
+  const { host } = channel;
+  refuseDefaultExchange(args.exchange);
+  const name = queueName(channel, args.queue);
+  requirePermission(host, 'write', 'queue', name);
+  requirePermission(host, 'read', 'exchange', args.exchange);
+  if (host.vhost.queues.has(name)) usableQueue(channel, name);
+  requireTopic(host, 'read', host.vhost.exchanges.get(args.exchange), args.routingKey);
+  await host.topology.unbind(host.vhost, {
+    source: args.exchange,
+    destination: { kind: 'queue', name },
+    routingKey: bindingKeyOf(args, name),
+    arguments: args.arguments,
+    durable: true,
+  });
+  channel.answer('queue.unbind-ok', {});
+}
