@@ -1,0 +1,53 @@
+import { readdirSync } from 'node:fs';
+import { basename, join, sep } from 'node:path';
+import { describe, expect, it } from 'vitest';
+import { MOBILE_PUSH_OPERATIONS } from '../../src/connectors/aws/sns/unsupported/mobile-push.js';
+import { SMS_OPERATIONS } from '../../src/connectors/aws/sns/unsupported/sms.js';
+import { CONFIRMED_EVENTS } from '../../src/connectors/native/grpc/operation.js';
+
+const root = join(import.meta.dirname, '../../src/connectors');
+const paths = readdirSync(root, { recursive: true, encoding: 'utf8' });
+const folders = paths.filter((path) => basename(path) === 'operations');
+
+/** Table rows without a file: fixed answers for features that are not offered, and a variant of SendEventsStream. */
+const WITHOUT_FILE: ReadonlySet<string> = new Set([
+  ...[...MOBILE_PUSH_OPERATIONS, ...SMS_OPERATIONS].map(({ name }) => name),
+  CONFIRMED_EVENTS,
+]);
+
+/** The file of `SendMessage`, `sendMessage` or `send.message` is `send-message.ts`. */
+function fileOf(operation: string): string {
+  const words = operation.replace(/(?<=[a-z])(?=[A-Z])|\./g, '-');
+  return `${words.toLowerCase()}.ts`;
+}
+
+function handlerOf(file: string): string {
+  return basename(file, '.ts').replace(/-(.)/g, (_, letter: string) => letter.toUpperCase());
+}
+
+async function exportsOf(folder: string, file: string): Promise<Record<string, object>> {
+  return (await import(join(root, folder, file))) as Record<string, object>;
+}
+
+it('finds an operations folder in every connector', () => {
+  const connectors = readdirSync(root).filter(
+    (name) => name !== 'kit' && paths.includes(join(name, 'descriptor.ts')),
+  );
+  expect(connectors).toEqual(expect.arrayContaining(['amqp', 'aws', 'gcp', 'native']));
+  expect(new Set(folders.map((folder) => folder.split(sep)[0]))).toEqual(new Set(connectors));
+});
+
+describe.each(folders)('%s', (folder) => {
+  const files = readdirSync(join(root, folder)).filter((file) => file !== 'index.ts');
+
+  it('has one file for each operation in its table, and no other file', async () => {
+    const operations = Object.values(await exportsOf(folder, 'index.ts'))
+      .flatMap((table) => (table instanceof Map ? ([...table.keys()] as string[]) : Object.keys(table)))
+      .filter((name) => !WITHOUT_FILE.has(name));
+    expect(files.toSorted()).toEqual(operations.map(fileOf).toSorted());
+  });
+
+  it('exports from each file only the handler that is named after it', async () => {
+    for (const file of files) expect(Object.keys(await exportsOf(folder, file))).toEqual([handlerOf(file)]);
+  });
+});
