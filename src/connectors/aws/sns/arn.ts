@@ -7,7 +7,7 @@ import type { Topic } from './topics/topic-registry.js';
 
 const ARN_PARTS = 6;
 
-/** The part of an SNS ARN behind the account; region and account are not compared. Throws InvalidParameter. */
+/** The resource part of an SNS ARN. Region and account are not checked. Throws InvalidParameter. */
 export function resourceOf(arn: string | undefined, parameter: string): string {
   if (arn === undefined) throw invalidSnsParameter(`${parameter} Reason: no value for required parameter`);
   const parts = arn.split(':');

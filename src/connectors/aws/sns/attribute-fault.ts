@@ -1,9 +1,9 @@
 import { invalidSnsParameter } from '../errors.js';
 
-/** Why the value of one attribute is not allowed; who asked for it says how that reads on the wire. */
+/** An invalid attribute value. The calling operation turns it into the error that the client sees. */
 export class AttributeFault extends Error {}
 
-/** Reads a value, turning its fault into InvalidParameter with `prefix` before it. */
+/** Calls `read` and converts an AttributeFault to InvalidParameter, with `prefix` before its message. */
 export function faultsWith<T>(prefix: string, read: () => T): T {
   try {
     return read();

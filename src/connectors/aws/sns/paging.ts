@@ -7,7 +7,7 @@ import type { Page } from '../paging.js';
 
 const PAGE_ITEMS = 100;
 
-/** The page a listing of SNS asks for. Throws InvalidParameter. */
+/** Returns the page that an SNS list request asks for. Throws InvalidParameter. */
 export function snsPage<T>(listing: Listing<T>, input: Input): Page<T> {
   const page = pageOf(listing, { token: optionalText(input, 'NextToken'), max: PAGE_ITEMS });
   if (page === undefined) throw invalidSnsParameter('NextToken');

@@ -5,7 +5,7 @@ export const attributeValue = scalars('DataType', 'StringValue', 'BinaryValue');
 export const messageAttributes = flatMap('MessageAttribute', attributeValue);
 export const messageSystemAttributes = flatMap('MessageSystemAttribute', attributeValue);
 
-/** Fields of a message to send: of SendMessage itself and of each batch entry. */
+/** The message fields of SendMessage and of each SendMessageBatch entry. */
 export const outgoingFields = {
   MessageBody: scalar,
   DelaySeconds: scalar,
@@ -15,7 +15,7 @@ export const outgoingFields = {
   MessageDeduplicationId: scalar,
 } as const;
 
-/** Fields of a message's receipt. */
+/** The result fields of SendMessage and of each SendMessageBatch entry. */
 export const sentFields = {
   MessageId: scalar,
   MD5OfMessageBody: scalar,

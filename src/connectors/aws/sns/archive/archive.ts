@@ -8,13 +8,13 @@ import { AttributeFault } from '../attribute-fault.js';
 import type { Content } from '../publishing/publication.js';
 import { jsonMap } from '../topics/topic-policy.js';
 
-/** The archive of a FIFO topic: a log of what was published, for as many days as its ArchivePolicy says. */
+/** A FIFO topic's archive is a log of its published messages, kept for the days in its ArchivePolicy. */
 
 const DAYS_MAX = 365;
 const DAY_MS = 24 * 60 * 60 * 1000;
 const PERIOD = 'MessageRetentionPeriod';
 
-/** The normal form of an ArchivePolicy; '' for none. Throws AttributeFault. */
+/** Validates and normalizes an ArchivePolicy. Returns '' for an empty one. Throws AttributeFault. */
 export function readArchivePolicy(value: string): string {
   const policy = jsonMap(value);
   if (policy === undefined) throw new AttributeFault('failed to parse JSON.');
@@ -28,21 +28,21 @@ export function readArchivePolicy(value: string): string {
   return JSON.stringify({ [PERIOD]: policy[PERIOD] });
 }
 
-/** Days may be a number or its text, as with AWS. */
+/** Like AWS, accepts the days as a number or a string. */
 function daysOf(value: unknown): number | undefined {
   const text = typeof value === 'number' ? String(value) : value;
   if (typeof text !== 'string' || !/^[1-9]\d{0,2}$/.test(text)) return undefined;
   return Number(text) <= DAYS_MAX ? Number(text) : undefined;
 }
 
-/** How long a topic's archive keeps what was published; undefined: it has none. */
+/** The retention period of a topic's archive, or undefined if it has no archive. */
 export function archivedMs(attributes: Readonly<Record<string, string>>): number | undefined {
   const policy = attributes['ArchivePolicy'];
   const days = policy === undefined ? undefined : daysOf(jsonMap(policy)?.[PERIOD]);
   return days === undefined ? undefined : days * DAY_MS;
 }
 
-/** The changes that make a topic's archive what its attributes say it is to be. */
+/** The changes that create, update or delete a topic's archive to match its new attributes. */
 export function archiveChanges(
   topic: string,
   before: Readonly<Record<string, string>>,
@@ -58,13 +58,13 @@ export function archiveChanges(
     : [{ do: 'update-log', channel, settings }];
 }
 
-/** A published message as the archive keeps it: what its subscribers get to see, and beside it where it stood. */
+/** A message's archived form: its notification, with the sequence number and deduplication id as metadata. */
 export function archivedEvent(config: AwsConfig, topic: string, content: Content): OutgoingMessage {
   const event = webhookCopy(archiveChannel(topic), config, topic, content);
   return { ...event, metadata: `${content.sequenceNumber ?? ''} ${content.dedupId ?? ''}` };
 }
 
-/** Reads `archivedEvent` back; undefined for what somebody else wrote there. */
+/** Decodes an `archivedEvent`. Returns undefined for a message that something else wrote to the log. */
 export function archivedContent(message: StoredMessage): Content | undefined {
   const content = contentOf(message);
   const [sequenceNumber, dedupId] = message.metadata.split(' ');

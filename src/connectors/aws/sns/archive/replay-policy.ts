@@ -1,20 +1,20 @@
 import { AttributeFault } from '../attribute-fault.js';
 import { jsonMap } from '../topics/topic-policy.js';
 
-/** `Pending`: it has not begun. `Completed`: all was replayed. `Failed`: there is no archive any more. */
+/** `Pending`: not started. `Completed`: everything was replayed. `Failed`: the archive no longer exists. */
 export type ReplayStatus = 'Pending' | 'In progress' | 'Completed' | 'Failed';
 
-/** How far a subscription's replay is, kept beside its ReplayPolicy. */
+/** The state of a subscription's replay, stored with its ReplayPolicy. */
 export interface Replay {
-  /** New whenever a policy is set: that begins anew. */
+  /** Changes whenever a policy is set, which restarts the replay. */
   readonly id: string;
   readonly status: ReplayStatus;
 }
 
-/** What a ReplayPolicy asks for, Unix ms. */
+/** The time range of a ReplayPolicy, in Unix ms. */
 export interface ReplaySpan {
   readonly from: number;
-  /** Absent: up to now, and new messages follow. */
+  /** If undefined, the replay runs up to the present and new messages follow. */
   readonly until: number | undefined;
 }
 
@@ -22,7 +22,7 @@ const KEYS: ReadonlySet<string> = new Set(['PointType', 'StartingPoint', 'Ending
 /** ISO 8601 with a zone; seconds may have a fraction. */
 const TIMESTAMP = /^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(\.\d{1,9})?(Z|[+-]\d\d:?\d\d)$/;
 
-/** The normal form of a ReplayPolicy; '' for none. Throws AttributeFault. */
+/** Validates and normalizes a ReplayPolicy. Returns '' for an empty one. Throws AttributeFault. */
 export function readReplayPolicy(
   value: string,
   { archived, now }: { readonly archived: boolean; readonly now: number },
@@ -49,7 +49,7 @@ function pointOf(name: string, value: unknown): number {
   return time;
 }
 
-/** The span of a policy in normal form. */
+/** The time range of a normalized ReplayPolicy. */
 export function replaySpan(policy: string): ReplaySpan {
   const { StartingPoint, EndingPoint } = jsonMap(policy) ?? {};
   return {
@@ -58,7 +58,6 @@ export function replaySpan(policy: string): ReplaySpan {
   };
 }
 
-/** Whether a replay is still to be done. */
 export function isUnderWay(replay: Replay | undefined): boolean {
   return replay?.status === 'Pending' || replay?.status === 'In progress';
 }

@@ -2,10 +2,10 @@ import type { QueueSettings } from '../../../../core/queue/types.js';
 import type { Change } from '../../../../core/registry/types.js';
 import { replayChannel } from '../../names.js';
 
-/** Settings of the queue that says how far a replay is: its newest message does. */
+/** Settings of a replay's progress queue, whose only message is the latest replay cursor. */
 const PROGRESS_QUEUE: Partial<QueueSettings> = { maxLength: 1, overflow: 'drop-head' };
 
-/** What setting or taking back a subscription's ReplayPolicy comes to beside its record. */
+/** Creates the progress queue when a subscription's replay begins, and deletes it when the replay ends. */
 export function replayChanges(key: string, begins: boolean): readonly Change[] {
   const channel = replayChannel(key);
   return begins

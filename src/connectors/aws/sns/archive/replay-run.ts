@@ -14,37 +14,37 @@ import type { ReplayServices } from './replays.js';
 import type { Subscription } from '../subscriptions/subscription.js';
 import { SUBSCRIPTION_KIND } from '../topics/topic-registry.js';
 
-/** Messages replayed in one step, and their bytes. */
+/** Limits on the messages and bytes replayed in one step. */
 const STEP_EVENTS_MAX = 100;
 const STEP_BYTES_MAX = 4 * 1024 * 1024;
 /** Pause before a failed step is tried again. */
 const RETRY_MS = 1_000;
-/** Longest that a timer can wait. */
+/** The longest delay that a timer supports. */
 const TIMER_MS_MAX = 2 ** 31 - 1;
 
 export interface ReplayTask {
   readonly key: string;
   readonly topic: string;
   readonly id: string;
-  /** What has to end first. */
+  /** The subscription's previous replay, which must finish first. */
   readonly after: Promise<void> | undefined;
-  /** Does work while nothing is published to the topic. */
+  /** Runs `work` while publishing to the topic is paused. */
   readonly alone: <T>(work: () => Promise<T>) => Promise<T>;
 }
 
 /**
- * One replay. Each step puts copies into the queue and, in the same entry, the place it came to: a crash neither repeats nor
- * skips a message. Until it is done the subscription gets nothing else; then it is handed over to the publishers while none
- * of them is at work, so that every message comes once and in order.
+ * One replay. Each step enqueues copies and the replay cursor in one journal entry, so a crash neither
+ * repeats nor skips a message. The subscription gets no live messages during the replay. The switch to live
+ * messages happens while publishing is paused, so every message arrives once and in order.
  */
 export class ReplayRun {
   readonly id: string;
   readonly topic: string;
-  /** Settles, never rejects, when nothing of it runs any more. */
+  /** Resolves when the replay has stopped. Never rejects. */
   readonly finished: Promise<void>;
   readonly #services: ReplayServices;
   readonly #task: ReplayTask;
-  /** Last archived event that was dealt with. */
+  /** The sequence of the last archived message that was processed. */
   #position: number | undefined;
   #interrupted = false;
   #wake: (() => void) | undefined;
@@ -57,12 +57,12 @@ export class ReplayRun {
     this.finished = this.#run();
   }
 
-  /** Something was published. */
+  /** Ends the current pause, because a message was published or the topic changed. */
   wake(): void {
     this.#wake?.();
   }
 
-  /** Stops here; the registry still says that it goes on. */
+  /** Stops this run but leaves the replay active in the registry, so that it can resume. */
   async interrupt(): Promise<void> {
     this.#interrupted = true;
     this.#wake?.();
@@ -71,7 +71,7 @@ export class ReplayRun {
 
   async #run(): Promise<void> {
     await this.#task.after;
-    // Whoever began it is told first.
+    // Yield, so that the caller that started the replay continues first.
     await Promise.resolve();
     while (!this.#interrupted) {
       try {
@@ -89,7 +89,7 @@ export class ReplayRun {
     }
   }
 
-  /** One step or one wait; true when it is over. */
+  /** Runs one step or pause. Returns true when the replay is over. */
   async #go(): Promise<boolean> {
     const subscription = this.#subscription();
     if (subscription === undefined) return true;
@@ -121,7 +121,7 @@ export class ReplayRun {
     return replaySpan(record.attributes['ReplayPolicy'] ?? '');
   }
 
-  /** The subscription while this replay is what it asks for. */
+  /** The subscription, or undefined if this is no longer its active replay. */
   #subscription(): Subscription | undefined {
     const subscription = this.#services.topics.findSubscription(this.#task.key);
     const replay = subscription?.record.replay;
@@ -142,7 +142,7 @@ export class ReplayRun {
     const last = events.at(-1);
     if (last === undefined) return false;
     const copies = this.#copies(subscription, events);
-    // The mark first: in a cluster the entry is written at its partition, and the copies go the way that published ones go.
+    // The cursor goes first, so a cluster writes the entry on its partition and routes the copies as usual.
     await broker.send([this.#mark(last.sequence), ...copies], { together: true });
     this.#position = last.sequence;
     return true;
@@ -164,13 +164,13 @@ export class ReplayRun {
     return copies;
   }
 
-  /** The place a replay came to, as a message of its own queue. */
+  /** Builds the replay cursor as a message for the progress queue. */
   #mark(position: number): OutgoingMessage {
     const body = Buffer.from(JSON.stringify({ id: this.id, position }));
     return { channel: replayChannel(this.#task.key), body };
   }
 
-  /** Where to go on: behind its mark, or before the first message of its span. */
+  /** The position to continue after: the saved replay cursor, or just before the time range begins. */
   async #begin(subscription: Subscription): Promise<number> {
     const { broker } = this.#services;
     const [mark] = await broker.peek(replayChannel(this.#task.key), 1);
@@ -194,7 +194,7 @@ export class ReplayRun {
     });
   }
 
-  /** Waits, or less when something happens. */
+  /** Waits for `ms`, or until woken or interrupted. */
   async #pause(ms: number): Promise<void> {
     if (this.#interrupted) return;
     await new Promise<void>((resolve) => {

@@ -6,21 +6,21 @@ import { ReplayRun } from './replay-run.js';
 import type { SubscriptionRecord } from '../subscriptions/subscription.js';
 import { SUBSCRIPTION_KIND, TOPIC_KIND } from '../topics/topic-registry.js';
 
-/** Replays under way at once. */
+/** The limit on concurrent replays. */
 const REPLAYS_MAX = 100;
 
 export type ReplayServices = Omit<AwsServices, 'webhooks' | 'replays'>;
 
-/** Lets publishers of an archived topic in, and keeps them out while a replay hands over to them. */
+/** Counts an archived topic's active publishers, and blocks new ones while a replay switches to live. */
 interface Gate {
   inside: number;
-  /** Resolves when it opens again. */
+  /** Set while the gate is closed. Resolves when it reopens. */
   closed: Promise<void> | undefined;
-  /** Called when the last one inside leaves. */
+  /** Called when the last active publisher leaves. */
   empty: (() => void) | undefined;
 }
 
-/** Replays of archived messages into subscriptions: kept in the registry, so that a restart goes on with them. */
+/** Replays archived messages to subscriptions. Replays are stored in the registry and survive a restart. */
 export class Replays {
   readonly #services: ReplayServices;
   /** By subscription. */
@@ -33,7 +33,7 @@ export class Replays {
     this.#services = services;
   }
 
-  /** Goes on with what a stop or a crash interrupted, and follows the subscriptions. */
+  /** Resumes replays that a stop or a crash interrupted, and watches the subscriptions for changes. */
   start(): void {
     if (!this.#stopped) return;
     this.#stopped = false;
@@ -42,14 +42,14 @@ export class Replays {
       registry.watch(SUBSCRIPTION_KIND, (key, entry) =>
         this.#seen(key, entry?.value as SubscriptionRecord | undefined),
       ),
-      // Its archive may have gone.
+      // The topic's archive may have been deleted.
       registry.watch(TOPIC_KIND, (topic) => this.#wake(topic)),
     ];
     this.#unwatch = () => unwatch.forEach((stop) => stop());
     for (const { key, value } of registry.list<SubscriptionRecord>(SUBSCRIPTION_KIND)) this.#seen(key, value);
   }
 
-  /** Interrupts all after the step they are at. */
+  /** Interrupts all replays after their current step. */
   async stop(): Promise<void> {
     this.#stopped = true;
     this.#unwatch?.();
@@ -57,7 +57,7 @@ export class Replays {
     await Promise.all([...this.#runs.values()].map((run) => run.interrupt()));
   }
 
-  /** Throws ReplayLimitExceeded when no more may begin. */
+  /** Throws ReplayLimitExceeded if no more replays may start. */
   checkRoom(): void {
     if (this.#runs.size < REPLAYS_MAX) return;
     throw new AwsFault(
@@ -66,7 +66,7 @@ export class Replays {
     );
   }
 
-  /** Before deciding about messages of an archived topic; `leave` when they are stored, or are not. */
+  /** Call before routing an archived topic's messages, and call `leave` once they are stored or rejected. */
   async enter(topic: string): Promise<void> {
     const gate = this.#gateOf(topic);
     while (gate.closed !== undefined) await gate.closed;
@@ -86,7 +86,7 @@ export class Replays {
     for (const run of this.#runs.values()) if (run.topic === topic) run.wake();
   }
 
-  /** Does `work` while nothing is published to the topic. */
+  /** Waits for the active publishers, then runs `work` while publishing to the topic is paused. */
   async #alone<T>(topic: string, work: () => Promise<T>): Promise<T> {
     const gate = this.#gateOf(topic);
     while (gate.closed !== undefined) await gate.closed;
@@ -121,7 +121,7 @@ export class Replays {
       key,
       topic: record.topic,
       id: replay.id,
-      // One after the other: each leaves its mark behind.
+      // Runs must not overlap, because they write their replay cursors to the same queue.
       after: running?.finished,
       alone: (work) => this.#alone(record.topic, work),
     });

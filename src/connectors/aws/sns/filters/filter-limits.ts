@@ -5,7 +5,7 @@ import type { TopicRegistry } from '../topics/topic-registry.js';
 const TOPIC_POLICIES_MAX = 200;
 const ACCOUNT_POLICIES_MAX = 10_000;
 
-/** Whether one more subscription of the topic may have a filter policy. Throws FilterPolicyLimitExceeded. */
+/** Throws FilterPolicyLimitExceeded if the topic cannot have another filter policy. */
 export function checkFilterCount(
   topics: Pick<TopicRegistry, 'topicFilterCount' | 'filterCount'>,
   topic: string,

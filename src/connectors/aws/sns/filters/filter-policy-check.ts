@@ -6,7 +6,7 @@ import type { FilterScope } from './filter-policy.js';
 
 const POLICY_BYTES_MAX = 262_144;
 const KEYS_MAX = 5;
-/** Values of all keys multiplied, each times its depth. */
+/** Limit on the product, over all keys, of the number of values times the nesting depth. */
 const COMBINATIONS_MAX = 150;
 /** Keys with a single value inside `$or` do not add combinations, so they need their own limit. */
 const RULES_MAX = 1000;
@@ -20,8 +20,8 @@ function refuse(what: string): never {
 }
 
 /**
- * Checks the text of a FilterPolicy and gives its normal form, `''` when it filters nothing. Throws AttributeFault with
- * AWS's texts, less the position AWS's parser adds to some.
+ * Validates a FilterPolicy and returns its text, or `''` if it filters nothing. Throws AttributeFault with
+ * AWS's messages, without the parser position that AWS adds to some.
  */
 export function checkFilterPolicy(text: string, scope: FilterScope): string {
   if (text === '') return '';
@@ -179,7 +179,7 @@ function shown(value: unknown): string {
 }
 
 function checkCidr(operand: unknown): void {
-  // The text is that of prefixes; so it is on AWS.
+  // AWS also says "prefix" in this error.
   if (typeof operand !== 'string') return refuse('prefix match pattern must be a string');
   const parts = operand.split('/');
   const [address = '', bits = ''] = parts;

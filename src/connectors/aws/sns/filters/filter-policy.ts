@@ -1,13 +1,13 @@
 import { BlockList, isIP } from 'node:net';
 import type { StepBudget } from '../../../../base/step-budget.js';
 
-/** What a filter looks at: a scalar of JSON. */
+/** A JSON scalar that a filter can match. */
 export type Leaf = string | number | boolean | null;
 
 /** Which part of a message a policy is about. */
 export type FilterScope = 'attributes' | 'body';
 
-/** A compiled filter policy. It holds no state: one serves any number of messages. */
+/** A compiled filter policy. It is stateless, so it can be reused for any number of messages. */
 export interface FilterPolicy {
   readonly scope: FilterScope;
   /** Names of attributes or dotted paths into the body; conditions refer to them by index. */
@@ -15,25 +15,25 @@ export interface FilterPolicy {
   readonly root: Group;
 }
 
-/** All conditions and, of each choice, one alternative must hold. */
+/** Matches when all conditions match and each choice (`$or`) has a matching alternative. */
 interface Group {
   readonly conditions: readonly Condition[];
   readonly choices: readonly (readonly Group[])[];
 }
 
-/** One key of a policy: any of its rules must hold for any of the values found. */
+/** One key of a policy. It matches when any of its rules matches any value under that key. */
 interface Condition {
   readonly path: number;
   readonly exact: ReadonlySet<Leaf>;
   readonly tests: readonly Test[];
-  /** Steps that the tests take for a value, and for each 16 characters of it. */
+  /** The cost of the tests in budget steps, for each value and for each 16 characters of a value. */
   readonly stepsPerValue: number;
   readonly stepsPerChunk: number;
   readonly whenPresent: boolean;
   readonly whenAbsent: boolean;
 }
 
-/** Values that are null never come here; numbers are `comparable`. */
+/** Never called with null. Numbers have been passed through `comparable`. */
 type Test = (value: string | number | boolean) => boolean;
 
 type Json = Readonly<Record<string, unknown>>;
@@ -54,7 +54,7 @@ const OPERATORS: ReadonlySet<string> = new Set([
   'cidr',
 ]);
 
-/** The alternatives of a key, when it is a `$or` that means more than its name: two objects or more, none of them a rule. */
+/** The alternatives of a `$or` operator: two or more objects, none a rule. Undefined for a plain key. */
 export function alternativesOf(key: string, value: unknown): readonly Json[] | undefined {
   if (key !== '$or' || !Array.isArray(value) || value.length < 2) return undefined;
   const list = value as readonly unknown[];
@@ -65,11 +65,11 @@ export function alternativesOf(key: string, value: unknown): readonly Json[] | u
     : alternatives;
 }
 
-/** AWS compares numbers to the millionth, cut off. Below its bounds only: what is greater has no such digits. */
+/** AWS compares numbers cut to six decimal places. Numbers of this magnitude or more are compared as is. */
 const COMPARED_BELOW = 1e9;
 const MILLIONTHS = 1e6;
 
-/** A number as filters compare it. */
+/** Rounds a number down to the precision at which filters compare it. */
 export function comparable(value: number): number {
   if (Number.isInteger(value) || Math.abs(value) >= COMPARED_BELOW) return value;
   return Math.floor(value * MILLIONTHS) / MILLIONTHS;
@@ -214,7 +214,7 @@ function versionOf(address: string): 'ipv4' | 'ipv6' {
   return isIP(address) === 6 ? 'ipv6' : 'ipv4';
 }
 
-/** `*` stands for any text. Parts are looked for from left to right, so it never takes longer than the text is. */
+/** `*` matches any text. The parts are searched from left to right, so matching never backtracks. */
 function wildcard(pattern: string): Test {
   const [first = '', ...rest] = pattern.split('*');
   const last = rest.pop();
@@ -236,8 +236,8 @@ function wildcard(pattern: string): Test {
 }
 
 /**
- * Whether the values that were found under the paths of a filter, by index, satisfy it; numbers are `comparable`. `anyKey`: the
- * message has some key. Throws `StepLimitError`.
+ * Whether a message matches the filter. `values` holds the values under each filter path, with numbers made
+ * `comparable`. `anyKey` says whether the message has any key at all. Throws `StepLimitError`.
  */
 export function satisfies(
   filter: FilterPolicy,

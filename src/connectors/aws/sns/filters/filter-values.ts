@@ -10,7 +10,7 @@ const STEPS_PER_CHAR = 10;
 /** Steps to visit one array element, or one key of an object. */
 const VISIT_STEPS = 3;
 
-/** What filters see of one message: read when the first filter asks, once for all subscriptions. */
+/** The values of one message that filters match against, parsed lazily and shared by all subscriptions. */
 export class FilterValues {
   readonly #attributes: readonly MessageAttribute[];
   #byName: Map<string, readonly Leaf[]> | undefined;
@@ -21,13 +21,13 @@ export class FilterValues {
   #byPath: Map<string, readonly Leaf[] | undefined> | undefined;
   #budget: StepBudget | undefined;
 
-  /** Without a `budget`, it follows from the size of the message. */
+  /** The default `budget` depends on the size of the message. */
   constructor(attributes: readonly MessageAttribute[], budget?: StepBudget) {
     this.#budget = budget;
     this.#attributes = attributes;
   }
 
-  /** Whether a subscription with this filter gets the message. `text`: the message as its protocol gets it. Throws InvalidParameter when the filters exceed their step budget. */
+  /** Whether the message with body `text` matches. Throws InvalidParameter if the step budget runs out. */
   passes(filter: FilterPolicy, text: string): boolean {
     this.#budget ??= new StepBudget(
       STEPS_BASE +
@@ -86,7 +86,7 @@ function parse(text: string): unknown {
   }
 }
 
-/** Binary attributes are not looked at; arrays stand for each of their elements. */
+/** Skips binary attributes and expands arrays into their elements. */
 function valuesByName(attributes: readonly MessageAttribute[]): Map<string, readonly Leaf[]> {
   const out = new Map<string, readonly Leaf[]>();
   for (const { name, dataType, value } of attributes) {
@@ -100,7 +100,7 @@ function valuesByName(attributes: readonly MessageAttribute[]): Map<string, read
   return out;
 }
 
-/** Adds the scalars in a value: itself, or those of an array at any depth. */
+/** Appends a scalar, or all the scalars of an array at any depth. */
 function addLeaves(out: Leaf[], value: unknown, budget?: StepBudget): void {
   const rest: unknown[] = [value];
   while (rest.length > 0) {
@@ -116,7 +116,7 @@ function addLeaves(out: Leaf[], value: unknown, budget?: StepBudget): void {
   }
 }
 
-/** A path that may still lead somewhere, and how much of it has been walked. */
+/** A path that matches so far, and the offset of its unmatched remainder. */
 interface Trail {
   readonly index: number;
   readonly path: string;
@@ -124,8 +124,8 @@ interface Trail {
 }
 
 /**
- * The scalars of a body under each path. A dot in a path is a step down or a dot in a key, whichever is there; arrays on
- * the way are searched through. Only parts that a path leads to are visited.
+ * Finds the body's scalars under each path. A dot in a path matches either nesting or a literal dot in a key,
+ * and arrays along the way are searched. Only the parts of the body that a path leads to are visited.
  */
 function bodyValues(
   body: unknown,

@@ -7,7 +7,7 @@ import { topicOf } from '../arn.js';
 import { defaultTopicPolicy, withPermission } from '../topics/topic-policy.js';
 import { updateTopic } from '../topics/update-topic.js';
 
-/** AddPermission: one more statement in the topic's Policy, which is kept and given back. */
+/** AddPermission: adds a statement to the topic's Policy, which is only stored and returned. */
 export const addPermission = operation({
   name: 'AddPermission',
   input: structure({

@@ -14,8 +14,8 @@ import type { TokenRecord } from '../subscriptions/tokens.js';
 import { SUBSCRIPTION_KIND } from '../topics/topic-registry.js';
 
 /**
- * ConfirmSubscription: by whoever has the token, signed or not; confirming again is fine. The token of an ended
- * subscription brings it back.
+ * ConfirmSubscription: anyone with the token may confirm, signed or not, and repeating it succeeds. The token
+ * of a deleted subscription restores it.
  */
 export const confirmSubscription = retriedOperation({
   name: 'ConfirmSubscription',
@@ -80,7 +80,7 @@ function wantsAuthentication(input: Input): boolean {
   return optionalText(input, 'AuthenticateOnUnsubscribe')?.toLowerCase() === 'true';
 }
 
-/** The name in a topic's ARN. Throws InvalidParameter as this operation says it. */
+/** The topic name in an ARN. Throws InvalidParameter with this operation's own message. */
 function topicNameOf(arn: string): string {
   const parts = arn.split(':');
   if (parts.length !== 6 || parts[2] !== 'sns') throw invalidSnsParameter('Topic');

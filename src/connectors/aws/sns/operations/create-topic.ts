@@ -14,7 +14,7 @@ import { checkTopicCount } from '../topics/topic-limits.js';
 import { TOPIC_KIND } from '../topics/topic-registry.js';
 import type { TopicRecord } from '../topics/topic-registry.js';
 
-/** CreateTopic: the same again gives the same ARN. */
+/** CreateTopic: repeating the same request returns the same ARN. */
 export const createTopic = retriedOperation({
   name: 'CreateTopic',
   input: structure({

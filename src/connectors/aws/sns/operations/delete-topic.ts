@@ -10,8 +10,8 @@ import { replayChanges } from '../archive/replay-progress.js';
 import { SUBSCRIPTION_KIND, TOPIC_KIND } from '../topics/topic-registry.js';
 
 /**
- * DeleteTopic: its subscriptions and what waits for them go with it, in one step. A topic that is not there is fine; one that
- * archives has to give that up first.
+ * DeleteTopic: atomically deletes the topic, its subscriptions and their pending deliveries. Deleting a
+ * missing topic succeeds. A topic's ArchivePolicy must be removed first.
  */
 export const deleteTopic = retriedOperation({
   name: 'DeleteTopic',

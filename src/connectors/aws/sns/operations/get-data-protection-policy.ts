@@ -2,7 +2,7 @@ import { operation } from '../../operation.js';
 import { scalars } from '../../wire/shape.js';
 import { topicOf } from '../arn.js';
 
-/** GetDataProtectionPolicy: what was put, empty when nothing was. */
+/** GetDataProtectionPolicy: returns the stored policy, or '' if there is none. */
 export const getDataProtectionPolicy = operation({
   name: 'GetDataProtectionPolicy',
   input: scalars('ResourceArn'),

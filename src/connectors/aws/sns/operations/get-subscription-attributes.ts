@@ -8,7 +8,6 @@ import { effectiveSubscriptionPolicy } from '../subscriptions/delivery-policy.js
 import { isWebhook } from '../subscriptions/subscription.js';
 import { shownEndpoint } from '../subscriptions/subscription-shape.js';
 
-/** GetSubscriptionAttributes. */
 export const getSubscriptionAttributes = operation({
   name: 'GetSubscriptionAttributes',
   input: structure({ SubscriptionArn: scalar }),
@@ -40,7 +39,7 @@ export const getSubscriptionAttributes = operation({
         ...others,
         ...(record.replay !== undefined && { ReplayStatus: record.replay.status }),
         RawMessageDelivery: String(raw),
-        // The scope shows only beside a policy.
+        // The scope is reported only with a filter policy.
         ...(filtered && { FilterPolicyScope: FilterPolicyScope ?? 'MessageAttributes' }),
       },
     };

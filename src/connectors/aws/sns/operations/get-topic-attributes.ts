@@ -3,7 +3,7 @@ import { entryMap, scalar, structure } from '../../wire/shape.js';
 import { topicOf } from '../arn.js';
 import { topicAttributeAnswer } from '../topics/topic-attributes.js';
 
-/** GetTopicAttributes. Subscriptions go at once when they are ended, so none is ever counted as deleted. */
+/** GetTopicAttributes: SubscriptionsDeleted is always 0, because subscriptions are removed immediately. */
 export const getTopicAttributes = operation({
   name: 'GetTopicAttributes',
   input: structure({ TopicArn: scalar }),

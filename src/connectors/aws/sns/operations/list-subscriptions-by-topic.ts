@@ -4,7 +4,7 @@ import { topicOf } from '../arn.js';
 import { snsPage } from '../paging.js';
 import { subscriptionItem, subscriptionList } from '../subscriptions/subscription-shape.js';
 
-/** ListSubscriptionsByTopic: those of one topic, a hundred a page. */
+/** ListSubscriptionsByTopic: returns 100 subscriptions per page. */
 export const listSubscriptionsByTopic = operation({
   name: 'ListSubscriptionsByTopic',
   input: structure({ TopicArn: scalar, NextToken: scalar }),

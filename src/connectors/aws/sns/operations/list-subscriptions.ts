@@ -4,7 +4,7 @@ import { scalar, structure } from '../../wire/shape.js';
 import { snsPage } from '../paging.js';
 import { subscriptionItem, subscriptionList } from '../subscriptions/subscription-shape.js';
 
-/** ListSubscriptions: all of the account, a hundred a page. */
+/** ListSubscriptions: all of the account's subscriptions, 100 per page. */
 export const listSubscriptions = operation({
   name: 'ListSubscriptions',
   input: structure({ NextToken: scalar }),

@@ -5,7 +5,7 @@ import { memberList, scalar, scalars, structure } from '../../wire/shape.js';
 import { snsPage } from '../paging.js';
 import { TOPIC_KIND } from '../topics/topic-registry.js';
 
-/** ListTopics: by name, a hundred a page. */
+/** ListTopics: sorted by name, 100 per page. */
 export const listTopics = operation({
   name: 'ListTopics',
   input: structure({ NextToken: scalar }),

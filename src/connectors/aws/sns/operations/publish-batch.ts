@@ -13,7 +13,7 @@ import type { Publication } from '../publishing/publication.js';
 
 const ID_CHARS_MAX = 80;
 
-/** PublishBatch: up to ten messages in one entry; one with a bad message fails alone. */
+/** PublishBatch: publishes up to ten messages together. An invalid message fails alone. */
 export const publishBatch = operation({
   name: 'PublishBatch',
   input: structure({
@@ -66,7 +66,7 @@ export const publishBatch = operation({
   },
 });
 
-/** 1 to 10 entries with legal and distinct ids. Throws SNS's faults of batches. */
+/** Reads 1 to 10 entries with valid, distinct ids. Throws SNS's batch errors. */
 function readEntries(input: Input): readonly BatchEntry[] {
   const list = listOf(input, 'PublishBatchRequestEntries');
   if (list.length === 0) {

@@ -6,7 +6,7 @@ import { topicOf } from '../arn.js';
 import { deliver } from '../publishing/fan-out.js';
 import { publicationFields, readPublication } from '../publishing/publication.js';
 
-/** Publish: one MessageId for all deliveries, which are stored in one entry before the answer. No subscriber is fine. */
+/** Publish: stores all copies, which share one MessageId, before responding. Needs no subscribers. */
 export const publish = operation({
   name: 'Publish',
   input: structure({ TopicArn: scalar, TargetArn: scalar, PhoneNumber: scalar, ...publicationFields }),

@@ -6,7 +6,7 @@ import { topicOf } from '../arn.js';
 import { readDataProtectionPolicy } from '../topics/data-protection-policy.js';
 import { updateTopic } from '../topics/update-topic.js';
 
-/** PutDataProtectionPolicy: kept and given back, without effect; an empty one takes it back. */
+/** PutDataProtectionPolicy: the policy is stored but not enforced. An empty one removes it. */
 export const putDataProtectionPolicy = operation({
   name: 'PutDataProtectionPolicy',
   input: scalars('ResourceArn', 'DataProtectionPolicy'),

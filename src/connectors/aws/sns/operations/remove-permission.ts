@@ -6,7 +6,7 @@ import { topicOf } from '../arn.js';
 import { defaultTopicPolicy, withoutPermission } from '../topics/topic-policy.js';
 import { updateTopic } from '../topics/update-topic.js';
 
-/** RemovePermission: takes a statement out of the topic's Policy; one that is not there is fine. */
+/** RemovePermission: removes a statement from the topic's Policy. An unknown label is ignored. */
 export const removePermission = operation({
   name: 'RemovePermission',
   input: scalars('TopicArn', 'Label'),

@@ -10,7 +10,7 @@ import { replayChanges } from '../archive/replay-progress.js';
 import { withSubscriptionAttribute } from '../subscriptions/subscription-attributes.js';
 import { SUBSCRIPTION_KIND } from '../topics/topic-registry.js';
 
-/** SetSubscriptionAttributes: one attribute a call; an empty value takes it back. */
+/** SetSubscriptionAttributes: sets one attribute per call. An empty value removes it. */
 export const setSubscriptionAttributes = retriedOperation({
   name: 'SetSubscriptionAttributes',
   input: scalars('SubscriptionArn', 'AttributeName', 'AttributeValue'),
@@ -40,7 +40,7 @@ export const setSubscriptionAttributes = retriedOperation({
     // A replay sends the archive to the subscribed queue again.
     if (begins && queueName !== undefined) call.client?.require('queue', 'write', queueChannel(queueName));
     if (begins && record.replay === undefined) replays.checkRoom();
-    // Setting a policy begins anew, whether or not it is the one that was there.
+    // Setting a policy restarts the replay, even if the policy is unchanged.
     const replay = begins ? ({ id: ids.uuid(), status: 'Pending' } as const) : record.replay;
     const changed = { ...record, attributes, replay: ends ? undefined : replay };
     await broker.change([

@@ -6,7 +6,7 @@ import { readTopicAttribute } from '../topics/topic-attributes.js';
 import { allowsLargeMessages, checkLargeMessageSubscriptions } from '../topics/topic-limits.js';
 import { updateTopic } from '../topics/update-topic.js';
 
-/** SetTopicAttributes: one attribute a call; an empty value takes it back. */
+/** SetTopicAttributes: sets one attribute per call. An empty value removes it. */
 export const setTopicAttributes = operation({
   name: 'SetTopicAttributes',
   input: structure({ TopicArn: scalar, AttributeName: scalar, AttributeValue: scalar }),

@@ -38,8 +38,8 @@ const PROTOCOLS: ReadonlySet<string> = new Set([
 ]);
 
 /**
- * Subscribe: a queue, confirmed at once, or an http or https endpoint, which is asked to confirm. Topic, protocol and
- * endpoint make a subscription unique; subscribing again while it is pending asks again.
+ * Subscribe: a queue is confirmed at once, and an HTTP(S) endpoint gets a confirmation request, again on each
+ * repeat while pending. Topic, protocol and endpoint identify a subscription.
  */
 export const subscribe = retriedOperation({
   name: 'Subscribe',
@@ -75,7 +75,7 @@ export const subscribe = retriedOperation({
 
 type Asked = Pick<SubscriptionRecord, 'protocol' | 'endpoint' | 'attributes'>;
 
-/** Makes the subscription unless it is there. Throws `precondition` when another writer came first. */
+/** Creates the subscription unless it exists. Throws `precondition` on a concurrent change. */
 async function subscribeOnce(call: Call, asked: Asked): Promise<Pick<Subscription, 'key' | 'record'>> {
   const { broker, clock, ids, topics } = call.services;
   const topic = topicOf(call, call.input);
@@ -103,7 +103,7 @@ async function subscribeOnce(call: Call, asked: Asked): Promise<Pick<Subscriptio
     ...(replays && { replay: { id: ids.uuid(), status: 'Pending' } }),
   };
   const changes: Change[] = [
-    // Writing the topic back as it is makes the step fail when the topic goes, or another subscriber comes, meanwhile.
+    // Rewriting the unchanged topic makes a concurrent DeleteTopic or Subscribe conflict with this one.
     rewritten(topic),
     { do: 'put', kind: SUBSCRIPTION_KIND, key, value: record, expected: 0 },
   ];
@@ -122,13 +122,13 @@ function rewritten({ name, record, version }: Topic): Change {
   return { do: 'put', kind: TOPIC_KIND, key: name, value: record, expected: version };
 }
 
-/** What a subscription has that was told nothing else. */
+/** Default values of subscription attributes. */
 const DEFAULTS: Readonly<Record<string, string>> = {
   RawMessageDelivery: 'false',
   FilterPolicyScope: 'MessageAttributes',
 };
 
-/** The subscription that is there already. Throws InvalidParameter when its attributes differ. */
+/** The existing subscription, if any. Throws InvalidParameter if its attributes differ. */
 function existing(call: Call, topic: string, asked: Asked): Subscription | undefined {
   const { protocol, endpoint } = asked;
   const subscription = call.services.topics.findByEndpoint({ topic, protocol, endpoint });

@@ -3,7 +3,7 @@ import { memberList, scalar, scalars, structure } from '../../wire/shape.js';
 import { checkTagCount, readTags } from '../topics/tags.js';
 import { taggedTopic, updateTopic } from '../topics/update-topic.js';
 
-/** TagResource: adds tags to a topic; a known key gets the new value. */
+/** TagResource: adds tags to a topic and overwrites the values of existing keys. */
 export const tagResource = operation({
   name: 'TagResource',
   input: structure({ ResourceArn: scalar, Tags: memberList(scalars('Key', 'Value')) }),

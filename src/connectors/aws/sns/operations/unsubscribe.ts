@@ -12,8 +12,8 @@ import { newToken, tokenChange } from '../subscriptions/tokens.js';
 import { SUBSCRIPTION_KIND } from '../topics/topic-registry.js';
 
 /**
- * Unsubscribe: also by the unsigned link in a notification, unless its subscriber asked otherwise. Endpoints are told, with
- * a token that brings the subscription back. One that is not there is fine.
+ * Unsubscribe: may be unsigned, like the link in a notification, unless AuthenticateOnUnsubscribe is set. An
+ * HTTP(S) endpoint is sent a token that restores the subscription. An unknown subscription is ignored.
  */
 export const unsubscribe = retriedOperation({
   name: 'Unsubscribe',
@@ -26,7 +26,7 @@ export const unsubscribe = retriedOperation({
     const subscription = topics.findSubscription(key);
     if (subscription === undefined) return;
     const { record, confirmed, version } = subscription;
-    // What the link in a delivery may not do either.
+    // With AuthenticateOnUnsubscribe, the caller needs read access to the topic.
     if (record.authenticateOnUnsubscribe === true)
       call.client?.require('queue', 'read', topicResource(record.topic));
     if (record.authenticateOnUnsubscribe === true && !call.signed) {

@@ -3,7 +3,7 @@ import { operation } from '../../operation.js';
 import { memberList, scalar, structure } from '../../wire/shape.js';
 import { taggedTopic, updateTopic } from '../topics/update-topic.js';
 
-/** UntagResource: a key that is not there is fine. */
+/** UntagResource: ignores unknown keys. */
 export const untagResource = operation({
   name: 'UntagResource',
   input: structure({ ResourceArn: scalar, TagKeys: memberList() }),

@@ -76,7 +76,7 @@ export class AdminPublisher {
     return invalid === undefined ? { ids } : { ids, error: invalid };
   }
 
-  /** A FIFO topic's order and duplicates are decided by the leader of the controller partition. */
+  /** The controller's leader decides a FIFO topic's order and detects its duplicates. */
   async #route({ fifo }: Topic, batch: Batch): Promise<readonly string[]> {
     const { placement } = this.#services;
     if (!fifo || placement === undefined) return this.#deliver(batch);

@@ -4,13 +4,13 @@ import type { Content } from './publication.js';
 /** The text of a message in UTF-8. */
 export interface ContentBytes {
   readonly bytes: Buffer;
-  /** JSON takes it as it is. */
+  /** The text needs no escaping in JSON. */
   readonly plain: boolean;
 }
 
 let last: (ContentBytes & { readonly content: Content }) | undefined;
 
-/** Made once for all subscriptions of a message, whose copies are made one after the other. */
+/** Caches the last message's bytes, because its copies for all subscriptions are built in a row. */
 export function contentBytes(content: Content): ContentBytes {
   if (last?.content !== content) {
     const bytes = Buffer.from(content.text, 'utf8');

@@ -18,24 +18,24 @@ import type { QueueDraft } from './queue-copy.js';
 import type { Subscription } from '../subscriptions/subscription.js';
 import type { Topic } from '../topics/topic-registry.js';
 
-/** Copies stored in one entry; a topic with more subscriptions takes several. */
+/** Limits on the copies in one journal entry. A larger fan-out is split into several entries. */
 const ENTRY_COPIES_MAX = 10_000;
 const ENTRY_BYTES_MAX = 64 * 1024 * 1024;
 
-/** What Publish answers for one message. */
+/** The result of publishing one message. */
 export interface Published {
   readonly MessageId: string;
   readonly SequenceNumber: string | undefined;
 }
 
-/** One copy of a message, and whose it is. */
+/** The copy of a message for one subscription. */
 interface Copy {
   readonly message: OutgoingMessage;
   readonly subscription: Subscription;
   readonly content: Content;
 }
 
-/** The same before it is written: `draft` is a queue's, all else needs no checksum of its own. */
+/** A copy before it is built. A `QueueDraft` still needs its checksum; a webhook message is complete. */
 interface Planned {
   readonly draft: QueueDraft | OutgoingMessage;
   readonly subscription: Subscription;
@@ -43,9 +43,9 @@ interface Planned {
 }
 
 /**
- * Stores a copy of each message for every subscription whose filter lets it through: all of them in one entry. What a queue
- * cannot take goes to the subscription's dead-letter queue, or nowhere, as on AWS. Throws when the broker is not available:
- * then nothing is lost by publishing again.
+ * Stores a copy of each message for every subscription whose filter matches, in one journal entry if they
+ * fit. As on AWS, a copy that its queue cannot accept goes to the subscription's dead-letter queue or is
+ * dropped. Throws if the broker is unavailable, and publishing again then loses nothing.
  */
 export async function deliver(
   call: Call,
@@ -54,7 +54,7 @@ export async function deliver(
 ): Promise<readonly Published[]> {
   if (topic.fifo && topic.archives) return deliverArchived(call.services, topic, publications);
   if (topic.fifo) return deliverInOrder(call.services, topic, publications);
-  // In a cluster this node may listen before home has made the key.
+  // In a cluster, this node may get requests before the controller has created the signing key.
   if (call.services.config.signQueueDeliveries) await call.services.signing.ready();
   const planned: Planned[] = [];
   for (const publication of publications) addCopies(call.services, topic, publication, planned);
@@ -62,7 +62,7 @@ export async function deliver(
   return publications.map(({ messageId }) => ({ MessageId: messageId, SequenceNumber: undefined }));
 }
 
-/** Topics that archive: a replay that hands over to new messages keeps them back for that moment. */
+/** Publishes to an archived topic. Waits while a replay is switching to live messages. */
 async function deliverArchived(
   services: AwsServices,
   topic: Topic,
@@ -77,9 +77,9 @@ async function deliverArchived(
 }
 
 /**
- * FIFO topics: the ledger's window says what is a duplicate, and its sequence is the topic's. Deciding and storing happen in
- * one turn, so what was published first comes first in every queue; ledger and copies are one entry, so a duplicate is never
- * taken for delivered when it was not.
+ * Publishes to a FIFO topic, whose ledger queue detects duplicates and assigns sequence numbers. The check
+ * and the send happen in one tick, so every queue gets the messages in publish order. The ledger records and
+ * the copies share one journal entry, so an undelivered message is never treated as a duplicate.
  */
 async function deliverInOrder(
   services: AwsServices,
@@ -90,7 +90,7 @@ async function deliverInOrder(
   const ledger = ledgerChannel(topic.name);
   const { createdAt } = topic.record;
   if (broker.queueStats(ledger) === undefined) {
-    // Somebody removed what is not theirs.
+    // Recreate the ledger queue if someone deleted it.
     await broker.change([
       { do: 'create-queue', channel: ledger, settings: LEDGER_SETTINGS, ifMissing: true, at: 'home' },
     ]);
@@ -103,7 +103,7 @@ async function deliverInOrder(
   let next = (broker.queueStats(ledger)?.lastSequence ?? 0) + 1;
   for (const publication of publications) {
     const { dedupId = '', groupId = '', messageId } = publication;
-    // Neither id holds a space, so the scopes cannot meet.
+    // Neither id can contain a space, so ids of different groups cannot collide.
     const scoped = topic.dedupPerGroup ? `${groupId} ${dedupId}` : dedupId;
     notes.push({ channel: ledger, body: NO_BODY, id: messageId, dedupId: scoped });
     if (seen.has(scoped) || broker.remembers(ledger, scoped)) continue;
@@ -129,7 +129,6 @@ async function deliverInOrder(
   });
 }
 
-/** What copies are made with. */
 type CopyServices = Omit<AwsServices, 'webhooks' | 'replays'>;
 
 const TOGETHER = { together: true } as const;
@@ -137,7 +136,7 @@ const NO_BODY = Buffer.alloc(0);
 
 /** Adds a publication's copies for the subscriptions of its topic. */
 function addCopies(services: AwsServices, topic: Topic, publication: Publication, into: Planned[]): void {
-  // Nearly always one: protocols with a text of their own are rare.
+  // Shared by the subscriptions, except in the rare case that a protocol has its own text.
   let content: Content | undefined;
   const served = services.topics.mayHaveDuplicates(topic.name) ? new Set<string>() : undefined;
   for (const subscription of services.topics.subscriptionsOf(topic.name)) {
@@ -174,7 +173,7 @@ function isDraft(draft: QueueDraft | OutgoingMessage): draft is QueueDraft {
   return 'queue' in draft;
 }
 
-/** What is stored for one subscription: its copy, or its dead letter; undefined when there is nowhere to put either. */
+/** The copy or dead letter to store for a subscription. Undefined if neither has a queue to go to. */
 export function copyOrLetter(
   services: CopyServices,
   subscription: Subscription,
@@ -211,7 +210,7 @@ function contentOf(publication: Publication, text: string): Content {
   };
 }
 
-/** The message one subscription gets; undefined when its queue is not there or cannot take it. */
+/** The message for one subscription. Undefined if its queue is missing or cannot accept it. */
 function draftFor(
   services: CopyServices,
   subscription: Subscription,
@@ -229,7 +228,7 @@ function draftFor(
   return bytes <= queue.messageBytesMax ? { queue, subscription, content, body, plainBody } : undefined;
 }
 
-/** What queues get is signed only where that is turned on: it costs more than all the rest. */
+/** Queue deliveries are signed only if configured, because signing costs more than everything else. */
 function queueBody(services: CopyServices, subscription: Subscription, content: Content): Buffer {
   const sign =
     services.config.signQueueDeliveries && !subscription.raw && content.sequenceNumber === undefined;
@@ -237,7 +236,7 @@ function queueBody(services: CopyServices, subscription: Subscription, content: 
   return deliveredBytes(services, subscription, content, signed);
 }
 
-/** The message for a subscription's dead-letter queue; undefined when it has none or that is not there. */
+/** The message for a subscription's dead-letter queue. Undefined if that queue is unset or missing. */
 function deadLetterDraft(
   services: CopyServices,
   subscription: Subscription,
@@ -266,7 +265,7 @@ async function store(services: AwsServices, copies: readonly Copy[]): Promise<vo
   }
 }
 
-/** Copies a queue refused (it went meanwhile) are dead letters. Throws when the broker as a whole refused. */
+/** Dead-letters copies that a queue rejected, e.g. after its deletion. Throws on broker-wide failures. */
 async function handleRefused(
   services: AwsServices,
   copies: readonly Copy[],

@@ -11,7 +11,7 @@ const NUMBER = /^[+-]?(\d+(?:\.\d*)?|\.\d+)([eE][+-]?\d{1,4})?$/;
 const NOT_NAME = /[^A-Za-z0-9_.-]/u;
 const RESERVED = /^(aws|amazon)\./i;
 
-/** Most attributes looked at in one message; the size of a message bounds them too. */
+/** The most attributes accepted in one message. The message size limits them too. */
 const ATTRIBUTES_MAX = 1_000;
 
 function refuse(message: string): AwsFault {
@@ -19,8 +19,8 @@ function refuse(message: string): AwsFault {
 }
 
 /**
- * Reads and checks the attributes of a message to publish: any number of them. `position`: of its entry in a batch, from
- * 1. Throws ParameterValueInvalid and ValidationError.
+ * Reads and validates a message's attributes. `position` is the 1-based index of its batch entry. Throws
+ * ParameterValueInvalid and ValidationError.
  */
 export function readSnsAttributes(input: Input, position?: number): readonly MessageAttribute[] {
   const given = optionalStructure(input, 'MessageAttributes');

@@ -13,28 +13,28 @@ export interface Signed {
   readonly certificateUrl: string;
 }
 
-/** The parts of a message's document that are the same for all its subscriptions. */
+/** The parts of a message's JSON document that all its subscriptions share. */
 interface SharedParts {
   readonly content: Content;
-  /** Up to the quote in front of the message, the message, and from its other quote up to a subscription's own fields. */
+  /** The document is `head`, the escaped `message`, `middle`, the subscription's own fields, and `tail`. */
   readonly head: Buffer;
   readonly message: Buffer;
   readonly middle: Buffer;
   readonly tail: Buffer;
 }
 
-/** Of the last message: its documents are made one after the other. */
+/** Cached for the last message, because all its documents are built in a row. */
 let shared: SharedParts | undefined;
 const PLAIN_TAIL = Buffer.from('\n}');
 
-/** The `Notification` document in AWS's order and layout, in UTF-8; what is not set is absent. */
+/** The `Notification` document in UTF-8, with AWS's field order and layout. Unset fields are omitted. */
 export function notificationBytes(
   content: Content,
   place: {
     readonly topicArn: string;
-    /** Of `unsubscribeField`. */
+    /** The result of `unsubscribeField`. */
     readonly unsubscribe: Buffer;
-    /** Absent for FIFO topics, as on AWS, and where it is turned off. */
+    /** Undefined for FIFO topics, as on AWS, and when signing is disabled. */
     readonly signed: Signed | undefined;
   },
 ): Buffer {
@@ -55,7 +55,7 @@ function signatureBytes(signed: Signed): Buffer {
   return Buffer.from(`${signatureFields(signed).join(',\n')},\n`);
 }
 
-/** The field of a document that is a subscription's own, in UTF-8. */
+/** The subscription's `UnsubscribeURL` field in UTF-8. */
 export function unsubscribeField(url: string): Buffer {
   return Buffer.from(field('UnsubscribeURL', url));
 }
@@ -75,7 +75,7 @@ function sharedPartsOf(content: Content, topicArn: string): SharedParts {
   };
 }
 
-/** A field that others follow; nothing without a value. */
+/** A field with its trailing comma and newline, or '' if it has no value. */
 function line(name: string, value: string | undefined): string {
   return value === undefined ? '' : `${field(name, value)},\n`;
 }
@@ -87,7 +87,7 @@ function tailOf({ attributes }: Content): string {
   return `,\n  "MessageAttributes" : {\n${entries.join(',\n')}\n  }\n}`;
 }
 
-/** A request to confirm that a subscription begins, or that it ended. */
+/** A message that asks an endpoint to confirm a subscription, or tells it that one was deleted. */
 export interface Confirmation {
   readonly type: 'SubscriptionConfirmation' | 'UnsubscribeConfirmation';
   readonly messageId: string;
@@ -114,7 +114,7 @@ export function confirmationText(confirmation: Confirmation, signed: Signed): st
   return `{\n${lines.join(',\n')}\n}`;
 }
 
-/** What is signed of a notification: keys in byte order, each with its value, a line each. */
+/** The string to sign for a notification: keys in byte order, each key and value on its own line. */
 export function notificationToSign(content: Content, topicArn: string): string {
   const { text, messageId, subject, timestamp } = content;
   return (
@@ -124,7 +124,7 @@ export function notificationToSign(content: Content, topicArn: string): string {
   );
 }
 
-/** What is signed of a confirmation. */
+/** The string to sign for a confirmation. */
 export function confirmationToSign(confirmation: Confirmation): string {
   const { message, messageId, subscribeUrl, timestamp, token, topicArn, type } = confirmation;
   return (
@@ -144,7 +144,7 @@ function signatureFields({ version, signature, certificateUrl }: Signed): readon
 let lastMs = Number.NaN;
 let lastIso = '';
 
-/** What is published in one batch, and often more, comes in the same millisecond. */
+/** Caches the last result, because messages are often published in the same millisecond. */
 function isoTime(unixMs: number): string {
   if (unixMs !== lastMs) {
     lastIso = new Date(unixMs).toISOString();

@@ -16,9 +16,9 @@ const SUBJECT_CHARS_MAX = 100;
 // eslint-disable-next-line no-control-regex -- control characters are what a subject may not hold
 const NOT_SUBJECT = /[\u0000-\u001f\u007f]/;
 
-/** What one subscriber of a published message gets to see, whatever way it comes to it. */
+/** A published message as a subscriber sees it, whatever the delivery protocol. */
 export interface Content {
-  /** One for all deliveries of a publish. */
+  /** The same for all deliveries of the message. */
   readonly messageId: string;
   /** Unix ms. */
   readonly timestamp: number;
@@ -32,20 +32,20 @@ export interface Content {
   readonly traceHeader: string | undefined;
   /** FIFO topics only. */
   readonly sequenceNumber: string | undefined;
-  /** It comes from the archive. */
+  /** True if the message is replayed from the archive. */
   readonly replayed?: boolean;
 }
 
-/** One message to publish, checked. */
+/** A validated message to publish. */
 export interface Publication extends Omit<Content, 'text'> {
-  /** What every protocol gets that has no text of its own. */
+  /** The default text, for protocols that have none of their own. */
   readonly message: string;
-  /** Of a structured message: by protocol. */
+  /** With MessageStructure `json`: the text for each protocol. */
   readonly structured: Readonly<Record<string, unknown>> | undefined;
-  /** Message and attributes. */
+  /** The combined size of the message and its attributes. */
   readonly bytes: number;
   readonly values: FilterValues;
-  /** Set when it gets its place in a FIFO topic. */
+  /** Assigned when a FIFO topic accepts the message. */
   sequenceNumber: string | undefined;
 }
 
@@ -114,7 +114,6 @@ function readFifoIds(
   return { groupId, dedupId };
 }
 
-/** Of a FIFO topic; fails a whole batch. */
 function missingGroup(): Error {
   return invalidSnsParameter('The MessageGroupId parameter is required for FIFO topics');
 }
@@ -125,7 +124,7 @@ function missingDedupId(): Error {
   );
 }
 
-/** What fails a whole batch rather than the entry. Throws InvalidParameter. */
+/** Runs the checks that fail a whole batch instead of one entry. Throws InvalidParameter. */
 export function checkBatch(topic: Topic, entries: readonly Input[]): void {
   for (const entry of entries) {
     const structure = optionalText(entry, 'MessageStructure');
@@ -148,7 +147,7 @@ function checkId(name: string, value: string | undefined): void {
   }
 }
 
-/** With the structure `json`, a message holds one text for each protocol; its `default` is there. */
+/** With MessageStructure `json`, the message maps protocols to texts and must have a `default` entry. */
 function readStructure(
   text: string,
   messageStructure: string | undefined,
@@ -171,7 +170,7 @@ function readStructure(
   return entries;
 }
 
-/** Fields of a message to publish: of Publish itself and of each batch entry. */
+/** The message fields of Publish and of each PublishBatch entry. */
 export const publicationFields = {
   Message: scalar,
   Subject: scalar,

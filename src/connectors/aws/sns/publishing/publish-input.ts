@@ -6,7 +6,7 @@ import type { Input } from '../../input.js';
 import { ATTRIBUTE_TAG, attributeOfTag, isSystemTag, SYSTEM_TAGS } from '../../sqs/messages/message-tags.js';
 import type { Topic } from '../topics/topic-registry.js';
 
-/** The Publish parameters for a message of the admin API. Throws `invalid-argument` for what the topic cannot take. */
+/** Converts an admin API message to Publish parameters. Throws `invalid-argument` if that is impossible. */
 export function publishInput(topic: Topic, message: TopicMessage): Input {
   const { body, tags, metadata = '' } = message;
   if (!isUtf8(body))

@@ -14,13 +14,12 @@ import type { Signed } from './notification.js';
 import type { Content } from './publication.js';
 import type { Subscription, SubscriptionRecord } from '../subscriptions/subscription.js';
 
-/** Attribute of what is replayed raw. */
+/** The attribute that marks a replayed message in raw delivery. */
 const REPLAYED = { name: 'Replayed', dataType: 'String', value: 'true' } as const;
 
-/** What building a delivery works with. */
 type DeliveryServices = Omit<AwsServices, 'webhooks' | 'replays'>;
 
-/** What a subscription gets, in UTF-8: the bare message when it is raw, else the `Notification` around it. */
+/** The delivered body in UTF-8: the message itself for raw delivery, otherwise a `Notification`. */
 export function deliveredBytes(
   services: DeliveryServices,
   subscription: Subscription,
@@ -37,7 +36,7 @@ export function deliveredBytes(
   });
 }
 
-/** The link that ends a subscription, as it stands in its documents: the same from one message to the next. */
+/** Caches each subscription's encoded `UnsubscribeURL` field, which is the same for every message. */
 const UNSUBSCRIBE = new WeakMap<Subscription, { readonly origin: string; readonly field: Buffer }>();
 
 function unsubscribeLink(services: DeliveryServices, subscription: Subscription): Buffer {
@@ -50,7 +49,7 @@ function unsubscribeLink(services: DeliveryServices, subscription: Subscription)
   return field;
 }
 
-/** What links in the deliveries of a subscription begin with: the advertised URL, else the host its subscriber used. */
+/** The base URL of links in deliveries: the advertised URL, or else the host that the subscriber used. */
 export function linkOrigin(
   { config, origin }: Pick<AwsServices, 'config' | 'origin'>,
   record: SubscriptionRecord,
@@ -58,7 +57,7 @@ export function linkOrigin(
   return config.advertisedUrl === '' && record.origin !== undefined ? record.origin : origin();
 }
 
-/** The signature that goes into a subscription's `Notification`. The key must be there (`signing.ready`). */
+/** Signs a subscription's `Notification`. Await `signing.ready` first, so that the key exists. */
 export function signatureFor(
   services: DeliveryServices,
   subscription: Subscription,
@@ -76,27 +75,27 @@ export function signatureFor(
   };
 }
 
-/** Raw, there is no document that could say that the message is replayed. */
+/** Adds the `Replayed` attribute if there is room, because a raw delivery has no document to say so. */
 function marked(attributes: Content['attributes']): Content['attributes'] {
   const free = attributes.length < ATTRIBUTES_MAX && !attributes.some(({ name }) => name === REPLAYED.name);
   return free ? [...attributes, REPLAYED] : attributes;
 }
 
-/** What goes into a queue, before its checksum is known: that is quicker to tell of many at once. */
+/** A copy for a queue without its checksum, which is computed later so that copies can share it. */
 export interface QueueDraft {
   readonly queue: Queue;
   readonly subscription: Subscription;
   readonly content: Content;
   readonly body: Buffer;
-  /** JSON takes the body as it is. Absent: not known. */
+  /** The body needs no escaping in JSON. Absent if unknown. */
   readonly plainBody?: boolean;
 }
 
-/** The message for a queue: its body, and what SQS tells beside it. */
+/** Builds the message for a queue: its body and its SQS metadata. */
 export function queueCopy(services: DeliveryServices, draft: QueueDraft, bodyMd5: string): OutgoingMessage {
   const { queue, subscription, content, body } = draft;
   const { raw, record } = subscription;
-  // The groups of a FIFO topic end where nothing is ordered.
+  // A FIFO topic's group id is dropped for a standard queue.
   const groupId = content.sequenceNumber !== undefined && !queue.fifo ? undefined : content.groupId;
   const attributes = raw && content.replayed === true ? marked(content.attributes) : content.attributes;
   const canonical = raw && attributes.length > 0 ? encodeAttributes(attributes) : undefined;
@@ -116,7 +115,7 @@ export function queueCopy(services: DeliveryServices, draft: QueueDraft, bodyMd5
     attributes: canonical,
     attributesMd5: canonical === undefined ? undefined : md5Hex(canonical),
   });
-  // What is replayed is wanted again, however short ago it came: it is no duplicate of itself.
+  // A replayed message bypasses deduplication, however recently the original was delivered.
   const place = placeOf({ services }, queue, groupId, content.replayed === true ? undefined : dedupId);
   return {
     channel: place.channel,
@@ -124,7 +123,7 @@ export function queueCopy(services: DeliveryServices, draft: QueueDraft, bodyMd5
     body,
     id,
     clientId: content.senderId,
-    // The origin's layout has no room for it. Stored tags are merged with those derived from the origin.
+    // The origin format has no field for the SNS message id. Stored tags are merged with the origin's.
     tags: raw ? new Map([[SYSTEM_TAGS.snsMessageId, content.messageId]]) : undefined,
     origin: { protocol: 'aws', bytes: origin },
     policy: queue.delayMs === 0 ? undefined : { delayMs: queue.delayMs },

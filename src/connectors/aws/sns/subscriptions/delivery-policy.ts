@@ -1,7 +1,7 @@
 import { AttributeFault } from '../attribute-fault.js';
 import { jsonMap } from '../topics/topic-policy.js';
 
-/** How failed deliveries to one endpoint are tried again: the parts of AWS's `healthyRetryPolicy`. Delays in seconds. */
+/** How failed deliveries to an endpoint are retried: AWS's `healthyRetryPolicy`. Delays are in seconds. */
 export interface RetryPolicy {
   readonly minDelayTarget: number;
   readonly maxDelayTarget: number;
@@ -14,10 +14,10 @@ export interface RetryPolicy {
 
 type BackoffFunction = 'linear' | 'arithmetic' | 'geometric' | 'exponential';
 
-/** What holds for deliveries of one subscription. */
+/** The effective delivery policy of one subscription. */
 export interface DeliveryPolicy {
   readonly retry: RetryPolicy;
-  /** Deliveries a second; undefined = as fast as they come. */
+  /** Deliveries per second. Undefined means unlimited. */
   readonly perSecondMax: number | undefined;
   readonly contentType: string | undefined;
 }
@@ -37,7 +37,7 @@ const DEFAULT_CONTENT_TYPE = 'text/plain; charset=UTF-8';
 
 const RETRIES_MAX = 100;
 const DELAY_SECONDS_MAX = 3_600;
-/** All retries of one delivery together: what lies behind it is not tried. */
+/** Limit on the total delay of one delivery's retries. Retries beyond it are not made. */
 const SPAN_SECONDS_MAX = 3_600;
 const CONTENT_TYPE_CHARS_MAX = 200;
 const BACKOFF: ReadonlySet<unknown> = new Set(['linear', 'arithmetic', 'geometric', 'exponential']);
@@ -55,7 +55,7 @@ function readPolicy(text: string): Json {
   return policy;
 }
 
-/** The normal form of a topic's DeliveryPolicy. Throws AttributeFault. */
+/** Validates and normalizes a topic's DeliveryPolicy. Throws AttributeFault. */
 export function readTopicDeliveryPolicy(text: string): string {
   const policy = readPolicy(text);
   checkMembers(policy, ['http']);
@@ -78,7 +78,7 @@ export function readTopicDeliveryPolicy(text: string): string {
   return JSON.stringify({ http: { ...http, disableSubscriptionOverrides: overrides === true } });
 }
 
-/** The normal form of a subscription's DeliveryPolicy, as AWS reads it back. Throws AttributeFault. */
+/** Validates a subscription's DeliveryPolicy and normalizes it as AWS does. Throws AttributeFault. */
 export function readSubscriptionDeliveryPolicy(text: string): string {
   const policy = readPolicy(text);
   checkMembers(policy, [
@@ -133,7 +133,7 @@ export function effectiveSubscriptionPolicy(
   });
 }
 
-/** The policy that holds for a subscription: its own parts before the topic's, unless the topic forbids that. */
+/** The effective policy. The subscription's parts override the topic's, unless the topic forbids that. */
 export function deliveryPolicy(topic: string | undefined, subscription: string | undefined): DeliveryPolicy {
   const http = httpOf(topic);
   const own =
@@ -153,8 +153,8 @@ export function deliveryPolicy(topic: string | undefined, subscription: string |
 }
 
 /**
- * The wait before retry number `retry` (from 1), in seconds; undefined when there is no such retry. Phases follow each
- * other as AWS orders them: without delay, at the smallest delay, growing, at the largest delay.
+ * Seconds to wait before retry number `retry` (from 1), or undefined if no retries remain. The phases are in
+ * AWS's order: no delay, minimum delay, backoff, maximum delay.
  */
 export function retryDelay(policy: RetryPolicy, retry: number): number | undefined {
   if (retry > policy.numRetries) return undefined;

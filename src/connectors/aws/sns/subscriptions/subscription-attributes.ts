@@ -7,7 +7,7 @@ import { readReplayPolicy } from '../archive/replay-policy.js';
 import { isWebhook } from './subscription.js';
 import { jsonMap } from '../topics/topic-policy.js';
 
-/** Attributes as a subscription keeps them: only those that were set, in normal form. */
+/** A subscription's stored attributes: only those that were set, in normalized form. */
 export type SubscriptionAttributes = Readonly<Record<string, string>>;
 
 /** The attributes AWS knows for subscriptions. */
@@ -21,12 +21,12 @@ const KNOWN: ReadonlySet<string> = new Set([
   'ReplayPolicy',
 ]);
 
-/** What of a subscription its attributes depend on. */
+/** The facts about a subscription that validating its attributes depends on. */
 export interface SubscriptionPlace {
   readonly topicFifo: boolean;
   readonly protocol: string;
   readonly endpoint: string;
-  /** The topic keeps what is published. */
+  /** Whether the topic has an archive. */
   readonly archived: boolean;
   /** Unix ms. */
   readonly now: number;
@@ -38,7 +38,7 @@ export function readSubscriptionAttributes(
   place: SubscriptionPlace,
 ): SubscriptionAttributes {
   let attributes: SubscriptionAttributes = {};
-  // The scope first: what a policy may say depends on it.
+  // Set FilterPolicyScope first, because it decides which filter policies are valid.
   const order = [...given].sort(
     ([a], [b]) => Number(b === 'FilterPolicyScope') - Number(a === 'FilterPolicyScope'),
   );
@@ -48,7 +48,7 @@ export function readSubscriptionAttributes(
   return attributes;
 }
 
-/** The attributes with one more checked and set; `prefix` stands before a fault's text. Throws InvalidParameter. */
+/** Validates and sets one attribute. `prefix` starts the error message. Throws InvalidParameter. */
 export function withSubscriptionAttribute(
   attributes: SubscriptionAttributes,
   { name, value, prefix }: { readonly name: string; readonly value: string; readonly prefix: string },
@@ -60,7 +60,7 @@ export function withSubscriptionAttribute(
   return read === '' ? others : { ...others, [name]: read };
 }
 
-/** The normal form of one value; `''` takes it back. Throws AttributeFault. */
+/** Validates and normalizes one value. `''` removes the attribute. Throws AttributeFault. */
 function readAttribute(
   name: string,
   value: string,

@@ -3,7 +3,7 @@ import type { AwsConfig } from '../../config.js';
 import { memberList, scalar, scalars, structure } from '../../wire/shape.js';
 import type { Subscription } from './subscription.js';
 
-/** Answer of both listings of subscriptions. */
+/** The response of ListSubscriptions and ListSubscriptionsByTopic. */
 export const subscriptionList = structure({
   Subscriptions: memberList(scalars('SubscriptionArn', 'Owner', 'Protocol', 'Endpoint', 'TopicArn')),
   NextToken: scalar,
@@ -11,7 +11,7 @@ export const subscriptionList = structure({
 
 export function subscriptionItem(config: AwsConfig, { key, record, confirmed }: Subscription): object {
   return {
-    // Whoever can list it need not be able to confirm it.
+    // A pending subscription's ARN is hidden: permission to list it does not imply permission to confirm it.
     SubscriptionArn: confirmed ? topicArn(config, key) : 'PendingConfirmation',
     Owner: config.accountId,
     Protocol: record.protocol,

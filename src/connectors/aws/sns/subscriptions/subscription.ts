@@ -5,7 +5,7 @@ import { isUnderWay, replaySpan } from '../archive/replay-policy.js';
 import type { Replay } from '../archive/replay-policy.js';
 import { jsonMap } from '../topics/topic-policy.js';
 
-/** What the registry keeps of a subscription, under `{topic}:{id}`. */
+/** A subscription's registry entry, keyed by `{topic}:{id}`. */
 export interface SubscriptionRecord {
   readonly topic: string;
   readonly protocol: string;
@@ -14,21 +14,21 @@ export interface SubscriptionRecord {
   /** Unix seconds. */
   readonly createdAt: number;
   readonly attributes: Readonly<Record<string, string>>;
-  /** Set while nobody has confirmed it. */
+  /** Set until the subscription is confirmed. */
   readonly pendingToken?: string | undefined;
-  /** The confirmation was signed. Absent: the subscription needed none. */
+  /** Whether the confirmation request was signed. Absent if there was none. */
   readonly confirmedSigned?: boolean | undefined;
-  /** Only signed requests may end it. */
+  /** Only signed requests may unsubscribe. */
   readonly authenticateOnUnsubscribe?: boolean | undefined;
-  /** Scheme, host and port by which its subscriber reached this endpoint: what links in its deliveries begin with. */
+  /** The scheme, host and port that the subscriber connected to. Links in deliveries start with it. */
   readonly origin?: string | undefined;
   /** The access key that subscribed. Absent in subscriptions of older releases. */
   readonly subscriber?: string | undefined;
-  /** Of its ReplayPolicy. */
+  /** The state of the replay that its ReplayPolicy started. */
   readonly replay?: Replay | undefined;
 }
 
-/** A subscription with what deliveries need read out of its attributes. */
+/** A subscription with the attributes that deliveries need already parsed. */
 export interface Subscription {
   /** `{topic}:{id}`: the end of its ARN. */
   readonly key: string;
@@ -37,11 +37,11 @@ export interface Subscription {
   readonly raw: boolean;
   /** Nothing is delivered before it is confirmed. */
   readonly confirmed: boolean;
-  /** It gets what is published: neither a replay nor the end of one keeps it from that. */
+  /** Whether it gets new messages. False during a replay, and after a replay with an EndingPoint. */
   readonly live: boolean;
-  /** Of the queue that it delivers to; undefined for http and https. */
+  /** The subscribed queue. Undefined for HTTP and HTTPS. */
   readonly queueName: string | undefined;
-  /** Undefined: it gets everything. */
+  /** If undefined, the subscription gets every message. */
   readonly filter: FilterPolicy | undefined;
   /** The queue that gets what cannot be delivered. */
   readonly deadLetterQueue: string | undefined;
@@ -51,7 +51,7 @@ export function isWebhook(protocol: string): boolean {
   return protocol === 'http' || protocol === 'https';
 }
 
-/** Reads a record out; its filter is compiled here, once. */
+/** Parses a subscription's record and compiles its filter. */
 export function readSubscription(key: string, record: SubscriptionRecord, version: number): Subscription {
   const { attributes } = record;
   const policy = attributes['FilterPolicy'];
@@ -71,7 +71,7 @@ export function readSubscription(key: string, record: SubscriptionRecord, versio
   };
 }
 
-/** A replay serves the subscription until it is done, and with an ending point there is nothing after it. */
+/** New messages start when the replay is done, or never if the replay has an EndingPoint. */
 function isLive({ replay, attributes }: SubscriptionRecord): boolean {
   const policy = attributes['ReplayPolicy'];
   if (replay === undefined || policy === undefined || replay.status === 'Failed') return true;

@@ -9,17 +9,17 @@ import { SUBSCRIPTION_KIND } from '../topics/topic-registry.js';
 
 const TOKEN_KIND = 'aws.subscription-token';
 const TOKEN_BYTES = 144;
-/** How long a subscription can be confirmed; pending ones are removed then. */
+/** How long a confirmation token is valid. A subscription that is still pending then is removed. */
 const TOKEN_LIFE_MS = 2 * 24 * 60 * 60 * 1000;
 const SWEEP_MS = 10 * 60 * 1000;
 
-/** What the registry keeps under a token. */
+/** A token's registry entry. */
 export interface TokenRecord {
   /** Key of the subscription it confirms. */
   readonly subscription: string;
   /** Unix ms. */
   readonly createdAt: number;
-  /** Of a subscription that was ended: as it was, to bring it back. */
+  /** The record of a deleted subscription, so that confirming can restore it. */
   readonly ended?: SubscriptionRecord | undefined;
 }
 
@@ -28,7 +28,7 @@ export function newToken(ids: IdSource): string {
   return Buffer.from(ids.bytes(TOKEN_BYTES)).toString('hex');
 }
 
-/** What is no number is told from what is none of ours. */
+/** Distinguishes a malformed token from an unknown one, which gets a different error. */
 export function isTokenForm(token: string): boolean {
   return /^[0-9a-f]+$/.test(token);
 }
@@ -37,13 +37,13 @@ export function tokenChange(token: string, value: TokenRecord): Change {
   return { do: 'put', kind: TOKEN_KIND, key: token, value };
 }
 
-/** The record of a token that still counts. */
+/** The token's record, or undefined if it is unknown or expired. */
 export function findToken(broker: Broker, token: string, now: number): TokenRecord | undefined {
   const record = broker.registry.get<TokenRecord>(TOKEN_KIND, token)?.value;
   return record === undefined || record.createdAt + TOKEN_LIFE_MS <= now ? undefined : record;
 }
 
-/** Removes tokens whose time is over, and the subscriptions nobody confirmed with them. */
+/** Removes expired tokens and the subscriptions that were never confirmed with them. */
 export class TokenSweeper {
   readonly #broker: Broker;
   readonly #clock: Clock;

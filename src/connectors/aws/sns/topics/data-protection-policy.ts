@@ -3,7 +3,7 @@ import { jsonMap } from './topic-policy.js';
 
 const POLICY_BYTES_MAX = 30_720;
 
-/** Checks a data protection policy, which is kept and given back as it came. Throws InvalidParameter. */
+/** Validates a data protection policy, which is stored and returned verbatim. Throws InvalidParameter. */
 export function readDataProtectionPolicy(text: string): string {
   const policy = jsonMap(text);
   if (policy === undefined || Buffer.byteLength(text) > POLICY_BYTES_MAX) {

@@ -12,7 +12,7 @@ import { MESSAGE_BYTES } from './topic-limits.js';
 import type { TopicRecord } from './topic-registry.js';
 import { defaultTopicPolicy, readTopicPolicy } from './topic-policy.js';
 
-/** Attributes as a topic keeps them: only those that were set, in normal form. */
+/** A topic's stored attributes: only those that were set, in normalized form. */
 export type TopicAttributes = Readonly<Record<string, string>>;
 
 const DISPLAY_NAME_CHARS_MAX = 100;
@@ -21,10 +21,10 @@ const NAME = /^[A-Za-z0-9_-]+$/;
 const NAME_CHARS_MAX = 256;
 
 interface AttributeRule {
-  /** The normal form of a value. Throws AttributeFault. */
+  /** Validates and normalizes a value. Throws AttributeFault. */
   readonly read: (value: string) => string;
   readonly fifoOnly?: boolean;
-  /** Set with CreateTopic or never. */
+  /** Only CreateTopic can set it. */
   readonly fixed?: boolean;
 }
 
@@ -62,7 +62,7 @@ function displayName(value: string): string {
   throw invalidValue(value, `At most ${DISPLAY_NAME_CHARS_MAX} characters.`);
 }
 
-/** Kept and given back without effect: there is no IAM, KMS, X-Ray or CloudWatch here. */
+/** Stored and returned, but without effect: Polymq has no IAM, KMS, X-Ray or CloudWatch. */
 const FEEDBACK: readonly (readonly [string, AttributeRule])[] = [
   'HTTP',
   'Firehose',
@@ -90,14 +90,14 @@ const RULES: ReadonlyMap<string, AttributeRule> = new Map<string, AttributeRule>
   ...FEEDBACK,
 ]);
 
-/** Whether a topic's name and its FifoTopic attribute are legal together. Throws InvalidParameter. */
+/** Checks that a name is valid and ends in `.fifo` exactly if the topic is FIFO. Throws InvalidParameter. */
 export function checkTopicName(name: string, fifo: boolean): void {
   const stem = fifo && name.endsWith(FIFO_SUFFIX) ? name.slice(0, -FIFO_SUFFIX.length) : name;
   if (name.length <= NAME_CHARS_MAX && NAME.test(stem) && (stem !== name) === fifo) return;
   throw invalidSnsParameter('Topic Name');
 }
 
-/** Checks one attribute of SetTopicAttributes; `''` takes it back. Throws InvalidParameter. */
+/** Validates one attribute of SetTopicAttributes. `''` removes it. Throws InvalidParameter. */
 export function readTopicAttribute(name: string, value: string, fifo: boolean): string {
   const rule = RULES.get(name);
   if (rule === undefined || rule.fixed === true) throw invalidSnsParameter('AttributeName');
@@ -117,7 +117,7 @@ export function readTopicAttributes(given: ReadonlyMap<string, string>): TopicAt
       value === '' && name !== 'FifoTopic'
         ? ''
         : readChecked(name, value, { fifo, prefix: 'Attributes Reason: ' });
-    // What is false or empty is as if it had not been set.
+    // Empty values and `FifoTopic=false` are treated as unset.
     if (read !== '' && !(name === 'FifoTopic' && read === 'false')) out[name] = read;
   }
   return out;
@@ -136,7 +136,7 @@ function readChecked(
   return faultsWith(`${prefix}${name}: `, () => rule.read(value));
 }
 
-/** What GetTopicAttributes answers from the record: defaults and what was set. */
+/** The attributes that GetTopicAttributes returns from the record, including defaults. */
 export function topicAttributeAnswer(
   config: AwsConfig,
   { name, record }: { readonly name: string; readonly record: TopicRecord },

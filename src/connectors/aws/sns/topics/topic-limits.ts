@@ -1,10 +1,10 @@
 import { invalidSnsParameter, SNS_FAULTS } from '../../errors.js';
 import { AwsFault } from '../../wire/fault.js';
 
-/** As many as AWS allows an account. */
+/** AWS's limits for an account. */
 const STANDARD_TOPICS_MAX = 100_000;
 const FIFO_TOPICS_MAX = 1_000;
-/** As many as AWS allows a topic; those of a FIFO topic also bound the entry of a publish. */
+/** AWS's limits for a topic. The FIFO limit also bounds the size of a publish's journal entry. */
 const STANDARD_SUBSCRIPTIONS_MAX = 12_500_000;
 const FIFO_SUBSCRIPTIONS_MAX = 100;
 
@@ -35,7 +35,7 @@ export function checkLargeMessageSubscriptions(
   );
 }
 
-/** Whether there may be one more topic. Throws TopicLimitExceeded. */
+/** Throws TopicLimitExceeded if another topic cannot be created. */
 export function checkTopicCount(topics: { topicCount(fifo: boolean): number }, fifo: boolean): void {
   const max = fifo ? FIFO_TOPICS_MAX : STANDARD_TOPICS_MAX;
   if (topics.topicCount(fifo) < max) return;
@@ -45,7 +45,7 @@ export function checkTopicCount(topics: { topicCount(fifo: boolean): number }, f
   );
 }
 
-/** Whether the topic may have one more subscription. Throws SubscriptionLimitExceeded. */
+/** Throws SubscriptionLimitExceeded if the topic cannot have another subscription. */
 export function checkSubscriptionCount(
   topics: { subscriptionCount(topic: string): number },
   { name, fifo }: { readonly name: string; readonly fifo: boolean },

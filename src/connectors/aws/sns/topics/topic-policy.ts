@@ -22,7 +22,7 @@ const ACTIONS = [
 ] as const;
 const SHARED_ACTIONS: ReadonlySet<string> = new Set([...ACTIONS, 'Receive']);
 
-/** Checks a Policy's text, which is kept as it came. Throws AttributeFault. */
+/** Validates a Policy, which is stored verbatim. Throws AttributeFault. */
 export function readTopicPolicy(text: string): string {
   if (Buffer.byteLength(text) > POLICY_BYTES_MAX)
     throw new AttributeFault('the policy is over the allowed size');
@@ -32,7 +32,7 @@ export function readTopicPolicy(text: string): string {
   return text;
 }
 
-/** The policy of a topic that was given none: its owner may do everything. */
+/** A topic's default policy, which allows its owner everything. */
 export function defaultTopicPolicy(config: AwsConfig, name: string): string {
   return JSON.stringify({
     Version: '2008-10-17',
@@ -80,7 +80,7 @@ export function withPermission(
   return text;
 }
 
-/** A policy without the statement of that label; one that is not there is fine. */
+/** Returns the policy without the statement of that label. An unknown label is ignored. */
 export function withoutPermission(policy: string, label: string): string {
   const document = storedPolicy(policy);
   const kept = statementsOf(document).filter((one) => one['Sid'] !== label);
@@ -94,7 +94,7 @@ function storedPolicy(text: string): Json {
   return jsonMap(text) ?? {};
 }
 
-/** The policy language allows one statement to stand without a list. */
+/** The policy language allows a single statement in place of a list. */
 function statementsOf(document: Json): readonly Json[] {
   const statements = document['Statement'];
   const list: readonly unknown[] = Array.isArray(statements) ? statements : [statements];
@@ -105,7 +105,7 @@ function oneOrMany(values: readonly string[]): string | readonly string[] | unde
   return values.length === 1 ? values[0] : values;
 }
 
-/** The JSON object a text is; undefined when it is none, or is nested too deeply. */
+/** Parses a JSON object. Returns undefined for any other text, or if it is nested too deeply. */
 export function jsonMap(text: string): Json | undefined {
   if (isJsonTooDeep(text)) return undefined;
   try {

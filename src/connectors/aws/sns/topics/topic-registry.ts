@@ -9,19 +9,19 @@ import { messageBytesMax } from './topic-limits.js';
 export const TOPIC_KIND = 'aws.topic';
 export const SUBSCRIPTION_KIND = 'aws.subscription';
 
-/** What the registry keeps of a topic, under its name. */
+/** A topic's registry entry, keyed by its name. */
 export interface TopicRecord {
   /** Unix seconds. */
   readonly createdAt: number;
   readonly attributes: Readonly<Record<string, string>>;
   readonly tags: Readonly<Record<string, string>>;
-  /** JSON text; kept and given back. */
+  /** JSON text that is stored but not enforced. */
   readonly dataProtectionPolicy?: string | undefined;
-  /** Unix ms since when it archives; absent: it does not. */
+  /** When archiving began, in Unix ms. Absent if the topic has no archive. */
   readonly archivedSince?: number | undefined;
 }
 
-/** A topic with what publishing needs read out of its attributes. */
+/** A topic with the attributes that publishing needs already parsed. */
 export interface Topic {
   readonly name: string;
   readonly record: TopicRecord;
@@ -29,7 +29,7 @@ export interface Topic {
   readonly fifo: boolean;
   readonly contentBasedDedup: boolean;
   readonly dedupPerGroup: boolean;
-  /** What is published is kept in its archive. */
+  /** Whether published messages are archived. */
   readonly archives: boolean;
   /** The limit for a message with its attributes, and for a batch. */
   readonly messageBytesMax: number;
@@ -55,20 +55,20 @@ function endpointKey({ topic, protocol, endpoint }: Endpoint): string {
   return `${topic} ${protocol} ${queueNameOfArn(endpoint) ?? endpoint}`;
 }
 
-/** Told of subscriptions as they come, change (`subscription` is the new state) and go (undefined). */
+/** Called when a subscription is created, changed or deleted (`subscription` is then undefined). */
 export type SubscriptionListener = (key: string, subscription: Subscription | undefined) => void;
 
-/** Topics and subscriptions: registry entries, with an index from topic to subscriptions and their filters compiled. */
+/** The topics and subscriptions in the registry, with subscriptions indexed by topic and filters compiled. */
 export class TopicRegistry {
   readonly #broker: Broker;
   readonly #byTopic = new Map<string, Map<string, Subscription>>();
-  /** Read-out forms by name, good for as long as the registry holds the same value. */
+  /** Cache of parsed topics by name. An entry is valid while the registry holds the same record. */
   readonly #read = new Map<string, Topic>();
-  /** Subscriptions with a filter policy. */
+  /** The number of subscriptions with a filter policy. */
   filterCount = 0;
-  /** Names by whether the topic is FIFO. */
+  /** Topic names by topic type. */
   readonly #names = { standard: new Set<string>(), fifo: new Set<string>() };
-  /** By topic, the partitions, regions and accounts in the ARNs of its queues. */
+  /** For each topic, the distinct prefixes (partition, region, account) of its subscribed queues' ARNs. */
   readonly #arnPrefixes = new Map<string, Set<string>>();
   #unwatch: (() => void) | undefined;
   #listener: SubscriptionListener | undefined;
@@ -102,7 +102,7 @@ export class TopicRegistry {
     this.filterCount = 0;
   }
 
-  /** Tells `listener` of every subscription there is, and from then on of every change. One listener. */
+  /** Calls `listener` for every existing subscription, then for every change. Replaces any earlier one. */
   follow(listener: SubscriptionListener): void {
     this.#listener = listener;
     for (const subscription of this.subscriptions()) listener(subscription.key, subscription);
@@ -129,7 +129,7 @@ export class TopicRegistry {
     return this.#byTopic.get(topicOfKey(key))?.get(key);
   }
 
-  /** Those of one topic, in the order they came. */
+  /** A topic's subscriptions, in insertion order. */
   subscriptionsOf(topic: string): Iterable<Subscription> {
     return this.#byTopic.get(topic)?.values() ?? [];
   }
@@ -156,7 +156,7 @@ export class TopicRegistry {
     return [...this.#subscriptionsOf(entries)].filter(({ filter }) => filter !== undefined).length;
   }
 
-  /** By topic and id, starting at the key `from`: all of them, or those of one topic. */
+  /** All subscriptions or one topic's, sorted by topic and id, starting at the key `from`. */
   subscriptions(from = '', topic?: string): Iterable<Subscription> {
     const prefix = topic === undefined ? '' : `${topic}:`;
     return this.#subscriptionsOf(this.#broker.registry.scan(SUBSCRIPTION_KIND, from, prefix));

@@ -8,7 +8,7 @@ import { resourceOf } from '../arn.js';
 import { TOPIC_KIND } from './topic-registry.js';
 import type { Topic, TopicRecord } from './topic-registry.js';
 
-/** Writes a changed record of the topic that `find` gives, compare-and-set, and makes its archive what that says. */
+/** Updates the record of the topic that `find` returns by compare-and-set, together with its archive. */
 export async function updateTopic(
   call: Call,
   find: (call: Call) => Topic,
@@ -25,7 +25,7 @@ export async function updateTopic(
   });
 }
 
-/** The topic of a tag operation, which says ResourceNotFound where others say NotFound. */
+/** The topic of a tag operation. These throw ResourceNotFound where other operations throw NotFound. */
 export function taggedTopic(call: Call): Topic {
   const name = resourceOf(optionalText(call.input, 'ResourceArn'), 'ResourceArn');
   const topic = call.services.topics.find(name);

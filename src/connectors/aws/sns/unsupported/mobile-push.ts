@@ -7,8 +7,8 @@ import { entryMap, memberList, scalar, scalars, structure } from '../../wire/sha
 import { resourceOf } from '../arn.js';
 
 /*
- * Mobile push, answered as AWS answers an account without a platform application: lists are empty, removals are fine, what
- * is asked for by name does not exist. Making one is refused: nothing here would deliver to it.
+ * Mobile push operations respond like an AWS account without platform applications: lists are empty, deletes
+ * succeed and lookups fail. Creating an application is rejected, because Polymq cannot deliver to it.
  */
 
 function applicationOf(call: Call): never {

@@ -7,12 +7,12 @@ import { AwsFault } from '../../wire/fault.js';
 import { entryMap, memberList, scalar, scalars, structure } from '../../wire/shape.js';
 
 /*
- * Text messages, answered as AWS answers an account that sends none and is still in the sandbox. What would change
- * something is refused: nothing here sends a text message.
+ * SMS operations respond like an AWS sandbox account that has sent no messages. Operations that would change
+ * something are rejected, because Polymq cannot send SMS.
  */
 
 const PHONE_NUMBER = /^\+?[1-9]\d{1,14}$/;
-/** What AWS says of an account that set nothing. */
+/** AWS's default SMS attributes. */
 const DEFAULTS: Readonly<Record<string, string>> = { MonthlySpendLimit: '1' };
 
 function phoneNumberOf(input: Input, name: string): string {

@@ -9,13 +9,12 @@ const NAME_CHARS_MAX = 256;
 const TYPE_CHARS_MAX = 256;
 const NUMBER_DIGITS_MAX = 38;
 
-/** Letters and digits of any alphabet, though AWS's documentation names those of ASCII alone. */
+/** Accepts letters and digits of any alphabet, although AWS documents only the ASCII ones. */
 const NAME = /^[\p{L}\p{Nd}_.-]+$/u;
 const RESERVED = /^(aws|amazon)\./i;
 const TYPE = /^(String|Number|Binary)(\..+)?$/;
 const NUMBER = /^[+-]?(\d+\.?\d*|\.\d+)([eE][+-]?\d{1,4})?$/;
 
-/** Whether a name can be a message attribute's. */
 export function isAttributeName(name: string): boolean {
   return (
     name.length <= NAME_CHARS_MAX &&

@@ -3,8 +3,8 @@ import { subChannelOf, type QueueLookup } from '../../../../core/sub-channel-nam
 import { groupChannel } from '../../names.js';
 
 /**
- * Where messages of a group go under a queue's real channel: their sub-channel, which keeps a FIFO queue's order and a
- * standard queue's fairness. The queue of another protocol, behind an alias, has neither: there it is the queue itself.
+ * The channel of a message group under the queue's resolved channel. It provides FIFO order, or fairness in a
+ * standard queue. Another protocol's queue behind an alias has neither, so its own channel is returned.
  */
 export function groupPlace(
   broker: QueueLookup,

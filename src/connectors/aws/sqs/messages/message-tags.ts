@@ -7,7 +7,7 @@ import { fromBase64 } from '../../wire/text.js';
 
 export const ATTRIBUTE_TAG = 'sqs_attr_';
 
-/** Tags of the connector's own that are no attributes. */
+/** Tags that the connector sets itself and that are not message attributes. */
 export const SYSTEM_TAGS = {
   messageId: 'sqs_message_id',
   senderId: 'sqs_sender_id',
@@ -25,7 +25,7 @@ export function isSystemTag(name: string): boolean {
   return SYSTEM_TAG_NAMES.has(name);
 }
 
-/** How other protocols see a message that came by SQS or SNS: `sqs_attr_{Name}` = `{DataType}|{value}` and the system tags. */
+/** What other protocols see: the system tags, and `sqs_attr_{Name}` = `{DataType}|{value}` per attribute. */
 export function sqsNeutralView(bytes: Uint8Array): NeutralView {
   const origin = decodeOrigin(bytes);
   if (origin === undefined) return { tags: NO_TAGS };
@@ -52,7 +52,7 @@ function attributeTag({ dataType, value }: MessageAttribute): string {
   return `${dataType}|${typeof value === 'string' ? value : Buffer.from(value).toString('base64')}`;
 }
 
-/** Reads an attribute tag back; undefined when it is not of that form. */
+/** Parses an attribute tag. Returns undefined unless it has the form `{DataType}|{value}`. */
 export function attributeOfTag(name: string, tag: string): MessageAttribute | undefined {
   const bar = tag.indexOf('|');
   if (bar <= 0) return undefined;

@@ -19,7 +19,7 @@ import type { Queue } from '../queues/queue-registry.js';
 import { sequenceNumber } from './sequence-number.js';
 
 const DELAY_SECONDS_MAX = 900;
-/** Bound of a trace header, which does not count against the size of its message. */
+/** The trace header has its own limit because it does not count toward the message size. */
 const TRACE_HEADER_BYTES_MAX = 8_192;
 const NOT_FOR_QUEUE_TYPE = 'The request include parameter that is not valid for this queue type.';
 
@@ -28,7 +28,7 @@ export interface CheckedMessage {
   readonly body: Buffer;
   /** The body needs no escaping in JSON. */
   readonly plainBody: boolean;
-  /** Body and attributes together. */
+  /** The combined size of the body and the attributes. */
   readonly bytes: number;
   readonly attributes: readonly MessageAttribute[];
   readonly traceHeader: string | undefined;
@@ -38,10 +38,10 @@ export interface CheckedMessage {
   readonly delayMs: number;
 }
 
-/** Where a message goes, and its deduplication there. */
+/** A message's target channel and its deduplication id in that channel. */
 type Place = Pick<OutgoingMessage, 'channel' | 'dedupId'>;
 
-/** A message ready for the broker, with what its sender is told. */
+/** A message ready for the broker, with the checksums for the response. */
 export interface PreparedMessage {
   readonly message: OutgoingMessage;
   readonly bodyMd5: string;
@@ -49,7 +49,7 @@ export interface PreparedMessage {
   readonly systemAttributesMd5: string | undefined;
 }
 
-/** What SendMessage answers, and SendMessageBatch for each entry. */
+/** The result of SendMessage, and of each entry of SendMessageBatch. */
 export interface SentMessage {
   readonly MD5OfMessageBody: string;
   readonly MessageId: string;
@@ -58,7 +58,7 @@ export interface SentMessage {
   readonly SequenceNumber: string | undefined;
 }
 
-/** A message is over its queue's limit. AWS says it in other words where it is one of a batch. */
+/** A message exceeds its queue's size limit. AWS words the error differently for a batch entry. */
 export class MessageTooLong extends AwsFault {
   readonly ofBatch: AwsFault;
 
@@ -98,7 +98,6 @@ export function checkMessage(call: Call, queue: Queue, input: Input): CheckedMes
   };
 }
 
-/** Builds a checked message. */
 export function prepareMessage(call: Call, checked: CheckedMessage): PreparedMessage {
   const { body, attributes, traceHeader, place, delayMs } = checked;
   const bodyMd5 = md5Hex(body);
@@ -154,7 +153,7 @@ function readBody(input: Input, isPlain: boolean): Buffer {
   return body;
 }
 
-/** Channel and deduplication of a message: one with a group goes to its sub-channel. */
+/** Chooses the channel and deduplication id. A message with a group id goes to its group's channel. */
 export function placeOf(
   { services }: { readonly services: Pick<AwsServices, 'broker'> },
   queue: Queue,
@@ -165,7 +164,7 @@ export function placeOf(
   const { broker } = services;
   const channel = groupPlace(broker, broker.resolve(queue.channel), groupId);
   if (!queue.fifo) return { channel, dedupId: undefined };
-  // Neither id holds a space, so the scopes cannot meet.
+  // Neither id can contain a space, so ids of different groups cannot collide.
   const scoped = queue.dedupPerGroup && dedupId !== undefined ? `${groupId} ${dedupId}` : dedupId;
   return { channel, dedupId: scoped };
 }
@@ -225,7 +224,7 @@ function readDelayMs(queue: Queue, input: Input): number {
   return queue.fifo ? queue.delayMs : seconds * 1000;
 }
 
-/** What the sender of a prepared message is told. Throws when the broker refused it. */
+/** Builds the response for a sent message. Throws if the broker rejected the message. */
 export function sentMessage(
   queue: Queue,
   prepared: PreparedMessage,
@@ -233,7 +232,7 @@ export function sentMessage(
 ): SentMessage {
   if (outcome === undefined) throw faultOf('sqs', undefined);
   if (!outcome.ok) throw faultOf('sqs', outcome.error);
-  // Undefined fields are left out by either protocol's writer.
+  // Both the JSON and the XML writer omit undefined fields.
   return {
     MD5OfMessageBody: prepared.bodyMd5,
     MessageId: outcome.id,
@@ -243,7 +242,7 @@ export function sentMessage(
   };
 }
 
-/** The fields of a sent message as JSON. All but the id, which may be another protocol's, are digits of ours. */
+/** Serializes the response fields as JSON. Only the id needs escaping: it may come from another protocol. */
 export function sentFieldsJson(sent: SentMessage): string {
   let out = `"MD5OfMessageBody":"${sent.MD5OfMessageBody}","MessageId":${jsonString(sent.MessageId)}`;
   if (sent.MD5OfMessageAttributes !== undefined) {

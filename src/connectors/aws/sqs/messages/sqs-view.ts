@@ -10,23 +10,23 @@ import { isLegalText } from '../../wire/text.js';
 import { ATTRIBUTES_MAX, isAttributeName } from './message-attributes.js';
 import { ATTRIBUTE_TAG, attributeOfTag, isSystemTag, SYSTEM_TAGS } from './message-tags.js';
 
-/** Says that a body of another protocol was no legal text and is base64. */
+/** Marks a body from another protocol that was not valid SQS text and is therefore base64-encoded. */
 export const ENCODING_ATTRIBUTE: MessageAttribute = {
   name: 'polymq.encoding',
   dataType: 'String',
   value: 'base64',
 };
 
-/** A message as SQS shows it, whoever sent it. */
+/** A message as SQS clients see it, whichever protocol sent it. */
 export interface SqsView {
   readonly messageId: string;
   readonly body: string;
   /** The id is known to need no escaping. */
   readonly hasPlainId: boolean;
-  /** The body as it stands between the quotes of a JSON string, in UTF-8. */
+  /** The body as JSON-escaped UTF-8, without the surrounding quotes. */
   jsonBody(): Uint8Array;
   readonly bodyMd5: string;
-  /** Unix ms; undefined: the time it entered the queue. */
+  /** Unix ms. If undefined, the enqueue time applies. */
   readonly sentAt: number | undefined;
   readonly senderId: string | undefined;
   readonly groupId: string | undefined;
@@ -38,17 +38,17 @@ export interface SqsView {
   readonly attributesMd5: string | undefined;
 }
 
-/** Reads a message: its own origin bytes as they are, others through their tags. */
+/** Reads an SQS or SNS message from its origin bytes, and any other message from its tags. */
 export function sqsViewOf(message: StoredMessage): SqsView {
   const own = message.origin?.protocol === 'aws' ? decodeOrigin(message.origin.bytes) : undefined;
   if (own === undefined) return foreignView(message);
-  // SNS takes characters that SQS does not, and delivers them raw as they are.
+  // SNS accepts characters that SQS does not, and raw delivery passes them on unchanged.
   const unchecked = own.topicArn !== undefined && own.plainBody !== true;
   if (unchecked && !isLegalText(textOf(message.body), message.body.length)) return foreignView(message);
   return new OwnView(own, message);
 }
 
-/** A message that came by SQS or SNS. Its body becomes a string only where one is wanted. */
+/** A message sent through SQS or SNS. Its body is decoded to a string only on demand. */
 class OwnView implements SqsView {
   readonly messageId: string;
   readonly bodyMd5: string;
@@ -122,8 +122,8 @@ function foreignView(message: StoredMessage): SqsView {
 }
 
 /**
- * Tags as attributes: `sqs_attr_*` ones with their type, others whose names are legal as Strings (as Binary when the
- * value is no legal text), the first ten by name. The encoding of the body comes before all.
+ * Converts tags to at most ten attributes: the body's encoding first, then the rest by name. `sqs_attr_*`
+ * tags keep their type. Other tags with valid names become String, or Binary if they are not valid text.
  */
 function foreignAttributes(tags: Tags, encoded: boolean): readonly MessageAttribute[] {
   const found = new Map<string, MessageAttribute>();

@@ -7,7 +7,7 @@ import { readLabel, withStatement } from '../queues/access-policy.js';
 import { mergeChecked } from '../queues/queue-attributes.js';
 import { updateQueue } from '../queues/update-queue.js';
 const ACTIONS_MAX = 7;
-/** What others than the owner can be allowed to do. */
+/** The actions that can be granted to accounts other than the queue's owner. */
 const SHARED_ACTIONS: ReadonlySet<string> = new Set([
   '*',
   'ChangeMessageVisibility',
@@ -20,7 +20,7 @@ const SHARED_ACTIONS: ReadonlySet<string> = new Set([
   'SendMessage',
 ]);
 
-/** AddPermission: one more statement in the queue's Policy, which is kept and given back. */
+/** AddPermission: adds a statement to the queue's Policy, which is only stored and returned. */
 export const addPermission = operation({
   name: 'AddPermission',
   input: structure({

@@ -4,7 +4,7 @@ import { operation } from '../../operation.js';
 import { scalar, structure } from '../../wire/shape.js';
 import { readMoveTaskHandle, resourceNotFound } from '../redrive/move-task-handle.js';
 
-/** CancelMessageMoveTask: what was moved stays moved. */
+/** CancelMessageMoveTask: messages that were already moved stay at their destination. */
 export const cancelMessageMoveTask = operation({
   name: 'CancelMessageMoveTask',
   input: structure({ TaskHandle: scalar }),

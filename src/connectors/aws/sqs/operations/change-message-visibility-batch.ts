@@ -9,7 +9,7 @@ import { changeAll, readVisibilityChange } from '../receiving/visibility.js';
 
 const ENTRY = 'ChangeMessageVisibilityBatchRequestEntry';
 
-/** ChangeMessageVisibilityBatch: up to ten changes. */
+/** ChangeMessageVisibilityBatch: changes the visibility timeout of up to ten messages. */
 export const changeMessageVisibilityBatch = operation<BatchResult<{ readonly Id: string }>>({
   name: 'ChangeMessageVisibilityBatch',
   input: structure({

@@ -24,7 +24,7 @@ import { checkTags, tagMap } from '../queues/queue-tags.js';
 const NAME_CHARS_MAX = 80;
 const NAME = /^[A-Za-z0-9_-]+$/;
 
-/** CreateQueue: registry entry and channel appear together; the same again gives the same URL. */
+/** CreateQueue: creates the registry entry and the channel atomically. A repeat returns the same URL. */
 export const createQueue = retriedOperation({
   name: 'CreateQueue',
   input: structure({
@@ -91,7 +91,7 @@ function changesFor(
   if (broker.queueStats(channel) === undefined) {
     changes.push({ do: 'create-queue', channel, settings, ifMissing: true });
   } else {
-    // A native channel of this name becomes an SQS queue. Behind an alias is another protocol's queue: it keeps its ways.
+    // An existing native channel becomes an SQS queue. Another protocol's aliased queue keeps its behaviour.
     const own = broker.resolve(channel) === channel;
     changes.push({ do: 'update-queue', channel, settings: own ? settings : settingsBehindAlias(attributes) });
   }

@@ -4,7 +4,7 @@ import { deleteAll } from '../receiving/deletion.js';
 import { queueOf } from '../queues/queue-registry.js';
 import { readReceipt } from '../receiving/receipt.js';
 
-/** DeleteMessage. The answer waits for the disk on FIFO queues only. On standard queues a lost deletion means one more delivery. */
+/** DeleteMessage: waits for the disk only on FIFO queues. Elsewhere a lost deletion causes a redelivery. */
 export const deleteMessage = operation({
   name: 'DeleteMessage',
   input: structure({ QueueUrl: scalar, ReceiptHandle: scalar }),

@@ -5,7 +5,7 @@ import { MOVE_TASKS_KIND } from '../redrive/move-tasks.js';
 import { QUEUE_KIND, queueOf } from '../queues/queue-registry.js';
 import { queueUrlOnly } from '../shapes.js';
 
-/** DeleteQueue: the queue and all its messages go. Behind an alias only the SQS side goes: the channel is another's. */
+/** DeleteQueue: deletes the queue and its messages. For an alias, the other protocol's channel remains. */
 export const deleteQueue = operation({
   name: 'DeleteQueue',
   input: queueUrlOnly,

@@ -9,7 +9,7 @@ import { effectiveAttributes, isQueueAttributeName } from '../queues/queue-attri
 import { queueOf } from '../queues/queue-registry.js';
 import type { Queue } from '../queues/queue-registry.js';
 
-/** GetQueueAttributes: the asked ones; none asked, none given. Counters are exact. */
+/** GetQueueAttributes: returns only the requested attributes. The message counts are exact. */
 export const getQueueAttributes = operation({
   name: 'GetQueueAttributes',
   input: structure({ QueueUrl: scalar, AttributeNames: flatList('AttributeName') }),
@@ -22,7 +22,7 @@ export const getQueueAttributes = operation({
         throw new AwsFault(SQS_FAULTS.invalidAttributeName, `Unknown Attribute ${name}.`);
       }
     }
-    // The rest is known also while the queue's partition has no owner.
+    // Only the counts need the queue's partition to have a leader.
     const counts = [...asked].some((name) => name === 'All' || name.startsWith('ApproximateNumberOf'));
     const counting = counts ? call.services.broker.refresh([queue.channel]) : undefined;
     if (counting !== undefined) await counting;

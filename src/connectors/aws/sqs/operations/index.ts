@@ -23,7 +23,7 @@ import { startMessageMoveTask } from './start-message-move-task.js';
 import { tagQueue } from './tag-queue.js';
 import { untagQueue } from './untag-queue.js';
 
-/** Every operation of SQS that is served, by name. */
+/** All supported SQS operations, by name. */
 export const SQS_OPERATIONS: ReadonlyMap<string, Operation> = new Map(
   [
     addPermission,

@@ -6,7 +6,7 @@ import { flatList, scalar, scalars, structure } from '../../wire/shape.js';
 import { moveTaskHandle, queueOfArn } from '../redrive/move-task-handle.js';
 import { MOVE_TASKS_MAX } from '../redrive/move-tasks.js';
 
-/** ListMessageMoveTasks: the last tasks of a queue, newest first; one unless more are asked for. */
+/** ListMessageMoveTasks: a queue's most recent tasks, newest first. MaxResults defaults to 1. */
 export const listMessageMoveTasks = operation({
   name: 'ListMessageMoveTasks',
   input: structure({ SourceArn: scalar, MaxResults: scalar }),

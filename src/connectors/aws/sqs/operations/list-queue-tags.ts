@@ -4,7 +4,6 @@ import { queueOf } from '../queues/queue-registry.js';
 import { tagMap } from '../queues/queue-tags.js';
 import { queueUrlOnly } from '../shapes.js';
 
-/** ListQueueTags. */
 export const listQueueTags = operation({
   name: 'ListQueueTags',
   input: queueUrlOnly,

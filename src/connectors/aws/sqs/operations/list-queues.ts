@@ -8,7 +8,7 @@ import { flatList, scalar, structure } from '../../wire/shape.js';
 import { readPaging } from '../paging.js';
 import { QUEUE_KIND } from '../queues/queue-registry.js';
 
-/** ListQueues: by name, with prefix and pages. Without MaxResults at most a thousand and no token, as AWS does. */
+/** ListQueues: sorted by name. Like AWS, returns at most 1,000 and no NextToken without MaxResults. */
 export const listQueues = operation({
   name: 'ListQueues',
   input: structure({ QueueNamePrefix: scalar, MaxResults: scalar, NextToken: scalar }),

@@ -6,7 +6,7 @@ import { queueUrlOnly } from '../shapes.js';
 
 const COOLDOWN_MS = 60_000;
 
-/** PurgeQueue: everything goes, also what is delayed or in flight; at most once a minute. */
+/** PurgeQueue: deletes all messages, including delayed and in-flight ones. Allowed once a minute. */
 export const purgeQueue = operation({
   name: 'PurgeQueue',
   input: queueUrlOnly,

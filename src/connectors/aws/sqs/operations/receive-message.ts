@@ -18,12 +18,12 @@ import { readRange, readVisibilitySeconds } from '../receiving/visibility.js';
 import { messageAttributes } from '../shapes.js';
 
 const WAIT_SECONDS_MAX = 20;
-/** Bodies of one answer, so that ten messages of the largest size fit. */
+/** Limit on the body bytes in one response. Ten messages of the maximum size fit. */
 const ANSWER_BYTES_MAX = 12 * 1024 * 1024;
-/** Lease of messages that a visibility timeout of 0 gives back at once. */
+/** The lease used when the visibility timeout is 0. Those messages are requeued immediately. */
 const ZERO_VISIBILITY_LEASE_MS = 10_000;
 
-/** ReceiveMessage: short or long poll; a long one ends as soon as one message is there or the client leaves. */
+/** ReceiveMessage: a long poll ends as soon as a message is available or the client disconnects. */
 export const receiveMessage = operation<{ readonly Messages?: readonly ReceivedMessage[] }>({
   name: 'ReceiveMessage',
   input: structure({
@@ -94,7 +94,7 @@ interface Want {
   readonly leaseMs: number;
 }
 
-/** The answer of an earlier receive with this id once more, hidden anew; else a receive whose answer is kept for that. */
+/** Repeats the earlier receive with this id and renews its leases, or else receives and saves the result. */
 async function receiveAgain(call: Call, queue: Queue, attemptId: string, want: Want): Promise<Received> {
   const { attempts, broker, clock } = call.services;
   const earlier = attempts.recall(queue.name, attemptId, clock.now());
@@ -119,7 +119,7 @@ async function receiveAgain(call: Call, queue: Queue, attemptId: string, want: W
   return received;
 }
 
-/** Throws OverLimit at the cap: only short polls of standard queues are told, others find nothing. */
+/** Throws OverLimit at the in-flight limit. Only for short polls of standard queues: others return empty. */
 function refuseAtInFlightMax({ services: { broker, config } }: Call, queue: Queue): void {
   if ((broker.queueStats(queue.channel)?.inFlight ?? 0) < config.inFlightMax) return;
   throw new AwsFault(
@@ -148,7 +148,7 @@ async function receive(
       : await call.whileConnected(async (signal) => {
           const picked = await broker.receive({ ...request, signal });
           if (!signal.aborted || picked.length === 0) return picked;
-          // The client left in the very moment: as if it had never asked.
+          // The client disconnected during dispatch: requeue without counting the delivery.
           await broker.settle({
             tokens: picked,
             settlement: { kind: 'nack', to: 'origin', uncounted: true },
@@ -161,7 +161,7 @@ async function receive(
     refuseAtInFlightMax(call, queue);
   }
   if (leaseMs === 0 && deliveries.length > 0) {
-    // Handed out and counted, yet visible to the next receive.
+    // The delivery counts, but the messages are visible to the next receive.
     const to = queue.fifo ? 'origin' : 'tail';
     const durable = mayLeavePartition(call.services, queue, deliveries);
     await broker.settle({ tokens: deliveries, settlement: { kind: 'nack', to }, durable });

@@ -4,7 +4,7 @@ import { readLabel, withoutStatement } from '../queues/access-policy.js';
 import { mergeChecked } from '../queues/queue-attributes.js';
 import { updateQueue } from '../queues/update-queue.js';
 
-/** RemovePermission: takes a statement out of the queue's Policy; with the last one the Policy goes. */
+/** RemovePermission: removes a statement from the queue's Policy, and the Policy itself with the last one. */
 export const removePermission = operation({
   name: 'RemovePermission',
   input: scalars('QueueUrl', 'Label'),

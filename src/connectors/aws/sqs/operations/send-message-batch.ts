@@ -21,7 +21,7 @@ import { failedEntries, outgoingFields, sentFields } from '../shapes.js';
 const BATCH_BYTES_MAX = 1_048_576;
 const ENTRY = 'SendMessageBatchRequestEntry';
 
-/** What the sender of one message of a batch is told. */
+/** The result of one successful batch entry. */
 class SentEntry implements SentMessage {
   readonly Id: string;
   readonly MD5OfMessageBody: string;
@@ -40,7 +40,7 @@ class SentEntry implements SentMessage {
   }
 }
 
-/** SendMessageBatch: up to ten messages in one atomic entry; a bad one fails alone. */
+/** SendMessageBatch: stores up to ten messages in one journal entry. An invalid message fails alone. */
 export const sendMessageBatch = operation<BatchResult<SentEntry>>({
   name: 'SendMessageBatch',
   input: structure({
@@ -74,7 +74,7 @@ export const sendMessageBatch = operation<BatchResult<SentEntry>>({
   toJson: (result) => batchJson(result, (sent) => `,${sentFieldsJson(sent)}`),
 });
 
-/** What is missing of a message of a FIFO queue fails the whole batch. Throws InvalidParameterValue. */
+/** A missing group id or deduplication id fails the whole FIFO batch. Throws InvalidParameterValue. */
 function checkOrdered({ contentBasedDedup }: Queue, entries: readonly BatchEntry[]): void {
   if (entries.some(({ input }) => input['MessageGroupId'] === undefined)) {
     throw invalidParameterValue('The request must contain the parameter MessageGroupId.');
@@ -84,14 +84,14 @@ function checkOrdered({ contentBasedDedup }: Queue, entries: readonly BatchEntry
   }
 }
 
-/** Checks all entries; bad ones are in `failed`. Throws BatchRequestTooLong. */
+/** Validates all entries and returns the invalid ones in `failed`. Throws BatchRequestTooLong. */
 function checkAll(
   call: Call,
   queue: Queue,
   entries: readonly BatchEntry[],
 ): {
   readonly ids: readonly string[];
-  /** Each at the place of its id. */
+  /** In the same order as `ids`. */
   readonly checked: readonly CheckedMessage[];
   readonly failed: FailedEntry[];
 } {

@@ -5,7 +5,7 @@ import type { SentMessage } from '../messages/outgoing-message.js';
 import { queueOf } from '../queues/queue-registry.js';
 import { outgoingFields, sentFields } from '../shapes.js';
 
-/** SendMessage: one message, answered when it is durable. */
+/** SendMessage: responds once the message is durable. */
 export const sendMessage = operation<SentMessage>({
   name: 'SendMessage',
   input: structure({ QueueUrl: scalar, ...outgoingFields }),

@@ -8,7 +8,7 @@ import { checkAttributes, mergeAttributes } from '../queues/queue-attributes.js'
 import { updateQueue } from '../queues/update-queue.js';
 import { checkDeadLetterQueue } from '../redrive/redrive-policy.js';
 
-/** SetQueueAttributes: registry entry and channel settings change together. */
+/** SetQueueAttributes: changes the registry entry and the channel settings atomically. */
 export const setQueueAttributes = operation({
   name: 'SetQueueAttributes',
   input: structure({ QueueUrl: scalar, Attributes: flatMap('Attribute') }),

@@ -8,7 +8,7 @@ import { deadLetterSources } from '../redrive/dead-letter-sources.js';
 
 const RATE_MAX = 500;
 
-/** StartMessageMoveTask: moves a dead-letter queue's messages to where they came from, or to one queue. */
+/** StartMessageMoveTask: moves dead letters back to their source queues, or to one destination. */
 export const startMessageMoveTask = operation({
   name: 'StartMessageMoveTask',
   input: structure({ SourceArn: scalar, DestinationArn: scalar, MaxNumberOfMessagesPerSecond: scalar }),
@@ -45,7 +45,7 @@ export const startMessageMoveTask = operation({
     if (destination !== undefined && destination.fifo !== source.fifo) {
       throw invalidParameterValue('Source queue and destination queue must be of the same type.');
     }
-    // What has left its queue belongs to the task, also when the disk does not have it yet.
+    // Wait for dead letters that have left their source queue but are not yet durable, so they are counted.
     await broker.lettersInto(source.channel);
     const id = ids.uuid();
     const begun = await moveTasks.begin(source.name, {

@@ -5,7 +5,7 @@ import { scalar, structure } from '../../wire/shape.js';
 import { checkTags, tagMap } from '../queues/queue-tags.js';
 import { updateQueue } from '../queues/update-queue.js';
 
-/** TagQueue: adds tags; a known key gets the new value. */
+/** TagQueue: adds tags and overwrites the values of existing keys. */
 export const tagQueue = operation({
   name: 'TagQueue',
   input: structure({ QueueUrl: scalar, Tags: tagMap }),

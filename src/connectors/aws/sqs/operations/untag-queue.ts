@@ -4,7 +4,7 @@ import { operation } from '../../operation.js';
 import { flatList, scalar, structure } from '../../wire/shape.js';
 import { updateQueue } from '../queues/update-queue.js';
 
-/** UntagQueue: unknown keys are fine. */
+/** UntagQueue: ignores unknown keys. */
 export const untagQueue = operation({
   name: 'UntagQueue',
   input: structure({ QueueUrl: scalar, TagKeys: flatList('TagKey') }),

@@ -8,12 +8,12 @@ import type { Queue } from './queue-registry.js';
 
 const LABEL = /^[A-Za-z0-9_-]{1,80}$/;
 
-/** Of the policy language; what AddPermission writes. */
+/** The policy language version that AddPermission writes. */
 const VERSION = '2008-10-17';
 
 type Json = Readonly<Record<string, unknown>>;
 
-/** The policy of a queue with one more statement. Throws InvalidParameterValue for a label that is taken. */
+/** Returns the queue's policy with a statement added. Throws InvalidParameterValue for a duplicate label. */
 export function withStatement(
   config: AwsConfig,
   queue: Queue,
@@ -40,7 +40,7 @@ export function withStatement(
   return JSON.stringify({ ...base, Statement: [...statements, added] });
 }
 
-/** The policy without a statement, '' when it was the last one. Throws InvalidParameterValue for an unknown label. */
+/** Returns the policy without the statement, or '' if none remain. Throws InvalidParameterValue if absent. */
 export function withoutStatement(queue: Queue, label: string): string {
   const policy = policyOf(queue);
   const statements = statementsOf(policy);
@@ -54,7 +54,7 @@ function policyOf({ record }: Queue): Json | undefined {
   return text === undefined ? undefined : (JSON.parse(text) as Json);
 }
 
-/** The policy language allows one statement to stand without a list. */
+/** The policy language allows a single statement in place of a list. */
 function statementsOf(policy: Json | undefined): readonly Json[] {
   const statements = policy?.['Statement'];
   const list: readonly unknown[] = Array.isArray(statements) ? statements : [statements];

@@ -5,10 +5,10 @@ import { SQS_FAULTS } from '../../errors.js';
 import type { AwsServices } from '../../operation.js';
 import { AwsFault } from '../../wire/fault.js';
 
-/** Names whose queues are gone, under the name, for as long as they cannot be used again. */
+/** Registry kind for recently deleted queues, keyed by name, whose names cannot be reused yet. */
 export const DELETED_KIND = 'aws.deleted-queue';
 
-/** Names that one deletion checks for expiry. The next deletion continues behind them. */
+/** How many names one deletion checks for expiry. The next deletion continues after them. */
 const SWEPT_NAMES_MAX = 16;
 
 interface DeletedQueue {
@@ -16,7 +16,7 @@ interface DeletedQueue {
   readonly deletedAt: number;
 }
 
-/** What goes with a queue's deletion so that its name rests; names that have rested long enough are forgotten. */
+/** Registry changes that block a deleted queue's name from reuse and remove expired blocks. */
 export function restName({ broker, config, clock, queues }: AwsServices, name: string): readonly Change[] {
   if (config.recreateWaitSeconds === 0) return [];
   const now = clock.now();
@@ -35,7 +35,7 @@ export function restName({ broker, config, clock, queues }: AwsServices, name: s
   ];
 }
 
-/** Throws QueueDeletedRecently while the name of a deleted queue rests. */
+/** Throws QueueDeletedRecently while a deleted queue's name is blocked from reuse. */
 export function requireRested({ broker, config, clock, log }: AwsServices, name: string): void {
   const seconds = config.recreateWaitSeconds;
   if (seconds === 0) return;

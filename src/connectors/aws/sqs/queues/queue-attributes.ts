@@ -10,13 +10,13 @@ const DEDUP_WINDOW_MS = 5 * 60 * 1000;
 const POLICY_BYTES_MAX = 8_192;
 const STATEMENTS_MAX = 20;
 
-/** Attributes as a queue keeps them: only those that were set, in normal form. */
+/** A queue's stored attributes: only those that were set, in normalized form. */
 export type QueueAttributes = Readonly<Record<string, string>>;
 
 interface AttributeRule {
-  /** The normal form of a value; undefined when it is not allowed. `fifo`: the kind of queue it is for. */
+  /** Returns the normalized value, or undefined if the value is invalid. */
   readonly normalise: (value: string) => string | undefined;
-  /** What a queue without the attribute answers; absent: it answers nothing. */
+  /** The default for each queue type. Without one, an unset attribute is not reported. */
   readonly standard?: string;
   readonly fifo?: string;
   /** `''` removes the attribute. */
@@ -60,7 +60,7 @@ function policy(value: string): string | undefined {
   return value;
 }
 
-/** Throws OverLimit when a policy cannot have so many statements. */
+/** Throws OverLimit if a policy has too many statements. */
 export function checkStatements(count: number): void {
   if (count <= STATEMENTS_MAX) return;
   throw new AwsFault(
@@ -95,7 +95,7 @@ const RULES: ReadonlyMap<string, AttributeRule> = new Map<string, AttributeRule>
   ],
 ]);
 
-/** Attributes the queue itself answers. */
+/** Read-only attributes, computed from the queue's state. */
 const COMPUTED: ReadonlySet<string> = new Set([
   'All',
   'ApproximateNumberOfMessages',
@@ -144,7 +144,7 @@ export function checkAttributes(given: ReadonlyMap<string, string>, fifo: boolea
   return out;
 }
 
-/** What a queue's record becomes with checked changes of its attributes. Throws as `checkAttributes` does. */
+/** Validates attribute changes and merges them into a queue's record. Throws like `checkAttributes`. */
 export function mergeChecked<T>(
   queue: {
     readonly fifo: boolean;
@@ -156,7 +156,7 @@ export function mergeChecked<T>(
   return { attributes: mergeAttributes(attributes, checkAttributes(changes, queue.fifo)), tags };
 }
 
-/** The queue's own attributes with `changes` applied. Throws InvalidAttributeValue when they do not go together. */
+/** Applies `changes` to the stored attributes. Throws InvalidAttributeValue for an invalid combination. */
 export function mergeAttributes(
   current: QueueAttributes,
   changes: ReadonlyMap<string, string>,
@@ -166,7 +166,7 @@ export function mergeAttributes(
     if (value === '') Reflect.deleteProperty(out, name);
     else out[name] = value;
   }
-  // One kind of encryption at a time: what is chosen last takes the other's place, for good.
+  // KMS and SQS-managed encryption exclude each other: enabling one turns the other off.
   if ((changes.get('KmsMasterKeyId') ?? '') !== '') out['SqsManagedSseEnabled'] = 'false';
   if (changes.get('SqsManagedSseEnabled') === 'true') Reflect.deleteProperty(out, 'KmsMasterKeyId');
   if (out['FifoThroughputLimit'] === 'perMessageGroupId' && out['DeduplicationScope'] !== 'messageGroup') {
@@ -179,7 +179,7 @@ export function mergeAttributes(
   return out;
 }
 
-/** What a queue answers for a settable attribute; undefined when it has none. */
+/** The value of a settable attribute, or its default. Undefined if it has neither. */
 export function effectiveAttribute(
   attributes: QueueAttributes,
   name: string,
@@ -187,7 +187,7 @@ export function effectiveAttribute(
 ): string | undefined {
   const own = attributes[name];
   if (name === 'KmsDataKeyReusePeriodSeconds') {
-    // There is none without a key.
+    // The reuse period exists only with a KMS key.
     return attributes['KmsMasterKeyId'] === undefined ? undefined : (own ?? '300');
   }
   if (own !== undefined) return own;
@@ -196,7 +196,7 @@ export function effectiveAttribute(
   return fifo ? rule?.fifo : rule?.standard;
 }
 
-/** All settable attributes the queue answers, defaults included. */
+/** The values of all settable attributes, including defaults. */
 export function effectiveAttributes(attributes: QueueAttributes, fifo: boolean): Map<string, string> {
   const out = new Map<string, string>();
   for (const name of RULES.keys()) {
@@ -206,7 +206,6 @@ export function effectiveAttributes(attributes: QueueAttributes, fifo: boolean):
   return out;
 }
 
-/** A settable attribute that is a number. */
 export function numericAttribute(attributes: QueueAttributes, name: string, fifo: boolean): number {
   return Number(effectiveAttribute(attributes, name, fifo) ?? '0');
 }
@@ -225,8 +224,8 @@ export function settingsOf(attributes: QueueAttributes, fifo: boolean): Partial<
 }
 
 /**
- * What changes on another protocol's channel that an SQS queue is an alias of: only what is, or was `before`, set through
- * SQS itself, so that its own protocol's ways stay.
+ * The settings to change on another protocol's channel when the SQS queue is an alias of it. Only attributes
+ * that are set through SQS, or were set `before`, apply, so the channel otherwise behaves as it did.
  */
 export function settingsBehindAlias(
   attributes: QueueAttributes,
@@ -247,7 +246,7 @@ function deadLetterOf(attributes: QueueAttributes): QueueSettings['deadLetter'] 
   const name = queueNameOfArn(deadLetterTargetArn);
   if (name === undefined) throw invalidParameterValue('Invalid value for deadLetterTargetArn.');
   return {
-    // A letter of a FIFO group lands on the same group of a FIFO target: the core keeps sub-channels apart.
+    // The core dead-letters a FIFO message into the same message group of a FIFO target.
     target: { channel: queueChannel(name) },
     maxReceiveCount,
     reasons: ['max-receives'],

@@ -8,10 +8,10 @@ import { effectiveAttribute, numericAttribute } from './queue-attributes.js';
 import type { QueueAttributes } from './queue-attributes.js';
 
 export const QUEUE_KIND = 'aws.queue';
-/** Most messages of one receive. */
+/** The most messages that one receive returns. */
 export const RECEIVED_MAX = 10;
 
-/** What the registry keeps of a queue, under its name. */
+/** A queue's registry entry, keyed by its name. */
 export interface QueueRecord {
   /** Unix seconds. */
   readonly createdAt: number;
@@ -20,7 +20,7 @@ export interface QueueRecord {
   readonly tags: Readonly<Record<string, string>>;
 }
 
-/** A queue with what its operations need read out of its attributes. */
+/** A queue with the attributes that its operations need already parsed. */
 export interface Queue {
   readonly name: string;
   readonly record: QueueRecord;
@@ -35,10 +35,10 @@ export interface Queue {
   readonly receiveWaitMs: number;
 }
 
-/** The queues created through the SQS API: the only ones it sees. */
+/** The queues created through the SQS API, which sees no others. */
 export class QueueRegistry {
   readonly #broker: Broker;
-  /** Read-out forms by name, good for as long as the registry holds the same value. */
+  /** Cache of parsed queues by name. An entry is valid while the registry holds the same record. */
   readonly #read = new Map<string, Queue>();
   readonly #purgedAt = new Map<string, number>();
   /** Where the next sweep over the names of deleted queues continues. */
@@ -61,13 +61,13 @@ export class QueueRegistry {
     return queue;
   }
 
-  /** Says that the queue is gone: the next of its name is another. */
+  /** Drops the cached state of a deleted queue, so that a new queue of that name starts clean. */
   forget(name: string): void {
     this.#read.delete(name);
     this.#purgedAt.delete(name);
   }
 
-  /** Notes a purge, or says that the last one was less than `cooldownMs` ago. */
+  /** Records a purge. Returns false instead if the last one was less than `cooldownMs` ago. */
   tryPurge(name: string, now: number, cooldownMs: number): boolean {
     const last = this.#purgedAt.get(name);
     if (last !== undefined && now - last < cooldownMs) return false;

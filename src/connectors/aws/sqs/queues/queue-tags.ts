@@ -14,7 +14,7 @@ export const tagMap: MapShape = {
   flat: 'Tag',
 };
 
-/** Checks the tags of a queue together. Throws InvalidParameterValue. */
+/** Validates a queue's complete set of tags. Throws InvalidParameterValue. */
 export function checkTags(queue: string, tags: ReadonlyMap<string, string>): void {
   if (tags.size > TAGS_MAX) throw invalidParameterValue(`Too many tags added for queue ${queue}.`);
   for (const [key, value] of tags) {

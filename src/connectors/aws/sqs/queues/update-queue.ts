@@ -5,7 +5,7 @@ import type { QueueAttributes } from './queue-attributes.js';
 import { QUEUE_KIND, queueOf } from './queue-registry.js';
 import type { Queue, QueueRecord } from './queue-registry.js';
 
-/** Writes a changed record of the request's queue, compare-and-set, with the settings that follow from it. */
+/** Updates the record of the request's queue by compare-and-set, together with its channel settings. */
 export async function updateQueue(
   call: Call,
   change: (queue: Queue) => { readonly attributes: QueueAttributes; readonly tags: QueueRecord['tags'] },

@@ -19,12 +19,12 @@ const SYSTEM_NAMES: ReadonlySet<string> = new Set([
 /** Which system attributes a receive asks for; undefined = none. */
 export type SystemSelection = { readonly all: boolean; readonly names: ReadonlySet<string> } | undefined;
 
-/** Reads both lists a client may name them in. Throws InvalidAttributeName. */
+/** Reads AttributeNames and MessageSystemAttributeNames. Throws InvalidAttributeName. */
 export function readSystemSelection(lists: readonly (readonly string[])[]): SystemSelection {
   const names = new Set<string>();
   for (const list of lists) {
     for (const name of list) {
-      // The older list's type also names queue attributes; messages have none of them.
+      // The older AttributeNames list also allows queue attribute names, which select nothing.
       if (!SYSTEM_NAMES.has(name) && !isQueueAttributeName(name)) {
         throw new AwsFault(SQS_FAULTS.invalidAttributeName, `Unknown Attribute ${name}.`);
       }
@@ -38,7 +38,7 @@ export function readSystemSelection(lists: readonly (readonly string[])[]): Syst
 export type AttributeSelection =
   'all' | { readonly names: ReadonlySet<string>; readonly prefixes: readonly string[] };
 
-/** Undefined = none. Names that no attribute can have just select nothing. */
+/** Returns undefined if nothing is requested. Invalid attribute names select nothing. */
 export function readAttributeSelection(patterns: readonly string[]): AttributeSelection | undefined {
   if (patterns.length === 0) return undefined;
   const names = new Set<string>();

@@ -20,7 +20,7 @@ export async function deleteAll(
   const { refused, kept } = await call.services.broker.settle({
     tokens: receipts.map(({ token }) => token),
     settlement: { kind: 'ack' },
-    // A group has moved on when a receipt of it expired.
+    // Once a FIFO receipt has expired, its message group has moved on.
     late: !queue.fifo,
     durable: queue.fifo,
   });

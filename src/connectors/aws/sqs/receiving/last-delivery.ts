@@ -3,8 +3,8 @@ import type { AwsServices } from '../../operation.js';
 import type { Queue } from '../queues/queue-registry.js';
 
 /**
- * Whether giving these back has to be durable before it is answered: it may make dead letters, and their way to another partition is
- * longer than a client's way to its next request.
+ * Whether a requeue must be durable before the response. It may dead-letter the messages to another
+ * partition, which can take longer than the client's next request takes to arrive.
  */
 export function mayLeavePartition(
   { broker, placement }: AwsServices,

@@ -5,11 +5,11 @@ import type { Input } from '../../input.js';
 import type { Call } from '../../operation.js';
 import type { AwsFault } from '../../wire/fault.js';
 
-/** Reads an entry and acts on all that could be read; a bad entry fails alone. `act` gives each one's fault at its place. */
+/** Reads a batch and acts on its valid entries; an invalid one fails alone. `act` returns faults by index. */
 export async function runReceiptBatch<T>(
   call: Call,
   work: {
-    /** What an entry is called. */
+    /** The name of an entry's shape in the SQS API. */
     readonly shape: string;
     readonly read: (input: Input) => T;
     readonly act: (items: readonly T[]) => Promise<readonly (AwsFault | undefined)[]>;

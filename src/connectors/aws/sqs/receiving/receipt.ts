@@ -10,13 +10,13 @@ import { AwsFault } from '../../wire/fault.js';
 import { decodeReceiptHandle } from '../../wire/receipt-handle.js';
 import type { Queue } from '../queues/queue-registry.js';
 
-/** A receipt handle that is the queue's. */
+/** A decoded receipt handle that belongs to the queue. */
 export interface Receipt {
   readonly text: string;
   readonly token: LeaseToken;
-  /** Whether the lease the handle was made with is over; it may have been extended since. */
+  /** Whether the handle's original lease has ended. The lease may have been extended since. */
   readonly expired: boolean;
-  /** Unix ms the message was received, to the second. */
+  /** When the message was received, in Unix ms, accurate to a second. */
   readonly receivedAt: number;
 }
 

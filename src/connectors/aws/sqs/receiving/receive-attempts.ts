@@ -1,34 +1,34 @@
 import { LinkedMap } from '../../../../base/linked-map.js';
 import type { Delivery, LeaseToken } from '../../../../core/queue/types.js';
 
-/** How long the answer of a receive can be had again. */
+/** How long a receive can be repeated with the same attempt id. */
 const REPLAY_MS = 5 * 60 * 1000;
-/** Answers kept, and their bodies; the oldest go first. */
+/** Limits on the number and size of saved results. The oldest are evicted first. */
 const ATTEMPTS_MAX = 10_000;
 const BYTES_MAX = 64 * 1024 * 1024;
-/** What a message takes beside its body. */
+/** Estimated memory use of a message, excluding its body. */
 const MESSAGE_BYTES = 1_024;
 
-/** What a receive gave. */
+/** The result of a receive. */
 export interface Received {
   readonly deliveries: readonly Delivery[];
-  /** How long they were hidden. */
+  /** The visibility timeout of the deliveries. */
   readonly leaseMs: number;
 }
 
 interface Attempt {
   readonly until: number;
   readonly bytes: number;
-  /** Undefined: one of its messages was deleted or changed, the receive cannot be repeated. */
+  /** Undefined once one of its messages was deleted or changed, so the receive cannot be repeated. */
   received: Received | undefined;
 }
 
 /**
- * Answers of FIFO receives by their ReceiveRequestAttemptId, so that a client that lost one gets it again. In memory, like
- * the leases they speak of are of this process's clients.
+ * Results of FIFO receives by ReceiveRequestAttemptId, so that a client that lost a response can get it
+ * again. They are kept only in this process's memory.
  */
 export class ReceiveAttempts {
-  /** In the order they were made, so in the order they end. */
+  /** In insertion order, which is also expiry order. */
   readonly #attempts = new LinkedMap<string, Attempt>();
   readonly #keyOfMessage = new Map<string, string>();
   #bytes = 0;
@@ -37,7 +37,7 @@ export class ReceiveAttempts {
     return this.#attempts.size;
   }
 
-  /** The answer of an earlier receive with this id; `spent`: it cannot be repeated; undefined: there was none. */
+  /** The result of the earlier receive with this id, if any, or `spent` if it cannot be repeated. */
   recall(queue: string, id: string, now: number): Received | 'spent' | undefined {
     this.#forgetOld(now);
     const attempt = this.#attempts.get(keyOf(queue, id));
@@ -60,7 +60,7 @@ export class ReceiveAttempts {
     }
   }
 
-  /** Says that these messages were deleted or changed. */
+  /** Marks the receives that returned these messages as unrepeatable, after a delete or visibility change. */
   spend(tokens: readonly LeaseToken[]): void {
     if (this.#keyOfMessage.size === 0) return;
     for (const token of tokens) {
@@ -72,7 +72,7 @@ export class ReceiveAttempts {
     }
   }
 
-  /** Forgets the attempts of all other queues. */
+  /** Forgets the attempts of every queue that `isKept` rejects. */
   keepOnly(isKept: (queue: string) => boolean): void {
     for (const [key] of this.#attempts) if (!isKept(key.slice(0, key.indexOf(' ')))) this.#forget(key);
   }
@@ -98,7 +98,7 @@ export class ReceiveAttempts {
   }
 }
 
-/** Neither holds a space. */
+/** Neither a queue name nor an attempt id can contain a space. */
 function keyOf(queue: string, id: string): string {
   return `${queue} ${id}`;
 }

@@ -13,7 +13,7 @@ import { sequenceNumber } from '../messages/sequence-number.js';
 import { sqsViewOf } from '../messages/sqs-view.js';
 import type { SqsView } from '../messages/sqs-view.js';
 
-/** A message as ReceiveMessage gives it. */
+/** A message in a ReceiveMessage response. */
 export class ReceivedMessage {
   readonly MessageId: string;
   readonly ReceiptHandle: string;
@@ -32,7 +32,7 @@ export class ReceivedMessage {
       channel: delivery.channel,
       sequence: delivery.sequence,
       attempt: delivery.attempt,
-      // Handed out to nobody: its lease was over when it began.
+      // With a visibility timeout of 0, the receipt has expired from the start.
       leaseEndsAt: view.leaseMs === 0 ? 0 : (delivery.leaseEndsAt ?? 0),
       leaseSeconds: Math.ceil(view.leaseMs / 1000),
     });
@@ -46,7 +46,7 @@ export class ReceivedMessage {
     return this.#seen.body;
   }
 
-  /** These two are no part of the answer: see `SqsView`. */
+  /** These two getters are not response fields. See `SqsView`. */
   get jsonBody(): Uint8Array {
     return this.#seen.jsonBody();
   }
@@ -66,14 +66,14 @@ interface AttributeValue {
 export interface ReceiveView {
   readonly config: AwsConfig;
   readonly queue: Queue;
-  /** The queue's real channel. */
+  /** The queue's channel, with aliases resolved. */
   readonly channel: string;
   readonly leaseMs: number;
   readonly system: SystemSelection;
   readonly attributes: AttributeSelection | undefined;
 }
 
-/** A received message as JSON. Receipt handles and checksums are letters and digits of ours. */
+/** Writes a received message as JSON. Receipt handles and checksums never need escaping. */
 export function writeReceivedMessage(out: Pieces, message: ReceivedMessage): void {
   const { Attributes: system, MessageAttributes: attributes } = message;
   out.ascii('{"MessageId":');
@@ -118,7 +118,7 @@ function systemAttributes(
   }
   if (delivery.reRoutedFrom !== '') {
     const arn = queueArnOfChannel(config, delivery.reRoutedFrom);
-    // Brought back from this queue's own dead-letter queue, it is no dead letter any more.
+    // A message redriven from this queue's own dead-letter queue is no longer a dead letter.
     const back = arn !== undefined && queueNameOfArn(arn) === deadLetterQueueOf(queue);
     if (!back) put('DeadLetterQueueSourceArn', arn);
   }
@@ -135,7 +135,7 @@ function chosenAttributes(
   if (chosen.length === 0) return undefined;
   const known = chosen.length === all.length ? seen.attributesMd5 : undefined;
   return {
-    // The checksum covers what is handed out, not what was sent.
+    // The checksum covers the returned attributes, which may be fewer than were sent.
     md5: known ?? attributesMd5(chosen),
     attributes: Object.fromEntries(chosen.map((attribute) => [attribute.name, attributeValue(attribute)])),
   };

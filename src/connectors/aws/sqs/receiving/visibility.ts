@@ -11,7 +11,6 @@ import type { Receipt } from './receipt.js';
 
 const VISIBILITY_SECONDS_MAX = 43_200;
 
-/** One change of visibility. */
 export interface VisibilityChange {
   readonly receipt: Receipt;
   readonly seconds: number;
@@ -21,7 +20,7 @@ export function readVisibilityChange(call: Call, queue: Queue, input: Input): Vi
   const receipt = readReceipt(call, queue, input);
   const seconds = readVisibilitySeconds(input);
   if (seconds === undefined) throw missingParameter('VisibilityTimeout');
-  // In whole seconds: the longest timeout may still be set right behind the receive.
+  // Rounds down to seconds, so that the maximum timeout can still be set right after the receive.
   const hiddenSeconds = Math.floor((call.services.clock.now() - receipt.receivedAt) / 1000);
   if (seconds > 0 && !receipt.expired && hiddenSeconds + seconds > VISIBILITY_SECONDS_MAX) {
     throw invalidValue(
@@ -34,9 +33,9 @@ export function readVisibilityChange(call: Call, queue: Queue, input: Input): Vi
 }
 
 /**
- * Changes the visibility of messages; gives each one's fault at its place. 0 makes a message visible at once: at the
- * tail of a standard queue, at its old place in a group. On a standard queue an expired receipt is answered with
- * success and changes nothing.
+ * Changes the visibility of messages and returns their faults by index. A timeout of 0 requeues a message at
+ * once: at the tail of a standard queue, or at its original position in a FIFO group. On a standard queue, an
+ * expired receipt succeeds and changes nothing.
  */
 export async function changeAll(
   call: Call,

@@ -7,15 +7,15 @@ import { groupOfChannel, queueChannel } from '../../names.js';
 import { groupPlace } from '../messages/message-group-channel.js';
 import type { MoveTask, MoveTasksOptions, MoveTaskStatus } from './move-tasks.js';
 
-/** Messages moved in one step, and their bodies. */
+/** Limits on the messages and body bytes moved in one step. */
 const STEP_MESSAGES_MAX = 100;
 const STEP_BYTES_MAX = 4 * 1024 * 1024;
-/** How long a step owns its messages: far more than it takes. */
+/** The lease on a step's messages, far longer than a step takes. */
 const LEASE_MS = 60_000;
-/** Pause between steps that keep to a rate, and before a failed step is tried again. */
+/** The pause between rate-limited steps, and the pause before a failed step is retried. */
 const RATE_STEP_MS = 100;
 const RETRY_MS = 1_000;
-/** How often the figure of moved messages is written down. */
+/** How often the count of moved messages is saved. */
 const SAVE_MS = 1_000;
 
 const NO_QUEUE = SQS_FAULTS.queueDoesNotExist.code;
@@ -26,21 +26,21 @@ interface Ending {
   readonly reason?: string;
 }
 
-/** One running move task. It ends when as many messages were moved as there were at its begin, or none is left. */
+/** A running move task. It ends after moving as many messages as the queue held at the start, or all. */
 export class MoveRun {
   readonly id: string;
-  /** Settles, never rejects, when nothing of the task runs any more. */
+  /** Resolves when the task has stopped. Never rejects. */
   readonly finished: Promise<void>;
   readonly #options: MoveTasksOptions;
   readonly #source: string;
   readonly #save: (task: MoveTask) => Promise<void>;
   #task: MoveTask;
   #moved: number;
-  /** Of this run: what a rate counts from. */
+  /** The start of this run, from which the rate limit is measured. */
   readonly #beganAt: number;
   #movedHere = 0;
   #savedAt: number;
-  /** What a step that failed had taken and not moved. */
+  /** Messages that a failed step received but did not move. */
   #held: readonly Delivery[] = [];
   #cancelled = false;
   #interrupted = false;
@@ -67,7 +67,7 @@ export class MoveRun {
     return this.#moved;
   }
 
-  /** Ends it for good. False: it had ended by itself. */
+  /** Cancels the task permanently. Returns false if it had already ended. */
   async cancel(): Promise<boolean> {
     this.#cancelled = true;
     this.#wake?.();
@@ -75,7 +75,7 @@ export class MoveRun {
     return this.#task.status === 'CANCELLED';
   }
 
-  /** Stops here; the registry still says that it runs. */
+  /** Stops this run but leaves the task RUNNING in the registry, so that it can resume. */
   async interrupt(): Promise<void> {
     this.#interrupted = true;
     this.#wake?.();
@@ -84,7 +84,7 @@ export class MoveRun {
 
   async #run(): Promise<void> {
     const { log } = this.#options;
-    // After a crash the figure lacks what was moved since it was last written: as many later messages may go along.
+    // After a crash the count misses the moves since the last save, so as many newer messages may move too.
     let left = this.#task.toMove - this.#moved;
     while (!this.#interrupted) {
       try {
@@ -103,7 +103,7 @@ export class MoveRun {
     }
   }
 
-  /** One step or one pause: gives the messages moved, or how the task ends. `left`: messages still to move. */
+  /** Runs one step or pause, moving at most `left` messages. Returns the count, or how the task ends. */
   async #go(left: number): Promise<number | Ending> {
     if (this.#cancelled) return { status: 'CANCELLED' };
     if (left <= 0) return { status: 'COMPLETED' };
@@ -119,7 +119,7 @@ export class MoveRun {
     return step;
   }
 
-  /** Messages the rate allows now. */
+  /** How many messages the rate limit allows now. */
   #allowance(): number {
     const { rate } = this.#task;
     if (rate === undefined) return STEP_MESSAGES_MAX;
@@ -127,12 +127,12 @@ export class MoveRun {
     return Math.floor((elapsedMs * rate) / 1000) - this.#movedHere;
   }
 
-  /** Moves up to `max` messages; gives how many, or why it cannot go on. */
+  /** Moves up to `max` messages. Returns the count, or the reason why the task must fail. */
   async #step(max: number): Promise<number | string> {
     const { broker } = this.#options;
     const channel = queueChannel(this.#source);
     if (broker.queueStats(channel) === undefined) return NO_QUEUE;
-    // Else the queue would look empty, and the task done, after a partition was without an owner for a moment.
+    // Requeue a failed step's messages, or the queue would look empty after a failover and end the task.
     await this.#giveBack(this.#held);
     const deliveries = await broker.receive({
       channel,
@@ -178,7 +178,7 @@ export class MoveRun {
     });
   }
 
-  /** Where a message goes: groups keep apart in their new queue. */
+  /** The channel to move a message to. It keeps its message group in the new queue. */
   #targetOf(delivery: Delivery): ChannelName | { readonly reason: string } {
     const { broker, queues } = this.#options;
     const { destination } = this.#task;
@@ -208,7 +208,7 @@ export class MoveRun {
     this.#task = task;
   }
 
-  /** Waits, or less when the task is to end. */
+  /** Waits for `ms`, or until the task is cancelled or interrupted. */
   async #pause(ms: number): Promise<void> {
     if (this.#cancelled || this.#interrupted) return;
     await new Promise<void>((resolve) => {

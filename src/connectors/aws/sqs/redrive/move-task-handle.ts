@@ -6,12 +6,12 @@ import type { Queue } from '../queues/queue-registry.js';
 
 const HANDLE_CHARS_MAX = 2_048;
 
-/** Names a move task to clients: base64 of JSON, as AWS does it. */
+/** Encodes a move task's handle as base64 JSON, like AWS. */
 export function moveTaskHandle(taskId: string, sourceArn: string): string {
   return Buffer.from(JSON.stringify({ taskId, sourceArn }), 'utf8').toString('base64');
 }
 
-/** Reads a handle back. Throws InvalidParameterValue. */
+/** Decodes a task handle. Throws InvalidParameterValue. */
 export function readMoveTaskHandle(text: string): { readonly taskId: string; readonly source: string } {
   const refusal = invalidParameterValue('Value for parameter TaskHandle is invalid.');
   if (text.length > HANDLE_CHARS_MAX) throw refusal;

@@ -6,17 +6,17 @@ import { MoveRun } from './move-run.js';
 import type { QueueRegistry } from '../queues/queue-registry.js';
 
 export const MOVE_TASKS_KIND = 'aws.move-tasks';
-/** Tasks of one queue that are remembered, as many as ListMessageMoveTasks can show. */
+/** Tasks kept for each queue, which is the most that ListMessageMoveTasks can return. */
 export const MOVE_TASKS_MAX = 10;
 
 export type MoveTaskStatus = 'RUNNING' | 'COMPLETED' | 'CANCELLED' | 'FAILED';
 
-/** One message move task, as the registry keeps it. */
+/** A message move task as stored in the registry. */
 export interface MoveTask {
   readonly id: string;
-  /** Name of the destination queue; absent: each message goes to where it was dead-lettered from. */
+  /** The destination queue's name. If absent, each message returns to its source queue. */
   readonly destination?: string | undefined;
-  /** Messages a second; absent: as fast as the disk goes. */
+  /** Messages per second. If absent, the rate is unlimited. */
   readonly rate?: number | undefined;
   /** Unix ms. */
   readonly startedAt: number;
@@ -27,12 +27,11 @@ export interface MoveTask {
   readonly failureReason?: string | undefined;
 }
 
-/** The registry's value under the name of the source queue: newest first, at most one of them running. */
+/** The registry entry of a source queue: its tasks, newest first. At most one is running. */
 interface MoveTasksRecord {
   readonly tasks: readonly MoveTask[];
 }
 
-/** What the running tasks work with. */
 export interface MoveTasksOptions {
   readonly broker: Broker;
   readonly clock: Clock;
@@ -40,7 +39,7 @@ export interface MoveTasksOptions {
   readonly queues: QueueRegistry;
 }
 
-/** Message move tasks: kept in the registry, so that a restart goes on with those that run. */
+/** Message move tasks. They are stored in the registry, so running tasks resume after a restart. */
 export class MoveTasks {
   readonly #options: MoveTasksOptions;
   /** By source queue. */
@@ -50,7 +49,7 @@ export class MoveTasks {
     this.#options = options;
   }
 
-  /** Goes on with tasks that a stop or a crash interrupted. */
+  /** Resumes tasks that a stop or a crash interrupted. */
   start(): void {
     for (const { key, value } of this.#options.broker.registry.list<MoveTasksRecord>(MOVE_TASKS_KIND)) {
       const running = value.tasks.find(({ status }) => status === 'RUNNING');
@@ -58,12 +57,12 @@ export class MoveTasks {
     }
   }
 
-  /** Interrupts all tasks after the batch they are at; they stay running in the registry. */
+  /** Interrupts all tasks after their current batch. They stay RUNNING in the registry. */
   async stop(): Promise<void> {
     await Promise.all([...this.#runs.values()].map((run) => run.interrupt()));
   }
 
-  /** The tasks of a source queue, newest first, with live figures. */
+  /** The tasks of a source queue, newest first, with up-to-date counts. */
   list(source: string): readonly MoveTask[] {
     const run = this.#runs.get(source);
     return this.#stored(source).tasks.map((task) =>
@@ -73,7 +72,7 @@ export class MoveTasks {
     );
   }
 
-  /** Begins a task. False: one is running already. */
+  /** Starts a task. Returns false if one is already running. */
   async begin(source: string, task: MoveTask): Promise<boolean> {
     const begun = await this.#change(source, (tasks) =>
       tasks.some(({ status }) => status === 'RUNNING')
@@ -84,7 +83,7 @@ export class MoveTasks {
     return begun;
   }
 
-  /** Ends a running task after the batch it is at and gives the number of messages moved; undefined: it does not run. */
+  /** Cancels a task after its current batch. Returns the count moved, or undefined if it is not running. */
   async cancel(source: string, id: string): Promise<number | undefined> {
     const run = this.#runs.get(source);
     if (run?.id !== id) return undefined;
@@ -92,7 +91,7 @@ export class MoveTasks {
   }
 
   #run(source: string, task: MoveTask): void {
-    // In a cluster requests are served before `start`, which may then find a task that is just being begun.
+    // A cluster serves requests before `start`, which may then find a task that `begin` is starting.
     if (this.#runs.get(source)?.id === task.id) return;
     const run = new MoveRun(this.#options, source, task, async (now) => {
       await this.#change(source, (tasks) =>
@@ -112,7 +111,7 @@ export class MoveTasks {
     return { tasks: entry?.value.tasks ?? [], version: entry?.version ?? 0 };
   }
 
-  /** Compare-and-set of a queue's tasks; `change` gives undefined to leave them. Whether it changed them. */
+  /** Updates a queue's tasks by compare-and-set. Returns false if `change` returned undefined. */
   #change(
     source: string,
     change: (tasks: readonly MoveTask[]) => readonly MoveTask[] | undefined,

@@ -6,7 +6,7 @@ import type { Queue } from '../queues/queue-registry.js';
 const MAX_RECEIVE_COUNT_MAX = 1_000;
 const SOURCE_QUEUES_MAX = 10;
 
-/** Checks a RedrivePolicy's text and gives its normal form. Throws InvalidParameterValue with AWS's reasons. */
+/** Validates and normalizes a RedrivePolicy. Throws InvalidParameterValue with AWS's messages. */
 export function readRedrivePolicy(text: string): string {
   const refuse = (reason: string): never => {
     throw invalidValue(text, 'RedrivePolicy', reason);
@@ -37,7 +37,7 @@ export function readRedrivePolicy(text: string): string {
   return JSON.stringify({ deadLetterTargetArn: arn, maxReceiveCount });
 }
 
-/** Checks a RedriveAllowPolicy's text and gives its normal form. Throws InvalidParameterValue. */
+/** Validates and normalizes a RedriveAllowPolicy. Throws InvalidParameterValue. */
 export function readRedriveAllowPolicy(text: string): string {
   const refuse = (reason: string): never => {
     throw invalidValue(text, 'RedriveAllowPolicy', reason);
@@ -63,8 +63,8 @@ export function readRedriveAllowPolicy(text: string): string {
 }
 
 /**
- * Checks that the dead-letter queue of a (normal) RedrivePolicy exists, is of the same type and lets `source` in.
- * Throws NonExistentQueue and InvalidParameterValue.
+ * Checks that the dead-letter queue of a normalized RedrivePolicy exists, has the same type and allows
+ * `source`. Throws NonExistentQueue and InvalidParameterValue.
  */
 export function checkDeadLetterQueue(
   policy: string,
