@@ -4,21 +4,21 @@ import { BrokerError } from '../core/errors.js';
 import type { Bus, BusStream, Coordinator, Member } from './contract.js';
 import { pause } from './held-calls.js';
 
-/** A client's connection as the node sees it that accepted it. */
+/** A client connection as seen by the node that accepted it. */
 export interface ConnectionHead {
-  /** Name of the listener that it came to. */
+  /** The name of the listener that accepted it. */
   readonly listener: string;
   readonly remoteAddress: string;
   readonly remotePort: number;
   readonly localAddress: string;
   readonly localPort: number;
-  /** By TLS, which ended at that node. */
+  /** Whether the client used TLS, which the accepting node terminates. */
   readonly secure: boolean;
-  /** The name in the client's certificate that was checked there. */
+  /** The name in the client's certificate, as verified by the accepting node. */
   readonly certificateName?: string | undefined;
 }
 
-/** Serves a connection until it is closed: then it resolves. `leaving` fires when the node that accepted it is about to stop. */
+/** Serves a connection and resolves when it closes. `leaving` fires when the accepting node is stopping. */
 export type ConnectionServer = (
   head: ConnectionHead,
   stream: BusStream,
@@ -28,7 +28,7 @@ export type ConnectionServer = (
 export interface ConnectionsOptions {
   readonly coordinator: Coordinator;
   readonly bus: Bus;
-  /** Whose owner serves all clients. */
+  /** The name of the leadership whose holder serves all clients. */
   readonly claim: string;
   readonly clock: Clock;
   readonly log: Log;
@@ -37,16 +37,16 @@ export interface ConnectionsOptions {
 const SERVICE = 'connection';
 const LEAVE_TIMEOUT_MS = 1_000;
 const NOTHING = new Uint8Array(0);
-/** Pause between two tries to find the owner: while a hand-over may last, and then. */
+/** The pause between attempts to reach the leader: during a typical hand-over, and after that. */
 const RETRY_MS = 15;
 const RETRY_MS_MAX = 50;
 const QUICK_TRIES = 20;
-/** For how long the owner is not asked for again. */
+/** How long the leader's identity is cached. */
 const OWNER_FRESH_MS = 500;
 
 /**
- * Clients' connections on their way from the node that accepted them to the one that owns the channels. The first chunk of a
- * stream is the head, as JSON; what follows are the client's bytes.
+ * Forwards client connections from the node that accepted them to the leader. A stream's first chunk is the
+ * `ConnectionHead` as JSON, and the rest are the client's bytes.
  */
 export class ForwardedConnections {
   readonly #o: ConnectionsOptions;
@@ -56,7 +56,7 @@ export class ForwardedConnections {
     this.#o = options;
   }
 
-  /** From now on connections of other nodes come here. Returns how to stop that. */
+  /** Starts serving connections that other nodes forward. Returns a function that stops it. */
   serve(server: ConnectionServer): () => void {
     const accepters = new Map<AbortController, string>();
     return this.#o.bus.serve(SERVICE, {
@@ -77,7 +77,7 @@ export class ForwardedConnections {
     });
   }
 
-  /** Has the owner end this node's connections in the words of their protocols, which it alone speaks. Rejects when it does not answer. */
+  /** Asks the leader to close this node's connections in their protocols. Rejects if it does not answer. */
   async leave(): Promise<void> {
     const owner = await this.#ownerOf();
     if (owner === undefined) throw new BrokerError('unavailable', 'The cluster has no leader at the moment');
@@ -85,8 +85,8 @@ export class ForwardedConnections {
   }
 
   /**
-   * The way to the owner; `here` when it is this node. While there is no owner, or none that answers, it is asked for again.
-   * Rejects with `unavailable` after `waitMs`, at the first failure behind that.
+   * Opens a stream to the leader, or returns `here` if this node leads. Retries while there is no leader or
+   * it does not answer, and rejects with `unavailable` at the first failure after `waitMs`.
    */
   async open(head: ConnectionHead, waitMs: number): Promise<BusStream | 'here'> {
     const { coordinator, bus, clock, log } = this.#o;
@@ -122,7 +122,7 @@ function encodeHead(head: ConnectionHead): Uint8Array {
   return Buffer.from(JSON.stringify(head));
 }
 
-/** Undefined: the bytes are no head. */
+/** Returns undefined if the bytes are not a valid `ConnectionHead`. */
 export function decodeHead(bytes: Uint8Array): ConnectionHead | undefined {
   let value: unknown;
   try {

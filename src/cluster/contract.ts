@@ -3,44 +3,44 @@ import type { NodeStream } from '../core/ports/placement.js';
 /** A member of the cluster. */
 export interface Member {
   readonly id: string;
-  /** What it said of itself with its last sign of life. */
+  /** What the member reported about itself in its last heartbeat. */
   readonly about?: MemberAbout;
 }
 
-/** Plain facts that may be out of date: good for people and for who should ask for a claim, never for who has one. */
+/** Possibly stale facts. Use them for display and to pick candidates, never to decide who leads. */
 export type MemberAbout = Readonly<Record<string, string | number>>;
 
-/** A held claim. `epoch` rises with every change of owner; journals refuse writers of older epochs. */
+/** An acquired leadership. `epoch` rises with each new leader, and journals fence out older epochs. */
 export interface Claim {
   readonly name: string;
   readonly epoch: number;
   /**
-   * False from the moment this node's own clock ends the lease, whatever the node slept through. Until `lost` resolves it may be true
-   * again: then nobody else had it meanwhile.
+   * False as soon as the node lease expires on this node's own clock, even across a suspend. It may become
+   * true again before `lost` resolves, which means that no other node led in between.
    */
   readonly held: boolean;
-  /** What is left of the lease; Infinity where it never ends. */
+  /** The time left on the node lease, or Infinity if it never expires. */
   readonly leaseLeftMs: number;
-  /** Since the last renewal that was granted was asked for. */
+  /** The time since the last successful renewal was requested. */
   readonly leaseAgeMs: number;
-  /** Resolves when the claim is gone, with the reason. */
+  /** Resolves with the reason when the leadership is lost. */
   readonly lost: Promise<string>;
   release(): Promise<void>;
 }
 
-/** Who is there and who owns what. */
+/** Tracks the cluster's members and leaders. */
 export interface Coordinator {
   readonly self: Member;
   members(): readonly Member[];
-  /** Has the others hear soon what this member says of itself, and not only with its next sign of life. */
+  /** Publishes this member's report soon, without waiting for its next heartbeat. */
   announce(): void;
-  /** Called at each change of the member list. Returns the un-watch. */
+  /** Calls `seen` whenever the member list changes. Returns an unwatch function. */
   watchMembers(seen: (members: readonly Member[]) => void): () => void;
-  /** Called when some claim was given back, or this member's are held again: whoever wants one asks again. Returns the un-watch. */
+  /** Calls `seen` when a leadership is released or the node lease recovers. Returns an unwatch function. */
   watchClaims(seen: () => void): () => void;
-  /** Claims `name`, or undefined while another member owns it. */
+  /** Acquires the leadership of `name`. Resolves to undefined if another member holds it. */
   claim(name: string): Promise<Claim | undefined>;
-  /** The owner of `name`, if any. */
+  /** The leader of `name`, if any. */
   owner(name: string): Promise<Member | undefined>;
   close(): Promise<void>;
 }

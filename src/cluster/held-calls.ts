@@ -1,9 +1,9 @@
 import type { Clock, Timer } from '../base/clock.js';
 import { BrokerError } from '../core/errors.js';
 
-/** How long a call waits for an owner, or for a current catalog, until its client is told to come again. */
+/** How long a call waits for a leader or a current catalog before its client is told to retry. */
 export const HOLD_MS = 3_000;
-/** Calls that wait for one thing. */
+/** The most calls that one `HeldCalls` can hold. */
 const HELD_CALLS_MAX = 100_000;
 
 interface Held {
@@ -13,13 +13,13 @@ interface Held {
   readonly timer: Timer;
 }
 
-/** Calls that cannot be made yet. They are made in their order and in one go, so that no later one gets in between. */
+/** Calls that cannot run yet. They are released in order within one tick, so no later call overtakes them. */
 export class HeldCalls {
   readonly #clock: Clock;
   readonly #why: string;
   readonly #held = new Set<Held>();
 
-  /** `why`: what is said to those who waited in vain. */
+  /** `why` is the error message for calls that time out or exceed the limit. */
   constructor(clock: Clock, why: string) {
     this.#clock = clock;
     this.#why = why;

@@ -11,7 +11,7 @@ const NO_ANSWER = new Uint8Array(0);
 export const LIVE_PEER_LIMITS = {
   /** How long a batch may take to arrive. */
   timeoutMs: 5_000,
-  /** Bytes that wait while a batch is on its way; what comes on top is refused. One message always passes. */
+  /** Limit on the bytes queued behind the batch being sent. A single message is always accepted. */
   waitingBytesMax: 64 * 1024 * 1024,
 } as const;
 
@@ -21,7 +21,7 @@ interface Waiting {
   readonly lost: (error: unknown) => void;
 }
 
-/** Live traffic over the bus: one batch at a time to each member, so that order holds and small messages travel together. */
+/** Sends live messages over the bus, one batch at a time per member, to keep order and combine small ones. */
 export class BusLivePeers implements LivePeers {
   readonly #coordinator: Coordinator;
   readonly #bus: Bus;
@@ -41,7 +41,7 @@ export class BusLivePeers implements LivePeers {
   }
 
   attach(handlers: LivePeerHandlers): void {
-    // Who attached before could not open its journal, and is gone.
+    // Detach an earlier broker that failed to open its journal.
     this.close();
     this.#unserve = this.#bus.serve(SERVICE, {
       request: async (from, body) => {
@@ -52,7 +52,7 @@ export class BusLivePeers implements LivePeers {
     const seen = (members: readonly Member[]): void => this.#see(members, handlers);
     const unwatch = this.#coordinator.watchMembers(seen);
     this.#unwatch = unwatch;
-    // Not in the caller's turn: it may not be ready for what it hears.
+    // Defer, because the caller may not be ready for callbacks yet.
     queueMicrotask(() => {
       if (this.#unwatch === unwatch) seen(this.#coordinator.members());
     });
@@ -91,7 +91,7 @@ export class BusLivePeers implements LivePeers {
   }
 }
 
-/** The way to one member. */
+/** The send queue for one member. */
 class Line {
   readonly #bus: Bus;
   readonly #member: Member;
@@ -116,7 +116,7 @@ class Line {
       this.#waitingBytes += message.byteLength;
       if (this.#isSending) return;
       this.#isSending = true;
-      // What the same turn sends travels along.
+      // Defer, so that messages sent in the same tick share a batch.
       queueMicrotask(() => void this.#sendAll());
     });
   }

@@ -43,13 +43,13 @@ export interface NodeParts {
   readonly limitsOf: (partition: number) => Partial<CoreLimits>;
   /** A partition that takes more memory is always followed by its next leader. */
   readonly largeBytes?: number;
-  /** Instead of the core's own. */
+  /** Replaces the core's `openBroker`. */
   readonly openBroker?: typeof openBroker;
-  /** Time of messages. */
+  /** The clock for message timestamps and deadlines. */
   readonly clock: Clock;
-  /** Time of leases and of calls between nodes. */
+  /** The clock for node leases and for calls between nodes. */
   readonly clusterClock: Clock;
-  /** A clock that no operator and no time server moves, in ms. */
+  /** A monotonic clock in ms, which neither an operator nor a time server can move. */
   readonly monotonicMs: () => number;
   readonly ids: IdSource;
   readonly log: Log;
@@ -186,7 +186,7 @@ export class ClusterNode {
     await Promise.all(all.map((partition) => this.#routes.run(partition, () => Promise.resolve())));
   }
 
-  /** What this node says of its partitions to the others. */
+  /** This node's report on its partitions, for the other members. */
   about(): MemberAbout {
     const { replicas, takes } = this.#balancer;
     const owns = this.own.all().map((partition) => this.#reportOf(partition));
@@ -211,7 +211,7 @@ export class ClusterNode {
     await this.#balancer.leave(endsAt - monotonicMs());
   }
 
-  /** Refuses new messages and ends waits; what is under way goes on. */
+  /** Rejects new messages and ends waits. Operations in progress continue. */
   drain(): void {
     this.broker.drain();
     this.#live.service.close();

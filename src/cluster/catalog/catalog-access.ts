@@ -11,7 +11,7 @@ import { CHANGE_SERVICE, decodeChanges, encodeChanges, jsonOf } from './frames.j
 import { Keeper } from './keeper.js';
 import { Mirror, type MirrorParts } from './mirror.js';
 
-/** How often home looks whether its claim is beyond doubt again, while calls wait for that. */
+/** How often the controller's leader rechecks an unconfirmed node lease while calls wait for it. */
 const LOOK_MS = 50;
 const NO_HOME = 'This node cannot reach the leader of the controller partition. Try again';
 
@@ -20,11 +20,11 @@ export interface CatalogAccessParts extends Omit<MirrorParts, 'granted'> {
   readonly partitions: number;
   readonly keptAtHome: readonly string[];
   readonly ids: IdSource;
-  /** The catalog is current, after a time in which it was not. */
+  /** Called when the catalog becomes current again. */
   readonly becameCurrent: () => void;
 }
 
-/** A node's way to the catalog: a mirror of home's, until it is home itself. */
+/** A node's access to the catalog: as a catalog follower, or as catalog leader once it leads partition 0. */
 export class CatalogAccess {
   readonly catalog: Catalog;
   readonly #p: CatalogAccessParts;
@@ -32,7 +32,7 @@ export class CatalogAccess {
   readonly #following: Promise<void>;
   readonly #held: HeldCalls;
   #home: { readonly keeper: Keeper; readonly claim: Claim; readonly unserve: () => void } | undefined;
-  /** Somebody found it not current, and is to hear when it is. */
+  /** A caller found the catalog not current, so `becameCurrent` is due when it recovers. */
   #wasMissed = true;
   #timer: Timer | undefined;
   #isClosed = false;
@@ -61,7 +61,7 @@ export class CatalogAccess {
     return false;
   }
 
-  /** Makes the call while the catalog is current: at once, or behind those that wait for that. */
+  /** Runs the call when the catalog is current: immediately, or after the calls that are already waiting. */
   pass<T>(call: () => Promise<T>): Promise<T> {
     if (this.#held.size === 0 && this.isCurrent) return call();
     return this.#isClosed ? Promise.reject(closed()) : this.#held.hold(call);
@@ -71,12 +71,12 @@ export class CatalogAccess {
   current(): Promise<void> | undefined {
     if (this.#held.size === 0 && this.isCurrent) return undefined;
     const again = this.pass(() => Promise.resolve());
-    // Who asks may only want to know whether there is something to wait for.
+    // The caller may only check whether there is a promise, and never await it.
     again.catch(() => undefined);
     return again;
   }
 
-  /** Resolves when the catalog has all that any node can have seen by now, confirmed or not; or at the close. */
+  /** Resolves when the catalog has every change that any node has seen, confirmed or not, or on close. */
   async caughtUp(): Promise<void> {
     if (this.#home === undefined && !this.#isClosed)
       await new Promise<void>((resolve) => this.#mirror.catchUp(resolve));
@@ -84,12 +84,12 @@ export class CatalogAccess {
       await this.current()?.catch(() => undefined);
   }
 
-  /** At home: resolves when all nodes have what this catalog has now. */
+  /** On the catalog leader: resolves when all nodes have every change made so far. */
   confirmed(): Promise<unknown> | undefined {
     return this.#home?.keeper.confirmed();
   }
 
-  /** `Broker.change`. */
+  /** See `Broker.change`. */
   change(changes: readonly Change[]): Promise<readonly number[]> {
     return this.pass(async () => {
       if (this.#home !== undefined) return this.#home.keeper.change(changes);
@@ -100,13 +100,13 @@ export class CatalogAccess {
       } catch (error) {
         throw fromAnotherNode(error);
       } finally {
-        // Home does not wait for a mirror whose grant is over.
+        // The catalog leader does not wait for a follower whose catalog lease has expired.
         await this.current();
       }
     });
   }
 
-  /** This node owns home's partition from now on. */
+  /** Makes this node the catalog leader. Call it when the node starts to lead the controller partition. */
   keep(broker: OpenBroker, claim: Claim): void {
     this.#mirror.stop();
     const keeper = new Keeper({ ...this.#p, broker, claim });
@@ -118,7 +118,7 @@ export class CatalogAccess {
     this.#look();
   }
 
-  /** At home: when its partition is closed, and before its claim is given back. */
+  /** On the catalog leader, call this after closing the partition and before releasing the leadership. */
   async close(): Promise<void> {
     this.#isClosed = true;
     this.#timer?.cancel();
@@ -145,7 +145,7 @@ function closed(): BrokerError {
   return new BrokerError('draining', 'The broker is shutting down');
 }
 
-/** That another node shuts down is no reason for a client to leave this one. */
+/** Turns another node's `draining` into `unavailable`, so that the client does not leave this node. */
 export function fromAnotherNode(error: unknown): unknown {
   const isLeaving = error instanceof BrokerError && error.kind === 'draining';
   return isLeaving

@@ -8,7 +8,7 @@ import { queueOfSubChannel, resolveAlias, type AliasedNames } from '../../core/s
 import type { RegistryEntry } from '../../core/registry/types.js';
 import { CHANNEL_KINDS, FIRST_CHANNEL_ID, type ChannelKind, type ChannelRecord } from './records.js';
 
-/** One thing that holds from now on; without its last part, that there is no such thing. Plain JSON. */
+/** One catalog update, as plain JSON: `is` holds the key's new state, and is absent for a deletion. */
 export type Fact =
   | { readonly of: 'record'; readonly kind: string; readonly key: string; readonly is?: RecordState }
   | { readonly of: 'alias'; readonly key: ChannelName; readonly is?: ChannelName }
@@ -16,7 +16,7 @@ export type Fact =
 
 type RecordState = Pick<RegistryEntry, 'value' | 'version'>;
 
-/** A channel that was made, changed or deleted. */
+/** A channel that was created, changed or deleted. */
 export interface ChannelNews {
   readonly kind: ChannelKind;
   readonly name: ChannelName;
@@ -24,7 +24,7 @@ export interface ChannelNews {
   readonly is: ChannelRecord | undefined;
 }
 
-/** What a node knows of the whole cluster: the registry, the aliases, and which channel is where. */
+/** A node's view of the whole cluster: the registry, the aliases, and each channel's partition. */
 export class Catalog {
   readonly registry = new RegistryStore();
   readonly aliases = new AliasTable();
@@ -32,7 +32,7 @@ export class Catalog {
     queue: new Map<ChannelName, ChannelRecord<'queue'>>(),
     log: new Map<ChannelName, ChannelRecord<'log'>>(),
   } as const;
-  /** Sub-channel marks in use, with the number of queues that have them. */
+  /** The group separators in use, each with the number of queues that use it. */
   readonly #marks = new Map<string, number>();
   readonly #names: AliasedNames = {
     marks: () => this.#marks.keys(),
@@ -42,30 +42,30 @@ export class Catalog {
   };
   readonly #watchers = new Set<(news: ChannelNews) => void>();
   readonly #log: Log;
-  /** Called when a name has come to mean another channel. */
+  /** Called when an alias is set or removed. */
   aliasesChanged = (): void => undefined;
 
   constructor(log: Log) {
     this.#log = log;
   }
 
-  /** The real name behind an alias; a sub-channel of an alias is a sub-channel of what it stands for. */
+  /** Resolves an alias. A message group of an alias resolves to that group of the alias's target. */
   resolve(name: ChannelName): ChannelName {
     return this.aliases.size === 0 ? name : resolveAlias(name, this.#names);
   }
 
-  /** The queue that a real name means, or is a sub-channel of; undefined when there is none. */
+  /** The queue of a resolved name, which may be one of its message groups. Undefined if there is none. */
   baseOf(real: ChannelName): ChannelName | undefined {
     return this.channels.queue.has(real) ? real : queueOfSubChannel(real, this.#names);
   }
 
-  /** Of a real name. */
+  /** The record of the queue for a resolved queue or message group name. */
   queueAt(real: ChannelName): ChannelRecord<'queue'> | undefined {
     const { queue } = this.channels;
     return queue.get(real) ?? queue.get(this.baseOf(real) ?? real);
   }
 
-  /** Of any name. */
+  /** The record for any name, including an alias. */
   find(kind: ChannelKind, name: ChannelName): ChannelRecord | undefined {
     const real = this.resolve(name);
     return kind === 'queue' ? this.queueAt(real) : this.channels.log.get(real);
@@ -77,18 +77,18 @@ export class Catalog {
     return record?.partition ?? HOME;
   }
 
-  /** By name. */
+  /** The channel names with this prefix, sorted. */
   names(kind: ChannelKind, prefix: string): readonly ChannelName[] {
     return [...this.channels[kind].keys()].filter((name) => name.startsWith(prefix)).sort();
   }
 
-  /** `seen` hears of each channel before the registry's watchers hear of what came with it. Returns the un-watch. */
+  /** Calls `seen` for each changed channel, before the registry's watchers. Returns an unwatch function. */
   watchChannels(seen: (news: ChannelNews) => void): () => void {
     this.#watchers.add(seen);
     return () => void this.#watchers.delete(seen);
   }
 
-  /** All of them hold before any watcher hears of one. */
+  /** Applies all the updates before notifying any watcher. */
   apply(facts: readonly Fact[]): void {
     const news: ChannelNews[] = [];
     for (const fact of facts) {
@@ -108,7 +108,7 @@ export class Catalog {
     if (facts.some(({ of }) => of === 'alias')) this.aliasesChanged();
   }
 
-  /** These facts are all there is. Watchers hear of what differs, and of nothing else. */
+  /** Replaces the whole catalog. Watchers are notified only of the differences. */
   replace(all: readonly Fact[]): void {
     const before = new Map([...this.facts()].map((fact) => [subjectOf(fact), fact]));
     const differing = all.filter((fact) => {
@@ -127,7 +127,7 @@ export class Catalog {
   }
 
   #setRecord(kind: string, key: string, state: RecordState | undefined): void {
-    // Its memory is counted where the record is stored.
+    // The size is 0 because the partition that stores the record accounts for its memory.
     if (state === undefined) this.registry.remove(kind, key);
     else this.registry.put({ kind, key, ...state }, 0);
   }
@@ -152,7 +152,7 @@ export class Catalog {
   }
 }
 
-/** What a partition knows of its neighbours by the catalog. */
+/** The catalog lookups through which a partition finds channels on its peer partitions. */
 export function knownBy(
   catalog: Catalog,
 ): Pick<Neighbours, 'resolve' | 'queueAt' | 'logAt' | 'firstChannelId'> {

@@ -1,23 +1,23 @@
 import type { Change } from '../../core/registry/types.js';
 import type { Fact } from './catalog.js';
 
-/** Names on the bus: the stream on which a mirror follows, and the call that makes a change. */
+/** Bus services: the stream that a catalog follower reads, and the call that makes a change. */
 export const CATALOG_SERVICE = 'catalog';
 export const CHANGE_SERVICE = 'catalog.change';
 
 /** The first byte of a chunk. Each `ask` is answered by one `grant`, each `lastFacts` by one `applied`, in order. */
 export const Frame = {
-  /** Home: a JSON array of facts; more belong to them. */
+  /** From the leader: a JSON array of updates, with more to follow. */
   facts: 1,
-  /** Home: the same, and now they are complete. The first time they are the whole catalog. */
+  /** From the leader: the last array of a batch. The first batch is the whole catalog. */
   lastFacts: 2,
-  /** Home: nothing is confirmed that the mirror has not applied, for so many ms (JSON) from when it asked. */
+  /** From the leader: a catalog lease in ms (JSON), counted from the follower's `ask`. */
   grant: 3,
   ask: 4,
   applied: 5,
 } as const;
 
-/** Characters of facts behind which a chunk ends. */
+/** A chunk ends once its updates reach this many characters. */
 const CHUNK_CHARS = 256 * 1024;
 
 export function frame(kind: (typeof Frame)[keyof typeof Frame], json = ''): Uint8Array {
@@ -44,7 +44,7 @@ export function jsonOf(bytes: Uint8Array, from = 0): unknown {
   return JSON.parse(Buffer.from(bytes.buffer, bytes.byteOffset + from, bytes.byteLength - from).toString());
 }
 
-/** A setting that is `undefined` is taken away, and JSON would leave it out: it travels as null. */
+/** `undefined` removes a setting, but JSON would omit it, so it is sent as null. */
 export function encodeChanges(changes: readonly Change[]): Uint8Array {
   return Buffer.from(JSON.stringify(changes.map((change) => withSettings(change, undefined, null))));
 }

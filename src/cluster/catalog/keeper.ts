@@ -10,13 +10,13 @@ import { Placing } from './placing.js';
 import { CHANNEL_KINDS, RECORD_KINDS, type ChannelKind, type ChannelRecord } from './records.js';
 import { isChannelChange, kindOf, Translation } from './translation.js';
 
-/** Batches that wait for one about the same channel. */
+/** The most batches that can wait behind an earlier change to the same channel. */
 const WAITING_MAX = 100_000;
-/** Stands for all names: what an alias means changes what every batch is about. */
+/** A lock on all names, because an alias change can alter which channel any batch refers to. */
 const ALIASES = '*';
 
 export interface KeeperParts extends MirrorsParts {
-  /** Home's partition. */
+  /** The controller partition's broker. */
   readonly broker: OpenBroker;
   readonly partitions: number;
   readonly keptAtHome: readonly string[];
@@ -28,14 +28,14 @@ interface Waiting {
   readonly resolve: (versions: Promise<readonly number[]>) => void;
 }
 
-/** The catalog at home: changes are one entry of home's journal, and are confirmed when every node has them. */
+/** The catalog leader: writes each batch as one journal entry, and confirms it once all nodes have it. */
 export class Keeper {
   readonly #p: KeeperParts;
   readonly #catalog: Catalog;
   readonly #mirrors: Mirrors;
   readonly #placing: Placing;
   readonly #waiting: Waiting[] = [];
-  /** Names that the batches under way are about. */
+  /** The channel names locked by batches that are being written. */
   readonly #busy = new Set<string>();
 
   constructor(parts: KeeperParts) {
@@ -51,7 +51,7 @@ export class Keeper {
     this.#mirrors = new Mirrors(parts);
   }
 
-  /** `Broker.change`. A refusal waits for the mirrors, too: who hears that something exists looks for it next. */
+  /** See `Broker.change`. Errors also wait for the followers, so a lookup after `already-exists` succeeds. */
   change(changes: readonly Change[]): Promise<readonly number[]> {
     if (this.#waiting.length >= WAITING_MAX)
       return Promise.reject(
@@ -67,12 +67,12 @@ export class Keeper {
     return this.#mirrors.confirmed();
   }
 
-  /** Behind the last change: the mirrors would not hear of a later one. */
+  /** Call this after the last change, because the followers would miss a later one. */
   close(): Promise<void> {
     return this.#mirrors.close();
   }
 
-  /** In the order of the calls, up to the first that would be translated by a catalog which one under way is about to change. */
+  /** Starts waiting batches in order, up to the first that depends on a batch that is being written. */
   #begin(): void {
     const busy = this.#busy;
     for (let next = this.#waiting[0]; next !== undefined; next = this.#waiting[0]) {
@@ -106,7 +106,7 @@ export class Keeper {
       const translated = changes.map((change) => translation.of(change));
       const written = translated.filter((change) => change !== undefined);
       const versions = await broker.change(written).catch((error: unknown) => {
-        // A queue stays for the messages that were moved into it meanwhile.
+        // Even a failed batch can change queues: one survives deletion if messages were just moved into it.
         this.#publish(written.filter(isChannelChange).flatMap((change) => this.#factsOf(change, 0)));
         throw error;
       });
@@ -130,7 +130,7 @@ export class Keeper {
   #factsOf(change: Change, version: number): readonly Fact[] {
     switch (change.do) {
       case 'put':
-        // A copy: what the caller does to its value later is not a change.
+        // Copy the value, so that later mutation by the caller does not change the catalog.
         return [factOf({ ...change, version, value: JSON.parse(JSON.stringify(change.value)) })];
       case 'remove': {
         const of = channelKindOf(change.kind);
@@ -146,7 +146,7 @@ export class Keeper {
     }
   }
 
-  /** What home's partition has under a real name. */
+  /** The current state of the controller partition's channel with this resolved name. */
   #ownChannel(of: ChannelKind, key: ChannelName): Fact {
     const { broker } = this.#p;
     const isSubChannel = of === 'queue' && broker.baseOf(key) !== key;
@@ -158,7 +158,7 @@ export class Keeper {
 
   *#stored(): Generator<Fact> {
     const { broker } = this.#p;
-    // The broker reads names by the catalog's aliases, and those that a mirror had may be old.
+    // The broker resolves names through the catalog's aliases, which may be stale from following.
     this.#catalog.aliases.clear();
     for (const name of broker.queues('')) yield this.#ownChannel('queue', name);
     for (const name of broker.logs('')) yield this.#ownChannel('log', name);

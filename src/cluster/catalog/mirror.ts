@@ -6,11 +6,11 @@ import { claimOf } from '../partitions/claims.js';
 import type { Catalog, Fact } from './catalog.js';
 import { CATALOG_SERVICE, Frame, frame, jsonOf } from './frames.js';
 
-/** Part of a grant that is not used: no two clocks run at quite the same speed. */
+/** The share of a catalog lease that is left unused, to allow for clock drift. */
 const SAFETY_SHARE = 0.1;
-/** A wall clock that falls behind the other by more was set back. */
+/** If the wall clock falls behind the monotonic clock by more than this, it was set back. */
 const JUMP_MS = 50;
-/** Pause between two tries to find home: at first, and after many. */
+/** The pause between attempts to reach the catalog leader: at first, and after 20 attempts. */
 const RETRY_MS = 25;
 const RETRY_MS_MAX = 150;
 
@@ -18,9 +18,9 @@ export interface MirrorParts {
   readonly catalog: Catalog;
   readonly coordinator: Coordinator;
   readonly bus: Bus;
-  /** Time between two asks for a grant. */
+  /** The interval between requests to renew the catalog lease. */
   readonly askMs: number;
-  /** A grant came. */
+  /** Called when a catalog lease is granted. */
   readonly granted: () => void;
   readonly clock: Clock;
   readonly monotonicMs: () => number;
@@ -34,16 +34,17 @@ interface Ask {
 }
 
 /**
- * Keeps a node's catalog like home's. It is *current* while a grant lasts: home confirms no change meanwhile that this mirror has not
- * applied, and no grant outlasts home's own claim. As with a claim, the time counts from before the asking, by this node's clocks alone.
+ * The catalog follower. Its catalog is *current* while it holds a catalog lease (a grant), during which the
+ * leader confirms no change that this follower has not applied. The lease never outlasts the leader's node
+ * lease. Like a node lease, it counts from before the request, on this node's own clocks.
  */
 export class Mirror {
   readonly #p: MirrorParts;
   #line: { readonly home: Member; readonly stream: BusStream; readonly asks: Ask[] } | undefined;
   #until = { monotonicMs: -Infinity, wallMs: -Infinity };
-  /** Wall clock ahead of the monotonic one, when last looked at. */
+  /** How far the wall clock was ahead of the monotonic clock at the last check. */
   #offsetMs = -Infinity;
-  /** Who waits for a grant to an ask that is not made yet. */
+  /** Callbacks that wait for the answer to a lease request that has not been sent yet. */
   #unasked: (() => void)[] = [];
   #timer: Timer | undefined;
   #wake = (): void => undefined;
@@ -57,18 +58,18 @@ export class Mirror {
     const [monotonicMs, wallMs] = [this.#p.monotonicMs(), this.#p.clock.now()];
     const wasMs = this.#offsetMs;
     this.#offsetMs = wallMs - monotonicMs;
-    // Set back, the wall clock would not tell of a sleep: only what is asked for from now on counts.
+    // A wall clock that was set back cannot reveal a suspend, so only leases requested from now on count.
     if (this.#offsetMs < wasMs - JUMP_MS)
       for (const moment of [this.#until, ...(this.#line?.asks ?? [])]) moment.wallMs = -Infinity;
     return monotonicMs < this.#until.monotonicMs && wallMs < this.#until.wallMs;
   }
 
-  /** Whom it follows. */
+  /** The catalog leader that this node follows. */
   get home(): Member | undefined {
     return this.#line?.home;
   }
 
-  /** Calls back when the catalog has all that home has committed by now, confirmed or not; or when this mirror stops. */
+  /** Calls `done` when the catalog has all that the leader has committed, confirmed or not, or on `stop`. */
   catchUp(done: () => void): void {
     this.#unasked.push(done);
     if (this.#unasked.length === 1) queueMicrotask(() => this.#ask());
@@ -99,12 +100,12 @@ export class Mirror {
     for (const done of this.#unasked.splice(0)) done();
   }
 
-  /** Asked anew after every wait. */
+  /** A method, so that TypeScript does not narrow the flag across an `await`. */
   #stopped(): boolean {
     return this.#isStopped;
   }
 
-  /** Resolves when the stream has ended; true when it had brought a catalog. */
+  /** Resolves when the stream ends, with true if it delivered a complete catalog. */
   async #follow(home: Member): Promise<boolean> {
     const stream = await this.#p.bus.open(home, CATALOG_SERVICE);
     const line = { home, stream, asks: [] };
@@ -130,7 +131,7 @@ export class Mirror {
     }
   }
 
-  /** The end of the stream tells home that it need not wait for this mirror any more: so the grant is given up first. */
+  /** Drops the catalog lease first, because the leader stops waiting for this node when the stream ends. */
   #leave(): void {
     this.#until = { monotonicMs: -Infinity, wallMs: -Infinity };
     this.#timer?.cancel();
@@ -142,7 +143,7 @@ export class Mirror {
   }
 
   #askAgainAndAgain(): void {
-    // One that is not answered is not asked again: the stream brings the answer, or breaks.
+    // An unanswered request is not repeated: the stream either delivers the answer or breaks.
     if (this.#line?.asks.length === 0) this.#ask();
     this.#timer = this.#p.clock.after(this.#p.askMs, () => this.#askAgainAndAgain());
   }
@@ -164,7 +165,7 @@ export class Mirror {
   #granted(asks: Ask[], ms: number): void {
     const ask = asks.shift();
     if (ask === undefined) return;
-    // Home is in doubt of its claim: what it has may not be all there is.
+    // The leader is unsure of its own node lease, so its catalog may be incomplete.
     if (ms === 0) {
       if (ask.answered !== undefined) this.#unasked.push(ask.answered);
       return;
@@ -175,7 +176,7 @@ export class Mirror {
     this.#p.granted();
   }
 
-  /** A stream that broke tells its reader. */
+  /** Write errors are ignored, because a broken stream also fails its reader. */
   #say(kind: typeof Frame.ask | typeof Frame.applied): void {
     this.#line?.stream.write(frame(kind)).catch(() => undefined);
   }

@@ -4,7 +4,7 @@ import type { Bus, BusStream, Claim } from '../contract.js';
 import type { Catalog, Fact } from './catalog.js';
 import { CATALOG_SERVICE, factFrames, Frame, frame } from './frames.js';
 
-/** Changes that a mirror has not applied; one that is further behind begins anew. */
+/** The most unapplied batches that a follower may have. Beyond that, it must reconnect and reload. */
 const BEHIND_MAX = 100_000;
 
 export interface MirrorsParts {
@@ -15,7 +15,7 @@ export interface MirrorsParts {
   readonly monotonicMs: () => number;
 }
 
-/** The other nodes' mirrors, as home serves them. */
+/** The catalog leader's connections to its followers. */
 export class Mirrors {
   readonly #p: MirrorsParts;
   readonly #all = new Set<Served>();
@@ -32,13 +32,13 @@ export class Mirrors {
     for (const served of this.#all) served.publish(frames);
   }
 
-  /** Resolves when no node answers from a catalog without what was published so far; undefined when none does. */
+  /** Resolves when every follower has applied all changes or lost its lease. Undefined if already so. */
   confirmed(): Promise<unknown> | undefined {
     const waits = [...this.#all].flatMap((served) => served.confirmed() ?? []);
     return waits.length === 0 ? undefined : Promise.all(waits);
   }
 
-  /** Resolves when no grant lasts any more: the next owner of home knows nothing of these. */
+  /** Resolves when all catalog leases have ended, because the next leader does not know about them. */
   async close(): Promise<void> {
     this.#unserve();
     await Promise.all([...this.#all].map((served) => served.end()));
@@ -53,11 +53,11 @@ export class Mirrors {
   }
 }
 
-/** One mirror. */
+/** The connection to one catalog follower. */
 class Served {
   readonly #stream: BusStream;
   readonly #p: MirrorsParts;
-  /** What was published and is not applied, oldest first: each resolves when it is, or when the grants in front of it are over. */
+  /** Unapplied batches, oldest first. Each resolves when applied, or when the leases before it expire. */
   readonly #unapplied: { readonly done: Deferred<void>; isOpen: boolean }[] = [];
   readonly #gone: Deferred<void> = deferred();
   #grantedUntilMs = -Infinity;
@@ -69,7 +69,7 @@ class Served {
     this.#p = parts;
   }
 
-  /** Resolves when the mirror is gone and its grant over. */
+  /** Resolves when the follower has disconnected and its catalog lease has ended. */
   async run(): Promise<void> {
     const stream = this.#stream;
     try {
@@ -79,7 +79,7 @@ class Served {
       }
       this.#grantedUntilMs = -Infinity;
     } catch {
-      // The mirror may not know that the stream broke, and go on by its grant.
+      // The follower may not know that the stream broke, and keep serving until its lease expires.
       await new Promise<void>((resolve) => this.#whenGrantIsOver(resolve));
     }
     for (const { done } of this.#unapplied.splice(0)) done.resolve();
@@ -91,7 +91,7 @@ class Served {
     const done: Deferred<void> = deferred();
     const one = { done, isOpen: this.#p.monotonicMs() < this.#grantedUntilMs };
     this.#unapplied.push(one);
-    // Later grants come behind these frames.
+    // Only leases granted so far matter: later ones reach the follower after these frames.
     const cancel = this.#whenGrantIsOver(() => {
       one.isOpen = false;
       one.done.resolve();
@@ -124,7 +124,7 @@ class Served {
     this.#write(frame(Frame.grant, String(ms)));
   }
 
-  /** Of the grants so far. Returns how to call it off. */
+  /** Calls `over` when all leases granted so far have expired. Returns a cancel function. */
   #whenGrantIsOver(over: () => void): () => void {
     const timer = this.#p.clock.after(
       Math.ceil(Math.max(0, this.#grantedUntilMs - this.#p.monotonicMs())),
@@ -133,7 +133,7 @@ class Served {
     return () => timer.cancel();
   }
 
-  /** A stream that broke tells its reader. */
+  /** Write errors are ignored, because a broken stream also fails its reader. */
   #write(chunk: Uint8Array): void {
     this.#writing = this.#writing.then(() => this.#stream.write(chunk)).catch(() => undefined);
   }

@@ -3,9 +3,9 @@ import { scoreOf } from '../partitions/assignment.js';
 import type { Catalog } from './catalog.js';
 import { CHANNEL_KINDS } from './records.js';
 
-/** Chooses partitions for new channels. Home gets none: every node follows its journal, and it does not move to make room. */
+/** Places new channels. The controller gets none: every node follows it, and it is never rebalanced. */
 export class Placing {
-  /** Channels by partition, those that are being made included. */
+  /** The number of channels in each partition, including those being created. */
   readonly #counts: number[];
 
   constructor(catalog: Catalog, partitions: number) {
@@ -14,7 +14,7 @@ export class Placing {
       for (const { partition } of catalog.channels[kind].values()) this.count(partition, 1);
   }
 
-  /** One of those with the fewest channels; which, the name decides. */
+  /** Chooses a partition with the fewest channels. A hash of the name breaks ties. */
   choose(name: string): number {
     let best = { partition: HOME, count: Infinity, score: 0 };
     this.#counts.forEach((count, partition) => {

@@ -2,18 +2,18 @@ import type { Broker } from '../../core/broker-api.js';
 import type { LogSettings } from '../../core/log/types.js';
 import type { QueueSettings } from '../../core/queue/types.js';
 
-/** Queues and logs have names of their own: one of each may have the same. */
+/** Queues and logs have separate namespaces, so a queue and a log may share a name. */
 export type ChannelKind = 'queue' | 'log';
 
 export const CHANNEL_KINDS: readonly ChannelKind[] = ['queue', 'log'];
 
 /**
- * Kinds of registry records, keyed by the channel's name. Home has a `ChannelRecord` for each channel of another partition; that
- * partition has a `MadeRecord` for each channel that it has made.
+ * Registry kinds, keyed by channel name. The controller stores a `ChannelRecord` for each channel on another
+ * partition, and that partition stores a `MadeRecord` for each channel that it has created.
  */
 export const RECORD_KINDS = { queue: 'cluster.queue', log: 'cluster.log' } as const;
 
-/** Where an import notes `Neighbours.firstChannelId` at home, for partitions that are added after it: they begin with an empty journal. */
+/** The controller's record of `firstChannelId` after an import, for partitions that are added later. */
 export const FIRST_CHANNEL_ID = { kind: 'cluster.ids', key: 'first' } as const;
 
 export interface SettingsOf {
@@ -21,10 +21,10 @@ export interface SettingsOf {
   readonly log: LogSettings;
 }
 
-/** Where a channel is, and what it is like. */
+/** A channel's partition and settings. */
 export interface ChannelRecord<K extends ChannelKind = ChannelKind> {
   readonly partition: number;
-  /** Tells it from an earlier channel of its name, whose messages it must not have. At home, its number there. */
+  /** Distinguishes it from an earlier channel of the same name. On the controller, it is the channel's id. */
   readonly incarnation: string;
   readonly settings: SettingsOf[K];
 }

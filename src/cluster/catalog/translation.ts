@@ -24,25 +24,25 @@ export function kindOf(change: ChannelChange): ChannelKind {
 export interface TranslationParts {
   readonly catalog: Catalog;
   readonly placing: Placing;
-  /** New channels whose names begin so are at home. */
+  /** New channels with these prefixes go to the controller partition. */
   readonly keptAtHome: readonly string[];
   readonly ids: IdSource;
 }
 
 /**
- * One batch of changes as home's journal takes it: what is about a channel of another partition becomes a write of that channel's
- * record, all else stays. It is checked as the core checks: each change against what held before the batch.
+ * Translates a batch of changes for the controller's journal. A change to a channel on another partition
+ * becomes a write of its record. As in the core, each change is checked against the state before the batch.
  */
 export class Translation {
   readonly #p: TranslationParts;
-  /** Partitions of what this batch makes. */
+  /** The partitions of the channels that this batch creates. */
   readonly #made = { queue: new Map<ChannelName, number>(), log: new Map<ChannelName, number>() };
 
   constructor(parts: TranslationParts) {
     this.#p = parts;
   }
 
-  /** Undefined: there is nothing to write for it. Throws what `Broker.change` rejects with. */
+  /** Translates one change, or returns undefined if it needs no write. Throws as `Broker.change` does. */
   of(change: Change): Change | undefined {
     if (change.do === 'set-alias') this.#checkAlias(change.alias);
     if (!isChannelChange(change)) return change;
@@ -55,7 +55,7 @@ export class Translation {
       throw new BrokerError('already-exists', `Channel '${change.channel}' already exists`);
     }
     if (known === undefined || known.partition === HOME) return change;
-    // Its owner takes messages until it hears of the deletion: a look at it beforehand would lose those.
+    // The queue's leader accepts messages until it learns of the deletion, so a prior check could lose some.
     if (change.do === 'delete-queue' && change.ifEmpty === true)
       throw new BrokerError(
         'precondition',
@@ -66,7 +66,7 @@ export class Translation {
     return { do: 'put', ...place, value: { ...known, settings: updated(known, change.settings) } };
   }
 
-  /** The batch is written or refused: the catalog counts what it made. */
+  /** Releases the batch's provisional channel counts once it is written or rejected. */
   end(): void {
     for (const partition of [...this.#made.queue.values(), ...this.#made.log.values()])
       this.#p.placing.count(partition, -1);
@@ -76,7 +76,7 @@ export class Translation {
     if (this.#made[kind].has(name)) return undefined;
     const { placing, keptAtHome, ids } = this.#p;
     const settings = settingsOf(change);
-    // What lives in memory would end with every move of its partition.
+    // A non-durable queue stays on the controller: it would be lost whenever its partition moved.
     const isInMemory = 'durable' in settings && !settings.durable;
     const at = isInMemory || keptAtHome.some((prefix) => name.startsWith(prefix)) ? 'home' : change.at;
     const partition = at === undefined ? placing.choose(channelName(name)) : this.#partitionOf(at);
@@ -97,7 +97,7 @@ export class Translation {
     return made ?? catalog.partitionOf(site);
   }
 
-  /** The core knows home's own channels only. */
+  /** Checks for a name clash here, because the core knows only the controller's own channels. */
   #checkAlias(alias: ChannelName): void {
     const { catalog } = this.#p;
     if (catalog.baseOf(alias) !== undefined || catalog.channels.log.has(alias))

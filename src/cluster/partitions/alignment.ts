@@ -13,24 +13,24 @@ import {
   type MadeRecord,
 } from '../catalog/records.js';
 
-/** Pause before what the journal refused is tried again. */
+/** The pause before a change that the journal rejected is retried. */
 const RETRY_MS = 200;
 
 export interface AlignmentParts {
   readonly partition: number;
   readonly broker: OpenBroker;
   readonly access: Pick<CatalogAccess, 'catalog'>;
-  /** A log is here anew. */
+  /** Called after a log was reconciled, which may have created it. */
   readonly logMade: (name: ChannelName) => void;
-  /** A round has ended, with why it left something out of line. */
+  /** Called after each round, with the first error if a channel could not be reconciled. */
   readonly aligned: (failure: unknown) => void;
   readonly clock: Clock;
   readonly log: Log;
 }
 
 /**
- * Makes, changes and deletes the channels of a partition after the catalog. It looks at what is, not at what happened: so it does not
- * matter what an earlier owner got done before it ended.
+ * The reconciler creates, updates and deletes a partition's channels to match the catalog. It compares state
+ * instead of replaying events, so it does not matter how far an earlier leader got.
  */
 export class Alignment {
   readonly #p: AlignmentParts;
@@ -41,7 +41,7 @@ export class Alignment {
   #timer: Timer | undefined;
   #isStopped = false;
 
-  /** The catalog must have caught up since the partition was claimed: a channel that it does not know is deleted. */
+  /** The catalog must have caught up since leadership was acquired: channels that it lacks are deleted. */
   constructor(parts: AlignmentParts) {
     this.#p = parts;
     const { partition, broker, access } = parts;
@@ -63,12 +63,12 @@ export class Alignment {
     return this.#unaligned.queue.size + this.#unaligned.log.size === 0;
   }
 
-  /** Whether the channel of this real name (no sub-channel) is as the catalog says. */
+  /** Whether the channel matches the catalog. `name` must be neither an alias nor a message group. */
   has(kind: ChannelKind, name: ChannelName): boolean {
     return !this.#unaligned[kind].has(name);
   }
 
-  /** The last round left something out of line, and the next has not begun. */
+  /** Whether the last round failed for some channel and the retry has not started yet. */
   get isStuck(): boolean {
     return this.#timer !== undefined;
   }
@@ -88,7 +88,7 @@ export class Alignment {
 
   /** Never rejects. */
   async #round(): Promise<void> {
-    // What one change of the catalog brings goes together.
+    // Yield, so that one round covers all channels of a catalog change.
     await Promise.resolve();
     const results = await Promise.allSettled(
       CHANNEL_KINDS.flatMap((kind) => [...this.#unaligned[kind]].map((name) => this.#align(kind, name))),
@@ -112,7 +112,7 @@ export class Alignment {
     if (kind === 'log') logMade(name);
   }
 
-  /** Undefined: the channel is as it should be. */
+  /** The next changes that bring the channel closer to the catalog, or undefined if it matches. */
   #nextStep(kind: ChannelKind, channel: ChannelName): readonly Change[] | undefined {
     const { partition, broker, access } = this.#p;
     const record = access.catalog.channels[kind].get(channel);
@@ -141,7 +141,7 @@ export class Alignment {
   }
 }
 
-/** As stored: without what is `undefined`. Inherited bounds are each broker's own. */
+/** Compares settings as stored, without `undefined` values. Inherited limits may differ between brokers. */
 function areSame(one: ChannelRecord['settings'], wanted: ChannelRecord['settings']): boolean {
   if ('inherited' in wanted) return true;
   return isDeepStrictEqual(JSON.parse(JSON.stringify(one)), JSON.parse(JSON.stringify(wanted)));

@@ -1,12 +1,12 @@
 import { HOME } from '../../core/ports/neighbours.js';
 
-/** A member that takes partitions: those below the number that it was configured with. */
+/** A member that is willing to lead partitions numbered below its configured partition count. */
 export interface Taker {
   readonly id: string;
   readonly partitions: number;
 }
 
-/** How much a name is drawn to a partition: the same everywhere, and unrelated between any two pairs. */
+/** The rendezvous score of a name for a partition: equal on every node, and independent between pairs. */
 export function scoreOf(name: string, partition: number): number {
   // FNV-1a, then the finaliser of MurmurHash3.
   let hash = 0x811c9dc5;
@@ -18,8 +18,9 @@ export function scoreOf(name: string, partition: number): number {
 }
 
 /**
- * Who should own each partition but home: rendezvous hashing with bounded loads. Pairs are served by their score until a member has its
- * share, so shares differ by one at most, and a member that comes or goes moves few partitions besides its own.
+ * Chooses a leader for every partition except the controller, by rendezvous hashing with bounded loads. Pairs
+ * are assigned in score order until a member has its share. Shares differ by at most one, and a member that
+ * joins or leaves moves few partitions besides its own.
  */
 export function assign(takers: readonly Taker[]): ReadonlyMap<number, string> {
   const pairs = takers
@@ -44,7 +45,7 @@ export function assign(takers: readonly Taker[]): ReadonlyMap<number, string> {
     owners.set(partition, id);
     loads.set(id, load + 1);
   }
-  // While the number is being raised, the new ones have few takers.
+  // While the partition count is being raised, the few members that accept the new ones take them all.
   for (const { id, partition } of pairs) if (!owners.has(partition)) owners.set(partition, id);
   return owners;
 }

@@ -33,7 +33,7 @@ export interface ElectionParts extends Pick<
   readonly standBy?: () => Promise<void>;
   /** Called once, when this node starts to lead. */
   readonly lead?: (opened: Opened) => void;
-  /** A clock that is never set, in ms. */
+  /** A monotonic clock, in ms. */
   readonly monotonicMs: () => number;
 }
 

@@ -7,16 +7,16 @@ import { HOLD_MS } from '../held-calls.js';
 import type { Alignment } from './alignment.js';
 import { NotHere } from './partition.js';
 
-/** Calls that wait at one partition. */
+/** The most calls that can wait at one partition. */
 const WAITING_MAX = 100_000;
 
-/** What a call is about. */
+/** The channels that a call needs. */
 export interface Need {
   readonly kind: ChannelKind;
   readonly of: readonly { readonly channel: ChannelName }[];
-  /** Those channels may be other partitions', too. */
+  /** The channels may also be on other partitions. */
   readonly anywhere?: boolean;
-  /** It reaches channels that it does not name, as an append does its log's targets. */
+  /** The call also touches channels that it does not name, as an append does its log's fan-out targets. */
   readonly all?: boolean;
 }
 
@@ -25,19 +25,19 @@ interface Waiting {
   readonly run: () => void;
   readonly reject: (error: unknown) => void;
   readonly timer: Timer;
-  /** The catalog has all that the caller's had. */
+  /** This node's catalog now has everything that the caller's had. */
   isCaughtUp: boolean;
 }
 
 export interface EntranceParts {
   readonly partition: number;
   readonly access: CatalogAccess;
-  /** Absent at home, whose channels are the catalog's by themselves. */
+  /** Undefined for the controller partition, whose channels always match the catalog. */
   readonly alignment: Alignment | undefined;
   readonly clock: Clock;
 }
 
-/** Lets calls into a partition, in their order, when the channels that they are about are as the catalog says, and that is current. */
+/** The admission gate: admits calls in order, once the catalog is current and their channels match it. */
 export class Entrance {
   readonly #p: EntranceParts;
   readonly #waiting = new Set<Waiting>();
@@ -48,7 +48,7 @@ export class Entrance {
     this.#p = parts;
   }
 
-  /** Whether such a call would be made at once. */
+  /** Whether a call with this need would run without waiting. */
   isOpen(need: Need): boolean {
     if (this.#isClosed || this.#waiting.size > 0 || !this.#p.access.isCurrent) return false;
     return this.#knows(need) && this.#isAligned(need);
@@ -70,11 +70,11 @@ export class Entrance {
     });
   }
 
-  /** To be called when something has changed that calls may wait for. */
+  /** Admits the waiting calls that can run now. Call it when the catalog or the reconciler progresses. */
   look(): void {
     for (const waiting of this.#waiting) {
       if (!this.#p.access.isCurrent) return;
-      // The caller's node may have heard of a new channel sooner.
+      // The caller's node may have learned of a new channel before this one.
       if (!waiting.isCaughtUp && !this.#knows(waiting.need)) {
         this.#catchUp();
         return;
@@ -84,7 +84,7 @@ export class Entrance {
       this.#waiting.delete(waiting);
       waiting.timer.cancel();
       try {
-        // What waits behind may be what makes room.
+        // Reject instead of waiting: the calls behind this one may free the space that it needs.
         if (!isAligned) throw notNow();
         waiting.run();
       } catch (error) {
@@ -135,7 +135,7 @@ export class Entrance {
       of.every(({ channel }) => {
         const real = catalog.resolve(channel);
         if (kind === 'log') return alignment.has(kind, real);
-        // A sub-channel of a queue that is being deleted cannot be told from a queue that there is not.
+        // A message group of a queue that is being deleted looks like an unknown queue, so it waits.
         const base = catalog.baseOf(real);
         return base !== undefined && alignment.has(kind, base);
       })

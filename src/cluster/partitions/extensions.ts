@@ -3,10 +3,10 @@ import type { FanOutTarget } from '../../core/log/types.js';
 import type { Translator } from '../../core/message.js';
 import type { DeadLetterRouter } from '../../core/queue/types.js';
 
-/** What this node's connectors have brought, for whichever partition it comes to own. */
+/** What this node's connectors have registered. It applies to every partition that the node leads. */
 export interface Extensions {
   readonly translators: Map<string, Translator>;
   readonly routers: Map<string, DeadLetterRouter>;
-  /** By the real name of their log. */
+  /** Keyed by the log's name, with aliases resolved. */
   readonly fanOuts: Map<ChannelName, readonly FanOutTarget[]>;
 }

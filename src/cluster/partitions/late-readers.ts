@@ -2,12 +2,12 @@ import { BrokerError } from '../../core/errors.js';
 import type { LogEvent, LogSubscription } from '../../core/log/types.js';
 import type { Consumer, ConsumeRequest } from '../../core/queue/types.js';
 
-/** Calls `begin` with what can be consumed from, as soon as there is such. Rejects with what `begin` throws, or when it was never called. */
+/** Calls `begin` once the source is available. Rejects if `begin` throws or the source is not reached. */
 export type Reach<Source> = (begin: (source: Source) => void) => Promise<void>;
 
 type Consumable = { consume(request: ConsumeRequest): Consumer };
 
-/** A consumer whose queue is not at hand yet. Credit that it is granted meanwhile counts; refusals come by `onCancel`. */
+/** A consumer whose queue is not available yet. It accumulates credit and reports errors to `onCancel`. */
 export class LateConsumer implements Consumer {
   readonly #request: ConsumeRequest;
   readonly #reach: Reach<Consumable>;
@@ -17,7 +17,7 @@ export class LateConsumer implements Consumer {
   #inner: Consumer | undefined;
   #isCancelled = false;
 
-  /** `goesOn`: whether the queue is looked for again, with the credit that is left, after this ended the consuming or the search. */
+  /** `goesOn` decides whether to attach again, with the remaining credit, after an error or cancellation. */
   constructor(request: ConsumeRequest, reach: Reach<Consumable>, goesOn: (reason: BrokerError) => boolean) {
     this.#request = request;
     this.#reach = reach;
@@ -67,7 +67,7 @@ export class LateConsumer implements Consumer {
     this.#inner = undefined;
     if (this.#isCancelled) return;
     if (this.#goesOn(reason)) {
-      // Not in the turn of whoever is ending it: that one would be found again.
+      // Defer, or the lookup would find the same source that is shutting down.
       queueMicrotask(() => this.#attach());
       return;
     }
@@ -76,7 +76,7 @@ export class LateConsumer implements Consumer {
   }
 }
 
-/** A subscription whose log is not at hand yet. `next` tells when it never is. */
+/** A subscription whose log is not available yet. `next` rejects if the log cannot be reached. */
 export class LateSubscription implements LogSubscription {
   readonly #opened: Promise<void>;
   #inner: LogSubscription | undefined;
@@ -86,7 +86,7 @@ export class LateSubscription implements LogSubscription {
     this.#opened = reach((subscribe) => {
       if (!this.#isClosed) this.#inner = subscribe();
     });
-    // Heard by `next`, if anybody asks.
+    // `next` reports the error.
     this.#opened.catch(() => undefined);
   }
 

@@ -22,7 +22,7 @@ import type { Opened } from './replica.js';
 export interface OwnPartitionParts {
   readonly access: CatalogAccess;
   readonly extensions: Extensions;
-  /** Channels that could not be served can be now. */
+  /** Called after each reconciler round, when more channels may be ready to serve. */
   readonly changed: () => void;
   readonly clock: Clock;
   readonly log: Log;
@@ -30,7 +30,7 @@ export interface OwnPartitionParts {
 
 const EVERYTHING: Need = { kind: 'queue', of: [], all: true };
 
-/** A partition that this node owns, as its own facade and other nodes call it. */
+/** A partition that this node leads, as called by the node's own facade and by other nodes. */
 export class OwnPartition implements Partition, Opened {
   readonly number: number;
   readonly broker: OpenBroker;
@@ -39,7 +39,7 @@ export class OwnPartition implements Partition, Opened {
   readonly #p: OwnPartitionParts;
   readonly #alignment: Alignment | undefined;
   readonly #entrance: Entrance;
-  /** What tells each consumer that the partition has ended. */
+  /** Callbacks that tell each consumer that this node has stopped serving the partition. */
   readonly #consumers = new Set<() => void>();
   readonly #ended: Deferred<void> = deferred();
   #hasEnded = false;
@@ -66,23 +66,23 @@ export class OwnPartition implements Partition, Opened {
     return this.#ended.promise;
   }
 
-  /** Whether `broker` has the channel of this real name (no sub-channel) as the catalog says. */
+  /** Whether the channel matches the catalog. `name` must be neither an alias nor a message group. */
   has(kind: ChannelKind, name: ChannelName): boolean {
     return this.#alignment?.has(kind, name) ?? true;
   }
 
-  /** The catalog is current again. */
+  /** Admits waiting calls, for example when the catalog is current again. */
   look(): void {
     this.#entrance.look();
   }
 
-  /** Gives a log the targets that the connectors have for it. */
+  /** Applies the fan-out targets that the connectors registered for a log. */
   setFanOut(log: ChannelName): void {
     if (this.broker.logStats(log)?.channel === log)
       this.broker.setFanOut(log, this.#p.extensions.fanOuts.get(log) ?? []);
   }
 
-  /** Takes no more calls. Whoever opened the broker closes it. */
+  /** Stops accepting calls. The code that opened the broker closes it. */
   end(): void {
     this.#hasEnded = true;
     this.#alignment?.stop();
@@ -142,8 +142,8 @@ export class OwnPartition implements Partition, Opened {
   }
 
   /**
-   * A token says all by itself, and what it settles makes room: it waits for nothing. But where a message goes that leaves for another
-   * queue, the catalog says.
+   * Most settlements bypass the admission gate, because a lease token needs no catalog and settling frees
+   * space. A move or reject waits, because the catalog says where the target queue is.
    */
   settle(request: queues.SettleRequest): Promise<queues.SettleResult> {
     if (this.#hasEnded) return Promise.reject(new NotHere());
@@ -186,13 +186,13 @@ export class OwnPartition implements Partition, Opened {
         logs: channels.flatMap((name) => broker.logStats(name) ?? []),
       };
     };
-    // A channel that cannot be made has nothing to count, and must not keep the others from being counted.
+    // A channel that cannot be created has no stats, and must not block the stats of the others.
     const isStuck = this.#alignment?.isStuck === true;
     return this.#entrance.pass({ ...EVERYTHING, all: !isStuck }, read);
   }
 
   acceptLetters(letters: Uint8Array): Promise<void> {
-    // A letter whose queue is not known would be dropped, and its source may have heard of the queue sooner.
+    // Catch up first: the sender may know a newer queue, and a message for an unknown queue is dropped.
     return this.#p.access
       .caughtUp()
       .then(() => this.#entrance.pass(EVERYTHING, () => this.broker.acceptLetters(letters)));

@@ -4,7 +4,7 @@ import { BrokerError } from '../../core/errors.js';
 import type { LogStats } from '../../core/log/types.js';
 import type { QueueStats } from '../../core/queue/types.js';
 
-/** Figures of channels at one moment; those that do not exist are left out. */
+/** A snapshot of channel stats. Channels that do not exist are omitted. */
 export interface ChannelStats {
   readonly queues: readonly QueueStats[];
   readonly logs: readonly LogStats[];
@@ -14,19 +14,20 @@ type Operations =
   'send' | 'receive' | 'consume' | 'settle' | 'peek' | 'purge' | 'append' | 'subscribe' | 'readLog';
 
 /**
- * One partition for as long as one owner serves it, on this node or on another. Calls are made in the order in which they come. Once
- * one is refused with `NotHere`, all later ones are. Where `consume` and `subscribe` cannot throw, they tell by `onCancel` and `next`.
+ * One partition under one leader, on this node or another. Calls run in arrival order. Once a call fails with
+ * `NotHere`, all later ones do too. When `consume` and `subscribe` cannot throw synchronously, they report
+ * errors through `onCancel` and `next`.
  */
 export interface Partition extends Pick<Broker, Operations> {
-  /** Of the queues and the logs of these names, once the dead letters are there that are on their way inside the partition. */
+  /** Stats of the named queues and logs, taken after the partition's pending dead letters have arrived. */
   stats(channels: readonly ChannelName[]): Promise<ChannelStats>;
   /** See `OpenBroker.acceptLetters`. */
   acceptLetters(letters: Uint8Array): Promise<void>;
-  /** Resolves when it serves no more. Its consumers hear `onCancel` with `NotHere` then, and calls that wait come to their end. */
+  /** Resolves when this leader stops serving. Consumers get `onCancel(NotHere)`, and waiting calls end. */
   readonly ended: Promise<void>;
 }
 
-/** Nothing was done, for the partition is not served there: the same call may be made at its next owner. */
+/** This node does not serve the partition. The call had no effect and can be retried on the next leader. */
 export class NotHere extends BrokerError {
   constructor(message = 'This node is not the leader of the partition') {
     super('unavailable', message);

@@ -1,7 +1,7 @@
 // What members tell each other with every renewal of their node lease. Nodes of other versions read these fields, so the names are fixed.
 import type { Member, MemberAbout } from '../contract.js';
 
-/** A member's part in the controller partition. */
+/** A member's role in the controller partition. */
 export interface ControllerReport {
   readonly id: string;
   readonly host: string;
