@@ -106,7 +106,7 @@ export class Keeper {
       const translated = changes.map((change) => translation.of(change));
       const written = translated.filter((change) => change !== undefined);
       const versions = await broker.change(written).catch((error: unknown) => {
-        // Even a failed batch can change queues: one survives deletion if messages were just moved into it.
+        // A queue that a failed batch created is kept if messages were moved into it meanwhile.
         this.#publish(written.filter(isChannelChange).flatMap((change) => this.#factsOf(change, 0)));
         throw error;
       });

@@ -18,9 +18,8 @@ export function scoreOf(name: string, partition: number): number {
 }
 
 /**
- * Chooses a leader for every partition except the controller, by rendezvous hashing with bounded loads. Pairs
- * are assigned in score order until a member has its share. Shares differ by at most one, and a member that
- * joins or leaves moves few partitions besides its own.
+ * Assigns every partition but the controller by rendezvous hashing with bounded loads: in score order, until
+ * a member has its share. Shares differ by at most one, and a join or leave moves few other partitions.
  */
 export function assign(takers: readonly Taker[]): ReadonlyMap<number, string> {
   const pairs = takers

@@ -14,9 +14,8 @@ type Operations =
   'send' | 'receive' | 'consume' | 'settle' | 'peek' | 'purge' | 'append' | 'subscribe' | 'readLog';
 
 /**
- * One partition under one leader, on this node or another. Calls run in arrival order. Once a call fails with
- * `NotHere`, all later ones do too. When `consume` and `subscribe` cannot throw synchronously, they report
- * errors through `onCancel` and `next`.
+ * One partition under one leader, local or remote. Calls run in order, and after one `NotHere` all later ones
+ * fail too. If `consume` and `subscribe` cannot throw, they report errors through `onCancel` and `next`.
  */
 export interface Partition extends Pick<Broker, Operations> {
   /** Stats of the named queues and logs, taken after the partition's pending dead letters have arrived. */
