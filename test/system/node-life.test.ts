@@ -87,8 +87,10 @@ describe.skipIf(natsMissing !== undefined).each([1, 3])(
     });
 
     it('that owns the channels lets no client hold up their hand-over', async () => {
-      const owner = await node('ready');
-      await node('standby');
+      // On a slow machine, a node that stalls for longer than its lease would leave the cluster.
+      const lease = { NATS_LEASE_MS: '15000' };
+      const owner = await node('ready', lease);
+      await node('standby', lease);
       await expect
         .poll(async () => (await ask(owner, '/api/v1/cluster')).text(), PATIENTLY)
         .toContain('standby');
