@@ -1,11 +1,12 @@
 import type { StoredData } from '../kit/descriptor.js';
+import type { AwsConfig } from './config.js';
 import { SNS_PREFIX } from './names.js';
 import { awsResources } from './resources.js';
-import { sqsNeutralView } from './sqs/message-tags.js';
+import { sqsNeutralView } from './sqs/messages/message-tags.js';
 
-export const stored: StoredData = {
+export const stored: StoredData<{ readonly connectors: { readonly aws: AwsConfig } }> = {
   translators: { aws: sqsNeutralView },
-  resources: ({ registry }) => awsResources(registry),
+  resources: ({ registry }, { connectors }) => awsResources(registry, connectors.aws),
   // The controller's leader works off the internal queues of SNS.
   placement: () => (_kind, channel) => (channel.startsWith(SNS_PREFIX) ? 'home' : undefined),
 };

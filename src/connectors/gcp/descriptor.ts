@@ -32,8 +32,8 @@ export const gcpDescriptor: ConnectorDescriptor<typeof settings> = {
     },
   ],
   channels: [
-    { prefix: 'gcp.sub.', type: 'Pub/Sub subscription' },
-    { prefix: 'gcp.', type: 'Pub/Sub topic' },
+    { prefix: 'gcp.sub.', kind: 'pubsub-subscription', type: 'Pub/Sub subscription' },
+    { prefix: 'gcp.', kind: 'pubsub-topic', type: 'Pub/Sub topic' },
   ],
   runsOn: 'every-node',
   async load({ connectors: { gcp, pubSub } }) {

@@ -5,7 +5,7 @@ import type { Translator } from '../../core/message.js';
 import type { Site } from '../../core/ports/placement.js';
 import type { RegistryView } from '../../core/registry/types.js';
 import type { Connector, ConnectorContext } from './connector.js';
-import type { ResourceDirectory } from './resources.js';
+import type { ConnectorResources } from './resources.js';
 
 /** A connector's part of the configuration, from the root: usually one group under `connectors`. */
 export type SettingsSchema = v.ObjectSchema<v.ObjectEntries, undefined>;
@@ -37,7 +37,7 @@ export interface ConnectorDescriptor<
   /** Imports the connector's code. */
   load(settings: Settings): Promise<(context: ConnectorContext) => Connector>;
   /** Imports the code that reads the connector's data where the connector is not running. */
-  loadStored(): Promise<StoredData>;
+  loadStored(): Promise<StoredData<Settings>>;
 }
 
 export interface ListenerDescription {
@@ -70,15 +70,17 @@ export type TryAgain =
 
 export interface ChannelPrefix {
   readonly prefix: string;
-  /** The type of resource that has such names, such as `SQS queue`. */
+  /** The kind and the type of the resources that have such names: `sqs-queue` and `SQS queue`. */
+  readonly kind: string;
   readonly type: string;
 }
 
 /** A store can hold the data of a connector that is disabled or runs on another node. Export, import and the admin API use this. */
-export interface StoredData {
+export interface StoredData<Settings = unknown> {
   /** Let other protocols read the connector's messages, by the protocol name in a message's origin. */
   readonly translators: Readonly<Record<string, Translator>>;
-  resources(broker: Broker): ResourceDirectory;
+  /** `prefixes` are the channel prefixes of all connectors. */
+  resources(broker: Broker, settings: Settings, prefixes: readonly string[]): ConnectorResources;
   /** Where an import into a cluster must put a channel. Undefined: in any partition. */
   placement?(registry: RegistryView): (kind: 'queue' | 'log', channel: ChannelName) => Site | undefined;
   /** Sets up the routing that an export needs to deliver outbox messages. The controller partition's broker comes first. */
