@@ -1,7 +1,7 @@
 import { connect } from 'node:net';
 import { text } from 'node:stream/consumers';
 import type { ConfigOverrides, RunningBroker } from '../../../src/app/index.js';
-import type { LinesConfig } from './descriptor.js';
+import type { LinesConfig } from './config.js';
 
 /** Sends one request and returns the answer. */
 export function askLines(running: RunningBroker, line: string): Promise<string> {

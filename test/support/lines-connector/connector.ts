@@ -9,7 +9,7 @@ import {
 } from '../../../src/connectors/kit/resources.js';
 import { TcpListener } from '../../../src/connectors/kit/tcp-listener.js';
 import type { Broker } from '../../../src/core/broker-api.js';
-import { boxDefinition, type LinesConfig } from './descriptor.js';
+import { boxDefinition, type LinesConfig } from './config.js';
 import { BOX_KIND, boxChannel, boxResources, translate } from './stored.js';
 
 type Box = LinesConfig['boxes'][number];
