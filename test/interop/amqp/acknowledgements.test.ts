@@ -18,7 +18,8 @@ beforeEach(() => start(0));
 afterEach(async () => {
   await raw.close();
   await server.stop();
-  expect(server.logged).toEqual([]);
+  // The warning that names the timeout's setting is checked in refusal-settings.test.ts.
+  expect(server.logged.filter((line) => !line.includes('CONNECTORS_AMQP_CONSUMER_TIMEOUT_MS'))).toEqual([]);
 });
 
 async function again(...args: Parameters<typeof start>): Promise<void> {
