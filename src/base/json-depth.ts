@@ -1,3 +1,5 @@
+import { tryParseObject } from './json.js';
+
 /** Levels of nesting in a JSON document from a client. Recursive code, such as `JSON.stringify`, is safe within it. */
 export const JSON_DEPTH_MAX = 256;
 
@@ -13,4 +15,9 @@ export function isJsonTooDeep(text: string): boolean {
     else if ((char === '[' || char === '{') && ++depth > JSON_DEPTH_MAX) return true;
   }
   return false;
+}
+
+/** Like `tryParseObject`, but also undefined when the text is nested too deeply. */
+export function tryParseBoundedObject(text: string): Record<string, unknown> | undefined {
+  return isJsonTooDeep(text) ? undefined : tryParseObject(text);
 }

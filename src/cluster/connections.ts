@@ -1,4 +1,6 @@
+import { utf8 } from '../base/bytes.js';
 import type { Clock } from '../base/clock.js';
+import { tryParseObject } from '../base/json.js';
 import type { Log } from '../base/log.js';
 import { BrokerError } from '../core/errors.js';
 import type { Bus, BusStream, Coordinator, Member } from './contract.js';
@@ -124,13 +126,8 @@ function encodeHead(head: ConnectionHead): Uint8Array {
 
 /** Returns undefined if the bytes are not a valid `ConnectionHead`. */
 export function decodeHead(bytes: Uint8Array): ConnectionHead | undefined {
-  let value: unknown;
-  try {
-    value = JSON.parse(Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength).toString());
-  } catch {
-    return undefined;
-  }
-  if (typeof value !== 'object' || value === null) return undefined;
+  const value = tryParseObject(utf8(bytes, 0, bytes.length));
+  if (value === undefined) return undefined;
   const head = value as Partial<ConnectionHead>;
   const isHead =
     typeof head.listener === 'string' &&

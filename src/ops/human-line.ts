@@ -1,3 +1,4 @@
+import { isObject } from '../base/json.js';
 import { escapeLine, escapeLines } from '../base/terminal-text.js';
 
 const COLOURS: Readonly<Record<string, string>> = { debug: '2', info: '32', warn: '33', error: '31' };
@@ -22,14 +23,10 @@ export function humanLine(json: string, colours: boolean): string {
   const what = typeof message === 'string' ? escapeLine(message) : '';
   const rest = Object.entries(fields)
     // A group of fields reads best as its members.
-    .flatMap(([name, value]) => (isGroup(value) ? Object.entries(value) : [[name, value] as const]))
+    .flatMap(([name, value]) => (isObject(value) ? Object.entries(value) : [[name, value] as const]))
     .map(([name, value]) => ` ${paint(`${name}=`, '2')}${shown(value)}`);
   const head = `${paint(clock, '2')} ${paint(word.toUpperCase().padEnd(5), COLOURS[word] ?? '0')} ${who}${what}${rest.join('')}`;
   return `${head}${errorLines(error)}\n`;
-}
-
-function isGroup(value: unknown): value is Record<string, unknown> {
-  return typeof value === 'object' && value !== null && !Array.isArray(value);
 }
 
 function shown(value: unknown): string {

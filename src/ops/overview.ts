@@ -1,6 +1,5 @@
 import type { BrokerFigures } from '../core/broker.js';
 import type { Broker } from '../core/broker-api.js';
-import type { QueueStats } from '../core/queue/types.js';
 import type { MetricsSources } from './metrics.js';
 
 const STATES = ['ready', 'delayed', 'inFlight', 'bytes'] as const;
@@ -52,11 +51,12 @@ export function overviewOf(sources: OverviewSources, broker: Broker): Overview {
   };
 }
 
-function sums<K extends (typeof STATES)[number] | (typeof EVENTS)[number]>(
-  queues: readonly QueueStats[],
+/** The total of each of `keys` over all records. */
+export function sums<K extends string>(
+  all: readonly Readonly<Record<NoInfer<K>, number>>[],
   keys: readonly K[],
 ): Record<K, number> {
   const total = Object.fromEntries(keys.map((key) => [key, 0])) as Record<K, number>;
-  for (const stats of queues) for (const key of keys) total[key] += stats[key];
+  for (const stats of all) for (const key of keys) total[key] += stats[key];
   return total;
 }

@@ -1,8 +1,10 @@
 import { request as httpRequest, type IncomingMessage } from 'node:http';
 import { request as httpsRequest } from 'node:https';
+import { text as readText } from 'node:stream/consumers';
 import { createSecureContext } from 'node:tls';
 import { Option, type Command } from 'commander';
 import * as v from 'valibot';
+import { tryParseJson } from '../../base/json.js';
 import { FileError, readPemFile } from '../../connectors/kit/files/read-file.js';
 import { connectionHint, plainReason, type ConnectionFault } from './connection-hints.js';
 import { CommandFailure, EXIT, type Terminal } from './output.js';
@@ -110,7 +112,7 @@ export class ApiClient {
     let rest = '';
     try {
       const answer = await this.#send({ method: 'GET', path, waitMs: 0, signal });
-      if ((answer.statusCode ?? 0) >= 300) throw this.#refusal(answer, await textOf(answer));
+      if ((answer.statusCode ?? 0) >= 300) throw this.#refusal(answer, await readText(answer));
       for await (const text of answer.setEncoding('utf8')) {
         const lines = (rest + String(text)).split('\n');
         rest = lines.pop() ?? '';
@@ -128,11 +130,11 @@ export class ApiClient {
 
   async #call<S extends v.GenericSchema>(schema: S, call: Call): Promise<v.InferOutput<S>> {
     const answer = await this.#send(call);
-    const text = await textOf(answer).catch((error: unknown) => {
+    const text = await readText(answer).catch((error: unknown) => {
       throw this.#brokenOff(error);
     });
     if ((answer.statusCode ?? 0) >= 300) throw this.#refusal(answer, text);
-    const read = v.safeParse(schema, parsed(text));
+    const read = v.safeParse(schema, tryParseJson(text));
     if (read.success) return read.output;
     throw this.strange();
   }
@@ -168,7 +170,7 @@ export class ApiClient {
   }
 
   #refusal({ statusCode = 0 }: IncomingMessage, text: string): CommandFailure {
-    const known = v.safeParse(errorAnswer, parsed(text));
+    const known = v.safeParse(errorAnswer, tryParseJson(text));
     const { api, token } = this.#options;
     const why = known.success ? known.output.message : `HTTP ${statusCode} from ${api}`;
     const needsToken = statusCode === 401 && token === undefined;
@@ -223,19 +225,4 @@ function headerValueOf(option: string, value: string): string {
   throw new CommandFailure(EXIT.usage, [
     `${option} contains characters that an HTTP header cannot carry. If it was read from a file, save the file as UTF-8.`,
   ]);
-}
-
-async function textOf(answer: IncomingMessage): Promise<string> {
-  const chunks: Buffer[] = [];
-  for await (const chunk of answer) chunks.push(chunk as Buffer);
-  return Buffer.concat(chunks).toString('utf8');
-}
-
-/** Undefined when the text is not JSON. */
-export function parsed(text: string): unknown {
-  try {
-    return JSON.parse(text);
-  } catch {
-    return undefined;
-  }
 }

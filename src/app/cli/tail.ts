@@ -1,6 +1,7 @@
 import type { Command } from 'commander';
 import * as v from 'valibot';
-import { addApi, ApiClient, ApiRefusal, inPath, parsed } from './api-client.js';
+import { tryParseJson } from '../../base/json.js';
+import { addApi, ApiClient, ApiRefusal, inPath } from './api-client.js';
 import { CALL_MESSAGES_MAX, CALL_WAIT_MS, message, whole } from './message-commands.js';
 import { CommandFailure, EXIT, type Terminal } from './output.js';
 import { oneLine } from './table.js';
@@ -107,7 +108,7 @@ async function tailEvents(
   const interrupted = terminal.interruption?.();
   const path = `events/${inPath(channel)}?group=${encodeURIComponent(group)}`;
   for await (const line of api.lines(path, interrupted)) {
-    const value = parsed(line);
+    const value = tryParseJson(line);
     const end = v.safeParse(ending, value);
     if (end.success) throw new CommandFailure(EXIT.failed, [end.output.message]);
     const event = v.safeParse(liveEvent, value);

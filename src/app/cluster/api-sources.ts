@@ -8,6 +8,7 @@ import type { Journal, JournalStats } from '../../core/ports/journal.js';
 import { HOME } from '../../core/ports/neighbours.js';
 import type { ClusterPartition } from '../../ops/cluster-status.js';
 import { readiness, type Phase } from '../../ops/health.js';
+import { sums } from '../../ops/overview.js';
 import type { ApiSources } from '../serving.js';
 import type { Membership } from './membership.js';
 
@@ -95,14 +96,6 @@ const COMMITS = [
   'syncs',
   'commitMsTotal',
 ] as const satisfies readonly (keyof JournalStats)[];
-
-function sums<K extends string>(
-  all: readonly Readonly<Record<K, number>>[],
-  keys: readonly K[],
-): Record<K, number> {
-  const total = keys.map((key) => [key, all.reduce((sum, one) => sum + one[key], 0)]);
-  return Object.fromEntries(total) as Record<K, number>;
-}
 
 /** The state of each partition, according to the members' latest reports. */
 function partitionsOf(node: ClusterNode, membership: Membership): readonly ClusterPartition[] {

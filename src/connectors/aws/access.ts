@@ -1,3 +1,4 @@
+import { tryParseObject } from '../../base/json.js';
 import type { Access, AccessDenied } from '../../core/access/resource.js';
 import type { Client } from '../../core/access/gatekeeper.js';
 import type { ChannelName } from '../../core/channel-name.js';
@@ -128,7 +129,7 @@ function topicUsedBy({ operation, input }: Asked): string {
 }
 
 function requireRedriveTarget(client: Client, policy: string): void {
-  const target = jsonMap(policy)?.['deadLetterTargetArn'];
+  const target = tryParseObject(policy)?.['deadLetterTargetArn'];
   if (typeof target === 'string') requireQueue(client, 'write', queueNameOfArn(target));
 }
 
@@ -148,19 +149,10 @@ function text(input: Input, name: string): string {
   return typeof value === 'string' ? value : '';
 }
 
-function jsonMap(json: string): Input | undefined {
-  try {
-    const value: unknown = JSON.parse(json);
-    return typeof value === 'object' && value !== null ? (value as Input) : undefined;
-  } catch {
-    return undefined;
-  }
-}
-
-/** The queue a move task's handle is about (see `sqs/move-task-handle.ts`). */
+/** The queue a move task's handle is about (see `sqs/redrive/move-task-handle.ts`). */
 function sourceOfTask(handle: string): string | undefined {
   if (handle === '') return undefined;
-  const arn = jsonMap(Buffer.from(handle, 'base64').toString('utf8'))?.['sourceArn'];
+  const arn = tryParseObject(Buffer.from(handle, 'base64').toString('utf8'))?.['sourceArn'];
   return typeof arn === 'string' ? queueNameOfArn(arn) : undefined;
 }
 

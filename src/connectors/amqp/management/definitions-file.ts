@@ -1,4 +1,5 @@
 import { jsonLimitFault, type JsonLimits } from '../../../base/json-limits.js';
+import { isObject } from '../../../base/json.js';
 import { conform } from '../../kit/files/conform.js';
 import { decodeText } from '../../kit/files/encoding.js';
 import { PLAIN_NAME, type Form, type MapForm } from '../../kit/files/form.js';
@@ -6,7 +7,6 @@ import { parseJson } from '../../kit/files/json.js';
 import { otherFormatOf } from '../../kit/files/other-formats.js';
 import { ContentError, textOfPath, type Problem } from '../../kit/files/problem.js';
 import { BINDING_ARGUMENTS, EXCHANGE_ARGUMENTS, EXCHANGE_TYPE, QUEUE_ARGUMENTS } from '../declared/schema.js';
-import { isObject } from '../mapping/json-headers.js';
 import { badRequest, type HttpError } from './http-error.js';
 
 /** Problems that one answer or one log line lists. */

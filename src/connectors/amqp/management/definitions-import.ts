@@ -1,7 +1,7 @@
 import { setImmediate } from 'node:timers/promises';
 import * as v from 'valibot';
+import { isObject } from '../../../base/json.js';
 import type { Table } from '../../kit/shapes/read.js';
-import { isObject } from '../mapping/json-headers.js';
 import { isPluginKey } from '../mapping/policy-definition.js';
 import { isArgumentOf, queueTypeOf } from '../mapping/queue-type.js';
 import { EXCHANGE_TYPES } from '../topology/types.js';

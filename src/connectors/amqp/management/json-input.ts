@@ -1,8 +1,9 @@
 import * as v from 'valibot';
 import { isJsonTooDeep, JSON_DEPTH_MAX } from '../../../base/json-depth.js';
 import { jsonLimitFault, type JsonLimits } from '../../../base/json-limits.js';
+import { isObject, tryParseJson } from '../../../base/json.js';
 import { readShape, type Table } from '../../kit/shapes/read.js';
-import { isObject, tableFromJson } from '../mapping/json-headers.js';
+import { tableFromJson } from '../mapping/json-headers.js';
 import { badRequest } from './http-error.js';
 
 /** A request describes one thing. Definitions files have limits of their own. */
@@ -15,12 +16,8 @@ export function parseBody(body: Buffer): Table {
   const fault = jsonLimitFault(json, JSON_LIMITS);
   if (fault !== undefined) throw badRequest(fault);
   if (isJsonTooDeep(json)) throw badRequest(`the body is nested deeper than ${JSON_DEPTH_MAX} levels`);
-  let value: unknown;
-  try {
-    value = JSON.parse(json);
-  } catch {
-    throw badRequest('the body is not JSON');
-  }
+  const value = tryParseJson(json);
+  if (value === undefined) throw badRequest('the body is not JSON');
   if (!isObject(value)) throw badRequest('the body is not a JSON object');
   return value;
 }

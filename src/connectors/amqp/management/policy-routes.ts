@@ -1,9 +1,9 @@
 import * as v from 'valibot';
 import { isJsonTooDeep } from '../../../base/json-depth.js';
+import { isObject } from '../../../base/json.js';
 import { requireRegex } from '../../../base/regex/bounded-regex.js';
 import { readShape, type Table } from '../../kit/shapes/read.js';
 import { definitionFault, erlangTerm } from '../mapping/policy-definition.js';
-import { isObject } from '../mapping/json-headers.js';
 import type { Policy, PolicySide } from '../topology/policy-set.js';
 import { APPLY_TO } from '../topology/policy-set.js';
 import type { PolicyDefinition } from '../topology/types.js';

@@ -1,5 +1,5 @@
+import { isObject } from '../../../base/json.js';
 import type { Table } from '../../kit/shapes/read.js';
-import { isObject } from '../mapping/json-headers.js';
 import { QUEUE_TYPES } from '../mapping/queue-type.js';
 import type { VhostRecord } from '../topology/records.js';
 import type { Vhost } from '../topology/vhost.js';

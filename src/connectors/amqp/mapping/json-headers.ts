@@ -1,4 +1,5 @@
 import { isUtf8 } from 'node:buffer';
+import { isObject } from '../../../base/json.js';
 import type { FieldTable, FieldValue } from '../wire/field-table.js';
 import { EMPTY_TABLE, stringField } from '../wire/field-table.js';
 
@@ -87,8 +88,4 @@ function numberField(value: number): FieldValue {
   if (!Number.isSafeInteger(value)) return { tag: 'd', value };
   if (value >= -0x8000_0000 && value <= 0x7fff_ffff) return { tag: 'I', value };
   return { tag: 'l', value: BigInt(value) };
-}
-
-export function isObject(value: unknown): value is Record<string, unknown> {
-  return typeof value === 'object' && value !== null && !Array.isArray(value);
 }

@@ -1,5 +1,6 @@
 import { isAscii, isUtf8 } from 'node:buffer';
 import { jsonLimitFault, type JsonLimits } from '../../../base/json-limits.js';
+import { tryParseObject } from '../../../base/json.js';
 import type { AwsFault } from './fault.js';
 import { faultSide } from './fault.js';
 
@@ -30,14 +31,7 @@ export function parseJsonInput(body: Buffer): JsonInput | undefined {
 function parseObject(text: string): Record<string, unknown> | undefined {
   const fault = jsonLimitFault(text, JSON_LIMITS);
   if (fault !== undefined) throw new JsonLimitError(fault);
-  try {
-    const value: unknown = JSON.parse(text);
-    return typeof value === 'object' && value !== null && !Array.isArray(value)
-      ? (value as Record<string, unknown>)
-      : undefined;
-  } catch {
-    return undefined;
-  }
+  return tryParseObject(text);
 }
 
 const PLAIN_TEXT = /^[\w.:/ -]*$/;

@@ -6,6 +6,7 @@ import {
   type JsonObject,
   type JsonValue,
 } from '@bufbuild/protobuf';
+import { isObject } from '../../../base/json.js';
 import type { FieldViolation } from './json-fault.js';
 
 /** Levels of a request's JSON; no request of the API has more than a few. */
@@ -213,8 +214,4 @@ function typeUrl({ typeName }: DescMessage): string {
 
 function below(path: string, name: string): string {
   return path === '' ? name : `${path}.${name}`;
-}
-
-export function isObject(json: JsonValue | undefined): json is JsonObject {
-  return typeof json === 'object' && json !== null && !Array.isArray(json);
 }

@@ -7,8 +7,9 @@ import {
   type Message,
 } from '@bufbuild/protobuf';
 import { jsonLimitFault, type JsonLimits } from '../../../base/json-limits.js';
+import { isObject } from '../../../base/json.js';
 import { invalidArgument } from '../errors.js';
-import { checkMessageJson, fieldNamed, isObject } from './json-check.js';
+import { checkMessageJson, fieldNamed } from './json-check.js';
 import { badJson, type FieldViolation } from './json-fault.js';
 import { toStrictJson } from './lenient-json.js';
 

@@ -1,18 +1,9 @@
 import { createRegistry, fromBinary, toJson, type JsonValue } from '@bufbuild/protobuf';
+import { isObject } from '../../../base/json.js';
 import { status, type GrpcStatus, type StatusCode } from '../../kit/grpc-status.js';
 import type { HeadRequest } from '../../kit/head-step.js';
-import { isObject } from './json-check.js';
 import { STATUS_DETAILS_TRAILER } from '../status-details.js';
-import {
-  BadRequestSchema,
-  ErrorInfoSchema,
-  HelpSchema,
-  LocalizedMessageSchema,
-  PreconditionFailureSchema,
-  QuotaFailureSchema,
-  ResourceInfoSchema,
-  RetryInfoSchema,
-} from '../wire/gen/google/rpc/error_details_pb.js';
+import { BadRequestSchema, ErrorInfoSchema } from '../wire/gen/google/rpc/error_details_pb.js';
 import { StatusSchema } from '../wire/gen/google/rpc/status_pb.js';
 
 /** google.rpc.Code as HTTP statuses (google/rpc/code.proto). */
@@ -41,16 +32,7 @@ const STATUS_NAMES: ReadonlyMap<StatusCode, string> = new Map(
 );
 
 /** Types that details of errors may be of. */
-export const DETAIL_TYPES = createRegistry(
-  BadRequestSchema,
-  ErrorInfoSchema,
-  HelpSchema,
-  LocalizedMessageSchema,
-  PreconditionFailureSchema,
-  QuotaFailureSchema,
-  ResourceInfoSchema,
-  RetryInfoSchema,
-);
+export const DETAIL_TYPES = createRegistry(BadRequestSchema, ErrorInfoSchema);
 
 const JSON_HEADERS = [
   'Content-Type',

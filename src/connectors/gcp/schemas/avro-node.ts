@@ -1,5 +1,5 @@
 import type { Type } from 'avsc';
-import { isObject } from './message-data.js';
+import { isObject } from '../../../base/json.js';
 
 /** An Avro type with the lookup tables that validation needs. Parts that a kind of type does not have are empty. */
 export class AvroNode {

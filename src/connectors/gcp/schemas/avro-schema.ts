@@ -1,4 +1,5 @@
 import type { Schema } from 'avsc';
+import { isObject } from '../../../base/json.js';
 import { StepBudget } from '../../../base/step-budget.js';
 import { avro } from '../../kit/on-demand.js';
 import { checkAvroBinary } from './avro-binary.js';
@@ -7,7 +8,7 @@ import { avroNodes, type AvroNode } from './avro-node.js';
 import { resolutionFault } from './avro-resolution.js';
 import type { CompiledSchema, DataEncoding, SchemaOrigin } from './compiled-schema.js';
 import { SCHEMA_LIMITS } from './limits.js';
-import { isObject, type MessageData } from './message-data.js';
+import { type MessageData } from './message-data.js';
 import { faultOf, SchemaFault } from './schema-fault.js';
 
 /**

@@ -38,7 +38,3 @@ function parse(bytes: Uint8Array): { readonly text: string; readonly value: unkn
     return new SchemaFault(`the data is not valid JSON: ${faultOf(error)}`);
   }
 }
-
-export function isObject(value: unknown): value is Record<string, unknown> {
-  return typeof value === 'object' && value !== null && !Array.isArray(value);
-}

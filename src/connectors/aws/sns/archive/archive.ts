@@ -1,3 +1,4 @@
+import { tryParseBoundedObject } from '../../../../base/json-depth.js';
 import type { LogSettings } from '../../../../core/log/types.js';
 import type { OutgoingMessage, StoredMessage } from '../../../../core/message.js';
 import type { Change } from '../../../../core/registry/types.js';
@@ -6,7 +7,6 @@ import { archiveChannel } from '../../names.js';
 import { contentOf, webhookCopy } from '../../webhooks/webhook-copy.js';
 import { AttributeFault } from '../attribute-fault.js';
 import type { Content } from '../publishing/publication.js';
-import { jsonMap } from '../topics/topic-policy.js';
 
 /** A FIFO topic's archive is a log of its published messages, kept for the days in its ArchivePolicy. */
 
@@ -16,7 +16,7 @@ const PERIOD = 'MessageRetentionPeriod';
 
 /** Validates and normalizes an ArchivePolicy. Returns '' for an empty one. Throws AttributeFault. */
 export function readArchivePolicy(value: string): string {
-  const policy = jsonMap(value);
+  const policy = tryParseBoundedObject(value);
   if (policy === undefined) throw new AttributeFault('failed to parse JSON.');
   const unknown = Object.keys(policy).find((key) => key !== PERIOD);
   if (unknown !== undefined) throw new AttributeFault(`Attribute ${unknown.slice(0, 100)} is unknown.`);
@@ -38,7 +38,7 @@ function daysOf(value: unknown): number | undefined {
 /** The retention period of a topic's archive, or undefined if it has no archive. */
 export function archivedMs(attributes: Readonly<Record<string, string>>): number | undefined {
   const policy = attributes['ArchivePolicy'];
-  const days = policy === undefined ? undefined : daysOf(jsonMap(policy)?.[PERIOD]);
+  const days = policy === undefined ? undefined : daysOf(tryParseBoundedObject(policy)?.[PERIOD]);
   return days === undefined ? undefined : days * DAY_MS;
 }
 

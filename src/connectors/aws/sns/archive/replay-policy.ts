@@ -1,5 +1,5 @@
+import { tryParseBoundedObject } from '../../../../base/json-depth.js';
 import { AttributeFault } from '../attribute-fault.js';
-import { jsonMap } from '../topics/topic-policy.js';
 
 /** `Pending`: not started. `Completed`: everything was replayed. `Failed`: the archive no longer exists. */
 export type ReplayStatus = 'Pending' | 'In progress' | 'Completed' | 'Failed';
@@ -28,7 +28,7 @@ export function readReplayPolicy(
   { archived, now }: { readonly archived: boolean; readonly now: number },
 ): string {
   if (value === '') return '';
-  const policy = jsonMap(value);
+  const policy = tryParseBoundedObject(value);
   if (policy === undefined) throw new AttributeFault('failed to parse JSON.');
   if (Object.keys(policy).length === 0) return '';
   const unknown = Object.keys(policy).find((key) => !KEYS.has(key));
@@ -51,7 +51,7 @@ function pointOf(name: string, value: unknown): number {
 
 /** The time range of a normalized ReplayPolicy. */
 export function replaySpan(policy: string): ReplaySpan {
-  const { StartingPoint, EndingPoint } = jsonMap(policy) ?? {};
+  const { StartingPoint, EndingPoint } = tryParseBoundedObject(policy) ?? {};
   return {
     from: pointOf('StartingPoint', StartingPoint),
     until: EndingPoint === undefined ? undefined : pointOf('EndingPoint', EndingPoint),

@@ -1,7 +1,8 @@
 import { isIP } from 'node:net';
 import { isJsonTooDeep } from '../../../../base/json-depth.js';
+import { isObject, tryParseJson } from '../../../../base/json.js';
 import { AttributeFault } from '../attribute-fault.js';
-import { alternativesOf, isObject } from './filter-policy.js';
+import { alternativesOf } from './filter-policy.js';
 import type { FilterScope } from './filter-policy.js';
 
 const POLICY_BYTES_MAX = 262_144;
@@ -27,7 +28,8 @@ export function checkFilterPolicy(text: string, scope: FilterScope): string {
   if (text === '') return '';
   if (Buffer.byteLength(text) > POLICY_BYTES_MAX) refuse('Filter policy is too large');
   if (isJsonTooDeep(text)) refuse('Filter policy is too complex');
-  const policy = parse(text);
+  const policy = tryParseJson(text);
+  if (policy === undefined) refuse('failed to parse JSON.');
   if (!isObject(policy)) refuse('Filter is not an object');
   const keys = Object.keys(policy).length;
   if (keys === 0) return '';
@@ -38,14 +40,6 @@ export function checkFilterPolicy(text: string, scope: FilterScope): string {
   if (rules.length > RULES_MAX) refuse(`Filter policy can not have more than ${RULES_MAX} match values`);
   for (const rule of rules) checkRule(rule);
   return text;
-}
-
-function parse(text: string): unknown {
-  try {
-    return JSON.parse(text);
-  } catch {
-    return refuse('failed to parse JSON.');
-  }
 }
 
 interface Walk {

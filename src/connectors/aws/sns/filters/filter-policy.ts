@@ -1,4 +1,5 @@
 import { BlockList, isIP } from 'node:net';
+import { isObject } from '../../../../base/json.js';
 import type { StepBudget } from '../../../../base/step-budget.js';
 
 /** A JSON scalar that a filter can match. */
@@ -77,10 +78,6 @@ export function comparable(value: number): number {
 
 function comparableLeaf(value: Leaf): Leaf {
   return typeof value === 'number' ? comparable(value) : value;
-}
-
-export function isObject(value: unknown): value is Json {
-  return typeof value === 'object' && value !== null && !Array.isArray(value);
 }
 
 /** Compiles the text of a policy that was checked before (`checkFilterPolicy`). */

@@ -1,7 +1,8 @@
+import { isObject, tryParseJson } from '../../../../base/json.js';
 import { StepBudget, StepLimitError } from '../../../../base/step-budget.js';
 import { invalidSnsParameter } from '../../errors.js';
 import type { MessageAttribute } from '../../wire/message-attributes.js';
-import { comparable, isObject, satisfies } from './filter-policy.js';
+import { comparable, satisfies } from './filter-policy.js';
 import type { FilterPolicy, Leaf } from './filter-policy.js';
 
 /** Steps for all filter policies of a topic on one message: a base, and an allowance for each character of the message. */
@@ -70,19 +71,11 @@ export class FilterValues {
   #bodyOf(text: string): unknown {
     if (this.#bodyText !== text) {
       this.#bodyText = text;
-      this.#body = parse(text);
+      this.#body = tryParseJson(text);
       this.#bodyHasKeys = isObject(this.#body) && Object.keys(this.#body).length > 0;
       this.#byPath = undefined;
     }
     return this.#body;
-  }
-}
-
-function parse(text: string): unknown {
-  try {
-    return JSON.parse(text);
-  } catch {
-    return undefined;
   }
 }
 
@@ -93,7 +86,7 @@ function valuesByName(attributes: readonly MessageAttribute[]): Map<string, read
     if (typeof value !== 'string') continue;
     if (dataType === 'String.Array' || dataType === 'Number.Array') {
       const leaves: Leaf[] = [];
-      addLeaves(leaves, parse(value));
+      addLeaves(leaves, tryParseJson(value));
       out.set(name, leaves);
     } else out.set(name, [dataType.startsWith('Number') ? comparable(Number(value)) : value]);
   }

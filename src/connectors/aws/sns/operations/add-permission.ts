@@ -33,7 +33,7 @@ export const addPermission = operation({
       ({ record, name }) => {
         const policy = record.attributes['Policy'] ?? defaultTopicPolicy(services.config, name);
         const arn = topicArn(services.config, name);
-        const Policy = withPermission(policy, { label, accounts, actions, arn });
+        const Policy = withPermission(policy, { label, accounts, actions }, arn);
         return { ...record, attributes: { ...record.attributes, Policy } };
       },
     );

@@ -1,3 +1,4 @@
+import { tryParseObject } from '../../../../base/json.js';
 import { invalidSnsParameter } from '../../errors.js';
 import { optionalText } from '../../input.js';
 import type { Input } from '../../input.js';
@@ -154,16 +155,10 @@ function readStructure(
 ): Readonly<Record<string, unknown>> | undefined {
   if (messageStructure === undefined || messageStructure === '') return undefined;
   if (messageStructure !== 'json') throw invalidSnsParameter('MessageStructure');
-  let parsed: unknown;
-  try {
-    parsed = JSON.parse(text);
-  } catch {
-    parsed = undefined;
-  }
-  if (typeof parsed !== 'object' || parsed === null || Array.isArray(parsed)) {
+  const entries = tryParseObject(text);
+  if (entries === undefined) {
     throw invalidSnsParameter('Message Structure - JSON message body failed to parse');
   }
-  const entries = parsed as Readonly<Record<string, unknown>>;
   if (!Object.hasOwn(entries, 'default') || typeof entries['default'] !== 'string') {
     throw invalidSnsParameter('Message Structure - No default entry in JSON message body');
   }

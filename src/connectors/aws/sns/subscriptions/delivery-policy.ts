@@ -1,5 +1,5 @@
+import { tryParseBoundedObject } from '../../../../base/json-depth.js';
 import { AttributeFault } from '../attribute-fault.js';
-import { jsonMap } from '../topics/topic-policy.js';
 
 /** How failed deliveries to an endpoint are retried: AWS's `healthyRetryPolicy`. Delays are in seconds. */
 export interface RetryPolicy {
@@ -50,7 +50,8 @@ export function withoutNulls(text: string): string {
 }
 
 function readPolicy(text: string): Json {
-  const policy = jsonMap(text) === undefined ? undefined : jsonMap(withoutNulls(text));
+  const policy =
+    tryParseBoundedObject(text) === undefined ? undefined : tryParseBoundedObject(withoutNulls(text));
   if (policy === undefined) throw new AttributeFault('failed to parse JSON.');
   return policy;
 }
@@ -139,7 +140,7 @@ export function deliveryPolicy(topic: string | undefined, subscription: string |
   const own =
     subscription === undefined || http?.['disableSubscriptionOverrides'] === true
       ? undefined
-      : jsonMap(subscription);
+      : tryParseBoundedObject(subscription);
   const retry = partOf(own, 'healthyRetryPolicy') ?? partOf(http, 'defaultHealthyRetryPolicy');
   const throttle = partOf(own, 'throttlePolicy') ?? partOf(http, 'defaultThrottlePolicy');
   const request = partOf(own, 'requestPolicy') ?? partOf(http, 'defaultRequestPolicy');
@@ -261,5 +262,5 @@ function partOf(holder: Json | undefined, name: string): Json | undefined {
 }
 
 function httpOf(text: string | undefined): Json | undefined {
-  return text === undefined ? undefined : partOf(jsonMap(text), 'http');
+  return text === undefined ? undefined : partOf(tryParseBoundedObject(text), 'http');
 }

@@ -1,3 +1,4 @@
+import { tryParseBoundedObject } from '../../../../base/json-depth.js';
 import { invalidSnsParameter } from '../../errors.js';
 import { FIFO_SUFFIX, queueNameOfArn } from '../../names.js';
 import { AttributeFault, faultsWith } from '../attribute-fault.js';
@@ -5,7 +6,6 @@ import { readSubscriptionDeliveryPolicy } from './delivery-policy.js';
 import { checkFilterPolicy } from '../filters/filter-policy-check.js';
 import { readReplayPolicy } from '../archive/replay-policy.js';
 import { isWebhook } from './subscription.js';
-import { jsonMap } from '../topics/topic-policy.js';
 
 /** A subscription's stored attributes: only those that were set, in normalized form. */
 export type SubscriptionAttributes = Readonly<Record<string, string>>;
@@ -123,7 +123,7 @@ function readScope(value: string, policy: string | undefined): string {
 
 function readRedrive(value: string, { topicFifo, endpoint }: SubscriptionPlace): string {
   if (value === '') return '';
-  const policy = jsonMap(value);
+  const policy = tryParseBoundedObject(value);
   if (policy === undefined) throw new AttributeFault('RedrivePolicy: failed to parse JSON.');
   if (Object.keys(policy).length === 0) return '';
   const unknown = Object.keys(policy).find((key) => key !== 'deadLetterTargetArn');

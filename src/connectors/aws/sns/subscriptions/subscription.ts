@@ -1,9 +1,9 @@
+import { tryParseBoundedObject } from '../../../../base/json-depth.js';
 import { queueNameOfArn } from '../../names.js';
 import { compileFilter } from '../filters/filter-policy.js';
 import type { FilterPolicy } from '../filters/filter-policy.js';
 import { isUnderWay, replaySpan } from '../archive/replay-policy.js';
 import type { Replay } from '../archive/replay-policy.js';
-import { jsonMap } from '../topics/topic-policy.js';
 
 /** A subscription's registry entry, keyed by `{topic}:{id}`. */
 export interface SubscriptionRecord {
@@ -79,6 +79,6 @@ function isLive({ replay, attributes }: SubscriptionRecord): boolean {
 }
 
 function deadLetterQueueOf(policy: string | undefined): string | undefined {
-  const arn = policy === undefined ? undefined : jsonMap(policy)?.['deadLetterTargetArn'];
+  const arn = policy === undefined ? undefined : tryParseBoundedObject(policy)?.['deadLetterTargetArn'];
   return typeof arn === 'string' ? queueNameOfArn(arn) : undefined;
 }

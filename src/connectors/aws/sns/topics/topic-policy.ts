@@ -1,13 +1,12 @@
-import { isJsonTooDeep, JSON_DEPTH_MAX } from '../../../../base/json-depth.js';
+import { isJsonTooDeep, JSON_DEPTH_MAX, tryParseBoundedObject } from '../../../../base/json-depth.js';
 import { invalidSnsParameter } from '../../errors.js';
 import { topicArn } from '../../names.js';
 import type { AwsConfig } from '../../config.js';
+import { allowStatement, statementsOf, type Permission, type PolicyJson } from '../../policy-statements.js';
 import { AttributeFault } from '../attribute-fault.js';
 
 const POLICY_BYTES_MAX = 30_720;
 const STATEMENTS_MAX = 100;
-
-type Json = Readonly<Record<string, unknown>>;
 
 /** What the owner of a topic may do, and what AddPermission can allow others. */
 const ACTIONS = [
@@ -28,7 +27,7 @@ export function readTopicPolicy(text: string): string {
     throw new AttributeFault('the policy is over the allowed size');
   if (isJsonTooDeep(text))
     throw new AttributeFault(`the policy is nested deeper than ${JSON_DEPTH_MAX} levels`);
-  if (jsonMap(text) === undefined) throw new AttributeFault('failed to parse JSON.');
+  if (tryParseBoundedObject(text) === undefined) throw new AttributeFault('failed to parse JSON.');
   return text;
 }
 
@@ -51,16 +50,8 @@ export function defaultTopicPolicy(config: AwsConfig, name: string): string {
 }
 
 /** A policy with one more statement. Throws InvalidParameter. */
-export function withPermission(
-  policy: string,
-  statement: {
-    readonly label: string;
-    readonly accounts: readonly string[];
-    readonly actions: readonly string[];
-    readonly arn: string;
-  },
-): string {
-  const { label, accounts, actions, arn } = statement;
+export function withPermission(policy: string, permission: Permission, arn: string): string {
+  const { label, actions } = permission;
   const document = storedPolicy(policy);
   const statements = statementsOf(document);
   if (statements.some((one) => one['Sid'] === label)) throw invalidSnsParameter('Statement already exists');
@@ -68,13 +59,7 @@ export function withPermission(
   if (actions.some((action) => !SHARED_ACTIONS.has(action))) {
     throw invalidSnsParameter('Policy statement action out of service scope!');
   }
-  const added = {
-    Sid: label,
-    Effect: 'Allow',
-    Principal: { AWS: oneOrMany(accounts.map((account) => `arn:aws:iam::${account}:root`)) },
-    Action: oneOrMany(actions.map((action) => `SNS:${action}`)),
-    Resource: arn,
-  };
+  const added = allowStatement('SNS', arn, permission);
   const text = JSON.stringify({ ...document, Statement: [...statements, added] });
   if (Buffer.byteLength(text) > POLICY_BYTES_MAX) throw invalidSnsParameter('Policy Reason: too long');
   return text;
@@ -88,30 +73,8 @@ export function withoutPermission(policy: string, label: string): string {
 }
 
 /** A stored policy may predate the limit on nesting. Treating it as empty would drop its statements. */
-function storedPolicy(text: string): Json {
+function storedPolicy(text: string): PolicyJson {
   if (isJsonTooDeep(text))
     throw invalidSnsParameter(`Policy Reason: nested deeper than ${JSON_DEPTH_MAX} levels`);
-  return jsonMap(text) ?? {};
-}
-
-/** The policy language allows a single statement in place of a list. */
-function statementsOf(document: Json): readonly Json[] {
-  const statements = document['Statement'];
-  const list: readonly unknown[] = Array.isArray(statements) ? statements : [statements];
-  return list.filter((one): one is Json => typeof one === 'object' && one !== null);
-}
-
-function oneOrMany(values: readonly string[]): string | readonly string[] | undefined {
-  return values.length === 1 ? values[0] : values;
-}
-
-/** Parses a JSON object. Returns undefined for any other text, or if it is nested too deeply. */
-export function jsonMap(text: string): Json | undefined {
-  if (isJsonTooDeep(text)) return undefined;
-  try {
-    const value: unknown = JSON.parse(text);
-    return typeof value === 'object' && value !== null && !Array.isArray(value) ? (value as Json) : undefined;
-  } catch {
-    return undefined;
-  }
+  return tryParseBoundedObject(text) ?? {};
 }

@@ -3,6 +3,7 @@ import { optionalText } from '../../input.js';
 import type { Input } from '../../input.js';
 import { queueArn } from '../../names.js';
 import type { AwsConfig } from '../../config.js';
+import { allowStatement, statementsOf, type Permission, type PolicyJson } from '../../policy-statements.js';
 import { checkStatements } from './queue-attributes.js';
 import type { Queue } from './queue-registry.js';
 
@@ -11,31 +12,15 @@ const LABEL = /^[A-Za-z0-9_-]{1,80}$/;
 /** The policy language version that AddPermission writes. */
 const VERSION = '2008-10-17';
 
-type Json = Readonly<Record<string, unknown>>;
-
 /** Returns the queue's policy with a statement added. Throws InvalidParameterValue for a duplicate label. */
-export function withStatement(
-  config: AwsConfig,
-  queue: Queue,
-  statement: {
-    readonly label: string;
-    readonly accounts: readonly string[];
-    readonly actions: readonly string[];
-  },
-): string {
-  const { label, accounts, actions } = statement;
+export function withStatement(config: AwsConfig, queue: Queue, permission: Permission): string {
+  const { label } = permission;
   const arn = queueArn(config, queue.name);
   const policy = policyOf(queue);
   const statements = statementsOf(policy);
   if (statements.some((one) => one['Sid'] === label)) throw invalidValue(label, 'Label', 'Already exists.');
   checkStatements(statements.length + 1);
-  const added = {
-    Sid: label,
-    Effect: 'Allow',
-    Principal: { AWS: oneOrMany(accounts.map((account) => `arn:aws:iam::${account}:root`)) },
-    Action: oneOrMany(actions.map((action) => `SQS:${action}`)),
-    Resource: arn,
-  };
+  const added = allowStatement('SQS', arn, permission);
   const base = policy ?? { Version: VERSION, Id: `${arn}/SQSDefaultPolicy` };
   return JSON.stringify({ ...base, Statement: [...statements, added] });
 }
@@ -49,20 +34,9 @@ export function withoutStatement(queue: Queue, label: string): string {
   return kept.length === 0 ? '' : JSON.stringify({ ...policy, Statement: kept });
 }
 
-function policyOf({ record }: Queue): Json | undefined {
+function policyOf({ record }: Queue): PolicyJson | undefined {
   const text = record.attributes['Policy'];
-  return text === undefined ? undefined : (JSON.parse(text) as Json);
-}
-
-/** The policy language allows a single statement in place of a list. */
-function statementsOf(policy: Json | undefined): readonly Json[] {
-  const statements = policy?.['Statement'];
-  const list: readonly unknown[] = Array.isArray(statements) ? statements : [statements];
-  return list.filter((one): one is Json => typeof one === 'object' && one !== null);
-}
-
-function oneOrMany(values: readonly string[]): string | readonly string[] | undefined {
-  return values.length === 1 ? values[0] : values;
+  return text === undefined ? undefined : (JSON.parse(text) as PolicyJson);
 }
 
 export function readLabel(input: Input): string {

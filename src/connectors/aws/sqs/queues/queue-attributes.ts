@@ -1,4 +1,5 @@
 import { isJsonTooDeep } from '../../../../base/json-depth.js';
+import { tryParseJson } from '../../../../base/json.js';
 import type { QueueSettings } from '../../../../core/queue/types.js';
 import { invalidParameterValue, SQS_FAULTS } from '../../errors.js';
 import { GROUP_MARK, queueChannel, queueNameOfArn } from '../../names.js';
@@ -49,12 +50,7 @@ function policy(value: string): string | undefined {
     );
   }
   if (isJsonTooDeep(value)) return undefined;
-  let parsed: unknown;
-  try {
-    parsed = JSON.parse(value);
-  } catch {
-    return undefined;
-  }
+  const parsed = tryParseJson(value);
   if (typeof parsed !== 'object' || parsed === null) return undefined;
   if ('Statement' in parsed && Array.isArray(parsed.Statement)) checkStatements(parsed.Statement.length);
   return value;

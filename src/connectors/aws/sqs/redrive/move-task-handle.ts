@@ -1,3 +1,4 @@
+import { tryParseObject } from '../../../../base/json.js';
 import { invalidParameterValue, SQS_FAULTS } from '../../errors.js';
 import { queueNameOfArn } from '../../names.js';
 import type { Call } from '../../operation.js';
@@ -15,13 +16,7 @@ export function moveTaskHandle(taskId: string, sourceArn: string): string {
 export function readMoveTaskHandle(text: string): { readonly taskId: string; readonly source: string } {
   const refusal = invalidParameterValue('Value for parameter TaskHandle is invalid.');
   if (text.length > HANDLE_CHARS_MAX) throw refusal;
-  let value: unknown;
-  try {
-    value = JSON.parse(Buffer.from(text, 'base64').toString('utf8'));
-  } catch {
-    throw refusal;
-  }
-  const { taskId, sourceArn } = (value ?? {}) as Readonly<Record<string, unknown>>;
+  const { taskId, sourceArn } = tryParseObject(Buffer.from(text, 'base64').toString('utf8')) ?? {};
   const source = typeof sourceArn === 'string' ? queueNameOfArn(sourceArn) : undefined;
   if (typeof taskId !== 'string' || source === undefined) throw refusal;
   return { taskId, source };

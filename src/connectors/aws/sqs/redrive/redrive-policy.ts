@@ -1,4 +1,4 @@
-import { isJsonTooDeep } from '../../../../base/json-depth.js';
+import { tryParseBoundedObject } from '../../../../base/json-depth.js';
 import { invalidValue, queueDoesNotExist } from '../../errors.js';
 import { queueNameOfArn } from '../../names.js';
 import type { Queue } from '../queues/queue-registry.js';
@@ -11,7 +11,7 @@ export function readRedrivePolicy(text: string): string {
   const refuse = (reason: string): never => {
     throw invalidValue(text, 'RedrivePolicy', reason);
   };
-  const policy = jsonMap(text) ?? refuse('Redrive policy is not a valid JSON map.');
+  const policy = tryParseBoundedObject(text) ?? refuse('Redrive policy is not a valid JSON map.');
   const arn = policy['deadLetterTargetArn'];
   const count = policy['maxReceiveCount'];
   if (arn === undefined) refuse('Redrive policy does not contain mandatory attribute: deadLetterTargetArn.');
@@ -42,7 +42,7 @@ export function readRedriveAllowPolicy(text: string): string {
   const refuse = (reason: string): never => {
     throw invalidValue(text, 'RedriveAllowPolicy', reason);
   };
-  const policy = jsonMap(text) ?? refuse('Redrive allow policy is not a valid JSON map.');
+  const policy = tryParseBoundedObject(text) ?? refuse('Redrive allow policy is not a valid JSON map.');
   const permission = policy['redrivePermission'];
   const sources = policy['sourceQueueArns'];
   if (permission !== 'allowAll' && permission !== 'denyAll' && permission !== 'byQueue') {
@@ -103,16 +103,4 @@ export function deadLetterQueueOf({ record }: Pick<Queue, 'record'>): string | u
   if (policy === undefined) return undefined;
   const { deadLetterTargetArn } = JSON.parse(policy) as { deadLetterTargetArn: string };
   return queueNameOfArn(deadLetterTargetArn);
-}
-
-function jsonMap(text: string): Record<string, unknown> | undefined {
-  if (isJsonTooDeep(text)) return undefined;
-  try {
-    const value: unknown = JSON.parse(text);
-    return typeof value === 'object' && value !== null && !Array.isArray(value)
-      ? (value as Record<string, unknown>)
-      : undefined;
-  } catch {
-    return undefined;
-  }
 }
