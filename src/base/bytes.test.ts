@@ -5,7 +5,6 @@ import { ByteReader, ByteWriter, utf8 } from './bytes.js';
 const safe = fc.maxSafeNat();
 const value = fc.oneof(
   fc.record({ as: fc.constant('u8' as const), value: fc.nat(0xff) }),
-  fc.record({ as: fc.constant('u16' as const), value: fc.nat(0xffff) }),
   fc.record({ as: fc.constant('u32' as const), value: fc.nat({ max: 0xffffffff }) }),
   fc.record({ as: fc.constant('u64' as const), value: safe }),
   fc.record({ as: fc.constant('varint' as const), value: safe }),

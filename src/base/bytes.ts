@@ -26,12 +26,6 @@ export class ByteWriter {
     this.buffer[this.length++] = value;
   }
 
-  u16(value: number): void {
-    this.reserve(2);
-    this.buffer[this.length++] = value & 0xff;
-    this.buffer[this.length++] = value >>> 8;
-  }
-
   u32(value: number): void {
     this.reserve(4);
     const buffer = this.buffer;
@@ -133,11 +127,6 @@ export class ByteReader {
 
   u8(): number {
     return this.buffer[this.#take(1)] as number;
-  }
-
-  u16(): number {
-    const at = this.#take(2);
-    return (this.buffer[at] as number) | ((this.buffer[at + 1] as number) << 8);
   }
 
   u32(): number {

@@ -18,17 +18,10 @@ export function percentEncode(text: string): string {
 
 /** Reverses `percentEncode`; undefined when `text` is not its output. */
 export function percentDecode(text: string): string | undefined {
-  const bytes: number[] = [];
-  for (let i = 0; i < text.length; i++) {
-    if (text[i] !== '%') {
-      bytes.push(text.charCodeAt(i));
-      continue;
-    }
-    const hex = text.slice(i + 1, i + 3);
-    if (!/^[0-9A-F]{2}$/.test(hex)) return undefined;
-    bytes.push(parseInt(hex, 16));
-    i += 2;
+  try {
+    const decoded = decodeURIComponent(text);
+    return percentEncode(decoded) === text ? decoded : undefined;
+  } catch {
+    return undefined;
   }
-  const decoded = Buffer.from(bytes).toString('utf8');
-  return percentEncode(decoded) === text ? decoded : undefined;
 }

@@ -1,11 +1,5 @@
 import type { Socket } from 'node:net';
-import type { Clock } from '../../base/clock.js';
-import type { Log } from '../../base/log.js';
-import type { BodyBudget } from '../../base/body-budget.js';
-import type { HeadStep } from './head-step.js';
-import type { HttpExchange } from './http1/exchange.js';
-import type { HttpLimits } from './http1/limits.js';
-import { Http1Server } from './http1/server.js';
+import { Http1Server, type Http1ServerOptions } from './http1/server.js';
 import { TcpListener } from './tcp-listener.js';
 import type { TlsSource } from './tls-gate.js';
 
@@ -13,27 +7,14 @@ export { DEFAULT_HTTP_LIMITS } from './http1/limits.js';
 export type { HttpLimits } from './http1/limits.js';
 export type { HttpExchange } from './http1/exchange.js';
 
-export interface HttpListenerOptions {
+export interface HttpListenerOptions extends Http1ServerOptions {
   readonly host: string;
   /** 0 = a free one. */
   readonly port: number;
-  readonly limits: HttpLimits;
   /** The setting that `limits.connectionsMax` comes from, if any. */
   readonly connectionsSetting?: string;
-  readonly clock: Clock;
-  readonly log: Log;
   /** Connections are HTTPS. */
   readonly tls?: TlsSource | undefined;
-  /** May answer a request from its headers alone. */
-  readonly head?: HeadStep<HttpExchange> | undefined;
-  /** Answers one whole request. It owns its failures: a rejection is logged and answered with an empty 500. */
-  readonly handle: (exchange: HttpExchange) => void | Promise<void>;
-  /** Refuses a request whose body was over the limit (the exchange has none). */
-  readonly refuseOversize: (exchange: HttpExchange) => void;
-  /** The broker's memory for partly received requests. Absent: no limit. */
-  readonly bodies?: BodyBudget | undefined;
-  /** Tells the client to try again when there is no memory for the body. Default: a plain 503. */
-  readonly refuseOverBudget?: ((exchange: HttpExchange) => void) | undefined;
 }
 
 const NO_BYTES = Buffer.alloc(0);

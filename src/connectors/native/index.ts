@@ -1,5 +1,6 @@
 import type { Socket } from 'node:net';
 import { hostname } from 'node:os';
+import { within } from '../../base/within.js';
 import type { Address, Connector, ConnectorContext, ConnectorStatus } from '../kit/connector.js';
 import { createGrpcListener, type GrpcListener } from '../kit/grpc.js';
 import { ANONYMOUS, credentialCheck } from '../kit/identity.js';
@@ -150,13 +151,7 @@ class NativeConnector implements Connector {
 
   /** Calls that were cut hear of it a moment later, and give back what they held. */
   async #idle(): Promise<void> {
-    await new Promise<void>((resolve) => {
-      const timer = this.#context.clock.after(NATIVE_LIMITS.stopMs, resolve);
-      void this.#sessions.idle().then(() => {
-        timer.cancel();
-        resolve();
-      });
-    });
+    await within(this.#context.clock, NATIVE_LIMITS.stopMs, this.#sessions.idle());
   }
 
   async loadResources(): Promise<ConnectorResources> {

@@ -1,5 +1,6 @@
 import type { Clock, Timer } from '../../base/clock.js';
 import type { Log } from '../../base/log.js';
+import { within } from '../../base/within.js';
 import type { LivePeers } from '../ports/live-peers.js';
 import type { Interest } from './interest.js';
 import { LIVE_LIMITS } from './limits.js';
@@ -89,13 +90,7 @@ export class PeerLink implements RouterLink {
   announced(): Promise<void> | undefined {
     const underWay = this.#takingPart().flatMap(({ telling }) => telling ?? []);
     if (underWay.length === 0) return undefined;
-    return new Promise((resolve) => {
-      const timer = this.#clock.after(LIVE_LIMITS.peerWaitMs, resolve);
-      void Promise.all(underWay).then(() => {
-        timer.cancel();
-        resolve();
-      });
-    });
+    return within(this.#clock, LIVE_LIMITS.peerWaitMs, Promise.all(underWay));
   }
 
   /** What the channels of a kind did at each other node; nothing of one that does not answer. */

@@ -1,4 +1,5 @@
 import { create, type MessageInitShape } from '@bufbuild/protobuf';
+import { protoCamelCase } from '@bufbuild/protobuf/reflect';
 import {
   FieldDescriptorProto_Label,
   FieldDescriptorProto_Type,
@@ -84,17 +85,12 @@ function fieldDescriptor(
     ...(isMap
       ? { type: FieldDescriptorProto_Type.MESSAGE, typeName: `${nameOf(field.parent)}.${entryName(field)}` }
       : typeOf(field)),
-    jsonName: typeof jsonName === 'string' ? jsonName : lowerCamel(field.name),
+    jsonName: typeof jsonName === 'string' ? jsonName : protoCamelCase(field.name),
     ...(defaultValue === undefined ? {} : { defaultValue: String(defaultValue) }),
     ...(oneofIndex < 0 ? {} : { oneofIndex }),
     ...(isOptionalProto3 ? { proto3Optional: true } : {}),
     ...(typeof options['packed'] === 'boolean' ? { options: { packed: options['packed'] } } : {}),
   };
-}
-
-/** As protoc derives JSON names: `some_name` is `someName`. */
-function lowerCamel(name: string): string {
-  return name.replace(/_+(.?)/g, (_, next: string) => next.toUpperCase());
 }
 
 function labelOf(field: Field, isMap: boolean): FieldDescriptorProto_Label {

@@ -1,3 +1,4 @@
+import { within } from '../../../base/within.js';
 import type { ChannelName } from '../../../core/channel-name.js';
 import { BrokerError } from '../../../core/errors.js';
 import { FlowWriter, type ServerStreamCall } from '../../kit/grpc-call.js';
@@ -65,14 +66,7 @@ export class StoreSubscriber {
 
   /** A client that comes back at once may be quicker than the news that its last stream has ended. */
   async #awaitFree(reader: ReaderRequest): Promise<void> {
-    const { clock } = this.#service;
-    await new Promise<void>((resolve) => {
-      const timer = clock.after(NATIVE_LIMITS.takeOverMs, resolve);
-      void this.#groups.whenFree(reader).then(() => {
-        timer.cancel();
-        resolve();
-      });
-    });
+    await within(this.#service.clock, NATIVE_LIMITS.takeOverMs, this.#groups.whenFree(reader));
   }
 
   #member(channel: string): ReaderMember {

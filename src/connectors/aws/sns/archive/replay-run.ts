@@ -1,4 +1,5 @@
 import { StepBudget } from '../../../../base/step-budget.js';
+import { within } from '../../../../base/within.js';
 import { BrokerError } from '../../../../core/errors.js';
 import { retryOnConflict } from '../../../../core/registry/conflicts.js';
 import type { OutgoingMessage } from '../../../../core/message.js';
@@ -197,13 +198,7 @@ export class ReplayRun {
   /** Waits for `ms`, or until woken or interrupted. */
   async #pause(ms: number): Promise<void> {
     if (this.#interrupted) return;
-    await new Promise<void>((resolve) => {
-      const timer = this.#services.clock.after(ms, resolve);
-      this.#wake = () => {
-        timer.cancel();
-        resolve();
-      };
-    });
+    await within(this.#services.clock, ms, new Promise<void>((resolve) => (this.#wake = resolve)));
     this.#wake = undefined;
   }
 }

@@ -1,3 +1,4 @@
+import { within } from '../../../../base/within.js';
 import { channelName } from '../../../../core/channel-name.js';
 import type { ChannelName } from '../../../../core/channel-name.js';
 import { BrokerError } from '../../../../core/errors.js';
@@ -211,13 +212,7 @@ export class MoveRun {
   /** Waits for `ms`, or until the task is cancelled or interrupted. */
   async #pause(ms: number): Promise<void> {
     if (this.#cancelled || this.#interrupted) return;
-    await new Promise<void>((resolve) => {
-      const timer = this.#options.clock.after(ms, resolve);
-      this.#wake = () => {
-        timer.cancel();
-        resolve();
-      };
-    });
+    await within(this.#options.clock, ms, new Promise<void>((resolve) => (this.#wake = resolve)));
     this.#wake = undefined;
   }
 }
