@@ -1,4 +1,4 @@
-import { createServer, type AddressInfo, type Server as NetServer, type Socket } from 'node:net';
+import type { Socket } from 'node:net';
 import type { Clock, Timer } from '../../base/clock.js';
 import type { Log } from '../../base/log.js';
 import { BodyBudget } from '../../base/body-budget.js';
@@ -9,7 +9,8 @@ import { Http2Connection } from './http2/connection.js';
 import { HTTP2_LIMITS } from './http2/limits.js';
 import { looksLikeHttp1, PrefaceReader } from './http2/preface.js';
 import type { CredentialCheck } from './identity.js';
-import { peerNameOf, TlsGate, type TlsSource } from './tls-gate.js';
+import { TcpListener, type PeerConnection } from './tcp-listener.js';
+import { peerNameOf, type TlsSource } from './tls-gate.js';
 
 /** Bounds of every gRPC listener, besides those of each connection. */
 export const GRPC_LIMITS = {
@@ -82,14 +83,10 @@ const REFUSE_HTTP1 =
 class Listener implements GrpcListener {
   readonly server: GrpcServer;
   readonly #options: GrpcListenerOptions;
-  readonly #net: NetServer;
-  readonly #gate: TlsGate | undefined;
+  readonly #tcp: TcpListener;
   /** Each socket with its connection, once it has said what it speaks. */
   readonly #sockets = new Map<Socket, Http2Connection | 'http1' | undefined>();
-  #onEmpty: (() => void) | undefined;
-  #closed: Promise<void> | undefined;
   #ticks: Timer | undefined;
-  #isDraining = false;
 
   constructor(options: GrpcListenerOptions) {
     this.#options = options;
@@ -105,85 +102,65 @@ class Listener implements GrpcListener {
       log,
       plain,
     });
-    const { tls } = options;
-    if (tls !== undefined) {
-      const protocols = options.http1 === undefined ? ['h2'] : ['h2', 'http/1.1'];
-      this.#gate = new TlsGate({
-        source: tls,
-        protocols,
-        clock,
-        log,
-        admitted: (socket) => this.accept(socket),
-      });
-    }
-    this.#net = createServer({ noDelay: true, keepAlive: true }, (socket) => this.#onConnection(socket));
+    const { host, port, tls } = options;
+    const protocols = options.http1 === undefined ? ['h2'] : ['h2', 'http/1.1'];
+    this.#tcp = new TcpListener({
+      host,
+      port,
+      connectionsMax: GRPC_LIMITS.connectionsMax,
+      keepAlive: true,
+      clock,
+      log,
+      tls: tls === undefined ? undefined : { source: tls, protocols },
+      accept: (socket) => this.#open(socket),
+    });
   }
 
   async listen(): Promise<number> {
-    const { host, port } = this.#options;
-    await new Promise<void>((resolve, reject) => {
-      this.#net.once('error', reject);
-      this.#net.listen({ host, port }, () => {
-        this.#net.off('error', reject);
-        resolve();
-      });
-    });
-    this.#net.on('error', (error) => {
-      this.#options.log.error('gRPC listener failed', { error: error.message });
-    });
+    const port = await this.#tcp.start();
     this.#tickLater();
-    return (this.#net.address() as AddressInfo).port;
-  }
-
-  connections(): number {
-    return this.#sockets.size;
-  }
-
-  async drain(graceMs: number): Promise<void> {
-    this.#isDraining = true;
-    const closed = this.#stopAccepting();
-    for (const [socket, connection] of this.#sockets) {
-      if (connection === undefined) socket.destroy();
-      else if (connection !== 'http1') connection.drain();
-    }
-    await this.#emptyWithin(graceMs);
-    await this.#cut();
-    await closed;
-  }
-
-  async stop(): Promise<void> {
-    this.#isDraining = true;
-    const closed = this.#stopAccepting();
-    this.#ticks?.cancel();
-    this.server.stop();
-    await this.#cut();
-    await closed;
-  }
-
-  #onConnection(socket: Socket): void {
-    if (this.#gate === undefined) this.accept(socket);
-    else if (this.#isDraining || this.#sockets.size + this.#gate.pending >= GRPC_LIMITS.connectionsMax) {
-      socket.destroy();
-    } else this.#gate.admit(socket);
+    return port;
   }
 
   accept(socket: Socket): void {
-    if (this.#isDraining || this.#sockets.size >= GRPC_LIMITS.connectionsMax) {
-      socket.destroy();
-      return;
-    }
+    this.#tcp.serve(socket);
+  }
+
+  connections(): number {
+    return this.#tcp.connections;
+  }
+
+  async drain(graceMs: number): Promise<void> {
+    await this.#tcp.drain(graceMs);
+    await this.#tcp.stop();
+    this.#ticks?.cancel();
+  }
+
+  async stop(): Promise<void> {
+    this.#ticks?.cancel();
+    this.server.stop();
+    await this.#tcp.stop();
+  }
+
+  #open(socket: Socket): PeerConnection {
     this.#sockets.set(socket, undefined);
     // Resets are everyday life; the close that follows is what counts.
     socket.on('error', () => undefined);
     socket.once('close', () => this.#gone(socket));
     this.#greet(socket);
+    return { drain: () => this.#drainSocket(socket), destroy: () => void socket.destroy() };
+  }
+
+  #drainSocket(socket: Socket): void {
+    const connection = this.#sockets.get(socket);
+    if (connection === undefined) socket.destroy();
+    else if (connection !== 'http1') connection.drain();
   }
 
   #gone(socket: Socket): void {
     const connection = this.#sockets.get(socket);
     this.#sockets.delete(socket);
     if (connection instanceof Http2Connection) connection.gone();
-    if (this.#sockets.size === 0) this.#onEmpty?.();
   }
 
   /** Waits for the bytes that tell HTTP/2 from HTTP/1 and from noise. */
@@ -237,35 +214,7 @@ class Listener implements GrpcListener {
       for (const connection of this.#sockets.values()) {
         if (connection instanceof Http2Connection) connection.tick(now);
       }
-      if (this.#sockets.size > 0 || !this.#isDraining) this.#tickLater();
+      this.#tickLater();
     });
-  }
-
-  #stopAccepting(): Promise<void> {
-    this.#gate?.stop();
-    this.#closed ??= new Promise((resolve) => {
-      // The error says that it was not listening: nothing to close then.
-      this.#net.close(() => resolve());
-    });
-    return this.#closed;
-  }
-
-  async #emptyWithin(graceMs: number): Promise<void> {
-    if (this.#sockets.size === 0) return;
-    await new Promise<void>((resolve) => {
-      const timer = this.#options.clock.after(graceMs, resolve);
-      this.#onEmpty = () => {
-        timer.cancel();
-        resolve();
-      };
-    });
-    this.#onEmpty = undefined;
-  }
-
-  async #cut(): Promise<void> {
-    const gone = [...this.#sockets.keys()].map(
-      (socket) => new Promise<void>((resolve) => void socket.once('close', () => resolve()).destroy()),
-    );
-    await Promise.all(gone);
   }
 }

@@ -1,9 +1,11 @@
-import type { EventEmitter } from 'node:events';
+import { once, type EventEmitter } from 'node:events';
 import { createServer } from 'node:net';
 import type { AddressInfo, Server, Socket } from 'node:net';
 import type { Clock } from '../../base/clock.js';
+import { deferred } from '../../base/deferred.js';
 import type { Log } from '../../base/log.js';
 import { logRefusal } from '../../base/refusal-log.js';
+import { within } from '../../base/within.js';
 import { TlsGate, type TlsSource } from './tls-gate.js';
 
 /** Emitted on an admitted socket whose way is about to end: its peer is drained, and nobody else. */
@@ -25,6 +27,8 @@ export interface TcpListenerOptions {
   readonly connectionsMax: number;
   /** The setting that `connectionsMax` comes from, if any. */
   readonly connectionsSetting?: string | undefined;
+  /** Turns on TCP keep-alive probes. */
+  readonly keepAlive?: boolean;
   readonly clock: Clock;
   readonly log: Log;
   /** Connections begin with a TLS handshake. `protocols` are offered by ALPN. */
@@ -39,18 +43,19 @@ export class TcpListener {
   readonly #server: Server;
   readonly #gate: TlsGate | undefined;
   readonly #peers = new Map<Socket, PeerConnection>();
+  /** Resolves when the last connection closes during a drain or a stop. */
+  readonly #idle = deferred<undefined>();
   #draining = false;
-  #idle: (() => void) | undefined;
   acceptedConnections = 0;
   refusedConnections = 0;
 
   constructor(options: TcpListenerOptions) {
     this.#options = options;
-    const { tls, clock, log } = options;
+    const { tls, clock, log, keepAlive = false } = options;
     if (tls !== undefined) {
       this.#gate = new TlsGate({ ...tls, clock, log, admitted: (socket) => this.#open(socket) });
     }
-    this.#server = createServer({ noDelay: true }, (socket) => this.#onConnection(socket));
+    this.#server = createServer({ noDelay: true, keepAlive }, (socket) => this.#onConnection(socket));
   }
 
   get connections(): number {
@@ -60,15 +65,9 @@ export class TcpListener {
   /** Binds the port; rejects when it cannot. Resolves with the bound port. */
   async start(): Promise<number> {
     if (!this.#server.listening) {
-      await new Promise<void>((resolve, reject) => {
-        this.#server.once('error', reject);
-        this.#server.listen(this.#options.port, this.#options.host, () => {
-          this.#server.removeListener('error', reject);
-          // Without a listener, a failing accept (out of file descriptors) would end the process.
-          this.#server.on('error', (error) => this.#options.log.error('TCP listener failed', { error }));
-          resolve();
-        });
-      });
+      await once(this.#server.listen(this.#options.port, this.#options.host), 'listening');
+      // Without a listener, a failing accept (out of file descriptors) would end the process.
+      this.#server.on('error', (error) => this.#options.log.error('TCP listener failed', { error }));
     }
     return this.address.port;
   }
@@ -80,8 +79,14 @@ export class TcpListener {
     return address;
   }
 
-  /** Serves a connection that another node accepted, behind its TLS. */
+  /** Serves a connection that another node accepted, behind its TLS, and drains it on `LEAVING`. */
   admit(socket: Socket): void {
+    this.serve(socket);
+    (socket as EventEmitter).once(LEAVING, () => this.#peers.get(socket)?.drain());
+  }
+
+  /** Like `admit`, but ignores `LEAVING`. */
+  serve(socket: Socket): void {
     if (this.#isFull()) this.#turnAway(socket);
     else this.#open(socket);
   }
@@ -93,30 +98,25 @@ export class TcpListener {
 
   /** Accepts nothing new, drains every peer and resolves when all are gone, at the latest after `graceMs`. */
   async drain(graceMs: number): Promise<void> {
-    this.#draining = true;
-    if (this.#server.listening) this.#server.close();
-    this.#gate?.stop();
+    this.#stopAccepting();
     if (this.#peers.size === 0) return;
-    const gone = new Promise<void>((resolve) => {
-      const timer = this.#options.clock.after(graceMs, resolve);
-      this.#idle = () => {
-        timer.cancel();
-        resolve();
-      };
-    });
+    const gone = within(this.#options.clock, graceMs, this.#idle.promise);
     for (const peer of [...this.#peers.values()]) peer.drain();
     await gone;
   }
 
   /** Closes the port and every socket; resolves when all are closed. */
   async stop(): Promise<void> {
-    this.#draining = true;
-    if (this.#server.listening) this.#server.close();
-    this.#gate?.stop();
+    this.#stopAccepting();
     if (this.#peers.size === 0) return;
-    const gone = new Promise<void>((resolve) => (this.#idle = resolve));
     for (const peer of [...this.#peers.values()]) peer.destroy();
-    await gone;
+    await this.#idle.promise;
+  }
+
+  #stopAccepting(): void {
+    this.#draining = true;
+    this.unbind();
+    this.#gate?.stop();
   }
 
   #onConnection(socket: Socket): void {
@@ -146,10 +146,9 @@ export class TcpListener {
     }
     this.acceptedConnections++;
     this.#peers.set(socket, this.#options.accept(socket));
-    (socket as EventEmitter).once(LEAVING, () => this.#peers.get(socket)?.drain());
     socket.once('close', () => {
       this.#peers.delete(socket);
-      if (this.#peers.size === 0) this.#idle?.();
+      if (this.#draining && this.#peers.size === 0) this.#idle.resolve(undefined);
     });
   }
 }
