@@ -1,5 +1,5 @@
 import type { Socket } from 'node:net';
-import type { DescService } from '@bufbuild/protobuf';
+import type { DescFile, DescService } from '@bufbuild/protobuf';
 import type { Client } from '../../core/access/gatekeeper.js';
 import type {
   Address,
@@ -10,12 +10,7 @@ import type {
 } from '../kit/connector.js';
 import { applyDeclarations } from '../kit/declarations.js';
 import { createGrpcListener, type GrpcListener } from '../kit/grpc.js';
-import {
-  reflectedFiles,
-  reflectionHandlers,
-  reflectionService,
-  type ReflectedFile,
-} from '../kit/grpc/reflection.js';
+import { reflectedFiles, reflectionHandlers, reflectionService } from '../kit/grpc/reflection.js';
 import type { ServiceHandlers } from '../kit/grpc-call.js';
 import { clientHandlers } from '../kit/grpc-clients.js';
 import { defineService, type ServiceDefinition } from '../kit/grpc-service.js';
@@ -174,8 +169,7 @@ class GcpConnector implements Connector {
 
   /** Serves reflection of all services there are. Like on the native port it is open to everyone. */
   #reflect(): void {
-    const files = (): readonly ReflectedFile[] =>
-      reflectedFiles(this.#served.map(({ service }) => service.file));
+    const files = (): readonly DescFile[] => reflectedFiles(this.#served.map(({ service }) => service.file));
     const handlers = reflectionHandlers(files, (end) => {
       this.#reflections.add(end);
       return () => this.#reflections.delete(end);

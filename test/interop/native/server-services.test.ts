@@ -108,16 +108,17 @@ describe('reflection', () => {
 
   it('tells of the files as they are', () => {
     for (const file of protoFiles()) {
-      const definition = loadSync(`${folder}/${file.name}`, { keepCase: true });
+      const definition = loadSync(`${folder}/${file.proto.name}`, { keepCase: true });
       const types = Object.entries(definition).flatMap(([name, each]) =>
         'type' in each && 'field' in each.type
           ? [[name, (each.type as { field: { name: string; number: number }[] }).field] as const]
           : [],
       );
-      expect([...file.fields.keys()].sort()).toEqual(types.map(([name]) => name).sort());
+      const described = new Map(file.messages.map(({ typeName, proto }) => [typeName, proto.field]));
+      expect([...described.keys()].sort()).toEqual(types.map(([name]) => name).sort());
       for (const [name, fields] of types) {
         // Entries of maps are messages of their own there.
-        const told = (file.fields.get(name) ?? []).map((field) => [field.name, field.number]);
+        const told = (described.get(name) ?? []).map((field) => [field.name, field.number]);
         expect(told).toEqual(fields.map((field) => [field.name, field.number]));
       }
     }

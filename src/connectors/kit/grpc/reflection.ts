@@ -14,7 +14,7 @@ import {
 import type { BidiCall, ServiceHandlers } from './handlers.js';
 
 /** A .proto file as reflection tells of it. */
-export interface ReflectedFile {
+interface ReflectedFile {
   readonly name: string;
   /** Its FileDescriptorProto. */
   readonly bytes: Uint8Array;
@@ -43,7 +43,7 @@ export const reflectionService: ServiceDefinition = Object.fromEntries(
  * the stream is over. `describe` is called at the first question.
  */
 export function reflectionHandlers(
-  describe: () => readonly ReflectedFile[],
+  describe: () => readonly DescFile[],
   enter: (drain: () => void) => () => void,
 ): ServiceHandlers {
   let files: readonly ReflectedFile[] | undefined;
@@ -53,7 +53,7 @@ export function reflectionHandlers(
     call.on('cancelled', leave);
     call.on('close', leave);
     call.on('data', (request) => {
-      const messageResponse = answer((files ??= describe()), request);
+      const messageResponse = answer((files ??= describe().map(reflected)), request);
       const validHost = request.host;
       writer.write(
         create(ServerReflectionResponseSchema, { validHost, originalRequest: request, messageResponse }),
@@ -65,7 +65,7 @@ export function reflectionHandlers(
 }
 
 /** The files of generated services, with all that they import, and of reflection itself. */
-export function reflectedFiles(files: readonly DescFile[]): readonly ReflectedFile[] {
+export function reflectedFiles(files: readonly DescFile[]): readonly DescFile[] {
   const all = new Set<DescFile>();
   const add = (file: DescFile): void => {
     if (all.has(file)) return;
@@ -73,12 +73,16 @@ export function reflectedFiles(files: readonly DescFile[]): readonly ReflectedFi
     for (const imported of file.dependencies) add(imported);
   };
   for (const file of [...files, file_grpc_reflection_v1_reflection]) add(file);
-  return [...all].map((file) => ({
+  return [...all];
+}
+
+function reflected(file: DescFile): ReflectedFile {
+  return {
     name: file.proto.name,
     bytes: toBinary(FileDescriptorProtoSchema, file.proto),
     symbols: symbolsOf(file),
     services: file.services.map(({ typeName }) => typeName),
-  }));
+  };
 }
 
 type Answer = NonNullable<MessageInitShape<typeof ServerReflectionResponseSchema>['messageResponse']>;

@@ -1,4 +1,5 @@
 import { jsonLimitFault } from '../../../base/json-limits.js';
+import { isObject } from '../../../base/json.js';
 import { DECODING_LIMITS } from './limits.js';
 import { protoFiles } from './descriptor.js';
 import { DEFAULTS, type Kind, type Slot, type Values } from './field-slot.js';
@@ -21,7 +22,7 @@ interface JsonField {
   readonly type: JsonType<Fields> | undefined;
 }
 
-const files = protoFiles();
+const messages = protoFiles().flatMap((file) => file.messages);
 const types = new Map<string, JsonType<Fields>>();
 
 /** The JSON form of a message type; `name` is the full one in the contract. `aliases`: other names of fields, in lower case. */
@@ -51,7 +52,7 @@ export class JsonType<F extends Fields> {
   constructor(type: MessageType<F>, name: string, aliases: Readonly<Record<string, string>>) {
     this.name = name;
     this.#type = type;
-    const described = files.flatMap(({ fields }) => fields.get(name) ?? []);
+    const described = messages.find(({ typeName }) => typeName === name)?.proto.field ?? [];
     this.#fields = type.slots.map((slot) => {
       const field = described.find(({ number }) => number === slot.tag >>> 3);
       if (field === undefined) throw new Error(`${name} has no field for ${slot.name}`);
@@ -148,10 +149,6 @@ function readPart(field: JsonField, value: JsonValue): unknown {
       if (!isList(value)) throw wrong('a list');
       return value.slice(0, field.slot.keptMax).map((each) => field.type?.read(each));
   }
-}
-
-function isObject(value: JsonValue): value is { readonly [key: string]: JsonValue } {
-  return typeof value === 'object' && value !== null && !isList(value);
 }
 
 function isList(value: JsonValue): value is readonly JsonValue[] {
