@@ -1,5 +1,5 @@
 import { execFileSync } from 'node:child_process';
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { create, fromBinary, toBinary } from '@bufbuild/protobuf';
@@ -22,6 +22,8 @@ import {
 
 const GO_MODULE = 'cloud.google.com/go/pubsub/v2@v2.10.0';
 const NAMES = ['schema', 'pubsub'];
+/** The error details that the connector sends. The others of Google's file are not generated. */
+const ERROR_DETAILS = ['google.rpc.ErrorInfo', 'google.rpc.BadRequest'];
 const WELL_KNOWN = [
   file_google_protobuf_duration,
   file_google_protobuf_empty,
@@ -83,14 +85,11 @@ try {
     out: join(root, 'src/connectors/gcp/wire/gen'),
     opt: 'target=ts,import_extension=js,erasable_syntax=true',
   };
-  run(buf, [
-    'generate',
-    image,
-    '--template',
-    JSON.stringify({ version: 'v2', plugins: [plugin] }),
-    '--path',
-    'google/pubsub/v1',
-  ]);
+  const template = JSON.stringify({ version: 'v2', plugins: [plugin] });
+  run(buf, ['generate', image, '--template', template, '--path', 'google/pubsub/v1']);
+  const details = 'google/rpc/error_details.proto';
+  cpSync(join(root, 'node_modules/google-gax/build/protos', details), join(folder, details));
+  run(buf, ['generate', '.', '--template', template, ...ERROR_DETAILS.flatMap((type) => ['--type', type])]);
 } finally {
   rmSync(folder, { recursive: true, force: true });
 }
