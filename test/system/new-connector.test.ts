@@ -10,7 +10,7 @@ import { silentLog } from '../../src/base/log.js';
 import { runCli } from '../support/cli.js';
 import { temporaryFolder } from '../support/folder.js';
 import { askLines, linesConfig } from '../support/lines-connector/client.js';
-import type { LinesConfig } from '../support/lines-connector/descriptor.js';
+import type { LinesConfig } from '../support/lines-connector/config.js';
 import { getJson, listResources, ResourceClient } from '../support/resources.js';
 
 // The one line that adds the connector to the list.
