@@ -1,8 +1,37 @@
 /** The layers of docs/architecture.md as rules: one-way imports, no cycles. */
 const outside = (layers) => `^src/(?!(${layers})/)`;
 
+/** The parts of the core, from the bottom up. A part imports only itself and those before it, type imports included. */
+const CORE_ORDER = [
+  '(channel-name|errors|group-names|log-types|message|message-codec|queue-types)\\.ts$',
+  'ports/',
+  'records/',
+  '(queue/|core-context\\.ts$)',
+  'log/',
+  'registry/',
+  'outbox/',
+  'recovery/',
+  'live/',
+  '(broker|broker-api|broker-life|broker-types|local-broker)\\.ts$',
+  'access/',
+];
+const inCore = (parts) => parts.map((part) => `^src/core/${part}`);
+
 module.exports = {
   forbidden: [
+    ...CORE_ORDER.map((part, index) => ({
+      name: 'core-imports-downwards',
+      severity: 'error',
+      from: { path: inCore([part]), pathNot: '\\.test\\.ts$' },
+      to: { path: '^src/core/', pathNot: inCore(CORE_ORDER.slice(0, index + 1)) },
+    })),
+    {
+      name: 'core-part-has-a-place',
+      comment: 'add a new file or folder of the core to CORE_ORDER',
+      severity: 'error',
+      from: { path: '^src/' },
+      to: { path: '^src/core/', pathNot: inCore(CORE_ORDER) },
+    },
     {
       name: 'no-cycles',
       severity: 'error',

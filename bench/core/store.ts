@@ -1,7 +1,7 @@
 import { spawnSync } from 'node:child_process';
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
-import { growWithUse } from '../../src/app/v8-settings.js';
+import { growWithUse } from '../../src/app/process/v8-settings.js';
 import { SystemClock } from '../../src/base/clock.js';
 import { silentLog } from '../../src/base/log.js';
 import { openBroker, type OpenBroker } from '../../src/core/broker.js';

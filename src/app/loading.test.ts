@@ -10,7 +10,7 @@ const SERVE = [
   'src/app/cli/program.ts',
   'src/app/cli/serve.ts',
   'src/app/start.ts',
-  'src/app/run.ts',
+  'src/app/process/run.ts',
   'src/journal/disk/index.ts',
 ] as const;
 

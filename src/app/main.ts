@@ -1,6 +1,6 @@
 #!/usr/bin/env node
 import { SystemClock } from '../base/clock.js';
-import './v8-settings.js';
+import './process/v8-settings.js';
 
 // Imported dynamically, so that the V8 flags are set before it loads.
 const { runProgram } = await import('./cli/program.js');

@@ -2,8 +2,8 @@ import { FileError, readTextFile } from '../connectors/kit/files/read-file.js';
 import { ConfigError, loadConfig, type Loaded } from '../ops/config/load.js';
 import { environmentSource, flagSource, valuesSource, type Source } from '../ops/config/source.js';
 import { findUnknownVariables, type UnknownVariable } from '../ops/config/unknown-variables.js';
-import { valueAt } from './connectors.js';
-import { memoryDefaults } from './memory-limit.js';
+import { valueAt } from './serving/connectors.js';
+import { memoryDefaults } from './process/memory-limit.js';
 import { CONNECTOR_SWITCHES, crossFaults, SETTINGS, settingsSchema, type Config } from './settings.js';
 
 export interface ConfigInput {

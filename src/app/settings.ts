@@ -13,8 +13,8 @@ import { requestSettings } from '../ops/config/requests.js';
 import { authenticationSettings, authorizationSettings, securitySettings } from '../ops/config/security.js';
 import { settingsOf } from '../ops/config/setting.js';
 import type { CONNECTORS } from './connector-list.js';
-import { DESCRIPTORS, enabledConnectors } from './connectors.js';
-import { portSettings } from './listeners.js';
+import { DESCRIPTORS, enabledConnectors } from './serving/connectors.js';
+import { portSettings } from './serving/listeners.js';
 
 const brokerSettings = v.object({
   host: hostSetting,

@@ -6,9 +6,9 @@ import type { Journal } from '../core/ports/journal.js';
 import { readiness, type Phase } from '../ops/health.js';
 import { coreLimits } from './core-limits.js';
 import { started, type Instance, type InstanceParts, type RunningBroker } from './instance.js';
-import { openJournal } from './journal.js';
-import { Lifecycle, type Stage } from './lifecycle.js';
-import { Serving, type ApiSources } from './serving.js';
+import { openJournal } from './store/journal.js';
+import { Lifecycle, type Stage } from './serving/lifecycle.js';
+import { Serving, type ApiSources } from './serving/serving.js';
 import type { Config } from './settings.js';
 
 /** The composition root for a store on disk or in memory: one broker on one journal. */

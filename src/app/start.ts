@@ -5,7 +5,7 @@ import type { CoreLimits } from '../core/core-context.js';
 import type { Journal } from '../core/ports/journal.js';
 import { warnIfExposed } from '../ops/security/exposure.js';
 import type { Instance, InstanceParts, RunningBroker } from './instance.js';
-import { explainListenFailure } from './listen-failure.js';
+import { explainListenFailure } from './serving/listen-failure.js';
 import { configFrom, type ConfigOverrides } from './read-config.js';
 import { SingleNodeRoot } from './single-node-root.js';
 

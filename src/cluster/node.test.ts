@@ -8,8 +8,8 @@ import { deferred } from '../base/deferred.js';
 import type { Broker } from '../core/broker-api.js';
 import { channelName, type ChannelName } from '../core/channel-name.js';
 import type { OutgoingMessage } from '../core/message.js';
-import { HOME } from '../core/ports/neighbours.js';
-import type { Delivery } from '../core/queue/types.js';
+import { HOME } from '../core/ports/peer-partitions.js';
+import type { Delivery } from '../core/queue-types.js';
 import type { Change } from '../core/registry/types.js';
 import { reportOf } from './partitions/reports.js';
 

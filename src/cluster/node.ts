@@ -7,7 +7,7 @@ import { openBroker, type OpenBroker } from '../core/broker.js';
 import type { CoreLimits } from '../core/core-context.js';
 import { LiveService } from '../core/live/live-service.js';
 import type { Journal } from '../core/ports/journal.js';
-import { HOME, type Neighbours } from '../core/ports/neighbours.js';
+import { HOME, type Neighbours } from '../core/ports/peer-partitions.js';
 import { Catalog, knownBy } from './catalog/catalog.js';
 import { CatalogAccess } from './catalog/catalog-access.js';
 import type { Bus, Coordinator, MemberAbout } from './contract.js';

@@ -17,7 +17,7 @@ import type {
   SettleRequest,
   SettleResult,
   Shortage,
-} from './queue/types.js';
+} from './queue-types.js';
 import type {
   AppendResult,
   CopiesLeft,
@@ -29,7 +29,7 @@ import type {
   RewindRequest,
   RewindResult,
   SubscribeRequest,
-} from './log/types.js';
+} from './log-types.js';
 import type { Change, RegistryView } from './registry/types.js';
 
 /** A second name for a channel. */

@@ -6,9 +6,9 @@ import type { ChannelName } from './channel-name.js';
 import type { CoreLimits } from './core-context.js';
 import type { Journal } from './ports/journal.js';
 import type { LivePeers } from './ports/live-peers.js';
-import type { Neighbours } from './ports/neighbours.js';
-import type { Tenure } from './ports/tenure.js';
-import type { CountedEvent } from './queue/counted-events.js';
+import type { Neighbours } from './ports/peer-partitions.js';
+import type { Tenure } from './ports/leadership.js';
+import type { CountedEvent } from './queue/state/counted-events.js';
 import type { RegistryEntry } from './registry/types.js';
 
 export interface BrokerOptions {

@@ -1,7 +1,7 @@
 import { BrokerLife } from './broker-life.js';
 import type { BrokerOptions, OpenBroker } from './broker-types.js';
 import { LocalBroker } from './local-broker.js';
-import type { PostOffice } from './outbox/post-office.js';
+import type { PostOffice } from './outbox/outbox-router.js';
 
 export type { BrokerFigures, BrokerOptions, OpenBroker } from './broker-types.js';
 
@@ -22,6 +22,6 @@ let postOffice: Promise<typeof PostOffice> | undefined;
 
 /** Only partitions with neighbours have one, and code that is loaded stays in memory. */
 function loadPostOffice(): Promise<typeof PostOffice> {
-  postOffice ??= import('./outbox/post-office.js').then((loaded) => loaded.PostOffice);
+  postOffice ??= import('./outbox/outbox-router.js').then((loaded) => loaded.PostOffice);
   return postOffice;
 }

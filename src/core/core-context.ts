@@ -1,14 +1,14 @@
 import type { Clock } from '../base/clock.js';
 import type { Log } from '../base/log.js';
 import type { Scheduler, Timeouts } from '../base/scheduler.js';
-import { DEFAULT_LOG_SETTINGS, type LogSettings } from './log/types.js';
+import { DEFAULT_LOG_SETTINGS, type LogSettings } from './log-types.js';
 import type { Translator } from './message.js';
-import type { Pipeline } from './partition/pipeline.js';
+import type { Pipeline } from './records/pipeline.js';
 import type { Journal } from './ports/journal.js';
-import type { Neighbours } from './ports/neighbours.js';
-import type { Tenure } from './ports/tenure.js';
-import type { QueueStore } from './queue/queue-store.js';
-import type { DeadLetterRouter } from './queue/types.js';
+import type { Neighbours } from './ports/peer-partitions.js';
+import type { Tenure } from './ports/leadership.js';
+import type { QueueStore } from './queue/state/queue-store.js';
+import type { DeadLetterRouter } from './queue-types.js';
 
 /** What the parts of a partition share. */
 export interface CoreContext {

@@ -17,10 +17,10 @@ import type {
   RewindRequest,
   RewindResult,
   SubscribeRequest,
-} from './log/types.js';
+} from './log-types.js';
 import type { OutgoingMessage, Translator } from './message.js';
-import type { PostOffice } from './outbox/post-office.js';
-import { notOwner } from './ports/tenure.js';
+import type { PostOffice } from './outbox/outbox-router.js';
+import { notOwner } from './ports/leadership.js';
 import type { QueueService } from './queue/queue-service.js';
 import type {
   Consumer,
@@ -38,7 +38,7 @@ import type {
   SettleRequest,
   SettleResult,
   Shortage,
-} from './queue/types.js';
+} from './queue-types.js';
 import { OwnedRegistry } from './registry/owned-registry.js';
 import type { Change, RegistryEntry, RegistryView } from './registry/types.js';
 

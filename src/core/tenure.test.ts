@@ -5,7 +5,7 @@ import { createMemoryJournal } from '../journal/memory/index.js';
 import type { ChannelName } from './channel-name.js';
 import { openBroker, type OpenBroker } from './broker.js';
 import { BrokerError } from './errors.js';
-import type { Delivery, Settlement } from './queue/types.js';
+import type { Delivery, Settlement } from './queue-types.js';
 
 const channel = 'orders' as ChannelName;
 const lease = { kind: 'lease', leaseMs: 60_000 } as const;

@@ -1,8 +1,8 @@
 import { DurationHistogram, type MetricSample } from '../base/duration-histogram.js';
 import type { BrokerFigures } from '../core/broker.js';
 import type { Broker } from '../core/broker-api.js';
-import { COUNTED_EVENTS, type CountedEvent } from '../core/queue/counted-events.js';
-import type { QueueStats } from '../core/queue/types.js';
+import { COUNTED_EVENTS, type CountedEvent } from '../core/queue/state/counted-events.js';
+import type { QueueStats } from '../core/queue-types.js';
 import type { Journal, JournalStats } from '../core/ports/journal.js';
 import type { ClusterStatus } from './cluster-status.js';
 import { METRICS_CONTENT_TYPE, MetricSet } from './metric-set.js';

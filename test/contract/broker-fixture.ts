@@ -3,7 +3,7 @@ import type { ManualClock } from '../../src/base/clock.js';
 import type { OpenBroker } from '../../src/core/broker.js';
 import type { ChannelName } from '../../src/core/channel-name.js';
 import type { OutgoingMessage } from '../../src/core/message.js';
-import type { ConsumeRequest, Delivery, QueueSettings, ReceiveRequest } from '../../src/core/queue/types.js';
+import type { ConsumeRequest, Delivery, QueueSettings, ReceiveRequest } from '../../src/core/queue-types.js';
 import { expect } from 'vitest';
 
 /** A broker over one store, opened as often as a test likes. */

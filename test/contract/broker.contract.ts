@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import type { OutgoingMessage } from '../../src/core/message.js';
-import type { Delivery, LeaseToken } from '../../src/core/queue/types.js';
+import type { Delivery, LeaseToken } from '../../src/core/queue-types.js';
 import type { BrokerHarness } from './broker-fixture.js';
 import { dead, Fixture, log, message, on, queue, text } from './broker-fixture.js';
 import { stateContract } from './broker-state.contract.js';

@@ -6,7 +6,7 @@ import { silentLog } from '../../src/base/log.js';
 import { BrokerError } from '../../src/core/errors.js';
 import type { Journal } from '../../src/core/ports/journal.js';
 import { openDiskJournal } from '../../src/journal/disk/index.js';
-import { nodeFiles } from '../../src/journal/disk/node-files.js';
+import { nodeFiles } from '../../src/journal/disk/files/node-files.js';
 import { createMemoryJournal } from '../../src/journal/memory/index.js';
 import type { MemoryFaults, MemoryImage, MemoryJournal } from '../../src/journal/memory/index.js';
 import { FailingFiles } from '../support/failing-files.js';

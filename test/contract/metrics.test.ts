@@ -2,7 +2,7 @@ import { register } from 'prom-client';
 import { afterEach, describe, expect, it } from 'vitest';
 import { DurationHistogram } from '../../src/base/duration-histogram.js';
 import { channelName, type ChannelName } from '../../src/core/channel-name.js';
-import { DEFAULT_QUEUE_SETTINGS, type QueueStats } from '../../src/core/queue/types.js';
+import { DEFAULT_QUEUE_SETTINGS, type QueueStats } from '../../src/core/queue-types.js';
 import { createMetrics, QUEUES_WITH_GAUGES_MAX, type Metrics } from '../../src/ops/metrics.js';
 
 function stats(channel: ChannelName, ready: number): QueueStats {

@@ -4,7 +4,7 @@ import { silentLog } from '../../src/base/log.js';
 import type { Broker } from '../../src/core/broker-api.js';
 import { openBroker } from '../../src/core/broker.js';
 import { channelName } from '../../src/core/channel-name.js';
-import type { Delivery } from '../../src/core/queue/types.js';
+import type { Delivery } from '../../src/core/queue-types.js';
 import { retryOnConflict } from '../../src/core/registry/conflicts.js';
 import { MemoryJournal } from '../../src/journal/memory/memory-journal.js';
 import { MemoryCluster } from '../support/memory-cluster.js';

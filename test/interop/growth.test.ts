@@ -9,7 +9,7 @@ import { PolicySet } from '../../src/connectors/amqp/topology/policy-set.js';
 import { Catalog } from '../../src/connectors/gcp/registry/catalog.js';
 import { TopicSubscriptions } from '../../src/connectors/gcp/registry/topic-subscriptions.js';
 import { channelName } from '../../src/core/channel-name.js';
-import { AliasTable } from '../../src/core/queue/alias-table.js';
+import { AliasTable } from '../../src/core/queue/state/alias-table.js';
 import { RegistryStore } from '../../src/core/registry/registry-store.js';
 import { MemoryJournal } from '../../src/journal/memory/index.js';
 import { startServer } from '../support/server.js';

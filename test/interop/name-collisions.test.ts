@@ -10,8 +10,8 @@ import { groupPlace } from '../../src/connectors/aws/sqs/messages/message-group-
 import * as gcp from '../../src/connectors/gcp/resource-names.js';
 import { openBroker, type OpenBroker } from '../../src/core/broker.js';
 import { channelName, type ChannelName } from '../../src/core/channel-name.js';
-import { subChannelOf } from '../../src/core/sub-channel-names.js';
-import { DEFAULT_QUEUE_SETTINGS } from '../../src/core/queue/types.js';
+import { subChannelOf } from '../../src/core/group-names.js';
+import { DEFAULT_QUEUE_SETTINGS } from '../../src/core/queue-types.js';
 import { MemoryJournal } from '../../src/journal/memory/index.js';
 import { RawAmqp } from '../support/raw-amqp.js';
 import { startServer } from '../support/server.js';

@@ -1,4 +1,4 @@
-import type { QueueStats } from '../../src/core/queue/types.js';
+import type { QueueStats } from '../../src/core/queue-types.js';
 
 /** What a message's life looked like from outside. */
 interface Life {

@@ -5,7 +5,7 @@ import { connect } from '@nats-io/transport-node';
 import { ClusterRoot } from '../../src/app/cluster/root.js';
 import type { Broker } from '../../src/core/broker-api.js';
 import type { LiveFigures } from '../../src/core/live/types.js';
-import { HOME } from '../../src/core/ports/neighbours.js';
+import { HOME } from '../../src/core/ports/peer-partitions.js';
 import type { Site } from '../../src/core/ports/placement.js';
 import { SystemClock } from '../../src/base/clock.js';
 import { SystemIds } from '../../src/base/ids.js';

@@ -1,5 +1,5 @@
 import { expect } from 'vitest';
-import { plannedListeners } from '../../src/app/listeners.js';
+import { plannedListeners } from '../../src/app/serving/listeners.js';
 import { readConfig } from '../../src/app/read-config.js';
 import { SETTINGS, type Config } from '../../src/app/settings.js';
 import type { TlsSource } from '../../src/connectors/kit/tls-gate.js';

@@ -4,7 +4,7 @@ import type {
   Done,
   FileLayer,
   StoreFile,
-} from '../../src/journal/disk/file-layer.js';
+} from '../../src/journal/disk/files/file-layer.js';
 
 /** A file layer that fails when told to: the disk full, or broken. Everything else goes to the layer below. */
 export class FailingFiles implements FileLayer {

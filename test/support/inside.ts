@@ -1,9 +1,9 @@
 import { MessageView } from '../../src/core/message-codec.js';
 import type { LogService } from '../../src/core/log/log-service.js';
 import { LogService as Logs } from '../../src/core/log/log-service.js';
-import { State } from '../../src/core/queue/message-table.js';
-import type { Family, Queue } from '../../src/core/queue/family.js';
-import { QueueStore } from '../../src/core/queue/queue-store.js';
+import { State } from '../../src/core/queue/state/message-table.js';
+import type { Family, Queue } from '../../src/core/queue/state/grouped-queue.js';
+import { QueueStore } from '../../src/core/queue/state/queue-store.js';
 import type { Journal } from '../../src/core/ports/journal.js';
 
 /*

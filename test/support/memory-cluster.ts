@@ -8,7 +8,7 @@ import type { Claim, Coordinator, Member } from '../../src/cluster/contract.js';
 import { ClusterNode, type NodeParts } from '../../src/cluster/node.js';
 import { claimOf } from '../../src/cluster/partitions/claims.js';
 import type { Broker } from '../../src/core/broker-api.js';
-import { HOME } from '../../src/core/ports/neighbours.js';
+import { HOME } from '../../src/core/ports/peer-partitions.js';
 import type { Site } from '../../src/core/ports/placement.js';
 import { MemoryBus } from './memory-bus.js';
 import { WatchedJournal } from './watched-journal.js';

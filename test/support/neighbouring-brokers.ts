@@ -6,8 +6,8 @@ import type { ChannelName } from '../../src/core/channel-name.js';
 import type { CoreLimits } from '../../src/core/core-context.js';
 import { BrokerError } from '../../src/core/errors.js';
 import type { OutgoingMessage } from '../../src/core/message.js';
-import { HOME, type Neighbours } from '../../src/core/ports/neighbours.js';
-import { DEFAULT_QUEUE_SETTINGS, type Delivery, type QueueSettings } from '../../src/core/queue/types.js';
+import { HOME, type Neighbours } from '../../src/core/ports/peer-partitions.js';
+import { DEFAULT_QUEUE_SETTINGS, type Delivery, type QueueSettings } from '../../src/core/queue-types.js';
 import { MemoryJournal, type MemoryImage } from '../../src/journal/memory/index.js';
 
 export const named = (name: string): ChannelName => name as ChannelName;

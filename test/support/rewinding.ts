@@ -7,8 +7,8 @@ import { openBroker } from '../../src/core/broker.js';
 import type { ChannelName } from '../../src/core/channel-name.js';
 import type { CoreLimits } from '../../src/core/core-context.js';
 import type { OutgoingMessage } from '../../src/core/message.js';
-import type { Delivery } from '../../src/core/queue/types.js';
-import type { FanOutTarget, RewindRequest } from '../../src/core/log/types.js';
+import type { Delivery } from '../../src/core/queue-types.js';
+import type { FanOutTarget, RewindRequest } from '../../src/core/log-types.js';
 
 export const on = (name: string): ChannelName => name as ChannelName;
 export const queue = on('q');

@@ -5,7 +5,7 @@ import type {
   Done,
   FileLayer,
   StoreFile,
-} from '../../src/journal/disk/file-layer.js';
+} from '../../src/journal/disk/files/file-layer.js';
 import { randomFrom } from './random.js';
 import type { Random } from './random.js';
 

@@ -10,15 +10,15 @@ import {
   type PrepareForLetters,
   type SiteOf,
 } from '../../src/cluster/transfer/index.js';
-import { catalogOf } from '../../src/cluster/transfer/letters.js';
+import { catalogOf } from '../../src/cluster/transfer/outbox-messages.js';
 import { openBroker, type OpenBroker } from '../../src/core/broker.js';
 import { BrokerError } from '../../src/core/errors.js';
 import { listedSlots } from '../../src/core/log/held-copies.js';
-import type { PartitionState } from '../../src/core/partition/checkpoint.js';
-import { exportState, type PortableItem } from '../../src/core/partition/portable.js';
-import { familiesOf } from '../../src/core/partition/state-copy.js';
-import { recoveredState } from '../../src/core/partition/stopped-state.js';
-import { HOME, type Neighbours } from '../../src/core/ports/neighbours.js';
+import type { PartitionState } from '../../src/core/recovery/checkpoint.js';
+import { exportState, type PortableItem } from '../../src/core/recovery/portable.js';
+import { familiesOf } from '../../src/core/recovery/state-copy.js';
+import { recoveredState } from '../../src/core/recovery/stopped-state.js';
+import { HOME, type Neighbours } from '../../src/core/ports/peer-partitions.js';
 import { createMemoryJournal, type MemoryJournal } from '../../src/journal/memory/index.js';
 
 /** The journals of a cluster in memory; with one partition, the store of a machine. */

@@ -2,7 +2,7 @@ import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { ClusterNode } from '../../src/cluster/node.js';
 import { channelName } from '../../src/core/channel-name.js';
 import { BrokerError, type ErrorKind } from '../../src/core/errors.js';
-import { HOME } from '../../src/core/ports/neighbours.js';
+import { HOME } from '../../src/core/ports/peer-partitions.js';
 import { balanced, partitionsOf } from '../support/cluster.js';
 import { startNatsNode } from '../support/nats-node.js';
 import { natsMissing, startNats } from '../support/nats-server.js';

@@ -2,7 +2,7 @@ import { connect } from 'amqplib';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { ClusterRoot } from '../../src/app/cluster/root.js';
 import { deferred } from '../../src/base/deferred.js';
-import { HOME } from '../../src/core/ports/neighbours.js';
+import { HOME } from '../../src/core/ports/peer-partitions.js';
 import { JetStreamJournal } from '../../src/journal/jetstream/journal.js';
 import { partitionsOf, startForwarded, type ForwardedBroker } from '../support/cluster.js';
 import { temporaryFolder } from '../support/folder.js';

@@ -2,7 +2,7 @@ import { join } from 'node:path';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { startPolymq, type ConfigOverrides, type RunningBroker } from '../../src/app/index.js';
 import { configFrom } from '../../src/app/read-config.js';
-import { exportStore, importStore } from '../../src/app/stopped-store.js';
+import { exportStore, importStore } from '../../src/app/store/stopped-store.js';
 import { SystemClock } from '../../src/base/clock.js';
 import { SystemIds } from '../../src/base/ids.js';
 import { silentLog } from '../../src/base/log.js';

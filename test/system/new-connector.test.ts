@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { afterAll, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { startPolymq, type RunningBroker } from '../../src/app/index.js';
 import { configFrom, readConfig, unknownVariables } from '../../src/app/read-config.js';
-import { exportStore, importStore } from '../../src/app/stopped-store.js';
+import { exportStore, importStore } from '../../src/app/store/stopped-store.js';
 import { SystemClock } from '../../src/base/clock.js';
 import { SystemIds } from '../../src/base/ids.js';
 import { silentLog } from '../../src/base/log.js';

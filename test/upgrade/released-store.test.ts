@@ -2,7 +2,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect } from 'vitest';
 import { startPolymq, type RunningBroker } from '../../src/app/index.js';
 import { configFrom } from '../../src/app/read-config.js';
-import { importStore } from '../../src/app/stopped-store.js';
+import { importStore } from '../../src/app/store/stopped-store.js';
 import { SystemIds } from '../../src/base/ids.js';
 import { silentLog } from '../../src/base/log.js';
 import { verifyStore } from '../../src/journal/disk/index.js';

@@ -4,10 +4,10 @@ import { SystemIds } from '../../base/ids.js';
 import type { Log } from '../../base/log.js';
 import { createLog, standardOutput } from '../../ops/logging.js';
 import { warnIfExposed } from '../../ops/security/exposure.js';
-import { loadConnectors } from '../connectors.js';
+import { loadConnectors } from '../serving/connectors.js';
 import type { Instance, RunningBroker } from '../start.js';
 import { VERSION } from '../version.js';
-import { growWithUse } from '../v8-settings.js';
+import { growWithUse } from '../process/v8-settings.js';
 import { addSettings, configOf, warningsOf } from './options.js';
 import { CommandFailure, EXIT, type Terminal } from './output.js';
 import { stopOnSignal } from './stop-signals.js';
@@ -36,7 +36,7 @@ async function serve(command: Command, terminal: Terminal): Promise<void> {
 
   // Loaded here, so that the other commands do not wait for the whole broker.
   const { createInstance } = await import('../start.js');
-  const { runUntilStopped, StartFailed, StoreLost } = await import('../run.js');
+  const { runUntilStopped, StartFailed, StoreLost } = await import('../process/run.js');
   if ((await loadConnectors(config)).size === 0) log.warn(NO_CONNECTOR);
   const clock = new SystemClock();
   const make = (isPatient: boolean): Instance =>

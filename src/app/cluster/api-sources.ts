@@ -1,15 +1,15 @@
 import { DurationHistogram } from '../../base/duration-histogram.js';
-import { COUNTED_EVENTS } from '../../core/queue/counted-events.js';
+import { COUNTED_EVENTS } from '../../core/queue/state/counted-events.js';
 import type { ClusterNode } from '../../cluster/node.js';
 import type { Opened } from '../../cluster/partitions/replica.js';
 import { reportOf } from '../../cluster/partitions/reports.js';
 import type { BrokerFigures } from '../../core/broker.js';
 import type { Journal, JournalStats } from '../../core/ports/journal.js';
-import { HOME } from '../../core/ports/neighbours.js';
+import { HOME } from '../../core/ports/peer-partitions.js';
 import type { ClusterPartition } from '../../ops/cluster-status.js';
 import { readiness, type Phase } from '../../ops/health.js';
 import { sums } from '../../ops/overview.js';
-import type { ApiSources } from '../serving.js';
+import type { ApiSources } from '../serving/serving.js';
 import type { Membership } from './membership.js';
 
 const NO_LEASE = 'this node has no lease';

@@ -9,7 +9,7 @@ import { explainDenial, requirePermissions } from '../../cluster/nats/permission
 import { connectSubjects } from '../../cluster/nats/bus-connection.js';
 import { claimOf } from '../../cluster/partitions/claims.js';
 import { BrokerError } from '../../core/errors.js';
-import { HOME } from '../../core/ports/neighbours.js';
+import { HOME } from '../../core/ports/peer-partitions.js';
 import {
   journalNames,
   natsStreamExists,

@@ -1,7 +1,7 @@
 import { ClusterNode } from '../../cluster/node.js';
 import { DEFAULT_CORE_LIMITS } from '../../core/core-context.js';
-import { HOME } from '../../core/ports/neighbours.js';
-import { CONTROLLER_PREFIXES } from '../connectors.js';
+import { HOME } from '../../core/ports/peer-partitions.js';
+import { CONTROLLER_PREFIXES } from '../serving/connectors.js';
 import { coreLimits } from '../core-limits.js';
 import type { InstanceParts } from '../instance.js';
 import type { Membership } from './membership.js';

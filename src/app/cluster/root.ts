@@ -13,7 +13,7 @@ import type { Broker } from '../../core/broker-api.js';
 import { BrokerError } from '../../core/errors.js';
 import type { Placement } from '../../core/ports/placement.js';
 import type { Phase } from '../../ops/health.js';
-import { registerControllerTranslators, runsOnController } from '../connectors.js';
+import { registerControllerTranslators, runsOnController } from '../serving/connectors.js';
 import { coreLimits } from '../core-limits.js';
 import {
   started,
@@ -22,8 +22,8 @@ import {
   type InstanceParts,
   type RunningBroker,
 } from '../instance.js';
-import { Lifecycle, type Stage } from '../lifecycle.js';
-import { Serving } from '../serving.js';
+import { Lifecycle, type Stage } from '../serving/lifecycle.js';
+import { Serving } from '../serving/serving.js';
 import type { Config } from '../settings.js';
 import { leaderSources, nodeSources } from './api-sources.js';
 import { Membership, requirePartitions } from './membership.js';

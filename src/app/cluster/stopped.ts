@@ -2,13 +2,13 @@ import type { Claim } from '../../cluster/contract.js';
 import { acquireAll } from '../../cluster/transfer/acquire-all.js';
 import { exportCluster, importCluster, type StoppedCluster } from '../../cluster/transfer/index.js';
 import { BrokerError } from '../../core/errors.js';
-import { mustBeEmpty, type PortableFigures } from '../../core/partition/portable.js';
+import { mustBeEmpty, type PortableFigures } from '../../core/recovery/portable.js';
 import type { Journal } from '../../core/ports/journal.js';
 import { openJetStreamJournal } from '../../journal/jetstream/index.js';
 import { joinCluster } from './join.js';
-import type { StoppedStoreParts } from '../stopped-store.js';
-import { readStoreFile, readStoreFileStateFirst, writeStoreFile } from '../store-file.js';
-import { prepareForLetters, sitesBy } from '../stored-channels.js';
+import type { StoppedStoreParts } from '../store/stopped-store.js';
+import { readStoreFile, readStoreFileStateFirst, writeStoreFile } from '../store/store-file.js';
+import { prepareForLetters, sitesBy } from '../store/stored-channels.js';
 
 /** Total cache for recently written bytes, shared among all journals. */
 const FRESH_BYTES_MAX = 64 << 20;

@@ -8,8 +8,8 @@ import { HeldCalls } from '../held-calls.js';
 import type { Links } from '../remote/links.js';
 import type { Catalog } from './catalog.js';
 import { CHANGE_SERVICE, decodeChanges, encodeChanges, jsonOf } from './frames.js';
-import { Keeper } from './keeper.js';
-import { Mirror, type MirrorParts } from './mirror.js';
+import { Keeper } from './catalog-leader.js';
+import { Mirror, type MirrorParts } from './catalog-follower.js';
 
 /** How often the controller's leader rechecks an unconfirmed node lease while calls wait for it. */
 const LOOK_MS = 50;

@@ -1,10 +1,10 @@
 import type { Log } from '../../base/log.js';
 import type { ChannelName } from '../../core/channel-name.js';
-import { HOME, type Neighbours } from '../../core/ports/neighbours.js';
+import { HOME, type Neighbours } from '../../core/ports/peer-partitions.js';
 import type { Site } from '../../core/ports/placement.js';
-import { AliasTable } from '../../core/queue/alias-table.js';
+import { AliasTable } from '../../core/queue/state/alias-table.js';
 import { RegistryStore } from '../../core/registry/registry-store.js';
-import { queueOfSubChannel, resolveAlias, type AliasedNames } from '../../core/sub-channel-names.js';
+import { queueOfSubChannel, resolveAlias, type AliasedNames } from '../../core/group-names.js';
 import type { RegistryEntry } from '../../core/registry/types.js';
 import { CHANNEL_KINDS, FIRST_CHANNEL_ID, type ChannelKind, type ChannelRecord } from './records.js';
 

@@ -1,4 +1,4 @@
-import { HOME } from '../../core/ports/neighbours.js';
+import { HOME } from '../../core/ports/peer-partitions.js';
 import { scoreOf } from '../partitions/assignment.js';
 import type { Catalog } from './catalog.js';
 import { CHANNEL_KINDS } from './records.js';

@@ -1,6 +1,6 @@
 import type { Broker } from '../../core/broker-api.js';
-import type { LogSettings } from '../../core/log/types.js';
-import type { QueueSettings } from '../../core/queue/types.js';
+import type { LogSettings } from '../../core/log-types.js';
+import type { QueueSettings } from '../../core/queue-types.js';
 
 /** Queues and logs have separate namespaces, so a queue and a log may share a name. */
 export type ChannelKind = 'queue' | 'log';

@@ -1,10 +1,10 @@
 import type { IdSource } from '../../base/ids.js';
 import { channelName, type ChannelName } from '../../core/channel-name.js';
 import { BrokerError } from '../../core/errors.js';
-import { DEFAULT_LOG_SETTINGS, INHERITED_LOG_SETTINGS, type LogSettings } from '../../core/log/types.js';
-import { HOME } from '../../core/ports/neighbours.js';
+import { DEFAULT_LOG_SETTINGS, INHERITED_LOG_SETTINGS, type LogSettings } from '../../core/log-types.js';
+import { HOME } from '../../core/ports/peer-partitions.js';
 import type { Site } from '../../core/ports/placement.js';
-import { DEFAULT_QUEUE_SETTINGS, type QueueSettings } from '../../core/queue/types.js';
+import { DEFAULT_QUEUE_SETTINGS, type QueueSettings } from '../../core/queue-types.js';
 import type { Change } from '../../core/registry/types.js';
 import type { Catalog } from './catalog.js';
 import type { Placing } from './placing.js';

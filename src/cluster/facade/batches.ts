@@ -1,7 +1,7 @@
 import { BrokerError } from '../../core/errors.js';
-import type { AppendResult } from '../../core/log/types.js';
+import type { AppendResult } from '../../core/log-types.js';
 import type { OutgoingMessage } from '../../core/message.js';
-import type { SendOptions, SendOutcome, SettleRequest, SettleResult } from '../../core/queue/types.js';
+import type { SendOptions, SendOutcome, SettleRequest, SettleResult } from '../../core/queue-types.js';
 import type { Dispatcher, Part, Scope } from './dispatcher.js';
 
 export const QUEUES: Scope = { kind: 'queue', creates: false };

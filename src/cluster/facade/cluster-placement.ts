@@ -2,7 +2,7 @@ import { ByteReader, ByteWriter } from '../../base/bytes.js';
 import type { Clock } from '../../base/clock.js';
 import type { Log } from '../../base/log.js';
 import { BrokerError } from '../../core/errors.js';
-import { HOME } from '../../core/ports/neighbours.js';
+import { HOME } from '../../core/ports/peer-partitions.js';
 import type { NodeStream, Placement, Site, SiteHandlers } from '../../core/ports/placement.js';
 import { fromAnotherNode, type CatalogAccess } from '../catalog/catalog-access.js';
 import type { Bus, Member } from '../contract.js';

@@ -1,6 +1,6 @@
 import type { Clock } from '../../base/clock.js';
 import type { ChannelName } from '../../core/channel-name.js';
-import { HOME } from '../../core/ports/neighbours.js';
+import { HOME } from '../../core/ports/peer-partitions.js';
 import type { CatalogAccess } from '../catalog/catalog-access.js';
 import type { ChannelKind } from '../catalog/records.js';
 import { HeldCalls } from '../held-calls.js';

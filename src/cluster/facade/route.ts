@@ -2,7 +2,7 @@ import type { Clock } from '../../base/clock.js';
 import type { Log } from '../../base/log.js';
 import { BrokerError } from '../../core/errors.js';
 import type { Translators } from '../../core/message-codec.js';
-import { HOME } from '../../core/ports/neighbours.js';
+import { HOME } from '../../core/ports/peer-partitions.js';
 import { fromAnotherNode } from '../catalog/catalog-access.js';
 import type { Coordinator, Member } from '../contract.js';
 import { HeldCalls, pause } from '../held-calls.js';

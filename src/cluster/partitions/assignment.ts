@@ -1,4 +1,4 @@
-import { HOME } from '../../core/ports/neighbours.js';
+import { HOME } from '../../core/ports/peer-partitions.js';
 
 /** A member that is willing to lead partitions numbered below its configured partition count. */
 export interface Taker {

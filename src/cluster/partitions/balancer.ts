@@ -1,5 +1,5 @@
 import type { Timer } from '../../base/clock.js';
-import { HOME } from '../../core/ports/neighbours.js';
+import { HOME } from '../../core/ports/peer-partitions.js';
 import { pause } from '../held-calls.js';
 import { assign, type Taker } from './assignment.js';
 import type { OwnPartition } from './own-partition.js';

@@ -2,7 +2,7 @@ import { hostname } from 'node:os';
 import { deferred, type Deferred } from '../../base/deferred.js';
 import { within } from '../../base/within.js';
 import { BrokerError } from '../../core/errors.js';
-import { HOME } from '../../core/ports/neighbours.js';
+import { HOME } from '../../core/ports/peer-partitions.js';
 import type { Claim, MemberAbout } from '../contract.js';
 import { pause } from '../held-calls.js';
 import { claimOf } from './claims.js';

@@ -1,6 +1,6 @@
 import { BrokerError } from '../../core/errors.js';
-import type { LogEvent, LogSubscription } from '../../core/log/types.js';
-import type { Consumer, ConsumeRequest } from '../../core/queue/types.js';
+import type { LogEvent, LogSubscription } from '../../core/log-types.js';
+import type { Consumer, ConsumeRequest } from '../../core/queue-types.js';
 
 /** Calls `begin` once the source is available. Rejects if `begin` throws or the source is not reached. */
 export type Reach<Source> = (begin: (source: Source) => void) => Promise<void>;

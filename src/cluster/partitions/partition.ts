@@ -1,8 +1,8 @@
 import type { Broker } from '../../core/broker-api.js';
 import type { ChannelName } from '../../core/channel-name.js';
 import { BrokerError } from '../../core/errors.js';
-import type { LogStats } from '../../core/log/types.js';
-import type { QueueStats } from '../../core/queue/types.js';
+import type { LogStats } from '../../core/log-types.js';
+import type { QueueStats } from '../../core/queue-types.js';
 
 /** A snapshot of channel stats. Channels that do not exist are omitted. */
 export interface ChannelStats {

@@ -5,7 +5,7 @@ import { within } from '../../base/within.js';
 import type { OpenBroker } from '../../core/broker.js';
 import { BrokerError } from '../../core/errors.js';
 import type { Journal } from '../../core/ports/journal.js';
-import type { Tenure } from '../../core/ports/tenure.js';
+import type { Tenure } from '../../core/ports/leadership.js';
 import type { Claim, Coordinator } from '../contract.js';
 import { claimOf } from './claims.js';
 

@@ -1,6 +1,6 @@
 import { utf8, type ByteReader, type ByteWriter } from '../../base/bytes.js';
 import type { ChannelName } from '../../core/channel-name.js';
-import type { AppendResult, LogEvent } from '../../core/log/types.js';
+import type { AppendResult, LogEvent } from '../../core/log-types.js';
 import { MessageView, type Translators } from '../../core/message-codec.js';
 import type { StoredMessage } from '../../core/message.js';
 import type {
@@ -9,7 +9,7 @@ import type {
   SendOutcome,
   SendResult,
   SettleResult,
-} from '../../core/queue/types.js';
+} from '../../core/queue-types.js';
 import type { NamesIn, NamesOut } from './values.js';
 import { readError, readNumber, writeError, writeNumber } from './values.js';
 

@@ -4,7 +4,7 @@ import { ByteReader, ByteWriter } from '../../base/bytes.js';
 import type { ChannelName } from '../../core/channel-name.js';
 import { MessageView } from '../../core/message-codec.js';
 import { sharesContent, type OutgoingMessage } from '../../core/message.js';
-import type { Delivery, SendOptions, SettleRequest } from '../../core/queue/types.js';
+import type { Delivery, SendOptions, SettleRequest } from '../../core/queue-types.js';
 import { readDeliveries, writeDeliveries } from './answer-codec.js';
 import { readMessages, writeMessages } from './outgoing-codec.js';
 import { readSendOptions, readSettle, writeSendOptions, writeSettle } from './request-codec.js';

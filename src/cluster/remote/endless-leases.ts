@@ -1,7 +1,7 @@
 import type { Log } from '../../base/log.js';
 import type { ChannelName } from '../../core/channel-name.js';
 import { BrokerError } from '../../core/errors.js';
-import type { Delivery, LeaseToken, SettleRequest, SettleResult } from '../../core/queue/types.js';
+import type { Delivery, LeaseToken, SettleRequest, SettleResult } from '../../core/queue-types.js';
 import type { Partition } from '../partitions/partition.js';
 import { PARTITION_LIMITS } from './limits.js';
 

@@ -4,7 +4,7 @@ import { deferred } from '../../base/deferred.js';
 import { silentLog } from '../../base/log.js';
 import type { ChannelName } from '../../core/channel-name.js';
 import type { BrokerError } from '../../core/errors.js';
-import type { ConsumeRequest, Delivery, HandOut } from '../../core/queue/types.js';
+import type { ConsumeRequest, Delivery, HandOut } from '../../core/queue-types.js';
 import { NotHere, type Partition } from '../partitions/partition.js';
 import { EndlessLeases } from './endless-leases.js';
 import { PARTITION_LIMITS, type LinkLimits } from './limits.js';

@@ -9,7 +9,7 @@ import type { ChannelName } from '../../core/channel-name.js';
 import { BrokerError } from '../../core/errors.js';
 import { MessageView } from '../../core/message-codec.js';
 import type { OutgoingMessage } from '../../core/message.js';
-import type { Delivery, HandOut } from '../../core/queue/types.js';
+import type { Delivery, HandOut } from '../../core/queue-types.js';
 import { NotHere, type Partition } from '../partitions/partition.js';
 
 const [channel, other, log, missing] = ['q', 'other', 'log', 'missing'] as [

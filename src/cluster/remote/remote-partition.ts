@@ -7,7 +7,7 @@ import type {
   LogReadRequest,
   LogSubscription,
   SubscribeRequest,
-} from '../../core/log/types.js';
+} from '../../core/log-types.js';
 import type { OutgoingMessage } from '../../core/message.js';
 import type {
   Consumer,
@@ -21,7 +21,7 @@ import type {
   SendOutcome,
   SettleRequest,
   SettleResult,
-} from '../../core/queue/types.js';
+} from '../../core/queue-types.js';
 import { NotHere, type ChannelStats, type Partition } from '../partitions/partition.js';
 import { readAppended, readEvents, readOutcomes, readPeeked, readSettled } from './answer-codec.js';
 import { Attachment, type AnswerReader, type AttachParts } from './attachment.js';

@@ -1,7 +1,7 @@
 import { deferred, type Deferred } from '../../base/deferred.js';
 import { BrokerError } from '../../core/errors.js';
-import type { LogEvent, LogSubscription, SubscribeRequest } from '../../core/log/types.js';
-import type { Consumer, ConsumeRequest, Delivery, ReceiveRequest } from '../../core/queue/types.js';
+import type { LogEvent, LogSubscription, SubscribeRequest } from '../../core/log-types.js';
+import type { Consumer, ConsumeRequest, Delivery, ReceiveRequest } from '../../core/queue-types.js';
 import { NotHere } from '../partitions/partition.js';
 import { readDeliveries, readEvents, type RemoteDelivery } from './answer-codec.js';
 import type { Attachment, ConsumerEar } from './attachment.js';

@@ -7,7 +7,7 @@ import type {
   SendOptions,
   Settlement,
   SettleRequest,
-} from '../../core/queue/types.js';
+} from '../../core/queue-types.js';
 import { PARTITION_LIMITS } from './limits.js';
 import { readMessages, writeMessages } from './outgoing-codec.js';
 import type { NamesIn, NamesOut } from './values.js';

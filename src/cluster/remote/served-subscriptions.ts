@@ -1,5 +1,5 @@
 import { BrokerError } from '../../core/errors.js';
-import type { LogEvent, LogSubscription, SubscribeRequest } from '../../core/log/types.js';
+import type { LogEvent, LogSubscription, SubscribeRequest } from '../../core/log-types.js';
 import { NotHere, type Partition } from '../partitions/partition.js';
 import { PARTITION_LIMITS } from './limits.js';
 

@@ -1,18 +1,18 @@
 import type { IdSource } from '../../base/ids.js';
 import { BrokerError } from '../../core/errors.js';
-import type { PartitionState } from '../../core/partition/checkpoint.js';
+import type { PartitionState } from '../../core/recovery/checkpoint.js';
 import {
   exportStates,
   importStates,
   type PortableFigures,
   type PortableItem,
-} from '../../core/partition/portable.js';
-import { putEntry } from '../../core/partition/state-copy.js';
-import { emptyState, recoveredState, type StoppedParts } from '../../core/partition/stopped-state.js';
-import { HOME } from '../../core/ports/neighbours.js';
+} from '../../core/recovery/portable.js';
+import { putEntry } from '../../core/recovery/state-copy.js';
+import { emptyState, recoveredState, type StoppedParts } from '../../core/recovery/stopped-state.js';
+import { HOME } from '../../core/ports/peer-partitions.js';
 import type { RegistryView } from '../../core/registry/types.js';
 import { FIRST_CHANNEL_ID } from '../catalog/records.js';
-import { catalogOf, deliverLetters, hasLetters, type PrepareForLetters } from './letters.js';
+import { catalogOf, deliverLetters, hasLetters, type PrepareForLetters } from './outbox-messages.js';
 import { followCatalog, merge } from './merge.js';
 import { spread, type SiteOf } from './spread.js';
 import { openAll, type StoppedCluster } from './stopped-cluster.js';

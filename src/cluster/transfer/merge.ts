@@ -1,8 +1,8 @@
 import { isInternal, type ChannelName } from '../../core/channel-name.js';
-import type { PartitionState } from '../../core/partition/checkpoint.js';
-import { copyFamily, copyLog, copyNames, countOn, familiesOf } from '../../core/partition/state-copy.js';
-import { HOME } from '../../core/ports/neighbours.js';
-import { DEFAULT_QUEUE_SETTINGS } from '../../core/queue/types.js';
+import type { PartitionState } from '../../core/recovery/checkpoint.js';
+import { copyFamily, copyLog, copyNames, countOn, familiesOf } from '../../core/recovery/state-copy.js';
+import { HOME } from '../../core/ports/peer-partitions.js';
+import { DEFAULT_QUEUE_SETTINGS } from '../../core/queue-types.js';
 import type { RegistryView } from '../../core/registry/types.js';
 import {
   FIRST_CHANNEL_ID,

@@ -2,7 +2,7 @@ import type { IdSource } from '../../base/ids.js';
 import type { ChannelName } from '../../core/channel-name.js';
 import { EventLog } from '../../core/log/event-log.js';
 import { listedSlots } from '../../core/log/held-copies.js';
-import type { PartitionState } from '../../core/partition/checkpoint.js';
+import type { PartitionState } from '../../core/recovery/checkpoint.js';
 import {
   copyFamily,
   copyLog,
@@ -10,11 +10,11 @@ import {
   countOn,
   familiesOf,
   putEntry,
-} from '../../core/partition/state-copy.js';
+} from '../../core/recovery/state-copy.js';
 import type { Position } from '../../core/ports/journal.js';
-import { HOME } from '../../core/ports/neighbours.js';
+import { HOME } from '../../core/ports/peer-partitions.js';
 import type { Site } from '../../core/ports/placement.js';
-import type { Family } from '../../core/queue/family.js';
+import type { Family } from '../../core/queue/state/grouped-queue.js';
 import { RECORD_KINDS, type ChannelKind, type ChannelRecord, type MadeRecord } from '../catalog/records.js';
 
 /** The `at` with which a channel would be made in a cluster. */

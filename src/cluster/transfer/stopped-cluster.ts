@@ -1,6 +1,6 @@
 import type { Clock } from '../../base/clock.js';
 import type { Log } from '../../base/log.js';
-import type { StoppedParts } from '../../core/partition/stopped-state.js';
+import type { StoppedParts } from '../../core/recovery/stopped-state.js';
 import type { Journal } from '../../core/ports/journal.js';
 
 /** The journals of a cluster that no node serves. */

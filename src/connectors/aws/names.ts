@@ -1,6 +1,6 @@
 import { channelName } from '../../core/channel-name.js';
 import type { ChannelName } from '../../core/channel-name.js';
-import { TAKEN_SUFFIX } from '../../core/sub-channel-names.js';
+import { TAKEN_SUFFIX } from '../../core/group-names.js';
 import { percentDecode, percentEncode } from '../../base/percent.js';
 import type { AwsConfig } from './config.js';
 

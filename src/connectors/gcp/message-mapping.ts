@@ -1,7 +1,7 @@
 import { ProtobufWriter } from '../../base/protobuf/writer.js';
 import type { ChannelName } from '../../core/channel-name.js';
 import type { NeutralView, OutgoingMessage, StoredMessage } from '../../core/message.js';
-import type { Delivery } from '../../core/queue/types.js';
+import type { Delivery } from '../../core/queue-types.js';
 import { orderingKeyOfChannel } from './resource-names.js';
 import {
   decodeMessageFields,

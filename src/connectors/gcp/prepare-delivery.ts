@@ -1,4 +1,4 @@
-import type { Delivery, Settlement } from '../../core/queue/types.js';
+import type { Delivery, Settlement } from '../../core/queue-types.js';
 import type { DeliveryVerdict, HandedMessage } from './extensions.js';
 import { deliveredFields } from './message-mapping.js';
 import type { SubscriptionInfo } from './registry/records.js';

@@ -1,6 +1,6 @@
 import type { Broker } from '../../core/broker-api.js';
 import type { ChannelName } from '../../core/channel-name.js';
-import type { FanOutTarget } from '../../core/log/types.js';
+import type { FanOutTarget } from '../../core/log-types.js';
 import type { StoredData } from '../kit/descriptor.js';
 import { GCP_PROTOCOL, translateOrigin } from './message-mapping.js';
 import { routeOf } from './registry/catalog.js';

@@ -1,5 +1,5 @@
 import type { ChannelName } from '../../core/channel-name.js';
-import type { LogEvent, StartPosition } from '../../core/log/types.js';
+import type { LogEvent, StartPosition } from '../../core/log-types.js';
 import type { OutgoingMessage } from '../../core/message.js';
 import { nanoseconds } from './queue-message-mapping.js';
 import { EventsStoreType, type Event, type EventReceive, type Subscribe } from './wire/messages.js';

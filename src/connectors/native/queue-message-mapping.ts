@@ -2,7 +2,7 @@ import type { ProtobufWriter } from '../../base/protobuf/writer.js';
 import type { ChannelName } from '../../core/channel-name.js';
 import { MessageView, MINTED_ID_CHARS } from '../../core/message-codec.js';
 import type { MessagePolicy, OutgoingMessage, StoredMessage, Tags } from '../../core/message.js';
-import type { Delivery, PeekedMessage, SendOutcome } from '../../core/queue/types.js';
+import type { Delivery, PeekedMessage, SendOutcome } from '../../core/queue-types.js';
 import { nativeText } from './errors.js';
 import { NATIVE_LIMITS } from './limits.js';
 import { DeliveredQueueMessage } from './wire/delivered-queue-message.js';

@@ -6,7 +6,7 @@ import { openBroker, type OpenBroker } from '../broker.js';
 import type { ChannelName } from '../channel-name.js';
 import type { BrokerError } from '../errors.js';
 import { NO_TAGS } from '../message.js';
-import type { DeadLetterSettings } from '../queue/types.js';
+import type { DeadLetterSettings } from '../queue-types.js';
 import { OpenGate, PolicyGate, type Client } from './gatekeeper.js';
 import { AccessPolicy, compilePattern, type AccessRule } from './policy.js';
 import { AccessDenied, ACCESSES, RESOURCE_KINDS } from './resource.js';

@@ -1,6 +1,6 @@
 import type { Broker } from '../broker-api.js';
-import type { LogSubscription, SubscribeRequest } from '../log/types.js';
-import type { Consumer, ConsumeRequest, Delivery, ReceiveRequest } from '../queue/types.js';
+import type { LogSubscription, SubscribeRequest } from '../log-types.js';
+import type { Consumer, ConsumeRequest, Delivery, ReceiveRequest } from '../queue-types.js';
 import type { GatedClient, PolicyGate } from './gatekeeper.js';
 import type { AccessDenied } from './resource.js';
 

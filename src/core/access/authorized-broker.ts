@@ -9,7 +9,7 @@ import type {
   LogStats,
   LogSubscription,
   SubscribeRequest,
-} from '../log/types.js';
+} from '../log-types.js';
 import type { OutgoingMessage } from '../message.js';
 import type {
   Consumer,
@@ -27,7 +27,7 @@ import type {
   SettleRequest,
   SettleResult,
   Shortage,
-} from '../queue/types.js';
+} from '../queue-types.js';
 import type { Change, RegistryView } from '../registry/types.js';
 import { AllowedWaits } from './allowed-waits.js';
 import { AuthorizedLive } from './authorized-live.js';

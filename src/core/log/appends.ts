@@ -3,15 +3,15 @@ import type { CoreContext } from '../core-context.js';
 import { BrokerError } from '../errors.js';
 import type { OutgoingMessage } from '../message.js';
 import { encodeMessage, mintedId } from '../message-codec.js';
-import type { PendingOperation } from '../partition/pipeline.js';
-import { RecordType, writeSequences } from '../partition/records.js';
-import type { EventsAlong } from '../queue/along.js';
-import type { Queue } from '../queue/family.js';
-import type { PartedEvents } from '../queue/post.js';
+import type { PendingOperation } from '../records/pipeline.js';
+import { RecordType, writeSequences } from '../records/records.js';
+import type { EventsAlong } from '../queue/enqueue/along.js';
+import type { Queue } from '../queue/state/grouped-queue.js';
+import type { PartedEvents } from '../queue/enqueue/outbox-port.js';
 import type { QueueService } from '../queue/queue-service.js';
 import type { EventLog } from './event-log.js';
 import { FanOut, type Copies } from './fan-out.js';
-import type { AppendResult } from './types.js';
+import type { AppendResult } from '../log-types.js';
 
 /** Estimated bytes that an entry needs for each event and each copy, besides the content. */
 const EVENT_BYTES = 64;

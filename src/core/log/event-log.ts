@@ -1,7 +1,7 @@
 import type { ChannelName } from '../channel-name.js';
 import { EventIndex } from './event-index.js';
 import type { Subscription } from './subscription.js';
-import type { FanOutTarget, LogSettings } from './types.js';
+import type { FanOutTarget, LogSettings } from '../log-types.js';
 
 /** A replayable log: its index, its durable positions and its readers. */
 export class EventLog {

@@ -2,13 +2,13 @@ import type { ChannelName } from '../channel-name.js';
 import type { CoreContext } from '../core-context.js';
 import type { OutgoingMessage } from '../message.js';
 import { MessageView } from '../message-codec.js';
-import { RecordType, writeArrival, type Arrival } from '../partition/records.js';
-import { blankArrival, fillArrival, setExtras } from '../queue/arrival.js';
-import type { Queue } from '../queue/family.js';
-import type { Address, Post } from '../queue/post.js';
+import { RecordType, writeArrival, type Arrival } from '../records/records.js';
+import { blankArrival, fillArrival, setExtras } from '../queue/enqueue/enqueue-record.js';
+import type { Queue } from '../queue/state/grouped-queue.js';
+import type { Address, Post } from '../queue/enqueue/outbox-port.js';
 import type { QueueService } from '../queue/queue-service.js';
 import type { Run } from './appends.js';
-import type { FanOutTarget } from './types.js';
+import type { FanOutTarget } from '../log-types.js';
 
 /** The fan-out copies of one append, as parallel arrays of slots and their queues. */
 export interface Copies {

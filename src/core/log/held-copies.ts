@@ -1,7 +1,7 @@
 import type { CoreContext } from '../core-context.js';
-import type { Family } from '../queue/family.js';
-import { State } from '../queue/message-table.js';
-import type { SlotList } from '../queue/slot-list.js';
+import type { Family } from '../queue/state/grouped-queue.js';
+import { State } from '../queue/state/message-table.js';
+import type { SlotList } from '../queue/state/slot-list.js';
 import type { EventIndex } from './event-index.js';
 import type { EventLog } from './event-log.js';
 

@@ -5,13 +5,14 @@ import { NOT_HELD_RETRY_MS, type CoreContext } from '../core-context.js';
 import { BrokerError } from '../errors.js';
 import type { OutgoingMessage } from '../message.js';
 import { MessageView, mintIdOf } from '../message-codec.js';
-import { readOrDamage, setAsideEvent } from '../partition/damaged-bodies.js';
-import { EntryWriter } from '../partition/entry-writer.js';
-import { ChannelKind, RecordType, writeOpenChannel } from '../partition/records.js';
+import { readOrDamage } from '../queue/state/damaged-bodies.js';
+import { EntryWriter } from '../records/entry-writer.js';
+import { ChannelKind, RecordType, writeOpenChannel } from '../records/records.js';
 import { DamagedBytes } from '../ports/journal.js';
-import type { EventsAlong } from '../queue/along.js';
+import type { EventsAlong } from '../queue/enqueue/along.js';
 import type { QueueService } from '../queue/queue-service.js';
 import { Appends } from './appends.js';
+import { setAsideEvent } from './damaged-events.js';
 import { EventLog } from './event-log.js';
 import { Rewinds } from './rewinds.js';
 import { Subscription, type SubscriptionHost } from './subscription.js';
@@ -25,8 +26,8 @@ import type {
   LogSubscription,
   StartPosition,
   SubscribeRequest,
-} from './types.js';
-import { DEFAULT_LOG_SETTINGS, INHERITED_LOG_SETTINGS } from './types.js';
+} from '../log-types.js';
+import { DEFAULT_LOG_SETTINGS, INHERITED_LOG_SETTINGS } from '../log-types.js';
 
 const OPENING_ARENA_BYTES = 16 * 1024;
 

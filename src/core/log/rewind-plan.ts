@@ -1,10 +1,10 @@
 import type { CoreContext } from '../core-context.js';
-import type { Family } from '../queue/family.js';
-import { State } from '../queue/message-table.js';
+import type { Family } from '../queue/state/grouped-queue.js';
+import { State } from '../queue/state/message-table.js';
 import type { EventLog } from './event-log.js';
 import { listedSlots } from './held-copies.js';
 import { sorted, type Sliced } from './slices.js';
-import type { RewindRequest } from './types.js';
+import type { RewindRequest } from '../log-types.js';
 
 /** The queue, log and sequence ranges of one rewind. */
 export interface RewindScope {

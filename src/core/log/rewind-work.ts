@@ -2,16 +2,16 @@ import { nextTurn } from '../../base/turn.js';
 import type { ChannelName } from '../channel-name.js';
 import type { CoreContext } from '../core-context.js';
 import { BrokerError } from '../errors.js';
-import { RecordType, writeArrival, writeGiveBack, writeSequences } from '../partition/records.js';
-import { blankArrival, setExtras, type MutableArrival } from '../queue/arrival.js';
-import type { Family, Queue } from '../queue/family.js';
-import { State, type Stored } from '../queue/message-table.js';
+import { RecordType, writeArrival, writeGiveBack, writeSequences, type Stored } from '../records/records.js';
+import { blankArrival, setExtras, type MutableArrival } from '../queue/enqueue/enqueue-record.js';
+import type { Family, Queue } from '../queue/state/grouped-queue.js';
+import { State } from '../queue/state/message-table.js';
 import type { QueueService } from '../queue/queue-service.js';
 import type { EventLog } from './event-log.js';
 import { eachOld, isOld, planOf, type Plan, type RewindScope } from './rewind-plan.js';
 import { inSlices, type Sliced } from './slices.js';
 import { StagedCopies } from './staged-copies.js';
-import type { LogEvent, RewindResult } from './types.js';
+import type { LogEvent, RewindResult } from '../log-types.js';
 
 /** Most events and body bytes in one read. */
 const READ_EVENTS = 1000;

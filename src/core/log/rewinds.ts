@@ -1,13 +1,13 @@
 import type { ChannelName } from '../channel-name.js';
 import type { CoreContext } from '../core-context.js';
 import { BrokerError } from '../errors.js';
-import { refuseWhenFarBehind } from '../partition/backlog.js';
-import type { Family } from '../queue/family.js';
+import { refuseWhenFarBehind } from '../queue/state/backlog.js';
+import type { Family } from '../queue/state/grouped-queue.js';
 import type { QueueService } from '../queue/queue-service.js';
 import type { EventLog } from './event-log.js';
 import { contentOf, HeldCopies } from './held-copies.js';
 import { RewindWork, untilAllIsSettled, type RewindHost } from './rewind-work.js';
-import type { CopiesLeft, RewindRequest, RewindResult } from './types.js';
+import type { CopiesLeft, RewindRequest, RewindResult } from '../log-types.js';
 
 /**
  * Rewinds queues to events of a log. The new content is written as references to the events' bytes, in log

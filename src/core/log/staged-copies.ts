@@ -1,5 +1,5 @@
 import type { CoreContext } from '../core-context.js';
-import type { Queue } from '../queue/family.js';
+import type { Queue } from '../queue/state/grouped-queue.js';
 import type { Sliced } from './slices.js';
 
 interface StagedCopy {

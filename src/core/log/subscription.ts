@@ -1,6 +1,6 @@
 import { BrokerError } from '../errors.js';
 import type { EventLog } from './event-log.js';
-import type { LogEvent, LogSubscription } from './types.js';
+import type { LogEvent, LogSubscription } from '../log-types.js';
 
 /** What a subscription needs of the service. */
 export interface SubscriptionHost {

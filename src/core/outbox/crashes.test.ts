@@ -8,7 +8,7 @@ import {
   WORKING,
 } from '../../../test/support/neighbouring-brokers.js';
 import { BrokerError } from '../errors.js';
-import { RecordType } from '../partition/records.js';
+import { RecordType } from '../records/records.js';
 import { ENTRY_HEADER_BYTES } from '../ports/journal.js';
 import { LONGEST_PAUSE_MS } from './outbox.js';
 

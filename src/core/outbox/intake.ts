@@ -1,10 +1,10 @@
 import { INTERNAL_PREFIX, type ChannelName } from '../channel-name.js';
 import { BrokerError } from '../errors.js';
-import { RecordType } from '../partition/records.js';
-import { HOME, type Neighbours } from '../ports/neighbours.js';
-import { notOwner } from '../ports/tenure.js';
+import { RecordType } from '../records/records.js';
+import { HOME, type Neighbours } from '../ports/peer-partitions.js';
+import { notOwner } from '../ports/leadership.js';
 import { IntakeEntry, type Incoming, type IntakeParts } from './intake-entry.js';
-import { decodeBatch, unsealed, type Batch, type Envelope } from './letters.js';
+import { decodeBatch, unsealed, type Batch, type Envelope } from './outbox-messages.js';
 import type { Outboxes } from './outboxes.js';
 
 /** A log without events. Its cursors hold each source partition's high-water mark: the last number stored. */

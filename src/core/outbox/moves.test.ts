@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { CUT, message, named, Partitions, WORKING } from '../../../test/support/neighbouring-brokers.js';
-import { DEFAULT_QUEUE_SETTINGS, type DeadLetterTarget, type QueueSettings } from '../queue/types.js';
+import { DEFAULT_QUEUE_SETTINGS, type DeadLetterTarget, type QueueSettings } from '../queue-types.js';
 
 const GROUPS = { subChannelMarks: ['.g.'] };
 const REJECT = { settlement: { kind: 'reject' }, durable: true } as const;

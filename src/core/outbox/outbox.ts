@@ -1,10 +1,10 @@
 import type { CoreContext } from '../core-context.js';
-import type { Neighbours } from '../ports/neighbours.js';
-import { notOwner } from '../ports/tenure.js';
-import { Bodies } from '../queue/bodies.js';
-import { Effects } from '../queue/effects.js';
-import type { Queue } from '../queue/family.js';
-import { encodeBatch, type Letter } from './letters.js';
+import type { Neighbours } from '../ports/peer-partitions.js';
+import { notOwner } from '../ports/leadership.js';
+import { Bodies } from '../queue/state/bodies.js';
+import { Effects } from '../queue/state/effects.js';
+import type { Queue } from '../queue/state/grouped-queue.js';
+import { encodeBatch, type Letter } from './outbox-messages.js';
 
 /** Limits per batch: messages, and bytes of contents and envelopes. A single message always fits. */
 export const BATCH_LETTERS_MAX = 1000;

@@ -1,10 +1,10 @@
 import { INTERNAL_PREFIX, type ChannelName } from '../channel-name.js';
 import type { CoreContext } from '../core-context.js';
-import type { Arrival } from '../partition/records.js';
-import type { Neighbours } from '../ports/neighbours.js';
-import { blankArrival } from '../queue/arrival.js';
-import type { Channels } from '../queue/channels.js';
-import type { Queue } from '../queue/family.js';
+import type { Arrival } from '../records/records.js';
+import type { Neighbours } from '../ports/peer-partitions.js';
+import { blankArrival } from '../queue/enqueue/enqueue-record.js';
+import type { Channels } from '../queue/state/channels.js';
+import type { Queue } from '../queue/state/grouped-queue.js';
 import { Outbox } from './outbox.js';
 
 /** An outbox is a queue named with this prefix and the number of its target partition. */

@@ -1,11 +1,11 @@
 import type { ChannelName } from '../channel-name.js';
 import type { OutgoingMessage } from '../message.js';
 import { mintedId } from '../message-codec.js';
-import type { Arrival } from '../partition/records.js';
-import { endOfLife } from '../queue/bounds.js';
-import type { Address, Post, Posted } from '../queue/post.js';
-import { Acceptance } from '../queue/send-operation.js';
-import type { QueueSettings } from '../queue/types.js';
+import type { Arrival } from '../records/records.js';
+import { endOfLife } from '../queue/state/bounds.js';
+import type { Address, Post, Posted } from '../queue/enqueue/outbox-port.js';
+import { Acceptance } from '../queue/enqueue/send-operation.js';
+import type { QueueSettings } from '../queue-types.js';
 
 /** A sent message that goes through an outbox. Its sequence stays 0, and its times are its target queue's. */
 export class PostedMessage extends Acceptance implements Posted {

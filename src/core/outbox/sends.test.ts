@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import { CUT, message, named, Partitions, WORKING } from '../../../test/support/neighbouring-brokers.js';
 import { channelNameFault } from '../channel-name.js';
-import type { SendResult } from '../queue/types.js';
-import { decodeBatch } from './letters.js';
+import type { SendResult } from '../queue-types.js';
+import { decodeBatch } from './outbox-messages.js';
 import { BATCH_BYTES_MAX, BATCH_LETTERS_MAX } from './outbox.js';
 import { DELIVERY_WAIT_MS } from './outboxes.js';
 

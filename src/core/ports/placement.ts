@@ -5,53 +5,57 @@ import type { ChannelName } from '../channel-name.js';
  * it may be an alias or a message group. A channel that does not exist selects the controller.
  */
 export type RoutingTarget = 'home' | { readonly queue: ChannelName } | { readonly log: ChannelName };
-export type Site = RoutingTarget;
 
-/** Chunks both ways between two nodes, each direction with credit of its own. */
+/** A two-way stream of chunks between two nodes, with credit-based flow control in each direction. */
 export interface NodeStream {
-  /** Resolves when the peer has credit for it. A chunk keeps its borders, and is at most 16 MiB. */
+  /** Resolves when the peer has credit for the chunk. Boundaries are kept, and a chunk is at most 16 MiB. */
   write(chunk: Uint8Array): Promise<void>;
-  /** Undefined: the peer has ended. Rejects when the stream broke. */
+  /** Resolves to undefined when the peer has ended the stream. Rejects if the stream broke. */
   read(): Promise<Uint8Array | undefined>;
   end(): void;
-  /** Ends both directions at once: the peer's `read` and `write` reject. What was written and is under way may be lost. */
+  /** Ends both directions at once, so the peer's `read` and `write` reject. Chunks in transit may be lost. */
   abort(): void;
 }
 
-/** What a connector does for its like on other nodes. Called while the site that the caller named is here. */
-export interface SiteHandlers {
-  /** `signal` fires when the caller gave up or is gone. A BrokerError reaches the caller with its kind and text. */
+/** Serves requests from the same connector on other nodes, while this node serves their routing target. */
+export interface TargetHandlers {
+  /** `signal` fires when the caller cancels or is gone. A BrokerError reaches it with its kind and text. */
   call?(body: Uint8Array, signal: AbortSignal): Promise<Uint8Array>;
-  /** Resolves when it is done with the stream. */
+  /** Resolves when the handler has finished with the stream. */
   stream?(stream: NodeStream): Promise<void>;
 }
 
 /**
- * Where things are, for a connector that runs on every node. The broker reaches every channel from every node; this is for what a
- * connector keeps in memory beside a channel, and for the broker's reads that only the owner can answer.
+ * Locates partition leaders for a connector that runs on every node. The broker reaches every channel from
+ * any node, so this is only for a connector's in-memory state about a channel, and for leader-only reads.
  */
 export interface Placement {
-  /** Whether this node serves the site now. While it does, all of `Broker` works on it as on one machine. */
-  isHere(site: Site): boolean;
+  /** Whether this node serves the target now. While it does, all of `Broker` works as on a single node. */
+  isHere(site: RoutingTarget): boolean;
   /**
-   * Whether this node is the site's owner, also for the moments in which it cannot serve it. What is kept in memory for a site is
-   * dropped when this turns false.
+   * Whether this node leads the target's partition, even if it briefly cannot serve it. In-memory state for a
+   * target is dropped when this becomes false.
    */
-  owns(site: Site): boolean;
-  /** Called after `isHere` or `owns` may have changed for any site. Returns the un-watch. */
+  owns(site: RoutingTarget): boolean;
+  /** Calls `seen` whenever `isHere` or `owns` may have changed. Returns a function that stops watching. */
   watch(seen: () => void): () => void;
   /**
-   * Undefined, mostly: registry, aliases and names on this node hold every change that was confirmed anywhere. Else resolves when they
-   * do again, or rejects with `unavailable`. To be asked before a request is answered from them.
+   * Call this before answering from this node's registry, aliases or names. Returns undefined if they include
+   * every confirmed change, as is usual. Otherwise resolves when they do, or rejects with `unavailable`.
    */
   current(): Promise<void> | undefined;
-  /** Returns how to stop serving. */
-  serve(service: string, handlers: SiteHandlers): () => void;
+  /** Registers the handlers of a service. Returns a function that removes them. */
+  serve(service: string, handlers: TargetHandlers): () => void;
   /**
-   * Has the node that serves the site answer; `here` when that is this one. Waits a few seconds for an owner, then rejects with
-   * `unavailable`. So it does when the way broke: then the call may have been made.
+   * Calls the node that serves the target, or returns `here` if that is this node. Rejects with `unavailable`
+   * after a few seconds without a leader, or if the connection breaks, in which case the call may have run.
    */
-  call(service: string, site: Site, body: Uint8Array, signal?: AbortSignal): Promise<Uint8Array | 'here'>;
-  /** The same for a stream. It stays open when the site moves on: its server has to end it. */
-  open(service: string, site: Site): Promise<NodeStream | 'here'>;
+  call(
+    service: string,
+    site: RoutingTarget,
+    body: Uint8Array,
+    signal?: AbortSignal,
+  ): Promise<Uint8Array | 'here'>;
+  /** Like `call`, for a stream. It stays open when the target moves, so the serving node must end it. */
+  open(service: string, site: RoutingTarget): Promise<NodeStream | 'here'>;
 }

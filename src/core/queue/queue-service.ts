@@ -3,34 +3,34 @@ import { isInternal, type ChannelName } from '../channel-name.js';
 import type { CoreContext } from '../core-context.js';
 import { BrokerError } from '../errors.js';
 import type { OutgoingMessage } from '../message.js';
-import { isFarBehind, refuseWhenFarBehind } from '../partition/backlog.js';
-import { PurgeBits } from '../partition/records.js';
-import { readOrDamage, setAsideWaiting } from '../partition/damaged-bodies.js';
+import { isFarBehind, refuseWhenFarBehind } from './state/backlog.js';
+import { PurgeBits } from '../records/records.js';
+import { readOrDamage, setAsideWaiting } from './state/damaged-bodies.js';
 import { DamagedBytes } from '../ports/journal.js';
-import { notOwner } from '../ports/tenure.js';
-import { Admission } from './admission.js';
-import type { AppendAlong } from './along.js';
-import { Arrivals } from './arrivals.js';
-import { Bodies } from './bodies.js';
-import type { ChannelIds } from './channels.js';
-import { Channels } from './channels.js';
-import { DeadLetters } from './dead-letters.js';
-import { MessageOut } from './delivery.js';
-import { Effects } from './effects.js';
-import type { Family, Queue } from './family.js';
-import { HandOut } from './hand-out.js';
-import { LapsedLeases } from './lapsed-leases.js';
-import type { LetterLogs } from './letter-routes.js';
-import { LettersUnderWay } from './letters-under-way.js';
-import type { MessageTable } from './message-table.js';
-import { State } from './message-table.js';
-import { Mover } from './mover.js';
-import { applyPurge } from './purge.js';
-import { Returns } from './returns.js';
-import { Settlements } from './settlements.js';
-import type { SlotList } from './slot-list.js';
-import { Sweeper } from './sweeper.js';
-import { UnansweredSettlements } from './unanswered-settlements.js';
+import { notOwner } from '../ports/leadership.js';
+import { Admission } from './enqueue/admission.js';
+import type { AppendAlong } from './enqueue/along.js';
+import { Arrivals } from './enqueue/enqueuer.js';
+import { Bodies } from './state/bodies.js';
+import type { ChannelIds } from './state/channels.js';
+import { Channels } from './state/channels.js';
+import { DeadLetters } from './dead-letter/dead-letters.js';
+import { MessageOut } from './dispatch/delivery.js';
+import { Effects } from './state/effects.js';
+import type { Family, Queue } from './state/grouped-queue.js';
+import { HandOut } from './dispatch/dispatcher.js';
+import { LapsedLeases } from './settle/lapsed-leases.js';
+import type { LetterLogs } from './dead-letter/dead-letter-routes.js';
+import { LettersUnderWay } from './dead-letter/pending-dead-letters.js';
+import type { MessageTable } from './state/message-table.js';
+import { State } from './state/message-table.js';
+import { Mover } from './dead-letter/mover.js';
+import { applyPurge } from './settle/purge.js';
+import { Returns } from './settle/returns.js';
+import { Settlements } from './settle/settlements.js';
+import type { SlotList } from './state/slot-list.js';
+import { Sweeper } from './settle/sweeper.js';
+import { UnansweredSettlements } from './settle/unanswered-settlements.js';
 import type {
   Consumer,
   ConsumeRequest,
@@ -46,7 +46,7 @@ import type {
   SendOutcome,
   SettleRequest,
   SettleResult,
-} from './types.js';
+} from '../queue-types.js';
 
 /** Up to this many members, scanning them is faster than defining a lazy getter. */
 const EAGER_MEMBERS_MAX = 32;

@@ -1,4 +1,4 @@
-import { notOwner, type Tenure } from '../ports/tenure.js';
+import { notOwner, type Tenure } from '../ports/leadership.js';
 import type { RegistryEntry, RegistryIndex, RegistryView } from './types.js';
 
 /** A leader's registry. Reads fail while leadership is in doubt, since another node may have changed it. */

@@ -1,5 +1,5 @@
 import type { ChannelName } from '../channel-name.js';
-import type { Channels } from '../queue/channels.js';
+import type { Channels } from '../queue/state/channels.js';
 import type { Change } from './types.js';
 
 /**

@@ -1,7 +1,7 @@
 import type { ChannelName } from '../channel-name.js';
-import type { LogSettings } from '../log/types.js';
+import type { LogSettings } from '../log-types.js';
 import type { Site } from '../ports/placement.js';
-import type { QueueSettings } from '../queue/types.js';
+import type { QueueSettings } from '../queue-types.js';
 
 /** A connector's resource, such as a queue, topic or exchange: versioned JSON under a kind and a key. */
 export interface RegistryEntry<T = unknown> {

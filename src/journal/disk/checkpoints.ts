@@ -2,8 +2,8 @@ import { join } from 'node:path';
 import { crc32 } from 'node:zlib';
 import type { Log } from '../../base/log.js';
 import type { Checkpoint, Position } from '../../core/ports/journal.js';
-import type { FileLayer } from './file-layer.js';
-import { readWhole, STEP_BYTES, withFile, writeWhole } from './files.js';
+import type { FileLayer } from './files/file-layer.js';
+import { readWhole, STEP_BYTES, withFile, writeWhole } from './files/files.js';
 import { checkpointName, parseCheckpointName } from './layout.js';
 
 /**

@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import { BrokerError } from '../../core/errors.js';
-import type { FileLayer } from './file-layer.js';
-import { readWhole, writeWhole } from './files.js';
+import type { FileLayer } from './files/file-layer.js';
+import { readWhole, writeWhole } from './files/files.js';
 import { FORMAT_FILE } from './layout.js';
 
 /** The newest format this program writes, and the oldest it can upgrade. */

@@ -4,9 +4,9 @@ import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { FailingFiles } from '../../../test/support/failing-files.js';
 import { entryOf, RecordingLog, TestStore } from '../../../test/support/disk-store.js';
 import type { OpenStore } from '../../../test/support/disk-store.js';
-import { EntryWriter } from '../../core/partition/entry-writer.js';
+import { EntryWriter } from '../../core/records/entry-writer.js';
 import { ENTRY_HEADER_BYTES } from '../../core/ports/journal.js';
-import { nodeFiles } from './node-files.js';
+import { nodeFiles } from './files/node-files.js';
 
 let files: FailingFiles;
 let log: RecordingLog;

@@ -12,18 +12,18 @@ import type {
 import { checkEntry } from '../../core/ports/journal.js';
 import { Arenas } from '../recent/arenas.js';
 import { Checkpoints } from './checkpoints.js';
-import type { DirectoryLock, FileLayer } from './file-layer.js';
-import { Reader } from './reader.js';
+import type { DirectoryLock, FileLayer } from './files/file-layer.js';
+import { Reader } from './read/reader.js';
 import { RecentBytes } from '../recent/recent-bytes.js';
-import { damageError, scanLog, settleLog } from './recovery.js';
-import { RECOVERY_RESERVE_BYTES_MAX, RecoveryReserve } from './recovery-reserve.js';
-import { isFull, keepReserve } from './reserve.js';
-import type { FoundSegment } from './scan.js';
+import { damageError, scanLog, settleLog } from './recovery/recovery.js';
+import { RECOVERY_RESERVE_BYTES_MAX, RecoveryReserve } from './write/recovery-reserve.js';
+import { isFull, keepReserve } from './write/reserve.js';
+import type { FoundSegment } from './recovery/scan.js';
 import { SegmentStore } from './segments.js';
 import type { Segment } from './segments.js';
-import { SpaceWatch } from './space.js';
-import { VerifiedReads } from './verified-reads.js';
-import { Writer } from './writer.js';
+import { SpaceWatch } from './write/space.js';
+import { VerifiedReads } from './read/verified-reads.js';
+import { Writer } from './write/writer.js';
 
 /** Sends are refused while more than this many bytes wait to be written. */
 const PENDING_BYTES_MAX = 256 << 20;

@@ -2,7 +2,7 @@ import { join } from 'node:path';
 import type { Log } from '../../base/log.js';
 import { BrokerError } from '../../core/errors.js';
 import type { Position } from '../../core/ports/journal.js';
-import type { Done, FileLayer, StoreFile } from './file-layer.js';
+import type { Done, FileLayer, StoreFile } from './files/file-layer.js';
 import { parseSpareName, segmentName, spareName } from './layout.js';
 
 /** How many segment files are kept open for reading. */

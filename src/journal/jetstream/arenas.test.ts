@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { ManualClock } from '../../base/clock.js';
 import { silentLog } from '../../base/log.js';
-import { EntryWriter } from '../../core/partition/entry-writer.js';
+import { EntryWriter } from '../../core/records/entry-writer.js';
 import { ENTRY_HEADER_BYTES, type Journal } from '../../core/ports/journal.js';
 import { randomFrom } from '../../../test/support/random.js';
 import { SimulatedConnection, SimulatedStream } from '../../../test/support/simulated-stream.js';

@@ -4,7 +4,7 @@ import type { BodyBudget } from '../../base/body-budget.js';
 import { CHANNEL_NAME_BYTES_MAX } from '../../core/channel-name.js';
 import { channelName } from '../../core/channel-name.js';
 import { BrokerError } from '../../core/errors.js';
-import { HOME } from '../../core/ports/neighbours.js';
+import { HOME } from '../../core/ports/peer-partitions.js';
 import type { Site } from '../../core/ports/placement.js';
 import type { Clock } from '../../base/clock.js';
 import type { IdSource } from '../../base/ids.js';

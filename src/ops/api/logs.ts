@@ -3,7 +3,7 @@ import * as v from 'valibot';
 import type { Clock } from '../../base/clock.js';
 import { channelName } from '../../core/channel-name.js';
 import { BrokerError } from '../../core/errors.js';
-import type { LogEvent } from '../../core/log/types.js';
+import type { LogEvent } from '../../core/log-types.js';
 import type { ApiClients } from './clients.js';
 import { messageJson, newMessages, outgoing, prefixQuery, readBody, wholeInQuery } from './message-json.js';
 import { ANSWER_BYTES_MAX, MESSAGES_BYTES_MAX, WAIT_MS_MAX } from './limits.js';

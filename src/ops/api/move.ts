@@ -4,7 +4,7 @@ import type { Resource, TopicMessage } from '../../connectors/kit/resources.js';
 import type { Broker } from '../../core/broker-api.js';
 import type { ChannelName } from '../../core/channel-name.js';
 import { BrokerError } from '../../core/errors.js';
-import type { Delivery } from '../../core/queue/types.js';
+import type { Delivery } from '../../core/queue-types.js';
 import { ANSWER_BYTES_MAX } from './limits.js';
 import type { Sender } from './topics.js';
 

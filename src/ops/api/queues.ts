@@ -4,7 +4,7 @@ import { labelOf } from '../../connectors/kit/resource-manager.js';
 import { oneOf, structure, whole } from '../../connectors/kit/shapes/shapes.js';
 import { channelName, type ChannelName } from '../../core/channel-name.js';
 import { BrokerError } from '../../core/errors.js';
-import type { Delivery } from '../../core/queue/types.js';
+import type { Delivery } from '../../core/queue-types.js';
 import type { ApiClients } from './clients.js';
 import { deleteQueue } from './delete-queue.js';
 import { ANSWER_BYTES_MAX, MESSAGES_BYTES_MAX, WAIT_MS_MAX } from './limits.js';

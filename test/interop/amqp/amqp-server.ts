@@ -13,7 +13,7 @@ import type { TlsSource } from '../../../src/connectors/kit/tls-gate.js';
 import type { OpenBroker } from '../../../src/core/broker.js';
 import { openBroker } from '../../../src/core/broker.js';
 import type { CoreLimits } from '../../../src/core/core-context.js';
-import { UNCONTESTED, type Tenure } from '../../../src/core/ports/tenure.js';
+import { UNCONTESTED, type Tenure } from '../../../src/core/ports/leadership.js';
 import { MemoryJournal } from '../../../src/journal/memory/index.js';
 import type { MemoryFaults } from '../../../src/journal/memory/index.js';
 import { openAccess } from '../../support/access.js';

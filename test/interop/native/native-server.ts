@@ -1,6 +1,6 @@
 import * as v from 'valibot';
 import type { ClusterRoot } from '../../../src/app/cluster/root.js';
-import { channelPrefixes } from '../../../src/app/connectors.js';
+import { channelPrefixes } from '../../../src/app/serving/connectors.js';
 import { SystemClock, type Clock, type ManualClock } from '../../../src/base/clock.js';
 import { SystemIds } from '../../../src/base/ids.js';
 import { silentLog } from '../../../src/base/log.js';

@@ -36,7 +36,7 @@ const REPORTS: readonly Report[] = [
     'a torn end is cut off, and the rest is there',
     'nats-streaming 557, 752, 895; pixie 536',
     ['test/fault/damage.test.ts', 'starts with a torn end: the entry that was cut off is gone'],
-    ['src/journal/disk/repair.test.ts', 'reports a store that was cut off, and its torn tail'],
+    ['src/journal/disk/recovery/repair.test.ts', 'reports a store that was cut off, and its torn tail'],
   ],
   [
     'who waits and goes away leaves nothing behind',
@@ -108,7 +108,10 @@ const REPORTS: readonly Report[] = [
   [
     'leases that run out are noticed by themselves',
     'kumo 649',
-    ['src/core/queue/stalled-leases.test.ts', 'keeps its lease over a crash, and comes when that ends'],
+    [
+      'src/core/queue/settle/stalled-leases.test.ts',
+      'keeps its lease over a crash, and comes when that ends',
+    ],
     native('stream-queue-message', 'gives the message back and says so'),
   ],
   [

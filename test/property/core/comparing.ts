@@ -1,5 +1,5 @@
 import { expect } from 'vitest';
-import type { Delivery, LeaseToken } from '../../../src/core/queue/types.js';
+import type { Delivery, LeaseToken } from '../../../src/core/queue-types.js';
 import type { Inside, Seen } from '../../support/inside.js';
 import { textOf } from '../../support/inside.js';
 import type { QueueModel } from './queue-model.js';

@@ -5,7 +5,7 @@ import type { OpenBroker } from '../../../src/core/broker.js';
 import { openBroker } from '../../../src/core/broker.js';
 import type { ChannelName } from '../../../src/core/channel-name.js';
 import { BrokerError } from '../../../src/core/errors.js';
-import type { LogSettings, LogSubscription, StartPosition } from '../../../src/core/log/types.js';
+import type { LogSettings, LogSubscription, StartPosition } from '../../../src/core/log-types.js';
 import type { MemoryImage } from '../../../src/journal/memory/index.js';
 import { cursorsOf, forgetInside, inside, textOf } from '../../support/inside.js';
 import { WatchedJournal } from '../../support/watched-journal.js';

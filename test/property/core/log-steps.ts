@@ -1,5 +1,5 @@
 import fc from 'fast-check';
-import type { LogSettings, StartPosition } from '../../../src/core/log/types.js';
+import type { LogSettings, StartPosition } from '../../../src/core/log-types.js';
 
 export type LogName = 'one' | 'two';
 

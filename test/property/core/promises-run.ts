@@ -11,7 +11,7 @@ import type {
   HandOut,
   QueueSettings,
   Settlement,
-} from '../../../src/core/queue/types.js';
+} from '../../../src/core/queue-types.js';
 import type { MemoryImage } from '../../../src/journal/memory/index.js';
 import { forgetInside, inside, textOf, type Inside, type Seen } from '../../support/inside.js';
 import { WatchedJournal } from '../../support/watched-journal.js';

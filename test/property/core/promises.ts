@@ -1,6 +1,6 @@
 import { expect } from 'vitest';
 import type { ChannelName } from '../../../src/core/channel-name.js';
-import type { Delivery } from '../../../src/core/queue/types.js';
+import type { Delivery } from '../../../src/core/queue-types.js';
 import { textOf, type Seen } from '../../support/inside.js';
 
 /** What was said about a message, and so what has to hold. */

@@ -5,7 +5,7 @@ import { SCHEDULER_GRAIN_MS } from '../../../src/base/scheduler.js';
 import type { OpenBroker } from '../../../src/core/broker.js';
 import { openBroker } from '../../../src/core/broker.js';
 import type { ChannelName } from '../../../src/core/channel-name.js';
-import type { Consumer, LeaseToken } from '../../../src/core/queue/types.js';
+import type { Consumer, LeaseToken } from '../../../src/core/queue-types.js';
 import type { MemoryImage } from '../../../src/journal/memory/index.js';
 import type { Inside } from '../../support/inside.js';
 import { forgetInside, inside } from '../../support/inside.js';

@@ -1,7 +1,7 @@
 import { expect } from 'vitest';
 import type { ChannelName } from '../../../src/core/channel-name.js';
 import { BrokerError } from '../../../src/core/errors.js';
-import type { Consumer, LeaseToken } from '../../../src/core/queue/types.js';
+import type { Consumer, LeaseToken } from '../../../src/core/queue-types.js';
 import type { ModelMessage, ModelSend } from './queue-model.js';
 import { baseOf, isSub } from './queue-model.js';
 import { textOf } from '../../support/inside.js';

@@ -1,5 +1,5 @@
 import fc from 'fast-check';
-import type { QueueSettings } from '../../../src/core/queue/types.js';
+import type { QueueSettings } from '../../../src/core/queue-types.js';
 import type { ChannelName } from '../../../src/core/channel-name.js';
 
 /** What a run does, one after the other. Numbers called `pick` choose among whatever is there when their turn comes. */

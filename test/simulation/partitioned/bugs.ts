@@ -1,13 +1,13 @@
 import { nextTurn } from '../../../src/base/turn.js';
 import { CatalogAccess } from '../../../src/cluster/catalog/catalog-access.js';
-import { Mirrors } from '../../../src/cluster/catalog/mirrors.js';
+import { Mirrors } from '../../../src/cluster/catalog/catalog-followers.js';
 import { ClusterBroker } from '../../../src/cluster/facade/cluster-broker.js';
 import { Routes, type Call } from '../../../src/cluster/facade/route.js';
 import { ClusterNode } from '../../../src/cluster/node.js';
 import { OwnPartition } from '../../../src/cluster/partitions/own-partition.js';
 import { NotHere } from '../../../src/cluster/partitions/partition.js';
 import { Addresses } from '../../../src/core/outbox/addresses.js';
-import { RecordType } from '../../../src/core/partition/records.js';
+import { RecordType } from '../../../src/core/records/records.js';
 import { ENTRY_HEADER_BYTES } from '../../../src/core/ports/journal.js';
 
 /** The world takes a step in each. */

@@ -1,6 +1,6 @@
 import type { Broker } from '../../../src/core/broker-api.js';
 import { BrokerError, type ErrorKind } from '../../../src/core/errors.js';
-import type { SendOutcome } from '../../../src/core/queue/types.js';
+import type { SendOutcome } from '../../../src/core/queue-types.js';
 import { Violation } from '../history.js';
 import type { Member } from './member.js';
 import type { PartitionedWorld } from './world.js';

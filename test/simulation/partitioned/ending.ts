@@ -1,5 +1,5 @@
 import type { ChannelName } from '../../../src/core/channel-name.js';
-import { HOME } from '../../../src/core/ports/neighbours.js';
+import { HOME } from '../../../src/core/ports/peer-partitions.js';
 import { Violation } from '../history.js';
 import { TAP, TOPIC } from './channels.js';
 import { keyOf } from './ledger.js';

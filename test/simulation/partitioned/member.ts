@@ -1,6 +1,6 @@
 import type { ClusterNode } from '../../../src/cluster/node.js';
 import type { BrokerError } from '../../../src/core/errors.js';
-import type { Consumer } from '../../../src/core/queue/types.js';
+import type { Consumer } from '../../../src/core/queue-types.js';
 import { Violation } from '../history.js';
 import { FAN_OUT_KIND, SUBSCRIBED, TAP, TOPIC } from './channels.js';
 import type { PartitionedProcess } from './node.js';

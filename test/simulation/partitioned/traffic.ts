@@ -6,7 +6,7 @@ import type {
   ReceiveRequest,
   SendOptions,
   Settlement,
-} from '../../../src/core/queue/types.js';
+} from '../../../src/core/queue-types.js';
 import { FIFO, PLAIN } from '../queues.js';
 import { isStored, type Calls } from './calls.js';
 import { AT_HOME, baseOf, DEAD, GROUP_MARK, SUBSCRIBED, TOPIC, WORK } from './channels.js';

@@ -1,8 +1,8 @@
 import { silentLog } from '../../../src/base/log.js';
 import { openBroker } from '../../../src/core/broker.js';
 import type { ChannelName } from '../../../src/core/channel-name.js';
-import type { Neighbours } from '../../../src/core/ports/neighbours.js';
-import type { Delivery } from '../../../src/core/queue/types.js';
+import type { Neighbours } from '../../../src/core/ports/peer-partitions.js';
+import type { Delivery } from '../../../src/core/queue-types.js';
 import { MemoryJournal } from '../../../src/journal/memory/memory-journal.js';
 import { SimulatedSubjects } from '../../support/simulated-subjects.js';
 import { ProcessClock, SimulatedTime, type ClockFaults } from '../../support/simulated-time.js';

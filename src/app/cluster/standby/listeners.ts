@@ -5,7 +5,7 @@ import { ForwardedSocket } from '../../../connectors/kit/forwarded-socket.js';
 import { TcpListener, type PeerConnection } from '../../../connectors/kit/tcp-listener.js';
 import { isSecure, peerNameOf } from '../../../connectors/kit/tls-gate.js';
 import { BrokerError } from '../../../core/errors.js';
-import { plannedListeners, type ListenerPlan } from '../../listeners.js';
+import { plannedListeners, type ListenerPlan } from '../../serving/listeners.js';
 import { StandbyApi } from './api.js';
 import { join } from './join.js';
 import { STANDBY_LIMITS, type Admit, type StandbyOptions } from './options.js';

@@ -1,4 +1,4 @@
-import type { Delivery } from '../../../core/queue/types.js';
+import type { Delivery } from '../../../core/queue-types.js';
 import { refusedPermission } from '../access/refused.js';
 import type { Queue } from '../topology/types.js';
 import { ReplyError } from '../wire/reply.js';

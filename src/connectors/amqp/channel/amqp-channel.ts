@@ -1,5 +1,5 @@
 import { BrokerError } from '../../../core/errors.js';
-import type { Consumer as BrokerConsumer, Delivery } from '../../../core/queue/types.js';
+import type { Consumer as BrokerConsumer, Delivery } from '../../../core/queue-types.js';
 import { refusedPermission } from '../access/refused.js';
 import { AMQP_LIMITS } from '../config.js';
 import { deliveryParts } from '../mapping/delivery-parts.js';

@@ -1,7 +1,7 @@
 import type { Broker } from '../../../core/broker-api.js';
 import type { Placement } from '../../../core/ports/placement.js';
 import type { OutgoingMessage } from '../../../core/message.js';
-import type { LeaseToken, Settlement } from '../../../core/queue/types.js';
+import type { LeaseToken, Settlement } from '../../../core/queue-types.js';
 import type { Clock } from '../../../base/clock.js';
 import type { IdSource } from '../../../base/ids.js';
 import type { AccessPolicy, Identity } from '../access/access-policy.js';

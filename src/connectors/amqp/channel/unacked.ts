@@ -1,5 +1,5 @@
 import { NumberMap } from '../../../base/number-map.js';
-import type { LeaseToken } from '../../../core/queue/types.js';
+import type { LeaseToken } from '../../../core/queue-types.js';
 import type { Queue } from '../topology/types.js';
 import { ReplyError } from '../wire/reply.js';
 import type { Consumer } from './consuming/consumer.js';

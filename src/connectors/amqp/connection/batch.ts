@@ -1,5 +1,5 @@
 import type { OutgoingMessage } from '../../../core/message.js';
-import type { LeaseToken } from '../../../core/queue/types.js';
+import type { LeaseToken } from '../../../core/queue-types.js';
 import type { AmqpChannel } from '../channel/amqp-channel.js';
 import { isAppended } from '../topology/stream-delays.js';
 import type { Queue } from '../topology/types.js';

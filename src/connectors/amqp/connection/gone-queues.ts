@@ -1,4 +1,4 @@
-import type { SendOutcome } from '../../../core/queue/types.js';
+import type { SendOutcome } from '../../../core/queue-types.js';
 import { queueLock } from '../topology/lock-names.js';
 import { delayQueueOf } from '../topology/stream-delays.js';
 import type { Topology } from '../topology/topology.js';

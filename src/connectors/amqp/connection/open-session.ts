@@ -4,7 +4,7 @@ import { logRefusal } from '../../../base/refusal-log.js';
 import type { Broker } from '../../../core/broker-api.js';
 import type { Placement } from '../../../core/ports/placement.js';
 import type { OutgoingMessage } from '../../../core/message.js';
-import type { LeaseToken } from '../../../core/queue/types.js';
+import type { LeaseToken } from '../../../core/queue-types.js';
 import type { AccessPolicy, Identity } from '../access/access-policy.js';
 import type { Limits } from '../access/limits.js';
 import type { AmqpChannel } from '../channel/amqp-channel.js';

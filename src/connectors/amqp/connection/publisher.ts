@@ -2,7 +2,7 @@ import type { Clock, Timer } from '../../../base/clock.js';
 import type { Broker } from '../../../core/broker-api.js';
 import { BrokerError } from '../../../core/errors.js';
 import type { OutgoingMessage } from '../../../core/message.js';
-import type { LeaseToken, SendOutcome } from '../../../core/queue/types.js';
+import type { LeaseToken, SendOutcome } from '../../../core/queue-types.js';
 import type { AccessPolicy, Identity } from '../access/access-policy.js';
 import type { AmqpChannel } from '../channel/amqp-channel.js';
 import type { DirectReplies, ReplyConsumer } from '../channel/direct-replies.js';

@@ -1,5 +1,5 @@
 import { BrokerError } from '../../../core/errors.js';
-import type { LeaseToken } from '../../../core/queue/types.js';
+import type { LeaseToken } from '../../../core/queue-types.js';
 import type { SettleHow } from '../channel/host.js';
 import { SETTLEMENTS } from '../channel/host.js';
 import type { ConnectionContext } from './context.js';

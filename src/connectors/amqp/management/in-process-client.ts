@@ -2,7 +2,7 @@ import type { Clock } from '../../../base/clock.js';
 import type { IdSource } from '../../../base/ids.js';
 import type { Broker } from '../../../core/broker-api.js';
 import type { Placement } from '../../../core/ports/placement.js';
-import type { LeaseToken } from '../../../core/queue/types.js';
+import type { LeaseToken } from '../../../core/queue-types.js';
 import type { AccessPolicy, Identity } from '../access/access-policy.js';
 import { AmqpChannel } from '../channel/amqp-channel.js';
 import { Confirms } from '../channel/confirms.js';

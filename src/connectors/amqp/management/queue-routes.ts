@@ -1,6 +1,6 @@
 import { isUtf8 } from 'node:buffer';
 import * as v from 'valibot';
-import type { Delivery } from '../../../core/queue/types.js';
+import type { Delivery } from '../../../core/queue-types.js';
 import { foreignParts } from '../mapping/foreign-message.js';
 import { tableToJson } from '../mapping/json-headers.js';
 import { decodeRoute, partsOf, type MessageParts } from '../mapping/message-origin.js';

@@ -1,4 +1,4 @@
-import type { DeadLetterReason } from '../../../core/queue/types.js';
+import type { DeadLetterReason } from '../../../core/queue-types.js';
 import type { FieldTable, FieldValue } from '../wire/field-table.js';
 import { EMPTY_TABLE, stringField } from '../wire/field-table.js';
 import { CONTENT_HEADER_FIXED_BYTES, FRAME_OVERHEAD } from '../wire/frames.js';

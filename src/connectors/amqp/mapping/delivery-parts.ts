@@ -1,4 +1,4 @@
-import type { Delivery } from '../../../core/queue/types.js';
+import type { Delivery } from '../../../core/queue-types.js';
 import type { Queue } from '../topology/types.js';
 import { withFittingTrail } from './death-headers.js';
 import { withIntegerHeader } from './extra-header.js';

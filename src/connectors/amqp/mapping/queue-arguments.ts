@@ -1,6 +1,6 @@
-import type { LogSettings } from '../../../core/log/types.js';
-import { NOTHING } from '../../../core/queue/bounds.js';
-import type { DeadLetterReason, QueueSettings } from '../../../core/queue/types.js';
+import type { LogSettings } from '../../../core/log-types.js';
+import { NOTHING } from '../../../core/queue/state/bounds.js';
+import type { DeadLetterReason, QueueSettings } from '../../../core/queue-types.js';
 import type { FieldTable, FieldValue } from '../wire/field-table.js';
 import { ReplyError } from '../wire/reply.js';
 import { erlangType } from './publish-properties.js';

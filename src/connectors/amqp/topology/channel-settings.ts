@@ -1,9 +1,9 @@
 import type { Broker } from '../../../core/broker-api.js';
 import { channelName, type ChannelName } from '../../../core/channel-name.js';
-import { DEFAULT_LOG_SETTINGS } from '../../../core/log/types.js';
-import type { LogSettings } from '../../../core/log/types.js';
-import { DEFAULT_QUEUE_SETTINGS } from '../../../core/queue/types.js';
-import type { QueueSettings } from '../../../core/queue/types.js';
+import { DEFAULT_LOG_SETTINGS } from '../../../core/log-types.js';
+import type { LogSettings } from '../../../core/log-types.js';
+import { DEFAULT_QUEUE_SETTINGS } from '../../../core/queue-types.js';
+import type { QueueSettings } from '../../../core/queue-types.js';
 import type { Change } from '../../../core/registry/types.js';
 import { isAtLeastOnce, queueSettings, streamSettings } from '../mapping/queue-arguments.js';
 import type { FieldTable } from '../wire/field-table.js';

@@ -2,7 +2,7 @@ import { isDeepStrictEqual } from 'node:util';
 import type { Broker } from '../../../core/broker-api.js';
 import { channelName, type ChannelName } from '../../../core/channel-name.js';
 import type { OutgoingMessage } from '../../../core/message.js';
-import type { DeadLetterRouter } from '../../../core/queue/types.js';
+import type { DeadLetterRouter } from '../../../core/queue-types.js';
 import type { Change } from '../../../core/registry/types.js';
 import type { Queue } from './types.js';
 

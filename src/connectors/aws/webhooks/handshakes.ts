@@ -1,6 +1,6 @@
 import type { ChannelName } from '../../../core/channel-name.js';
 import { BrokerError } from '../../../core/errors.js';
-import type { Delivery } from '../../../core/queue/types.js';
+import type { Delivery } from '../../../core/queue-types.js';
 import { HANDSHAKE_CHANNEL, topicArn } from '../names.js';
 import type { AwsServices } from '../operation.js';
 import { deliveryPolicy } from '../sns/subscriptions/delivery-policy.js';

@@ -5,7 +5,7 @@ import type { Broker } from '../../../core/broker-api.js';
 import type { ChannelName } from '../../../core/channel-name.js';
 import { BrokerError } from '../../../core/errors.js';
 import type { OutgoingMessage } from '../../../core/message.js';
-import type { Consumer, Delivery, Settlement } from '../../../core/queue/types.js';
+import type { Consumer, Delivery, Settlement } from '../../../core/queue-types.js';
 import type { OutgoingHttp, PostOutcome } from '../../kit/outgoing/http-client.js';
 import { retryDelay } from '../sns/subscriptions/delivery-policy.js';
 import type { DeliveryPolicy } from '../sns/subscriptions/delivery-policy.js';

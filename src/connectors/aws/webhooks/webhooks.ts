@@ -3,7 +3,7 @@ import { within } from '../../../base/within.js';
 import type { Log } from '../../../base/log.js';
 import type { ChannelName } from '../../../core/channel-name.js';
 import type { OutgoingMessage } from '../../../core/message.js';
-import type { Delivery } from '../../../core/queue/types.js';
+import type { Delivery } from '../../../core/queue-types.js';
 import { parseAllowList } from '../../kit/outgoing/allow-list.js';
 import type { AllowList } from '../../kit/outgoing/allow-list.js';
 import { OutgoingHttp } from '../../kit/outgoing/http-client.js';

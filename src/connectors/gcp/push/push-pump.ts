@@ -2,7 +2,7 @@ import { setMaxListeners } from 'node:events';
 import type { Timer } from '../../../base/clock.js';
 import type { Log } from '../../../base/log.js';
 import { BrokerError } from '../../../core/errors.js';
-import type { Consumer, Delivery, Settlement } from '../../../core/queue/types.js';
+import type { Consumer, Delivery, Settlement } from '../../../core/queue-types.js';
 import type { OutgoingHttp, PostOutcome } from '../../kit/outgoing/http-client.js';
 import { prepareDelivery, refusalOf } from '../prepare-delivery.js';
 import type { SubscriptionInfo } from '../registry/records.js';

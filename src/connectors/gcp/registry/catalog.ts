@@ -1,7 +1,7 @@
 import type { Broker } from '../../../core/broker-api.js';
 import type { ChannelName } from '../../../core/channel-name.js';
-import { subChannelOf } from '../../../core/sub-channel-names.js';
-import type { FanOutTarget } from '../../../core/log/types.js';
+import { subChannelOf } from '../../../core/group-names.js';
+import type { FanOutTarget } from '../../../core/log-types.js';
 import type { StoredMessage } from '../../../core/message.js';
 import type { Placement } from '../../../core/ports/placement.js';
 import type { RegistryEntry } from '../../../core/registry/types.js';

@@ -1,6 +1,6 @@
 import { create } from '@bufbuild/protobuf';
 import { DurationSchema, type Duration } from '@bufbuild/protobuf/wkt';
-import type { QueueSettings } from '../../../core/queue/types.js';
+import type { QueueSettings } from '../../../core/queue-types.js';
 import { GCP_LIMITS } from '../config.js';
 import { checkDuration, durationMs, RETENTION_SECONDS_MAX, RETENTION_SECONDS_MIN } from '../durations.js';
 import { badAckDeadline, invalidArgument } from '../errors.js';

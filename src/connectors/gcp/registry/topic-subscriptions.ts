@@ -1,5 +1,5 @@
 import { SortedKeys } from '../../../base/sorted-keys.js';
-import type { FanOutTarget } from '../../../core/log/types.js';
+import type { FanOutTarget } from '../../../core/log-types.js';
 
 /** The subscriptions of one topic. Adding or removing one does not visit the others. */
 export class TopicSubscriptions {

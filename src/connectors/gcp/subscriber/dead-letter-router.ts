@@ -1,4 +1,4 @@
-import type { DeadLetterRouter } from '../../../core/queue/types.js';
+import type { DeadLetterRouter } from '../../../core/queue-types.js';
 import { deliveredFields, GCP_PROTOCOL } from '../message-mapping.js';
 import { parseResourceName, topicChannel } from '../resource-names.js';
 import type { GcpServices } from '../services.js';

@@ -1,6 +1,6 @@
 import { NumberMap } from '../../../base/number-map.js';
 import type { ChannelName } from '../../../core/channel-name.js';
-import type { LeaseToken } from '../../../core/queue/types.js';
+import type { LeaseToken } from '../../../core/queue-types.js';
 
 /** Who gets the room of a settled or expired delivery back. */
 export interface CreditHolder {

@@ -1,6 +1,6 @@
 import type { Timer } from '../../../base/clock.js';
 import type { BrokerError } from '../../../core/errors.js';
-import type { Consumer, Delivery } from '../../../core/queue/types.js';
+import type { Consumer, Delivery } from '../../../core/queue-types.js';
 import type { BidiCall } from '../../kit/grpc-call.js';
 import { GCP_LIMITS } from '../config.js';
 import { resourceNotFound, statusOf, STREAM_CLOSED } from '../errors.js';

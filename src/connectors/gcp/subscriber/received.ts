@@ -1,4 +1,4 @@
-import type { Delivery } from '../../../core/queue/types.js';
+import type { Delivery } from '../../../core/queue-types.js';
 import { GCP_LIMITS } from '../config.js';
 import type { HandedMessage } from '../extensions.js';
 import { prepareDelivery, refusalOf } from '../prepare-delivery.js';

@@ -1,5 +1,5 @@
 import type { ChannelName } from '../../../core/channel-name.js';
-import type { LeaseToken, Settlement, SettleRequest, SettleResult } from '../../../core/queue/types.js';
+import type { LeaseToken, Settlement, SettleRequest, SettleResult } from '../../../core/queue-types.js';
 import { status } from '../../kit/grpc-status.js';
 import { GCP_LIMITS } from '../config.js';
 import { badAckDeadline, badAckId, invalidArgument, shortAckDeadline, StatusError } from '../errors.js';

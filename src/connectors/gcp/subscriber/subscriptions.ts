@@ -1,7 +1,7 @@
 import type { Broker } from '../../../core/broker-api.js';
 import type { ChannelName } from '../../../core/channel-name.js';
 import type { Placement } from '../../../core/ports/placement.js';
-import type { Delivery, LeaseToken } from '../../../core/queue/types.js';
+import type { Delivery, LeaseToken } from '../../../core/queue-types.js';
 import type { Clock } from '../../../base/clock.js';
 import { Scheduler, Timeouts } from '../../../base/scheduler.js';
 import type { BrokerError } from '../../../core/errors.js';

@@ -1,7 +1,7 @@
 import type { Broker } from '../../../core/broker-api.js';
 import type { ChannelName } from '../../../core/channel-name.js';
 import { BrokerError } from '../../../core/errors.js';
-import type { LogEvent, LogSubscription, StartPosition } from '../../../core/log/types.js';
+import type { LogEvent, LogSubscription, StartPosition } from '../../../core/log-types.js';
 import { NATIVE_LIMITS } from '../limits.js';
 
 /** One stream that takes events. */

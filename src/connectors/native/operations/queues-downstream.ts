@@ -1,5 +1,5 @@
 import type { ChannelName } from '../../../core/channel-name.js';
-import type { Delivery } from '../../../core/queue/types.js';
+import type { Delivery } from '../../../core/queue-types.js';
 import { FlowWriter, type BidiCall } from '../../kit/grpc-call.js';
 import { OWN_TEXTS, TEXTS } from '../error-texts.js';
 import { nativeText } from '../errors.js';

@@ -1,5 +1,5 @@
 import type { ChannelName } from '../../../core/channel-name.js';
-import type { Delivery, PeekedMessage } from '../../../core/queue/types.js';
+import type { Delivery, PeekedMessage } from '../../../core/queue-types.js';
 import { nativeText } from '../errors.js';
 import { NATIVE_LIMITS } from '../limits.js';
 import { deliveredQueueMessages } from '../queue-message-mapping.js';

@@ -1,7 +1,7 @@
 import { AccessDenied } from '../../../core/access/resource.js';
 import type { ChannelName } from '../../../core/channel-name.js';
 import { BrokerError } from '../../../core/errors.js';
-import type { Delivery, Settlement } from '../../../core/queue/types.js';
+import type { Delivery, Settlement } from '../../../core/queue-types.js';
 import type { Timer } from '../../../base/clock.js';
 import { FlowWriter, type BidiCall } from '../../kit/grpc-call.js';
 import { TEXTS } from '../error-texts.js';

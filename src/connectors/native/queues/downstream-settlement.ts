@@ -1,5 +1,5 @@
 import type { ChannelName } from '../../../core/channel-name.js';
-import type { Settlement } from '../../../core/queue/types.js';
+import type { Settlement } from '../../../core/queue-types.js';
 import { OWN_TEXTS, TEXTS } from '../error-texts.js';
 import { nativeText } from '../errors.js';
 import { NATIVE_LIMITS } from '../limits.js';

@@ -1,4 +1,4 @@
-import type { QueueStats } from '../../../core/queue/types.js';
+import type { QueueStats } from '../../../core/queue-types.js';
 
 /**
  * Messages that came into a queue. Sends are counted since the start of the broker; what came before it, or was moved here,

@@ -1,5 +1,5 @@
 import { BrokerError } from '../../../core/errors.js';
-import type { Delivery } from '../../../core/queue/types.js';
+import type { Delivery } from '../../../core/queue-types.js';
 import { nativeText } from '../errors.js';
 import { NATIVE_LIMITS } from '../limits.js';
 import type { NativeService } from '../service.js';

@@ -1,4 +1,4 @@
-import type { Delivery } from '../../../core/queue/types.js';
+import type { Delivery } from '../../../core/queue-types.js';
 
 const NONE: readonly Delivery[] = [];
 

@@ -1,4 +1,4 @@
-import type { Consumer as BrokerConsumer } from '../../../../core/queue/types.js';
+import type { Consumer as BrokerConsumer } from '../../../../core/queue-types.js';
 import type { FieldTable } from '../../wire/field-table.js';
 import { ReplyError } from '../../wire/reply.js';
 import type { Queue } from '../../topology/types.js';

@@ -1,8 +1,8 @@
 import type { Timer } from '../../../../base/clock.js';
 import type { ChannelName } from '../../../../core/channel-name.js';
 import { BrokerError } from '../../../../core/errors.js';
-import type { LogEvent, LogSubscription } from '../../../../core/log/types.js';
-import type { Consumer, Delivery } from '../../../../core/queue/types.js';
+import type { LogEvent, LogSubscription } from '../../../../core/log-types.js';
+import type { Consumer, Delivery } from '../../../../core/queue-types.js';
 import type { ChannelHost } from '../host.js';
 
 type Host = Pick<ChannelHost, 'broker' | 'placement' | 'clock'>;

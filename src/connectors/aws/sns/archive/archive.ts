@@ -1,5 +1,5 @@
 import { tryParseBoundedObject } from '../../../../base/json-depth.js';
-import type { LogSettings } from '../../../../core/log/types.js';
+import type { LogSettings } from '../../../../core/log-types.js';
 import type { OutgoingMessage, StoredMessage } from '../../../../core/message.js';
 import type { Change } from '../../../../core/registry/types.js';
 import type { AwsConfig } from '../../config.js';

@@ -1,4 +1,4 @@
-import type { QueueSettings } from '../../../../core/queue/types.js';
+import type { QueueSettings } from '../../../../core/queue-types.js';
 import type { Change } from '../../../../core/registry/types.js';
 import { replayChannel } from '../../names.js';
 

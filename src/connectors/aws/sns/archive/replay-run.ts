@@ -3,7 +3,7 @@ import { within } from '../../../../base/within.js';
 import { BrokerError } from '../../../../core/errors.js';
 import { retryOnConflict } from '../../../../core/registry/conflicts.js';
 import type { OutgoingMessage } from '../../../../core/message.js';
-import type { LogEvent } from '../../../../core/log/types.js';
+import type { LogEvent } from '../../../../core/log-types.js';
 import { archiveChannel, replayChannel } from '../../names.js';
 import { archivedContent } from './archive.js';
 import { copyOrLetter } from '../publishing/fan-out.js';

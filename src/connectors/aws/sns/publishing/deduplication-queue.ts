@@ -1,4 +1,4 @@
-import type { QueueSettings } from '../../../../core/queue/types.js';
+import type { QueueSettings } from '../../../../core/queue-types.js';
 
 /** How long a FIFO topic remembers deduplication ids. */
 const DEDUP_WINDOW_MS = 5 * 60 * 1000;

@@ -1,6 +1,6 @@
 import { BrokerError } from '../../../../core/errors.js';
 import type { OutgoingMessage } from '../../../../core/message.js';
-import type { SendOutcome } from '../../../../core/queue/types.js';
+import type { SendOutcome } from '../../../../core/queue-types.js';
 import { archiveChannel, deliveryChannel, ledgerChannel } from '../../names.js';
 import type { AwsServices, Call } from '../../operation.js';
 import { ATTRIBUTES_MAX } from '../../sqs/messages/message-attributes.js';

@@ -1,5 +1,5 @@
 import type { ChannelName } from '../../../../core/channel-name.js';
-import { subChannelOf, type QueueLookup } from '../../../../core/sub-channel-names.js';
+import { subChannelOf, type QueueLookup } from '../../../../core/group-names.js';
 import { groupChannel } from '../../names.js';
 
 /**

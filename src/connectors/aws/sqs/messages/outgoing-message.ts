@@ -1,6 +1,6 @@
 import { hash } from 'node:crypto';
 import type { OutgoingMessage } from '../../../../core/message.js';
-import type { SendOutcome } from '../../../../core/queue/types.js';
+import type { SendOutcome } from '../../../../core/queue-types.js';
 import { faultOf, invalidParameterValue, invalidValue, missingParameter, SQS_FAULTS } from '../../errors.js';
 import { optionalInteger, optionalText } from '../../input.js';
 import type { Input } from '../../input.js';

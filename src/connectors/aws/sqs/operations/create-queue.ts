@@ -1,5 +1,5 @@
 import type { Change } from '../../../../core/registry/types.js';
-import type { QueueSettings } from '../../../../core/queue/types.js';
+import type { QueueSettings } from '../../../../core/queue-types.js';
 import { invalidParameterValue, missingParameter, SQS_FAULTS } from '../../errors.js';
 import { optionalText, textMapOf } from '../../input.js';
 import { FIFO_SUFFIX, isSameAttribute, queueArn, queueChannel } from '../../names.js';

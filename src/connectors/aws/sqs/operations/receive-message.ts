@@ -1,4 +1,4 @@
-import type { Delivery } from '../../../../core/queue/types.js';
+import type { Delivery } from '../../../../core/queue-types.js';
 import { Pieces } from '../../../kit/http1/pieces.js';
 import { invalidParameterValue, invalidValue, SQS_FAULTS } from '../../errors.js';
 import { optionalInteger, optionalText, textsOf } from '../../input.js';

@@ -1,6 +1,6 @@
 import { isJsonTooDeep } from '../../../../base/json-depth.js';
 import { tryParseJson } from '../../../../base/json.js';
-import type { QueueSettings } from '../../../../core/queue/types.js';
+import type { QueueSettings } from '../../../../core/queue-types.js';
 import { invalidParameterValue, SQS_FAULTS } from '../../errors.js';
 import { GROUP_MARK, queueChannel, queueNameOfArn } from '../../names.js';
 import { AwsFault } from '../../wire/fault.js';

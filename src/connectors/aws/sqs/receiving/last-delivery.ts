@@ -1,4 +1,4 @@
-import type { LeaseToken } from '../../../../core/queue/types.js';
+import type { LeaseToken } from '../../../../core/queue-types.js';
 import type { AwsServices } from '../../operation.js';
 import type { Queue } from '../queues/queue-registry.js';
 

@@ -4,7 +4,7 @@ import { optionalText } from '../../input.js';
 import type { Input } from '../../input.js';
 import { GROUP_MARK } from '../../names.js';
 import type { Call } from '../../operation.js';
-import type { LeaseToken } from '../../../../core/queue/types.js';
+import type { LeaseToken } from '../../../../core/queue-types.js';
 import type { ChannelName } from '../../../../core/channel-name.js';
 import { AwsFault } from '../../wire/fault.js';
 import { decodeReceiptHandle } from '../../wire/receipt-handle.js';

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import type { ChannelName } from '../../../../core/channel-name.js';
-import type { Delivery } from '../../../../core/queue/types.js';
+import type { Delivery } from '../../../../core/queue-types.js';
 import { ReceiveAttempts } from './receive-attempts.js';
 import type { Received } from './receive-attempts.js';
 

@@ -1,4 +1,4 @@
-import type { Delivery } from '../../../../core/queue/types.js';
+import type { Delivery } from '../../../../core/queue-types.js';
 import type { Pieces } from '../../../kit/http1/pieces.js';
 import { groupOfChannel, queueArnOfChannel, queueNameOfArn } from '../../names.js';
 import type { AwsConfig } from '../../config.js';

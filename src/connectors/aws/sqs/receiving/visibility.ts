@@ -1,4 +1,4 @@
-import type { Settlement } from '../../../../core/queue/types.js';
+import type { Settlement } from '../../../../core/queue-types.js';
 import { invalidValue, missingParameter } from '../../errors.js';
 import type { Input } from '../../input.js';
 import { optionalInteger } from '../../input.js';

@@ -2,7 +2,7 @@ import { within } from '../../../../base/within.js';
 import { channelName } from '../../../../core/channel-name.js';
 import type { ChannelName } from '../../../../core/channel-name.js';
 import { BrokerError } from '../../../../core/errors.js';
-import type { Delivery } from '../../../../core/queue/types.js';
+import type { Delivery } from '../../../../core/queue-types.js';
 import { SQS_FAULTS } from '../../errors.js';
 import { groupOfChannel, queueChannel } from '../../names.js';
 import { groupPlace } from '../messages/message-group-channel.js';

@@ -1,6 +1,6 @@
 import { logRefusal } from '../../../../base/refusal-log.js';
 import { BrokerError } from '../../../../core/errors.js';
-import type { Delivery } from '../../../../core/queue/types.js';
+import type { Delivery } from '../../../../core/queue-types.js';
 import { timeoutMs } from '../../../kit/grpc/timeout.js';
 import { GCP_LIMITS } from '../../config.js';
 import { badArgument, resourceNotFound } from '../../errors.js';

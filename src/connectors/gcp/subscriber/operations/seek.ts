@@ -1,6 +1,6 @@
 import { create } from '@bufbuild/protobuf';
 import { timestampMs } from '@bufbuild/protobuf/wkt';
-import type { RewindRequest } from '../../../../core/log/types.js';
+import type { RewindRequest } from '../../../../core/log-types.js';
 import { detachedFault, invalidArgument, precondition } from '../../errors.js';
 import { routeOf } from '../../registry/catalog.js';
 import type { SnapshotInfo, SubscriptionInfo } from '../../registry/records.js';

@@ -1,0 +1,84 @@
+import type { Connector, ConnectorContext } from '../../connectors/kit/connector.js';
+import type { ConnectorDescriptor, SettingsSchema, StoredData } from '../../connectors/kit/descriptor.js';
+import { ResourceManager } from '../../connectors/kit/resource-manager.js';
+import type { Broker } from '../../core/broker-api.js';
+import { CONNECTORS } from '../connector-list.js';
+import type { Config } from '../settings.js';
+
+export type Descriptor = ConnectorDescriptor<SettingsSchema, Config>;
+
+export const DESCRIPTORS: readonly Descriptor[] = CONNECTORS;
+
+const CHANNELS = DESCRIPTORS.flatMap(({ channels }) => channels);
+export const channelPrefixes = CHANNELS.map(({ prefix }) => prefix);
+
+/** Channels with these prefixes are always in the controller partition. */
+export const CONTROLLER_PREFIXES: readonly string[] = DESCRIPTORS.filter(
+  ({ runsOn }) => runsOn === 'controller',
+).flatMap(({ channels }) => channels.map(({ prefix }) => prefix));
+
+/** The value at a path of nested objects. */
+export function valueAt(root: unknown, path: readonly string[]): unknown {
+  return path.reduce((at, name) => (at as Record<string, unknown> | undefined)?.[name], root);
+}
+
+/** The connectors that the configuration enables, in the order in which they start. */
+export function enabledConnectors(config: Config): readonly Descriptor[] {
+  return DESCRIPTORS.filter(({ switches }) =>
+    switches.some((key) => valueAt(config, key.split('.')) === true),
+  );
+}
+
+/** Whether, in a cluster, the connector of this name runs only on the leader of the controller partition. */
+export function runsOnController(name: string): boolean {
+  return DESCRIPTORS.some((one) => one.name === name && one.runsOn === 'controller');
+}
+
+/** Imports the code of the enabled connectors and returns their factories by name. A disabled connector takes no memory. */
+export async function loadConnectors(
+  config: Config,
+): Promise<ReadonlyMap<string, (context: ConnectorContext) => Connector>> {
+  const factories = new Map<string, (context: ConnectorContext) => Connector>();
+  for (const descriptor of enabledConnectors(config))
+    factories.set(descriptor.name, await descriptor.load(config));
+  return factories;
+}
+
+export async function createConnectors(
+  context: ConnectorContext,
+  config: Config,
+  wanted: (name: string) => boolean,
+): Promise<readonly Connector[]> {
+  const factories = [...(await loadConnectors(config))].filter(([name]) => wanted(name));
+  return factories.map(([component, create]) =>
+    create({ ...context, channelPrefixes, log: context.log.child({ component }) }),
+  );
+}
+
+/**
+ * The resources of all connectors. One that is disabled, or runs on another node, still has resources in the store. They are
+ * listed too, and the admin API must not take them for stray queues.
+ */
+export async function openResources(
+  { broker, placement }: Pick<ConnectorContext, 'broker' | 'placement'>,
+  config: Config,
+  running: readonly Connector[],
+): Promise<ResourceManager> {
+  const all = DESCRIPTORS.map(
+    async (descriptor) =>
+      running.find(({ name }) => name === descriptor.name)?.loadResources?.() ??
+      (await descriptor.loadStored()).resources(broker, config, channelPrefixes),
+  );
+  return new ResourceManager(await Promise.all(all), CHANNELS, placement);
+}
+
+export function registerTranslators(broker: Broker, { translators }: StoredData<Config>): void {
+  for (const [protocol, translator] of Object.entries(translators))
+    broker.registerTranslator(protocol, translator);
+}
+
+/** Lets every node of a cluster read the messages of the enabled connectors that run only on the controller. */
+export async function registerControllerTranslators(broker: Broker, config: Config): Promise<void> {
+  for (const descriptor of enabledConnectors(config))
+    if (descriptor.runsOn === 'controller') registerTranslators(broker, await descriptor.loadStored());
+}

@@ -1,0 +1,230 @@
+import type { Socket } from 'node:net';
+import { BodyBudget } from '../../base/body-budget.js';
+import type { Address, Connector } from '../../connectors/kit/connector.js';
+import type { Gatekeeper } from '../../core/access/gatekeeper.js';
+import type { Broker } from '../../core/broker-api.js';
+import type { Placement, Site } from '../../core/ports/placement.js';
+import { createApiServer } from '../../ops/api/server.js';
+import { AUTOMATIC_REQUEST_MEMORY } from '../../ops/config/requests.js';
+import type { Readiness } from '../../ops/health.js';
+import { createMetrics, type MetricsSources } from '../../ops/metrics.js';
+import { openSecurity, type Security } from '../../ops/security/security.js';
+import { setAlias } from '../../ops/set-alias.js';
+import { createConnectors, openResources } from './connectors.js';
+import { DASHBOARD } from '../dashboard.js';
+import type { InstanceParts } from '../instance.js';
+import type { Stage } from './lifecycle.js';
+import { withinMemory } from '../process/memory-limit.js';
+import { VERSION } from '../version.js';
+
+/** The sources of the metrics, readiness and cluster status that the API port reports. */
+export type ApiSources = Pick<MetricsSources, 'broker' | 'figures' | 'journal' | 'cluster'> & {
+  readonly readiness: () => Readiness;
+  readonly partitionOf?: (site: Site) => number;
+};
+
+/** The client-facing parts that both composition roots share: security, connectors and the API port. */
+export class Serving {
+  /** Every bound listener. */
+  readonly addresses: Address[] = [];
+  readonly connectors: Connector[] = [];
+  readonly #parts: InstanceParts;
+  readonly #bodies: BodyBudget;
+  /** Connection handlers by listener name. */
+  readonly #doors = new Map<string, (socket: Socket) => void>();
+  /** The connectors that have finished starting and have not begun to stop. */
+  readonly #running: Connector[] = [];
+  readonly #drained = new Set<Connector>();
+  #security: Security | undefined;
+  #served: { readonly broker: Broker; readonly gate: Gatekeeper; readonly placement?: Placement } | undefined;
+
+  constructor(parts: InstanceParts) {
+    this.#parts = parts;
+    const { bytesMax, part } = AUTOMATIC_REQUEST_MEMORY;
+    this.#bodies = new BodyBudget(
+      parts.config.requests.memoryMaxBytes || withinMemory(bytesMax, part),
+      parts.clock,
+    );
+  }
+
+  get security(): Security {
+    if (this.#security === undefined) throw new Error('Security settings have not been loaded yet');
+    return this.#security;
+  }
+
+  address(name: string): Address {
+    const found = this.addresses.find((address) => address.name === name);
+    if (found === undefined)
+      throw new Error(
+        `There is no listener ${name}; there are: ${this.addresses.map((a) => a.name).join(', ')}`,
+      );
+    return found;
+  }
+
+  reload(): void {
+    this.#security?.reload();
+  }
+
+  /** Runs first, so that an invalid certificate or policy fails the start before the store is opened. */
+  securityStage(): Stage {
+    const { config, clock, log } = this.#parts;
+    return {
+      name: 'security',
+      start: async () => {
+        this.#security = await openSecurity({ config, clock, log: log.child({ component: 'security' }) });
+        this.#security.start();
+      },
+      stop: async () => {
+        // This stage is the last to stop, so no port is open any more.
+        this.#bodies.stop();
+        this.#security?.stop();
+      },
+    };
+  }
+
+  /** Sets the broker to serve. Call before the connectors or the API start. */
+  serve(broker: Broker, placement?: Placement): void {
+    this.#served = { broker, gate: this.security.gateOf(broker), ...(placement && { placement }) };
+  }
+
+  /** Applies the configured aliases. They replace stored aliases of the same name. */
+  async setAliases(): Promise<void> {
+    for (const { alias, channel } of this.#parts.config.aliases) {
+      await setAlias(this.#serves().broker, { alias, channel, replace: true }).catch((error: unknown) => {
+        throw new Error(
+          `aliases (ALIASES): cannot make '${alias}' an alias of '${channel}': ${textOf(error)}`,
+          {
+            cause: error,
+          },
+        );
+      });
+    }
+  }
+
+  /** Starts the enabled connectors that are `wanted`. */
+  async startConnectors(wanted: (name: string) => boolean = () => true): Promise<void> {
+    const { config, clock, ids, log } = this.#parts;
+    const { identity, tls } = this.security;
+    const context = {
+      ...this.#serves(),
+      identity,
+      tls,
+      bodies: this.#bodies,
+      browserOrigins: config.security.browserAllowedOrigins,
+      clock,
+      ids,
+      log,
+      host: config.host,
+      version: VERSION,
+    };
+    const connectors = await createConnectors(context, config, wanted);
+    this.connectors.push(...connectors);
+    for (const connector of connectors) {
+      const bound = await connector.start().catch(cannotStart(connector));
+      this.#running.push(connector);
+      this.bound(bound);
+      for (const { name } of bound) this.#doors.set(name, (socket) => connector.admit(name, socket));
+    }
+  }
+
+  /** See `Connector.lead`. */
+  async lead(): Promise<void> {
+    for (const connector of this.connectors) await connector.lead?.().catch(cannotStart(connector));
+  }
+
+  /** Records bound listeners, replacing any of the same name. */
+  bound(addresses: readonly Address[]): void {
+    for (const address of addresses) {
+      const at = this.addresses.findIndex(({ name }) => name === address.name);
+      this.addresses[at < 0 ? this.addresses.length : at] = address;
+    }
+  }
+
+  /** Drains the `wanted` connectors that have not been drained yet. */
+  async drainConnectors(graceMs: number, wanted: (name: string) => boolean = () => true): Promise<void> {
+    const due = this.connectors.filter((one) => wanted(one.name) && !this.#drained.has(one));
+    for (const connector of due) this.#drained.add(connector);
+    await Promise.all(due.map((connector) => connector.drain(graceMs)));
+  }
+
+  connectorsStage(start: () => Promise<void>): Stage {
+    return {
+      name: 'connectors',
+      start,
+      drain: (graceMs) => this.drainConnectors(graceMs),
+      stop: async () => {
+        this.#running.length = 0;
+        await Promise.all(this.connectors.map((connector) => connector.stop()));
+      },
+    };
+  }
+
+  apiStage(sourcesOf: () => ApiSources): Stage {
+    const { config, clock, ids, log } = this.#parts;
+    let close = async (): Promise<void> => undefined;
+    return {
+      name: 'api',
+      start: async () => {
+        const { security } = this;
+        const sources = {
+          ...sourcesOf(),
+          connectors: () => this.connectors,
+          security: () => security.figures(),
+          version: VERSION,
+        };
+        const metrics = createMetrics(sources);
+        const { broker, gate } = this.#serves();
+        const api = createApiServer({
+          host: config.host,
+          port: config.api.port,
+          gate,
+          resources: { broker, open: () => openResources(this.#serves(), config, this.#running) },
+          identity: security.identity,
+          tls: security.tls,
+          bodies: this.#bodies,
+          browserOrigins: config.security.browserAllowedOrigins,
+          clock,
+          ids,
+          metrics,
+          readiness: sources.readiness,
+          addresses: () => this.addresses,
+          cluster: sources.cluster,
+          partitionOf: sources.partitionOf,
+          overview: sources,
+          pages: DASHBOARD,
+          log: log.child({ component: 'api' }),
+          version: VERSION,
+        });
+        close = async () => {
+          metrics.stop();
+          await api.stop();
+        };
+        this.bound([await api.start()]);
+        this.#doors.set('api', (socket) => api.admit(socket));
+      },
+      stop: () => close(),
+    };
+  }
+
+  /** Serves a connection that was accepted elsewhere, on the listener of that name. */
+  readonly admit = (listener: string, socket: Socket): void => {
+    const door = this.#doors.get(listener);
+    if (door === undefined) socket.destroy();
+    else door(socket);
+  };
+
+  #serves(): { readonly broker: Broker; readonly gate: Gatekeeper } {
+    if (this.#served === undefined) throw new Error('The broker has not been opened yet');
+    return this.#served;
+  }
+}
+
+function cannotStart({ name }: Connector): (error: unknown) => never {
+  return (error) => {
+    throw new Error(`${name} cannot start: ${textOf(error)}`, { cause: error });
+  };
+}
+
+function textOf(error: unknown): string {
+  return error instanceof Error ? error.message : String(error);
+}

@@ -1,0 +1,48 @@
+import type { Clock } from '../../base/clock.js';
+import type { Log } from '../../base/log.js';
+import { BrokerError } from '../../core/errors.js';
+import type { Journal } from '../../core/ports/journal.js';
+import type { StoreConfig } from '../../ops/config/sections.js';
+import { withinMemory } from '../process/memory-limit.js';
+
+/** The part of a small container's memory that the cache of the newest messages may take. */
+const CACHE_PART = 1 / 16;
+
+export interface JournalParts {
+  readonly config: StoreConfig;
+  readonly clock: Clock;
+  readonly log: Log;
+  readonly onLockLost?: (reason: string) => void;
+}
+
+/** Loads and opens the configured journal. Rejects if the directory is in use, damaged or too new. */
+export async function openJournal({ config, ...parts }: JournalParts): Promise<Journal> {
+  switch (config.engine) {
+    case 'memory': {
+      const { createMemoryJournal } = await import('../../journal/memory/index.js');
+      parts.log.warn('The store is in memory: all data is lost when this process exits');
+      return createMemoryJournal();
+    }
+    case 'nats':
+      throw new Error('A journal in NATS can be opened only by a cluster node');
+    case 'disk': {
+      const { DEFAULT_FRESH_BYTES_MAX, openDiskJournal } = await import('../../journal/disk/index.js');
+      const { path: directory, sync, syncIntervalMs, minFreeBytes } = config;
+      const freshBytesMax = withinMemory(DEFAULT_FRESH_BYTES_MAX, CACHE_PART);
+      try {
+        return await openDiskJournal({
+          directory,
+          sync,
+          syncIntervalMs,
+          minFreeBytes,
+          freshBytesMax,
+          ...parts,
+        });
+      } catch (error) {
+        // The journal's error names a directory, so add the setting that chose it.
+        if (!(error instanceof BrokerError)) throw error;
+        throw new BrokerError(error.kind, `STORE_PATH: ${error.message}`, { cause: error });
+      }
+    }
+  }
+}

@@ -1,0 +1,51 @@
+import type { Clock } from '../../base/clock.js';
+import type { IdSource } from '../../base/ids.js';
+import type { Log } from '../../base/log.js';
+import { BrokerError } from '../../core/errors.js';
+import { exportState, importState, type PortableFigures } from '../../core/recovery/portable.js';
+import type { StoppedParts } from '../../core/recovery/stopped-state.js';
+import { storeExists } from '../../journal/disk/index.js';
+import { openJournal } from './journal.js';
+import type { Config } from '../settings.js';
+import { readStoreFile, writeStoreFile } from './store-file.js';
+
+export interface StoppedStoreParts {
+  readonly config: Config;
+  readonly clock: Clock;
+  readonly ids: IdSource;
+  readonly log: Log;
+}
+
+/** Writes the configured store into a new file. Rejects while a broker runs on it. */
+export async function exportStore(parts: StoppedStoreParts, file: string): Promise<PortableFigures> {
+  const { engine, path } = parts.config.store;
+  if (engine === 'nats') return (await import('../cluster/stopped.js')).exportFromNats(parts, file);
+  // Without this check, a mistyped path would look like an empty store.
+  if (engine === 'disk' && !(await storeExists(path)))
+    throw new BrokerError('not-found', `STORE_PATH: there is no store in ${path}`);
+  return withJournal(parts, (store) => writeStoreFile(file, exportState(store)));
+}
+
+/** Creates the configured store and fills it from a file. Rejects while a broker runs on it. */
+export async function importStore(parts: StoppedStoreParts, file: string): Promise<PortableFigures> {
+  if (parts.config.store.engine === 'nats')
+    return (await import('../cluster/stopped.js')).importIntoNats(parts, file);
+  return withJournal(parts, (store) => importState(store, readStoreFile(file)));
+}
+
+async function withJournal<T>(
+  { config, clock, log }: StoppedStoreParts,
+  use: (store: StoppedParts) => Promise<T>,
+): Promise<T> {
+  if (config.store.engine === 'memory')
+    throw new BrokerError(
+      'invalid-argument',
+      'Cannot export or import an in-memory store: it holds no data once the broker exits. Set STORE_ENGINE to disk or nats',
+    );
+  const journal = await openJournal({ config: config.store, clock, log });
+  try {
+    return await use({ journal, clock, log });
+  } finally {
+    await journal.close();
+  }
+}

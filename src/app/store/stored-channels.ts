@@ -1,0 +1,23 @@
+import type { PrepareForLetters, SiteOf } from '../../cluster/transfer/index.js';
+import type { RegistryView } from '../../core/registry/types.js';
+import { CONTROLLER_PREFIXES, DESCRIPTORS, registerTranslators } from '../serving/connectors.js';
+
+// Only export and import load this module. They need every connector, because a store can hold the data of a disabled one.
+const STORED = await Promise.all(DESCRIPTORS.map((descriptor) => descriptor.loadStored()));
+
+/** Where the connectors would have created their channels in a cluster. */
+export function sitesBy(registry: RegistryView): SiteOf {
+  const rules = STORED.flatMap((stored) => stored.placement?.(registry) ?? []);
+  return (kind, name) =>
+    CONTROLLER_PREFIXES.some((prefix) => name.startsWith(prefix))
+      ? 'home'
+      : rules.map((rule) => rule(kind, name)).find((site) => site !== undefined);
+}
+
+/** Sets up the translators and the routing that decide where an outbox message ends up. */
+export const prepareForLetters: PrepareForLetters = (brokers) => {
+  for (const stored of STORED) {
+    for (const broker of brokers) registerTranslators(broker, stored);
+    stored.restoreRouting?.(brokers);
+  }
+};

@@ -1,0 +1,183 @@
+import type { Clock, Timer } from '../../base/clock.js';
+import type { Log } from '../../base/log.js';
+import { HOME } from '../../core/ports/peer-partitions.js';
+import type { Bus, BusStream, Coordinator, Member } from '../contract.js';
+import { claimOf } from '../partitions/claims.js';
+import type { Catalog, Fact } from './catalog.js';
+import { CATALOG_SERVICE, Frame, frame, jsonOf } from './frames.js';
+
+/** The share of a catalog lease that is left unused, to allow for clock drift. */
+const SAFETY_SHARE = 0.1;
+/** If the wall clock falls behind the monotonic clock by more than this, it was set back. */
+const JUMP_MS = 50;
+/** The pause between attempts to reach the catalog leader: at first, and after 20 attempts. */
+const RETRY_MS = 25;
+const RETRY_MS_MAX = 150;
+
+export interface MirrorParts {
+  readonly catalog: Catalog;
+  readonly coordinator: Coordinator;
+  readonly bus: Bus;
+  /** The interval between requests to renew the catalog lease. */
+  readonly askMs: number;
+  /** Called when a catalog lease is granted. */
+  readonly granted: () => void;
+  readonly clock: Clock;
+  readonly monotonicMs: () => number;
+  readonly log: Log;
+}
+
+interface Ask {
+  readonly monotonicMs: number;
+  wallMs: number;
+  readonly answered: (() => void) | undefined;
+}
+
+/**
+ * The catalog follower. Its catalog is *current* while it holds a catalog lease (a grant), during which the
+ * leader confirms no change that this follower has not applied. The lease never outlasts the leader's node
+ * lease. Like a node lease, it counts from before the request, on this node's own clocks.
+ */
+export class Mirror {
+  readonly #p: MirrorParts;
+  #line: { readonly home: Member; readonly stream: BusStream; readonly asks: Ask[] } | undefined;
+  #until = { monotonicMs: -Infinity, wallMs: -Infinity };
+  /** How far the wall clock was ahead of the monotonic clock at the last check. */
+  #offsetMs = -Infinity;
+  /** Callbacks that wait for the answer to a lease request that has not been sent yet. */
+  #unasked: (() => void)[] = [];
+  #timer: Timer | undefined;
+  #wake = (): void => undefined;
+  #isStopped = false;
+
+  constructor(parts: MirrorParts) {
+    this.#p = parts;
+  }
+
+  get isCurrent(): boolean {
+    const [monotonicMs, wallMs] = [this.#p.monotonicMs(), this.#p.clock.now()];
+    const wasMs = this.#offsetMs;
+    this.#offsetMs = wallMs - monotonicMs;
+    // A wall clock that was set back cannot reveal a suspend, so only leases requested from now on count.
+    if (this.#offsetMs < wasMs - JUMP_MS)
+      for (const moment of [this.#until, ...(this.#line?.asks ?? [])]) moment.wallMs = -Infinity;
+    return monotonicMs < this.#until.monotonicMs && wallMs < this.#until.wallMs;
+  }
+
+  /** The catalog leader that this node follows. */
+  get home(): Member | undefined {
+    return this.#line?.home;
+  }
+
+  /** Calls `done` when the catalog has all that the leader has committed, confirmed or not, or on `stop`. */
+  catchUp(done: () => void): void {
+    this.#unasked.push(done);
+    if (this.#unasked.length === 1) queueMicrotask(() => this.#ask());
+  }
+
+  /** Follows until `stop`. Never rejects. */
+  async run(): Promise<void> {
+    const { coordinator, clock, log } = this.#p;
+    for (let tries = 0; !this.#stopped(); tries++) {
+      try {
+        const home = await coordinator.owner(claimOf(HOME));
+        if (home !== undefined && home.id !== coordinator.self.id && (await this.#follow(home))) tries = 0;
+      } catch (error) {
+        log.debug('Failed to follow the catalog leader; retrying', { error: String(error) });
+      }
+      if (this.#stopped()) return;
+      await new Promise<void>((resolve) => {
+        this.#wake = resolve;
+        clock.after(tries < 20 ? RETRY_MS : RETRY_MS_MAX, resolve);
+      });
+    }
+  }
+
+  stop(): void {
+    this.#isStopped = true;
+    this.#leave();
+    this.#wake();
+    for (const done of this.#unasked.splice(0)) done();
+  }
+
+  /** A method, so that TypeScript does not narrow the flag across an `await`. */
+  #stopped(): boolean {
+    return this.#isStopped;
+  }
+
+  /** Resolves when the stream ends, with true if it delivered a complete catalog. */
+  async #follow(home: Member): Promise<boolean> {
+    const stream = await this.#p.bus.open(home, CATALOG_SERVICE);
+    const line = { home, stream, asks: [] };
+    this.#line = line;
+    let parts: (readonly Fact[])[] = [];
+    let isWhole = false;
+    try {
+      if (this.#stopped()) return false;
+      this.#askAgainAndAgain();
+      for (let chunk = await stream.read(); chunk !== undefined; chunk = await stream.read()) {
+        if (this.#line !== line) break;
+        if (chunk[0] === Frame.grant) this.#granted(line.asks, jsonOf(chunk, 1) as number);
+        else parts.push(jsonOf(chunk, 1) as Fact[]);
+        if (chunk[0] !== Frame.lastFacts) continue;
+        if (isWhole) this.#p.catalog.apply(parts.flat());
+        else this.#p.catalog.replace(parts.flat());
+        [parts, isWhole] = [[], true];
+        this.#say(Frame.applied);
+      }
+      return isWhole;
+    } finally {
+      this.#leave();
+    }
+  }
+
+  /** Drops the catalog lease first, because the leader stops waiting for this node when the stream ends. */
+  #leave(): void {
+    this.#until = { monotonicMs: -Infinity, wallMs: -Infinity };
+    this.#timer?.cancel();
+    const line = this.#line;
+    this.#line = undefined;
+    if (line === undefined) return;
+    for (const { answered } of line.asks) if (answered !== undefined) this.#unasked.push(answered);
+    line.stream.end();
+  }
+
+  #askAgainAndAgain(): void {
+    // An unanswered request is not repeated: the stream either delivers the answer or breaks.
+    if (this.#line?.asks.length === 0) this.#ask();
+    this.#timer = this.#p.clock.after(this.#p.askMs, () => this.#askAgainAndAgain());
+  }
+
+  #ask(): void {
+    if (this.#line === undefined) return;
+    const waiting = this.#unasked.splice(0);
+    const answered = (): void => {
+      for (const done of waiting) done();
+    };
+    this.#line.asks.push({
+      monotonicMs: this.#p.monotonicMs(),
+      wallMs: this.#p.clock.now(),
+      answered: waiting.length === 0 ? undefined : answered,
+    });
+    this.#say(Frame.ask);
+  }
+
+  #granted(asks: Ask[], ms: number): void {
+    const ask = asks.shift();
+    if (ask === undefined) return;
+    // The leader is unsure of its own node lease, so its catalog may be incomplete.
+    if (ms === 0) {
+      if (ask.answered !== undefined) this.#unasked.push(ask.answered);
+      return;
+    }
+    const usedMs = ms * (1 - SAFETY_SHARE);
+    this.#until = { monotonicMs: ask.monotonicMs + usedMs, wallMs: ask.wallMs + usedMs };
+    ask.answered?.();
+    this.#p.granted();
+  }
+
+  /** Write errors are ignored, because a broken stream also fails its reader. */
+  #say(kind: typeof Frame.ask | typeof Frame.applied): void {
+    this.#line?.stream.write(frame(kind)).catch(() => undefined);
+  }
+}

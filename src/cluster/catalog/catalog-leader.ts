@@ -1,0 +1,178 @@
+import type { IdSource } from '../../base/ids.js';
+import type { OpenBroker } from '../../core/broker.js';
+import type { ChannelName } from '../../core/channel-name.js';
+import { BrokerError } from '../../core/errors.js';
+import { HOME } from '../../core/ports/peer-partitions.js';
+import type { Change, RegistryEntry } from '../../core/registry/types.js';
+import { recordFact, type Catalog, type Fact } from './catalog.js';
+import { Mirrors, type MirrorsParts } from './catalog-followers.js';
+import { Placing } from './placing.js';
+import { CHANNEL_KINDS, RECORD_KINDS, type ChannelKind, type ChannelRecord } from './records.js';
+import { isChannelChange, kindOf, Translation } from './translation.js';
+
+/** The most batches that can wait behind an earlier change to the same channel. */
+const WAITING_MAX = 100_000;
+/** A lock on all names, because an alias change can alter which channel any batch refers to. */
+const ALIASES = '*';
+
+export interface KeeperParts extends MirrorsParts {
+  /** The controller partition's broker. */
+  readonly broker: OpenBroker;
+  readonly partitions: number;
+  readonly keptAtHome: readonly string[];
+  readonly ids: IdSource;
+}
+
+interface Waiting {
+  readonly changes: readonly Change[];
+  readonly resolve: (versions: Promise<readonly number[]>) => void;
+}
+
+/** The catalog leader: writes each batch as one journal entry, and confirms it once all nodes have it. */
+export class Keeper {
+  readonly #p: KeeperParts;
+  readonly #catalog: Catalog;
+  readonly #mirrors: Mirrors;
+  readonly #placing: Placing;
+  readonly #waiting: Waiting[] = [];
+  /** The channel names locked by batches that are being written. */
+  readonly #busy = new Set<string>();
+
+  constructor(parts: KeeperParts) {
+    this.#p = parts;
+    this.#catalog = parts.catalog;
+    this.#catalog.replace([...this.#stored()]);
+    const placing = new Placing(this.#catalog, parts.partitions);
+    this.#placing = placing;
+    this.#catalog.watchChannels(({ was, is }) => {
+      if (was !== undefined) placing.count(was.partition, -1);
+      if (is !== undefined) placing.count(is.partition, 1);
+    });
+    this.#mirrors = new Mirrors(parts);
+  }
+
+  /** See `Broker.change`. Errors also wait for the followers, so a lookup after `already-exists` succeeds. */
+  change(changes: readonly Change[]): Promise<readonly number[]> {
+    if (this.#waiting.length >= WAITING_MAX)
+      return Promise.reject(
+        new BrokerError('unavailable', 'Too many catalog changes are waiting to be written. Try again later'),
+      );
+    const written = new Promise<readonly number[]>((resolve) => this.#waiting.push({ changes, resolve }));
+    this.#begin();
+    return written.finally(() => this.confirmed());
+  }
+
+  /** See `Mirrors.confirmed`. */
+  confirmed(): Promise<unknown> | undefined {
+    return this.#mirrors.confirmed();
+  }
+
+  /** Call this after the last change, because the followers would miss a later one. */
+  close(): Promise<void> {
+    return this.#mirrors.close();
+  }
+
+  /** Starts waiting batches in order, up to the first that depends on a batch that is being written. */
+  #begin(): void {
+    const busy = this.#busy;
+    for (let next = this.#waiting[0]; next !== undefined; next = this.#waiting[0]) {
+      const names = this.#namesOf(next.changes);
+      const isAfterAliases = names.length > 0 && busy.has(ALIASES);
+      if (isAfterAliases || names.some((name) => (name === ALIASES ? busy.size > 0 : busy.has(name)))) return;
+      this.#waiting.shift();
+      for (const name of names) busy.add(name);
+      next.resolve(
+        this.#write(next.changes).finally(() => {
+          for (const name of names) busy.delete(name);
+          this.#begin();
+        }),
+      );
+    }
+  }
+
+  #namesOf(changes: readonly Change[]): readonly string[] {
+    return changes.flatMap((change): readonly string[] => {
+      if (change.do === 'set-alias' || change.do === 'remove-alias') return [ALIASES];
+      if (!isChannelChange(change)) return [];
+      const at = 'at' in change && change.at !== 'home' ? Object.values<ChannelName>(change.at ?? {}) : [];
+      return [change.channel, ...at].map((name) => this.#catalog.resolve(name));
+    });
+  }
+
+  async #write(changes: readonly Change[]): Promise<readonly number[]> {
+    const { broker } = this.#p;
+    const translation = new Translation({ ...this.#p, placing: this.#placing });
+    try {
+      const translated = changes.map((change) => translation.of(change));
+      const written = translated.filter((change) => change !== undefined);
+      const versions = await broker.change(written).catch((error: unknown) => {
+        // A queue that a failed batch created is kept if messages were moved into it meanwhile.
+        this.#publish(written.filter(isChannelChange).flatMap((change) => this.#factsOf(change, 0)));
+        throw error;
+      });
+      this.#publish(written.flatMap((change, i) => this.#factsOf(change, versions[i] ?? 0)));
+      let next = 0;
+      return translated.map((change, i) => {
+        const version = change === undefined ? 0 : (versions[next++] ?? 0);
+        return changes[i]?.do === 'put' ? version : 0;
+      });
+    } finally {
+      translation.end();
+    }
+  }
+
+  #publish(facts: readonly Fact[]): void {
+    if (facts.length === 0) return;
+    this.#mirrors.publish(facts);
+    this.#catalog.apply(facts);
+  }
+
+  #factsOf(change: Change, version: number): readonly Fact[] {
+    switch (change.do) {
+      case 'put':
+        // Copy the value, so that later mutation by the caller does not change the catalog.
+        return [factOf({ ...change, version, value: JSON.parse(JSON.stringify(change.value)) })];
+      case 'remove': {
+        const of = channelKindOf(change.kind);
+        const { kind, key } = change;
+        return [of === undefined ? { of: 'record', kind, key } : { of, key: key as ChannelName }];
+      }
+      case 'set-alias':
+        return [{ of: 'alias', key: change.alias, is: change.channel }];
+      case 'remove-alias':
+        return [{ of: 'alias', key: change.alias }];
+      default:
+        return [this.#ownChannel(kindOf(change), this.#catalog.resolve(change.channel))];
+    }
+  }
+
+  /** The current state of the controller partition's channel with this resolved name. */
+  #ownChannel(of: ChannelKind, key: ChannelName): Fact {
+    const { broker } = this.#p;
+    const isSubChannel = of === 'queue' && broker.baseOf(key) !== key;
+    const stats = of === 'queue' ? broker.queueStats(key) : broker.logStats(key);
+    if (stats === undefined || isSubChannel) return { of, key };
+    const incarnation = String(broker.idOf(of, key));
+    return { of, key, is: { partition: HOME, incarnation, settings: stats.settings } };
+  }
+
+  *#stored(): Generator<Fact> {
+    const { broker } = this.#p;
+    // The broker resolves names through the catalog's aliases, which may be stale from following.
+    this.#catalog.aliases.clear();
+    for (const name of broker.queues('')) yield this.#ownChannel('queue', name);
+    for (const name of broker.logs('')) yield this.#ownChannel('log', name);
+    for (const { alias, channel } of broker.aliases()) yield { of: 'alias', key: alias, is: channel };
+    for (const entry of broker.records()) yield factOf(entry);
+  }
+}
+
+function channelKindOf(recordKind: string): ChannelKind | undefined {
+  return CHANNEL_KINDS.find((kind) => RECORD_KINDS[kind] === recordKind);
+}
+
+function factOf(entry: RegistryEntry): Fact {
+  const of = channelKindOf(entry.kind);
+  if (of === undefined) return recordFact(entry);
+  return { of, key: entry.key as ChannelName, is: entry.value as ChannelRecord };
+}

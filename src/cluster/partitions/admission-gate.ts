@@ -1,0 +1,148 @@
+import type { Clock, Timer } from '../../base/clock.js';
+import type { ChannelName } from '../../core/channel-name.js';
+import { BrokerError } from '../../core/errors.js';
+import type { CatalogAccess } from '../catalog/catalog-access.js';
+import type { ChannelKind } from '../catalog/records.js';
+import { HOLD_MS } from '../held-calls.js';
+import type { Alignment } from './reconciler.js';
+import { NotHere } from './partition.js';
+
+/** The most calls that can wait at one partition. */
+const WAITING_MAX = 100_000;
+
+/** The channels that a call needs. */
+export interface Need {
+  readonly kind: ChannelKind;
+  readonly of: readonly { readonly channel: ChannelName }[];
+  /** The channels may also be on other partitions. */
+  readonly anywhere?: boolean;
+  /** The call also touches channels that it does not name, as an append does its log's fan-out targets. */
+  readonly all?: boolean;
+}
+
+interface Waiting {
+  readonly need: Need;
+  readonly run: () => void;
+  readonly reject: (error: unknown) => void;
+  readonly timer: Timer;
+  /** This node's catalog now has everything that the caller's had. */
+  isCaughtUp: boolean;
+}
+
+export interface EntranceParts {
+  readonly partition: number;
+  readonly access: CatalogAccess;
+  /** Undefined for the controller partition, whose channels always match the catalog. */
+  readonly alignment: Alignment | undefined;
+  readonly clock: Clock;
+}
+
+/** The admission gate: admits calls in order, once the catalog is current and their channels match it. */
+export class Entrance {
+  readonly #p: EntranceParts;
+  readonly #waiting = new Set<Waiting>();
+  #isCatchingUp = false;
+  #isClosed = false;
+
+  constructor(parts: EntranceParts) {
+    this.#p = parts;
+  }
+
+  /** Whether a call with this need would run without waiting. */
+  isOpen(need: Need): boolean {
+    if (this.#isClosed || this.#waiting.size > 0 || !this.#p.access.isCurrent) return false;
+    return this.#knows(need) && this.#isAligned(need);
+  }
+
+  pass<T>(need: Need, call: () => Promise<T>): Promise<T> {
+    if (this.isOpen(need)) return call();
+    if (this.#isClosed) return Promise.reject(new NotHere());
+    if (this.#waiting.size >= WAITING_MAX) return Promise.reject(notNow());
+    return new Promise((resolve, reject) => {
+      const timer = this.#p.clock.after(HOLD_MS, () => {
+        this.#waiting.delete(waiting);
+        reject(notNow());
+        this.look();
+      });
+      const waiting: Waiting = { need, run: () => resolve(call()), reject, timer, isCaughtUp: false };
+      this.#waiting.add(waiting);
+      if (this.#waiting.size === 1) this.look();
+    });
+  }
+
+  /** Admits the waiting calls that can run now. Call it when the catalog or the reconciler progresses. */
+  look(): void {
+    for (const waiting of this.#waiting) {
+      if (!this.#p.access.isCurrent) return;
+      // The caller's node may have learned of a new channel before this one.
+      if (!waiting.isCaughtUp && !this.#knows(waiting.need)) {
+        this.#catchUp();
+        return;
+      }
+      const isAligned = this.#isAligned(waiting.need);
+      if (!isAligned && this.#p.alignment?.isStuck !== true) return;
+      this.#waiting.delete(waiting);
+      waiting.timer.cancel();
+      try {
+        // Reject instead of waiting: the calls behind this one may free the space that it needs.
+        if (!isAligned) throw notNow();
+        waiting.run();
+      } catch (error) {
+        waiting.reject(error);
+      }
+    }
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    for (const { timer, reject } of this.#waiting) {
+      timer.cancel();
+      reject(new NotHere());
+    }
+    this.#waiting.clear();
+  }
+
+  #catchUp(): void {
+    if (this.#isCatchingUp) return;
+    this.#isCatchingUp = true;
+    const before = [...this.#waiting];
+    void this.#p.access.caughtUp().then(() => {
+      this.#isCatchingUp = false;
+      for (const waiting of before) waiting.isCaughtUp = true;
+      this.look();
+    });
+  }
+
+  #knows({ kind, of, anywhere = false }: Need): boolean {
+    const { partition, access } = this.#p;
+    if (access.isHome) return true;
+    let last: ChannelName | undefined;
+    for (const { channel } of of) {
+      if (channel === last) continue;
+      last = channel;
+      const record = access.catalog.find(kind, channel);
+      if (record === undefined || (record.partition !== partition && !anywhere)) return false;
+    }
+    return true;
+  }
+
+  #isAligned({ kind, of, all = false }: Need): boolean {
+    const { alignment, access } = this.#p;
+    if (alignment === undefined || alignment.isDone) return true;
+    const { catalog } = access;
+    return (
+      !all &&
+      of.every(({ channel }) => {
+        const real = catalog.resolve(channel);
+        if (kind === 'log') return alignment.has(kind, real);
+        // A message group of a queue that is being deleted looks like an unknown queue, so it waits.
+        const base = catalog.baseOf(real);
+        return base !== undefined && alignment.has(kind, base);
+      })
+    );
+  }
+}
+
+function notNow(): BrokerError {
+  return new BrokerError('unavailable', "The channel's partition cannot serve it at the moment. Try again");
+}

@@ -1,0 +1,148 @@
+import { describe, expect, it } from 'vitest';
+import { StoppedJournals } from '../../../test/support/stopped-journals.js';
+import { nextTurn } from '../../base/turn.js';
+import type { OpenBroker } from '../../core/broker.js';
+import type { ChannelName } from '../../core/channel-name.js';
+import { BrokerError } from '../../core/errors.js';
+import { familiesOf } from '../../core/recovery/state-copy.js';
+import { HOME, type Neighbours } from '../../core/ports/peer-partitions.js';
+import { DEFAULT_QUEUE_SETTINGS, type Settlement } from '../../core/queue-types.js';
+import { RECORD_KINDS } from '../catalog/records.js';
+import type { PrepareForLetters } from './index.js';
+
+const on = (name: string): ChannelName => name as ChannelName;
+const [SOURCE, TARGET, TOPIC] = [on('source'), on('target'), on('topic')];
+/** Where an import puts them: logs first, then queues. */
+const AT = { topic: 1, source: 2, target: 3, subscription: 4 };
+
+async function cluster(
+  deadLetters: { channel: ChannelName } | { route: string } = { channel: TARGET },
+): Promise<StoppedJournals> {
+  const machine = new StoppedJournals(1);
+  await machine.serve(HOME, async (broker) => {
+    await broker.change([
+      { do: 'create-log', channel: TOPIC },
+      {
+        do: 'create-queue',
+        channel: SOURCE,
+        settings: { deadLetter: { target: deadLetters, reasons: ['rejected'] } },
+      },
+      { do: 'create-queue', channel: TARGET },
+      { do: 'create-queue', channel: on('subscription') },
+    ]);
+    await broker.send(['a', 'b', 'c', 'd'].map((body) => ({ channel: SOURCE, body: Buffer.from(body) })));
+  });
+  return new StoppedJournals(5).import(await machine.export());
+}
+
+/** Settles the first messages of the source, which leaves a letter for each in its outbox. */
+function post(
+  store: StoppedJournals,
+  max: number,
+  settlement: Settlement,
+  deliver?: Neighbours['deliver'],
+): Promise<void> {
+  const use = async (broker: OpenBroker): Promise<void> => {
+    broker.registerRouter('to', (channel) => [{ channel: on(channel), toLog: true }]);
+    const tokens = await broker.receive({
+      channel: SOURCE,
+      max,
+      waitMs: 0,
+      handOut: { kind: 'lease', leaseMs: 1000 },
+    });
+    await broker.settle({ tokens, settlement });
+    while (broker.figures().letters < max) await nextTurn();
+    await nextTurn();
+  };
+  return store.serve(AT.source, use, deliver);
+}
+
+/** The ready bodies of all queues, on the machine that the export is taken to. */
+async function exported(
+  store: StoppedJournals,
+  prepare?: PrepareForLetters,
+): Promise<Record<string, string>> {
+  const machine = await new StoppedJournals(1).import(await store.export(prepare));
+  const state = await machine.state(HOME);
+  expect([...state.logs.byName.keys(), ...state.core.queues.directory.retired.keys()]).toEqual([TOPIC]);
+  return machine.serve(HOME, async (broker) => {
+    const bodies: Record<string, string> = {};
+    for (const { base } of familiesOf(state))
+      bodies[base.name] = Buffer.concat(
+        (await broker.peek(base.name, 10)).map(({ message }) => message.body),
+      ).toString();
+    return bodies;
+  });
+}
+
+describe('letters that wait when a cluster is exported', () => {
+  it('are in their queues once, in that export and in the next', async () => {
+    const store = await cluster();
+    await post(store, 3, { kind: 'reject' });
+    for (let i = 0; i < 2; i++)
+      expect(await exported(store)).toEqual({ source: 'd', target: 'abc', subscription: '' });
+  });
+
+  it('are not doubled when they have arrived, and the answer was lost', async () => {
+    const store = await cluster();
+    const batches: Uint8Array[] = [];
+    await post(store, 2, { kind: 'reject' }, (_, letters) => {
+      batches.push(letters);
+      return Promise.reject(new BrokerError('unavailable', 'no answer'));
+    });
+    await store.serve(AT.target, async (broker) => {
+      await broker.acceptLetters(batches[0]!);
+      expect(broker.queueStats(TARGET)?.ready).toBeGreaterThan(0);
+    });
+    expect(await exported(store)).toEqual({ source: 'cd', target: 'ab', subscription: '' });
+  });
+
+  it('reach a queue that its partition has not made yet', async () => {
+    const store = await cluster();
+    const value = { partition: AT.target, incarnation: 'new', settings: DEFAULT_QUEUE_SETTINGS };
+    await store.serve(HOME, (broker) =>
+      broker.change([{ do: 'put', kind: RECORD_KINDS.queue, key: 'new', value }]),
+    );
+    await post(store, 1, { kind: 'move', channel: on('new') });
+    expect(await exported(store)).toMatchObject({ source: 'bcd', new: 'a' });
+  });
+
+  it('make the queue for dead letters that is missing', async () => {
+    const store = await cluster({ channel: on('missing') });
+    await post(store, 2, { kind: 'reject' });
+    expect(await exported(store)).toMatchObject({ source: 'cd', missing: 'ab' });
+  });
+
+  it('are copied from a log to its queues, which takes more letters', async () => {
+    const store = await cluster({ route: `to:${TOPIC}` });
+    await post(store, 2, { kind: 'reject' });
+    const prepare: PrepareForLetters = (brokers) =>
+      brokers[AT.topic]?.setFanOut(TOPIC, [{ queue: on('subscription') }]);
+    expect(await exported(store, prepare)).toEqual({ source: 'cd', target: '', subscription: 'ab' });
+  });
+
+  it('end no lease, however long ago the cluster stopped', async () => {
+    const store = await cluster();
+    const handOut = { kind: 'lease', leaseMs: 1000 } as const;
+    await store.serve(AT.source, (broker) => broker.receive({ channel: SOURCE, max: 1, waitMs: 0, handOut }));
+    await post(store, 1, { kind: 'reject' });
+    store.time.advance(60_000);
+    expect(await exported(store)).toEqual({ source: 'cd', target: 'b', subscription: '' });
+  });
+
+  it('fail the export when their partition cannot store them, and stay', async () => {
+    const store = await cluster();
+    await post(store, 1, { kind: 'reject' });
+    const full: PrepareForLetters = () => (store.journals[AT.target]!.faults.lowSpace = true);
+    await expect(store.export(full)).rejects.toThrow(/nearly full/);
+    expect(await exported(store)).toMatchObject({ source: 'bcd', target: 'a' });
+  });
+
+  it('are the only reason for it to write', async () => {
+    const store = await cluster();
+    const before = store.journals.map((journal) => journal.image().checkpoints);
+    await store.export();
+    expect(store.journals.map((journal) => journal.stats().entries)).toEqual([0, 0, 0, 0, 0]);
+    expect(store.journals.map((journal) => journal.image().checkpoints)).toEqual(before);
+  });
+});

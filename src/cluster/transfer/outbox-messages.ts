@@ -1,0 +1,168 @@
+import type { Clock } from '../../base/clock.js';
+import { deferred } from '../../base/deferred.js';
+import type { Log } from '../../base/log.js';
+import type { Broker } from '../../core/broker-api.js';
+import { openBroker, type OpenBroker } from '../../core/broker.js';
+import { isInternal, type ChannelName } from '../../core/channel-name.js';
+import { BrokerError } from '../../core/errors.js';
+import type { PartitionState } from '../../core/recovery/checkpoint.js';
+import { familiesOf } from '../../core/recovery/state-copy.js';
+import { HOME, type Neighbours } from '../../core/ports/peer-partitions.js';
+import { DEFAULT_QUEUE_SETTINGS } from '../../core/queue-types.js';
+import { Catalog, knownBy, recordFact, type Fact } from '../catalog/catalog.js';
+import { CHANNEL_KINDS, FIRST_CHANNEL_ID, RECORD_KINDS, type ChannelRecord } from '../catalog/records.js';
+import { Alignment, type AlignmentParts } from '../partitions/reconciler.js';
+import type { StoppedCluster } from './stopped-cluster.js';
+
+/** How often it is looked whether letters are left, and how long none may arrive while some are. */
+const LOOK_MS = 10;
+const STUCK_MS = 30_000;
+
+/** Tells the brokers of all partitions, home's first, what connectors would, as far as it decides where a letter ends up. */
+export type PrepareForLetters = (brokers: readonly [Broker, ...Broker[]]) => void;
+
+export function hasLetters(state: PartitionState): boolean {
+  return familiesOf(state).some(({ base }) => isInternal(base.name) && !base.empty);
+}
+
+/** Which channel is where, by home's state. */
+export function catalogOf(home: PartitionState, log: Log): Catalog {
+  const here = (id: number): Omit<ChannelRecord, 'settings'> => ({
+    partition: HOME,
+    incarnation: String(id),
+  });
+  const facts: Fact[] = [];
+  for (const { base, settings } of familiesOf(home))
+    if (!isInternal(base.name))
+      facts.push({ of: 'queue', key: base.name, is: { ...here(base.id), settings } });
+  for (const { id, name, settings } of home.logs.byId.values())
+    if (!isInternal(name)) facts.push({ of: 'log', key: name, is: { ...here(id), settings } });
+  for (const [key, is] of home.queues.channels.aliases)
+    facts.push({ of: 'alias', key: key as ChannelName, is });
+  for (const of of CHANNEL_KINDS) {
+    for (const { key, value } of home.registry.list<ChannelRecord>(RECORD_KINDS[of]))
+      facts.push({ of, key: key as ChannelName, is: value });
+  }
+  facts.push(...home.registry.list(FIRST_CHANNEL_ID.kind).map(recordFact));
+  const catalog = new Catalog(log);
+  catalog.apply(facts);
+  return catalog;
+}
+
+/**
+ * Does what the next start of the cluster would: the partitions follow the catalog, and take the letters that wait for them, once each
+ * wherever this ends. Their time stands still meanwhile, so that no lease ends and nothing expires.
+ */
+export async function deliverLetters(
+  cluster: StoppedCluster,
+  catalog: Catalog,
+  prepare: PrepareForLetters,
+): Promise<void> {
+  const { log } = cluster;
+  const now = cluster.clock.now();
+  const clock: Clock = { now: () => now, after: () => ({ cancel: () => undefined }) };
+  const post = new Post(catalog);
+  try {
+    for (let partition = 0; partition < cluster.partitions; partition++) {
+      const journal = await cluster.open(partition);
+      const neighbours = post.neighboursOf(partition);
+      // The limits of this machine are not the cluster's, which has taken the letters already.
+      const broker = await openBroker({
+        journal,
+        clock,
+        log,
+        neighbours,
+        limits: { memoryBytesMax: Infinity },
+      });
+      post.brokers.push(broker);
+      if (partition !== HOME) await align({ partition, broker, access: { catalog }, clock, log });
+    }
+    prepare(post.brokers as [OpenBroker, ...OpenBroker[]]);
+    await post.deliverAll(cluster.clock);
+  } finally {
+    await post.close();
+  }
+}
+
+async function align(parts: Omit<AlignmentParts, 'logMade' | 'aligned'>): Promise<void> {
+  const round = deferred<unknown>();
+  const alignment = new Alignment({ ...parts, logMade: () => undefined, aligned: round.resolve });
+  const failure = alignment.isDone ? undefined : await round.promise;
+  alignment.stop();
+  if (failure !== undefined) throw BrokerError.from(failure);
+}
+
+/** Carries letters between the brokers of one process. */
+class Post {
+  readonly brokers: OpenBroker[] = [];
+  readonly #catalog: Catalog;
+  /** Whether letters may go; false: they never will. */
+  readonly #opens = deferred<boolean>();
+  #underWay = 0;
+  #deliveries = 0;
+  #failure: BrokerError | undefined;
+
+  constructor(catalog: Catalog) {
+    this.#catalog = catalog;
+  }
+
+  neighboursOf(partition: number): Neighbours {
+    return {
+      partition,
+      ...knownBy(this.#catalog),
+      deliver: (to, letters) => this.#doing(() => this.#at(to).acceptLetters(letters)),
+      createAtHome: (queues) => this.#doing(() => this.#createAtHome(queues)),
+      memoryBytes: () => 0,
+    };
+  }
+
+  /** Letters may cause others, which is why all brokers have to be without at one moment. */
+  async deliverAll(clock: Clock): Promise<void> {
+    this.#opens.resolve(true);
+    for (let stillMs = 0; stillMs < STUCK_MS;) {
+      const before = this.#deliveries;
+      await new Promise<void>((resolve) => clock.after(LOOK_MS, resolve));
+      if (this.#failure !== undefined) throw this.#failure;
+      if (this.#underWay === 0 && this.brokers.every((broker) => broker.figures().letters === 0)) return;
+      stillMs = this.#deliveries === before ? stillMs + LOOK_MS : 0;
+    }
+    throw new BrokerError(
+      'unavailable',
+      'Cannot export: forwarding of pending messages between partitions is making no progress',
+    );
+  }
+
+  async close(): Promise<void> {
+    this.#opens.resolve(false);
+    await Promise.all(this.brokers.map((broker) => broker.close()));
+  }
+
+  #at(partition: number): OpenBroker {
+    const broker = this.brokers[partition];
+    if (broker === undefined) throw new BrokerError('not-found', `Partition ${partition} has no journal`);
+    return broker;
+  }
+
+  async #doing(act: () => Promise<void>): Promise<void> {
+    this.#underWay++;
+    try {
+      if (!(await this.#opens.promise)) throw new BrokerError('draining', 'The export has ended');
+      await act();
+      this.#deliveries++;
+    } catch (error) {
+      // Nobody tries again: that takes a timer.
+      this.#failure ??= BrokerError.from(error);
+      throw error;
+    } finally {
+      this.#underWay--;
+    }
+  }
+
+  async #createAtHome(queues: readonly ChannelName[]): Promise<void> {
+    const catalog = this.#catalog;
+    const missing = queues.filter((name) => catalog.queueAt(name) === undefined);
+    await this.#at(HOME).change(missing.map((channel) => ({ do: 'create-queue', channel, ifMissing: true })));
+    const is = { partition: HOME, incarnation: '', settings: DEFAULT_QUEUE_SETTINGS };
+    catalog.apply(missing.map((key) => ({ of: 'queue', key, is })));
+  }
+}

@@ -1,0 +1,124 @@
+import type { ChannelName } from './channel-name.js';
+import type { StoredMessage } from './message.js';
+
+export interface LogSettings {
+  /** Limits on age, number and total size, beyond which the oldest events are dropped; 0 = unlimited. */
+  readonly retentionMs: number;
+  readonly retentionCount: number;
+  readonly retentionBytes: number;
+  /** The log has no settings of its own and uses the broker's `logRetention`, read at each start. */
+  readonly inherited?: true;
+}
+
+export const DEFAULT_LOG_SETTINGS: LogSettings = { retentionMs: 0, retentionCount: 0, retentionBytes: 0 };
+export const INHERITED_LOG_SETTINGS: LogSettings = { ...DEFAULT_LOG_SETTINGS, inherited: true };
+
+export interface LogEvent {
+  readonly channel: ChannelName;
+  /** Per channel, from 1, gapless, never reused. */
+  readonly sequence: number;
+  /** Unix ms. */
+  readonly storedAt: number;
+  readonly message: StoredMessage;
+}
+
+/** Where a subscription begins. Sequences and times before the retained window mean its first event. */
+export type StartPosition =
+  | { readonly from: 'new' }
+  | { readonly from: 'first' }
+  | { readonly from: 'last' }
+  | { readonly from: 'sequence'; readonly sequence: number }
+  | { readonly from: 'time'; readonly time: number }
+  | { readonly from: 'delta'; readonly deltaMs: number };
+
+export interface SubscribeRequest {
+  readonly channel: ChannelName;
+  readonly start: StartPosition;
+  /**
+   * The name of a stored position, such as a client or group id. If it exists, reading resumes after it and
+   * `start` is ignored. A second live subscription with the same name fails with `already-exists`.
+   */
+  readonly durable?: string | undefined;
+  readonly createMissing?: boolean;
+}
+
+/** A pull-based reader, so a slow one is never dropped. */
+export interface LogSubscription {
+  /** Waits for up to `max` events, or resolves with [] on `close`. Calls must not overlap. */
+  next(max: number): Promise<readonly LogEvent[]>;
+  /** Advances the durable position past all events up to `sequence`. */
+  advance(sequence: number): void;
+  /** Ends the subscription and keeps its durable position. Idempotent. */
+  close(): void;
+}
+
+export interface LogReadRequest {
+  readonly channel: ChannelName;
+  readonly fromSequence: number;
+  readonly max: number;
+  readonly maxBytes?: number;
+}
+
+/** Describes the new content of a queue; see `Broker.rewind`. */
+export interface RewindRequest {
+  readonly queue: ChannelName;
+  /** The log to restore events from. Absent: only the queue's current messages are considered. */
+  readonly log: ChannelName | undefined;
+  /** Whether the queue should hold an event. `held`: it has a copy now. Must be pure; calls may repeat. */
+  readonly wants: (sequence: number, storedAt: number, held: boolean) => boolean;
+  /** Whether to keep a message that is not a copy of one of the log's events. */
+  readonly keeps: (enqueuedAt: number) => boolean;
+  /** Chooses the channel for a restored event, as for a fan-out target. Absent: the queue itself. */
+  readonly route?: FanOutTarget['route'];
+  /** Most events to restore. If there are more, the oldest are skipped. */
+  readonly restoreMax: number;
+}
+
+export interface RewindResult {
+  /** Events that the queue did not hold before. */
+  readonly restored: number;
+  readonly kept: number;
+  readonly removed: number;
+  /** Events over `restoreMax`. */
+  readonly skipped: number;
+}
+
+/** The events of a log whose copies are still in a queue. */
+export interface CopiesLeft {
+  /** The log's last durable event at that moment. */
+  readonly upTo: number;
+  /** Runs of consecutive events, as flat pairs of first sequence and length. */
+  readonly runs: readonly number[];
+}
+
+export interface AppendResult {
+  readonly sequence: number;
+  readonly id: string;
+  /** Unix ms. */
+  readonly storedAt: number;
+}
+
+export interface LogStats {
+  readonly channel: ChannelName;
+  readonly settings: LogSettings;
+  readonly firstSequence: number;
+  /** 0 = nothing was ever appended. */
+  readonly lastSequence: number;
+  readonly events: number;
+  readonly bytes: number;
+  readonly subscriptions: number;
+}
+
+/**
+ * A queue that gets a copy of each event appended to a log, in the same entry. Targets are not stored: the
+ * connector sets them at startup and whenever its registry entries change.
+ */
+export interface FanOutTarget {
+  /** A queue, never one of its message groups. */
+  readonly queue: ChannelName;
+  /**
+   * Returns the queue or one of its message groups for this event, or undefined to filter it out. Must be
+   * pure. `sequence` is the event's sequence in the log. Absent: every event goes to the queue itself.
+   */
+  readonly route?: (message: StoredMessage, sequence: number) => ChannelName | undefined;
+}

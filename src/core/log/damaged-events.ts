@@ -1,0 +1,24 @@
+import type { CoreContext } from '../core-context.js';
+import { reportDamage } from '../queue/state/damaged-bodies.js';
+import type { DamagedBytes, Position } from '../ports/journal.js';
+import type { EventLog } from './event-log.js';
+
+/** Makes readers of a log skip an event, unless it has moved on since its body was read from `position`. */
+export function setAsideEvent(
+  core: CoreContext,
+  {
+    log,
+    sequence,
+    position,
+  }: { readonly log: EventLog; readonly sequence: number; readonly position: Position },
+  damage: DamagedBytes,
+): void {
+  const { index } = log;
+  if (log.deleted || sequence < index.first || sequence >= index.end) return;
+  const length = index.length(sequence);
+  if (length === 0 || index.position(sequence) !== position) return;
+  index.clear(sequence);
+  log.bytes -= length;
+  core.queues.live.remove(position, length);
+  reportDamage(core, { log: log.name, sequence }, damage);
+}

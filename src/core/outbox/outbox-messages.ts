@@ -1,0 +1,96 @@
+import { ByteReader, ByteWriter } from '../../base/bytes.js';
+import { BrokerError } from '../errors.js';
+import type { Address, Handling } from '../queue/enqueue/outbox-port.js';
+
+/*
+ * A batch of outbox messages: format (u8), source partition and count (varints), then each message's number
+ * and time (u64), envelope (JSON text) and content (0 and a block, or 1 + the index of an earlier equal one).
+ */
+const FORMAT = 1;
+const LETTER_BYTES = 40;
+
+/** An outbox message's address and options. The outbox stores it in the message's `reRoutedFrom` field. */
+export type Envelope = Omit<Address, 'outbox'> & Handling;
+
+export interface Letter {
+  /** Its sequence number in the outbox. Numbers increase, but may have gaps. */
+  readonly number: number;
+  /** Unix ms when it would have entered its channel. */
+  readonly at: number;
+  /** The envelope as `sealed` serializes it. */
+  readonly envelope: string;
+  /** The message in its stored encoding. Outbox messages with shared content have the same object. */
+  readonly content: Uint8Array;
+}
+
+export interface Batch {
+  readonly source: number;
+  readonly letters: readonly Letter[];
+}
+
+export function sealed({ to, toLog, incarnation, createMissing }: Address, handling: Handling): string {
+  const { priority, policy, dedupId, expiresAt, reRoutedFrom, deliveries, refusable } = handling;
+  const envelope: Envelope = {
+    to,
+    toLog,
+    incarnation,
+    createMissing,
+    priority: priority === 0 ? undefined : priority,
+    policy,
+    dedupId,
+    expiresAt: expiresAt === 0 ? undefined : expiresAt,
+    reRoutedFrom,
+    deliveries: deliveries === 0 ? undefined : deliveries,
+    refusable,
+  };
+  return JSON.stringify(envelope);
+}
+
+export function unsealed(envelope: string): Envelope {
+  return JSON.parse(envelope) as Envelope;
+}
+
+export function encodeBatch({ source, letters }: Batch): Uint8Array {
+  const first = new Map<Uint8Array, number>();
+  let bytes = LETTER_BYTES;
+  letters.forEach(({ envelope, content }, i) => {
+    bytes += LETTER_BYTES + envelope.length;
+    if (first.has(content)) return;
+    first.set(content, i);
+    bytes += content.length;
+  });
+  const w = new ByteWriter(bytes);
+  w.u8(FORMAT);
+  w.varint(source);
+  w.varint(letters.length);
+  letters.forEach(({ number, at, envelope, content }, i) => {
+    w.u64(number);
+    w.u64(at);
+    w.text(envelope);
+    const place = first.get(content) ?? i;
+    w.varint(place === i ? 0 : place + 1);
+    if (place === i) w.block(content);
+  });
+  return w.buffer.subarray(0, w.length);
+}
+
+/** Contents are views of `bytes`. Throws `invalid-argument` if the batch is malformed. */
+export function decodeBatch(bytes: Uint8Array): Batch {
+  try {
+    const r = new ByteReader(bytes);
+    if (r.u8() !== FORMAT) throw new RangeError('Unknown format of an outbox batch');
+    const source = r.varint();
+    const letters: Letter[] = [];
+    for (let left = r.varint(); left > 0; left--) {
+      const head = { number: r.u64(), at: r.u64(), envelope: r.text() };
+      const same = r.varint();
+      const content = same === 0 ? r.block() : letters[same - 1]?.content;
+      if (content === undefined)
+        throw new RangeError('An outbox message refers to the content of a later message');
+      letters.push({ ...head, content });
+    }
+    return { source, letters };
+  } catch (caught) {
+    throw new BrokerError('invalid-argument', 'Malformed batch of outbox messages', { cause: caught });
+  }
+}

@@ -1,0 +1,113 @@
+import { INTERNAL_PREFIX, type ChannelName } from '../channel-name.js';
+import type { CoreContext } from '../core-context.js';
+import type { LogService } from '../log/log-service.js';
+import type { AppendResult } from '../log-types.js';
+import type { OutgoingMessage } from '../message.js';
+import type { Neighbours } from '../ports/peer-partitions.js';
+import { ArrivalWriter } from '../queue/enqueue/enqueue-writer.js';
+import type { QueueService } from '../queue/queue-service.js';
+import type { SendOptions, SendOutcome, SettleRequest, SettleResult } from '../queue-types.js';
+import { Addresses } from './addresses.js';
+import { Intake, MARKS } from './intake.js';
+import { Outboxes } from './outboxes.js';
+
+/** Estimated memory of an outbox message's envelope, with names of typical length. */
+const ENVELOPE_BYTES = 160;
+
+/** No dead letter targets this name, so waiting on it waits only for those whose target is still unknown. */
+const NOWHERE = INTERNAL_PREFIX as ChannelName;
+
+/** Exchanges outbox messages between a partition and its peers. Created after the partition's recovery. */
+export class PostOffice {
+  readonly #core: CoreContext;
+  readonly #queues: QueueService;
+  readonly #logs: LogService;
+  readonly #outboxes: Outboxes;
+  readonly #intake: Intake;
+
+  constructor(core: CoreContext, neighbours: Neighbours, parts: { queues: QueueService; logs: LogService }) {
+    const { queues, logs } = parts;
+    const outboxes = new Outboxes(core, neighbours, queues.channels);
+    const addresses = new Addresses(core, { neighbours, outboxes, logs });
+    const writer = new ArrivalWriter(core);
+    this.#core = core;
+    this.#queues = queues;
+    this.#logs = logs;
+    this.#outboxes = outboxes;
+    this.#intake = new Intake({ core, queues, logs, addresses, writer }, neighbours, outboxes);
+    queues.channels.post = addresses;
+  }
+
+  /** The numbers of internal queues and logs, which the stats leave out. */
+  get queues(): number {
+    return this.#outboxes.size;
+  }
+
+  get logs(): number {
+    return this.#logs.byName.has(MARKS) ? 1 : 0;
+  }
+
+  get letters(): number {
+    return this.#outboxes.letters;
+  }
+
+  get memoryBytes(): number {
+    return this.#outboxes.letters * ENVELOPE_BYTES;
+  }
+
+  /** Called after each commit, and at the start. */
+  look(): void {
+    this.#outboxes.look();
+  }
+
+  accept(letters: Uint8Array): Promise<void> {
+    return this.#intake.accept(letters);
+  }
+
+  /** See `OpenBroker.lettersDelivered`. */
+  delivered(): Promise<void> | undefined {
+    const outboxes = this.#outboxes;
+    const leaving = this.#queues.lettersUnderWay.awaited(NOWHERE);
+    return outboxes.delivered(leaving?.then(() => outboxes.awaited()) ?? outboxes.awaited());
+  }
+
+  send(messages: readonly OutgoingMessage[], options: SendOptions): Promise<readonly SendOutcome[]> {
+    const since = this.#outboxes.written;
+    return this.#after(this.#queues.send(messages, options), since);
+  }
+
+  append(
+    events: readonly OutgoingMessage[],
+    options: { readonly createMissing?: boolean },
+  ): Promise<readonly AppendResult[]> {
+    const since = this.#outboxes.written;
+    return this.#after(this.#logs.append(events, options), since);
+  }
+
+  /** Delays an answer until its outbox messages are delivered, so the caller sees them as on one node. */
+  #after<T>(answer: Promise<T>, since: number): Promise<T> {
+    const outboxes = this.#outboxes;
+    if (outboxes.written === since) return answer;
+    const letters = outboxes.awaited(since);
+    return answer.then(async (result) => {
+      await outboxes.delivered(letters);
+      return result;
+    });
+  }
+
+  settle(request: SettleRequest): Promise<SettleResult> {
+    const { kind } = request.settlement;
+    const outboxes = this.#outboxes;
+    const since = outboxes.written;
+    const answer = this.#queues.settle(request);
+    if (request.durable !== true || kind === 'ack' || kind === 'extend') return answer;
+    // Its outbox messages are written later if a body must be read first or a message is not yet durable.
+    if (!this.#queues.lettersUnderWay.someLeaveLater && this.#core.queues.early.size === 0)
+      return this.#after(answer, since);
+    return answer.then((result) => this.#after(Promise.resolve(result), since));
+  }
+
+  stop(): void {
+    this.#outboxes.stop();
+  }
+}

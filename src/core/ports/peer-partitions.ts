@@ -1,0 +1,31 @@
+import type { ChannelName } from '../channel-name.js';
+import type { QueueSettings } from '../queue-types.js';
+
+/** The controller partition, which holds the registry and the channels that are placed nowhere else. */
+export const HOME = 0;
+
+/** The location of a channel. */
+export interface Place {
+  readonly partition: number;
+  /** Distinguishes the channel from an earlier one with the same name. */
+  readonly incarnation?: string;
+}
+
+/** A partition's view of its peer partitions. Messages for their channels go through its outbox. */
+export interface Neighbours {
+  /** This partition's own number. */
+  readonly partition: number;
+  /** Resolves a name through the cluster's aliases. */
+  resolve(name: ChannelName): ChannelName;
+  /** Locates the queue with this real name, or the queue of this message group, if there is one. */
+  queueAt(name: ChannelName): (Place & { readonly settings: QueueSettings }) | undefined;
+  logAt(name: ChannelName): Place | undefined;
+  /** The lowest id for a new channel. Imported messages may have ids derived from lower channel ids. */
+  firstChannelId(): number;
+  /** Calls `acceptLetters` on a partition, possibly this one. Rejects unless known to be durable there. */
+  deliver(partition: number, letters: Uint8Array): Promise<void>;
+  /** Creates on the controller partition those of these queues that do not exist anywhere. */
+  createAtHome(queues: readonly ChannelName[]): Promise<void>;
+  /** Memory used by this node's other partitions, because the memory limit applies to their sum. */
+  memoryBytes(): number;
+}

@@ -1,0 +1,350 @@
+import type { ChannelName } from './channel-name.js';
+import type { BrokerError } from './errors.js';
+import type { OutgoingMessage, StoredMessage } from './message.js';
+
+/** Why a message was dead-lettered. */
+export type DeadLetterReason = 'max-receives' | 'expired' | 'rejected' | 'overflow';
+
+/** A channel, or a route that a connector resolves for each dead letter (see `DeadLetterRouter`). */
+export type DeadLetterTarget = { readonly channel: ChannelName } | { readonly route: string };
+
+export interface DeadLetterSettings {
+  readonly target: DeadLetterTarget;
+  /** The delivery limit, unless the message has its own. Absent: no limit. */
+  readonly maxReceiveCount?: number | undefined;
+  /** Which reasons are dead-lettered; others are dropped. */
+  readonly reasons: readonly DeadLetterReason[];
+  /**
+   * Messages of an ordered group that reached their delivery limit are dead-lettered in order: once their
+   * whole batch is requeued, or else at the next dispatch. With a channel as the target, SQS's other rules
+   * apply too: a dead letter's `attempt` continues there, and a `late` acknowledgement still removes it.
+   */
+  readonly inOrder?: boolean;
+  /**
+   * For a route: a dead letter stays in its queue, hidden from consumers, until the route names a target and every target has room.
+   * Without it, a dead letter is dropped when the route names no target or the target refuses it.
+   */
+  readonly atLeastOnce?: boolean | undefined;
+}
+
+/** How long a message waits for redelivery after it was released or its lease expired. */
+export interface BackoffSettings {
+  /** The delay after the first delivery. It doubles after each further one, up to `maxMs`. */
+  readonly minMs: number;
+  readonly maxMs: number;
+}
+
+/** Settings of a queue channel. All have defaults (`DEFAULT_QUEUE_SETTINGS`). */
+export interface QueueSettings {
+  /** False: queue and messages live in memory only and are gone after a restart. */
+  readonly durable: boolean;
+  /** The highest priority; 0 = no priorities. Higher message priorities are capped to it. */
+  readonly maxPriority: number;
+  /** Limits on ready messages and on their body bytes; 0 = unlimited, `NOTHING` = zero. */
+  readonly maxLength: number;
+  readonly maxLengthBytes: number;
+  readonly overflow: 'drop-head' | 'reject' | 'reject-dead-letter';
+  /** Caps each message's `expirationMs`; 0 = no TTL, `NOTHING` = zero. Expiry follows `deadLetter`. */
+  readonly messageTtlMs: number;
+  /** Unconsumed messages older than this are dropped, never dead-lettered; 0 = kept. */
+  readonly retentionMs: number;
+  /** Longest delay in an ordered group, from enqueue time, also for waiting messages. Absent: no limit. */
+  readonly orderedDelayMsMax?: number;
+  readonly deadLetter: DeadLetterSettings | undefined;
+  /** Where an expired lease requeues its message. `origin` and ordered groups keep the old position. */
+  readonly expiredLeaseTo: 'tail' | 'origin';
+  /** Absent: no backoff. It does not apply to a nack that is uncounted or has its own delay. */
+  readonly backoff: BackoffSettings | undefined;
+  /** How long a repeated `dedupId` returns the first result; 0 = ids are ignored. */
+  readonly dedupWindowMs: number;
+  /**
+   * Group separators: with `.g.`, channel `{name}.g.x` is a message group of this queue. A group is created
+   * by its first message and removed when empty.
+   */
+  readonly subChannelMarks: readonly string[];
+  /**
+   * `ordered`: each group has at most one batch in flight. `fair`: there is no such limit, but a noisy group,
+   * which has a large share of the messages in flight, is served last.
+   */
+  readonly subChannels: 'ordered' | 'fair';
+}
+
+export const DEFAULT_QUEUE_SETTINGS: QueueSettings = {
+  durable: true,
+  maxPriority: 0,
+  maxLength: 0,
+  maxLengthBytes: 0,
+  overflow: 'drop-head',
+  messageTtlMs: 0,
+  retentionMs: 0,
+  deadLetter: undefined,
+  expiredLeaseTo: 'tail',
+  backoff: undefined,
+  dedupWindowMs: 0,
+  subChannelMarks: [],
+  subChannels: 'ordered',
+};
+
+/** The right to settle one delivery: plain data, valid through every node and across restarts. */
+export interface LeaseToken {
+  /** The queue or message group that delivered the message, never an alias. */
+  readonly channel: ChannelName;
+  readonly sequence: number;
+  /** The number of this delivery, from 1. Uncounted deliveries are numbered too. */
+  readonly attempt: number;
+}
+
+/** A dispatched message. It is also its own lease token. */
+export interface Delivery extends LeaseToken {
+  readonly message: StoredMessage;
+  /** Unix ms when this copy entered the queue. */
+  readonly enqueuedAt: number;
+  /** Deliveries so far, this one included. */
+  readonly receiveCount: number;
+  readonly redelivered: boolean;
+  readonly firstReceivedAt: number;
+  /** Unix ms; 0 = never. */
+  readonly expiresAt: number;
+  /** Unix ms until which the message was delayed; 0 = not delayed. */
+  readonly delayedTo: number;
+  /** Channel it was dead-lettered or moved from; '' = none. */
+  readonly reRoutedFrom: string;
+  /** The message's own delivery limit; 0 = none. */
+  readonly maxReceiveCount: number;
+  /** Unix ms the lease ends; 0 = lives until settled; undefined = no lease, already removed. */
+  readonly leaseEndsAt: number | undefined;
+}
+
+export interface SendResult {
+  readonly ok: true;
+  /** The real channel, with aliases resolved. */
+  readonly channel: ChannelName;
+  readonly id: string;
+  readonly sequence: number;
+  /** Unix ms. */
+  readonly enqueuedAt: number;
+  /** Unix ms; 0 = never / not delayed. */
+  readonly expiresAt: number;
+  readonly delayedTo: number;
+  /** True if the id was in the dedup window. Nothing was stored, and the fields are the first send's. */
+  readonly duplicate: boolean;
+}
+
+export interface SendRefusal {
+  readonly ok: false;
+  readonly error: BrokerError;
+}
+
+/** The outcome of one message, at the same index as in its batch. */
+export type SendOutcome = SendResult | SendRefusal;
+
+export interface SendOptions {
+  /** Create missing queues with default settings instead of rejecting their messages. */
+  readonly createMissing?: boolean;
+  /** If one message is rejected, all are, and nothing is stored. */
+  readonly allOrNothing?: boolean;
+  /**
+   * Deliveries to acknowledge atomically with the send. They stay in flight if the batch is rejected or its
+   * write fails. Invalid tokens are ignored. The caller must not settle them in any other way meanwhile.
+   */
+  readonly acks?: readonly LeaseToken[];
+  /**
+   * Events to append to logs atomically with the send. They are left out if the whole batch is rejected. If a
+   * log is missing, the send rejects with `not-found` and nothing is stored.
+   */
+  readonly append?: readonly OutgoingMessage[];
+  /**
+   * Lets waiting consumers that also set `early` get the messages before they are durable and the send
+   * resolves. A crash can then lose a delivered message. A disk error cannot, because the write is retried.
+   */
+  readonly early?: boolean;
+  /**
+   * Keeps a batch for several partitions in one entry, as `allOrNothing`, `acks` and `append` do, instead of
+   * one per partition. The entry goes to the partition of the acks, else the events, else the first message.
+   * Remote messages go to its outbox; their outcomes have sequence 0 and confirm only that the queue exists.
+   */
+  readonly together?: boolean;
+}
+
+/** A resource alarm. `disk`: the journal is full, failing or too slow. `memory`: use is over the limit. */
+export type Shortage = 'disk' | 'memory';
+
+/** `auto` removes messages on dispatch. A lease lasts `leaseMs`; 0 = until settled or until a restart. */
+export type HandOut = { readonly kind: 'auto' } | { readonly kind: 'lease'; readonly leaseMs: number };
+
+export interface ReceiveRequest {
+  /** A queue. Its message groups are included and served round-robin. */
+  readonly channel: ChannelName;
+  readonly max: number;
+  /** Limit on the total size. The first message is always allowed. Absent: no limit. */
+  readonly maxBytes?: number;
+  /** Longest wait for a message to become ready; 0 = answer at once. */
+  readonly waitMs: number;
+  readonly handOut: HandOut;
+  /** Most messages of one group in one answer. Absent: no separate limit. */
+  readonly perSubChannelMax?: number;
+  /**
+   * Each ready ordered group gives one batch, an equal share of `max`, whatever `perSubChannelMax` says. A message that is released
+   * or whose lease ends takes the later messages of its batch back with it, and that delivery does not count for them.
+   */
+  readonly groupBatches?: boolean;
+  /** Limit on the queue's messages in flight. At the limit, the receive waits. Absent: no limit. */
+  readonly inFlightMax?: number;
+  readonly createMissing?: boolean;
+  /** Aborting resolves the receive with [], and puts picked messages back without counting a delivery. */
+  readonly signal?: AbortSignal | undefined;
+}
+
+export interface ConsumeRequest {
+  readonly channel: ChannelName;
+  readonly handOut: HandOut;
+  /** Initial credit in messages. `grant` adds more. */
+  readonly credit: number;
+  /** Initial credit in body bytes. One larger message is allowed while any is left. Absent: no limit. */
+  readonly creditBytes?: number;
+  /** Consumers of higher priority are served first while they have credit. Default 0. */
+  readonly priority?: number;
+  /** Fails with `forbidden` if the queue has consumers, and locks others out while it exists. */
+  readonly exclusive?: boolean;
+  /** Single active consumer: the first to set this is served, and then the oldest of highest priority. */
+  readonly single?: boolean;
+  readonly perSubChannelMax?: number;
+  /** As in `ReceiveRequest`. The groups share the credit. */
+  readonly groupBatches?: boolean;
+  /** Accepts early dispatch (see `SendOptions.early`). All consumers of the queue must set it. */
+  readonly early?: boolean;
+  /** Gets at least one delivery. It runs in the broker's tick, so it must be fast and must not throw. */
+  readonly onDeliveries: (deliveries: readonly Delivery[]) => void;
+  /** Called when the queue is deleted. No deliveries follow. */
+  readonly onCancel: (reason: BrokerError) => void;
+}
+
+export interface Consumer {
+  /** False while another consumer is the active one; see `single`. */
+  readonly active: boolean;
+  /** Adds credit, typically after the consumer has settled or written out its deliveries. */
+  grant(messages: number, bytes?: number): void;
+  /** Stops dispatch at once. Existing leases stay valid. Idempotent. */
+  cancel(): void;
+}
+
+/** What to do with a set of deliveries. */
+export type Settlement =
+  | { readonly kind: 'ack' }
+  /** Requeue at the old position, or at the tail with a new sequence. Dead-letters at the delivery limit. */
+  | {
+      readonly kind: 'nack';
+      readonly to: 'origin' | 'tail';
+      readonly delayMs?: number;
+      readonly uncounted?: boolean;
+    }
+  /** Dead-letter with reason `rejected`, or drop if the queue has no target for that reason. */
+  | { readonly kind: 'reject' }
+  /** The lease ends `leaseMs` from now. */
+  | { readonly kind: 'extend'; readonly leaseMs: number }
+  /** Move to another queue atomically. The receive count starts again. */
+  | { readonly kind: 'move'; readonly channel: ChannelName };
+
+export interface SettleRequest {
+  readonly tokens: readonly LeaseToken[];
+  readonly settlement: Settlement;
+  /**
+   * Wait until the settlement is on disk. By default the answer comes once it is applied in memory and queued
+   * for the next commit. A durable `ack` also blocks the ordered groups of its messages until then.
+   */
+  readonly durable?: boolean;
+  /**
+   * With `ack`: also removes a message that went back to the tail of its queue and is not in flight, or that was dead-lettered
+   * within this partition (see `DeadLetterSettings.inOrder`) and not delivered since. A restart forgets these messages.
+   */
+  readonly late?: boolean;
+  /**
+   * For deliveries that were taken with `groupBatches`. An `ack` that overtakes an earlier message of its batch either waits for that
+   * message (`wait`), or is refused and keeps its lease (`refuse`).
+   */
+  readonly inOrder?: 'wait' | 'refuse' | undefined;
+}
+
+export interface SettleResult {
+  /** Indexes of the tokens that were refused and changed nothing. Usually empty. */
+  readonly refused: readonly number[];
+  /** For a durable `ack`: those of `refused` whose message is still in its ordered group. Absent: none. */
+  readonly kept?: readonly number[];
+}
+
+/** A snapshot of a message from `peek`, which takes no lease and counts no delivery. */
+export interface PeekedMessage {
+  readonly channel: ChannelName;
+  readonly sequence: number;
+  readonly message: StoredMessage;
+  readonly enqueuedAt: number;
+  readonly receiveCount: number;
+  readonly expiresAt: number;
+  readonly delayedTo: number;
+  readonly reRoutedFrom: string;
+  readonly maxReceiveCount: number;
+}
+
+export interface PurgeScope {
+  readonly ready: boolean;
+  readonly delayed: boolean;
+  readonly inFlight: boolean;
+}
+
+export interface PurgeResult {
+  readonly ready: number;
+  readonly delayed: number;
+  readonly inFlight: number;
+}
+
+/** Exact stats of one queue, including its message groups. Counters start with the process. */
+export interface QueueStats {
+  readonly channel: ChannelName;
+  readonly settings: QueueSettings;
+  readonly ready: number;
+  readonly delayed: number;
+  readonly inFlight: number;
+  /** Bytes of all stored messages. */
+  readonly bytes: number;
+  readonly subChannels: number;
+  readonly consumers: number;
+  readonly waiters: number;
+  readonly firstSequence: number;
+  readonly lastSequence: number;
+  readonly sent: number;
+  readonly delivered: number;
+  readonly acknowledged: number;
+  readonly expired: number;
+  readonly deadLettered: number;
+  /** How many of `delayed` are dead letters that wait for their target. Absent: none. */
+  readonly heldDeadLetters?: number | undefined;
+}
+
+/** One target of a route. Copies are written in the same entry that removes the dead letter. */
+export interface DeadLetterCopy {
+  readonly channel: ChannelName;
+  /** Replaces the origin bytes, for example to add a death history. Absent: they are unchanged. */
+  readonly originBytes?: Uint8Array;
+  /** Protocol of `originBytes`; default: the message's. With another one, tags and metadata are copied. */
+  readonly originProtocol?: string;
+  /** The channel is a log. */
+  readonly toLog?: boolean;
+  /** Set by the core on the copy of a message that a full queue refused: that queue. */
+  readonly reRoutedFrom?: string;
+  /** Set by the core on an at-most-once copy: a full queue in another partition may refuse it on arrival. */
+  readonly refusable?: true;
+}
+
+export interface DeadLetter {
+  readonly message: StoredMessage;
+  readonly channel: ChannelName;
+  readonly reason: DeadLetterReason;
+  readonly receiveCount: number;
+  /** The channel from which it was dead-lettered or moved to `channel`; '' = a client sent it there. */
+  readonly reRoutedFrom: string;
+  /** Unix ms when it was dead-lettered. */
+  readonly now: number;
+}
+
+/** Synchronously resolves `rest` of a route `scheme:rest`. Returning no copies drops the message. */
+export type DeadLetterRouter = (rest: string, letter: DeadLetter) => readonly DeadLetterCopy[];

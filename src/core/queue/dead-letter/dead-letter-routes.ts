@@ -1,0 +1,318 @@
+import { ByteWriter } from '../../../base/bytes.js';
+import { BrokerError } from '../../errors.js';
+import type { ChannelName } from '../../channel-name.js';
+import type { CoreContext } from '../../core-context.js';
+import type { OutgoingMessage } from '../../message.js';
+import { encodeMessage, MessageView } from '../../message-codec.js';
+import { refusesDeadLetter } from '../state/bounds.js';
+import type { Channels } from '../state/channels.js';
+import type { Queue } from '../state/grouped-queue.js';
+import type { Death, HeldLetter } from './held-dead-letters.js';
+import type { LettersUnderWay } from './pending-dead-letters.js';
+import { copyOf, type Mover } from './mover.js';
+import type { DeadLetterCopy, DeadLetterReason } from '../../queue-types.js';
+
+/** Most full queues that pass one dead letter on to their own dead-letter targets; further ones drop it. */
+const REFUSALS_MAX = 64;
+
+/** What became of a held dead letter. `unavailable`: no other message of its queue can be forwarded now either. */
+export type Forwarding = 'left' | 'waits' | 'unavailable';
+
+/** The log operations that dead-lettering needs. */
+export interface LetterLogs {
+  has(name: ChannelName): boolean;
+  /** The log's real name, if `name` is an alias. */
+  nameOf(name: ChannelName): ChannelName;
+  /**
+   * Appends the events and, in the same entry, removes the picked slot `from`, if given. `ended` reports
+   * whether the write succeeded; if not, the slot is still picked. Throws the errors of an append.
+   */
+  forward(
+    events: readonly OutgoingMessage[],
+    from: LetterPlace | undefined,
+    ended: (written: boolean) => void,
+  ): void;
+}
+
+/** The picked slot that holds a dead letter until it has moved. */
+export interface LetterPlace {
+  readonly queue: Queue;
+  readonly slot: number;
+}
+
+/** A dead letter that is about to be routed. */
+interface Routable extends Death {
+  readonly queue: Queue;
+  readonly view: MessageView;
+  readonly receiveCount: number;
+  readonly reRoutedFrom: string;
+}
+
+interface PartedCopies {
+  readonly toQueues: readonly DeadLetterCopy[];
+  readonly toLogs: readonly DeadLetterCopy[];
+}
+
+/** Moves dead letters to the targets of a route: queues, logs or both. */
+export class LetterRoutes {
+  readonly #core: CoreContext;
+  readonly #channels: Channels;
+  readonly #mover: Mover;
+  readonly #underWay: LettersUnderWay;
+  readonly #keep: (from: LetterPlace) => void;
+  logs: LetterLogs | undefined;
+
+  /** `keep` is called with picked dead letters that cannot be moved now. */
+  constructor(
+    core: CoreContext,
+    parts: { channels: Channels; mover: Mover; underWay: LettersUnderWay },
+    keep: (from: LetterPlace) => void,
+  ) {
+    this.#core = core;
+    this.#channels = parts.channels;
+    this.#mover = parts.mover;
+    this.#underWay = parts.underWay;
+    this.#keep = keep;
+  }
+
+  /** Routes a picked dead letter. Returns a promise if its copies for queues are written later. */
+  send(
+    from: LetterPlace,
+    letter: { route: string; reason: DeadLetterReason; body: Uint8Array },
+  ): Promise<void> | undefined {
+    const routable = this.#routable(from, { reason: letter.reason, at: this.#core.clock.now() }, letter.body);
+    const copies = this.#resolve(letter.route, routable);
+    if (copies === undefined) {
+      this.#keep(from);
+      return undefined;
+    }
+    return this.#leave(from, routable.view, this.#withinBounds(routable.view, copies, from.queue));
+  }
+
+  /**
+   * Sends a held dead letter to those of its targets that have room; it leaves its queue with the last copy.
+   * `full` lists the targets that earlier dead letters wait for, and this one adds its own.
+   */
+  sendHeld(
+    queue: Queue,
+    letter: HeldLetter,
+    { route, body, full }: { route: string; body: Uint8Array; full: Set<ChannelName> },
+  ): Forwarding {
+    const from = { queue, slot: letter.slot };
+    const routable = this.#routable(from, letter, body);
+    const routed = this.#resolve(route, routable);
+    if (routed === undefined) return 'unavailable';
+    if (routed.length === 0 && letter.delivered === undefined) return 'waits';
+    const { view } = routable;
+    const copies = routed.filter(({ channel }) => letter.delivered?.has(channel) !== true);
+    for (const copy of copies) if (this.#refusing(copy, view) !== undefined) full.add(copy.channel);
+    const free = copies.filter(({ channel }) => !full.has(channel));
+    if (free.length === copies.length) {
+      this.#core.queues.pick(queue, letter.slot);
+      const leaving = this.#leave(from, view, copies);
+      if (leaving !== undefined) this.#underWay.leavesAfter(leaving);
+      return this.#core.queues.heldLetters.of(queue.family)?.bySlot.has(letter.slot) === true
+        ? 'waits'
+        : 'left';
+    }
+    // A write to a log may fail later, so logs get their copy in the last step.
+    const early = parted(free).toQueues.map((copy) => ({ ...copy, reRoutedFrom: queue.name }));
+    if (early.length > 0 && this.#trying(undefined, () => this.#mover.resend(view, early, undefined)))
+      for (const { channel } of early) (letter.delivered ??= new Set()).add(channel);
+    return 'waits';
+  }
+
+  #routable({ queue, slot }: LetterPlace, { reason, at }: Death, body: Uint8Array): Routable {
+    const { table } = this.#core.queues;
+    const view = new MessageView(body, this.#core.translators);
+    const reRoutedFrom = table.extras.get(slot)?.reRoutedFrom ?? '';
+    return { queue, reason, at, view, receiveCount: table.receives(slot), reRoutedFrom };
+  }
+
+  /** The target of a copy, if it is full. A queue in another partition is checked there, on delivery. */
+  #refusing({ channel, toLog }: DeadLetterCopy, view: MessageView): Queue | undefined {
+    const target = toLog === true ? undefined : this.#channels.find(channel);
+    return target !== undefined && refusesDeadLetter(target, view.bodyBytes) ? target : undefined;
+  }
+
+  /** The copies that fit. A full queue drops its copy, or passes it on under `reject-dead-letter`. */
+  #withinBounds(
+    view: MessageView,
+    copies: readonly DeadLetterCopy[],
+    source: Queue,
+    budget = { refusals: REFUSALS_MAX },
+  ): readonly DeadLetterCopy[] {
+    return copies.flatMap((copy) => {
+      const target = this.#refusing(copy, view);
+      if (target === undefined) return [{ ...copy, refusable: true }];
+      const { overflow, deadLetter } = target.family.settings;
+      if (overflow !== 'reject-dead-letter' || deadLetter?.reasons.includes('overflow') !== true) return [];
+      if (budget.refusals-- <= 0) return [];
+      target.family.deadLettered++;
+      if ('channel' in deadLetter.target)
+        return [{ ...copy, channel: deadLetter.target.channel, reRoutedFrom: target.name }];
+      const w = new ByteWriter(view.payload.length + (copy.originBytes?.length ?? 0));
+      encodeMessage(w, copyOf(view, copy, true), target.family.mintId, 0);
+      const refused = new MessageView(w.buffer.subarray(0, w.length), this.#core.translators);
+      const onward = this.#routeRefused(target, deadLetter.target.route, refused, source.name);
+      if (onward === undefined) return [copy];
+      return this.#withinBounds(refused, onward, target, budget).map((next) => ({
+        ...copy,
+        toLog: false,
+        ...next,
+      }));
+    });
+  }
+
+  #routeRefused(
+    queue: Queue,
+    route: string,
+    view: MessageView,
+    reRoutedFrom: string,
+  ): readonly DeadLetterCopy[] | undefined {
+    const at = this.#core.clock.now();
+    const copies = this.#resolve(route, {
+      queue,
+      reason: 'overflow',
+      at,
+      view,
+      receiveCount: 0,
+      reRoutedFrom,
+    });
+    return copies?.map((copy) => ({ ...copy, reRoutedFrom: queue.name }));
+  }
+
+  /** Writes the copies and removes the picked message. */
+  #leave(from: LetterPlace, view: MessageView, copies: readonly DeadLetterCopy[]): Promise<void> | undefined {
+    const { toQueues, toLogs } = parted(copies);
+    if (toLogs.length > 0 && toQueues.length > 0)
+      return this.#sendToBoth(from, view.payload, { toQueues, toLogs });
+    this.#trying(from, () => {
+      if (toLogs.length === 0) this.#mover.resend(view, toQueues, from);
+      else
+        this.#forward(view, toLogs, from, (written) => {
+          if (!written) this.#keep(from);
+        });
+    });
+    return undefined;
+  }
+
+  /** The targets of a message that a full queue rejected. Undefined if routing fails. */
+  copiesOfRefused(queue: Queue, route: string, view: MessageView): readonly DeadLetterCopy[] | undefined {
+    const copies = this.#routeRefused(queue, route, view, '');
+    return copies === undefined ? undefined : this.#withinBounds(view, copies, queue);
+  }
+
+  /** Dead-letters a message that a full queue rejected, by the queue's route. */
+  resend(queue: Queue, route: string, view: MessageView): void {
+    const { toQueues, toLogs } = parted(this.copiesOfRefused(queue, route, view) ?? []);
+    if (toQueues.length > 0) this.#mover.resend(view, toQueues, undefined);
+    if (toLogs.length === 0) return;
+    this.#forward(view, toLogs, undefined, (written) => {
+      if (!written) this.#core.log.error('Failed to store a dead letter', { channel: queue.name });
+    });
+  }
+
+  /**
+   * Writes to logs first, then to queues. If the broker stops in between, the message stays in its queue and
+   * is dead-lettered again. Resolves when the second step has begun.
+   */
+  #sendToBoth(from: LetterPlace, body: Uint8Array, { toQueues, toLogs }: PartedCopies): Promise<void> {
+    // Copied, because peeked bytes may be overwritten.
+    const view = new MessageView(Buffer.from(body), this.#core.translators);
+    return new Promise((resolve) => {
+      const ended = (written: boolean): void => {
+        if (!written) this.#keep(from);
+        else if (from.queue.deleted) {
+          this.#mover.resend(view, toQueues, undefined);
+          this.#core.queues.discardPicked(from.slot);
+        } else this.#trying(from, () => this.#mover.resend(view, toQueues, from));
+        resolve();
+      };
+      const begun = this.#trying(from, () => this.#forward(view, toLogs, undefined, ended));
+      if (!begun) resolve();
+    });
+  }
+
+  /** Runs a move. Only a core limit can fail it; nothing has changed then, and the message is retried. */
+  #trying(from: LetterPlace | undefined, move: () => void): boolean {
+    try {
+      move();
+      return true;
+    } catch (caught) {
+      this.#core.log.error('Failed to move a message to its dead-letter target; retrying', {
+        error: String(caught),
+      });
+      if (from !== undefined) this.#keep(from);
+      return false;
+    }
+  }
+
+  #forward(
+    view: MessageView,
+    copies: readonly DeadLetterCopy[],
+    from: LetterPlace | undefined,
+    ended: (written: boolean) => void,
+  ): void {
+    const { logs } = this;
+    if (logs === undefined) return;
+    const names = copies.map((copy) => logs.nameOf(copy.channel));
+    const events = copies.map((copy) => copyOf(view, copy, false));
+    const landed = (): void => {
+      for (const name of names) this.#underWay.landed(name);
+    };
+    for (const name of names) this.#underWay.left(name);
+    try {
+      logs.forward(events, from, (written) => {
+        landed();
+        ended(written);
+      });
+    } catch (caught) {
+      landed();
+      throw caught;
+    }
+  }
+
+  #exists({ channel, toLog }: DeadLetterCopy): boolean {
+    const { post } = this.#channels;
+    if (post !== undefined)
+      return toLog === true ? post.hasLog(channel) : post.settingsOf(channel) !== undefined;
+    return toLog === true ? this.logs?.has(channel) === true : this.#channels.find(channel) !== undefined;
+  }
+
+  /** The existing targets that a route gives for the message. Undefined if routing fails. */
+  #resolve(route: string, letter: Routable): readonly DeadLetterCopy[] | undefined {
+    const colon = route.indexOf(':');
+    const router = this.#core.routers.get(route.slice(0, colon));
+    if (router === undefined) {
+      // During startup, the route's connector may not have registered yet.
+      this.#core.log.warn(
+        'No connector is registered for a dead-letter route; the message stays in its queue',
+        { route },
+      );
+      return undefined;
+    }
+    try {
+      const copies = router(route.slice(colon + 1), {
+        message: letter.view,
+        channel: letter.queue.name,
+        reason: letter.reason,
+        receiveCount: letter.receiveCount,
+        reRoutedFrom: letter.reRoutedFrom,
+        now: letter.at,
+      });
+      return copies.filter((copy) => this.#exists(copy));
+    } catch (caught) {
+      this.#core.log.error('Failed to route a dead letter; the message stays in its queue', {
+        route,
+        error: BrokerError.from(caught).message,
+      });
+      return undefined;
+    }
+  }
+}
+
+function parted(copies: readonly DeadLetterCopy[]): PartedCopies {
+  const toLogs = copies.filter((copy) => copy.toLog === true);
+  return { toLogs, toQueues: toLogs.length === 0 ? copies : copies.filter((copy) => copy.toLog !== true) };
+}

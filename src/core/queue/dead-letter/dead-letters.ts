@@ -1,0 +1,254 @@
+import type { ChannelName } from '../../channel-name.js';
+import type { CoreContext } from '../../core-context.js';
+import type { OutgoingMessage } from '../../message.js';
+import { encodeMessage, MessageView } from '../../message-codec.js';
+import { setAsidePicked } from '../state/damaged-bodies.js';
+import { DamagedBytes } from '../../ports/journal.js';
+import { ByteWriter } from '../../../base/bytes.js';
+import type { Bodies } from '../state/bodies.js';
+import { exceeds } from '../state/bounds.js';
+import type { Channels } from '../state/channels.js';
+import type { Effects } from '../state/effects.js';
+import type { Family, Queue } from '../state/grouped-queue.js';
+import { HeldLetterRetries } from './held-dead-letter-retries.js';
+import { LetterRoutes, type LetterLogs } from './dead-letter-routes.js';
+import type { LettersUnderWay } from './pending-dead-letters.js';
+import type { Mover } from './mover.js';
+import type { DeadLetterCopy, DeadLetterReason, DeadLetterTarget } from '../../queue-types.js';
+
+/** Pause before retrying a dead letter that could not be moved. */
+const RETRY_MS = 1000;
+
+/** Chooses the target of a dead letter and moves it there in one journal entry. */
+export class DeadLetters {
+  readonly #core: CoreContext;
+  readonly #effects: Effects;
+  readonly #bodies: Bodies;
+  readonly #mover: Mover;
+  readonly #underWay: LettersUnderWay;
+  readonly #routes: LetterRoutes;
+  readonly #held: HeldLetterRetries;
+  /** The last pending body read of each queue. Later dead letters wait for it, to keep their order. */
+  readonly #reads = new Map<Queue, Promise<Uint8Array>>();
+
+  constructor(
+    core: CoreContext,
+    parts: {
+      channels: Channels;
+      effects: Effects;
+      bodies: Bodies;
+      mover: Mover;
+      underWay: LettersUnderWay;
+    },
+  ) {
+    this.#core = core;
+    this.#effects = parts.effects;
+    this.#bodies = parts.bodies;
+    this.#mover = parts.mover;
+    this.#underWay = parts.underWay;
+    this.#routes = new LetterRoutes(core, parts, ({ queue, slot }) => this.#keep(queue, slot));
+    this.#held = new HeldLetterRetries(core, {
+      ...parts,
+      routes: this.#routes,
+      release: (queue, { slot, reason }) => {
+        const target = this.#targetOf(queue, slot, reason);
+        if (target === undefined) this.drop(queue, slot);
+        else void this.#sendTo(target, queue, slot, reason);
+      },
+    });
+  }
+
+  /** After recovery: dead letters that were waiting for their target are retried. */
+  resume(): void {
+    this.#held.resume();
+  }
+
+  /** Enables dead-lettering to logs. */
+  set logs(logs: LetterLogs) {
+    this.#routes.logs = logs;
+  }
+
+  pastLife(slot: number, now: number): boolean {
+    const expiresAt = this.#core.queues.table.extras.get(slot)?.expiresAt ?? 0;
+    return expiresAt > 0 && expiresAt <= now;
+  }
+
+  /** Whether the message is older than the queue's retention period. */
+  pastRetention(family: Family, slot: number, now: number): boolean {
+    const { retentionMs } = family.settings;
+    return retentionMs > 0 && this.#core.queues.table.enqueuedAt(slot) + retentionMs <= now;
+  }
+
+  /** Removes a message past its TTL or retention, else returns false. `later` collects pending disk reads. */
+  endLife(
+    queue: Queue,
+    slot: number,
+    { now, later }: { readonly now: number; readonly later?: Promise<void>[] },
+  ): boolean {
+    if (this.pastLife(slot, now)) {
+      const leaving = this.bury(queue, slot, 'expired');
+      if (leaving !== undefined) later?.push(leaving);
+      return true;
+    }
+    if (!this.pastRetention(queue.family, slot, now)) return false;
+    queue.family.expired++;
+    this.drop(queue, slot);
+    return true;
+  }
+
+  /** Whether the message has reached its delivery limit. */
+  overLimit(queue: Queue, slot: number): boolean {
+    const { table } = this.#core.queues;
+    const own = table.extras.size > 0 ? (table.extras.get(slot)?.maxReceiveCount ?? 0) : 0;
+    const limit = own > 0 ? own : (queue.family.settings.deadLetter?.maxReceiveCount ?? 0);
+    return limit > 0 && table.receives(slot) >= limit;
+  }
+
+  /**
+   * Dead-letters a message from any state, or drops it if there is no target. Returns a promise if its body
+   * has to be read first.
+   */
+  bury(queue: Queue, slot: number, reason: DeadLetterReason): Promise<void> | undefined {
+    const { family } = queue;
+    if (reason === 'expired') family.expired++;
+    const target = this.#targetOf(queue, slot, reason);
+    if (target === undefined) {
+      this.drop(queue, slot);
+      return undefined;
+    }
+    family.deadLettered++;
+    const leaving =
+      'route' in target && family.settings.deadLetter?.atLeastOnce === true
+        ? this.#held.hold(queue, slot, { reason, at: this.#core.clock.now() })
+        : this.#sendTo(target, queue, slot, reason);
+    if (leaving !== undefined) this.#underWay.leavesAfter(leaving);
+    return leaving;
+  }
+
+  #sendTo(
+    target: DeadLetterTarget,
+    queue: Queue,
+    slot: number,
+    reason: DeadLetterReason,
+  ): Promise<void> | undefined {
+    return 'channel' in target
+      ? this.#send(queue, slot, target.channel, reason)
+      : this.#sendBy(target.route, queue, slot, reason);
+  }
+
+  #sendBy(route: string, queue: Queue, slot: number, reason: DeadLetterReason): Promise<void> | undefined {
+    this.#core.queues.pick(queue, slot);
+    const before = this.#reads.get(queue);
+    const body = before === undefined ? this.#bodies.peek(slot) : undefined;
+    if (body !== undefined) return this.#routes.send({ queue, slot }, { route, reason, body });
+    const next = (): Promise<Uint8Array> => this.#bodies.read(slot);
+    const reading = before?.then(next, next) ?? next();
+    const forget = (): void => {
+      if (this.#reads.get(queue) === reading) this.#reads.delete(queue);
+    };
+    this.#reads.set(queue, reading);
+    reading.then(forget, forget);
+    return reading.then(
+      (read) => this.#routes.send({ queue, slot }, { route, reason, body: read }),
+      (caught: unknown) => {
+        if (caught instanceof DamagedBytes) {
+          setAsidePicked(this.#core, slot, caught);
+          return;
+        }
+        this.#core.log.error('Failed to read a message for dead-lettering; retrying', {
+          channel: queue.name,
+          error: String(caught),
+        });
+        this.#keep(queue, slot);
+      },
+    );
+  }
+
+  #send(
+    queue: Queue,
+    slot: number,
+    target: ChannelName,
+    reason: DeadLetterReason,
+  ): Promise<void> | undefined {
+    try {
+      const keepExpiry = reason !== 'expired';
+      // The message loses its own delivery limit, which would otherwise dead-letter it again.
+      const order = {
+        target,
+        reRoutedFrom: queue.name,
+        keepExpiry,
+        keepLimit: false,
+        createMissing: true,
+        redrive: reason === 'max-receives' && queue.family.settings.deadLetter?.inOrder === true,
+      };
+      return this.#mover.move(queue, slot, order);
+    } catch (caught) {
+      // The move creates its target, so only a core limit can fail it. Keep the message and retry.
+      this.#core.log.error('Failed to move a message to its dead-letter target; retrying', {
+        target,
+        error: String(caught),
+      });
+      this.#core.queues.pick(queue, slot);
+      this.#keep(queue, slot);
+      return undefined;
+    }
+  }
+
+  /** Keeps a picked message that cannot be moved now in its queue, hidden until the retry. */
+  #keep(queue: Queue, slot: number): void {
+    if (queue.deleted) this.#core.queues.discardPicked(slot);
+    else if (!this.#held.holdAgain(queue, slot))
+      this.#core.queues.putDelayed(queue, slot, this.#core.clock.now() + RETRY_MS);
+    this.#core.scheduler.poke();
+  }
+
+  drop(queue: Queue, slot: number): void {
+    this.#effects.remove(queue.family, [this.#core.queues.table.sequence(slot)]);
+    this.#core.queues.remove(queue, slot);
+  }
+
+  #targetOf(queue: Queue, slot: number, reason: DeadLetterReason): DeadLetterTarget | undefined {
+    if (reason === 'max-receives') {
+      const extras = this.#core.queues.table.extras.get(slot);
+      if (extras !== undefined && extras.maxReceiveCount > 0) {
+        return extras.maxReceiveQueue === '' ? undefined : { channel: extras.maxReceiveQueue as ChannelName };
+      }
+    }
+    const settings = queue.family.settings.deadLetter;
+    return settings?.reasons.includes(reason) === true ? settings.target : undefined;
+  }
+
+  /** Drops from the front of the highest priority until the queue is within its length limits. */
+  trim(queue: Queue): void {
+    const { maxLength, maxLengthBytes } = queue.family.settings;
+    for (;;) {
+      const over = exceeds(maxLength, queue.ready) || exceeds(maxLengthBytes, queue.readyBytes);
+      const head = over ? queue.front : -1;
+      if (head < 0) return;
+      void this.bury(queue, head, 'overflow');
+    }
+  }
+
+  /** Targets of a message that a full queue rejects, for the caller to write. Undefined if routing fails. */
+  copiesOfRefused(queue: Queue, view: MessageView): readonly DeadLetterCopy[] | undefined {
+    const { overflow, deadLetter } = queue.family.settings;
+    if (overflow !== 'reject-dead-letter' || deadLetter?.reasons.includes('overflow') !== true) return [];
+    const { target } = deadLetter;
+    const copies = 'channel' in target ? [target] : this.#routes.copiesOfRefused(queue, target.route, view);
+    if (copies !== undefined) queue.family.deadLettered++;
+    return copies;
+  }
+
+  /** Dead-letters a message that a full queue rejected, without enqueuing it first. */
+  refuse(queue: Queue, message: OutgoingMessage): void {
+    const settings = queue.family.settings.deadLetter;
+    if (settings?.reasons.includes('overflow') !== true) return;
+    const w = new ByteWriter(message.body.length + 256);
+    encodeMessage(w, message, queue.family.base.id, 0);
+    const view = new MessageView(w.buffer.subarray(0, w.length), this.#core.translators);
+    queue.family.deadLettered++;
+    const { target } = settings;
+    if ('channel' in target) this.#mover.resend(view, [{ channel: target.channel }], undefined);
+    else this.#routes.resend(queue, target.route, view);
+  }
+}

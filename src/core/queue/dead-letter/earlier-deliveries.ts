@@ -1,0 +1,35 @@
+import type { ByteWriter } from '../../../base/bytes.js';
+import { RecordType, writeGiveBack, writeSequences } from '../../records/records.js';
+import type { Queue } from '../state/grouped-queue.js';
+import type { MessageTable } from '../state/message-table.js';
+
+/** The deliveries of a message so far, including those in the queues that dead-lettered it. */
+export function totalDeliveries(table: MessageTable, slot: number): number {
+  const isDeadLetter = (table.extras.get(slot)?.reRoutedFrom ?? '') !== '';
+  return isDeadLetter ? table.count(slot) : table.receives(slot);
+}
+
+/**
+ * Gives a new dead letter its earlier deliveries, as uncounted ones: they raise `attempt` but not
+ * `receiveCount`, so the new queue's delivery limit starts at zero. `w` holds its enqueue record.
+ */
+export function addEarlierDeliveries(
+  table: MessageTable,
+  w: ByteWriter,
+  { queue, slot, count }: { readonly queue: Queue; readonly slot: number; readonly count: number },
+): void {
+  if (count === 0) return;
+  // The same state that replay makes of the two records below.
+  table.chunk(slot).count[table.index(slot)] = count;
+  table.chunk(slot).firstReceived[table.index(slot)] = 1;
+  table.extrasOf(slot).uncounted = count;
+  const { base, settings } = queue.family;
+  if (!settings.durable) return;
+  const sequences = new Array<number>(count).fill(table.sequence(slot));
+  w.u8(RecordType.deliver);
+  w.u32(base.id);
+  w.u64(table.enqueuedAt(slot));
+  w.u64(0);
+  writeSequences(w, sequences);
+  writeGiveBack(w, { queue: base.id, sequences, newSequence: 0, delayedTo: 0, uncounted: true });
+}

@@ -1,0 +1,195 @@
+import type { ChannelName } from '../../channel-name.js';
+import type { CoreContext } from '../../core-context.js';
+import { isFarBehind } from '../state/backlog.js';
+import { setAsidePicked } from '../state/damaged-bodies.js';
+import { DamagedBytes } from '../../ports/journal.js';
+import type { Bodies } from '../state/bodies.js';
+import type { Effects } from '../state/effects.js';
+import type { Family, Queue } from '../state/grouped-queue.js';
+import { heldUntil, isHeld, type Death, type HeldLetter } from './held-dead-letters.js';
+import type { Forwarding, LetterRoutes } from './dead-letter-routes.js';
+
+/** Pause between two rounds of retries. It doubles while nothing can be forwarded. */
+const RETRY_MS_MIN = 10;
+const RETRY_MS_MAX = 1000;
+
+/** Work of one round, in messages; a large message counts once more for each `BYTES_PER_MESSAGE`. */
+const ROUND_MESSAGES_MAX = 256;
+const BYTES_PER_MESSAGE = 64 * 1024;
+
+/** After this many failures, a round moves on from the oldest messages to the next part of the others. */
+const OLDEST_FAILURES_MAX = 32;
+const OTHER_FAILURES_MAX = 64;
+
+interface Parts {
+  readonly effects: Effects;
+  readonly bodies: Bodies;
+  readonly routes: LetterRoutes;
+  /** Dead-letters a message without holding it, for a queue that no longer asks for at-least-once. */
+  readonly release: (queue: Queue, letter: HeldLetter) => void;
+}
+
+/** The retry state of one queue. */
+interface Retries {
+  pauseMs: number;
+  /** Targets that were full since the last round began. Later messages must not overtake the ones that wait for them. */
+  readonly full: Set<ChannelName>;
+  /** Where the search behind the oldest messages continues. */
+  cursor: Iterator<HeldLetter> | undefined;
+  /** The last attempt that waits for a body. Later attempts run after it. */
+  reading: Promise<Forwarding> | undefined;
+}
+
+/** At-least-once dead-lettering: holds each dead letter in its source queue, and retries until its targets have taken it. */
+export class HeldLetterRetries {
+  readonly #core: CoreContext;
+  readonly #parts: Parts;
+  /** Each of these has a round that is scheduled or running. */
+  readonly #retries = new Map<Family, Retries>();
+
+  constructor(core: CoreContext, parts: Parts) {
+    this.#core = core;
+    this.#parts = parts;
+  }
+
+  /** Holds a message, from any state, and makes the first attempt. Returns a promise when its body has to be read first. */
+  hold(queue: Queue, slot: number, death: Death): Promise<void> | undefined {
+    const store = this.#core.queues;
+    const { family } = queue;
+    const delayedTo = heldUntil(death);
+    const sequences = [store.table.sequence(slot)];
+    this.#parts.effects.giveBack(family, { sequences, newSequence: 0, delayedTo, uncounted: false });
+    store.pick(queue, slot);
+    store.putDelayed(queue, slot, delayedTo);
+    const letter = store.heldLetters.of(family)?.bySlot.get(slot) as HeldLetter;
+    const attempt = this.#attempt(family, this.#watch(family, RETRY_MS_MIN), letter);
+    return typeof attempt === 'string' ? undefined : attempt.then(() => undefined);
+  }
+
+  /** Holds a picked message again whose forwarding failed. Returns false when it was not a held one. */
+  holdAgain(queue: Queue, slot: number): boolean {
+    const store = this.#core.queues;
+    const delayedTo = store.table.extras.get(slot)?.delayedTo ?? 0;
+    if (!isHeld(delayedTo)) return false;
+    store.putDelayed(queue, slot, delayedTo);
+    this.#watch(queue.family, RETRY_MS_MAX);
+    return true;
+  }
+
+  /** After recovery. A checkpoint has no index of held messages, and shows one that was being forwarded as ready. */
+  resume(): void {
+    const store = this.#core.queues;
+    const { table } = store;
+    const held: { slot: number; at: number }[] = [];
+    for (const [slot, { delayedTo }] of table.extras)
+      if (isHeld(delayedTo)) held.push({ slot, at: delayedTo });
+    held.sort((a, b) => a.at - b.at || table.sequence(a.slot) - table.sequence(b.slot));
+    for (const { slot } of held) {
+      const queue = store.queueOf(slot);
+      store.pick(queue, slot);
+      this.holdAgain(queue, slot);
+    }
+  }
+
+  #watch(family: Family, pauseMs: number): Retries {
+    const known = this.#retries.get(family);
+    if (known !== undefined) return known;
+    const retries: Retries = { pauseMs, full: new Set(), cursor: undefined, reading: undefined };
+    this.#retries.set(family, retries);
+    this.#schedule(family, retries);
+    return retries;
+  }
+
+  #schedule(family: Family, retries: Retries): void {
+    const { timeouts, clock, scheduler } = this.#core;
+    timeouts.set(clock.now() + retries.pauseMs, () => {
+      void this.#round(family, retries).then((progress) => {
+        retries.pauseMs = progress ? RETRY_MS_MIN : Math.min(retries.pauseMs * 2, RETRY_MS_MAX);
+        if (this.#core.queues.heldLetters.of(family) === undefined) this.#retries.delete(family);
+        else this.#schedule(family, retries);
+      });
+    });
+    scheduler.poke();
+  }
+
+  /** Resolves to whether any message left. */
+  async #round(family: Family, retries: Retries): Promise<boolean> {
+    const { bySlot } = this.#core.queues.heldLetters.of(family) ?? {};
+    if (bySlot === undefined) return false;
+    retries.full.clear();
+    const oldest = await this.#run(family, retries, bySlot.values(), OLDEST_FAILURES_MAX);
+    if (oldest.end !== 'failures') return oldest.progress;
+    retries.cursor ??= bySlot.values();
+    const others = await this.#run(family, retries, retries.cursor, OTHER_FAILURES_MAX);
+    if (others.end === 'last') retries.cursor = undefined;
+    return oldest.progress || others.progress;
+  }
+
+  async #run(
+    family: Family,
+    retries: Retries,
+    letters: Iterator<HeldLetter>,
+    failuresMax: number,
+  ): Promise<{ progress: boolean; end: 'last' | 'failures' | 'paused' }> {
+    let progress = false;
+    for (let work = 0, failures = 0; work < ROUND_MESSAGES_MAX;) {
+      const next = letters.next();
+      if (next.done === true) return { progress, end: 'last' };
+      const cost = 1 + next.value.bodyBytes / BYTES_PER_MESSAGE;
+      const result = await this.#attempt(family, retries, next.value);
+      if (result === 'unavailable') break;
+      work += cost;
+      if (result === 'left') progress = true;
+      else failures += cost;
+      if (failures >= failuresMax) return { progress, end: 'failures' };
+    }
+    return { progress, end: 'paused' };
+  }
+
+  #attempt(family: Family, retries: Retries, letter: HeldLetter): Forwarding | Promise<Forwarding> {
+    const { bodies } = this.#parts;
+    if (!this.#holds(family, letter)) return 'left';
+    const body = retries.reading === undefined ? bodies.peek(letter.slot) : undefined;
+    if (body !== undefined) return this.#forward(family, retries, letter, body);
+    const reading = (retries.reading ?? Promise.resolve())
+      .then(async () =>
+        this.#holds(family, letter)
+          ? this.#forward(family, retries, letter, await bodies.read(letter.slot))
+          : 'left',
+      )
+      .catch((caught: unknown): Forwarding => {
+        if (!this.#holds(family, letter)) return 'left';
+        if (caught instanceof DamagedBytes) {
+          this.#core.queues.pick(this.#core.queues.queueOf(letter.slot), letter.slot);
+          setAsidePicked(this.#core, letter.slot, caught);
+          return 'left';
+        }
+        this.#core.log.error('Failed to read a message for dead-lettering; retrying', {
+          channel: family.base.name,
+          error: String(caught),
+        });
+        return 'waits';
+      })
+      .finally(() => {
+        if (retries.reading === reading) retries.reading = undefined;
+      });
+    retries.reading = reading;
+    return reading;
+  }
+
+  #forward(family: Family, { full }: Retries, letter: HeldLetter, body: Uint8Array): Forwarding {
+    if (!this.#holds(family, letter)) return 'left';
+    if (!this.#core.tenure.held || isFarBehind(this.#core)) return 'unavailable';
+    const queue = this.#core.queues.queueOf(letter.slot);
+    const settings = family.settings.deadLetter;
+    if (settings?.atLeastOnce === true && 'route' in settings.target)
+      return this.#parts.routes.sendHeld(queue, letter, { route: settings.target.route, body, full });
+    this.#parts.release(queue, letter);
+    return 'left';
+  }
+
+  /** False once it was purged, forwarded or deleted with its queue: its slot may be another message's by then. */
+  #holds(family: Family, letter: HeldLetter): boolean {
+    return this.#core.queues.heldLetters.of(family)?.bySlot.get(letter.slot) === letter;
+  }
+}

@@ -1,0 +1,344 @@
+import type { ChannelName } from '../../channel-name.js';
+import type { CoreContext } from '../../core-context.js';
+import type { OutgoingMessage } from '../../message.js';
+import type { MessageView } from '../../message-codec.js';
+import { encodeMessage } from '../../message-codec.js';
+import { setAsidePicked } from '../state/damaged-bodies.js';
+import type { PendingOperation } from '../../records/pipeline.js';
+import type { Arrival } from '../../records/records.js';
+import { RecordType, writeArrival, writeSequences } from '../../records/records.js';
+import { DamagedBytes } from '../../ports/journal.js';
+import { TAKEN_SUFFIX } from '../../group-names.js';
+import { newArrival, setExtras } from '../enqueue/enqueue-record.js';
+import type { Bodies } from '../state/bodies.js';
+import type { Channels } from '../state/channels.js';
+import { addEarlierDeliveries, totalDeliveries } from './earlier-deliveries.js';
+import type { Effects } from '../state/effects.js';
+import type { Queue } from '../state/grouped-queue.js';
+import type { LapsedLeases } from '../settle/lapsed-leases.js';
+import type { LettersUnderWay } from './pending-dead-letters.js';
+import type { Address, Handling } from '../enqueue/outbox-port.js';
+import type { DeadLetterCopy } from '../../queue-types.js';
+
+export interface MoveOrder {
+  readonly target: ChannelName;
+  readonly reRoutedFrom: string;
+  readonly keepExpiry: boolean;
+  /** Whether the message keeps its own delivery limit. */
+  readonly keepLimit: boolean;
+  readonly createMissing: boolean;
+  /** The message keeps the number of its deliveries, and a late acknowledgement still finds it. */
+  readonly redrive?: boolean;
+}
+
+/** A move order. With an `address`, it goes through the outbox to another partition. */
+interface Move extends MoveOrder {
+  readonly address?: Address;
+}
+
+/** A pending message and the queue that it will enter. */
+interface Landing {
+  readonly target: Queue;
+  readonly slot: number;
+}
+
+/** Moves messages between queues in one journal entry. Between durable queues the body is not copied. */
+export class Mover {
+  readonly #core: CoreContext;
+  readonly #channels: Channels;
+  readonly #effects: Effects;
+  readonly #bodies: Bodies;
+  readonly #underWay: LettersUnderWay;
+  readonly #lapsed: LapsedLeases;
+
+  constructor(
+    core: CoreContext,
+    parts: {
+      channels: Channels;
+      effects: Effects;
+      bodies: Bodies;
+      underWay: LettersUnderWay;
+      lapsed: LapsedLeases;
+    },
+  ) {
+    this.#core = core;
+    this.#channels = parts.channels;
+    this.#effects = parts.effects;
+    this.#bodies = parts.bodies;
+    this.#underWay = parts.underWay;
+    this.#lapsed = parts.lapsed;
+  }
+
+  /**
+   * Moves one message from any state. Without `createMissing`, a missing target throws `not-found` and
+   * nothing changes. Returns a promise if the body has to be read first.
+   */
+  move(queue: Queue, slot: number, given: MoveOrder): Promise<void> | undefined {
+    const place = this.#placeIn(queue, given.target);
+    const address = this.#channels.post?.forMove(place, given.createMissing);
+    const target = address?.outbox ?? this.#channels.forArrival(place, given.createMissing);
+    const order: Move = address === undefined ? given : { ...given, address };
+    this.#core.queues.pick(queue, slot);
+    if (queue.family.settings.durable && target.family.settings.durable) {
+      this.#transfer(queue, slot, target, order);
+      return undefined;
+    }
+    // One of the queues is not durable, so the body has to be copied.
+    const body = this.#bodies.peek(slot);
+    if (body !== undefined) {
+      this.#carry({ queue, slot, target, order, body });
+      return undefined;
+    }
+    return this.#bodies.read(slot).then(
+      (read) => {
+        if (queue.deleted || target.deleted) this.#return(queue, slot);
+        else this.#carry({ queue, slot, target, order, body: read });
+      },
+      (caught: unknown) => {
+        if (caught instanceof DamagedBytes) {
+          setAsidePicked(this.#core, slot, caught);
+          return;
+        }
+        this.#core.log.error('Failed to read a message in order to move it; it stays in its queue', {
+          error: String(caught),
+        });
+        this.#return(queue, slot);
+      },
+    );
+  }
+
+  /** Puts back a picked message that could not be moved, unless its queue was deleted meanwhile. */
+  #return(queue: Queue, slot: number): void {
+    if (queue.deleted) this.#core.queues.discardPicked(slot);
+    else this.#core.queues.putBack(queue, slot);
+  }
+
+  /** A message keeps its message group if the target uses the same group separator. */
+  #placeIn(queue: Queue, target: ChannelName): ChannelName {
+    if (!queue.isSubChannel) return target;
+    const suffix = queue.name.slice(queue.family.base.name.length);
+    const { post } = this.#channels;
+    const settings =
+      post === undefined ? this.#channels.find(target)?.family.settings : post.settingsOf(target);
+    const marks = settings?.subChannelMarks ?? [];
+    if (!marks.some((mark) => suffix.startsWith(mark))) return target;
+    let place = target + suffix;
+    while (this.#channels.find(place as ChannelName)?.isSubChannel === false) place += TAKEN_SUFFIX;
+    return place as ChannelName;
+  }
+
+  /** The fields that the target's partition needs to enqueue a moved message. */
+  #handling(slot: number, order: MoveOrder): Handling {
+    const { table } = this.#core.queues;
+    const { expiresAt = 0, maxReceiveCount = 0, maxReceiveQueue = '' } = table.extras.get(slot) ?? {};
+    const limit = { maxReceiveCount, maxReceiveQueue: maxReceiveQueue as ChannelName };
+    return {
+      priority: table.priority(slot),
+      expiresAt: order.keepExpiry ? expiresAt : 0,
+      policy: order.keepLimit && maxReceiveCount > 0 ? limit : undefined,
+      reRoutedFrom: order.reRoutedFrom,
+      deliveries: order.redrive === true ? totalDeliveries(table, slot) : 0,
+    };
+  }
+
+  #arrival(slot: number, target: Queue, order: Move, entry: 'main' | 'side'): Arrival {
+    const { post } = this.#channels;
+    if (post !== undefined && order.address !== undefined) {
+      const letter = [order.address, this.#handling(slot, order), this.#core.clock.now()] as const;
+      return entry === 'side' ? post.enterAside(...letter) : post.enter(...letter);
+    }
+    const { table } = this.#core.queues;
+    const extras = table.extras.get(slot);
+    const expiresAt = order.keepExpiry ? (extras?.expiresAt ?? 0) : 0;
+    const limit = order.keepLimit ? extras : undefined;
+    const fresh = newArrival(target, NO_MESSAGE, this.#core.clock.now());
+    return {
+      ...fresh,
+      expiresAt: expiresAt > 0 ? expiresAt : fresh.expiresAt,
+      priority: Math.min(table.priority(slot), target.family.settings.maxPriority),
+      maxReceiveCount: limit?.maxReceiveCount ?? 0,
+      maxReceiveQueue: limit?.maxReceiveQueue ?? '',
+      reRoutedFrom: order.reRoutedFrom,
+    };
+  }
+
+  #transfer(queue: Queue, slot: number, target: Queue, order: Move): void {
+    const { queues, pipeline } = this.#core;
+    const sequence = queues.table.sequence(slot);
+    const arrival = this.#arrival(slot, target, order, 'side');
+    // On the way to another partition, the envelope carries the number.
+    const isLocalRedrive = order.redrive === true && order.address === undefined;
+    const count = isLocalRedrive ? totalDeliveries(queues.table, slot) : 0;
+    const w = pipeline.side(128);
+    w.u8(RecordType.transfer);
+    w.u32(queue.family.base.id);
+    w.u64(sequence);
+    writeArrival(w, arrival);
+    applyTransfer(this.#core, { queue, slot, target, arrival });
+    addEarlierDeliveries(queues.table, w, { queue: target, slot, count });
+    if (isLocalRedrive && !queue.isOrdered) this.#lapsed.noteDeadLetter(queue.family, sequence, slot);
+    pipeline.forceSide(this.#landing(target, slot));
+  }
+
+  #landing(target: Queue, slot: number): PendingOperation {
+    this.#underWay.left(target.family);
+    const land = (): void => {
+      this.#land(target, slot);
+    };
+    // If the write fails, the journal still has the message in its old queue. In memory the move stands.
+    const lose = (): void => {
+      this.#channels.post?.doubt(target);
+      land();
+    };
+    return { position: -1, slots: [slot], commit: land, lose };
+  }
+
+  #land(target: Queue, slot: number): void {
+    const store = this.#core.queues;
+    this.#underWay.landed(target.family);
+    if (target.deleted) store.abandon(target, slot);
+    else store.land(target, slot);
+  }
+
+  #carry(m: { queue: Queue; slot: number; target: Queue; order: Move; body: Uint8Array }): void {
+    const { queue, slot, target, order, body } = m;
+    const { queues, pipeline } = this.#core;
+    const arrival = this.#arrival(slot, target, order, 'main');
+    const stored = { length: body.length, bodyBytes: queues.table.bodyBytes(slot) };
+    if (!target.family.settings.durable) {
+      const kept = queues.allocate(target, arrival, -1, stored);
+      queues.table.keepInMemory(kept, Buffer.from(body));
+      setExtras(this.#core, kept, arrival);
+      queues.land(target, kept);
+    } else {
+      const { main } = pipeline;
+      main.begin(body.length + 256);
+      main.u8(RecordType.send);
+      writeArrival(main, arrival);
+      main.u32(body.length);
+      const at = main.offset;
+      main.bytes(body);
+      const moved = queues.allocateUnplaced(target, arrival, at, stored);
+      setExtras(this.#core, moved, arrival);
+      this.#keep([{ target, slot: moved }]);
+    }
+    this.#effects.remove(queue.family, [queues.table.sequence(slot)]);
+    queues.remove(queue, slot);
+  }
+
+  /** Sends copies of a message to `copies` and, in the same entry, removes the picked slot it came from, if any. */
+  resend(
+    view: MessageView,
+    copies: readonly DeadLetterCopy[],
+    from: { queue: Queue; slot: number } | undefined,
+  ): void {
+    const { queues, pipeline, clock } = this.#core;
+    const { post } = this.#channels;
+    const addresses = copies.map((copy) => post?.forMove(copy.channel, true));
+    const targets = copies.map(
+      (copy, i) => addresses[i]?.outbox ?? this.#channels.forArrival(copy.channel, true),
+    );
+    pipeline.flushSide();
+    const { main } = pipeline;
+    main.begin(view.payload.length * Math.max(1, copies.length) + 256);
+    if (from?.queue.family.settings.durable === true) {
+      main.u8(RecordType.remove);
+      main.u32(from.queue.family.base.id);
+      writeSequences(main, [queues.table.sequence(from.slot)]);
+    }
+    const landings: Landing[] = [];
+    copies.forEach((copy, i) => {
+      const target = targets[i] as Queue;
+      const message = copyOf(view, copy, from !== undefined);
+      const address = addresses[i];
+      const reRoutedFrom = copy.reRoutedFrom ?? from?.queue.name ?? '';
+      const arrival =
+        post === undefined || address === undefined
+          ? { ...newArrival(target, message, clock.now()), reRoutedFrom }
+          : post.enter(
+              address,
+              { priority: message.priority, reRoutedFrom, refusable: copy.refusable },
+              clock.now(),
+            );
+      main.u8(RecordType.send);
+      writeArrival(main, arrival);
+      const lengthAt = main.offset;
+      main.u32(0);
+      const at = main.offset;
+      encodeMessage(main, message, target.family.mintId, arrival.sequence);
+      const length = main.offset - at;
+      main.patchU32(lengthAt, length);
+      const stored = { length, bodyBytes: message.body.length };
+      const slot = queues.allocateUnplaced(target, arrival, at, stored);
+      setExtras(this.#core, slot, arrival);
+      landings.push({ target, slot });
+    });
+    if (from !== undefined) queues.remove(from.queue, from.slot);
+    if (main.offset === 0) {
+      main.abandon();
+      return;
+    }
+    this.#keep(landings);
+  }
+
+  /** Appends the main entry and retries until it is durable, since it has the only copy of the messages. */
+  #keep(landings: readonly Landing[]): void {
+    const { queues, pipeline } = this.#core;
+    for (const { target } of landings) this.#underWay.left(target.family);
+    let base = -1;
+    pipeline.appendKept(pipeline.main, {
+      slots: landings.map(({ slot }) => slot),
+      placed: (position) => {
+        for (const { slot } of landings) {
+          if (base < 0) queues.place(slot, position);
+          else queues.shift(slot, position - base);
+        }
+        base = position;
+      },
+      commit: () => {
+        for (const { target, slot } of landings) this.#land(target, slot);
+      },
+    });
+  }
+}
+
+/** Applies a transfer record in memory, leaving the slot pending in `target`. Replay uses this too. */
+export function applyTransfer(
+  core: Pick<CoreContext, 'queues'>,
+  t: { queue: Queue; slot: number; target: Queue; arrival: Arrival },
+): void {
+  const { table } = core.queues;
+  const { arrival } = t;
+  core.queues.rehome(t.queue, t.slot, t.target, arrival.sequence);
+  const c = table.chunk(t.slot);
+  const i = table.index(t.slot);
+  c.enqueuedAt[i] = arrival.enqueuedAt;
+  c.priority[i] = arrival.priority;
+  const extras = table.extrasOf(t.slot);
+  extras.expiresAt = arrival.expiresAt;
+  extras.delayedTo = arrival.delayedTo;
+  extras.maxReceiveCount = arrival.maxReceiveCount;
+  extras.maxReceiveQueue = arrival.maxReceiveQueue;
+  extras.reRoutedFrom = arrival.reRoutedFrom;
+  extras.uncounted = 0;
+}
+
+const NO_MESSAGE: OutgoingMessage = { channel: '' as ChannelName, body: new Uint8Array(0) };
+
+/** A dead letter as a new message, without the original's delivery policy. */
+export function copyOf(view: MessageView, copy: DeadLetterCopy, keepMinted: boolean): OutgoingMessage {
+  const protocol = copy.originProtocol ?? view.origin?.protocol;
+  const bytes = copy.originBytes ?? view.origin?.bytes;
+  return {
+    channel: copy.channel,
+    body: view.body,
+    id: keepMinted || view.hasOwnId ? view.id : undefined,
+    clientId: view.clientId,
+    // If the origin protocol is unchanged, its translator derives the tags and metadata.
+    ...(protocol !== undefined && protocol === view.origin?.protocol
+      ? {}
+      : { metadata: view.metadata, tags: view.tags }),
+    ...(protocol === undefined || bytes === undefined ? {} : { origin: { protocol, bytes } }),
+    priority: view.priority,
+  };
+}

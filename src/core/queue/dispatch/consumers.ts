@@ -1,0 +1,218 @@
+import type { CoreContext } from '../../core-context.js';
+import { BrokerError } from '../../errors.js';
+import type { Bodies } from '../state/bodies.js';
+import type { ConsumePlace } from '../state/channels.js';
+import type { ConsumerState } from './consumer-rotation.js';
+import { hungry, leave, nextConsumer } from './consumer-rotation.js';
+import type { EarlyDelivery } from './early-deliveries.js';
+import type { Family, Queue } from '../state/grouped-queue.js';
+import type { Leases } from './leases.js';
+import type { Picker } from './picker.js';
+import type { Consumer, ConsumeRequest } from '../../queue-types.js';
+import type { UnreadableBodies } from './unreadable-bodies.js';
+
+interface Parts {
+  readonly bodies: Bodies;
+  readonly picker: Picker;
+  readonly leases: Leases;
+  readonly unreadable: UnreadableBodies;
+  /** Dispatches from every queue that is marked dirty. */
+  readonly serveDirty: () => void;
+}
+
+/** Push consumers, which receive messages while they have credit. */
+export class Consumers {
+  readonly #core: CoreContext;
+  readonly #bodies: Bodies;
+  readonly #picker: Picker;
+  readonly #leases: Leases;
+  readonly #unreadable: UnreadableBodies;
+  readonly #serveDirty: () => void;
+  /** Consumers across all queues. */
+  #count = 0;
+
+  constructor(core: CoreContext, parts: Parts) {
+    this.#core = core;
+    this.#bodies = parts.bodies;
+    this.#picker = parts.picker;
+    this.#leases = parts.leases;
+    this.#unreadable = parts.unreadable;
+    this.#serveDirty = parts.serveDirty;
+  }
+
+  consume(place: ConsumePlace, request: ConsumeRequest): Consumer {
+    const { family, only } = place;
+    const taken = family.consumers.some((c) => c.request.exclusive === true);
+    if (taken || (request.exclusive === true && family.consumers.length > 0)) {
+      throw new BrokerError('forbidden', `Queue '${family.base.name}' is in exclusive use`);
+    }
+    if (this.#count >= this.#core.limits.consumersMax)
+      throw new BrokerError('limit', `Too many consumers (limit ${this.#core.limits.consumersMax})`);
+    const consumer: ConsumerState = {
+      only,
+      request,
+      priority: request.priority ?? 0,
+      credit: request.credit,
+      creditBytes: request.creditBytes ?? Infinity,
+      loading: false,
+      cancelled: false,
+      batch: [],
+    };
+    family.consumers.push(consumer);
+    family.attended = true;
+    if (request.early !== true) family.lateConsumers++;
+    this.#count++;
+    if (request.single === true) family.active ??= consumer;
+    // Deferred, so that the caller has its handle before the first delivery.
+    queueMicrotask(() => {
+      this.#core.queues.touch(family);
+      this.#serveDirty();
+    });
+    return {
+      get active() {
+        return request.single !== true || family.active === consumer;
+      },
+      grant: (messages, bytes) => {
+        consumer.credit += messages;
+        consumer.creditBytes += bytes ?? 0;
+        if (family.ready === 0 || consumer.cancelled) return;
+        this.#core.queues.touch(family);
+        this.#serveDirty();
+      },
+      cancel: () => {
+        this.drop(family, consumer);
+      },
+    };
+  }
+
+  /** Removes a consumer. If a standby consumer takes over, it gets the ready messages. */
+  drop(family: Family, consumer: ConsumerState): void {
+    if (!consumer.cancelled) {
+      this.#count--;
+      if (consumer.request.early !== true) family.lateConsumers--;
+    }
+    if (!leave(family, consumer) || family.ready === 0) return;
+    queueMicrotask(() => {
+      this.#core.queues.touch(family);
+      this.#serveDirty();
+    });
+  }
+
+  /** Dispatches a message before it is durable. Returns undefined if no consumer has credit. */
+  handEarly(queue: Queue, slot: number): EarlyDelivery | undefined {
+    const store = this.#core.queues;
+    const body = this.#bodies.peek(slot);
+    const consumer = body === undefined ? undefined : nextConsumer(queue.family, store.byName);
+    if (body === undefined || consumer === undefined) return undefined;
+    const delivery = store.early.begin(slot);
+    store.arrivePicked(queue, slot);
+    consumer.credit--;
+    if (consumer.creditBytes !== Infinity) consumer.creditBytes -= store.table.length(slot);
+    this.#hand(queue.family, consumer, { slots: [slot], bodies: [body] });
+    return delivery;
+  }
+
+  /** Runs one round over the consumers. Returns whether anything was dispatched. */
+  serve(family: Family): boolean {
+    const most = this.#core.limits.deliveriesPerTurnMax;
+    const { consumers } = family;
+    if (consumers.length === 1) {
+      const only = consumers[0] as ConsumerState;
+      if (!hungry(only)) return false;
+      this.#feed(family, only, Math.min(only.credit, most));
+    } else {
+      for (let handed = 0; handed < most; handed++) {
+        const { turn } = family;
+        const consumer = nextConsumer(family, this.#core.queues.byName);
+        if (consumer !== undefined && this.#feed(family, consumer, 1)) continue;
+        // Nothing was dispatched, so the rotation must not advance.
+        family.turn = turn;
+        break;
+      }
+    }
+    let progress = false;
+    // Iterates over a copy, because a delivery callback may cancel consumers.
+    for (const consumer of [...consumers]) {
+      if (consumer.batch.length === 0) continue;
+      const slots = consumer.batch;
+      consumer.batch = [];
+      progress = true;
+      this.#deliver(family, consumer, slots);
+    }
+    return progress;
+  }
+
+  #feed(family: Family, consumer: ConsumerState, max: number): boolean {
+    const { table } = this.#core.queues;
+    const slots = this.#picker.pick(family, {
+      only: consumer.only,
+      max,
+      maxBytes: consumer.creditBytes,
+      perSubChannelMax: consumer.request.perSubChannelMax ?? Infinity,
+      batchRoom:
+        consumer.request.groupBatches === true
+          ? Math.min(consumer.credit, this.#core.limits.deliveriesPerTurnMax)
+          : 0,
+    });
+    if (slots.length === 0) return false;
+    consumer.credit -= slots.length;
+    if (consumer.creditBytes !== Infinity)
+      for (const slot of slots) consumer.creditBytes -= table.length(slot);
+    if (consumer.batch.length === 0) consumer.batch = slots;
+    else consumer.batch.push(...slots);
+    return true;
+  }
+
+  #deliver(family: Family, consumer: ConsumerState, slots: number[]): void {
+    const bodies = this.#bodies.peekAll(slots);
+    if (bodies !== undefined) {
+      if (consumer.cancelled) this.#picker.putBack(slots);
+      else this.#hand(family, consumer, { slots, bodies });
+      return;
+    }
+    consumer.loading = true;
+    this.#bodies.readAll(slots).then(
+      (read) => {
+        consumer.loading = false;
+        if (consumer.cancelled || !this.#core.tenure.held) {
+          this.#giveCreditBack(consumer, slots);
+          this.#picker.putBack(slots);
+        } else {
+          this.#hand(family, consumer, { slots, bodies: read });
+        }
+        this.#core.queues.touch(family);
+        this.#serveDirty();
+      },
+      (caught: unknown) => {
+        consumer.loading = false;
+        this.#giveCreditBack(consumer, slots);
+        this.#unreadable.setAside(family, slots, caught);
+      },
+    );
+  }
+
+  /** Refunds the credit for messages that were picked but not delivered. */
+  #giveCreditBack(consumer: ConsumerState, slots: readonly number[]): void {
+    consumer.credit += slots.length;
+    if (consumer.creditBytes === Infinity) return;
+    for (const slot of slots) consumer.creditBytes += this.#core.queues.table.length(slot);
+  }
+
+  #hand(family: Family, consumer: ConsumerState, batch: { slots: number[]; bodies: Uint8Array[] }): void {
+    const deliveries = this.#leases.grant(family, batch.slots, {
+      bodies: batch.bodies,
+      handOut: consumer.request.handOut,
+    });
+    if (consumer.creditBytes !== Infinity) {
+      // Picking charged stored lengths. Correct that to body sizes, which consumers count and grant.
+      for (const payload of batch.bodies) consumer.creditBytes += payload.length;
+      for (const { message } of deliveries) consumer.creditBytes -= message.body.length;
+    }
+    if (deliveries.length === 0) return;
+    try {
+      consumer.request.onDeliveries(deliveries);
+    } catch (caught) {
+      this.#core.log.error('Failed to dispatch messages to a consumer', { error: String(caught) });
+    }
+  }
+}

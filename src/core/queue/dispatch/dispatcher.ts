@@ -1,0 +1,273 @@
+import type { ChannelName } from '../../channel-name.js';
+import { NOT_HELD_RETRY_MS, type CoreContext } from '../../core-context.js';
+import { BrokerError } from '../../errors.js';
+import { isFarBehind, refuseWhenFarBehind } from '../state/backlog.js';
+import { DamagedSlots, type Bodies } from '../state/bodies.js';
+import type { ConsumePlace } from '../state/channels.js';
+import { Consumers } from './consumers.js';
+import type { DeadLetters } from '../dead-letter/dead-letters.js';
+import type { EarlyDelivery } from './early-deliveries.js';
+import type { Effects } from '../state/effects.js';
+import type { Family, Queue } from '../state/grouped-queue.js';
+import { Leases } from './leases.js';
+import { State } from '../state/message-table.js';
+import type { PickLimits } from './picker.js';
+import { Picker } from './picker.js';
+import type { Consumer, ConsumeRequest, Delivery, ReceiveRequest } from '../../queue-types.js';
+import { UnreadableBodies } from './unreadable-bodies.js';
+import { Waits, type Waiter } from './waits.js';
+
+/** Dispatches messages: to waiting receives in order, and to consumers round-robin within their credit. */
+export class HandOut {
+  readonly #core: CoreContext;
+  readonly #bodies: Bodies;
+  readonly #picker: Picker;
+  readonly #leases: Leases;
+  readonly #waits: Waits;
+  readonly #deadLetters: DeadLetters;
+  readonly #unreadable: UnreadableBodies;
+  readonly #consumers: Consumers;
+  #serving = false;
+  #servesLater = false;
+
+  constructor(core: CoreContext, parts: { bodies: Bodies; effects: Effects; deadLetters: DeadLetters }) {
+    this.#core = core;
+    this.#bodies = parts.bodies;
+    this.#picker = new Picker(core, parts.deadLetters);
+    this.#leases = new Leases(core, parts.effects);
+    this.#waits = new Waits(core);
+    this.#deadLetters = parts.deadLetters;
+    const serveDirty = (): void => {
+      this.serveDirty();
+    };
+    this.#unreadable = new UnreadableBodies(core, this.#picker, serveDirty);
+    this.#consumers = new Consumers(core, {
+      bodies: this.#bodies,
+      picker: this.#picker,
+      leases: this.#leases,
+      unreadable: this.#unreadable,
+      serveDirty,
+    });
+  }
+
+  /** Dispatches from every queue that is marked dirty. Runs at the end of each tick. */
+  serveDirty(): void {
+    // Delivery callbacks may re-enter here. The running loop picks up whatever they add.
+    if (this.#serving) return;
+    const store = this.#core.queues;
+    if (store.dirty.length > 0 || store.landed.size > 0) this.#serveTurn();
+    else this.#core.scheduler.poke();
+  }
+
+  #serveTurn(): void {
+    const store = this.#core.queues;
+    if (!this.#core.tenure.held) {
+      this.#serveLater();
+      return;
+    }
+    // The next commit tries again.
+    if (isFarBehind(this.#core)) return;
+    this.#serving = true;
+    try {
+      do {
+        const grown = this.#serveAll();
+        // Expire before trimming, so that expired messages do not push out live ones.
+        if (store.landed.size > 0) this.#endLives();
+        if (grown !== undefined) for (const family of grown) this.#trim(family);
+      } while (store.dirty.length > 0);
+    } finally {
+      this.#serving = false;
+      if (store.landed.size > 0) store.landed.clear();
+    }
+    this.#core.scheduler.poke();
+  }
+
+  /** Serves the dirty queues. Returns those that may now be over their length limit. */
+  #serveAll(): Set<Family> | undefined {
+    const store = this.#core.queues;
+    let grown: Set<Family> | undefined;
+    while (store.dirty.length > 0) {
+      const families = store.dirty;
+      store.dirty = [];
+      for (const family of families) {
+        family.dirty = false;
+        this.#serve(family);
+        if (family.grown.size > 0) (grown ??= new Set()).add(family);
+      }
+    }
+    return grown;
+  }
+
+  /** Expires the messages that became ready in this tick, are past their TTL, and were not dispatched. */
+  #endLives(): void {
+    const store = this.#core.queues;
+    const { table, landed } = store;
+    const now = this.#core.clock.now();
+    for (const slot of landed) {
+      const queue = table.state(slot) === State.ready ? store.byId.get(table.queue(slot)) : undefined;
+      if (queue === undefined || this.#deadLetters.endLife(queue, slot, { now })) continue;
+      // The sweeper left its deadline to this check. The settings may have changed, so set it again.
+      if (store.deadlines.of(slot) === undefined) store.armLife(queue.family, slot);
+    }
+    landed.clear();
+  }
+
+  /** Leadership is in doubt. Retries later, so that nobody is left waiting if it is confirmed. */
+  #serveLater(): void {
+    if (this.#servesLater || this.#core.queues.dirty.length === 0) return;
+    this.#servesLater = true;
+    this.#core.timeouts.set(this.#core.clock.now() + NOT_HELD_RETRY_MS, () => {
+      this.#servesLater = false;
+      this.serveDirty();
+    });
+    this.#core.scheduler.poke();
+  }
+
+  /** Drops messages from the front of the members that are over their length limit. */
+  #trim(family: Family): void {
+    // A rewind is about to replace the messages. The queue is trimmed after that.
+    if (family.paused > 0) return;
+    const grown = [...family.grown];
+    family.grown.clear();
+    for (const queue of grown) if (!queue.deleted) this.#deadLetters.trim(queue);
+  }
+
+  receive(place: ConsumePlace, request: ReceiveRequest): Promise<readonly Delivery[]> {
+    const { family, only } = place;
+    if (request.signal?.aborted === true) return Promise.resolve([]);
+    refuseWhenFarBehind(this.#core);
+    // This cannot overtake a waiter: waiters were served when the messages became ready.
+    const slots = this.#picker.pick(family, limitsOf(family, request, only));
+    if (slots.length === 0 && request.waitMs <= 0) return Promise.resolve([]);
+    if (slots.length === 0 && this.#waits.full) {
+      return Promise.reject(
+        new BrokerError('limit', 'Too many receive calls are waiting for messages. Try again later'),
+      );
+    }
+    const bodies = slots.length > 0 ? this.#bodies.peekAll(slots) : undefined;
+    if (bodies !== undefined) {
+      const leased = this.#leases.grant(family, slots, { bodies, handOut: request.handOut });
+      this.#core.scheduler.poke();
+      return Promise.resolve(leased);
+    }
+    return new Promise((resolve, reject) => {
+      const waiter = this.#waits.create(family, { only, request, resolve, reject });
+      if (slots.length > 0) {
+        this.#complete(family, waiter, slots);
+        this.#core.scheduler.poke();
+        return;
+      }
+      this.#waits.add(family, waiter);
+      this.#core.scheduler.poke();
+    });
+  }
+
+  consume(place: ConsumePlace, request: ConsumeRequest): Consumer {
+    return this.#consumers.consume(place, request);
+  }
+
+  /** Tells waiting receives and consumers that the queue was deleted. */
+  cancelAll(family: Family): void {
+    const error = new BrokerError('not-found', `Queue '${family.base.name}' was deleted`);
+    this.#waits.endAll(family, error);
+    family.active = undefined;
+    for (const consumer of [...family.consumers]) {
+      this.#consumers.drop(family, consumer);
+      consumer.request.onCancel(error);
+    }
+  }
+
+  /** Gives all waiting receives an empty answer, at shutdown. */
+  endWaits(families: Iterable<Family>): void {
+    for (const family of families) this.#waits.endAll(family);
+  }
+
+  #serve(family: Family): void {
+    while (family.ready > 0) {
+      let progress = false;
+      for (let link = family.waiters.first; link !== undefined; link = link.next) {
+        const waiter = link.value;
+        const slots = this.#picker.pick(family, limitsOf(family, waiter.request, waiter.only));
+        if (slots.length === 0) {
+          // A waiter for a single group may find nothing while the next waiter would.
+          if (waiter.only !== undefined) continue;
+          break;
+        }
+        this.#waits.remove(family, waiter);
+        this.#complete(family, waiter, slots);
+        progress = true;
+        break;
+      }
+      if (family.consumers.length > 0 && this.#consumers.serve(family)) progress = true;
+      if (!progress) return;
+    }
+  }
+
+  /** Whether a message may be dispatched before it is durable: all consumers opt in, and it is next. */
+  takesEarly(queue: Queue, slot: number): boolean {
+    const { family } = queue;
+    if (family.consumers.length === 0 || family.lateConsumers > 0 || family.waiters.size > 0) return false;
+    if (queue.isSubChannel || family.ready + queue.picked > 0 || queue.arriving > 1) return false;
+    if (this.#serving || family.paused > 0 || isFarBehind(this.#core)) return false;
+    return (this.#core.queues.table.extras.get(slot)?.delayedTo ?? 0) === 0;
+  }
+
+  /** Dispatches a message that passed `takesEarly`. Returns undefined if no consumer has credit. */
+  handEarly(queue: Queue, slot: number): EarlyDelivery | undefined {
+    return this.#consumers.handEarly(queue, slot);
+  }
+
+  #complete(family: Family, waiter: Waiter, slots: number[]): void {
+    const { handOut } = waiter.request;
+    const bodies = this.#bodies.peekAll(slots);
+    if (bodies !== undefined) {
+      this.#waits.answer(waiter, this.#leases.grant(family, slots, { bodies, handOut }));
+      return;
+    }
+    family.reading += slots.length;
+    this.#bodies.readAll(slots).then(
+      (read) => {
+        family.reading -= slots.length;
+        if (waiter.cancelled || !this.#core.tenure.held) {
+          this.#picker.putBack(slots);
+          this.#waits.answer(waiter, []);
+        } else {
+          this.#waits.answer(waiter, this.#leases.grant(family, slots, { bodies: read, handOut }));
+        }
+        this.serveDirty();
+      },
+      (caught: unknown) => {
+        family.reading -= slots.length;
+        if (caught instanceof DamagedSlots) {
+          this.#unreadable.removeDamaged(family, slots, caught);
+          this.#pickAgain(family, waiter);
+          return;
+        }
+        this.#waits.refuse(waiter, BrokerError.from(caught));
+        this.#unreadable.setAside(family, slots, caught);
+      },
+    );
+  }
+
+  /** A receive whose messages included damaged ones gets the next that are ready, or an empty answer. */
+  #pickAgain(family: Family, waiter: Waiter): void {
+    const isWanted = !waiter.cancelled && !family.base.deleted;
+    const slots = isWanted ? this.#picker.pick(family, limitsOf(family, waiter.request, waiter.only)) : [];
+    if (slots.length > 0) this.#complete(family, waiter, slots);
+    else this.#waits.answer(waiter, []);
+    this.serveDirty();
+  }
+}
+
+function limitsOf(family: Family, request: ReceiveRequest, only: ChannelName | undefined): PickLimits {
+  const { max, inFlightMax } = request;
+  const room =
+    inFlightMax === undefined ? max : Math.min(max, inFlightMax - family.inFlight.size - family.reading);
+  return {
+    only,
+    max: room,
+    batchRoom: request.groupBatches === true ? room : 0,
+    maxBytes: request.maxBytes ?? Infinity,
+    perSubChannelMax: request.perSubChannelMax ?? Infinity,
+  };
+}

@@ -1,0 +1,66 @@
+import type { CoreContext } from '../../core-context.js';
+import { MessageOut } from './delivery.js';
+import type { Effects } from '../state/effects.js';
+import type { Family, Queue } from '../state/grouped-queue.js';
+import type { HandOut } from '../../queue-types.js';
+
+/** The bodies to deliver, and the dispatch mode. */
+interface Content {
+  readonly bodies: readonly Uint8Array[];
+  readonly handOut: HandOut;
+}
+
+/** Turns picked messages into deliveries. */
+export class Leases {
+  readonly #core: CoreContext;
+  readonly #effects: Effects;
+
+  constructor(core: CoreContext, effects: Effects) {
+    this.#core = core;
+    this.#effects = effects;
+  }
+
+  /** Leases picked messages, or removes them for `auto`. Skips those whose queue was deleted meanwhile. */
+  grant(family: Family, slots: readonly number[], content: Content): MessageOut[] {
+    const store = this.#core.queues;
+    const { table } = store;
+    const now = this.#core.clock.now();
+    const { handOut } = content;
+    const auto = handOut.kind === 'auto';
+    const leaseEndsAt = handOut.kind === 'lease' && handOut.leaseMs > 0 ? now + handOut.leaseMs : 0;
+    const out: MessageOut[] = [];
+    const sequences: number[] = [];
+    const source = {
+      payload: NO_BYTES,
+      translators: this.#core.translators,
+      leaseEndsAt: auto ? undefined : leaseEndsAt,
+    };
+    let queue: Queue | undefined;
+    for (let i = 0; i < slots.length; i++) {
+      const slot = slots[i] as number;
+      const id = table.queue(slot);
+      if (queue?.id !== id) queue = store.byId.get(id);
+      if (queue === undefined) {
+        store.discardPicked(slot);
+        continue;
+      }
+      source.payload = content.bodies[i] as Uint8Array;
+      store.lease(queue, slot, now, leaseEndsAt);
+      out.push(new MessageOut(queue, slot, table, source));
+      sequences.push(table.sequence(slot));
+      if (!auto) continue;
+      if (store.early.size > 0) store.early.at(slot)?.acknowledge();
+      store.remove(queue, slot);
+    }
+    family.delivered += out.length;
+    if (auto) {
+      family.acknowledged += out.length;
+      this.#effects.remove(family, sequences);
+    } else {
+      this.#effects.deliver(family, now, leaseEndsAt, sequences);
+    }
+    return out;
+  }
+}
+
+const NO_BYTES: Uint8Array = new Uint8Array(0);

@@ -1,0 +1,113 @@
+import type { ChannelName } from '../../channel-name.js';
+import type { CoreContext } from '../../core-context.js';
+import type { DeadLetters } from '../dead-letter/dead-letters.js';
+import type { Family, Queue } from '../state/grouped-queue.js';
+import { orderedBatch, type OrderedBatch } from './ordered-batches.js';
+
+/** How much one pick may take, and from which message group. */
+export interface PickLimits {
+  readonly only: ChannelName | undefined;
+  readonly max: number;
+  readonly maxBytes: number;
+  readonly perSubChannelMax: number;
+  /** Room that the ready ordered groups share equally, as one batch each. A batch may exceed `max`. 0: no such batches. */
+  readonly batchRoom: number;
+}
+
+/** The most slots a pick may hold after serving this member, given that it already has `picked`. */
+function mostOf(member: Queue, { max, perSubChannelMax }: PickLimits, picked: number): number {
+  return member.isSubChannel ? Math.min(max, picked + perSubChannelMax) : max;
+}
+
+/** Chooses the messages to dispatch: round-robin across groups, then by priority and sequence. */
+export class Picker {
+  readonly #core: CoreContext;
+  readonly #deadLetters: DeadLetters;
+
+  constructor(core: CoreContext, deadLetters: DeadLetters) {
+    this.#core = core;
+    this.#deadLetters = deadLetters;
+  }
+
+  /** Picks up to `max` messages. Expired and over-limit ones on the way are dead-lettered or dropped. */
+  pick(family: Family, limits: PickLimits): number[] {
+    const slots: number[] = [];
+    if (family.paused > 0) return slots;
+    let bytes = 0;
+    const only = limits.only === undefined ? undefined : this.#core.queues.byName.get(limits.only);
+    if (limits.only !== undefined && only?.eligible !== true) return slots;
+    while (slots.length < limits.max && bytes < limits.maxBytes) {
+      const member = only ?? family.nextMember();
+      if (member === undefined) break;
+      const before = slots.length;
+      const isBatch = limits.batchRoom > 0 && member.isOrdered;
+      const most = isBatch
+        ? before + Math.ceil((limits.batchRoom - before) / (family.ringSize + 1))
+        : mostOf(member, limits, before);
+      while (slots.length < most) {
+        const slot = this.#takeFront(member);
+        if (slot < 0) break;
+        const length = this.#core.queues.table.length(slot);
+        if (slots.length > 0 && bytes + length > limits.maxBytes) {
+          this.#core.queues.putBack(member, slot);
+          bytes = Infinity;
+          break;
+        }
+        slots.push(slot);
+        bytes += length;
+      }
+      member.batch = isBatch ? this.#batchOf(slots, before) : undefined;
+      family.enroll(member);
+      if (only !== undefined || (slots.length === before && member.eligible)) break;
+    }
+    return slots;
+  }
+
+  /** The slots from `start` on as a batch. One message alone needs none. */
+  #batchOf(slots: readonly number[], start: number): OrderedBatch | undefined {
+    if (slots.length - start < 2) return undefined;
+    const { table } = this.#core.queues;
+    return orderedBatch(slots.slice(start).map((slot) => table.sequence(slot)));
+  }
+
+  /** Picks the first deliverable message, or returns -1 if there is none. */
+  #takeFront(queue: Queue): number {
+    const store = this.#core.queues;
+    const { table } = store;
+    const { retentionMs } = queue.family.settings;
+    for (;;) {
+      const slot = queue.front;
+      if (slot < 0 || table.sequence(slot) > (queue.leased?.[0] ?? Infinity)) return -1;
+      if (table.extras.size > 0 || retentionMs > 0) {
+        const now = this.#core.clock.now();
+        const expiresAt = table.extras.get(slot)?.expiresAt ?? 0;
+        if (expiresAt > 0 && expiresAt <= now && !store.landed.has(slot)) {
+          void this.#deadLetters.bury(queue, slot, 'expired');
+          continue;
+        }
+        if (retentionMs > 0 && table.enqueuedAt(slot) + retentionMs <= now) {
+          queue.family.expired++;
+          this.#deadLetters.drop(queue, slot);
+          continue;
+        }
+      }
+      if (queue.buriesInOrder && this.#deadLetters.overLimit(queue, slot)) {
+        void this.#deadLetters.bury(queue, slot, 'max-receives');
+        continue;
+      }
+      store.pick(queue, slot);
+      return slot;
+    }
+  }
+
+  /** Returns picked messages to their old positions, in reverse order, without counting a delivery. */
+  putBack(slots: readonly number[]): void {
+    const store = this.#core.queues;
+    for (let i = slots.length - 1; i >= 0; i--) {
+      const slot = slots[i] as number;
+      const queue = store.byId.get(store.table.queue(slot));
+      if (queue !== undefined) store.putBack(queue, slot);
+      else store.discardPicked(slot);
+    }
+  }
+}

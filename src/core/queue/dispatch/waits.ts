@@ -1,0 +1,103 @@
+import type { Link } from '../../../base/linked-list.js';
+import type { ChannelName } from '../../channel-name.js';
+import type { CoreContext } from '../../core-context.js';
+import type { BrokerError } from '../../errors.js';
+import type { Family } from '../state/grouped-queue.js';
+import type { Delivery, ReceiveRequest } from '../../queue-types.js';
+
+/** A receive that waits for messages (a long poll). */
+export interface Waiter {
+  readonly only: ChannelName | undefined;
+  readonly request: ReceiveRequest;
+  readonly resolve: (deliveries: readonly Delivery[]) => void;
+  readonly reject: (error: BrokerError) => void;
+  /** Handle in the timeouts; -1 = none. */
+  timeout: number;
+  /** Its node in the queue's list of waiters, while it is listed. */
+  link: Link<Waiter> | undefined;
+  cancelled: boolean;
+  readonly abort: () => void;
+}
+
+/** Keeps waiting receives in order until each is served, times out or is aborted. */
+export class Waits {
+  readonly #core: Pick<CoreContext, 'timeouts' | 'clock' | 'limits'>;
+  /** Waiters across all queues. */
+  #count = 0;
+
+  constructor(core: Pick<CoreContext, 'timeouts' | 'clock' | 'limits'>) {
+    this.#core = core;
+  }
+
+  get full(): boolean {
+    return this.#count >= this.#core.limits.waitersMax;
+  }
+
+  /** Creates a waiter and listens to its abort signal. `add` puts it on the list. */
+  create(family: Family, parts: Pick<Waiter, 'only' | 'request' | 'resolve' | 'reject'>): Waiter {
+    const waiter: Waiter = {
+      only: parts.only,
+      request: parts.request,
+      resolve: parts.resolve,
+      reject: parts.reject,
+      timeout: -1,
+      link: undefined,
+      cancelled: false,
+      abort: () => {
+        waiter.cancelled = true;
+        if (waiter.link !== undefined) this.end(family, waiter);
+      },
+    };
+    parts.request.signal?.addEventListener('abort', waiter.abort, { once: true });
+    return waiter;
+  }
+
+  add(family: Family, waiter: Waiter): void {
+    waiter.link = family.waiters.push(waiter);
+    family.attended = true;
+    this.#count++;
+    waiter.timeout = this.#core.timeouts.set(this.#core.clock.now() + waiter.request.waitMs, () => {
+      waiter.timeout = -1;
+      this.end(family, waiter);
+    });
+  }
+
+  /** Takes a waiter off the list. It can still be aborted until it is answered. */
+  remove(family: Family, waiter: Waiter): void {
+    if (waiter.link === undefined) return;
+    family.waiters.remove(waiter.link);
+    waiter.link = undefined;
+    this.#count--;
+    if (waiter.timeout >= 0) this.#core.timeouts.cancel(waiter.timeout);
+    waiter.timeout = -1;
+  }
+
+  answer(waiter: Waiter, deliveries: readonly Delivery[]): void {
+    waiter.request.signal?.removeEventListener('abort', waiter.abort);
+    waiter.resolve(deliveries);
+  }
+
+  refuse(waiter: Waiter, error: BrokerError): void {
+    waiter.request.signal?.removeEventListener('abort', waiter.abort);
+    waiter.reject(error);
+  }
+
+  /** Ends a wait with an empty answer. */
+  end(family: Family, waiter: Waiter): void {
+    this.remove(family, waiter);
+    this.answer(waiter, []);
+  }
+
+  /** Ends all waits of a queue, with `error` or else with an empty answer. */
+  endAll(family: Family, error?: BrokerError): void {
+    for (const waiter of family.waiters.values()) {
+      if (error === undefined) {
+        this.end(family, waiter);
+        continue;
+      }
+      waiter.cancelled = true;
+      this.remove(family, waiter);
+      this.refuse(waiter, error);
+    }
+  }
+}

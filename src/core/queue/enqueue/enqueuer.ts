@@ -1,0 +1,341 @@
+import type { CoreContext } from '../../core-context.js';
+import { BrokerError } from '../../errors.js';
+import { sharesContent, type OutgoingMessage } from '../../message.js';
+import { AcksAlong } from './acks-along.js';
+import { NOTHING_ALONG, type Along, type AppendAlong, type EventsAlong } from './along.js';
+import type { Admission } from './admission.js';
+import { blankArrival, fillArrival, setExtras } from './enqueue-record.js';
+import { ArrivalWriter } from './enqueue-writer.js';
+import { exceeds } from '../state/bounds.js';
+import type { Channels } from '../state/channels.js';
+import type { DeadLetters } from '../dead-letter/dead-letters.js';
+import type { EarlyDelivery } from '../dispatch/early-deliveries.js';
+import type { DedupEntry, Queue } from '../state/grouped-queue.js';
+import type { HandOut } from '../dispatch/dispatcher.js';
+import { mayBePatient, PatientSend } from './patient-send.js';
+import { Acceptance, SendOperation } from './send-operation.js';
+import type { SendOptions, SendOutcome, SendResult } from '../../queue-types.js';
+
+/** Estimated bytes that an entry needs for each message, besides its content. */
+const ARRIVAL_BYTES = 128;
+
+/** Validates sends, journals them, and enqueues their messages once they are durable. */
+export class Arrivals {
+  readonly #core: CoreContext;
+  readonly #channels: Channels;
+  readonly #deadLetters: DeadLetters;
+  readonly #admission: Admission;
+  readonly #handOut: HandOut;
+  readonly #writer: ArrivalWriter;
+  /** Capacity that the current batch has used in queues that reject messages when full. */
+  readonly #taken = new Map<Queue, { messages: number; bytes: number }>();
+  // Reused for each message, so nothing may keep a reference to it.
+  readonly #arrival = blankArrival();
+  // For the current batch: how many records it wrote, and whether the entry must be synced before the answer.
+  #records = 0;
+  #forced = false;
+  /** Set when the log service is connected. */
+  appendAlong: AppendAlong | undefined;
+
+  constructor(
+    core: CoreContext,
+    parts: { channels: Channels; deadLetters: DeadLetters; admission: Admission; handOut: HandOut },
+  ) {
+    this.#core = core;
+    this.#writer = new ArrivalWriter(core);
+    this.#channels = parts.channels;
+    this.#deadLetters = parts.deadLetters;
+    this.#admission = parts.admission;
+    this.#handOut = parts.handOut;
+  }
+
+  send(messages: readonly OutgoingMessage[], options: SendOptions): Promise<readonly SendOutcome[]> {
+    const now = this.#core.clock.now();
+    const bytes = this.#admission.check(messages);
+    const outcomes = new Array<SendOutcome>(messages.length);
+    this.#channels.post?.sortMessages(messages, outcomes);
+    const duplicates = this.#decide(messages, options, outcomes, now);
+    const along = this.#along(options, outcomes);
+    const { acks, events } = along;
+    // The remove records must follow the deferred records of their deliveries.
+    if (acks !== undefined) this.#core.pipeline.flushSide();
+    this.#records = 0;
+    this.#forced = false;
+    // Events go first: they may be rejected, and at this point there is nothing to undo.
+    if (events !== undefined) this.#writeEvents(events, bytes + messages.length * ARRIVAL_BYTES);
+    this.#write(messages, outcomes, bytes, now);
+    if (acks?.durable === true) this.#writeAcks(acks);
+    acks?.begin();
+    // Copied to locals, because a consumer that gets an early delivery may call `send` again.
+    const written = this.#records > 0;
+    const forced = this.#forced;
+    const operation = new SendOperation(this, outcomes, along);
+    const mayBeEarly = options.early === true && written && along === NOTHING_ALONG;
+    const early = mayBeEarly ? this.#early(outcomes) : NOBODY;
+    if (early.length > 0) {
+      this.#appendEarly(operation, early, forced);
+    } else if (written) {
+      const { pipeline } = this.#core;
+      const position = pipeline.append(pipeline.main, forced, operation);
+      events?.place(position);
+      for (const outcome of outcomes) if (outcome instanceof Acceptance) this.#place(outcome, position);
+    }
+    const done = operation.wait();
+    if (!written) {
+      // Duplicates are answered once their original is durable. Non-durable messages need no write.
+      if (!duplicates) operation.commit();
+      else if (this.#core.pipeline.writesAgain) this.#core.pipeline.whenDurable(operation);
+      else this.#core.pipeline.afterPending(operation);
+    }
+    return done;
+  }
+
+  #place({ slot, original }: Acceptance, base: number): void {
+    const { queues } = this.#core;
+    queues.place(slot, base);
+    if (original !== undefined) queues.live.share(queues.table.position(slot));
+  }
+
+  /** The messages that may be dispatched before they are durable. */
+  #early(outcomes: readonly SendOutcome[]): readonly Acceptance[] {
+    const early: Acceptance[] = [];
+    for (const outcome of outcomes)
+      if (outcome instanceof Acceptance && this.#handOut.takesEarly(outcome.queue, outcome.slot))
+        early.push(outcome);
+    return early;
+  }
+
+  /** Appends an entry and dispatches early. A dispatch cannot be undone, so failed writes are retried. */
+  #appendEarly(operation: SendOperation, early: readonly Acceptance[], forced: boolean): void {
+    const { pipeline, queues } = this.#core;
+    const all = operation.outcomes.filter((outcome) => outcome instanceof Acceptance);
+    const slots = all.filter((one) => !early.includes(one)).map(({ slot }) => slot);
+    const patient =
+      forced && mayBePatient(all, early)
+        ? new PatientSend(operation, all, () => this.#force(operation, slots, () => patient?.commit()))
+        : undefined;
+    let base = -1;
+    pipeline.appendKept(pipeline.main, {
+      forced: forced && patient === undefined,
+      size: operation.size,
+      slots,
+      placed: (position) => {
+        for (const acceptance of all) {
+          const { slot, early: delivery } = acceptance;
+          if (base < 0) this.#place(acceptance, position);
+          else if (delivery === undefined || queues.early.isOf(slot, delivery))
+            queues.shift(slot, position - base);
+        }
+        base = position;
+      },
+      commit: () => {
+        if (patient === undefined) operation.commit();
+        else patient.written();
+      },
+      refused: (error) => operation.refuse(error),
+    });
+    for (const acceptance of early) {
+      acceptance.early = this.#handOut.handEarly(acceptance.queue, acceptance.slot);
+      if (acceptance.early === undefined) slots.push(acceptance.slot);
+    }
+    patient?.handedOut();
+  }
+
+  /** Appends an empty entry to sync everything before it. `slots` are enqueued when it commits. */
+  #force(operation: SendOperation, slots: readonly number[], durable: () => void): void {
+    const { pipeline } = this.#core;
+    try {
+      pipeline.main.begin(0);
+      pipeline.appendKept(pipeline.main, {
+        size: operation.size,
+        slots,
+        commit: durable,
+        refused: (error) => operation.refuse(error),
+      });
+    } catch (caught) {
+      // The journal is closing, which syncs what was already written.
+      operation.refuse(BrokerError.from(caught));
+    }
+  }
+
+  /** The acks and events that accompany a batch, unless the whole batch was rejected. */
+  #along(options: SendOptions, outcomes: readonly SendOutcome[]): Along {
+    const { acks = [], append = [] } = options;
+    const refused = options.allOrNothing === true && outcomes[0]?.ok === false;
+    if (refused || acks.length + append.length === 0) return NOTHING_ALONG;
+    return {
+      acks: acks.length === 0 ? undefined : new AcksAlong(this.#core, acks),
+      events: append.length === 0 ? undefined : this.appendAlong?.(append),
+    };
+  }
+
+  #writeEvents(events: EventsAlong, bytes: number): void {
+    const { main } = this.#core.pipeline;
+    main.begin(bytes + events.bytes);
+    events.write();
+    this.#records++;
+    this.#forced = true;
+  }
+
+  #writeAcks(acks: AcksAlong): void {
+    const { main } = this.#core.pipeline;
+    if (this.#records++ === 0) main.begin(ARRIVAL_BYTES);
+    this.#forced = true;
+    acks.write(main);
+  }
+
+  /** Marks each message as accepted, rejected or a duplicate. Returns whether there are duplicates. */
+  #decide(
+    messages: readonly OutgoingMessage[],
+    options: SendOptions,
+    outcomes: SendOutcome[],
+    now: number,
+  ): boolean {
+    if (this.#taken.size > 0) this.#taken.clear();
+    let refused: BrokerError | undefined;
+    let duplicates = false;
+    let last: Queue | undefined;
+    let lastName: string | undefined;
+    for (let i = 0; i < messages.length; i++) {
+      const message = messages[i] as OutgoingMessage;
+      // Messages for other partitions already have an outcome.
+      const posted = this.#channels.post === undefined ? undefined : outcomes[i];
+      if (posted !== undefined) {
+        if (!posted.ok) refused = posted.error;
+        continue;
+      }
+      try {
+        if (message.channel !== lastName || last === undefined || last.deleted) {
+          last = this.#channels.forArrival(message.channel, options.createMissing === true);
+          lastName = message.channel;
+        }
+        this.#checkRoom(last, message);
+        const known = this.#core.queues.dedupIds.recall(last.family, message.dedupId, now);
+        if (known !== undefined) duplicates = true;
+        outcomes[i] = known === undefined ? new Acceptance(last, message) : duplicateOf(known);
+      } catch (caught) {
+        refused = BrokerError.from(caught);
+        outcomes[i] = { ok: false, error: refused };
+      }
+    }
+    if (refused !== undefined && options.allOrNothing === true) {
+      for (let i = 0; i < outcomes.length; i++) {
+        if (outcomes[i]?.ok === true) outcomes[i] = { ok: false, error: refused };
+      }
+    }
+    return duplicates;
+  }
+
+  #checkRoom(queue: Queue, message: OutgoingMessage): void {
+    const { settings, base } = queue.family;
+    if (settings.overflow === 'drop-head') return;
+    const { maxLength, maxLengthBytes } = settings;
+    if (maxLength === 0 && maxLengthBytes === 0) return;
+    const taken = this.#taken.get(base) ?? { messages: 0, bytes: 0 };
+    const held = this.#core.queues.heldLetters.of(queue.family);
+    const full =
+      exceeds(maxLength, base.ready + base.arriving + (held?.bySlot.size ?? 0) + taken.messages + 1) ||
+      exceeds(
+        maxLengthBytes,
+        base.readyBytes + base.arrivingBytes + (held?.bodyBytes ?? 0) + taken.bytes + message.body.length,
+      );
+    if (!full) {
+      taken.messages++;
+      taken.bytes += message.body.length;
+      this.#taken.set(base, taken);
+      return;
+    }
+    if (settings.overflow === 'reject-dead-letter') this.#deadLetters.refuse(queue, message);
+    throw new BrokerError('limit', `Queue '${queue.name}' is full`);
+  }
+
+  /** Writes the entry and allocates slots. Their positions are offsets until the entry is appended. */
+  #write(messages: readonly OutgoingMessage[], outcomes: SendOutcome[], bytes: number, now: number): void {
+    const { main } = this.#core.pipeline;
+    const { post } = this.#channels;
+    let original: Acceptance | undefined;
+    let stored: OutgoingMessage | undefined;
+    for (let i = 0; i < outcomes.length; i++) {
+      const outcome = outcomes[i];
+      if (!(outcome instanceof Acceptance)) continue;
+      const message = messages[i] as OutgoingMessage;
+      const { queue } = outcome;
+      if (message.dedupId !== undefined) {
+        // Catches an id that occurs twice in one batch.
+        const known = this.#core.queues.dedupIds.recall(queue.family, message.dedupId, now);
+        if (known !== undefined) {
+          outcomes[i] = duplicateOf(known);
+          continue;
+        }
+      }
+      const letter = post?.isPosted(outcome) === true ? outcome.enter(now) : undefined;
+      if (letter === undefined) fillArrival(this.#arrival, queue, message, now);
+      const arrival = letter ?? this.#arrival;
+      if (queue.family.settings.durable) {
+        if (this.#records++ === 0) main.begin(bytes + messages.length * ARRIVAL_BYTES);
+        // Outbox messages are always synced, so that a crash cannot cause their sequence to be reused.
+        if (message.transient !== true || letter !== undefined) this.#forced = true;
+        if (original !== undefined && sharesContent(message, stored)) {
+          outcome.original = original;
+          outcome.slot = this.#writer.refer(queue, arrival, original.slot);
+        } else {
+          outcome.slot = this.#writer.store(queue, arrival, message);
+          original = outcome;
+          stored = message;
+        }
+      } else {
+        outcome.slot = this.#writer.keep(queue, arrival, message);
+      }
+      setExtras(this.#core, outcome.slot, arrival);
+      if (letter === undefined) this.#accept(outcome, message);
+    }
+  }
+
+  #accept(outcome: Acceptance, message: OutgoingMessage): void {
+    const { sequence, enqueuedAt, expiresAt, delayedTo } = this.#arrival;
+    outcome.sequence = sequence;
+    outcome.enqueuedAt = enqueuedAt;
+    outcome.expiresAt = expiresAt;
+    outcome.delayedTo = delayedTo;
+    const { family } = outcome.queue;
+    if (message.dedupId === undefined || family.settings.dedupWindowMs === 0) return;
+    const { id, channel } = outcome;
+    const entry = { at: enqueuedAt, id, channel, sequence, enqueuedAt, expiresAt, delayedTo };
+    this.#core.queues.dedupIds.remember(family, message.dedupId, entry);
+  }
+
+  /** Enqueues a message that is now durable. Returns false if its queue was deleted meanwhile. */
+  land(queue: Queue, slot: number): boolean {
+    const store = this.#core.queues;
+    if (queue.deleted) {
+      store.abandon(queue, slot);
+      return false;
+    }
+    store.land(queue, slot);
+    queue.family.sent++;
+    return true;
+  }
+
+  /** Like `land`, for a message that was dispatched early. */
+  landEarly(queue: Queue, slot: number, early: EarlyDelivery): void {
+    queue.family.sent++;
+    const deliveries = this.#core.queues.early;
+    if (deliveries.isOf(slot, early)) deliveries.end(slot);
+  }
+
+  /** Discards a message whose write failed. Uses `accepted.sequence`, since a rewind may renumber slots. */
+  abandon(queue: Queue, slot: number, accepted?: Pick<Acceptance, 'dedupId' | 'sequence'>): void {
+    const store = this.#core.queues;
+    if (accepted?.dedupId !== undefined)
+      store.dedupIds.forget(queue.family, accepted.dedupId, accepted.sequence);
+    store.abandon(queue, slot);
+    store.dropIfEmpty(queue);
+  }
+}
+
+const NOBODY: readonly Acceptance[] = [];
+
+function duplicateOf(known: DedupEntry): SendResult {
+  const { id, channel, sequence, enqueuedAt, expiresAt, delayedTo } = known;
+  return { ok: true, duplicate: true, id, channel, sequence, enqueuedAt, expiresAt, delayedTo };
+}

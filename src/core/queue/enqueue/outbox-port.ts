@@ -1,0 +1,75 @@
+import type { ChannelName } from '../../channel-name.js';
+import type { AppendResult } from '../../log-types.js';
+import type { MessagePolicy, OutgoingMessage } from '../../message.js';
+import type { Arrival } from '../../records/records.js';
+import type { Queue } from '../state/grouped-queue.js';
+import type { Acceptance } from './send-operation.js';
+import type { QueueSettings, SendOutcome } from '../../queue-types.js';
+
+/** The target of an outbox message, and the outbox that it waits in. */
+export interface Address {
+  readonly outbox: Queue;
+  /** The target's real name, never an alias. */
+  readonly to: ChannelName;
+  readonly toLog?: true | undefined;
+  /** Binds the message to this incarnation of the channel. Absent: any channel of that name takes it. */
+  readonly incarnation?: string | undefined;
+  /** Create the queue if no partition has it. */
+  readonly createMissing?: true | undefined;
+}
+
+/** How an outbox message is to be enqueued, before the target queue's settings are applied. */
+export interface Handling {
+  readonly priority?: number | undefined;
+  readonly policy?: MessagePolicy | undefined;
+  readonly dedupId?: string | undefined;
+  /** Unix ms. An expiry time carried over from another queue. */
+  readonly expiresAt?: number | undefined;
+  readonly reRoutedFrom?: string | undefined;
+  /** See `addEarlierDeliveries`. */
+  readonly deliveries?: number | undefined;
+  /** A full queue may reject it, like a sent message. Moves and copies are otherwise never rejected. */
+  readonly refusable?: true | undefined;
+}
+
+/** A message of a send that was accepted into an outbox. */
+export interface Posted extends Acceptance {
+  /** Its enqueue record in the outbox, for the main entry. */
+  enter(now: number): Arrival;
+}
+
+/** A batch of events, some of which are for logs in other partitions. */
+export interface PartedEvents {
+  readonly here: readonly OutgoingMessage[];
+  /** Writes the remote events to outboxes in the main entry, and merges their results into `results`. */
+  write(letters: { readonly slots: number[]; readonly queues: Queue[] }, results: AppendResult[]): void;
+}
+
+/**
+ * How queues and logs reach the outboxes for peer partitions. An outbox message is stored, shared and moved
+ * like any other. Names may be aliases. An undefined address means that the channel is local.
+ */
+export interface Post {
+  /** The settings of a queue in any partition. */
+  settingsOf(queue: ChannelName): QueueSettings | undefined;
+  hasLog(name: ChannelName): boolean;
+  /** Throws `precondition` when one of them is in another partition. */
+  requireHere(queue: ChannelName, log: ChannelName | undefined): void;
+  /** Sets the outcomes of messages for other partitions. Throws `unavailable` if an outbox is full. */
+  sortMessages(messages: readonly OutgoingMessage[], outcomes: SendOutcome[]): void;
+  isPosted(outcome: Acceptance): outcome is Posted;
+  /** Undefined if all events are local. If `refusable`, a full outbox throws `unavailable`. */
+  sortEvents(events: readonly OutgoingMessage[], refusable: boolean): PartedEvents | undefined;
+  /** The address for a moved message. A missing queue throws `not-found` unless `createMissing`. */
+  forMove(queue: ChannelName, createMissing: boolean): Address | undefined;
+  /** The address for fan-out copies. If `refusable`, a full outbox throws `unavailable`. */
+  forCopies(queue: ChannelName, refusable: boolean): Address | undefined;
+  /** The address of a message group, in the same outbox. Throws `invalid-argument`. */
+  within(address: Address, channel: ChannelName): Address;
+  /** The enqueue record of an outbox message, for the main entry. `at` is its enqueue time. */
+  enter(address: Address, handling: Handling, at: number): Arrival;
+  /** Like `enter`, for the deferred batch. */
+  enterAside(address: Address, handling: Handling, at: number): Arrival;
+  /** Reports that this outbox holds a message whose write failed and is being retried. */
+  doubt(outbox: Queue): void;
+}

@@ -1,0 +1,282 @@
+import { beforeEach, describe, expect, it } from 'vitest';
+import { ManualClock } from '../../../base/clock.js';
+import { silentLog } from '../../../base/log.js';
+import { nextTurn } from '../../../base/turn.js';
+import type { MemoryFaults, MemoryImage, MemoryJournal } from '../../../journal/memory/index.js';
+import { createMemoryJournal } from '../../../journal/memory/index.js';
+import type { OpenBroker } from '../../broker.js';
+import { openBroker } from '../../broker.js';
+import type { ChannelName } from '../../channel-name.js';
+import { BrokerError } from '../../errors.js';
+import type { Delivery, HandOut, SendOutcome, Settlement } from '../../queue-types.js';
+
+const orders = 'orders' as ChannelName;
+const others = 'others' as ChannelName;
+const text = (delivery: Delivery): string => Buffer.from(delivery.message.body).toString();
+
+describe('a send whose messages were all handed out early', () => {
+  const faults: MemoryFaults = {};
+  let journal: MemoryJournal;
+  let broker: OpenBroker;
+  let got: Delivery[];
+  /** Sends that have their answer. */
+  let answered: string[];
+
+  const open = async (image?: MemoryImage): Promise<void> => {
+    faults.holdCommits = false;
+    journal = createMemoryJournal({ faults, ...(image !== undefined && { image }) });
+    broker = await openBroker({ journal, clock: new ManualClock(), log: silentLog });
+  };
+  const consume = async (
+    channel = orders,
+    handOut: HandOut = { kind: 'lease', leaseMs: 0 },
+  ): Promise<void> => {
+    broker.consume({
+      channel,
+      handOut,
+      credit: 1000,
+      early: true,
+      onDeliveries: (deliveries) => got.push(...deliveries),
+      onCancel: () => undefined,
+    });
+    await nextTurn();
+  };
+  const sendTo = (channels: readonly ChannelName[], body: string, dedupId?: string): Promise<unknown> => {
+    const messages = channels.map((channel) => ({ channel, body: Buffer.from(body), dedupId }));
+    return broker.send(messages, { early: true }).then((outcomes: readonly SendOutcome[]) => {
+      if (outcomes.every(({ ok }) => ok)) answered.push(body);
+    });
+  };
+  const settle = (settlement: Settlement, delivery: Delivery): Promise<unknown> =>
+    broker.settle({ tokens: [delivery], settlement });
+  const ack = async (delivery = got.at(-1)!): Promise<void> => {
+    await settle({ kind: 'ack' }, delivery);
+    await nextTurn();
+  };
+  /** Commits once, and says how many syncs that took. */
+  const write = async (): Promise<number> => {
+    await nextTurn();
+    const before = journal.stats().syncs;
+    journal.commit();
+    await nextTurn();
+    return journal.stats().syncs - before;
+  };
+  const left = async (channel = orders): Promise<string[]> => {
+    const handOut = { kind: 'lease', leaseMs: 0 } as const;
+    const deliveries = await broker.receive({ channel, max: 10, waitMs: 0, handOut });
+    return deliveries.map(text);
+  };
+
+  beforeEach(async () => {
+    got = [];
+    answered = [];
+    await open();
+    await broker.change([
+      { do: 'create-queue', channel: orders, settings: { dedupWindowMs: 1000 } },
+      { do: 'create-queue', channel: others },
+    ]);
+    faults.holdCommits = true;
+  });
+
+  it('is answered when they are acknowledged, and syncs nothing', async () => {
+    await consume();
+    void sendTo([orders], 'a');
+    await nextTurn();
+    expect(answered).toEqual([]);
+    await ack();
+    expect(answered).toEqual(['a']);
+    expect(await write()).toBe(0);
+    expect(broker.queueStats(orders)).toMatchObject({ sent: 1, acknowledged: 1, inFlight: 0 });
+    expect(broker.figures()).toMatchObject({ messages: 0, liveBytes: 0 });
+    await open(journal.crash());
+    expect(await left()).toEqual([]);
+  });
+
+  it('is answered at once when handing out removes them', async () => {
+    await consume(orders, { kind: 'auto' });
+    void sendTo([orders], 'a');
+    await nextTurn();
+    expect(answered).toEqual(['a']);
+    expect(await write()).toBe(0);
+  });
+
+  it('is synced when one is not acknowledged by the time it is written, and answered then', async () => {
+    await consume();
+    void sendTo([orders], 'a');
+    expect(await write()).toBe(0);
+    expect(answered).toEqual([]);
+    expect(await write()).toBe(1);
+    expect(answered).toEqual(['a']);
+    await open(journal.crash());
+    expect(await left()).toEqual(['a']);
+  });
+
+  it('is answered by an acknowledgement that comes while it is synced', async () => {
+    await consume();
+    void sendTo([orders], 'a');
+    await write();
+    await ack();
+    expect(answered).toEqual(['a']);
+    expect(await write()).toBe(1);
+    expect(broker.queueStats(orders)).toMatchObject({ sent: 1, acknowledged: 1 });
+  });
+
+  it('is synced at once for a while when those before it were not acknowledged soon, each time for longer', async () => {
+    await consume();
+    /** Sends that are acknowledged once they have their answer; how many of them were synced at once. */
+    const untilOneIsNot = async (): Promise<number> => {
+      for (let synced = 0; ; synced++) {
+        void sendTo([orders], 'slow');
+        const syncs = await write();
+        if (syncs === 0) await write();
+        await ack();
+        if (syncs === 0) return synced;
+      }
+    };
+    const runs: number[] = [];
+    for (let i = 0; i < 9; i++) runs.push(await untilOneIsNot());
+    expect(runs).toEqual([0, 1, 2, 4, 8, 16, 32, 64, 64]);
+    for (let i = 0; i < 64; i++) {
+      void sendTo([orders], 'quick');
+      await write();
+      await ack();
+    }
+    void sendTo([orders], 'quick');
+    await ack();
+    expect(await write()).toBe(0);
+    // As at first.
+    expect([await untilOneIsNot(), await untilOneIsNot()]).toEqual([0, 1]);
+  });
+
+  it('is synced at once when a holder gives one back: others may have it sooner', async () => {
+    await consume();
+    void sendTo([orders], 'a');
+    const settled = settle({ kind: 'nack', to: 'origin' }, got[0]!);
+    expect(await write()).toBe(1);
+    await settled;
+    await nextTurn();
+    expect(answered).toEqual(['a']);
+    expect(got.map(text)).toEqual(['a', 'a']);
+  });
+
+  it('is synced at once when a holder gives one back as it gets it', async () => {
+    let settled: Promise<unknown> | undefined;
+    broker.consume({
+      channel: orders,
+      handOut: { kind: 'lease', leaseMs: 0 },
+      credit: 1,
+      early: true,
+      onDeliveries: ([delivery]) => {
+        settled = settle({ kind: 'nack', to: 'origin' }, delivery!);
+      },
+      onCancel: () => undefined,
+    });
+    await nextTurn();
+    void sendTo([orders], 'a');
+    expect(await write()).toBe(1);
+    await settled;
+    expect(answered).toEqual(['a']);
+  });
+
+  it('counts once, whatever its holder changes its mind about', async () => {
+    await consume();
+    void sendTo([orders], 'a');
+    void settle({ kind: 'nack', to: 'origin' }, got[0]!);
+    await ack();
+    expect(answered).toEqual(['a']);
+    await write();
+    await write();
+    expect(broker.queueStats(orders)).toMatchObject({ sent: 1, acknowledged: 1, ready: 0 });
+  });
+
+  it('waits for the acknowledgement of each of its messages', async () => {
+    await consume();
+    await consume(others);
+    void sendTo([orders, others], 'a');
+    expect(got).toHaveLength(2);
+    await ack(got[0]);
+    expect(answered).toEqual([]);
+    await ack(got[1]);
+    expect(answered).toEqual(['a']);
+    expect(await write()).toBe(0);
+  });
+
+  it('waits for the disk when somebody did not have room for one of them, or nobody waited', async () => {
+    await consume();
+    void sendTo([orders, others], 'a');
+    await ack();
+    expect(answered).toEqual([]);
+    expect(await write()).toBe(1);
+    expect(answered).toEqual(['a']);
+    broker.consume({
+      channel: others,
+      handOut: { kind: 'auto' },
+      credit: 0,
+      early: true,
+      onDeliveries: () => undefined,
+      onCancel: () => undefined,
+    });
+    const purged = broker.purge(others, { ready: true, delayed: true, inFlight: true });
+    await write();
+    await purged;
+    void sendTo([orders, others], 'b');
+    await ack();
+    expect(answered).toEqual(['a']);
+    expect(await write()).toBe(1);
+    expect(answered).toEqual(['a', 'b']);
+    await open(journal.crash());
+    expect(await left(others)).toEqual(['b']);
+  });
+
+  it('is in a checkpoint that is taken between its entry and its sync, when nobody had room for it', async () => {
+    broker.consume({
+      channel: others,
+      handOut: { kind: 'auto' },
+      credit: 0,
+      early: true,
+      onDeliveries: () => undefined,
+      onCancel: () => undefined,
+    });
+    void sendTo([others], 'a');
+    await nextTurn();
+    journal.commit(1);
+    expect(answered).toEqual([]);
+    const checkpointed = broker.checkpoint();
+    await write();
+    await checkpointed;
+    expect(answered).toEqual(['a']);
+    await open(journal.crash());
+    expect(await left(others)).toEqual(['a']);
+  });
+
+  it('waits for the disk when it is known by an id: the same again would be answered by it', async () => {
+    await consume();
+    void sendTo([orders], 'a', 'id');
+    expect(await write()).toBe(1);
+    expect(answered).toEqual(['a']);
+  });
+
+  it('is written again when the disk refuses the sync, and answered then', async () => {
+    await consume();
+    void sendTo([orders], 'a');
+    await write();
+    faults.failNextGroup = new BrokerError('unavailable', 'no space');
+    await write();
+    expect(answered).toEqual([]);
+    void broker.send([{ channel: others, body: Buffer.from('takes it along') }]);
+    expect(await write()).toBe(1);
+    expect(answered).toEqual(['a']);
+    await open(journal.crash());
+    expect(await left()).toEqual(['a']);
+  });
+
+  it('leaves nobody waiting when the broker closes', async () => {
+    await consume();
+    const sent = sendTo([orders], 'a');
+    faults.holdCommits = false;
+    await broker.close();
+    await sent.catch(() => undefined);
+    await open(journal.image());
+    expect(await left()).toEqual(['a']);
+  });
+});

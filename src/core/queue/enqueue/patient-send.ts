@@ -1,0 +1,77 @@
+import type { EarlySender } from '../dispatch/early-deliveries.js';
+import type { Acceptance, SendOperation } from './send-operation.js';
+
+/** After a slow ack, the next early messages are synced at once: 1, then 2, 4 and so on up to this. */
+const SYNCS_AT_ONCE_MAX = 64;
+
+/** Whether a send may skip the sync: all its messages are dispatched early, and recent acks were fast. */
+export function mayBePatient(all: readonly Acceptance[], early: readonly Acceptance[]): boolean {
+  if (early.length < all.length) return false;
+  let patient = true;
+  for (const { queue, dedupId } of early) {
+    // The answer to a duplicate assumes that the original's entry is synced.
+    if (dedupId !== undefined) patient = false;
+    if (queue.family.syncsAtOnce === 0) continue;
+    queue.family.syncsAtOnce--;
+    patient = false;
+  }
+  return patient;
+}
+
+/**
+ * A send whose entry is first written without a sync (ADR-0016). Consumers usually acknowledge faster than a
+ * disk syncs. Then nothing can be lost, and the sender is answered at once. The entry is synced if a message
+ * is still unacknowledged after the write, or if an operation waits for it.
+ */
+export class PatientSend implements EarlySender {
+  readonly #operation: SendOperation;
+  readonly #messages: readonly Acceptance[];
+  readonly #force: () => void;
+  #unacknowledged: number;
+  #forced = false;
+  #committed = false;
+
+  /** `force` must arrange for `commit` to be called once everything written so far is durable. */
+  constructor(operation: SendOperation, messages: readonly Acceptance[], force: () => void) {
+    this.#operation = operation;
+    this.#messages = messages;
+    this.#force = force;
+    this.#unacknowledged = messages.length;
+  }
+
+  /** Call after the early dispatch has been attempted for every message. */
+  handedOut(): void {
+    for (const { early } of this.#messages) {
+      if (early === undefined) this.awaited();
+      else early.tell(this);
+    }
+  }
+
+  acknowledged(): void {
+    this.#unacknowledged--;
+    if (this.#unacknowledged === 0) this.#operation.answer();
+  }
+
+  awaited(): void {
+    if (this.#forced) return;
+    this.#forced = true;
+    this.#force();
+  }
+
+  written(): void {
+    const soon = this.#unacknowledged === 0;
+    for (const { queue } of this.#messages) {
+      const { family } = queue;
+      if (!soon) family.syncsAtOnce = Math.min(2 ** family.slowAcks, SYNCS_AT_ONCE_MAX);
+      family.slowAcks = soon ? 0 : family.slowAcks + 1;
+    }
+    if (soon) this.commit();
+    else this.awaited();
+  }
+
+  commit(): void {
+    if (this.#committed) return;
+    this.#committed = true;
+    this.#operation.commit();
+  }
+}

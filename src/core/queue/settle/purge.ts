@@ -1,0 +1,56 @@
+import type { CoreContext } from '../../core-context.js';
+import { PurgeBits } from '../../records/records.js';
+import type { Family, Queue } from '../state/grouped-queue.js';
+import type { SlotList } from '../state/slot-list.js';
+import type { PurgeResult } from '../../queue-types.js';
+
+/** What to purge: the states in `scope` (`PurgeBits`), below a sequence, in one group or the whole queue. */
+export interface PurgeOrder {
+  readonly scope: number;
+  readonly below: number;
+  readonly only: Queue | undefined;
+}
+
+/** Applies a purge record in memory. Replay uses this too. */
+export function applyPurge(
+  core: Pick<CoreContext, 'queues'>,
+  family: Family,
+  order: PurgeOrder,
+): PurgeResult {
+  const { scope } = order;
+  const members = order.only === undefined ? [...family.members] : [order.only];
+  let ready = 0;
+  let delayed = 0;
+  let inFlight = 0;
+  const take = (list: SlotList): number => removeListed(core, list, order);
+  if ((scope & PurgeBits.ready) !== 0) {
+    for (const member of members) for (const list of member.lists) ready += take(list);
+  }
+  if ((scope & PurgeBits.delayed) !== 0) delayed = take(family.delayed);
+  if ((scope & PurgeBits.inFlight) !== 0) {
+    for (const slot of family.inFlight.values()) if (removeIf(core, slot, order)) inFlight++;
+  }
+  // A full purge also clears the dedup window, so that the same ids can be sent again.
+  if (order.only === undefined && scope === (PurgeBits.ready | PurgeBits.delayed | PurgeBits.inFlight))
+    core.queues.dedupIds.clear(family);
+  return { ready, delayed, inFlight };
+}
+
+function removeListed(core: Pick<CoreContext, 'queues'>, list: SlotList, order: PurgeOrder): number {
+  let removed = 0;
+  for (let slot = list.head; slot >= 0;) {
+    const next = core.queues.table.next(slot);
+    if (removeIf(core, slot, order)) removed++;
+    slot = next;
+  }
+  return removed;
+}
+
+function removeIf(core: Pick<CoreContext, 'queues'>, slot: number, order: PurgeOrder): boolean {
+  const { table, byId } = core.queues;
+  const queue = byId.get(table.queue(slot));
+  if (queue === undefined || table.sequence(slot) >= order.below) return false;
+  if (order.only !== undefined && queue !== order.only) return false;
+  core.queues.remove(queue, slot);
+  return true;
+}

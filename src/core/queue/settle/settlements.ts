@@ -1,0 +1,249 @@
+import { deferred } from '../../../base/deferred.js';
+import type { CoreContext } from '../../core-context.js';
+import type { BrokerError } from '../../errors.js';
+import { refuseWhenFarBehind } from '../state/backlog.js';
+import type { PendingOperation } from '../../records/pipeline.js';
+import type { DeadLetters } from '../dead-letter/dead-letters.js';
+import type { EarlyDelivery } from '../dispatch/early-deliveries.js';
+import type { Effects } from '../state/effects.js';
+import type { Family } from '../state/grouped-queue.js';
+import { GroupHold } from '../dispatch/group-holds.js';
+import type { LapsedLeases } from './lapsed-leases.js';
+import type { Mover } from '../dead-letter/mover.js';
+import { acknowledgeInOrder, restoreBatches } from '../dispatch/ordered-batches.js';
+import { note, type Returns } from './returns.js';
+import type { LeaseToken, SettleRequest, SettleResult } from '../../queue-types.js';
+
+/** The leases of one queue that a call settles. */
+interface Batch {
+  readonly family: Family;
+  readonly slots: number[];
+  /** True while the sequences are strictly ascending, which rules out duplicates. */
+  rising: boolean;
+  last: number;
+  /** Set for durable acknowledgements in a queue with ordered groups. */
+  readonly hold: GroupHold | undefined;
+}
+
+/** A settlement that waits until it is durable. */
+class SettleOperation implements PendingOperation {
+  position = -1;
+  readonly done = deferred<SettleResult>();
+  readonly #result: SettleResult;
+
+  constructor(result: SettleResult) {
+    this.#result = result;
+  }
+
+  commit(): void {
+    this.done.resolve(this.#result);
+  }
+
+  lose(error: BrokerError): void {
+    this.done.reject(error);
+  }
+}
+
+interface Parts {
+  readonly effects: Effects;
+  readonly deadLetters: DeadLetters;
+  readonly mover: Mover;
+  readonly lapsed: LapsedLeases;
+  readonly returns: Returns;
+}
+
+const NOTHING_REFUSED: SettleResult = { refused: [] };
+
+function hasDurableGroups({ settings, members }: Family): boolean {
+  return settings.durable && settings.subChannels === 'ordered' && members.size > 1;
+}
+
+/** Acknowledges, requeues, rejects, extends and moves deliveries. */
+export class Settlements {
+  readonly #core: CoreContext;
+  readonly #effects: Effects;
+  readonly #deadLetters: DeadLetters;
+  readonly #mover: Mover;
+  readonly #lapsed: LapsedLeases;
+  readonly #returns: Returns;
+
+  constructor(core: CoreContext, parts: Parts) {
+    this.#core = core;
+    this.#effects = parts.effects;
+    this.#deadLetters = parts.deadLetters;
+    this.#mover = parts.mover;
+    this.#lapsed = parts.lapsed;
+    this.#returns = parts.returns;
+  }
+
+  /** The slot of a token's message, or -1 if the token is no longer valid. */
+  slotOf(token: LeaseToken): number {
+    const queue = this.#core.queues.byName.get(token.channel);
+    return queue === undefined ? -1 : this.#slotIn(queue.family, token);
+  }
+
+  #slotIn(family: Family, token: LeaseToken): number {
+    if (token.sequence < family.rewoundBelow) return -1;
+    const slot = family.inFlight.get(token.sequence);
+    return slot !== undefined && this.#core.queues.table.count(slot) === token.attempt ? slot : -1;
+  }
+
+  settle(request: SettleRequest): Promise<SettleResult> {
+    const { tokens, settlement } = request;
+    // Only extensions can be repeated without end, so only they are rejected when the journal lags.
+    if (settlement.kind === 'extend') refuseWhenFarBehind(this.#core);
+    const late = request.late === true && settlement.kind === 'ack';
+    const isDurableAck = request.durable === true && settlement.kind === 'ack';
+    const refused: number[] = [];
+    const later: Promise<void>[] = [];
+    let durable = false;
+    let batch: Batch | undefined;
+    let channel: string | undefined;
+    let family: Family | undefined;
+    for (let i = 0; i < tokens.length; i++) {
+      const token = tokens[i] as LeaseToken;
+      if (token.channel !== channel) {
+        channel = token.channel;
+        family = this.#core.queues.byName.get(channel)?.family;
+      }
+      let slot = family === undefined ? -1 : this.#slotIn(family, token);
+      let holder = family;
+      if (slot < 0 && family !== undefined && late) {
+        slot = this.#lapsed.slotOf(family, token);
+        // The message may be in the dead-letter queue by now.
+        if (slot >= 0) holder = this.#core.queues.queueOf(slot).family;
+        if (slot >= 0 && this.#core.queues.table.sequence(slot) < (holder?.rewoundBelow ?? 0)) slot = -1;
+      }
+      if (holder === undefined || slot < 0) {
+        refused.push(i);
+        continue;
+      }
+      if (batch?.family !== holder) {
+        if (batch !== undefined) this.#apply(batch, request, later);
+        const hold = isDurableAck && hasDurableGroups(holder) ? new GroupHold(this.#core) : undefined;
+        batch = { family: holder, slots: [], rising: true, last: -1, hold };
+        durable ||= holder.settings.durable;
+      }
+      batch.slots.push(slot);
+      const sequence = this.#core.queues.table.sequence(slot);
+      if (sequence <= batch.last) batch.rising = false;
+      batch.last = sequence;
+    }
+    // A repeated token is settled once, because `#apply` removes duplicate slots.
+    if (batch !== undefined) this.#apply(batch, request, later);
+    if (request.inOrder === 'refuse' && settlement.kind === 'ack') {
+      for (const [i, token] of tokens.entries()) if (this.slotOf(token) >= 0) refused.push(i);
+      refused.sort((a, b) => a - b);
+    }
+    const result = refused.length === 0 ? NOTHING_REFUSED : this.#refusal(tokens, refused, isDurableAck);
+    if (request.durable !== true) return Promise.resolve(result);
+    // Refused tokens wait too: their earlier settlement may not be durable, and callers assume it is.
+    if (!durable && refused.length === 0) return Promise.resolve(result);
+    if (later.length === 0) return this.#whenDurable(result);
+    return Promise.all(later).then(() => this.#whenDurable(result));
+  }
+
+  #refusal(tokens: readonly LeaseToken[], refused: readonly number[], isDurableAck: boolean): SettleResult {
+    const kept = isDurableAck ? refused.filter((i) => this.#isInGroup(tokens[i] as LeaseToken)) : [];
+    return kept.length === 0 ? { refused } : { refused, kept };
+  }
+
+  /** Whether the token's message may still be in its ordered group. Messages there keep their sequence. */
+  #isInGroup({ channel, sequence }: LeaseToken): boolean {
+    const { byName, table } = this.#core.queues;
+    const group = byName.get(channel);
+    if (group?.isOrdered !== true) return false;
+    const { inFlight, delayed } = group.family;
+    // Messages whose bodies are being read are in no list, so this one may be among them.
+    if (group.picked > 0 || inFlight.get(sequence) !== undefined) return true;
+    for (const list of group.lists) {
+      for (let slot = list.head; slot >= 0 && table.sequence(slot) <= sequence; slot = table.next(slot))
+        if (table.sequence(slot) === sequence) return true;
+    }
+    for (let slot = group.held > 0 ? delayed.head : -1; slot >= 0; slot = table.next(slot))
+      if (table.sequence(slot) === sequence) return true;
+    return false;
+  }
+
+  /** An early delivery that this settlement could redeliver. It must become durable first. */
+  earlyOf({ tokens, settlement }: SettleRequest): EarlyDelivery | undefined {
+    if (settlement.kind === 'ack' || settlement.kind === 'extend') return undefined;
+    const { early } = this.#core.queues;
+    if (early.size === 0) return undefined;
+    for (const token of tokens) {
+      const delivery = early.at(this.slotOf(token));
+      if (delivery !== undefined) return delivery;
+    }
+    return undefined;
+  }
+
+  #whenDurable(result: SettleResult): Promise<SettleResult> {
+    const operation = new SettleOperation(result);
+    this.#core.pipeline.whenDurable(operation);
+    return operation.done.promise;
+  }
+
+  /** `later` collects the moves that wait for a read from disk. */
+  #apply(batch: Batch, { settlement, inOrder }: SettleRequest, later: Promise<void>[]): void {
+    const store = this.#core.queues;
+    const { family } = batch;
+    const slots = batch.rising ? batch.slots : [...new Set(batch.slots)];
+    if (inOrder !== undefined) restoreBatches(store, family, slots);
+    switch (settlement.kind) {
+      case 'ack': {
+        const refuse = inOrder === 'refuse';
+        const acked = inOrder === undefined ? slots : acknowledgeInOrder(store, family, { slots, refuse });
+        this.#ack(family, acked, batch.hold);
+        return;
+      }
+      case 'nack':
+        this.#returns.giveBack(family, slots, settlement, later);
+        return;
+      case 'reject':
+        for (const slot of slots) note(later, this.#deadLetters.bury(store.queueOf(slot), slot, 'rejected'));
+        return;
+      case 'extend':
+        this.#extend(family, slots, settlement.leaseMs);
+        return;
+      case 'move':
+        for (const slot of slots) {
+          const queue = store.queueOf(slot);
+          const order = {
+            target: settlement.channel,
+            reRoutedFrom: queue.name,
+            keepExpiry: true,
+            keepLimit: true,
+            createMissing: false,
+          };
+          note(later, this.#mover.move(queue, slot, order));
+        }
+    }
+  }
+
+  #ack(family: Family, slots: readonly number[], hold: GroupHold | undefined): void {
+    const store = this.#core.queues;
+    const sequences = new Array<number>(slots.length);
+    for (let i = 0; i < slots.length; i++) {
+      const slot = slots[i] as number;
+      sequences[i] = store.table.sequence(slot);
+      if (store.early.size > 0) store.early.at(slot)?.acknowledge();
+      const queue = store.queueOf(slot);
+      if (hold !== undefined && queue.isOrdered) hold.add(queue);
+      store.remove(queue, slot);
+    }
+    family.acknowledged += slots.length;
+    this.#effects.remove(family, sequences);
+    hold?.releaseWhenDurable();
+  }
+
+  #extend(family: Family, slots: readonly number[], leaseMs: number): void {
+    const store = this.#core.queues;
+    const leaseEndsAt = leaseMs > 0 ? this.#core.clock.now() + leaseMs : 0;
+    for (const slot of slots) store.extend(slot, leaseEndsAt);
+    this.#effects.extend(
+      family,
+      leaseEndsAt,
+      slots.map((slot) => store.table.sequence(slot)),
+    );
+  }
+}

@@ -1,0 +1,102 @@
+import type { CoreContext } from '../../core-context.js';
+import type { DeadLetters } from '../dead-letter/dead-letters.js';
+import { takeDue } from './due-slots.js';
+import type { Family, Queue } from '../state/grouped-queue.js';
+import { State } from '../state/message-table.js';
+import type { Returns } from './returns.js';
+
+/** Shortest time between two retention checks of a queue. */
+const RETIRE_EVERY_MS = 1000;
+
+/** How long to postpone a deadline whose message is not durable yet. */
+const NOT_DURABLE_RETRY_MS = 10;
+
+/** Handles the deadlines of delays, leases, TTLs and retention. */
+export class Sweeper {
+  readonly #core: CoreContext;
+  readonly #deadLetters: DeadLetters;
+  readonly #returns: Returns;
+
+  constructor(core: CoreContext, parts: { deadLetters: DeadLetters; returns: Returns }) {
+    this.#core = core;
+    this.#deadLetters = parts.deadLetters;
+    this.#returns = parts.returns;
+  }
+
+  /** Drops the messages that are past the retention period, and schedules the next check. */
+  retire(family: Family, now: number): void {
+    const store = this.#core.queues;
+    const { retentionMs } = family.settings;
+    if (family.rewoundBelow > 0) {
+      store.retention.set(family.base.id, now + RETIRE_EVERY_MS);
+      return;
+    }
+    let oldest = Infinity;
+    for (const member of [...family.members]) {
+      for (const list of member.lists) {
+        for (let slot = list.head; slot >= 0; slot = list.head) {
+          const enqueuedAt = store.table.enqueuedAt(slot);
+          if (enqueuedAt + retentionMs > now) {
+            oldest = Math.min(oldest, enqueuedAt);
+            break;
+          }
+          family.expired++;
+          this.#deadLetters.drop(member, slot);
+        }
+      }
+    }
+    // Rate-limited, since there may be many groups. Dispatch checks each message's age anyway.
+    if (oldest !== Infinity)
+      store.retention.set(family.base.id, Math.max(oldest + retentionMs, now + RETIRE_EVERY_MS));
+  }
+
+  /** Ends the delays, leases and TTLs that are due. */
+  sweep(now: number): void {
+    const store = this.#core.queues;
+    const { table, deadlines } = store;
+    const expired = new Map<Family, number[]>();
+    // Loops, because handling a deadline may set another one that is already due.
+    for (let due = takeDue(deadlines, table, now); due.length > 0; due = takeDue(deadlines, table, now))
+      for (const slot of due) this.#end(slot, now, expired);
+    for (const [family, slots] of expired) {
+      this.#returns.giveBack(family, slots, { kind: 'nack', to: family.settings.expiredLeaseTo });
+    }
+  }
+
+  /** Handles a message's deadline according to its state. `expired` collects the ended leases. */
+  #end(slot: number, now: number, expired: Map<Family, number[]>): void {
+    const store = this.#core.queues;
+    const queue = store.byId.get(store.table.queue(slot));
+    if (queue === undefined || store.table.sequence(slot) < queue.family.rewoundBelow) return;
+    const state = store.table.state(slot);
+    if (store.early.at(slot) !== undefined) store.deadlines.set(slot, now + NOT_DURABLE_RETRY_MS);
+    else if (state === State.delayed) {
+      if (store.wasOut(slot)) store.endDelay(queue, slot);
+      else this.#join(queue, slot);
+    } else if (state === State.ready) {
+      // It became ready in this tick. Waiting consumers get it first, and the dispatcher expires it.
+      if (store.landed.has(slot)) return;
+      // If it has not expired, the settings have changed since its deadline was set.
+      if (!this.#deadLetters.endLife(queue, slot, { now })) store.armLife(queue.family, slot);
+    } else if (state === State.inFlight) {
+      const slots = expired.get(queue.family);
+      if (slots === undefined) expired.set(queue.family, [slot]);
+      else slots.push(slot);
+    }
+  }
+
+  /** Ends a message's initial delay. It goes to the tail, but keeps its position in an ordered group. */
+  #join(queue: Queue, slot: number): void {
+    const store = this.#core.queues;
+    const { family } = queue;
+    store.landed.add(slot);
+    // During a rewind (`paused`), messages keep their sequence.
+    if (queue.isOrdered || family.paused > 0) store.endDelay(queue, slot);
+    else
+      this.#returns.place(family, [slot], {
+        newSequence: family.nextSequence++,
+        delayedTo: 0,
+        uncounted: false,
+      });
+  }
+}

@@ -1,0 +1,61 @@
+import { NOT_HELD_RETRY_MS, type CoreContext } from '../../core-context.js';
+import type { LeaseToken, SettleRequest, Settlement } from '../../queue-types.js';
+
+interface Parts {
+  /** The slot of a token's message, or -1 if the token is no longer valid. */
+  readonly slotOf: (token: LeaseToken) => number;
+  readonly settle: (request: SettleRequest) => Promise<unknown>;
+}
+
+/**
+ * Remembers settlements that were rejected while leadership was in doubt, and applies them if it is
+ * confirmed. Their callers may never retry, and a lease without a deadline would then stay in flight for
+ * ever. Leases with a deadline expire by themselves and are not tracked.
+ */
+export class UnansweredSettlements {
+  readonly #core: CoreContext;
+  readonly #parts: Parts;
+  /** The latest settlement for each slot, so the number of leases limits its size. */
+  readonly #decided = new Map<number, { readonly token: LeaseToken; readonly settlement: Settlement }>();
+  #looksAgain = false;
+
+  constructor(core: CoreContext, parts: Parts) {
+    this.#core = core;
+    this.#parts = parts;
+  }
+
+  add({ tokens, settlement }: SettleRequest): void {
+    if (settlement.kind === 'extend') return;
+    for (const { channel, sequence, attempt } of tokens) {
+      const token = { channel, sequence, attempt };
+      const slot = this.#parts.slotOf(token);
+      if (slot >= 0 && this.#core.queues.deadlines.of(slot) === undefined)
+        this.#decided.set(slot, { token, settlement });
+    }
+    this.#lookAgain();
+  }
+
+  #lookAgain(): void {
+    if (this.#looksAgain || this.#decided.size === 0) return;
+    this.#looksAgain = true;
+    const { timeouts, clock, scheduler } = this.#core;
+    timeouts.set(clock.now() + NOT_HELD_RETRY_MS, () => {
+      this.#looksAgain = false;
+      if (this.#core.tenure.held) this.#settleAll();
+      else this.#lookAgain();
+    });
+    scheduler.poke();
+  }
+
+  #settleAll(): void {
+    const decided = [...this.#decided.values()];
+    this.#decided.clear();
+    for (const { token, settlement } of decided) {
+      this.#parts.settle({ tokens: [token], settlement }).catch((caught: unknown) => {
+        this.#core.log.error('Failed to apply a deferred acknowledgement or release of a message', {
+          error: String(caught),
+        });
+      });
+    }
+  }
+}

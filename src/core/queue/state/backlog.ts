@@ -1,0 +1,27 @@
+import type { CoreContext } from '../../core-context.js';
+import { BrokerError } from '../../errors.js';
+
+type Bounded = Pick<CoreContext, 'pipeline' | 'limits'>;
+
+/** The hard backlog limit, as a multiple of the limit for sends, so that sends are always refused first. */
+const RESERVE = 2;
+
+export const BEHIND = 'the store cannot keep up with writes';
+
+/** Whether the write backlog is too large to accept messages or changes. Deliveries continue. */
+export function isBehind({ pipeline, limits }: Bounded): boolean {
+  return pipeline.backlogBytes > limits.backlogBytesMax;
+}
+
+/**
+ * Whether the write backlog exceeds the hard limit. Dispatch stops, and only settlements that end a delivery
+ * are accepted. Their number is bounded, so a disk that never answers cannot exhaust memory.
+ */
+export function isFarBehind({ pipeline, limits }: Bounded): boolean {
+  return pipeline.backlogBytes > limits.backlogBytesMax * RESERVE;
+}
+
+/** Throws `unavailable` when the write backlog exceeds the hard limit. */
+export function refuseWhenFarBehind(core: Bounded): void {
+  if (isFarBehind(core)) throw new BrokerError('unavailable', BEHIND);
+}

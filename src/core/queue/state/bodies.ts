@@ -1,0 +1,60 @@
+import type { CoreContext } from '../../core-context.js';
+import { readOrDamage } from './damaged-bodies.js';
+import { readStored } from './stored-bytes.js';
+import { DamagedBytes } from '../../ports/journal.js';
+
+const EMPTY = new Uint8Array(0);
+
+/** Some of the messages that were read together are damaged. The others can be read. */
+export class DamagedSlots extends Error {
+  readonly slots = new Map<number, DamagedBytes>();
+}
+
+/** Reads stored messages from memory when they are cached, and otherwise from the journal. */
+export class Bodies {
+  readonly #core: CoreContext;
+
+  constructor(core: CoreContext) {
+    this.#core = core;
+  }
+
+  /** The message's bytes, if they are in memory. */
+  peek(slot: number): Uint8Array | undefined {
+    const table = this.#core.queues.table;
+    const position = table.position(slot);
+    if (position < 0) return table.memory.get(slot) ?? EMPTY;
+    return this.#core.journal.peek(position, table.length(slot));
+  }
+
+  async read(slot: number): Promise<Uint8Array> {
+    const table = this.#core.queues.table;
+    return this.peek(slot) ?? readStored(this.#core, table.position(slot), table.length(slot));
+  }
+
+  /** The bytes of all these messages, or undefined if any of them is not in memory. */
+  peekAll(slots: readonly number[]): Uint8Array[] | undefined {
+    const out: Uint8Array[] = [];
+    for (const slot of slots) {
+      const bytes = this.peek(slot);
+      if (bytes === undefined) return undefined;
+      out.push(bytes);
+    }
+    return out;
+  }
+
+  /** Reads one by one, since the journal's read-ahead serves most. May reject with `DamagedSlots`. */
+  async readAll(slots: readonly number[]): Promise<Uint8Array[]> {
+    const out: Uint8Array[] = [];
+    const { table } = this.#core.queues;
+    let damaged: DamagedSlots | undefined;
+    for (const slot of slots) {
+      // Bypasses `read`, which would repeat the lookup in memory.
+      const body =
+        this.peek(slot) ?? (await readOrDamage(this.#core, table.position(slot), table.length(slot)));
+      if (body instanceof DamagedBytes) (damaged ??= new DamagedSlots()).slots.set(slot, body);
+      else out.push(body);
+    }
+    if (damaged !== undefined) throw damaged;
+    return out;
+  }
+}

@@ -1,0 +1,38 @@
+import type { Queue } from './grouped-queue.js';
+import type { QueueSettings } from '../../queue-types.js';
+
+/** A limit of zero, since 0 means unlimited. Messages reach only consumers that are already waiting. */
+export const NOTHING = -1;
+
+/** Whether `amount` is over the limit `bound`. */
+export function exceeds(bound: number, amount: number): boolean {
+  return bound !== 0 && amount > Math.max(bound, 0);
+}
+
+/** Whether the queue has a length limit and enforces it by dropping from the front. */
+export function dropsHead({ overflow, maxLength, maxLengthBytes }: QueueSettings): boolean {
+  return overflow === 'drop-head' && (maxLength !== 0 || maxLengthBytes !== 0);
+}
+
+/**
+ * Whether a queue refuses a dead letter with a body of this size. Its own held dead letters do not count: two full queues that dead-letter
+ * to each other would wait for ever.
+ */
+export function refusesDeadLetter({ family }: Queue, bodyBytes: number): boolean {
+  const { settings, base, consumers } = family;
+  if (settings.overflow === 'drop-head') return false;
+  if (settings.maxLength === 0 && settings.maxLengthBytes === 0) return false;
+  // Messages that expire together arrive together. Those that consumers take at once never wait in the queue.
+  const taken = base.ready > 0 ? 0 : consumers.reduce((sum, { credit }) => sum + Math.max(credit, 0), 0);
+  if (base.arriving < taken) return false;
+  return (
+    exceeds(settings.maxLength, base.ready + base.arriving - taken + 1) ||
+    exceeds(settings.maxLengthBytes, base.readyBytes + base.arrivingBytes + bodyBytes)
+  );
+}
+
+/** The expiry time under the shorter of the message's and the queue's TTL; 0 = never. */
+export function endOfLife(from: number, ownMs: number | undefined, queueMs: number): number {
+  if (ownMs === undefined) return queueMs === 0 ? 0 : from + Math.max(queueMs, 0);
+  return from + (queueMs === 0 ? ownMs : Math.min(ownMs, Math.max(queueMs, 0)));
+}

@@ -1,0 +1,79 @@
+import type { CoreContext } from '../../core-context.js';
+import { MessageView } from '../../message-codec.js';
+import { DamagedBytes } from '../../ports/journal.js';
+import type { Position } from '../../ports/journal.js';
+import { Effects } from './effects.js';
+import { State } from './message-table.js';
+import { readStored } from './stored-bytes.js';
+
+/*
+ * What happens to a message whose stored bytes are damaged: it is taken out of its queue or log, logged and counted. The
+ * journal has kept a copy of the bytes by then. An event keeps its sequence number, with a length of 0, which no message has.
+ */
+
+/** A longer id is assumed to be damaged and is truncated in the log. */
+const LOGGED_ID_CHARS_MAX = 256;
+
+/** Like `readStored`, but returns damage instead of rejecting with it. */
+export function readOrDamage(
+  core: Pick<CoreContext, 'journal' | 'tenure'>,
+  position: Position,
+  length: number,
+): Promise<Uint8Array | DamagedBytes> {
+  return readStored(core, position, length).catch((caught: unknown) => {
+    if (caught instanceof DamagedBytes) return caught;
+    throw caught;
+  });
+}
+
+/** Removes a message that nothing else is using: the caller has picked it, or the broker is stopped. */
+export function setAsidePicked(core: CoreContext, slot: number, damage: DamagedBytes): void {
+  const { queues } = core;
+  const queue = queues.byId.get(queues.table.queue(slot));
+  if (queue === undefined) {
+    queues.discardPicked(slot);
+    return;
+  }
+  const sequence = queues.table.sequence(slot);
+  new Effects(core.pipeline).remove(queue.family, [sequence]);
+  queues.remove(queue, slot);
+  reportDamage(core, { queue: queue.name, sequence }, damage);
+}
+
+/** Removes a message that is waiting in its queue, unless it has moved on since its body was read from `position`. */
+export function setAsideWaiting(
+  core: CoreContext,
+  slot: number,
+  position: Position,
+  damage: DamagedBytes,
+): void {
+  const { table } = core.queues;
+  const state = table.state(slot);
+  if ((state === State.ready || state === State.delayed) && table.position(slot) === position)
+    setAsidePicked(core, slot, damage);
+}
+
+export function reportDamage(
+  core: CoreContext,
+  place: Record<string, string | number>,
+  damage: DamagedBytes,
+): void {
+  core.queues.damaged++;
+  const { reason, kept, bytes } = damage;
+  core.log.error('A damaged message was set aside and will not be delivered. Check the disk', {
+    ...place,
+    id: idOf(bytes) ?? 'unreadable',
+    reason,
+    ...(kept === undefined ? { keptIn: 'not saved' } : { keptIn: kept.file, offset: kept.offset }),
+  });
+}
+
+/** The id as it is stored, which may be the damaged part. */
+function idOf(bytes: Uint8Array | undefined): string | undefined {
+  if (bytes === undefined) return undefined;
+  try {
+    return new MessageView(bytes, new Map()).id.slice(0, LOGGED_ID_CHARS_MAX);
+  } catch {
+    return undefined;
+  }
+}

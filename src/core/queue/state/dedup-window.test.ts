@@ -1,0 +1,82 @@
+import { describe, expect, it } from 'vitest';
+import { ManualClock } from '../../../base/clock.js';
+import { silentLog } from '../../../base/log.js';
+import { MemoryJournal } from '../../../journal/memory/index.js';
+import type { MemoryImage } from '../../../journal/memory/index.js';
+import type { OpenBroker } from '../../broker.js';
+import { openBroker } from '../../broker.js';
+import type { ChannelName } from '../../channel-name.js';
+import { DedupWindows, EXPIRED_PER_STEP_MAX } from './dedup-windows.js';
+import { Family } from './grouped-queue.js';
+import { DEFAULT_QUEUE_SETTINGS } from '../../queue-types.js';
+
+const QUEUE = 'q' as ChannelName;
+
+async function opened(clock: ManualClock, image?: MemoryImage): Promise<[OpenBroker, MemoryJournal]> {
+  const journal = new MemoryJournal(image === undefined ? {} : { image });
+  return [await openBroker({ journal, clock, log: silentLog }), journal];
+}
+
+describe('the dedup window', () => {
+  it('says what it knows: from the send on, after the message went and after a restart, until its time is over', async () => {
+    const clock = new ManualClock();
+    const [broker, journal] = await opened(clock);
+    const settings = { dedupWindowMs: 1000, maxLength: 1 };
+    await broker.change([{ do: 'create-queue', channel: QUEUE, settings }]);
+    expect(broker.remembers(QUEUE, 'a')).toBe(false);
+    expect(broker.remembers('none' as ChannelName, 'a')).toBe(false);
+    const send = (dedupId: string) => broker.send([{ channel: QUEUE, body: Buffer.from('x'), dedupId }]);
+    const sent = send('a');
+    // A second sender of the same turn must see it, too.
+    expect(broker.remembers(QUEUE, 'a')).toBe(true);
+    await sent;
+    await send('b');
+    expect(broker.queueStats(QUEUE)?.ready).toBe(1);
+    expect(broker.remembers(QUEUE, 'a')).toBe(true);
+    await broker.close();
+    const [again] = await opened(clock, journal.image());
+    expect(again.remembers(QUEUE, 'a')).toBe(true);
+    clock.advance(1000);
+    expect(again.remembers(QUEUE, 'a')).toBe(false);
+  });
+
+  it('throttles at the memory budget, forgets no id early, and recovers when the window ends', async () => {
+    const clock = new ManualClock();
+    const limits = { memoryBytesMax: 100_000 };
+    const broker = await openBroker({ journal: new MemoryJournal(), clock, log: silentLog, limits });
+    const settings = { dedupWindowMs: 1000, maxLength: 1 };
+    await broker.change([{ do: 'create-queue', channel: QUEUE, settings }]);
+    const send = (id: number) => broker.send([{ channel: QUEUE, body: Buffer.from('x'), dedupId: `${id}` }]);
+    let sent = 0;
+    while (broker.shortages().length === 0) await send(sent++);
+    await expect(send(sent)).rejects.toMatchObject({ kind: 'unavailable' });
+    for (let id = 0; id < sent; id++) expect(broker.remembers(QUEUE, `${id}`)).toBe(true);
+    clock.advance(1000);
+    expect(await send(sent)).toMatchObject([{ ok: true, duplicate: false }]);
+  });
+
+  it('keeps more than a million ids, and expires them in bounded steps', () => {
+    const family = new Family(1, QUEUE, { ...DEFAULT_QUEUE_SETTINGS, dedupWindowMs: 1000 });
+    const windows = new DedupWindows();
+    const entry = { at: 1, id: 'm', channel: QUEUE, sequence: 1, enqueuedAt: 1, expiresAt: 0, delayedTo: 0 };
+    const ids = 1_050_000;
+    for (let id = 0; id < ids; id++) windows.remember(family, String(id), entry);
+    expect(windows.recall(family, '0', 1000)).toBe(entry);
+    expect(windows.recall(family, String(ids - 1), 1000)).toBe(entry);
+    windows.remember(family, 'later', { ...entry, at: 1001 });
+    expect(windows.count).toBe(ids + 1 - EXPIRED_PER_STEP_MAX);
+    expect(windows.recall(family, String(ids - 1), 1001)).toBeUndefined();
+  }, 30_000);
+
+  it('knows what was sent right behind a purge, also after a restart', async () => {
+    const clock = new ManualClock();
+    const [broker, journal] = await opened(clock);
+    await broker.change([{ do: 'create-queue', channel: QUEUE, settings: { dedupWindowMs: 60_000 } }]);
+    // In the same turn: what was sent goes out at once, what is purged with the end of the turn.
+    const purged = broker.purge(QUEUE, { ready: true, delayed: true, inFlight: true });
+    await Promise.all([purged, broker.send([{ channel: QUEUE, body: Buffer.from('x'), dedupId: 'a' }])]);
+    expect(broker.remembers(QUEUE, 'a')).toBe(true);
+    const [again] = await opened(clock, journal.image());
+    expect(again.remembers(QUEUE, 'a')).toBe(true);
+  });
+});

@@ -1,0 +1,245 @@
+import { LinkedList } from '../../../base/linked-list.js';
+import { LinkedMap } from '../../../base/linked-map.js';
+import { NumberMap } from '../../../base/number-map.js';
+import type { ChannelName } from '../../channel-name.js';
+import type { ConsumerState } from '../dispatch/consumer-rotation.js';
+import type { OrderedBatch } from '../dispatch/ordered-batches.js';
+import type { Waiter } from '../dispatch/waits.js';
+import { SlotList } from './slot-list.js';
+import type { QueueSettings } from '../../queue-types.js';
+
+/** What the dedup window remembers of an accepted message. */
+export interface DedupEntry {
+  readonly at: number;
+  readonly id: string;
+  readonly channel: ChannelName;
+  readonly sequence: number;
+  readonly enqueuedAt: number;
+  readonly expiresAt: number;
+  readonly delayedTo: number;
+}
+
+/** A group is noisy when it has at least 30 messages in flight and more than 10 % of the queue's. */
+const LOUD_OUT_MIN = 30;
+const LOUD_PART = 10;
+
+/** The messages of a queue or of one message group. Kept small: there may be hundreds of thousands. */
+export class Queue {
+  readonly id: number;
+  /** Changes only for a message group whose name turns out to belong to another queue. */
+  name: ChannelName;
+  readonly family: Family;
+  /** Ready messages of priority 0, the only priority in most queues. */
+  readonly #lowest = new SlotList();
+  /** Ready messages of higher priorities, at index priority - 1. */
+  #above: SlotList[] | undefined;
+  ready = 0;
+  inFlight = 0;
+  /** Messages that are appended but not yet committed. */
+  arriving = 0;
+  /** Messages taken from a list and not yet in their next state. */
+  picked = 0;
+  delayedCount = 0;
+  /** Delayed messages that were dispatched before. An ordered group waits for them. */
+  held = 0;
+  /** Durable acknowledgements that are not on disk yet. An ordered group waits: see `GroupHold`. */
+  unsyncedAcks = 0;
+  /** The last batch of an ordered group, if its consumer asked for `groupBatches`. */
+  batch: OrderedBatch | undefined;
+  /** For a FIFO group, the sequences of its messages in flight, in ascending order. */
+  leased: number[] | undefined;
+  /** Its first ready message precedes all of `leased`, so it may be delivered again although they are in flight. */
+  frontPrecedesLeases = false;
+  readyBytes = 0;
+  arrivingBytes = 0;
+  inRing = false;
+  deleted = false;
+  ringNext: Queue | undefined;
+
+  constructor(id: number, name: ChannelName, family: Family) {
+    this.id = id;
+    this.name = name;
+    this.family = family;
+  }
+
+  /** Ready messages by priority, the lowest first. */
+  get lists(): readonly SlotList[] {
+    return this.#above === undefined ? [this.#lowest] : [this.#lowest, ...this.#above];
+  }
+
+  /** The list of a priority, created on first use. */
+  list(priority: number): SlotList {
+    if (priority === 0) return this.#lowest;
+    const above = (this.#above ??= []);
+    while (above.length < priority) above.push(new SlotList());
+    return above[priority - 1] as SlotList;
+  }
+
+  /** The next slot to dispatch: the head of the highest priority, or -1 if none is ready. */
+  get front(): number {
+    const above = this.#above;
+    for (let i = (above?.length ?? 0) - 1; i >= 0; i--) {
+      const head = above?.[i]?.head ?? -1;
+      if (head >= 0) return head;
+    }
+    return this.#lowest.head;
+  }
+
+  get isSubChannel(): boolean {
+    return this.family.base !== this;
+  }
+
+  /** True when it has no messages in any state, so that a group can be removed. */
+  get empty(): boolean {
+    return (
+      this.ready + this.inFlight + this.arriving + this.picked + this.delayedCount + this.unsyncedAcks === 0
+    );
+  }
+
+  /** Whether this is a message group that keeps its order. */
+  get isOrdered(): boolean {
+    return this.family.base !== this && this.family.settings.subChannels !== 'fair';
+  }
+
+  /** An ordered group of a queue with deduplication, which is what an SQS FIFO queue has. */
+  get isFifoGroup(): boolean {
+    return this.family.settings.dedupWindowMs > 0 && this.isOrdered;
+  }
+
+  /** See `DeadLetterSettings.inOrder`. */
+  get buriesInOrder(): boolean {
+    return this.isOrdered && this.family.settings.deadLetter?.inOrder === true;
+  }
+
+  /** Whether it may dispatch now. An ordered group waits while an earlier message is in flight. */
+  get eligible(): boolean {
+    if (this.ready === 0) return false;
+    if (!this.isOrdered) return true;
+    return (
+      this.picked + this.held + this.unsyncedAcks === 0 && (this.inFlight === 0 || this.frontPrecedesLeases)
+    );
+  }
+
+  /** Whether this group has a large share of the messages in flight. The base queue is never noisy. */
+  get isLoud(): boolean {
+    const out = this.inFlight + this.picked;
+    return out >= LOUD_OUT_MIN && this.isSubChannel && out * LOUD_PART > this.family.inFlight.size;
+  }
+}
+
+/** A queue and its message groups, which are consumed together. Without groups, its only member is `base`. */
+export class Family {
+  readonly base: Queue;
+  /** See `mintIdOf`. */
+  readonly mintId: number;
+  settings: QueueSettings;
+  /** One counter for all members, so that an old token never matches a message of a re-created group. */
+  nextSequence = 1;
+  readonly members = new Set<Queue>();
+  /** The leases of all members, as a map from sequence to slot. */
+  readonly inFlight = new NumberMap<number>();
+  readonly delayed = new SlotList();
+  dedup = new LinkedMap<string, DedupEntry>();
+
+  // The ring of members that may dispatch, served round-robin.
+  #ringHead: Queue | undefined;
+  #ringTail: Queue | undefined;
+  /** Number of members in the ring. */
+  ringSize = 0;
+  /** Noisy groups taken out of the ring. They are served only when the ring is empty. */
+  #loud: Set<Queue> | undefined;
+
+  readonly waiters = new LinkedList<Waiter>();
+  /** Messages picked for receives whose bodies are being read. They will be in flight soon. */
+  reading = 0;
+  readonly consumers: ConsumerState[] = [];
+  /** Number of consumers that do not accept early dispatch. */
+  lateConsumers = 0;
+  /** Consecutive early messages that were acked slowly, and how many more to sync at once as a result. */
+  slowAcks = 0;
+  syncsAtOnce = 0;
+  /** The single active consumer, among those that asked for `single`. */
+  active: ConsumerState | undefined;
+  /** Index of the consumer that was served last. */
+  turn = -1;
+  /** Above zero, dispatch is paused because a rewind is about to replace the messages. */
+  paused = 0;
+  /** Resolves when the running rewind ends. */
+  rewinding: Promise<void> | undefined;
+  /** During a rewind: the sequences of the messages removed since it began. */
+  departed: Set<number> | undefined;
+  /** Above zero: messages with lower sequences count as removed, but are still in the lists. */
+  rewoundBelow = 0;
+  /** Members that may be over their length limit. They are trimmed after waiting consumers are served. */
+  readonly grown = new Set<Queue>();
+  /** Whether it is on the list of queues to dispatch from at the end of this tick. */
+  dirty = false;
+  /** False until it has a waiter, consumer or grown member. Saves checking those three cold objects. */
+  attended = false;
+
+  ready = 0;
+  bytes = 0;
+  sent = 0;
+  delivered = 0;
+  acknowledged = 0;
+  expired = 0;
+  deadLettered = 0;
+
+  constructor(id: number, name: ChannelName, settings: QueueSettings, mintId = id) {
+    this.mintId = mintId;
+    this.settings = settings;
+    this.base = new Queue(id, name, this);
+  }
+
+  /** Adds a member that may dispatch to the end of the ring. */
+  enroll(member: Queue): void {
+    if (member.inRing || !member.eligible) return;
+    member.inRing = true;
+    member.ringNext = undefined;
+    if (this.#ringTail === undefined) this.#ringHead = member;
+    else this.#ringTail.ringNext = member;
+    this.#ringTail = member;
+    this.ringSize++;
+  }
+
+  /** Takes the next member to serve, or undefined if none may dispatch. */
+  nextMember(): Queue | undefined {
+    if (this.#loud !== undefined) this.#hush(this.#loud);
+    for (;;) {
+      const member = this.#ringHead;
+      if (member === undefined) return this.#loud === undefined ? undefined : this.#leastLoud(this.#loud);
+      this.#ringHead = member.ringNext;
+      this.ringSize--;
+      if (this.#ringHead === undefined) this.#ringTail = undefined;
+      member.ringNext = undefined;
+      member.inRing = false;
+      if (!member.eligible) continue;
+      if (!member.isLoud) return member;
+      member.inRing = true;
+      (this.#loud ??= new Set()).add(member);
+    }
+  }
+
+  /** Returns groups that are no longer noisy to the ring. At most nine can exceed 10 %, so this is cheap. */
+  #hush(loud: Set<Queue>): void {
+    for (const member of loud) {
+      if (member.eligible && member.isLoud) continue;
+      loud.delete(member);
+      member.inRing = false;
+      this.enroll(member);
+    }
+    if (loud.size === 0) this.#loud = undefined;
+  }
+
+  #leastLoud(loud: Set<Queue>): Queue | undefined {
+    let least: Queue | undefined;
+    for (const member of loud) {
+      if (least === undefined || member.inFlight + member.picked < least.inFlight + least.picked)
+        least = member;
+    }
+    if (least === undefined) return undefined;
+    loud.delete(least);
+    least.inRing = false;
+    return least;
+  }
+}

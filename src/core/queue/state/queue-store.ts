@@ -1,0 +1,437 @@
+import { DeadlineHeap } from '../../../base/deadline-heap.js';
+import type { ChannelName } from '../../channel-name.js';
+import { BrokerError } from '../../errors.js';
+import type { LiveExtents } from '../../records/live-extents.js';
+import type { Stored } from '../../records/records.js';
+import { dropsHead } from './bounds.js';
+import { DedupWindows } from './dedup-windows.js';
+import { Directory } from './directory.js';
+import { EarlyDeliveries } from '../dispatch/early-deliveries.js';
+import type { Family, Queue } from './grouped-queue.js';
+import { deathOf, HeldLetters, isHeld } from '../dead-letter/held-dead-letters.js';
+import { MessageTable, State } from './message-table.js';
+import type { SlotList } from './slot-list.js';
+import type { QueueSettings } from '../../queue-types.js';
+
+/** The fields that a slot copies from an enqueue record. */
+export interface SlotArrival {
+  readonly sequence: number;
+  readonly enqueuedAt: number;
+  readonly priority: number;
+}
+
+/**
+ * The state of all queues and its transitions, without policy, clock or journal. Live traffic and replay use
+ * the same code, so a restart reaches the state that the running broker had.
+ */
+export class QueueStore {
+  readonly table = new MessageTable();
+  /** By slot: the end of the delay, lease or TTL, depending on the message's state. */
+  readonly deadlines = new DeadlineHeap();
+  /** By queue id: when to check the queue's retention next. */
+  readonly retention = new DeadlineHeap();
+  readonly dedupIds = new DedupWindows();
+  readonly heldLetters = new HeldLetters();
+  readonly directory = new Directory();
+  readonly byId = this.directory.byId;
+  readonly byName = this.directory.byName;
+  readonly live: LiveExtents;
+  /** Queues that may have something new to dispatch. */
+  dirty: Family[] = [];
+  /**
+   * Messages that were enqueued or became due in this tick. Waiting consumers get them even if they have
+   * already expired.
+   */
+  readonly landed = new Set<number>();
+  readonly early = new EarlyDeliveries();
+  /**
+   * Set during replay, to keep empty message groups. A group's last message may have been removed in a
+   * pending entry while its next message was being enqueued.
+   */
+  keepsEmpty = false;
+  /** Messages and events that were set aside because their stored bytes are damaged. */
+  damaged = 0;
+
+  constructor(live: LiveExtents) {
+    this.live = live;
+  }
+
+  createQueue(id: number, name: ChannelName, settings: QueueSettings): Queue {
+    return this.directory.createQueue(id, name, settings);
+  }
+
+  updateSettings(family: Family, settings: QueueSettings): void {
+    this.directory.setSettings(family, settings);
+    // A lowered length limit also applies to existing messages.
+    for (const member of family.members) this.#noteGrown(member);
+    // Check retention soon, whatever the previous period was.
+    if (settings.retentionMs > 0 && family.ready > 0) this.retention.set(family.base.id, 0);
+    else this.retention.remove(family.base.id);
+    if (settings.retentionMs > 0) this.#armLives(family);
+    if (settings.orderedDelayMsMax === undefined) return;
+    for (let slot = family.delayed.head, next = -1; slot >= 0; slot = next) {
+      next = this.table.next(slot);
+      this.#boundDelay(this.queueOf(slot), slot);
+    }
+  }
+
+  #boundDelay(queue: Queue, slot: number): void {
+    const most = queue.family.settings.orderedDelayMsMax;
+    if (most === undefined || !queue.isOrdered || this.wasOut(slot)) return;
+    const extras = this.table.extrasOf(slot);
+    extras.delayedTo = Math.min(extras.delayedTo, this.table.enqueuedAt(slot) + most);
+    // End the delay now, not by timer: the group's next message may become ready in this tick.
+    if (most === 0) this.endDelay(queue, slot);
+    else this.deadlines.set(slot, extras.delayedTo);
+  }
+
+  #armLives(family: Family): void {
+    for (const member of family.members) {
+      for (const list of member.lists) {
+        for (let slot = list.head; slot >= 0; slot = this.table.next(slot)) this.armLife(family, slot);
+      }
+    }
+  }
+
+  /** Removes a message group if it is empty. Returns whether it did. */
+  dropIfEmpty(queue: Queue): boolean {
+    if (!queue.isSubChannel || queue.deleted || !queue.empty) return false;
+    this.directory.forget(queue);
+    return true;
+  }
+
+  /** Removes a queue with all its groups and messages. */
+  dropFamily(family: Family): void {
+    for (const member of family.members) {
+      for (const list of member.lists) this.#releaseList(list);
+      member.ready = 0;
+    }
+    this.#releaseList(family.delayed);
+    this.heldLetters.clear(family);
+    for (const slot of family.inFlight.values()) this.#release(slot);
+    family.inFlight.clear();
+    family.ready = 0;
+    this.dedupIds.clear(family);
+    this.directory.forgetFamily(family);
+    this.retention.remove(family.base.id);
+  }
+
+  #releaseList(list: SlotList): void {
+    const table = this.table;
+    for (let slot = list.head; slot >= 0;) {
+      const next = table.next(slot);
+      this.#release(slot);
+      slot = next;
+    }
+    list.head = list.tail = -1;
+    list.count = 0;
+  }
+
+  queueOf(slot: number): Queue {
+    const queue = this.byId.get(this.table.queue(slot));
+    if (queue === undefined) throw new BrokerError('internal', 'A stored message belongs to no queue');
+    return queue;
+  }
+
+  // Slots ------------------------------------------------------------------------------------------------------
+
+  /** Allocates a pending slot, which `arrive` enqueues later. `position` is final, or -1. */
+  allocate(queue: Queue, arrival: SlotArrival, position: number, stored: Stored): number {
+    this.live.add(position, stored.length);
+    return this.allocateUnplaced(queue, arrival, position, stored);
+  }
+
+  /** Like `allocate`, but `position` is an offset into the open entry until `place` makes it final. */
+  allocateUnplaced(queue: Queue, arrival: SlotArrival, position: number, stored: Stored): number {
+    queue.arriving++;
+    queue.arrivingBytes += stored.bodyBytes;
+    queue.family.bytes += stored.length;
+    const slot = this.table.allocate(queue.id, position, stored);
+    const c = this.table.chunk(slot);
+    const i = this.table.index(slot);
+    c.sequence[i] = arrival.sequence;
+    c.enqueuedAt[i] = arrival.enqueuedAt;
+    c.priority[i] = arrival.priority;
+    return slot;
+  }
+
+  /** Makes a slot's offset final, given that its entry starts at `base`. Skips non-durable messages. */
+  place(slot: number, base: number): void {
+    const c = this.table.chunk(slot);
+    const i = this.table.index(slot);
+    const offset = c.position[i] as number;
+    if (offset < 0) return;
+    c.position[i] = base + offset;
+    this.live.add(base + offset, c.length[i] as number);
+  }
+
+  /** Updates a placed slot whose entry was rewritten `by` bytes further on. */
+  shift(slot: number, by: number): void {
+    const c = this.table.chunk(slot);
+    const i = this.table.index(slot);
+    const position = c.position[i] as number;
+    if (position < 0) return;
+    const length = c.length[i] as number;
+    const isShared = this.live.isSharedAt(position);
+    this.live.remove(position, length);
+    c.position[i] = position + by;
+    this.live.add(position + by, length);
+    if (isShared) this.live.share(position + by);
+  }
+
+  /** Frees a pending slot whose message will not be enqueued. */
+  abandon(queue: Queue, slot: number): void {
+    queue.arriving--;
+    queue.arrivingBytes -= this.table.bodyBytes(slot);
+    this.#release(slot);
+  }
+
+  #release(slot: number): void {
+    const table = this.table;
+    const length = table.length(slot);
+    this.live.remove(table.position(slot), length);
+    const queue = this.byId.get(table.queue(slot));
+    if (queue !== undefined) queue.family.bytes -= length;
+    this.deadlines.remove(slot);
+    if (this.early.size > 0) this.early.forget(slot);
+    table.release(slot);
+  }
+
+  /** Makes a pending message ready, or delayed if it has a delay. */
+  arrive(queue: Queue, slot: number): void {
+    queue.arriving--;
+    queue.arrivingBytes -= this.table.bodyBytes(slot);
+    const delayedTo = this.table.extras.size > 0 ? (this.table.extras.get(slot)?.delayedTo ?? 0) : 0;
+    if (delayedTo > 0) {
+      this.#delay(queue, slot, delayedTo);
+      this.#boundDelay(queue, slot);
+      return;
+    }
+    this.#makeReady(queue, slot);
+  }
+
+  /** Like `arrive`, for live traffic. See `landed`. */
+  land(queue: Queue, slot: number): void {
+    this.arrive(queue, slot);
+    if (this.table.extras.size > 0 && this.table.extras.has(slot)) this.landed.add(slot);
+  }
+
+  /** Takes a pending message straight to `picked`, for early dispatch. */
+  arrivePicked(queue: Queue, slot: number): void {
+    queue.arriving--;
+    queue.arrivingBytes -= this.table.bodyBytes(slot);
+    this.table.setState(slot, State.picked);
+    queue.picked++;
+  }
+
+  #noteGrown(queue: Queue): void {
+    if (!dropsHead(queue.family.settings)) return;
+    queue.family.grown.add(queue);
+    queue.family.attended = true;
+  }
+
+  #delay(queue: Queue, slot: number, until: number): void {
+    this.table.setState(slot, State.delayed);
+    queue.family.delayed.append(this.table, slot);
+    queue.delayedCount++;
+    if (this.wasOut(slot)) queue.held++;
+    this.deadlines.set(slot, until);
+    if (isHeld(until))
+      this.heldLetters.add(queue.family, { ...deathOf(until), slot, bodyBytes: this.table.bodyBytes(slot) });
+  }
+
+  /** Within a priority, messages are always ordered by sequence, so a restart keeps their order. */
+  #makeReady(queue: Queue, slot: number): void {
+    const table = this.table;
+    const family = queue.family;
+    table.setState(slot, State.ready);
+    const list = queue.list(table.priority(slot));
+    list.insertBySequence(table, slot);
+    queue.ready++;
+    queue.readyBytes += table.bodyBytes(slot);
+    family.ready++;
+    this.armLife(family, slot);
+    const { retentionMs } = family.settings;
+    if (retentionMs > 0 && this.retention.of(family.base.id) === undefined) {
+      this.retention.set(family.base.id, table.enqueuedAt(slot) + retentionMs);
+    }
+    this.#compareFront(queue);
+    family.enroll(queue);
+    this.#noteGrown(queue);
+    this.touch(family);
+  }
+
+  /**
+   * Sets the expiry deadline of a ready message. The retention sweep checks only the heads of the lists, so a
+   * requeued or delayed message, which may stand behind younger ones, gets its own retention deadline.
+   */
+  armLife(family: Family, slot: number): void {
+    const { table } = this;
+    const extras = table.extras.size > 0 ? table.extras.get(slot) : undefined;
+    let endsAt = extras?.expiresAt ?? 0;
+    const { retentionMs } = family.settings;
+    if (retentionMs > 0 && (this.wasOut(slot) || (extras?.delayedTo ?? 0) > 0)) {
+      const keptUntil = table.enqueuedAt(slot) + retentionMs;
+      if (endsAt === 0 || keptUntil < endsAt) endsAt = keptUntil;
+    }
+    if (endsAt > 0) this.deadlines.set(slot, endsAt);
+  }
+
+  /** Whether the message was dispatched before, including uncounted deliveries. */
+  wasOut(slot: number): boolean {
+    return (this.table.chunk(slot).firstReceived[this.table.index(slot)] as number) > 0;
+  }
+
+  /** Schedules the retention check of a queue that was read from a checkpoint. */
+  armRetention(family: Family): void {
+    if (family.settings.retentionMs > 0 && family.ready > 0) this.retention.set(family.base.id, 0);
+  }
+
+  touch(family: Family): void {
+    if (family.dirty || !family.attended) return;
+    family.dirty = true;
+    this.dirty.push(family);
+  }
+
+  /** Takes a slot out of its current state. It is `picked` until one of the methods below places it. */
+  pick(queue: Queue, slot: number): void {
+    const table = this.table;
+    const family = queue.family;
+    const state = table.state(slot);
+    if (state === State.ready) {
+      queue.list(table.priority(slot)).remove(table, slot);
+      queue.ready--;
+      queue.readyBytes -= table.bodyBytes(slot);
+      family.ready--;
+    } else if (state === State.delayed) {
+      family.delayed.remove(table, slot);
+      this.heldLetters.remove(family, slot);
+      queue.delayedCount--;
+      if (this.wasOut(slot)) queue.held--;
+    } else if (state === State.inFlight) {
+      family.inFlight.delete(table.sequence(slot));
+      queue.inFlight--;
+      const at = queue.leased?.indexOf(table.sequence(slot)) ?? -1;
+      if (at >= 0) queue.leased?.splice(at, 1);
+      // Receives may be waiting for the number of leases to fall below their `inFlightMax`.
+      if (family.ready > 0 && family.waiters.size > 0) this.touch(family);
+    } else {
+      return;
+    }
+    this.deadlines.remove(slot);
+    table.setState(slot, State.picked);
+    queue.picked++;
+  }
+
+  /** Call when a slot is no longer picked. This may let an ordered group dispatch again. */
+  #unpick(queue: Queue): void {
+    queue.picked--;
+    this.#compareFront(queue);
+    if (queue.isSubChannel && queue.eligible) {
+      queue.family.enroll(queue);
+      this.touch(queue.family);
+    }
+  }
+
+  /** Puts a picked message in flight. `leaseEndsAt` 0 = until settled. */
+  lease(queue: Queue, slot: number, at: number, leaseEndsAt: number): void {
+    const table = this.table;
+    const c = table.chunk(slot);
+    const i = table.index(slot);
+    c.state[i] = State.inFlight;
+    const count = c.count[i] as number;
+    if (count < 0xffff) c.count[i] = count + 1;
+    if (c.firstReceived[i] === 0) {
+      c.firstReceived[i] = Math.min(Math.max(1, at - (c.enqueuedAt[i] as number)), 0xffffffff);
+    }
+    queue.picked--;
+    this.addInFlight(queue, slot);
+    if (leaseEndsAt > 0) this.deadlines.set(slot, leaseEndsAt);
+  }
+
+  /** Counts a slot whose state is in flight. */
+  addInFlight(queue: Queue, slot: number): void {
+    const sequence = this.table.sequence(slot);
+    queue.inFlight++;
+    queue.family.inFlight.set(sequence, slot);
+    if (!queue.isFifoGroup) return;
+    const leased = (queue.leased ??= []);
+    leased.splice(leased.findLastIndex((other) => other < sequence) + 1, 0, sequence);
+    this.#compareFront(queue);
+  }
+
+  #compareFront(queue: Queue): void {
+    if (queue.leased === undefined) return;
+    const { front } = queue;
+    queue.frontPrecedesLeases = front >= 0 && this.table.sequence(front) < (queue.leased[0] ?? 0);
+  }
+
+  /** Moves a lease's end; 0 = until settled. */
+  extend(slot: number, leaseEndsAt: number): void {
+    if (leaseEndsAt > 0) this.deadlines.set(slot, leaseEndsAt);
+    else this.deadlines.remove(slot);
+  }
+
+  /** Makes a picked message ready again, at the position of its sequence. */
+  putBack(queue: Queue, slot: number): void {
+    queue.picked--;
+    this.#makeReady(queue, slot);
+  }
+
+  /** Gives a picked message a new sequence. Retention still counts from its enqueue time. */
+  renumber(slot: number, sequence: number): void {
+    this.table.chunk(slot).sequence[this.table.index(slot)] = sequence;
+  }
+
+  /** Delays a picked message until `until`. */
+  putDelayed(queue: Queue, slot: number, until: number): void {
+    this.table.extrasOf(slot).delayedTo = until;
+    this.#delay(queue, slot, until);
+    this.#unpick(queue);
+  }
+
+  /** Frees a picked slot whose queue was deleted meanwhile. */
+  discardPicked(slot: number): void {
+    if (this.table.state(slot) === State.picked) this.#release(slot);
+  }
+
+  /** Excludes the last delivery from the receive count. */
+  uncount(slot: number): void {
+    if (this.table.receives(slot) > 0) this.table.extrasOf(slot).uncounted++;
+  }
+
+  /** Makes a delayed message ready, at the position of its sequence. */
+  endDelay(queue: Queue, slot: number): void {
+    this.pick(queue, slot);
+    queue.picked--;
+    this.#makeReady(queue, slot);
+  }
+
+  /** Removes a message from any state. */
+  remove(queue: Queue, slot: number): void {
+    this.pick(queue, slot);
+    queue.family.departed?.add(this.table.sequence(slot));
+    this.#release(slot);
+    this.#unpick(queue);
+    if (!this.keepsEmpty) this.dropIfEmpty(queue);
+  }
+
+  /** Makes a picked slot a new pending message of `to`. Its stored bytes do not move. */
+  rehome(from: Queue, slot: number, to: Queue, sequence: number): void {
+    const table = this.table;
+    const c = table.chunk(slot);
+    const i = table.index(slot);
+    from.family.departed?.add(c.sequence[i] as number);
+    to.arriving++;
+    to.arrivingBytes += c.bodyBytes[i] as number;
+    from.family.bytes -= c.length[i] as number;
+    to.family.bytes += c.length[i] as number;
+    c.queue[i] = to.id;
+    c.sequence[i] = sequence;
+    c.count[i] = 0;
+    c.firstReceived[i] = 0;
+    c.state[i] = State.pending;
+    this.#unpick(from);
+    if (!this.keepsEmpty) this.dropIfEmpty(from);
+  }
+}

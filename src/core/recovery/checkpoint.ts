@@ -1,0 +1,334 @@
+import { ByteReader, ByteWriter } from '../../base/bytes.js';
+import type { ChannelName } from '../channel-name.js';
+import type { CoreContext } from '../core-context.js';
+import { BrokerError } from '../errors.js';
+import { EventLog } from '../log/event-log.js';
+import type { LogService } from '../log/log-service.js';
+import type { LogSettings } from '../log-types.js';
+import type { DedupEntry, Family, Queue } from '../queue/state/grouped-queue.js';
+import { CHUNK_SLOTS, State } from '../queue/state/message-table.js';
+import type { QueueService } from '../queue/queue-service.js';
+import type { SlotList } from '../queue/state/slot-list.js';
+import type { QueueSettings } from '../queue-types.js';
+import type { RegistryStore } from '../registry/registry-store.js';
+import { restoreTable, usedOf } from './table-image.js';
+
+/*
+ * Checkpoint layout: magic, version, length of the description, the description (channels, settings, lists,
+ * extras, deadlines, registry, aliases, shared extents, next sequences of deleted queues), padding to eight
+ * bytes, then the message table chunk by chunk in its in-memory layout. The last chunk holds only the used
+ * part of each column. Lists are linked through the table, so their order needs no separate encoding and
+ * loading takes one read.
+ */
+const MAGIC = 0x31435150;
+const VERSION = 3;
+const HEAD_BYTES = 16;
+const DESCRIPTION_SHARE_MAX = 1 / 8;
+
+export interface PartitionState {
+  readonly core: CoreContext;
+  readonly queues: QueueService;
+  readonly logs: LogService;
+  readonly registry: RegistryStore;
+}
+
+/** Serializes a snapshot of the whole state. The pending slots in `arriving` count as enqueued. */
+export function writeCheckpoint(
+  state: PartitionState,
+  arriving: readonly number[],
+  blanks: Uint8Array[] = [],
+): Uint8Array[] {
+  const { core, queues, logs, registry } = state;
+  const { table } = core.queues;
+  const w = new ByteWriter(64 * 1024);
+  w.u32(queues.channels.ids.next);
+  w.varint(core.queues.directory.freeIds.length);
+  for (const id of core.queues.directory.freeIds) w.u32(id);
+  const families: Family[] = [];
+  for (const queue of core.queues.byId.values()) {
+    if (!queue.isSubChannel && queue.family.settings.durable) families.push(queue.family);
+  }
+  w.varint(families.length);
+  for (const family of families) writeFamily(w, family);
+  w.varint(arriving.length);
+  for (const slot of arriving) w.varint(slot);
+  writeExtras(w, core);
+  writeLogs(w, logs);
+  writeNames(w, queues, registry);
+  // The table never shrinks in memory, but a drained backlog must not leave large checkpoints behind.
+  let end = table.end;
+  while (end > 0 && table.state(end - 1) === State.free) end--;
+  // A message that was dispatched early can be removed before its entry is durable.
+  for (const slot of arriving) end = Math.max(end, slot + 1);
+  w.varint(end);
+  writeShared(w, core);
+  writeRetired(w, core);
+  const head = new ByteWriter(HEAD_BYTES);
+  head.u32(MAGIC);
+  head.u32(VERSION);
+  head.u64(w.length);
+  const padding = new Uint8Array((8 - (w.length % 8)) % 8);
+  const parts: Uint8Array[] = [head.buffer.subarray(0, HEAD_BYTES), w.buffer.subarray(0, w.length), padding];
+  table.chunks.forEach((chunk, i) => {
+    if (i * CHUNK_SLOTS < end) parts.push(...usedOf(chunk, end - i * CHUNK_SLOTS, blanks));
+  });
+  return parts;
+}
+
+/** Settings objects are immutable, so each is encoded once and reused in later checkpoints. */
+const ENCODED = new WeakMap<QueueSettings, Uint8Array>();
+
+function bytesOf(settings: QueueSettings): Uint8Array {
+  let bytes = ENCODED.get(settings);
+  if (bytes === undefined)
+    ENCODED.set(settings, (bytes = new TextEncoder().encode(JSON.stringify(settings))));
+  return bytes;
+}
+
+function writeFamily(w: ByteWriter, family: Family): void {
+  w.u32(family.base.id);
+  w.text(family.base.name);
+  w.block(bytesOf(family.settings));
+  w.u64(family.nextSequence);
+  writeList(w, family.delayed);
+  w.varint(family.dedup.size);
+  for (const [id, entry] of family.dedup) {
+    w.text(id);
+    w.text(JSON.stringify(entry));
+  }
+  w.varint(family.members.size);
+  for (const member of family.members) {
+    w.u32(member.id);
+    if (member.isSubChannel) w.text(member.name);
+    w.varint(member.delayedCount);
+    w.varint(member.held);
+    w.u64(member.readyBytes);
+    const { lists } = member;
+    w.varint(lists.length);
+    for (const list of lists) writeList(w, list);
+  }
+}
+
+function writeList(w: ByteWriter, list: SlotList): void {
+  w.u32(list.head + 1);
+  w.u32(list.tail + 1);
+  w.u32(list.count);
+}
+
+function writeExtras(w: ByteWriter, core: CoreContext): void {
+  const { table, deadlines } = core.queues;
+  w.varint(table.extras.size);
+  for (const [slot, extras] of table.extras) {
+    w.varint(slot);
+    w.u64(extras.expiresAt);
+    w.u64(extras.delayedTo);
+    w.varint(extras.maxReceiveCount);
+    w.text(extras.maxReceiveQueue);
+    w.text(extras.reRoutedFrom);
+    w.varint(extras.uncounted);
+  }
+  w.varint(deadlines.size);
+  deadlines.forEach((slot, deadline) => {
+    w.varint(slot);
+    w.u64(deadline);
+  });
+}
+
+function writeLogs(w: ByteWriter, logs: LogService): void {
+  w.varint(logs.byId.size);
+  for (const log of logs.byId.values()) {
+    w.u32(log.id);
+    w.text(log.name);
+    w.text(JSON.stringify(log.settings));
+    w.u64(log.lastStoredAt);
+    w.u64(log.index.first);
+    w.u64(log.index.end);
+    for (let s = log.index.first; s < log.index.end; s++) {
+      w.u64(log.index.position(s));
+      w.u32(log.index.length(s));
+      w.u64(log.index.storedAt(s));
+    }
+    w.varint(log.cursors.size);
+    for (const [name, sequence] of log.cursors) {
+      w.text(name);
+      w.u64(sequence);
+    }
+  }
+}
+
+function writeNames(w: ByteWriter, queues: QueueService, registry: RegistryStore): void {
+  const entries = [...registry.all()];
+  w.varint(entries.length);
+  for (const { kind, key, version, value } of entries) {
+    w.text(kind);
+    w.text(key);
+    w.varint(version);
+    w.text(JSON.stringify(value));
+  }
+  w.varint(queues.channels.aliases.size);
+  for (const [alias, channel] of queues.channels.aliases) {
+    w.text(alias);
+    w.text(channel);
+  }
+}
+
+/** Follows the required part of the description, so that older versions can ignore it. */
+function writeShared(w: ByteWriter, { queues }: CoreContext): void {
+  w.varint(queues.live.shared.size);
+  for (const extent of queues.live.shared) w.u64(extent);
+}
+
+function readShared(r: ByteReader, { queues: { live } }: CoreContext): void {
+  // An older version wrote this checkpoint without the list, so any extent may be shared.
+  if (r.done) live.shareAll();
+  else for (let left = r.varint(); left > 0; left--) live.shareExtent(r.u64());
+}
+
+function writeRetired(w: ByteWriter, { queues }: CoreContext): void {
+  const { retired } = queues.directory;
+  w.varint(retired.size);
+  for (const [name, nextSequence] of retired) {
+    w.text(name);
+    w.u64(nextSequence);
+  }
+}
+
+function readRetired(r: ByteReader, { queues }: CoreContext): void {
+  // An older version wrote this checkpoint without the sequences of deleted queues.
+  if (r.done) return;
+  for (let left = r.varint(); left > 0; left--) queues.directory.retired.set(r.text(), r.u64());
+}
+
+/** Loads a checkpoint into an empty state, or throws `internal`. If `owned`, may keep and modify `data`. */
+export function readCheckpoint(state: PartitionState, data: Uint8Array, owned = false): void {
+  const head = new ByteReader(data, 0, HEAD_BYTES);
+  if (head.u32() !== MAGIC)
+    throw new BrokerError('internal', 'Cannot read the checkpoint: its header is invalid');
+  const version = head.u32();
+  if (version !== VERSION && version !== 1) {
+    throw new BrokerError(
+      'internal',
+      `Cannot read checkpoint format ${String(version)}: this version of Polymq supports formats up to ${String(VERSION)}`,
+    );
+  }
+  const isFormat1 = version === 1;
+  const end = HEAD_BYTES + head.u64();
+  const r = new ByteReader(data, HEAD_BYTES, end);
+  const { core, queues, logs, registry } = state;
+  queues.channels.ids.next = r.u32();
+  for (let left = r.varint(); left > 0; left--) core.queues.directory.freeIds.push(r.u32());
+  for (let left = r.varint(); left > 0; left--) readFamily(r, core);
+  const arriving: number[] = [];
+  for (let left = r.varint(); left > 0; left--) arriving.push(r.varint());
+  const deadlines = readExtras(r, core);
+  for (let left = r.varint(); left > 0; left--) readLog(r, core, logs);
+  readNames(r, queues, registry);
+  // Using the table in place also keeps the description in memory, so that must be small.
+  const inPlace = owned && data.byteOffset % 8 === 0 && end < data.length * DESCRIPTION_SHARE_MAX;
+  restoreTable(core, { data, inPlace, at: Math.ceil(end / 8) * 8, isFormat1, slots: r.varint(), arriving });
+  for (const [slot, deadline] of deadlines) {
+    if (core.queues.table.state(slot) !== State.free) core.queues.deadlines.set(slot, deadline);
+  }
+  readShared(r, core);
+  readRetired(r, core);
+}
+
+function readFamily(r: ByteReader, core: CoreContext): void {
+  const id = r.u32();
+  const name = r.text() as ChannelName;
+  const base = core.queues.createQueue(id, name, JSON.parse(r.text()) as QueueSettings);
+  const { family } = base;
+  family.nextSequence = r.u64();
+  readList(r, family.delayed);
+  for (let left = r.varint(); left > 0; left--) {
+    const dedupId = r.text();
+    core.queues.dedupIds.restore(family, dedupId, JSON.parse(r.text()) as DedupEntry);
+  }
+  for (let left = r.varint(); left > 0; left--) {
+    const memberId = r.u32();
+    const member =
+      memberId === id
+        ? base
+        : core.queues.directory.createSubChannel(memberId, r.text() as ChannelName, family);
+    readMember(r, member);
+  }
+}
+
+function readMember(r: ByteReader, member: Queue): void {
+  member.delayedCount = r.varint();
+  member.held = r.varint();
+  // `readyBytes` is recomputed from the table, because format 1 counted it differently.
+  r.skip(8);
+  const levels = r.varint();
+  for (let i = 0; i < levels; i++) {
+    const list = member.list(i);
+    readList(r, list);
+    member.ready += list.count;
+  }
+  member.family.ready += member.ready;
+}
+
+function readList(r: ByteReader, list: SlotList): void {
+  list.head = r.u32() - 1;
+  list.tail = r.u32() - 1;
+  list.count = r.u32();
+}
+
+function readExtras(r: ByteReader, core: CoreContext): [number, number][] {
+  for (let left = r.varint(); left > 0; left--) {
+    const slot = r.varint();
+    const expiresAt = r.u64();
+    const delayedTo = r.u64();
+    const maxReceiveCount = r.varint();
+    const maxReceiveQueue = r.text();
+    const reRoutedFrom = r.text();
+    const uncounted = r.varint();
+    core.queues.table.extras.set(slot, {
+      expiresAt,
+      delayedTo,
+      maxReceiveCount,
+      maxReceiveQueue,
+      reRoutedFrom,
+      uncounted,
+    });
+  }
+  const deadlines: [number, number][] = [];
+  for (let left = r.varint(); left > 0; left--) deadlines.push([r.varint(), r.u64()]);
+  return deadlines;
+}
+
+function readLog(r: ByteReader, core: CoreContext, logs: LogService): void {
+  const id = r.u32();
+  const name = r.text() as ChannelName;
+  const log = logs.adopt(new EventLog(id, name, JSON.parse(r.text()) as LogSettings));
+  log.lastStoredAt = r.u64();
+  const first = r.u64();
+  const end = r.u64();
+  log.index.startAt(first);
+  for (let s = first; s < end; s++) {
+    const position = r.u64();
+    const length = r.u32();
+    log.index.push(position, length, r.u64());
+    log.bytes += length;
+    core.queues.live.add(position, length);
+  }
+  log.committed = end - 1;
+  for (let left = r.varint(); left > 0; left--) {
+    const cursor = r.text();
+    log.cursors.set(cursor, r.u64());
+  }
+}
+
+function readNames(r: ByteReader, queues: QueueService, registry: RegistryStore): void {
+  for (let left = r.varint(); left > 0; left--) {
+    const kind = r.text();
+    const key = r.text();
+    const version = r.varint();
+    const json = r.text();
+    registry.put({ kind, key, version, value: JSON.parse(json) }, json.length);
+  }
+  for (let left = r.varint(); left > 0; left--) {
+    const alias = r.text();
+    queues.channels.aliases.set(alias, r.text() as ChannelName);
+  }
+}

@@ -1,0 +1,211 @@
+import { BrokerError } from '../errors.js';
+import { setAsideEvent } from '../log/damaged-events.js';
+import { DamagedBytes } from '../ports/journal.js';
+import type { Journal, Position } from '../ports/journal.js';
+import { State } from '../queue/state/message-table.js';
+import { BodyWriter, Losses } from '../records/body-writer.js';
+import { readCheckpoint, writeCheckpoint, type PartitionState } from './checkpoint.js';
+import { readOrDamage, setAsidePicked } from '../queue/state/damaged-bodies.js';
+import { Recovery } from './recovery.js';
+import { emptyState, recoveredState, type StoppedParts } from './stopped-state.js';
+
+/**
+ * One item of an export: a part of the state, or a body that the state refers to. The state comes first, so
+ * that an import knows where each body belongs. Earlier versions wrote it last.
+ */
+export type PortableItem =
+  | { readonly kind: 'body'; readonly position: Position; readonly bytes: Uint8Array }
+  | { readonly kind: 'state'; readonly bytes: Uint8Array };
+
+/** Counts of what was exported or imported. */
+export interface PortableFigures {
+  messages: number;
+  events: number;
+  bodies: number;
+  bytes: number;
+}
+
+/** Exported bodies get positions from here on. No journal reaches it, so old and new ones never collide. */
+const CARRIED_FROM = 2 ** 50;
+
+/** Yields a store's recovered state, then its bodies one by one. Nothing else may use the store meanwhile. */
+export async function* exportState(parts: StoppedParts): AsyncGenerator<PortableItem, PortableFigures> {
+  const state = await recoveredState(parts);
+  if (parts.journal.detectsDamage === true) await leaveOutDamaged(state);
+  return yield* exportStates([state], () => state);
+}
+
+/** The state is exported before the bodies, so damage has to be found in a pass of its own. Each message that is left out is logged. */
+async function leaveOutDamaged(state: PartitionState): Promise<void> {
+  const { core, logs } = state;
+  const { table } = core.queues;
+  const { lengths } = bodiesOf(state, { messages: 0, events: 0, bodies: 0, bytes: 0 });
+  const damaged = new Map<Position, DamagedBytes>();
+  for (const [position, length] of [...lengths].sort(([a], [b]) => a - b)) {
+    const body = core.journal.peek(position, length) ?? (await readOrDamage(core, position, length));
+    if (body instanceof DamagedBytes) damaged.set(position, body);
+  }
+  if (damaged.size === 0) return;
+  // The removals apply to the exported state alone, not to the store.
+  core.pipeline.close();
+  for (let slot = 0; slot < table.end; slot++) {
+    const damage = table.state(slot) === State.free ? undefined : damaged.get(table.position(slot));
+    if (damage !== undefined) setAsidePicked(core, slot, damage);
+  }
+  for (const log of logs.byId.values()) {
+    for (let sequence = log.index.first; sequence < log.index.end; sequence++) {
+      const position = log.index.position(sequence);
+      const damage = damaged.get(position);
+      if (damage !== undefined) setAsideEvent(core, { log, sequence, position }, damage);
+    }
+  }
+}
+
+/**
+ * Exports several states as one. `join` merges them, after every body has been given a unique position. Each
+ * journal is closed after its last body, which frees its read-ahead memory.
+ */
+export async function* exportStates(
+  states: readonly PartitionState[],
+  join: () => PartitionState,
+): AsyncGenerator<PortableItem, PortableFigures> {
+  const figures = { messages: 0, events: 0, bodies: 0, bytes: 0 };
+  const sources = states.map((state) => {
+    const bodies = new Map([...bodiesOf(state, figures).lengths].sort(([a], [b]) => a - b));
+    const carried = new Recovery(state);
+    for (const [position, length] of bodies) {
+      carried.relocate(position, CARRIED_FROM + figures.bytes);
+      figures.bodies++;
+      figures.bytes += length;
+    }
+    carried.finish();
+    return { journal: state.core.journal, bodies };
+  });
+  for (const bytes of writeCheckpoint(join(), [])) yield { kind: 'state', bytes };
+  let next = CARRIED_FROM;
+  for (const { journal, bodies } of sources) {
+    journal.start(new Losses());
+    for (const [position, length] of bodies) {
+      const bytes = journal.peek(position, length) ?? (await journal.read(position, length));
+      yield { kind: 'body', position: next, bytes };
+      next += length;
+    }
+    await journal.close();
+  }
+  return figures;
+}
+
+/** Imports into an empty store, or rejects with `precondition`. The store is unusable until this resolves. */
+export function importState(
+  parts: StoppedParts,
+  items: AsyncIterable<PortableItem>,
+): Promise<PortableFigures> {
+  return importStates([parts], items, (whole) => [whole]);
+}
+
+/**
+ * Imports into several stores. `divide` returns one state per store, in order. `allInFirst` means that the
+ * bodies preceded the state and were all written to the first store. The first store is finished last.
+ */
+export async function importStates(
+  stores: readonly [StoppedParts, ...StoppedParts[]],
+  items: AsyncIterable<PortableItem>,
+  divide: (whole: PartitionState, allInFirst: boolean) => readonly PartitionState[],
+): Promise<PortableFigures> {
+  for (const { journal } of stores) await mustBeEmpty(journal);
+  const writers = stores.map(({ journal }) => new BodyWriter(journal, stores.length));
+  const figures = { messages: 0, events: 0, bodies: 0, bytes: 0 };
+  const described: Uint8Array[] = [];
+  const divided = (): readonly Share[] => {
+    const whole = emptyState(stores[0]);
+    readCheckpoint(whole, Buffer.concat(described.splice(0)));
+    return divide(whole, figures.bodies > 0).map((state, i) => ({
+      state,
+      bodies: bodiesOf(state, figures),
+      writer: writers[i] as BodyWriter,
+    }));
+  };
+  let shares: readonly Share[] | undefined;
+  for await (const item of items) {
+    if (item.kind === 'state') {
+      described.push(item.bytes);
+      continue;
+    }
+    if (described.length > 0) shares ??= divided();
+    if (shares === undefined) await writers[0]?.add(item.position, item.bytes);
+    for (const { bodies, writer } of shares ?? [])
+      if (bodies.lengths.has(item.position)) await writer.add(item.position, item.bytes);
+    figures.bodies++;
+    figures.bytes += item.bytes.byteLength;
+  }
+  shares ??= divided();
+  for (const share of shares) await place(share);
+  for (const { state } of shares.toReversed()) {
+    const { journal } = state.core;
+    await journal.writeCheckpoint(journal.position, writeCheckpoint(state, []));
+  }
+  return figures;
+}
+
+/** Rejects with `precondition` when the journal holds anything. */
+export async function mustBeEmpty(journal: Journal): Promise<void> {
+  let entries = (await journal.checkpoint()) === undefined ? 0 : 1;
+  if (entries === 0) await journal.replay(0, () => entries++);
+  if (entries > 0)
+    throw new BrokerError('precondition', 'The store is not empty. Import into a new, empty store');
+}
+
+/** The part of an import that goes to one store. */
+interface Share {
+  readonly state: PartitionState;
+  readonly bodies: Bodies;
+  readonly writer: BodyWriter;
+}
+
+/** Updates the state with the positions at which its bodies were written. */
+async function place({ state, bodies, writer }: Share): Promise<void> {
+  await writer.flush();
+  const carried = new Recovery(state);
+  for (const position of bodies.lengths.keys()) {
+    const written = writer.places.get(position);
+    if (written === undefined)
+      throw new BrokerError('invalid-argument', 'The export is incomplete: the body of a message is missing');
+    carried.relocate(position, written);
+  }
+  // Recompute the shared extents, because the export lists those of its source journal.
+  const { live } = state.core.queues;
+  for (const extent of [...live.shared]) live.unshare(extent);
+  for (const position of bodies.shared) live.share(position);
+  carried.finish();
+}
+
+interface Bodies {
+  readonly lengths: ReadonlyMap<Position, number>;
+  /** Bodies with more than one reference. */
+  readonly shared: ReadonlySet<Position>;
+}
+
+/** Every body that something refers to. */
+function bodiesOf(state: PartitionState, figures: PortableFigures): Bodies {
+  const { table } = state.core.queues;
+  const lengths = new Map<Position, number>();
+  const shared = new Set<Position>();
+  const found = (position: Position, length: number): void => {
+    if (lengths.has(position)) shared.add(position);
+    else lengths.set(position, length);
+  };
+  for (let slot = 0; slot < table.end; slot++) {
+    if (table.state(slot) === State.free || table.position(slot) < 0) continue;
+    figures.messages++;
+    found(table.position(slot), table.length(slot));
+  }
+  for (const { index } of state.logs.byId.values()) {
+    for (let s = index.first; s < index.end; s++) {
+      // Set aside as damaged.
+      if (index.length(s) === 0) continue;
+      figures.events++;
+      found(index.position(s), index.length(s));
+    }
+  }
+  return { lengths, shared };
+}

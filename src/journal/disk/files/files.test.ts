@@ -1,0 +1,14 @@
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, it, onTestFinished } from 'vitest';
+import { temporaryFolder } from '../../../../test/support/folder.js';
+import { STEP_BYTES, writeWhole } from './files.js';
+import { nodeFiles } from './node-files.js';
+
+it('a file that takes several writes holds all its parts in their order', async () => {
+  const folder = temporaryFolder();
+  onTestFinished(() => folder.remove());
+  const parts = [0.25, 9.5, 0, 7, 0.5].map((steps, i) => Buffer.alloc(steps * STEP_BYTES, `part ${i},`));
+  await writeWhole(nodeFiles, folder.path, 'whole', parts);
+  expect(readFileSync(join(folder.path, 'whole')).equals(Buffer.concat(parts))).toBe(true);
+});

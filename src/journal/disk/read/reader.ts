@@ -1,0 +1,133 @@
+import { BrokerError } from '../../../core/errors.js';
+import { DamagedBytes } from '../../../core/ports/journal.js';
+import type { Position } from '../../../core/ports/journal.js';
+import { BlockCache, view } from './block-cache.js';
+import type { Block } from './block-cache.js';
+import type { RecentBytes } from '../../recent/recent-bytes.js';
+import type { Segment } from '../segments.js';
+import type { VerifiedReads } from './verified-reads.js';
+
+/** Block size for sequential reads. An extent is a multiple of it, or smaller than one block. */
+export const STREAM_BYTES = 1 << 20;
+const STREAM_OVERLAP_BYTES = 64 << 10;
+const STREAM_BLOCKS_MAX = 32;
+/** Blocks prefetched for a sequential reader. */
+const AHEAD = 3;
+/** Block size for scattered reads, as when many queues were filled and are drained concurrently. */
+const CHUNK_BYTES = 64 << 10;
+const CHUNK_OVERLAP_BYTES = 4 << 10;
+const CHUNKS_MAX = 512;
+const CHUNKS_AHEAD = 2;
+/** This many consecutive small blocks indicate a sequential reader. Fewer may be concurrent readers. */
+const RUN_MIN = 12;
+
+/** Reads from memory if possible, else in large prefetched blocks (sequential) or small ones (scattered). */
+export class Reader {
+  readonly #source: VerifiedReads;
+  readonly #recent: RecentBytes;
+  readonly #extentBytes: number;
+  readonly #streams: BlockCache;
+  readonly #chunks: BlockCache;
+  /** The last large block used, which a sequential reader probably needs again. */
+  #last: Block | undefined;
+  /** The last small block that was read, and the length of the run of consecutive blocks up to it. */
+  #lastChunk = -1;
+  #run = 0;
+  /** Positions below this were written by earlier runs. Above it, a missing range may be a failed write that is retried. */
+  writtenBefore: Position = 0;
+
+  constructor(source: VerifiedReads, recent: RecentBytes, extentBytes: number) {
+    this.#source = source;
+    this.#recent = recent;
+    this.#extentBytes = extentBytes;
+    this.#streams = new BlockCache(source, {
+      blockBytes: Math.min(STREAM_BYTES, extentBytes),
+      overlapBytes: STREAM_OVERLAP_BYTES,
+      blocksMax: STREAM_BLOCKS_MAX,
+    });
+    this.#chunks = new BlockCache(source, {
+      blockBytes: Math.min(CHUNK_BYTES, extentBytes),
+      overlapBytes: CHUNK_OVERLAP_BYTES,
+      blocksMax: CHUNKS_MAX,
+    });
+  }
+
+  peek(position: Position, length: number): Uint8Array | undefined {
+    const last = this.#last === undefined ? undefined : view(this.#last, position, length);
+    if (last !== undefined) return last;
+    const recent = this.#recent.view(position, length);
+    if (recent !== undefined) return recent;
+    return this.#cached(position, length);
+  }
+
+  async read(position: Position, length: number): Promise<Uint8Array> {
+    const found = this.peek(position, length);
+    if (found !== undefined) return found;
+    const segment = this.#source.at(position);
+    if (segment === undefined || position + length > segment.end) {
+      if (position < this.writtenBefore) throw new DamagedBytes('its segment file is missing or too short');
+      throw new BrokerError(
+        'internal',
+        `Cannot read ${length} bytes at position ${position}: the store does not contain that range`,
+      );
+    }
+    const chunk = this.#chunks.numberOf(position);
+    const stream = this.#streams.numberOf(position);
+    this.#stepTo(chunk);
+    const walks =
+      this.#run >= RUN_MIN || this.#streams.has(stream) || (this.#last?.number ?? -2) + 1 === stream;
+    const cache = walks ? this.#streams : this.#chunks;
+    if (!cache.canProvide(position, length)) return this.#source.read(segment, position, length);
+    const block = await cache.load(walks ? stream : chunk, segment);
+    const bytes = view(block, position, length);
+    // The range is in or after a damaged entry, or the block was read while its segment was shorter.
+    if (bytes === undefined) return this.#source.read(segment, position, length);
+    if (walks) this.#use(block);
+    return bytes;
+  }
+
+  /** Drops the cached data of a freed segment. */
+  forget(segment: Segment): void {
+    const end = segment.start + segment.extents * this.#extentBytes;
+    this.#source.forget(segment);
+    this.#streams.forget(segment, end);
+    this.#chunks.forget(segment, end);
+    if (this.#last !== undefined && this.#last.start >= segment.start && this.#last.start < end)
+      this.#last = undefined;
+  }
+
+  #cached(position: Position, length: number): Uint8Array | undefined {
+    const block = this.#streams.find(position, length);
+    if (block !== undefined) {
+      this.#use(block);
+      return view(block, position, length);
+    }
+    const chunk = this.#chunks.find(position, length);
+    if (chunk === undefined) return undefined;
+    if (!chunk.entered) this.#enter(chunk);
+    return view(chunk, position, length);
+  }
+
+  /** Prefetches for one of several interleaved readers, recognized by the cached blocks just before it. */
+  #enter(chunk: Block): void {
+    const chunks = this.#chunks;
+    chunk.entered = true;
+    this.#stepTo(chunk.number);
+    // A single sequential reader gets a large block on its next miss instead.
+    if (this.#run >= RUN_MIN) return;
+    if (!chunks.has(chunk.number - 1) || !chunks.has(chunk.number - 2)) return;
+    for (let next = 1; next <= CHUNKS_AHEAD; next++) chunks.prefetch(chunk.number + next);
+  }
+
+  #stepTo(chunk: number): void {
+    if (chunk === this.#lastChunk) return;
+    this.#run = chunk === this.#lastChunk + 1 ? this.#run + 1 : 0;
+    this.#lastChunk = chunk;
+  }
+
+  #use(block: Block): void {
+    if (block === this.#last) return;
+    this.#last = block;
+    for (let next = block.number + 1; next <= block.number + AHEAD; next++) this.#streams.prefetch(next);
+  }
+}

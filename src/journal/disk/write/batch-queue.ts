@@ -1,0 +1,165 @@
+import { performance } from 'node:perf_hooks';
+import type { Clock, Timer } from '../../../base/clock.js';
+import type { Batch } from './batch.js';
+import type { Committer } from './committer.js';
+
+/** A batch of this size is written before the tick ends, in parallel with the write in progress. */
+const BATCH_BYTES_MAX = 512 * 1024;
+/** Buffers per batch, kept below the system's limit for one vectored write. */
+const BATCH_RUNS_MAX = 1000;
+/** How long an unsynced entry waits to share the commit of a synced one. */
+const UNFORCED_DELAY_MS = 2;
+/**
+ * How long a commit waits for the callers that the previous commit just answered to send again. A commit
+ * costs more CPU than a dozen entries, so one large commit is cheaper than two small ones.
+ */
+const GATHER_MS = 0.5;
+/** A batch with this many entries is committed while the previous commit's callers are being answered. */
+const WORTH_ENTRIES = 64;
+/** A batch of this size is written at the end of the tick without waiting, even if it has few entries. */
+const WORTH_BYTES = 32 * 1024;
+/**
+ * The fewest entries that are committed early while as many more are encoded. For fewer, the CPU cost of the
+ * extra commit exceeds the disk wait that it saves, when one core both serves and writes.
+ */
+const HALF_ENTRIES = 128;
+
+export interface BatchQueueOptions {
+  readonly committer: Committer;
+  readonly clock: Clock;
+  /** Called at the end of a tick in which `endTurn` was called. */
+  readonly onTurnEnded: () => void;
+}
+
+/** Holds the open batch and the full batches that wait for the disk, and decides when each is written. */
+export class BatchQueue {
+  /** The batch that new entries are added to. */
+  open: Batch | undefined;
+  /** Bytes appended but not yet committed. */
+  pendingBytes = 0;
+  readonly #o: BatchQueueOptions;
+  readonly #committer: Committer;
+  #full: Batch[] = [];
+  #turnEnds = false;
+  /** The number of entries in the last batch whose write began. */
+  #takenEntries = 0;
+  /** Entries expected soon: as many as the last commit had, plus those that waited for it. */
+  #expected = 0;
+  #committedAt = -Infinity;
+  #due = false;
+  #unforcedDue = false;
+  #timer: Timer | undefined;
+
+  constructor(options: BatchQueueOptions) {
+    this.#o = options;
+    this.#committer = options.committer;
+  }
+
+  /** An entry was added to the open batch. */
+  added(batch: Batch, bytes: number, forced: boolean): void {
+    this.pendingBytes += bytes;
+    if (forced) batch.forced = true;
+    if (batch.bytes >= BATCH_BYTES_MAX || batch.runs >= BATCH_RUNS_MAX) {
+      this.#sendOpen();
+    } else if (forced) {
+      // Write half of the expected entries now, so that the disk works while the other half is encoded.
+      if (batch.entries >= Math.max(HALF_ENTRIES, this.#expected / 2) && this.#committer.hasRoom)
+        this.#sendOpen();
+      else if (!this.#due && !this.#turnEnds) this.endTurn();
+    } else if (this.#timer === undefined && !this.#unforcedDue) {
+      this.#armUnforced();
+    }
+  }
+
+  /** Closes the open batch to further entries. */
+  closeOpen(): void {
+    if (this.open === undefined) return;
+    this.#full.push(this.open);
+    this.open = undefined;
+  }
+
+  /** Makes the open batch due, so that it is written as soon as the disk is free. */
+  hurry(): void {
+    this.#due = this.open !== undefined;
+  }
+
+  /** See `BatchSource`. */
+  peek(busy: boolean): Batch | undefined {
+    const full = this.#full[0];
+    if (full !== undefined) return full;
+    const { open } = this;
+    if (open === undefined || busy) return undefined;
+    const urgent = open.forced || this.#committer.hurried;
+    const many = open.entries >= Math.max(WORTH_ENTRIES, this.#takenEntries);
+    return this.#unforcedDue || (urgent && (this.#due || many)) ? open : undefined;
+  }
+
+  take(batch: Batch): void {
+    this.#takenEntries = batch.entries;
+    if (batch === this.open) this.open = undefined;
+    else this.#full.shift();
+    if (this.open === undefined) {
+      this.#due = false;
+      this.#unforcedDue = false;
+    }
+  }
+
+  /** Called after a commit. `answer` notifies its callers, which are expected to send again. */
+  committed(answer: () => void): void {
+    this.pendingBytes = this.#full.reduce((sum, batch) => sum + batch.bytes, this.open?.bytes ?? 0);
+    this.#expected = this.#takenEntries + (this.open?.entries ?? 0);
+    this.#committedAt = performance.now();
+    answer();
+    if (this.open?.forced === true && !this.#due && !this.#turnEnds) this.endTurn();
+  }
+
+  /** Removes and returns the waiting batches, oldest first. */
+  clear(): Batch[] {
+    this.closeOpen();
+    const given = this.#full;
+    this.#full = [];
+    this.pendingBytes = 0;
+    return given;
+  }
+
+  close(): void {
+    this.#timer?.cancel();
+  }
+
+  /** Schedules a commit for the end of this tick, or a later tick while more entries are expected. */
+  endTurn(): void {
+    if (this.#turnEnds) return;
+    this.#turnEnds = true;
+    setImmediate(this.#turnEnded);
+  }
+
+  readonly #turnEnded = (): void => {
+    this.#o.onTurnEnded();
+    if (this.open?.forced === true && this.open.bytes >= WORTH_BYTES && this.#committer.hasRoom)
+      this.#sendOpen();
+    const pending = this.open?.entries ?? 0;
+    if (pending > 0 && pending < this.#expected && performance.now() - this.#committedAt < GATHER_MS) {
+      setImmediate(this.#turnEnded);
+      return;
+    }
+    this.#turnEnds = false;
+    // The batch being written checks again when it finishes, and more entries may arrive until then.
+    if (this.#committer.busy && !this.#committer.hurried) return;
+    // The open batch may already have been written, right after the previous one.
+    this.hurry();
+    this.#committer.pump();
+  };
+
+  #sendOpen(): void {
+    this.closeOpen();
+    this.#committer.pump();
+  }
+
+  #armUnforced(): void {
+    this.#timer = this.#o.clock.after(UNFORCED_DELAY_MS, () => {
+      this.#timer = undefined;
+      this.#unforcedDue = this.open !== undefined;
+      this.#committer.pump();
+    });
+  }
+}

@@ -1,0 +1,91 @@
+import type { Clock, Timer } from '../../../base/clock.js';
+import type { Log } from '../../../base/log.js';
+import type { FileLayer } from '../files/file-layer.js';
+
+/** How often the free space is checked. */
+const POLL_MS = 1000;
+
+export interface SpaceWatchOptions {
+  readonly files: FileLayer;
+  readonly directory: string;
+  /** Space is low below this many free bytes. */
+  readonly minFreeBytes: number;
+  readonly clock: Clock;
+  readonly log: Log;
+  /** Called when space becomes low or recovers. */
+  readonly onChange: (low: boolean) => void;
+  /** Called after each check that finds space low. */
+  readonly onLow: () => void;
+  /** Called after each periodic check. */
+  readonly onPolled: () => void;
+}
+
+/** Watches the free space of the store's file system. */
+export class SpaceWatch {
+  readonly #o: SpaceWatchOptions;
+  #timer: Timer | undefined;
+  #running: Promise<void> | undefined;
+  #stopped = false;
+  freeBytes = 0;
+  low = false;
+
+  constructor(options: SpaceWatchOptions) {
+    this.#o = options;
+  }
+
+  async start(): Promise<void> {
+    await this.check();
+    this.#arm();
+  }
+
+  /** Called when a write found the disk full. Space counts as low until a check finds enough. */
+  full(): void {
+    this.#set(true);
+  }
+
+  /** Checks the free space now. */
+  check(): Promise<void> {
+    this.#running ??= this.#ask().finally(() => (this.#running = undefined));
+    return this.#running;
+  }
+
+  async stop(): Promise<void> {
+    this.#stopped = true;
+    this.#timer?.cancel();
+    await this.#running;
+  }
+
+  async #ask(): Promise<void> {
+    try {
+      const { freeBytes } = await this.#o.files.space(this.#o.directory);
+      this.freeBytes = freeBytes;
+      this.#set(freeBytes < this.#o.minFreeBytes);
+      if (this.low && !this.#stopped) this.#o.onLow();
+    } catch (error) {
+      this.#o.log.warn("Failed to check the store's free disk space", { error: String(error) });
+    }
+  }
+
+  #set(low: boolean): void {
+    if (this.low === low || this.#stopped) return;
+    this.low = low;
+    const fields = { freeBytes: this.freeBytes, minFreeBytes: this.#o.minFreeBytes };
+    if (low)
+      this.#o.log.warn(
+        'The store is low on disk space; sends are refused until free space reaches STORE_MIN_FREE_BYTES',
+        fields,
+      );
+    else this.#o.log.info('The store has enough disk space again', fields);
+    this.#o.onChange(low);
+  }
+
+  #arm(): void {
+    if (this.#stopped) return;
+    this.#timer = this.#o.clock.after(POLL_MS, () => {
+      void this.check().then(() => {
+        this.#arm();
+        if (!this.#stopped) this.#o.onPolled();
+      });
+    });
+  }
+}

@@ -1,0 +1,69 @@
+import { afterEach, beforeEach, expect, it } from 'vitest';
+import { entryOf, TestStore, type OpenStore } from '../../../../test/support/disk-store.js';
+import { nextTurn } from '../../../base/turn.js';
+import type { FileLayer } from '../files/file-layer.js';
+import { nodeFiles } from '../files/node-files.js';
+
+const EXTENT_BYTES = 256 << 10;
+const LARGE = 'x'.repeat(100_000);
+
+/** Writes of large entries that the system has not begun: each call lets one go, and resolves when it has ended. */
+const held: (() => Promise<void>)[] = [];
+
+const files: FileLayer = {
+  ...nodeFiles,
+  open: async (path, mode) => {
+    const file = await nodeFiles.open(path, mode);
+    const write = file.write.bind(file);
+    file.write = (buffers, offset, durable, done) => {
+      const go = (): Promise<void> =>
+        new Promise((resolve) =>
+          write(buffers, offset, durable, (error) => {
+            done(error);
+            resolve();
+          }),
+        );
+      if (buffers.some(({ length }) => length === entryOf(LARGE).length)) held.push(go);
+      else void go();
+    };
+    return file;
+  },
+};
+
+let store: TestStore;
+let open: OpenStore;
+
+/** Two large entries of two turns, both with the system. */
+beforeEach(async () => {
+  store = new TestStore({ files, extentBytes: EXTENT_BYTES });
+  open = await store.open();
+  await open.put('first');
+  for (const count of [1, 2]) {
+    open.journal.append(entryOf(LARGE), true);
+    await expect.poll(() => held.length, { timeout: 10_000 }).toBe(count);
+  }
+});
+
+afterEach(async () => {
+  for (const go of held.splice(0)) await go();
+  await store.dispose();
+});
+
+it('writes a large batch beside the one before it, and reports it behind that', async () => {
+  const before = open.committedBelow;
+  await held.pop()?.();
+  expect(open.committedBelow).toBe(before);
+  await held.pop()?.();
+  expect(open.committedBelow).toBe(open.journal.position);
+});
+
+it('keeps the file of a full segment open for a batch that was overtaken', async () => {
+  await held.pop()?.();
+  const rolled = open.put('y'.repeat(90_000));
+  // Long enough for the thread pool to have closed what it was asked to.
+  for (let trip = 0; trip < 20; trip++) await Promise.all([nextTurn(), nodeFiles.list(store.directory)]);
+  await held.pop()?.();
+  expect(await rolled).toBeDefined();
+  await open.journal.close();
+  expect((await store.open()).replayed.map(({ text }) => text[0])).toEqual(['f', 'x', 'x', 'y']);
+});
