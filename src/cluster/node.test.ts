@@ -8,7 +8,7 @@ import { deferred } from '../base/deferred.js';
 import type { Broker } from '../core/broker-api.js';
 import { channelName, type ChannelName } from '../core/channel-name.js';
 import type { OutgoingMessage } from '../core/message.js';
-import { HOME } from '../core/ports/peer-partitions.js';
+import { CONTROLLER } from '../core/ports/peer-partitions.js';
 import type { Delivery } from '../core/queue-types.js';
 import type { Change } from '../core/registry/types.js';
 import { reportOf } from './partitions/reports.js';
@@ -75,7 +75,7 @@ describe('the catalog', () => {
   });
 
   it('spreads channels evenly, but for those that say where they belong', async () => {
-    const [, , gateway] = await threeNodes({ keptAtHome: ['kept.'] });
+    const [, , gateway] = await threeNodes({ controllerPrefixes: ['kept.'] });
     await Promise.all(ALL.map((channel) => gateway.broker.change(make(channel))));
     expect(ALL.map((queue) => partitionOf(gateway, queue)).sort()).toEqual([1, 2, 3, 4]);
     const [log, beside, kept, asked, fleeting] = ['log', 'beside', 'kept.x', 'asked', 'fleeting'].map(
@@ -89,8 +89,8 @@ describe('the catalog', () => {
       ...make(kept!),
     ]);
     expect(partitionOf(gateway, beside!)).toBe(gateway.node.access.catalog.partitionOf({ log: log! }));
-    expect(partitionOf(gateway, beside!)).not.toBe(HOME);
-    for (const queue of [kept, asked, fleeting]) expect(partitionOf(gateway, queue!)).toBe(HOME);
+    expect(partitionOf(gateway, beside!)).not.toBe(CONTROLLER);
+    for (const queue of [kept, asked, fleeting]) expect(partitionOf(gateway, queue!)).toBe(CONTROLLER);
   });
 
   it('takes a setting away that a change from another node leaves undefined', async () => {
@@ -113,20 +113,20 @@ describe('the catalog', () => {
   });
 
   it('refuses an alias that is the name of a channel in another partition', async () => {
-    const [home] = await threeNodes();
-    await home.broker.change(make(a, b));
-    const aliased = home.broker.change([{ do: 'set-alias', alias: a, channel: b }]);
+    const [controller] = await threeNodes();
+    await controller.broker.change(make(a, b));
+    const aliased = controller.broker.change([{ do: 'set-alias', alias: a, channel: b }]);
     await expect(aliased).rejects.toMatchObject({ kind: 'precondition' });
   });
 
   it('brings a mirror whose stream broke up to date, and tells its watchers the difference only', async () => {
-    const [home, , gateway] = await threeNodes({ grantMs: 50 });
+    const [controller, , gateway] = await threeNodes({ grantMs: 50 });
     const put = (key: string): Change => ({ do: 'put', kind: 'k', key, value: key });
-    await home.broker.change([put('stays'), put('goes')]);
+    await controller.broker.change([put('stays'), put('goes')]);
     const heard: string[] = [];
     gateway.broker.registry.watch('k', (key, entry) => heard.push(`${key} ${String(entry?.version)}`));
     gateway.bus.cut();
-    await home.broker.change([put('comes'), { do: 'remove', kind: 'k', key: 'goes' }]);
+    await controller.broker.change([put('comes'), { do: 'remove', kind: 'k', key: 'goes' }]);
     await gateway.node.placement.current();
     expect(heard.sort()).toEqual(['comes 1', 'goes undefined']);
   });
@@ -135,22 +135,22 @@ describe('the catalog', () => {
 describe('calls', () => {
   it('of other nodes wait until home has its fan-outs', async () => {
     cluster = new MemoryCluster({ partitions: 2 });
-    const [home, { broker }] = [await cluster.join('starting'), await cluster.join('gateway')];
+    const [controller, { broker }] = [await cluster.join('starting'), await cluster.join('gateway')];
     await broker.change([
       { do: 'create-log', channel: a, at: 'home' },
       { do: 'create-queue', channel: b, at: 'home' },
     ]);
     const appended = broker.append([to(a, 'event')]);
     await cluster.arrived();
-    home.broker.setFanOut(a, [{ queue: b }]);
-    home.node.takePartitions();
+    controller.broker.setFanOut(a, [{ queue: b }]);
+    controller.node.takePartitions();
     await appended;
     expect(await texts(broker, b)).toEqual(['event']);
   });
 
   it('for counts are refused by an owner whose lease has ended, before it hears of the loss', async () => {
-    const [home, other] = await threeNodes();
-    await home.broker.change(make(...ALL));
+    const [controller, other] = await threeNodes();
+    await controller.broker.change(make(...ALL));
     const [partition] = other.node.own.all();
     if (partition === undefined) throw new Error('the second node owns nothing');
     expect((await partition.stats(ALL)).queues).toHaveLength(1);
@@ -223,22 +223,22 @@ describe('calls', () => {
   });
 
   it('do not delete a queue of another partition that must be empty and is not', async () => {
-    const [home] = await threeNodes();
-    await home.broker.send([to(a, '1')], { createMissing: true });
-    const deleted = home.broker.change([{ do: 'delete-queue', channel: a, ifEmpty: true }]);
+    const [controller] = await threeNodes();
+    await controller.broker.send([to(a, '1')], { createMissing: true });
+    const deleted = controller.broker.change([{ do: 'delete-queue', channel: a, ifEmpty: true }]);
     await expect(deleted).rejects.toMatchObject({ kind: 'precondition' });
   });
 
   it('nor one that gets a message while it is being deleted', async () => {
-    const [home] = await threeNodes();
-    await home.broker.change(make(...ALL));
-    const channel = ALL.find((queue) => home.node.placement.owns({ queue })) as ChannelName;
-    const deleted = home.broker
+    const [controller] = await threeNodes();
+    await controller.broker.change(make(...ALL));
+    const channel = ALL.find((queue) => controller.node.placement.owns({ queue })) as ChannelName;
+    const deleted = controller.broker
       .change([{ do: 'delete-queue', channel, ifEmpty: true }])
       .catch(() => undefined);
-    const [sent] = await home.broker.send([to(channel, '1')]);
+    const [sent] = await controller.broker.send([to(channel, '1')]);
     await deleted;
-    expect([sent?.ok, home.broker.queueStats(channel)?.ready]).toEqual([true, 1]);
+    expect([sent?.ok, controller.broker.queueStats(channel)?.ready]).toEqual([true, 1]);
   });
 });
 
@@ -290,7 +290,7 @@ describe('when partitions move', () => {
 
   it('a log has its targets at its next owner', async () => {
     const nodes = await threeNodes();
-    const [home, other, { broker }] = nodes;
+    const [controller, other, { broker }] = nodes;
     await broker.change(
       ALL.flatMap((channel): Change[] => [
         { do: 'create-log', channel },
@@ -300,15 +300,15 @@ describe('when partitions move', () => {
     for (const node of nodes) for (const queue of ALL) node.broker.setFanOut(queue, [{ queue }]);
     await other.stop();
     await broker.append(ALL.map((log) => to(log, 'event')));
-    for (const queue of ALL) expect(await texts(home.broker, queue)).toEqual(['event']);
+    for (const queue of ALL) expect(await texts(controller.broker, queue)).toEqual(['event']);
   });
 
   it('a node counts one that it hands over while it waits for the counts of others', async () => {
-    const [home, other] = await threeNodes();
-    await home.broker.change(make(...ALL));
-    await home.broker.send(ALL.map((channel) => to(channel, 'x')));
+    const [controller, other] = await threeNodes();
+    await controller.broker.change(make(...ALL));
+    await controller.broker.send(ALL.map((channel) => to(channel, 'x')));
     const answer = deferred<undefined>();
-    for (const partition of home.node.own.all()) {
+    for (const partition of controller.node.own.all()) {
       const stats = partition.stats.bind(partition);
       vi.spyOn(partition, 'stats').mockImplementation((names) => answer.promise.then(() => stats(names)));
     }
@@ -321,8 +321,8 @@ describe('when partitions move', () => {
   });
 
   it('a node that leaves has written checkpoints before it lets go', async () => {
-    const [home, other] = await threeNodes();
-    await home.broker.change(make(...ALL));
+    const [controller, other] = await threeNodes();
+    await controller.broker.change(make(...ALL));
     const brokers = other.node.own.all().map(({ broker }) => broker);
     await other.node.leave(60_000);
     expect(brokers.map((broker) => broker.figures().checkpoints)).toEqual([1, 1]);
@@ -330,22 +330,22 @@ describe('when partitions move', () => {
 
   it('one that writes a checkpoint is served until that is written', async () => {
     cluster = new MemoryCluster({ partitions: 2 });
-    const [home, other] = [await cluster.join('starting'), await cluster.join()];
-    await home.broker.change(make(a));
+    const [controller, other] = [await cluster.join('starting'), await cluster.join()];
+    await controller.broker.change(make(a));
     const written = deferred<undefined>();
     const [own] = other.node.own.all();
     vi.spyOn(own!.journal, 'writeCheckpoint').mockReturnValue(written.promise);
     const rest = vi.spyOn(own!.broker, 'rest');
     void own!.broker.checkpoint();
-    home.node.takePartitions();
+    controller.node.takePartitions();
     const left = other.node.leave(400);
     await expect.poll(() => rest).toHaveBeenCalled();
-    await home.broker.send([to(a, 'meanwhile')]);
+    await controller.broker.send([to(a, 'meanwhile')]);
     expect(cluster.ownerOf({ queue: a })).toBe(other);
     written.resolve(undefined);
     await left;
-    await expect.poll(() => home.node.placement.owns({ queue: a })).toBe(true);
-    expect(await texts(home.broker, a)).toEqual(['meanwhile']);
+    await expect.poll(() => controller.node.placement.owns({ queue: a })).toBe(true);
+    expect(await texts(controller.broker, a)).toEqual(['meanwhile']);
   });
 
   it('reaches all partitions only when each has a leader', async () => {
@@ -360,13 +360,13 @@ describe('when partitions move', () => {
   });
 
   it('the next home knows where everything is', async () => {
-    const [home, other, { broker }] = await threeNodes();
+    const [controller, other, { broker }] = await threeNodes();
     await broker.send(
       ALL.map((channel) => to(channel, channel)),
       { createMissing: true },
     );
     await broker.change([{ do: 'set-alias', alias: channelName('also'), channel: a }]);
-    await home.stop();
+    await controller.stop();
     const held = texts(broker, channelName('also'));
     await other.beHome();
     expect(await held).toEqual(['a']);
@@ -374,14 +374,14 @@ describe('when partitions move', () => {
   });
 
   it('a node that has its claims and does not reach home gives its partitions up, and gets them back', async () => {
-    const [home, other, { broker }] = await threeNodes({ grantMs: 50 });
+    const [controller, other, { broker }] = await threeNodes({ grantMs: 50 });
     await broker.send(
       ALL.map((channel) => to(channel, channel)),
       { createMissing: true },
     );
     other.bus.isApart = true;
     other.bus.cut();
-    await expect.poll(() => home.node.own.all().length, { timeout: 10_000 }).toBe(5);
+    await expect.poll(() => controller.node.own.all().length, { timeout: 10_000 }).toBe(5);
     for (const channel of ALL) expect(await texts(broker, channel)).toEqual([channel]);
     other.bus.isApart = false;
     await expect.poll(() => other.node.own.all().length, { timeout: 10_000 }).toBe(2);
@@ -400,13 +400,13 @@ describe('when partitions move', () => {
   });
 
   it('a large one is followed beforehand by the node that would get it, and no other is', async () => {
-    const [home, other, gateway] = await threeNodes({ largeBytes: 200_000 });
+    const [controller, other, gateway] = await threeNodes({ largeBytes: 200_000 });
     await gateway.broker.change(make(...ALL));
     const large = ALL.find((queue) => cluster.ownerOf({ queue }) === other) as ChannelName;
     await gateway.broker.send(Array.from({ length: 10_000 }, () => to(large, 'x')));
     const followed = ({ id, node }: MemoryNode) =>
       reportOf({ id, about: node.about() }).follows.map((one) => one.partition);
-    await expect.poll(() => followed(home)).toEqual([partitionOf(home, large)]);
+    await expect.poll(() => followed(controller)).toEqual([partitionOf(controller, large)]);
     expect([followed(other), followed(gateway)]).toEqual([[], []]);
   });
 });

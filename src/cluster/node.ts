@@ -7,7 +7,7 @@ import { openBroker, type OpenBroker } from '../core/broker.js';
 import type { CoreLimits } from '../core/core-context.js';
 import { LiveService } from '../core/live/live-service.js';
 import type { Journal } from '../core/ports/journal.js';
-import { HOME, type Neighbours } from '../core/ports/peer-partitions.js';
+import { CONTROLLER, type PeerPartitions } from '../core/ports/peer-partitions.js';
 import { Catalog, knownBy } from './catalog/catalog.js';
 import { CatalogAccess } from './catalog/catalog-access.js';
 import type { Bus, Coordinator, MemberAbout } from './contract.js';
@@ -36,7 +36,7 @@ export interface NodeParts {
   readonly bus: Bus;
   readonly partitions: number;
   /** New channels with these prefixes go to the controller partition. */
-  readonly keptAtHome: readonly string[];
+  readonly controllerPrefixes: readonly string[];
   readonly leaseMs: number;
   /** For every partition except the controller. */
   readonly openJournal: (request: JournalRequest) => Promise<Journal>;
@@ -84,7 +84,7 @@ export class ClusterNode {
     const links = new Links(shared);
     this.#links = links;
     const own: OwnPartitions = {
-      get: (partition) => (partition === HOME ? this.#controller : this.#balancer.serving(partition)),
+      get: (partition) => (partition === CONTROLLER ? this.#controller : this.#balancer.serving(partition)),
       all: () =>
         [this.#controller, ...this.#balancer.replicas.map(({ service }) => service)].filter(
           (one) => one !== undefined,
@@ -152,9 +152,16 @@ export class ClusterNode {
   async open(request: BrokerRequest): Promise<OpenBroker> {
     const { clock, ids, log, limitsOf, openBroker: open = openBroker } = this.#p;
     const { partition, ...options } = request;
-    const neighbours = this.#neighboursOf(partition);
+    const peerPartitions = this.#peerPartitionsOf(partition);
     const own = log.child({ partition });
-    const broker = await open({ ...options, clock, ids, log: own, limits: limitsOf(partition), neighbours });
+    const broker = await open({
+      ...options,
+      clock,
+      ids,
+      log: own,
+      limits: limitsOf(partition),
+      peerPartitions,
+    });
     for (const [protocol, translator] of this.#extensions.translators)
       broker.registerTranslator(protocol, translator);
     for (const [scheme, router] of this.#extensions.routers) broker.registerRouter(scheme, router);
@@ -204,7 +211,7 @@ export class ClusterNode {
     if (graceMs > 0 && coordinator.members().length > 1) {
       const small = this.own
         .all()
-        .filter(({ number, broker }) => number !== HOME && !this.#large.has(broker));
+        .filter(({ number, broker }) => number !== CONTROLLER && !this.#large.has(broker));
       const written = Promise.allSettled(small.map(({ broker }) => broker.checkpoint()));
       await within(clock, Math.min(graceMs / 4, CHECKPOINTS_MS_MAX), written);
     }
@@ -268,14 +275,14 @@ export class ClusterNode {
     };
   }
 
-  #neighboursOf(partition: number): Neighbours {
+  #peerPartitionsOf(partition: number): PeerPartitions {
     const { access } = this;
     let othersBytes: number | undefined;
     return {
       partition,
       ...knownBy(access.catalog),
-      deliver: (target, letters) => this.#routes.run(target, (one) => one.acceptLetters(letters)),
-      createAtHome: async (queues) => {
+      deliver: (target, letters) => this.#routes.run(target, (one) => one.acceptOutboxMessages(letters)),
+      createOnController: async (queues) => {
         await access.change(
           queues.map((channel) => ({ do: 'create-queue', channel, ifMissing: true, at: 'home' })),
         );
@@ -290,7 +297,7 @@ export class ClusterNode {
 
   #memoryBytesBut(partition: number): number {
     let bytes = 0;
-    for (let other = HOME; other < this.#p.partitions; other++)
+    for (let other = CONTROLLER; other < this.#p.partitions; other++)
       if (other !== partition) bytes += this.own.get(other)?.broker.memoryBytes ?? 0;
     return bytes;
   }

@@ -16,7 +16,7 @@ import type {
   SendOutcome,
   SettleRequest,
   SettleResult,
-  Shortage,
+  ResourceAlarm,
 } from './queue-types.js';
 import type {
   AppendResult,
@@ -52,7 +52,7 @@ export interface Broker {
   /** Stores a batch as one atomic entry, and resolves when it is durable. Outcomes are in batch order. */
   send(messages: readonly OutgoingMessage[], options?: SendOptions): Promise<readonly SendOutcome[]>;
   /** The current resource alarms. Empty while sends are accepted. */
-  shortages(): readonly Shortage[];
+  shortages(): readonly ResourceAlarm[];
   receive(request: ReceiveRequest): Promise<readonly Delivery[]>;
   /** Throws `not-found`, `forbidden` (exclusive). */
   consume(request: ConsumeRequest): Consumer;

@@ -1,11 +1,11 @@
 import { SystemIds } from '../base/ids.js';
 import { Scheduler, Timeouts } from '../base/scheduler.js';
-import type { BrokerFigures, BrokerOptions } from './broker-types.js';
+import type { BrokerStats, BrokerOptions } from './broker-types.js';
 import { DEFAULT_CORE_LIMITS, type CoreContext } from './core-context.js';
 import { BrokerError } from './errors.js';
 import { LiveService } from './live/live-service.js';
 import { LogService } from './log/log-service.js';
-import type { PostOffice } from './outbox/outbox-router.js';
+import type { OutboxRouter } from './outbox/outbox-router.js';
 import { isFarBehind } from './queue/state/backlog.js';
 import { readCheckpoint } from './recovery/checkpoint.js';
 import { Housekeeping } from './recovery/housekeeping.js';
@@ -16,7 +16,7 @@ import { RecordType, visitRecords } from './records/records.js';
 import { NO_PEERS } from './ports/live-peers.js';
 import { notOwner, UNCONTESTED } from './ports/leadership.js';
 import { ChannelIds } from './queue/state/channels.js';
-import type { Family } from './queue/state/grouped-queue.js';
+import type { GroupedQueue } from './queue/state/grouped-queue.js';
 import { QueueService } from './queue/queue-service.js';
 import { QueueStore } from './queue/state/queue-store.js';
 import { Changes } from './registry/changes.js';
@@ -41,7 +41,7 @@ export class BrokerLife {
   readonly changes: Changes;
   readonly live: LiveService;
   #housekeeping: Housekeeping | undefined;
-  #post: PostOffice | undefined;
+  #outboxPort: OutboxRouter | undefined;
   readonly #lastCheckpoint: () => boolean;
   #closing: Promise<void> | undefined;
   #writesAgainSoon = false;
@@ -54,8 +54,8 @@ export class BrokerLife {
       clock: options.clock,
       log: options.log,
       journal: options.journal,
-      tenure: options.tenure ?? UNCONTESTED,
-      neighbours: options.neighbours,
+      leadership: options.leadership ?? UNCONTESTED,
+      peerPartitions: options.peerPartitions,
       pipeline: new Pipeline(options.journal, () => {
         this.#afterCommit();
       }),
@@ -66,9 +66,9 @@ export class BrokerLife {
       routers: new Map(),
       limits: { ...DEFAULT_CORE_LIMITS, ...options.limits },
     };
-    this.core.queues.directory.partition = options.neighbours?.partition ?? 0;
+    this.core.queues.directory.partition = options.peerPartitions?.partition ?? 0;
     scheduler.add(timeouts);
-    this.queues = new QueueService(this.core, new ChannelIds(options.neighbours));
+    this.queues = new QueueService(this.core, new ChannelIds(options.peerPartitions));
     this.logs = new LogService(this.core, this.queues);
     this.changes = new Changes(this.core, {
       queues: this.queues,
@@ -78,7 +78,7 @@ export class BrokerLife {
     this.queues.admission.otherBytes = () =>
       this.registry.memoryBytes +
       this.queues.channels.aliases.size * ALIAS_BYTES +
-      (this.#post?.memoryBytes ?? 0);
+      (this.#outboxPort?.memoryBytes ?? 0);
     this.live = new LiveService({
       clock: options.clock,
       log: options.log,
@@ -91,12 +91,12 @@ export class BrokerLife {
   }
 
   /** Set by `recover`, and only in a partition that has peers. */
-  get post(): PostOffice | undefined {
-    return this.#post;
+  get outboxPort(): OutboxRouter | undefined {
+    return this.#outboxPort;
   }
 
-  async recover(Post: typeof PostOffice | undefined): Promise<void> {
-    const { journal, clock, log, neighbours } = this.core;
+  async recover(OutboxPort: typeof OutboxRouter | undefined): Promise<void> {
+    const { journal, clock, log, peerPartitions } = this.core;
     const state = { core: this.core, queues: this.queues, logs: this.logs, registry: this.registry };
     const began = clock.now();
     const checkpoint = await journal.checkpoint();
@@ -132,13 +132,14 @@ export class BrokerLife {
     this.core.pipeline.tick = () => housekeeping.tick();
     this.core.pipeline.recoveryBytes = () => this.#recoveryBytes();
     this.logs.rewinds.housekeepingIdle = () => housekeeping.idle();
-    if (Post !== undefined && neighbours !== undefined) this.#post = new Post(this.core, neighbours, state);
+    if (OutboxPort !== undefined && peerPartitions !== undefined)
+      this.#outboxPort = new OutboxPort(this.core, peerPartitions, state);
     this.queues.returnEndless();
-    this.#post?.look();
+    this.#outboxPort?.look();
     for (const log of this.logs.byId.values()) this.logs.retain(log);
     // Wait a tick: this may dead-letter messages, and routers register only once the broker is open.
     this.core.timeouts.set(this.core.clock.now(), () => {
-      this.queues.handOut.serveDirty();
+      this.queues.dispatcher.serveDirty();
     });
     this.core.scheduler.poke();
   }
@@ -152,13 +153,13 @@ export class BrokerLife {
   }
 
   #afterCommit(): void {
-    this.queues.handOut.serveDirty();
-    this.#post?.look();
+    this.queues.dispatcher.serveDirty();
+    this.#outboxPort?.look();
     this.#housekeeping?.look();
     if (!this.core.pipeline.writesAgain) return;
-    const { pipeline, tenure, journal } = this.core;
+    const { pipeline, leadership, journal } = this.core;
     // A retry cannot succeed after fencing or a store failure, so do not leave callers waiting for it.
-    if (!tenure.held) pipeline.refuseWaiters(notOwner(), false);
+    if (!leadership.held) pipeline.refuseWaiters(notOwner(), false);
     else if (journal.broken)
       pipeline.refuseWaiters(
         new BrokerError(
@@ -182,14 +183,14 @@ export class BrokerLife {
     scheduler.poke();
   }
 
-  figures(): BrokerFigures {
+  figures(): BrokerStats {
     const { queues } = this.core;
-    const families = this.#families();
-    const letters = this.#post?.letters ?? 0;
+    const groupedQueues = this.#groupedQueues();
+    const letters = this.#outboxPort?.letters ?? 0;
     return {
-      queues: families.size - (this.#post?.queues ?? 0),
-      subChannels: queues.byId.size - families.size,
-      logs: this.logs.byId.size - (this.#post?.logs ?? 0),
+      queues: groupedQueues.size - (this.#outboxPort?.queues ?? 0),
+      subChannels: queues.byId.size - groupedQueues.size,
+      logs: this.logs.byId.size - (this.#outboxPort?.logs ?? 0),
       messages: queues.table.used - letters,
       letters,
       memoryBytes: this.queues.admission.memoryBytes,
@@ -208,18 +209,18 @@ export class BrokerLife {
     return isFarBehind(this.core) ? 'the store is not responding, so deliveries are paused' : undefined;
   }
 
-  #families(): Set<Family> {
-    const families = new Set<Family>();
-    for (const queue of this.core.queues.byId.values()) families.add(queue.family);
-    return families;
+  #groupedQueues(): Set<GroupedQueue> {
+    const groupedQueues = new Set<GroupedQueue>();
+    for (const queue of this.core.queues.byId.values()) groupedQueues.add(queue.groupedQueue);
+    return groupedQueues;
   }
 
   drain(): void {
     this.queues.admission.draining = true;
     this.core.pipeline.refuseWaiters(new BrokerError('draining', 'The broker is shutting down'), true);
-    this.queues.handOut.endWaits(this.#families());
-    this.queues.lettersUnderWay.endWaits();
-    this.#post?.stop();
+    this.queues.dispatcher.endWaits(this.#groupedQueues());
+    this.queues.pendingDeadLetters.endWaits();
+    this.#outboxPort?.stop();
     this.logs.closeAll();
     this.live.close();
   }
@@ -238,7 +239,7 @@ export class BrokerLife {
   }
 
   #flush(): Promise<void> {
-    this.core.pipeline.flushSide();
+    this.core.pipeline.flushDeferred();
     return this.core.journal.flush();
   }
 
@@ -258,11 +259,11 @@ export class BrokerLife {
       .catch(() => undefined);
     const checkpoints = this.#lastCheckpoint();
     await this.#housekeeping?.close(checkpoints);
-    const { tenure } = this.core;
+    const { leadership } = this.core;
     // Followers read no checkpoint, and this node may have followers that it does not know of yet.
-    if ((!checkpoints || tenure !== UNCONTESTED) && tenure.held) {
-      this.core.pipeline.flushSide();
-      this.core.pipeline.side(1).u8(RecordType.closed);
+    if ((!checkpoints || leadership !== UNCONTESTED) && leadership.held) {
+      this.core.pipeline.flushDeferred();
+      this.core.pipeline.deferred(1).u8(RecordType.closed);
     }
     this.core.pipeline.close();
     await this.core.journal.close();

@@ -6,8 +6,8 @@ import type { ChannelName } from './channel-name.js';
 import type { CoreLimits } from './core-context.js';
 import type { Journal } from './ports/journal.js';
 import type { LivePeers } from './ports/live-peers.js';
-import type { Neighbours } from './ports/peer-partitions.js';
-import type { Tenure } from './ports/leadership.js';
+import type { PeerPartitions } from './ports/peer-partitions.js';
+import type { Leadership } from './ports/leadership.js';
 import type { CountedEvent } from './queue/state/counted-events.js';
 import type { RegistryEntry } from './registry/types.js';
 
@@ -22,15 +22,15 @@ export interface BrokerOptions {
   /** The other nodes that exchange live events and requests. Default: none. */
   readonly peers?: LivePeers;
   /** Nothing is answered from memory without leadership. Default: always held. */
-  readonly tenure?: Tenure;
+  readonly leadership?: Leadership;
   /** Default: none, so this partition holds all channels. */
-  readonly neighbours?: Neighbours;
+  readonly peerPartitions?: PeerPartitions;
   /** Whether `close` writes a last checkpoint. Default: true. False when a caught-up follower is waiting. */
   readonly lastCheckpoint?: () => boolean;
 }
 
 /** Stats of the whole broker, read at scrape time. */
-export interface BrokerFigures {
+export interface BrokerStats {
   readonly queues: number;
   readonly subChannels: number;
   readonly logs: number;
@@ -54,13 +54,13 @@ export interface BrokerFigures {
 
 /** A broker with its life cycle methods. Connectors see only `Broker`. */
 export interface OpenBroker extends Broker {
-  figures(): BrokerFigures;
+  figures(): BrokerStats;
   /** The same value as in the stats, but cheap enough to read on every send. */
   readonly memoryBytes: number;
   /** The number of waiting outbox messages, also cheap to read. */
   readonly letters: number;
   /** Stores outbox messages from a partition, ignoring duplicates. Resolves when they are durable. */
-  acceptLetters(letters: Uint8Array): Promise<void>;
+  acceptOutboxMessages(letters: Uint8Array): Promise<void>;
   /** Resolves when the current outbox messages are delivered, or on a timeout. Undefined if none wait. */
   lettersDelivered(): Promise<void> | undefined;
   /** Every entry of the registry, of all kinds. */

@@ -251,9 +251,9 @@ describe('changes', () => {
 describe('a broker', () => {
   it('gives every message of a family an id of its own, whatever sub-channels come and go', async () => {
     let world = await open();
-    const family = { do: 'create-queue', settings: { subChannelMarks: ['.g.'] } } as const;
-    await world.broker.change([{ ...family, channel: queue }]);
-    await world.broker.change([{ ...family, channel: on('other') }]);
+    const groupedQueue = { do: 'create-queue', settings: { subChannelMarks: ['.g.'] } } as const;
+    await world.broker.change([{ ...groupedQueue, channel: queue }]);
+    await world.broker.change([{ ...groupedQueue, channel: on('other') }]);
     const ids: string[] = [];
     for (const name of ['q.g.a', 'other.g.a', 'q', 'q.g.b', 'other.g.a', 'other', 'q.g.a']) {
       const [sent] = await world.broker.send([message('x', on(name))]);

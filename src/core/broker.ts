@@ -1,16 +1,16 @@
 import { BrokerLife } from './broker-life.js';
 import type { BrokerOptions, OpenBroker } from './broker-types.js';
 import { LocalBroker } from './local-broker.js';
-import type { PostOffice } from './outbox/outbox-router.js';
+import type { OutboxRouter } from './outbox/outbox-router.js';
 
-export type { BrokerFigures, BrokerOptions, OpenBroker } from './broker-types.js';
+export type { BrokerStats, BrokerOptions, OpenBroker } from './broker-types.js';
 
 /** Recovers the state from the journal and starts serving it. */
 export async function openBroker(options: BrokerOptions): Promise<OpenBroker> {
   const { journal } = options;
   const life = new BrokerLife(options);
   try {
-    await life.recover(options.neighbours === undefined ? undefined : await loadPostOffice());
+    await life.recover(options.peerPartitions === undefined ? undefined : await loadOutboxRouter());
   } catch (caught) {
     await journal.close();
     throw caught;
@@ -18,10 +18,10 @@ export async function openBroker(options: BrokerOptions): Promise<OpenBroker> {
   return new LocalBroker(life);
 }
 
-let postOffice: Promise<typeof PostOffice> | undefined;
+let outboxRouter: Promise<typeof OutboxRouter> | undefined;
 
 /** Only partitions with neighbours have one, and code that is loaded stays in memory. */
-function loadPostOffice(): Promise<typeof PostOffice> {
-  postOffice ??= import('./outbox/outbox-router.js').then((loaded) => loaded.PostOffice);
-  return postOffice;
+function loadOutboxRouter(): Promise<typeof OutboxRouter> {
+  outboxRouter ??= import('./outbox/outbox-router.js').then((loaded) => loaded.OutboxRouter);
+  return outboxRouter;
 }

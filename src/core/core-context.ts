@@ -5,8 +5,8 @@ import { DEFAULT_LOG_SETTINGS, type LogSettings } from './log-types.js';
 import type { Translator } from './message.js';
 import type { Pipeline } from './records/pipeline.js';
 import type { Journal } from './ports/journal.js';
-import type { Neighbours } from './ports/peer-partitions.js';
-import type { Tenure } from './ports/leadership.js';
+import type { PeerPartitions } from './ports/peer-partitions.js';
+import type { Leadership } from './ports/leadership.js';
 import type { QueueStore } from './queue/state/queue-store.js';
 import type { DeadLetterRouter } from './queue-types.js';
 
@@ -15,9 +15,9 @@ export interface CoreContext {
   readonly clock: Clock;
   readonly log: Log;
   readonly journal: Journal;
-  readonly tenure: Tenure;
+  readonly leadership: Leadership;
   /** Undefined when this partition holds all channels. */
-  readonly neighbours?: Neighbours | undefined;
+  readonly peerPartitions?: PeerPartitions | undefined;
   readonly pipeline: Pipeline;
   readonly queues: QueueStore;
   readonly scheduler: Scheduler;

@@ -24,7 +24,7 @@ export interface AliasedNames extends ChannelNames {
 }
 
 /** The longest queue that `name` can be a group of. Tries each separator's last and first occurrence only. */
-export function queueOfSubChannel(name: string, names: ChannelNames): ChannelName | undefined {
+export function queueOfGroup(name: string, names: ChannelNames): ChannelName | undefined {
   let longest: ChannelName | undefined;
   for (const mark of names.marks()) {
     const last = name.lastIndexOf(mark);
@@ -62,10 +62,10 @@ export function resolveAlias(name: ChannelName, names: AliasedNames): ChannelNam
     }
   }
   if (longest === 0 || names.exists(name)) return name;
-  return (queueOfSubChannel(name, names)?.length ?? 0) > longest ? name : resolved;
+  return (queueOfGroup(name, names)?.length ?? 0) > longest ? name : resolved;
 }
 
-/** The part of a broker that `subChannelOf` needs. */
+/** The part of a broker that `groupChannelOf` needs. */
 export interface QueueLookup {
   baseOf(name: ChannelName): ChannelName;
   queueStats(name: ChannelName): unknown;
@@ -75,7 +75,7 @@ export interface QueueLookup {
  * The channel of a message group of `queue`: its `usual` name, or a suffixed one if a separate queue has that
  * name. Returns `queue` if it has no such groups.
  */
-export function subChannelOf(broker: QueueLookup, queue: ChannelName, usual: string): ChannelName {
+export function groupChannelOf(broker: QueueLookup, queue: ChannelName, usual: string): ChannelName {
   for (let name = usual as ChannelName; ; name = channelName(name + TAKEN_SUFFIX)) {
     if (broker.baseOf(name) === queue) return name;
     if (broker.queueStats(name) === undefined) return queue;

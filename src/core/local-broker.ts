@@ -1,6 +1,6 @@
 import type { Alias } from './broker-api.js';
 import type { BrokerLife } from './broker-life.js';
-import type { BrokerFigures, OpenBroker } from './broker-types.js';
+import type { BrokerStats, OpenBroker } from './broker-types.js';
 import type { ChannelName } from './channel-name.js';
 import type { CoreContext } from './core-context.js';
 import { BrokerError } from './errors.js';
@@ -19,7 +19,7 @@ import type {
   SubscribeRequest,
 } from './log-types.js';
 import type { OutgoingMessage, Translator } from './message.js';
-import type { PostOffice } from './outbox/outbox-router.js';
+import type { OutboxRouter } from './outbox/outbox-router.js';
 import { notOwner } from './ports/leadership.js';
 import type { QueueService } from './queue/queue-service.js';
 import type {
@@ -37,7 +37,7 @@ import type {
   SendOutcome,
   SettleRequest,
   SettleResult,
-  Shortage,
+  ResourceAlarm,
 } from './queue-types.js';
 import { OwnedRegistry } from './registry/owned-registry.js';
 import type { Change, RegistryEntry, RegistryView } from './registry/types.js';
@@ -54,60 +54,60 @@ export class LocalBroker implements OpenBroker {
   readonly #core: CoreContext;
   readonly #queues: QueueService;
   readonly #logs: LogService;
-  readonly #post: PostOffice | undefined;
+  readonly #outboxPort: OutboxRouter | undefined;
 
   /** `life` has recovered. */
   constructor(life: BrokerLife) {
-    this.registry = new OwnedRegistry(life.registry, life.core.tenure);
+    this.registry = new OwnedRegistry(life.registry, life.core.leadership);
     this.live = life.live;
     this.#life = life;
     this.#core = life.core;
     this.#queues = life.queues;
     this.#logs = life.logs;
-    this.#post = life.post;
+    this.#outboxPort = life.outboxPort;
   }
 
   send(messages: readonly OutgoingMessage[], options: SendOptions = {}): Promise<readonly SendOutcome[]> {
-    if (!this.#core.tenure.held) return Promise.reject(notOwner());
-    return (this.#post ?? this.#queues).send(messages, options);
+    if (!this.#core.leadership.held) return Promise.reject(notOwner());
+    return (this.#outboxPort ?? this.#queues).send(messages, options);
   }
 
-  shortages(): readonly Shortage[] {
+  shortages(): readonly ResourceAlarm[] {
     return this.#queues.admission.shortages();
   }
 
   remembers(channel: ChannelName, dedupId: string): boolean {
-    if (!this.#core.tenure.held) throw notOwner();
+    if (!this.#core.leadership.held) throw notOwner();
     return this.#queues.remembers(channel, dedupId);
   }
 
   receive(request: ReceiveRequest): Promise<readonly Delivery[]> {
-    if (!this.#core.tenure.held) return Promise.reject(notOwner());
+    if (!this.#core.leadership.held) return Promise.reject(notOwner());
     return this.#queues.receive(request);
   }
 
   consume(request: ConsumeRequest): Consumer {
-    if (!this.#core.tenure.held) throw notOwner();
+    if (!this.#core.leadership.held) throw notOwner();
     return this.#queues.consume(request);
   }
 
   settle(request: SettleRequest): Promise<SettleResult> {
-    if (!this.#core.tenure.held) return this.#queues.refuseToSettle(request);
-    return (this.#post ?? this.#queues).settle(request);
+    if (!this.#core.leadership.held) return this.#queues.refuseToSettle(request);
+    return (this.#outboxPort ?? this.#queues).settle(request);
   }
 
   holds(token: LeaseToken): boolean {
-    if (!this.#core.tenure.held) throw notOwner();
+    if (!this.#core.leadership.held) throw notOwner();
     return this.#queues.holds(token);
   }
 
   peek(channel: ChannelName, max: number): Promise<readonly PeekedMessage[]> {
-    if (!this.#core.tenure.held) return Promise.reject(notOwner());
+    if (!this.#core.leadership.held) return Promise.reject(notOwner());
     return this.#queues.peek(channel, max);
   }
 
   purge(channel: ChannelName, scope: PurgeScope): Promise<PurgeResult> {
-    if (!this.#core.tenure.held) return Promise.reject(notOwner());
+    if (!this.#core.leadership.held) return Promise.reject(notOwner());
     return this.#queues.purge(channel, scope);
   }
 
@@ -131,22 +131,22 @@ export class LocalBroker implements OpenBroker {
     events: readonly OutgoingMessage[],
     options: { readonly createMissing?: boolean } = {},
   ): Promise<readonly AppendResult[]> {
-    if (!this.#core.tenure.held) return Promise.reject(notOwner());
-    return (this.#post ?? this.#logs).append(events, options);
+    if (!this.#core.leadership.held) return Promise.reject(notOwner());
+    return (this.#outboxPort ?? this.#logs).append(events, options);
   }
 
   subscribe(request: SubscribeRequest): LogSubscription {
-    if (!this.#core.tenure.held) throw notOwner();
+    if (!this.#core.leadership.held) throw notOwner();
     return this.#logs.subscribe(request);
   }
 
   readLog(request: LogReadRequest): Promise<readonly LogEvent[]> {
-    if (!this.#core.tenure.held) return Promise.reject(notOwner());
+    if (!this.#core.leadership.held) return Promise.reject(notOwner());
     return this.#logs.readLog(request);
   }
 
   sequenceAt(channel: ChannelName, time: number): number {
-    if (!this.#core.tenure.held) throw notOwner();
+    if (!this.#core.leadership.held) throw notOwner();
     return this.#logs.sequenceAt(channel, time);
   }
 
@@ -163,19 +163,19 @@ export class LocalBroker implements OpenBroker {
   }
 
   copiesLeft(queue: ChannelName, log: ChannelName): CopiesLeft {
-    if (!this.#core.tenure.held) throw notOwner();
+    if (!this.#core.leadership.held) throw notOwner();
     return this.#logs.rewinds.copiesLeft(queue, log);
   }
 
   rewind(request: RewindRequest): Promise<RewindResult> {
-    if (!this.#core.tenure.held) return Promise.reject(notOwner());
+    if (!this.#core.leadership.held) return Promise.reject(notOwner());
     return this.#logs.rewinds.rewind(request);
   }
 
   async change(changes: readonly Change[]): Promise<readonly number[]> {
-    if (!this.#core.tenure.held) throw notOwner();
+    if (!this.#core.leadership.held) throw notOwner();
     const done = await this.#life.changes.change(changes);
-    this.#queues.handOut.serveDirty();
+    this.#queues.dispatcher.serveDirty();
     return done;
   }
 
@@ -185,7 +185,7 @@ export class LocalBroker implements OpenBroker {
 
   baseOf(name: ChannelName): ChannelName {
     const real = this.#queues.channels.resolve(name);
-    return this.#core.queues.directory.familyOf(real)?.base.name ?? real;
+    return this.#core.queues.directory.groupedQueueOf(real)?.base.name ?? real;
   }
 
   aliases(name?: ChannelName): readonly Alias[] {
@@ -208,7 +208,7 @@ export class LocalBroker implements OpenBroker {
     return (kind === 'queue' ? this.#core.queues : this.#logs).byName.get(name)?.id;
   }
 
-  figures(): BrokerFigures {
+  figures(): BrokerStats {
     return this.#life.figures();
   }
 
@@ -217,12 +217,12 @@ export class LocalBroker implements OpenBroker {
   }
 
   get letters(): number {
-    return this.#post?.letters ?? 0;
+    return this.#outboxPort?.letters ?? 0;
   }
 
-  acceptLetters(letters: Uint8Array): Promise<void> {
+  acceptOutboxMessages(letters: Uint8Array): Promise<void> {
     return (
-      this.#post?.accept(letters) ??
+      this.#outboxPort?.accept(letters) ??
       Promise.reject(
         new BrokerError('precondition', 'Cannot accept outbox messages: this broker has no peer partitions'),
       )
@@ -230,7 +230,7 @@ export class LocalBroker implements OpenBroker {
   }
 
   lettersDelivered(): Promise<void> | undefined {
-    return this.#post?.delivered();
+    return this.#outboxPort?.delivered();
   }
 
   drain(): void {

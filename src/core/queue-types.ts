@@ -167,7 +167,7 @@ export interface SendOptions {
 }
 
 /** A resource alarm. `disk`: the journal is full, failing or too slow. `memory`: use is over the limit. */
-export type Shortage = 'disk' | 'memory';
+export type ResourceAlarm = 'disk' | 'memory';
 
 /** `auto` removes messages on dispatch. A lease lasts `leaseMs`; 0 = until settled or until a restart. */
 export type HandOut = { readonly kind: 'auto' } | { readonly kind: 'lease'; readonly leaseMs: number };

@@ -13,13 +13,13 @@ const ACK = { kind: 'ack' } as const;
 
 /** A broker whose right to speak comes and goes. */
 describe('a broker that may not be the owner any more', () => {
-  const tenure = { held: true };
+  const leadership = { held: true };
   let clock: ManualClock;
   let broker: OpenBroker;
   beforeEach(async () => {
-    tenure.held = true;
+    leadership.held = true;
     clock = new ManualClock();
-    broker = await openBroker({ journal: createMemoryJournal({}), clock, log: silentLog, tenure });
+    broker = await openBroker({ journal: createMemoryJournal({}), clock, log: silentLog, leadership });
     await broker.change([
       { do: 'create-queue', channel },
       { do: 'create-log', channel: 'events' as ChannelName },
@@ -35,18 +35,18 @@ describe('a broker that may not be the owner any more', () => {
 
   it('does not call it damage when a body is gone that its successor may have discarded', async () => {
     const journal = createMemoryJournal({ peekBytesMax: 0 });
-    broker = await openBroker({ journal, clock, log: silentLog, tenure });
+    broker = await openBroker({ journal, clock, log: silentLog, leadership });
     await broker.change([{ do: 'create-queue', channel }]);
     await send('a');
     journal.faults.failNextRead = new BrokerError('internal', 'no such bytes');
     const answer = receive();
-    tenure.held = false;
+    leadership.held = false;
     await expect(answer).rejects.toMatchObject(unavailable);
   });
 
   it('confirms nothing and changes nothing', async () => {
     const [held] = await receive();
-    tenure.held = false;
+    leadership.held = false;
     const tokens = [held as Delivery];
     const log = 'events' as ChannelName;
     for (const refused of [
@@ -68,7 +68,7 @@ describe('a broker that may not be the owner any more', () => {
     expect(() => broker.subscribe({ channel: log, start: { from: 'first' } })).toThrow(/not the leader/);
     expect(() => broker.registry.get('kind', 'key')).toThrow(/not the leader/);
     expect(() => broker.registry.list('kind')).toThrow(/not the leader/);
-    tenure.held = true;
+    leadership.held = true;
     expect(broker.queueStats(channel)).toMatchObject({ ready: 1, inFlight: 1, acknowledged: 0 });
     expect(await broker.settle({ tokens, settlement: ACK })).toEqual({ refused: [] });
   });
@@ -76,14 +76,14 @@ describe('a broker that may not be the owner any more', () => {
   it('does later what holders decided whose leases have no end, for they may never come again', async () => {
     const endless = { kind: 'lease', leaseMs: 0 } as const;
     const held = await broker.receive({ channel, max: 2, waitMs: 0, handOut: endless });
-    tenure.held = false;
+    leadership.held = false;
     const settle = (token: Delivery | undefined, settlement: Settlement): Promise<unknown> =>
       expect(broker.settle({ tokens: [token!], settlement })).rejects.toMatchObject(unavailable);
     await settle(held[0], ACK);
     await settle(held[1], { kind: 'nack', to: 'origin' });
     clock.advance(1000);
     expect(broker.queueStats(channel)).toMatchObject({ ready: 0, inFlight: 2 });
-    tenure.held = true;
+    leadership.held = true;
     clock.advance(1000);
     expect(broker.queueStats(channel)).toMatchObject({ ready: 1, inFlight: 0, acknowledged: 1 });
   });
@@ -99,12 +99,12 @@ describe('a broker that may not be the owner any more', () => {
         taken.push(...deliveries.map((one) => Buffer.from(one.message.body).toString())),
       onCancel: () => undefined,
     });
-    tenure.held = false;
+    leadership.held = false;
     consumer.grant(5);
     // The first one's lease ends too.
     clock.advance(61_000);
     expect(taken).toEqual([]);
-    tenure.held = true;
+    leadership.held = true;
     clock.advance(200);
     expect(taken).toEqual(['b', 'a']);
   });
@@ -114,7 +114,7 @@ describe('a broker that may not be the owner any more', () => {
     clock = new ManualClock();
     // The bodies are read from the disk.
     const journal = createMemoryJournal({ peekBytesMax: 0 });
-    broker = await openBroker({ journal, clock, log: silentLog, tenure });
+    broker = await openBroker({ journal, clock, log: silentLog, leadership });
     await broker.change([{ do: 'create-log', channel: log }]);
     await broker.append([{ channel: log, body: Buffer.from('a') }]);
     const subscription = broker.subscribe({ channel: log, start: { from: 'first' } });
@@ -122,13 +122,13 @@ describe('a broker that may not be the owner any more', () => {
     const read = async (): Promise<void> => {
       seen.push(...(await subscription.next(1)).map(({ sequence }) => sequence));
     };
-    tenure.held = false;
+    leadership.held = false;
     const first = read();
     await new Promise((resolve) => setImmediate(resolve));
     clock.advance(1000);
     await new Promise((resolve) => setImmediate(resolve));
     expect(seen).toEqual([]);
-    tenure.held = true;
+    leadership.held = true;
     clock.advance(200);
     await first;
     expect(seen).toEqual([1]);
@@ -136,7 +136,7 @@ describe('a broker that may not be the owner any more', () => {
     await broker.append([{ channel: log, body: Buffer.from('b') }]);
     const second = read();
     await Promise.resolve();
-    tenure.held = false;
+    leadership.held = false;
     await new Promise((resolve) => setImmediate(resolve));
     expect(seen).toEqual([1]);
     const ended = subscription.next(1).catch((error: unknown) => (error as BrokerError).kind);
@@ -151,7 +151,7 @@ describe('a broker that may not be the owner any more', () => {
       journal: createMemoryJournal({ peekBytesMax: 0 }),
       clock,
       log: silentLog,
-      tenure,
+      leadership,
     });
     await broker.change([{ do: 'create-queue', channel }]);
     await send('a');
@@ -166,10 +166,10 @@ describe('a broker that may not be the owner any more', () => {
     });
     // The body is asked for in one turn and comes in a later one.
     await Promise.resolve();
-    tenure.held = false;
+    leadership.held = false;
     await new Promise((resolve) => setImmediate(resolve));
     expect(taken).toEqual([]);
-    tenure.held = true;
+    leadership.held = true;
     clock.advance(200);
     await expect.poll(() => taken).toEqual(['a']);
   });

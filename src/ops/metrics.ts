@@ -1,5 +1,5 @@
 import { DurationHistogram, type MetricSample } from '../base/duration-histogram.js';
-import type { BrokerFigures } from '../core/broker.js';
+import type { BrokerStats } from '../core/broker.js';
 import type { Broker } from '../core/broker-api.js';
 import { COUNTED_EVENTS, type CountedEvent } from '../core/queue/state/counted-events.js';
 import type { QueueStats } from '../core/queue-types.js';
@@ -16,7 +16,7 @@ export const QUEUES_WITH_GAUGES_MAX = 200;
 /** What a scrape reads. */
 export interface MetricsSources {
   readonly broker: Pick<Broker, 'queues' | 'queueStats'>;
-  readonly figures: () => BrokerFigures;
+  readonly figures: () => BrokerStats;
   readonly journal: Pick<Journal, 'shortage' | 'space' | 'stats'>;
   readonly connectors: () => readonly { readonly name: string; status(): ConnectorStatus }[];
   /** Absent on a single node. */
@@ -63,11 +63,11 @@ const STATES = ['ready', 'delayed', 'inFlight'] as const;
 function queueMetrics(
   metrics: MetricSet,
   queues: () => readonly QueueStats[],
-  figures: () => BrokerFigures,
+  figures: () => BrokerStats,
 ): void {
   const sum = (key: (typeof STATES)[number] | CountedEvent | 'bytes' | 'consumers' | 'waiters'): number =>
     queues().reduce((total, stats) => total + stats[key], 0);
-  const events = (deleted?: BrokerFigures['deletedQueueEvents']): MetricSample[] =>
+  const events = (deleted?: BrokerStats['deletedQueueEvents']): MetricSample[] =>
     COUNTED_EVENTS.map((event) => ({
       labels: { event: snake(event) },
       value: sum(event) + (deleted?.[event] ?? 0),
@@ -113,7 +113,7 @@ function snake(name: string): string {
   return name.replace(/[A-Z]/g, (letter) => `_${letter.toLowerCase()}`);
 }
 
-function brokerMetrics(metrics: MetricSet, figures: () => BrokerFigures): void {
+function brokerMetrics(metrics: MetricSet, figures: () => BrokerStats): void {
   metrics.gauge(
     ['message_groups', 'sub_channels'],
     'Number of message groups (FIFO groups and ordering keys) in all queues.',

@@ -1,4 +1,4 @@
-import type { BrokerFigures } from '../core/broker.js';
+import type { BrokerStats } from '../core/broker.js';
 import type { Broker } from '../core/broker-api.js';
 import type { MetricsSources } from './metrics.js';
 
@@ -24,7 +24,7 @@ export interface Overview {
 }
 
 export type OverviewSources = Pick<MetricsSources, 'journal' | 'connectors' | 'version'> & {
-  readonly figures: () => Pick<BrokerFigures, 'shortage'>;
+  readonly figures: () => Pick<BrokerStats, 'shortage'>;
 };
 
 /** `broker`: as the one who asks may see it, with its queues refreshed. */

@@ -1,5 +1,5 @@
 import { ManualClock } from '../../src/base/clock.js';
-import type { BrokerFigures, OpenBroker } from '../../src/core/broker.js';
+import type { BrokerStats, OpenBroker } from '../../src/core/broker.js';
 import { countedAtOwners } from '../support/cluster.js';
 import { MemoryCluster } from '../support/memory-cluster.js';
 import type { BrokerHarness } from './broker-fixture.js';
@@ -40,7 +40,7 @@ function asOneBroker(cluster: MemoryCluster): OpenBroker {
     partitions().reduce((total, broker) => total + broker.figures()[key], 0);
   const broker = countedAtOwners(nodes);
   const life: Partial<OpenBroker> = {
-    figures: () => ({ messages: sum('messages'), liveBytes: sum('liveBytes') }) as BrokerFigures,
+    figures: () => ({ messages: sum('messages'), liveBytes: sum('liveBytes') }) as BrokerStats,
     checkpoint: async () => {
       await Promise.all(partitions().map((one) => one.checkpoint()));
     },

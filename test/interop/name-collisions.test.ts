@@ -10,7 +10,7 @@ import { groupPlace } from '../../src/connectors/aws/sqs/messages/message-group-
 import * as gcp from '../../src/connectors/gcp/resource-names.js';
 import { openBroker, type OpenBroker } from '../../src/core/broker.js';
 import { channelName, type ChannelName } from '../../src/core/channel-name.js';
-import { subChannelOf } from '../../src/core/group-names.js';
+import { groupChannelOf } from '../../src/core/group-names.js';
 import { DEFAULT_QUEUE_SETTINGS } from '../../src/core/queue-types.js';
 import { MemoryJournal } from '../../src/journal/memory/index.js';
 import { RawAmqp } from '../support/raw-amqp.js';
@@ -82,7 +82,7 @@ describe('pairs of legal names', () => {
       const placeIn = (channel: ChannelName): ChannelName =>
         channel.startsWith(aws.SQS_PREFIX)
           ? groupPlace(broker, channel, group)
-          : subChannelOf(broker, channel, channel + gcp.orderingKeySuffix(group));
+          : groupChannelOf(broker, channel, channel + gcp.orderingKeySuffix(group));
       for (const { channel, marks } of queues) await add(channel, marks);
       // A native client may give a queue of its own the name of a group.
       if (occupied) for (const { channel } of queues) await add(placeIn(channel), []);

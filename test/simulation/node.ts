@@ -129,7 +129,7 @@ export class NodeProcess extends BaseProcess {
   }
 
   /** Without `lastCheckpoint`, even a fenced leader tries to write one, which the fencing has to refuse. */
-  #open({ journal, tenure }: BrokerRequest): Promise<OpenBroker> {
+  #open({ journal, leadership }: BrokerRequest): Promise<OpenBroker> {
     const { bug, seed } = this.#world;
     return openBroker({
       journal: withJournalBug(journal, bug),
@@ -137,7 +137,7 @@ export class NodeProcess extends BaseProcess {
       log: this.#world.logOf(this.name),
       ids: new SeededIds(seed),
       limits: LIMITS,
-      tenure: bug === 'lease-not-checked' ? UNCONTESTED : tenure,
+      leadership: bug === 'lease-not-checked' ? UNCONTESTED : leadership,
     });
   }
 

@@ -4,9 +4,9 @@ import { jetstreamManager } from '@nats-io/jetstream';
 import { connect } from '@nats-io/transport-node';
 import { ClusterRoot } from '../../src/app/cluster/root.js';
 import type { Broker } from '../../src/core/broker-api.js';
-import type { LiveFigures } from '../../src/core/live/types.js';
-import { HOME } from '../../src/core/ports/peer-partitions.js';
-import type { Site } from '../../src/core/ports/placement.js';
+import type { LiveStats } from '../../src/core/live/types.js';
+import { CONTROLLER } from '../../src/core/ports/peer-partitions.js';
+import type { RoutingTarget } from '../../src/core/ports/placement.js';
 import { SystemClock } from '../../src/base/clock.js';
 import { SystemIds } from '../../src/base/ids.js';
 import type { Log } from '../../src/base/log.js';
@@ -195,7 +195,9 @@ async function startSpread(
 export async function balanced(nodes: readonly RunningBroker[]): Promise<void> {
   const { partitions } = (nodes[0] as RunningBroker).config.nats;
   for (let tries = 0; tries < 3_000; tries++) {
-    const shares = nodes.map((node) => partitionsOf(node).filter((partition) => partition !== HOME).length);
+    const shares = nodes.map(
+      (node) => partitionsOf(node).filter((partition) => partition !== CONTROLLER).length,
+    );
     const isEven = Math.max(...shares) - Math.min(...shares) <= 1;
     if (isEven && shares.reduce((sum, share) => sum + share) === partitions - 1) return;
     await setTimeout(10);
@@ -210,7 +212,8 @@ export function partitionsOf(node: RunningBroker): readonly number[] {
 /** The first node's broker; what only a channel's owner can say at once is asked of that. */
 export function countedAtOwners(nodes: readonly Pick<RunningBroker, 'broker' | 'placement'>[]): Broker {
   const { broker } = nodes[0] as RunningBroker;
-  const at = (site: Site): Broker => nodes.find(({ placement }) => placement?.owns(site))?.broker ?? broker;
+  const at = (site: RoutingTarget): Broker =>
+    nodes.find(({ placement }) => placement?.owns(site))?.broker ?? broker;
   const local: Partial<Broker> = {
     queueStats: (queue) => at({ queue }).queueStats(queue),
     logStats: (log) => at({ log }).logStats(log),
@@ -225,13 +228,13 @@ export function countedAtOwners(nodes: readonly Pick<RunningBroker, 'broker' | '
 }
 
 /** Of all nodes. Subscribers are not a number while some node has not heard of all. */
-function liveFigures(nodes: readonly Pick<RunningBroker, 'broker'>[]): LiveFigures {
+function liveFigures(nodes: readonly Pick<RunningBroker, 'broker'>[]): LiveStats {
   const all = nodes.map(({ broker }) => broker.live.figures());
-  const sum = (key: keyof LiveFigures): number => all.reduce((total, one) => total + one[key], 0);
+  const sum = (key: keyof LiveStats): number => all.reduce((total, one) => total + one[key], 0);
   const isKnown = all.every((one) => one.subscribers + one.subscribersElsewhere === sum('subscribers'));
   const subscribers = isKnown ? sum('subscribers') : NaN;
   return {
-    ...(all[0] as LiveFigures),
+    ...(all[0] as LiveStats),
     subscribers,
     pendingRequests: sum('pendingRequests'),
     published: sum('published'),

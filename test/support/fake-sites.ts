@@ -1,5 +1,5 @@
 import { BrokerError } from '../../src/core/errors.js';
-import type { NodeStream, Placement, SiteHandlers } from '../../src/core/ports/placement.js';
+import type { NodeStream, Placement, TargetHandlers } from '../../src/core/ports/placement.js';
 
 /** One direction of a stream. */
 class Pipe {
@@ -47,7 +47,7 @@ export class FakeSites {
   /** Streams whose server is not done with them. */
   streamsServed = 0;
   #owner: string;
-  readonly #handlers = new Map<string, SiteHandlers>();
+  readonly #handlers = new Map<string, TargetHandlers>();
   readonly #watchers = new Set<() => void>();
   readonly #streams: NodeStream[] = [];
 
@@ -84,8 +84,8 @@ export class FakeSites {
     };
   }
 
-  #server(): Required<SiteHandlers> {
-    return this.#handlers.get(this.#owner) as Required<SiteHandlers>;
+  #server(): Required<TargetHandlers> {
+    return this.#handlers.get(this.#owner) as Required<TargetHandlers>;
   }
 
   #open(): NodeStream {

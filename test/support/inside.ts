@@ -2,7 +2,7 @@ import { MessageView } from '../../src/core/message-codec.js';
 import type { LogService } from '../../src/core/log/log-service.js';
 import { LogService as Logs } from '../../src/core/log/log-service.js';
 import { State } from '../../src/core/queue/state/message-table.js';
-import type { Family, Queue } from '../../src/core/queue/state/grouped-queue.js';
+import type { GroupedQueue, Queue } from '../../src/core/queue/state/grouped-queue.js';
 import { QueueStore } from '../../src/core/queue/state/queue-store.js';
 import type { Journal } from '../../src/core/ports/journal.js';
 
@@ -88,11 +88,11 @@ export function inside(journal: Pick<Journal, 'peek'>): Inside {
   const bySlot = readTable(store, journal, faults);
   const ready = new Map<string, Seen[]>();
   const dedup = new Map<string, Map<string, { at: number; sequence: number }>>();
-  const families = new Set(store.byId.values().map((queue) => queue.family));
-  for (const family of families) {
-    checkFamily(store, family, bySlot, faults);
-    for (const member of family.members) ready.set(member.name, readyOf(store, member, bySlot));
-    dedup.set(family.base.name, new Map(family.dedup));
+  const groupedQueues = new Set(store.byId.values().map((queue) => queue.groupedQueue));
+  for (const groupedQueue of groupedQueues) {
+    checkFamily(store, groupedQueue, bySlot, faults);
+    for (const member of groupedQueue.members) ready.set(member.name, readyOf(store, member, bySlot));
+    dedup.set(groupedQueue.base.name, new Map(groupedQueue.dedup));
   }
   checkTable(store, bySlot, faults);
   return { messages: [...bySlot.values()], ready, dedup, faults };
@@ -146,7 +146,7 @@ function readyOf(store: QueueStore, member: Queue, bySlot: ReadonlyMap<number, S
 
 function checkFamily(
   store: QueueStore,
-  family: Family,
+  groupedQueue: GroupedQueue,
   bySlot: ReadonlyMap<number, Seen>,
   faults: string[],
 ): void {
@@ -160,7 +160,7 @@ function checkFamily(
   let bytes = 0;
   let delayed = 0;
   let inFlight = 0;
-  for (const member of family.members) {
+  for (const member of groupedQueue.members) {
     const name = member.name;
     const readySlots = slotsOf(member, State.ready);
     same(`${name}.ready`, member.ready, readySlots.length);
@@ -181,7 +181,7 @@ function checkFamily(
     );
     if (member.arriving < arriving)
       faults.push(`${name}.arriving is ${member.arriving}, counted ${arriving}`);
-    if (member.isSubChannel && member.empty) faults.push(`${name} is empty and still there`);
+    if (member.isGroup && member.empty) faults.push(`${name} is empty and still there`);
     if (member.eligible && !member.inRing) faults.push(`${name} may hand out and is not in the rotation`);
     same(`${name} by id`, store.byId.get(member.id), member);
     same(`${name} by name`, store.byName.get(name), member);
@@ -193,18 +193,19 @@ function checkFamily(
       (slot) => table.length(slot),
     );
   }
-  const name = family.base.name;
-  same(`${name} family.ready`, family.ready, ready);
-  same(`${name} family.bytes`, family.bytes, bytes);
-  same(`${name} family.delayed`, family.delayed.count, delayed);
-  same(`${name} family.inFlight`, family.inFlight.size, inFlight);
+  const name = groupedQueue.base.name;
+  same(`${name} family.ready`, groupedQueue.ready, ready);
+  same(`${name} family.bytes`, groupedQueue.bytes, bytes);
+  same(`${name} family.delayed`, groupedQueue.delayed.count, delayed);
+  same(`${name} family.inFlight`, groupedQueue.inFlight.size, inFlight);
   const sequences = new Set<number>();
-  for (const member of family.members) {
+  for (const member of groupedQueue.members) {
     for (const slot of bySlot.keys()) {
       if (table.queue(slot) !== member.id) continue;
       if (sequences.has(table.sequence(slot))) faults.push(`${name}: sequence ${table.sequence(slot)} twice`);
       sequences.add(table.sequence(slot));
-      if (table.sequence(slot) >= family.nextSequence) faults.push(`${name}: a sequence from the future`);
+      if (table.sequence(slot) >= groupedQueue.nextSequence)
+        faults.push(`${name}: a sequence from the future`);
     }
   }
 }

@@ -117,7 +117,7 @@ export async function testPartition(clock: ManualClock): Promise<TestPartition> 
       queues: channels.flatMap((channel) => broker.queueStats(channel) ?? []),
       logs: channels.flatMap((channel) => broker.logStats(channel) ?? []),
     }),
-    acceptLetters: async (bytes) => void letters.push(bytes),
+    acceptOutboxMessages: async (bytes) => void letters.push(bytes),
   };
 }
 

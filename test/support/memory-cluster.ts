@@ -8,8 +8,8 @@ import type { Claim, Coordinator, Member } from '../../src/cluster/contract.js';
 import { ClusterNode, type NodeParts } from '../../src/cluster/node.js';
 import { claimOf } from '../../src/cluster/partitions/claims.js';
 import type { Broker } from '../../src/core/broker-api.js';
-import { HOME } from '../../src/core/ports/peer-partitions.js';
-import type { Site } from '../../src/core/ports/placement.js';
+import { CONTROLLER } from '../../src/core/ports/peer-partitions.js';
+import type { RoutingTarget } from '../../src/core/ports/placement.js';
 import { MemoryBus } from './memory-bus.js';
 import { WatchedJournal } from './watched-journal.js';
 
@@ -20,7 +20,7 @@ const TURNS = 30;
 const EXTENT_BYTES = 4096;
 
 export type MemoryClusterOptions = Pick<NodeParts, 'partitions'> &
-  Partial<Pick<NodeParts, 'clock' | 'limitsOf' | 'largeBytes' | 'keptAtHome'>> & {
+  Partial<Pick<NodeParts, 'clock' | 'limitsOf' | 'largeBytes' | 'controllerPrefixes'>> & {
     /** What an earlier cluster left. */
     readonly journals?: ReadonlyMap<number, WatchedJournal>;
     /** How long home waits for a mirror that does not answer. */
@@ -64,7 +64,7 @@ export class MemoryCluster {
     const bus = new MemoryBus({ id }, this.#net);
     const coordinator = this.#coordinatorOf(id);
     const node = new ClusterNode({
-      keptAtHome: [],
+      controllerPrefixes: [],
       limitsOf: () => ({}),
       clock: this.#clock,
       ...this.#o,
@@ -88,16 +88,16 @@ export class MemoryCluster {
       broker: node.broker,
       bus,
       beHome: async () => {
-        const claim = (await coordinator.claim(claimOf(HOME))) as Claim;
+        const claim = (await coordinator.claim(claimOf(CONTROLLER))) as Claim;
         home = claim;
-        const journal = this.#open(HOME);
+        const journal = this.#open(CONTROLLER);
         const broker = await node.open({
-          partition: HOME,
+          partition: CONTROLLER,
           journal,
-          tenure: claim,
+          leadership: claim,
           lastCheckpoint: () => true,
         });
-        node.leadController({ number: HOME, journal, claim, broker });
+        node.leadController({ number: CONTROLLER, journal, claim, broker });
         node.lead();
       },
       stop: async () => {
@@ -118,7 +118,7 @@ export class MemoryCluster {
     return joined;
   }
 
-  ownerOf(site: Site): MemoryNode {
+  ownerOf(site: RoutingTarget): MemoryNode {
     const found = this.nodes.find(({ node }) => node.placement.owns(site));
     if (found === undefined) throw new Error(`nobody owns ${JSON.stringify(site)}`);
     return found;
@@ -153,7 +153,7 @@ export class MemoryCluster {
   #isBalanced(): boolean {
     const shares = this.nodes
       .filter(({ node }) => !String(node.about()['partitions']).includes('"takes":0'))
-      .map(({ node }) => node.own.all().filter(({ number }) => number !== HOME).length);
+      .map(({ node }) => node.own.all().filter(({ number }) => number !== CONTROLLER).length);
     if (shares.length === 0) return true;
     const isEven = Math.max(...shares) - Math.min(...shares) <= 1;
     return isEven && shares.reduce((sum, share) => sum + share, 0) === this.#o.partitions - 1;

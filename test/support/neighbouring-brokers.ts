@@ -6,7 +6,7 @@ import type { ChannelName } from '../../src/core/channel-name.js';
 import type { CoreLimits } from '../../src/core/core-context.js';
 import { BrokerError } from '../../src/core/errors.js';
 import type { OutgoingMessage } from '../../src/core/message.js';
-import { HOME, type Neighbours } from '../../src/core/ports/peer-partitions.js';
+import { CONTROLLER, type PeerPartitions } from '../../src/core/ports/peer-partitions.js';
 import { DEFAULT_QUEUE_SETTINGS, type Delivery, type QueueSettings } from '../../src/core/queue-types.js';
 import { MemoryJournal, type MemoryImage } from '../../src/journal/memory/index.js';
 
@@ -19,7 +19,7 @@ export function message(channel: string, body: string, more: Partial<OutgoingMes
 interface Owner {
   readonly broker: OpenBroker;
   readonly journal: MemoryJournal;
-  readonly tenure: { held: boolean };
+  readonly leadership: { held: boolean };
   /** Ends what others wait for from it, as a connection does that breaks. */
   readonly calls: Set<() => void>;
 }
@@ -105,8 +105,8 @@ export class Partitions {
   }
 
   async crash(partition: number, seed = 0): Promise<void> {
-    const { journal, tenure, calls } = this.owner(partition);
-    tenure.held = false;
+    const { journal, leadership, calls } = this.owner(partition);
+    leadership.held = false;
     const image = journal.crash(seed);
     for (const end of calls) end();
     await this.#open(partition, image);
@@ -121,31 +121,31 @@ export class Partitions {
   async #open(partition: number, image: MemoryImage | undefined): Promise<void> {
     const { limits = {}, peekBytesMax = Infinity } = this.#options;
     const journal = new MemoryJournal({ peekBytesMax, ...(image && { image }) });
-    const tenure = { held: true };
-    const neighbours = this.#neighbours(partition);
+    const leadership = { held: true };
+    const peerPartitions = this.#peerPartitions(partition);
     const broker = await openBroker({
       journal,
       clock: this.clock,
       log: silentLog,
-      tenure,
+      leadership,
       limits,
-      neighbours,
+      peerPartitions,
     });
-    this.#owners[partition] = { broker, journal, tenure, calls: new Set() };
+    this.#owners[partition] = { broker, journal, leadership, calls: new Set() };
     this.opened(broker, partition);
   }
 
-  #queueAt(name: string): ReturnType<Neighbours['queueAt']> {
+  #queueAt(name: string): ReturnType<PeerPartitions['queueAt']> {
     const base = this.queues.get(name.split('.g.')[0] ?? name);
     return this.queues.get(name) ?? (base?.settings.subChannelMarks.includes('.g.') ? base : undefined);
   }
 
-  #neighbours(partition: number): Neighbours {
+  #peerPartitions(partition: number): PeerPartitions {
     const arrive = (to: number, bytes: Uint8Array): Promise<void> =>
       new Promise((resolve, reject) => {
         const { broker, calls } = this.owner(to);
         calls.add(() => reject(new BrokerError('unavailable', 'the node is gone')));
-        broker.acceptLetters(bytes).then(resolve, reject);
+        broker.acceptOutboxMessages(bytes).then(resolve, reject);
       });
     return {
       partition,
@@ -154,8 +154,8 @@ export class Partitions {
       logAt: (name) => this.logs.get(name),
       firstChannelId: () => 1,
       deliver: (to, bytes) => this.link(() => arrive(to, bytes), { to, bytes }),
-      createAtHome: async (names) => {
-        for (const name of names) if (!this.queues.has(name)) await this.queue(name, HOME);
+      createOnController: async (names) => {
+        for (const name of names) if (!this.queues.has(name)) await this.queue(name, CONTROLLER);
       },
       memoryBytes: () => this.otherBytes,
     };

@@ -7,8 +7,8 @@ import { FIRST_CHANNEL_ID } from '../../src/cluster/catalog/records.js';
 import {
   exportCluster,
   importCluster,
-  type PrepareForLetters,
-  type SiteOf,
+  type RestoreRouting,
+  type TargetOf,
 } from '../../src/cluster/transfer/index.js';
 import { catalogOf } from '../../src/cluster/transfer/outbox-messages.js';
 import { openBroker, type OpenBroker } from '../../src/core/broker.js';
@@ -16,9 +16,9 @@ import { BrokerError } from '../../src/core/errors.js';
 import { listedSlots } from '../../src/core/log/held-copies.js';
 import type { PartitionState } from '../../src/core/recovery/checkpoint.js';
 import { exportState, type PortableItem } from '../../src/core/recovery/portable.js';
-import { familiesOf } from '../../src/core/recovery/state-copy.js';
+import { groupedQueuesOf } from '../../src/core/recovery/state-copy.js';
 import { recoveredState } from '../../src/core/recovery/stopped-state.js';
-import { HOME, type Neighbours } from '../../src/core/ports/peer-partitions.js';
+import { CONTROLLER, type PeerPartitions } from '../../src/core/ports/peer-partitions.js';
 import { createMemoryJournal, type MemoryJournal } from '../../src/journal/memory/index.js';
 
 /** The journals of a cluster in memory; with one partition, the store of a machine. */
@@ -54,16 +54,16 @@ export class StoppedJournals {
   async serve<T>(
     partition: number,
     use: (broker: OpenBroker) => Promise<T>,
-    deliver?: Neighbours['deliver'],
+    deliver?: PeerPartitions['deliver'],
   ): Promise<T> {
-    const catalog = catalogOf(await this.state(HOME), this.log);
-    const neighbours = { ...cutOff(catalog, partition), ...(deliver && { deliver }) };
+    const catalog = catalogOf(await this.state(CONTROLLER), this.log);
+    const peerPartitions = { ...cutOff(catalog, partition), ...(deliver && { deliver }) };
     const journal = await this.open(partition);
     const broker = await openBroker({
       journal,
       clock: this.time,
       log: this.log,
-      ...(this.partitions > 1 && { neighbours }),
+      ...(this.partitions > 1 && { peerPartitions }),
     });
     try {
       return await use(broker);
@@ -72,18 +72,18 @@ export class StoppedJournals {
     }
   }
 
-  async export(prepare: PrepareForLetters = () => undefined): Promise<PortableItem[]> {
+  async export(prepare: RestoreRouting = () => undefined): Promise<PortableItem[]> {
     const source =
       this.partitions > 1
         ? exportCluster(this, prepare)
-        : exportState({ journal: await this.open(HOME), clock: this.time, log: this.log });
+        : exportState({ journal: await this.open(CONTROLLER), clock: this.time, log: this.log });
     const items: PortableItem[] = [];
     for await (const item of source) items.push({ ...item, bytes: Buffer.from(item.bytes) });
     return items;
   }
 
-  async import(items: readonly PortableItem[], siteOf: SiteOf = () => undefined): Promise<this> {
-    await importCluster(this, Readable.from(items), { sitesBy: () => siteOf, ids: new SystemIds() });
+  async import(items: readonly PortableItem[], siteOf: TargetOf = () => undefined): Promise<this> {
+    await importCluster(this, Readable.from(items), { targetsBy: () => siteOf, ids: new SystemIds() });
     return this;
   }
 }
@@ -91,13 +91,13 @@ export class StoppedJournals {
 const SYSTEM = new SystemClock();
 
 /** The neighbours of a partition that reaches none of them. */
-export function cutOff(catalog: Catalog, partition: number): Neighbours {
+export function cutOff(catalog: Catalog, partition: number): PeerPartitions {
   const away = (): Promise<void> => Promise.reject(new BrokerError('unavailable', 'away'));
   return {
     partition,
     ...knownBy(catalog),
     deliver: away,
-    createAtHome: away,
+    createOnController: away,
     memoryBytes: () => 0,
   };
 }
@@ -117,11 +117,19 @@ export function contentsOf(state: PartitionState): unknown {
     deadline: queues.deadlines.of(slot),
     body: body(table.position(slot), table.length(slot)),
   });
-  const families = familiesOf(state).map((family) => {
-    const { settings, nextSequence, dedup, ready, bytes } = family;
-    const members = [...family.members].map((one) => [one.name, one.held, one.delayedCount, one.readyBytes]);
-    const messages = listedSlots(state.core, family).map(message);
-    return [family.base.name, { settings, nextSequence, dedup, ready, bytes, members, messages }] as const;
+  const groupedQueues = groupedQueuesOf(state).map((groupedQueue) => {
+    const { settings, nextSequence, dedup, ready, bytes } = groupedQueue;
+    const members = [...groupedQueue.members].map((one) => [
+      one.name,
+      one.held,
+      one.delayedCount,
+      one.readyBytes,
+    ]);
+    const messages = listedSlots(state.core, groupedQueue).map(message);
+    return [
+      groupedQueue.base.name,
+      { settings, nextSequence, dedup, ready, bytes, members, messages },
+    ] as const;
   });
   const logs = [...state.logs.byId.values()].map((log) => {
     const { index, settings, cursors, committed, bytes, lastStoredAt } = log;
@@ -133,7 +141,7 @@ export function contentsOf(state: PartitionState): unknown {
     return [log.name, { settings, cursors, committed, bytes, lastStoredAt, events }] as const;
   });
   return {
-    queues: Object.fromEntries(families),
+    queues: Object.fromEntries(groupedQueues),
     logs: Object.fromEntries(logs),
     registry: [...state.registry.all()].filter(({ kind }) => kind !== FIRST_CHANNEL_ID.kind),
     aliases: new Map(state.queues.channels.aliases),

@@ -2,7 +2,7 @@ import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { ClusterNode } from '../../src/cluster/node.js';
 import { channelName } from '../../src/core/channel-name.js';
 import { BrokerError, type ErrorKind } from '../../src/core/errors.js';
-import { HOME } from '../../src/core/ports/peer-partitions.js';
+import { CONTROLLER } from '../../src/core/ports/peer-partitions.js';
 import { balanced, partitionsOf } from '../support/cluster.js';
 import { startNatsNode } from '../support/nats-node.js';
 import { natsMissing, startNats } from '../support/nats-server.js';
@@ -18,8 +18,8 @@ function breakController(kind: ErrorKind): { isActive: boolean; failures: number
   onTestFinished(() => spy.mockRestore());
   spy.mockImplementation(async function (this: ClusterNode, request) {
     const broker = await open.call(this, request);
-    if (request.partition !== HOME) fault.otherOpens++;
-    if (request.partition !== HOME || !fault.isActive) return broker;
+    if (request.partition !== CONTROLLER) fault.otherOpens++;
+    if (request.partition !== CONTROLLER || !fault.isActive) return broker;
     await broker.close();
     fault.failures++;
     throw new BrokerError(kind, 'The checkpoint cannot be read');

@@ -2,7 +2,7 @@ import { connect } from 'amqplib';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { ClusterRoot } from '../../src/app/cluster/root.js';
 import { deferred } from '../../src/base/deferred.js';
-import { HOME } from '../../src/core/ports/peer-partitions.js';
+import { CONTROLLER } from '../../src/core/ports/peer-partitions.js';
 import { JetStreamJournal } from '../../src/journal/jetstream/journal.js';
 import { partitionsOf, startForwarded, type ForwardedBroker } from '../support/cluster.js';
 import { temporaryFolder } from '../support/folder.js';
@@ -58,7 +58,7 @@ describe.skipIf(natsMissing !== undefined)('home that is asked to stop serves th
     expect(write).toHaveBeenCalledOnce();
     const stopped = nodes.owner.stop(GRACE_MS);
     await expect
-      .poll(() => partitionsOf(nodes.owner).filter((one) => one !== HOME), { timeout: 30_000 })
+      .poll(() => partitionsOf(nodes.owner).filter((one) => one !== CONTROLLER), { timeout: 30_000 })
       .toEqual([]);
     await publish(100);
     expect(nodes.owner.phase).toBe('draining');

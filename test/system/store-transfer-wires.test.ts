@@ -4,7 +4,7 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { SystemClock } from '../../src/base/clock.js';
 import { runProgram } from '../../src/app/cli/program.js';
 import { startPolymq, type ConfigOverrides, type RunningBroker } from '../../src/app/index.js';
-import type { Site } from '../../src/core/ports/placement.js';
+import type { RoutingTarget } from '../../src/core/ports/placement.js';
 import { nameOfCluster, startForwarded } from '../support/cluster.js';
 import { temporaryFolder } from '../support/folder.js';
 import { natsMissing, startNats, type NatsServers } from '../support/nats-server.js';
@@ -91,7 +91,8 @@ describe.skipIf(natsMissing !== undefined)('a store that is carried to a cluster
       await polymq('store', 'export', path('back'), ...cluster);
     });
     it('has the channels at both owners, each where its connector wants it', () => {
-      const ownerOf = (site: Site): number => nodes.findIndex((node) => node.placement?.owns(site) === true);
+      const ownerOf = (site: RoutingTarget): number =>
+        nodes.findIndex((node) => node.placement?.owns(site) === true);
       const ownersOf = (prefix: string): ReadonlySet<number> =>
         new Set(place.broker.queues(prefix).map((queue) => ownerOf({ queue })));
       expect(ownersOf('')).toEqual(new Set([1, 2]));

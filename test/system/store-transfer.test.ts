@@ -15,7 +15,7 @@ import type { Broker } from '../../src/core/broker-api.js';
 import type { ChannelName } from '../../src/core/channel-name.js';
 import { recoveredState } from '../../src/core/recovery/stopped-state.js';
 import type { Journal } from '../../src/core/ports/journal.js';
-import { HOME } from '../../src/core/ports/peer-partitions.js';
+import { CONTROLLER } from '../../src/core/ports/peer-partitions.js';
 import type { Delivery } from '../../src/core/queue-types.js';
 import { openJetStreamJournal } from '../../src/journal/jetstream/index.js';
 import { temporaryFolder } from '../support/folder.js';
@@ -194,12 +194,12 @@ describe.skipIf(natsMissing !== undefined)('polymq store export and import', () 
         claim: (await cluster.coordinator.claim(claimOf(partition)))?.epoch ?? 0,
         monotonicMs: () => performance.now(),
       });
-    const home = await open(HOME);
+    const home = await open(CONTROLLER);
     const catalog = catalogOf(await recoveredState({ ...parts, journal: home }), silentLog);
     await home.close();
     const partition = catalog.partitionOf({ queue: PLAIN });
-    const neighbours = cutOff(catalog, partition);
-    const broker = await openBroker({ ...parts, journal: await open(partition), neighbours });
+    const peerPartitions = cutOff(catalog, partition);
+    const broker = await openBroker({ ...parts, journal: await open(partition), peerPartitions });
     await broker.settle({
       tokens: await receive(broker, PLAIN, 1),
       settlement: { kind: 'move', channel: FIFO },

@@ -3,7 +3,7 @@ import { pathOf, reasonOf } from '../../base/file-fault.js';
 import { SystemIds } from '../../base/ids.js';
 import { silentLog, type Log } from '../../base/log.js';
 import { BrokerError } from '../../core/errors.js';
-import type { PortableFigures } from '../../core/recovery/portable.js';
+import type { PortableStats } from '../../core/recovery/portable.js';
 import { repairStore, verifyStore, type RepairStep, type StoreReport } from '../../journal/disk/index.js';
 import { processUsingStore } from '../../journal/disk/lock/lock.js';
 import { requireStoreFile } from '../store/store-file.js';
@@ -61,7 +61,7 @@ async function carry(
     readonly done: string;
     /** What may have been refused with the file. */
     readonly refused: 'read' | 'written';
-    readonly act: (parts: StoppedStoreParts) => Promise<PortableFigures>;
+    readonly act: (parts: StoppedStoreParts) => Promise<PortableStats>;
   },
 ): Promise<void> {
   const { config } = await configOf(command, terminal);

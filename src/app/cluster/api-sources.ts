@@ -3,9 +3,9 @@ import { COUNTED_EVENTS } from '../../core/queue/state/counted-events.js';
 import type { ClusterNode } from '../../cluster/node.js';
 import type { Opened } from '../../cluster/partitions/replica.js';
 import { reportOf } from '../../cluster/partitions/reports.js';
-import type { BrokerFigures } from '../../core/broker.js';
+import type { BrokerStats } from '../../core/broker.js';
 import type { Journal, JournalStats } from '../../core/ports/journal.js';
-import { HOME } from '../../core/ports/peer-partitions.js';
+import { CONTROLLER } from '../../core/ports/peer-partitions.js';
 import type { ClusterPartition } from '../../ops/cluster-status.js';
 import { readiness, type Phase } from '../../ops/health.js';
 import { sums } from '../../ops/overview.js';
@@ -88,7 +88,7 @@ const FIGURES = [
   'liveBytes',
   'checkpoints',
   'cleanedBytes',
-] as const satisfies readonly (keyof BrokerFigures)[];
+] as const satisfies readonly (keyof BrokerStats)[];
 const COMMITS = [
   'entries',
   'bytes',
@@ -124,7 +124,7 @@ function partitionsOf(node: ClusterNode, membership: Membership): readonly Clust
         leaseAgeMs: latest.leaseAgeMs,
         letters: latest.letters,
       }),
-      followers: partition === HOME ? standbys.map(({ id, lag }) => ({ id, lag })) : followers,
+      followers: partition === CONTROLLER ? standbys.map(({ id, lag }) => ({ id, lag })) : followers,
     };
   });
 }

@@ -9,7 +9,7 @@ import { explainDenial, requirePermissions } from '../../cluster/nats/permission
 import { connectSubjects } from '../../cluster/nats/bus-connection.js';
 import { claimOf } from '../../cluster/partitions/claims.js';
 import { BrokerError } from '../../core/errors.js';
-import { HOME } from '../../core/ports/peer-partitions.js';
+import { CONTROLLER } from '../../core/ports/peer-partitions.js';
 import {
   journalNames,
   natsStreamExists,
@@ -61,7 +61,7 @@ export async function joinCluster(parts: {
   const serverVersion = nc.info?.version ?? '';
   try {
     await requirePermissions(nc, nats.name);
-    if (parts.mustExist === true && !(await natsStreamExists(nc, journalNames(nats.name, HOME).stream)))
+    if (parts.mustExist === true && !(await natsStreamExists(nc, journalNames(nats.name, CONTROLLER).stream)))
       throw new BrokerError('not-found', `NATS_NAME: there is no cluster named ${nats.name}`);
     // An existing cluster is read as it is, whatever NATS_PARTITIONS says.
     const partitions = parts.mustExist === true ? 0 : nats.partitions;
@@ -89,9 +89,9 @@ export async function joinCluster(parts: {
     return {
       coordinator,
       bus,
-      connections: new ForwardedConnections({ coordinator, bus, claim: claimOf(HOME), clock, log }),
+      connections: new ForwardedConnections({ coordinator, bus, claim: claimOf(CONTROLLER), clock, log }),
       partitionCount: async () => partitionCount(nats.name, await natsStreamNames(nc)),
-      openStreams: (partition = HOME) => streams.open(partition),
+      openStreams: (partition = CONTROLLER) => streams.open(partition),
       createStreams: () => streams.createMissing(),
       checkSyncInterval: () => {
         const monitorUrls = listOf(nats.monitorUrl).filter((url) => url !== '');

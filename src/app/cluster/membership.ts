@@ -10,7 +10,7 @@ import { ForwardedSocket } from '../../connectors/kit/forwarded-socket.js';
 import { LEAVING } from '../../connectors/kit/tcp-listener.js';
 import { BrokerError } from '../../core/errors.js';
 import type { Journal } from '../../core/ports/journal.js';
-import { HOME } from '../../core/ports/peer-partitions.js';
+import { CONTROLLER } from '../../core/ports/peer-partitions.js';
 import { openJetStreamJournal, type JetStreamJournalOptions } from '../../journal/jetstream/index.js';
 import type { ClusterStatus } from '../../ops/cluster-status.js';
 import type { InstanceParts } from '../instance.js';
@@ -120,7 +120,7 @@ export class Membership {
       onlyControllerPorts: config.nats.partitions > 1,
       status: () => this.status(),
       phase: () => election.phase,
-      hasOwner: async () => (await coordinator.owner(claimOf(HOME))) !== undefined,
+      hasOwner: async () => (await coordinator.owner(claimOf(CONTROLLER))) !== undefined,
       version: VERSION,
       clock,
       log,
@@ -167,7 +167,7 @@ export class Membership {
       if (!config.nats.gateway) await cluster.createStreams();
       // `isPatient` means a restart within this process, so the check has already run.
       if (!isPatient) await cluster.checkSyncInterval();
-      this.#streams.set(HOME, await cluster.openStreams(HOME));
+      this.#streams.set(CONTROLLER, await cluster.openStreams(CONTROLLER));
       return cluster;
     } catch (error) {
       await cluster.close();

@@ -1,6 +1,6 @@
 import { ClusterNode } from '../../cluster/node.js';
 import { DEFAULT_CORE_LIMITS } from '../../core/core-context.js';
-import { HOME } from '../../core/ports/peer-partitions.js';
+import { CONTROLLER } from '../../core/ports/peer-partitions.js';
 import { CONTROLLER_PREFIXES } from '../serving/connectors.js';
 import { coreLimits } from '../core-limits.js';
 import type { InstanceParts } from '../instance.js';
@@ -31,13 +31,13 @@ export function createNode(parts: InstanceParts, membership: Membership): Cluste
   return new ClusterNode({
     ...membership.cluster,
     partitions: config.nats.partitions,
-    keptAtHome: CONTROLLER_PREFIXES,
+    controllerPrefixes: CONTROLLER_PREFIXES,
     leaseMs: config.nats.leaseMs,
     openJournal: (request) => membership.openJournal({ ...request, ...journalSizes }),
     limitsOf: (partition) => ({
       ...limits,
       checkpointEveryCommits: CHECKPOINT_EVERY_COMMITS,
-      ...(partition !== HOME && { checkpointEveryBytes, backlogBytesMax }),
+      ...(partition !== CONTROLLER && { checkpointEveryBytes, backlogBytesMax }),
       ...parts.limits,
     }),
     clock,

@@ -259,8 +259,8 @@ export class ClusterRoot implements Instance, RunningBroker {
         if (!this.config.nats.gateway) node.takePartitions();
         this.#takingOver = this.#takeOver();
         this.#takingOver.catch(() => undefined);
-        await this.#until(() => node.access.isHome || membership.standbyAddresses !== undefined);
-        if (node.access.isHome) await this.#takingOver;
+        await this.#until(() => node.access.isController || membership.standbyAddresses !== undefined);
+        if (node.access.isController) await this.#takingOver;
         else this.#serving.bound(membership.standbyAddresses ?? []);
         // A partition without a leader must not stop this node from serving the others.
         await node.reachAll().catch(() => undefined);

@@ -2,26 +2,26 @@ import type { Claim } from '../../cluster/contract.js';
 import { acquireAll } from '../../cluster/transfer/acquire-all.js';
 import { exportCluster, importCluster, type StoppedCluster } from '../../cluster/transfer/index.js';
 import { BrokerError } from '../../core/errors.js';
-import { mustBeEmpty, type PortableFigures } from '../../core/recovery/portable.js';
+import { mustBeEmpty, type PortableStats } from '../../core/recovery/portable.js';
 import type { Journal } from '../../core/ports/journal.js';
 import { openJetStreamJournal } from '../../journal/jetstream/index.js';
 import { joinCluster } from './join.js';
 import type { StoppedStoreParts } from '../store/stopped-store.js';
 import { readStoreFile, readStoreFileStateFirst, writeStoreFile } from '../store/store-file.js';
-import { prepareForLetters, sitesBy } from '../store/stored-channels.js';
+import { restoreRouting, targetsBy } from '../store/stored-channels.js';
 
 /** Total cache for recently written bytes, shared among all journals. */
 const FRESH_BYTES_MAX = 64 << 20;
 
 /** Exports all existing partitions into one file, however many the configuration names. */
-export function exportFromNats(parts: StoppedStoreParts, file: string): Promise<PortableFigures> {
+export function exportFromNats(parts: StoppedStoreParts, file: string): Promise<PortableStats> {
   // Without `mustExist`, a mistyped name would look like an empty cluster.
   return withCluster(parts, { mustExist: true, partitionsMin: 1 }, (cluster) =>
-    writeStoreFile(file, exportCluster(cluster, prepareForLetters)),
+    writeStoreFile(file, exportCluster(cluster, restoreRouting)),
   );
 }
 
-export function importIntoNats(parts: StoppedStoreParts, file: string): Promise<PortableFigures> {
+export function importIntoNats(parts: StoppedStoreParts, file: string): Promise<PortableStats> {
   const { config, ids } = parts;
   const { partitions } = config.nats;
   return withCluster(parts, { mustExist: false, partitionsMin: partitions }, async (cluster, found) => {
@@ -36,7 +36,7 @@ export function importIntoNats(parts: StoppedStoreParts, file: string): Promise<
       throw new BrokerError('precondition', `NATS_PARTITIONS: ${why}`);
     }
     const items = partitions > 1 ? readStoreFileStateFirst(file) : readStoreFile(file);
-    return importCluster(cluster, items, { sitesBy, ids });
+    return importCluster(cluster, items, { targetsBy, ids });
   });
 }
 

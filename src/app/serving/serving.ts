@@ -3,7 +3,7 @@ import { BodyBudget } from '../../base/body-budget.js';
 import type { Address, Connector } from '../../connectors/kit/connector.js';
 import type { Gatekeeper } from '../../core/access/gatekeeper.js';
 import type { Broker } from '../../core/broker-api.js';
-import type { Placement, Site } from '../../core/ports/placement.js';
+import type { Placement, RoutingTarget } from '../../core/ports/placement.js';
 import { createApiServer } from '../../ops/api/server.js';
 import { AUTOMATIC_REQUEST_MEMORY } from '../../ops/config/requests.js';
 import type { Readiness } from '../../ops/health.js';
@@ -20,7 +20,7 @@ import { VERSION } from '../version.js';
 /** The sources of the metrics, readiness and cluster status that the API port reports. */
 export type ApiSources = Pick<MetricsSources, 'broker' | 'figures' | 'journal' | 'cluster'> & {
   readonly readiness: () => Readiness;
-  readonly partitionOf?: (site: Site) => number;
+  readonly partitionOf?: (site: RoutingTarget) => number;
 };
 
 /** The client-facing parts that both composition roots share: security, connectors and the API port. */

@@ -2,7 +2,7 @@ import type { Clock } from '../../base/clock.js';
 import type { IdSource } from '../../base/ids.js';
 import type { Log } from '../../base/log.js';
 import { BrokerError } from '../../core/errors.js';
-import { exportState, importState, type PortableFigures } from '../../core/recovery/portable.js';
+import { exportState, importState, type PortableStats } from '../../core/recovery/portable.js';
 import type { StoppedParts } from '../../core/recovery/stopped-state.js';
 import { storeExists } from '../../journal/disk/index.js';
 import { openJournal } from './journal.js';
@@ -17,7 +17,7 @@ export interface StoppedStoreParts {
 }
 
 /** Writes the configured store into a new file. Rejects while a broker runs on it. */
-export async function exportStore(parts: StoppedStoreParts, file: string): Promise<PortableFigures> {
+export async function exportStore(parts: StoppedStoreParts, file: string): Promise<PortableStats> {
   const { engine, path } = parts.config.store;
   if (engine === 'nats') return (await import('../cluster/stopped.js')).exportFromNats(parts, file);
   // Without this check, a mistyped path would look like an empty store.
@@ -27,7 +27,7 @@ export async function exportStore(parts: StoppedStoreParts, file: string): Promi
 }
 
 /** Creates the configured store and fills it from a file. Rejects while a broker runs on it. */
-export async function importStore(parts: StoppedStoreParts, file: string): Promise<PortableFigures> {
+export async function importStore(parts: StoppedStoreParts, file: string): Promise<PortableStats> {
   if (parts.config.store.engine === 'nats')
     return (await import('../cluster/stopped.js')).importIntoNats(parts, file);
   return withJournal(parts, (store) => importState(store, readStoreFile(file)));

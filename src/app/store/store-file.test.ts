@@ -3,7 +3,7 @@ import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, describe, expect, it } from 'vitest';
 import { temporaryFolder } from '../../../test/support/folder.js';
-import type { PortableFigures, PortableItem } from '../../core/recovery/portable.js';
+import type { PortableStats, PortableItem } from '../../core/recovery/portable.js';
 import { readStoreFileStateFirst, writeStoreFile } from './store-file.js';
 
 describe('a file that is read with its state first', () => {
@@ -12,7 +12,7 @@ describe('a file that is read with its state first', () => {
 
   /** Capitals are parts of the state, small letters bodies. */
   async function fileOf(letters: string): Promise<string> {
-    async function* items(): AsyncGenerator<PortableItem, PortableFigures> {
+    async function* items(): AsyncGenerator<PortableItem, PortableStats> {
       for (const bytes of letters.split('').map((letter) => Buffer.from(letter)))
         yield await Promise.resolve<PortableItem>(
           /[A-Z]/.test(bytes.toString()) ? { kind: 'state', bytes } : { kind: 'body', position: 1, bytes },

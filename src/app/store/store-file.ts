@@ -2,7 +2,7 @@ import { constants, createReadStream } from 'node:fs';
 import { access, open, stat } from 'node:fs/promises';
 import { crc32 } from 'node:zlib';
 import { BrokerError } from '../../core/errors.js';
-import type { PortableFigures, PortableItem } from '../../core/recovery/portable.js';
+import type { PortableStats, PortableItem } from '../../core/recovery/portable.js';
 
 /*
  * The export format, little endian: 8 bytes of magic that end in the format version, then frames. A frame is
@@ -19,8 +19,8 @@ const Kind = { body: 1, state: 2, end: 3 } as const;
 /** Rejects if the file exists. A failed export leaves a partial file, which an import rejects. */
 export async function writeStoreFile(
   path: string,
-  items: AsyncGenerator<PortableItem, PortableFigures>,
-): Promise<PortableFigures> {
+  items: AsyncGenerator<PortableItem, PortableStats>,
+): Promise<PortableStats> {
   const file = await open(path, 'wx', 0o600);
   try {
     await file.write(MAGIC);

@@ -9,9 +9,9 @@ import { SUBSCRIPTION_KIND, subscriptionRecord } from '../../connectors/gcp/regi
 import { SubscriptionSchema } from '../../connectors/gcp/wire/gen/google/pubsub/v1/pubsub_pb.js';
 import type { Broker } from '../../core/broker-api.js';
 import type { ChannelName } from '../../core/channel-name.js';
-import { HOME } from '../../core/ports/peer-partitions.js';
+import { CONTROLLER } from '../../core/ports/peer-partitions.js';
 import type { Change } from '../../core/registry/types.js';
-import { prepareForLetters, sitesBy } from './stored-channels.js';
+import { restoreRouting, targetsBy } from './stored-channels.js';
 
 const on = (name: string): ChannelName => name as ChannelName;
 const TOPIC = on('gcp.readings');
@@ -23,7 +23,7 @@ const SUBSCRIPTIONS = {
 };
 
 function withSubscriptions(use: (broker: Broker) => Promise<void> | void): Promise<void> {
-  return new StoppedJournals(1).serve(HOME, async (broker) => {
+  return new StoppedJournals(1).serve(CONTROLLER, async (broker) => {
     await broker.change([{ do: 'create-log', channel: TOPIC }]);
     for (const [key, { topicId, ...resource }] of Object.entries(SUBSCRIPTIONS)) {
       const value = subscriptionRecord(create(SubscriptionSchema, resource), { createdAt: 1, topicId });
@@ -49,13 +49,13 @@ describe('what the connectors say of a stopped store', () => {
   it('is where their channels belong', () =>
     withSubscriptions(({ registry }) => {
       const queues = ['amqp.default.q', 'sns.t.s.1', 'gcp.sub.some', 'gcp.sub.orphan', 'sqs.q', 'plain'];
-      const sites = queues.map((name) => sitesBy(registry)('queue', on(name)));
+      const sites = queues.map((name) => targetsBy(registry)('queue', on(name)));
       expect(sites).toEqual(['home', 'home', { log: TOPIC }, undefined, undefined, undefined]);
     }));
 
   it('is which subscriptions get a letter for their topic', () =>
     withSubscriptions(async (broker) => {
-      prepareForLetters([broker]);
+      restoreRouting([broker]);
       const body = Buffer.from('dead');
       await broker.append(
         ['yes', 'no'].map((kind) => ({ channel: TOPIC, body, tags: new Map([['kind', kind]]) })),
@@ -76,13 +76,15 @@ describe('what the connectors say of a stopped store', () => {
     );
     const [full, dead] = [on('amqp.default.full'), on('amqp.default.dead')];
     const cluster = new StoppedJournals(2);
-    await cluster.serve(HOME, (broker) => broker.change([...amqpQueue('full', table), ...amqpQueue('dead')]));
+    await cluster.serve(CONTROLLER, (broker) =>
+      broker.change([...amqpQueue('full', table), ...amqpQueue('dead')]),
+    );
     await cluster.serve(1, async (broker) => {
       void broker.send(['a', 'b'].map((body) => ({ channel: full, body: Buffer.from(body) })));
       while (broker.letters < 2) await nextTurn();
     });
-    const machine = await new StoppedJournals(1).import(await cluster.export(prepareForLetters));
-    const ready = await machine.serve(HOME, (broker) =>
+    const machine = await new StoppedJournals(1).import(await cluster.export(restoreRouting));
+    const ready = await machine.serve(CONTROLLER, (broker) =>
       Promise.resolve([full, dead].map((name) => broker.queueStats(name)?.ready)),
     );
     expect(ready).toEqual([1, 1]);

@@ -1,4 +1,4 @@
-import type { PrepareForLetters, SiteOf } from '../../cluster/transfer/index.js';
+import type { RestoreRouting, TargetOf } from '../../cluster/transfer/index.js';
 import type { RegistryView } from '../../core/registry/types.js';
 import { CONTROLLER_PREFIXES, DESCRIPTORS, registerTranslators } from '../serving/connectors.js';
 
@@ -6,7 +6,7 @@ import { CONTROLLER_PREFIXES, DESCRIPTORS, registerTranslators } from '../servin
 const STORED = await Promise.all(DESCRIPTORS.map((descriptor) => descriptor.loadStored()));
 
 /** Where the connectors would have created their channels in a cluster. */
-export function sitesBy(registry: RegistryView): SiteOf {
+export function targetsBy(registry: RegistryView): TargetOf {
   const rules = STORED.flatMap((stored) => stored.placement?.(registry) ?? []);
   return (kind, name) =>
     CONTROLLER_PREFIXES.some((prefix) => name.startsWith(prefix))
@@ -15,7 +15,7 @@ export function sitesBy(registry: RegistryView): SiteOf {
 }
 
 /** Sets up the translators and the routing that decide where an outbox message ends up. */
-export const prepareForLetters: PrepareForLetters = (brokers) => {
+export const restoreRouting: RestoreRouting = (brokers) => {
   for (const stored of STORED) {
     for (const broker of brokers) registerTranslators(broker, stored);
     stored.restoreRouting?.(brokers);

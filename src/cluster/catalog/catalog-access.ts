@@ -8,17 +8,17 @@ import { HeldCalls } from '../held-calls.js';
 import type { Links } from '../remote/links.js';
 import type { Catalog } from './catalog.js';
 import { CHANGE_SERVICE, decodeChanges, encodeChanges, jsonOf } from './frames.js';
-import { Keeper } from './catalog-leader.js';
-import { Mirror, type MirrorParts } from './catalog-follower.js';
+import { CatalogLeader } from './catalog-leader.js';
+import { CatalogFollower, type CatalogFollowerParts } from './catalog-follower.js';
 
 /** How often the controller's leader rechecks an unconfirmed node lease while calls wait for it. */
 const LOOK_MS = 50;
-const NO_HOME = 'This node cannot reach the leader of the controller partition. Try again';
+const NO_CONTROLLER = 'This node cannot reach the leader of the controller partition. Try again';
 
-export interface CatalogAccessParts extends Omit<MirrorParts, 'granted'> {
+export interface CatalogAccessParts extends Omit<CatalogFollowerParts, 'granted'> {
   readonly links: Links;
   readonly partitions: number;
-  readonly keptAtHome: readonly string[];
+  readonly controllerPrefixes: readonly string[];
   readonly ids: IdSource;
   /** Called when the catalog becomes current again. */
   readonly becameCurrent: () => void;
@@ -28,10 +28,12 @@ export interface CatalogAccessParts extends Omit<MirrorParts, 'granted'> {
 export class CatalogAccess {
   readonly catalog: Catalog;
   readonly #p: CatalogAccessParts;
-  readonly #mirror: Mirror;
+  readonly #follower: CatalogFollower;
   readonly #following: Promise<void>;
   readonly #held: HeldCalls;
-  #home: { readonly keeper: Keeper; readonly claim: Claim; readonly unserve: () => void } | undefined;
+  #controller:
+    | { readonly catalogLeader: CatalogLeader; readonly claim: Claim; readonly unserve: () => void }
+    | undefined;
   /** A caller found the catalog not current, so `becameCurrent` is due when it recovers. */
   #wasMissed = true;
   #timer: Timer | undefined;
@@ -40,20 +42,20 @@ export class CatalogAccess {
   constructor(parts: CatalogAccessParts) {
     this.#p = parts;
     this.catalog = parts.catalog;
-    this.#held = new HeldCalls(parts.clock, NO_HOME);
-    this.#mirror = new Mirror({ ...parts, granted: () => this.#look() });
-    this.#following = this.#mirror.run();
+    this.#held = new HeldCalls(parts.clock, NO_CONTROLLER);
+    this.#follower = new CatalogFollower({ ...parts, granted: () => this.#look() });
+    this.#following = this.#follower.run();
   }
 
-  get isHome(): boolean {
-    return this.#home !== undefined;
+  get isController(): boolean {
+    return this.#controller !== undefined;
   }
 
   /** Whether the catalog has every change that was confirmed anywhere. */
   get isCurrent(): boolean {
     if (this.#isCurrent()) return true;
     this.#wasMissed = true;
-    if (this.#home !== undefined && !this.#isClosed)
+    if (this.#controller !== undefined && !this.#isClosed)
       this.#timer ??= this.#p.clock.after(LOOK_MS, () => {
         this.#timer = undefined;
         this.#look();
@@ -78,25 +80,27 @@ export class CatalogAccess {
 
   /** Resolves when the catalog has every change that any node has seen, confirmed or not, or on close. */
   async caughtUp(): Promise<void> {
-    if (this.#home === undefined && !this.#isClosed)
-      await new Promise<void>((resolve) => this.#mirror.catchUp(resolve));
-    while (this.#home !== undefined && !this.#isClosed && !this.isCurrent)
+    if (this.#controller === undefined && !this.#isClosed)
+      await new Promise<void>((resolve) => this.#follower.catchUp(resolve));
+    while (this.#controller !== undefined && !this.#isClosed && !this.isCurrent)
       await this.current()?.catch(() => undefined);
   }
 
   /** On the catalog leader: resolves when all nodes have every change made so far. */
   confirmed(): Promise<unknown> | undefined {
-    return this.#home?.keeper.confirmed();
+    return this.#controller?.catalogLeader.confirmed();
   }
 
   /** See `Broker.change`. */
   change(changes: readonly Change[]): Promise<readonly number[]> {
     return this.pass(async () => {
-      if (this.#home !== undefined) return this.#home.keeper.change(changes);
-      const { home } = this.#mirror;
-      if (home === undefined) throw new BrokerError('unavailable', NO_HOME);
+      if (this.#controller !== undefined) return this.#controller.catalogLeader.change(changes);
+      const { controller } = this.#follower;
+      if (controller === undefined) throw new BrokerError('unavailable', NO_CONTROLLER);
       try {
-        return jsonOf(await this.#p.links.call(home, CHANGE_SERVICE, encodeChanges(changes))) as number[];
+        return jsonOf(
+          await this.#p.links.call(controller, CHANGE_SERVICE, encodeChanges(changes)),
+        ) as number[];
       } catch (error) {
         throw fromAnotherNode(error);
       } finally {
@@ -108,12 +112,12 @@ export class CatalogAccess {
 
   /** Makes this node the catalog leader. Call it when the node starts to lead the controller partition. */
   keep(broker: OpenBroker, claim: Claim): void {
-    this.#mirror.stop();
-    const keeper = new Keeper({ ...this.#p, broker, claim });
+    this.#follower.stop();
+    const catalogLeader = new CatalogLeader({ ...this.#p, broker, claim });
     const unserve = this.#p.links.serve(CHANGE_SERVICE, async (body) =>
-      Buffer.from(JSON.stringify(await keeper.change(decodeChanges(body)))),
+      Buffer.from(JSON.stringify(await catalogLeader.change(decodeChanges(body)))),
     );
-    this.#home = { keeper, claim, unserve };
+    this.#controller = { catalogLeader, claim, unserve };
     this.#wasMissed = true;
     this.#look();
   }
@@ -122,14 +126,17 @@ export class CatalogAccess {
   async close(): Promise<void> {
     this.#isClosed = true;
     this.#timer?.cancel();
-    this.#mirror.stop();
+    this.#follower.stop();
     this.#held.refuse(closed());
-    this.#home?.unserve();
-    await Promise.all([this.#home?.keeper.close(), this.#following]);
+    this.#controller?.unserve();
+    await Promise.all([this.#controller?.catalogLeader.close(), this.#following]);
   }
 
   #isCurrent(): boolean {
-    return !this.#isClosed && (this.#home === undefined ? this.#mirror.isCurrent : this.#home.claim.held);
+    return (
+      !this.#isClosed &&
+      (this.#controller === undefined ? this.#follower.isCurrent : this.#controller.claim.held)
+    );
   }
 
   #look(): void {

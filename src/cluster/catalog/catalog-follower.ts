@@ -1,6 +1,6 @@
 import type { Clock, Timer } from '../../base/clock.js';
 import type { Log } from '../../base/log.js';
-import { HOME } from '../../core/ports/peer-partitions.js';
+import { CONTROLLER } from '../../core/ports/peer-partitions.js';
 import type { Bus, BusStream, Coordinator, Member } from '../contract.js';
 import { claimOf } from '../partitions/claims.js';
 import type { Catalog, Fact } from './catalog.js';
@@ -14,7 +14,7 @@ const JUMP_MS = 50;
 const RETRY_MS = 25;
 const RETRY_MS_MAX = 150;
 
-export interface MirrorParts {
+export interface CatalogFollowerParts {
   readonly catalog: Catalog;
   readonly coordinator: Coordinator;
   readonly bus: Bus;
@@ -38,9 +38,9 @@ interface Ask {
  * leader confirms no change that this follower has not applied. The lease never outlasts the leader's node
  * lease. Like a node lease, it counts from before the request, on this node's own clocks.
  */
-export class Mirror {
-  readonly #p: MirrorParts;
-  #line: { readonly home: Member; readonly stream: BusStream; readonly asks: Ask[] } | undefined;
+export class CatalogFollower {
+  readonly #p: CatalogFollowerParts;
+  #line: { readonly controller: Member; readonly stream: BusStream; readonly asks: Ask[] } | undefined;
   #until = { monotonicMs: -Infinity, wallMs: -Infinity };
   /** How far the wall clock was ahead of the monotonic clock at the last check. */
   #offsetMs = -Infinity;
@@ -50,7 +50,7 @@ export class Mirror {
   #wake = (): void => undefined;
   #isStopped = false;
 
-  constructor(parts: MirrorParts) {
+  constructor(parts: CatalogFollowerParts) {
     this.#p = parts;
   }
 
@@ -65,8 +65,8 @@ export class Mirror {
   }
 
   /** The catalog leader that this node follows. */
-  get home(): Member | undefined {
-    return this.#line?.home;
+  get controller(): Member | undefined {
+    return this.#line?.controller;
   }
 
   /** Calls `done` when the catalog has all that the leader has committed, confirmed or not, or on `stop`. */
@@ -80,8 +80,13 @@ export class Mirror {
     const { coordinator, clock, log } = this.#p;
     for (let tries = 0; !this.#stopped(); tries++) {
       try {
-        const home = await coordinator.owner(claimOf(HOME));
-        if (home !== undefined && home.id !== coordinator.self.id && (await this.#follow(home))) tries = 0;
+        const controller = await coordinator.owner(claimOf(CONTROLLER));
+        if (
+          controller !== undefined &&
+          controller.id !== coordinator.self.id &&
+          (await this.#follow(controller))
+        )
+          tries = 0;
       } catch (error) {
         log.debug('Failed to follow the catalog leader; retrying', { error: String(error) });
       }
@@ -106,9 +111,9 @@ export class Mirror {
   }
 
   /** Resolves when the stream ends, with true if it delivered a complete catalog. */
-  async #follow(home: Member): Promise<boolean> {
-    const stream = await this.#p.bus.open(home, CATALOG_SERVICE);
-    const line = { home, stream, asks: [] };
+  async #follow(controller: Member): Promise<boolean> {
+    const stream = await this.#p.bus.open(controller, CATALOG_SERVICE);
+    const line = { controller, stream, asks: [] };
     this.#line = line;
     let parts: (readonly Fact[])[] = [];
     let isWhole = false;

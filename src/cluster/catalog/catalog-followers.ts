@@ -16,7 +16,7 @@ export interface MirrorsParts {
 }
 
 /** The catalog leader's connections to its followers. */
-export class Mirrors {
+export class CatalogFollowers {
   readonly #p: MirrorsParts;
   readonly #all = new Set<Served>();
   readonly #unserve: () => void;

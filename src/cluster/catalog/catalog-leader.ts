@@ -2,10 +2,10 @@ import type { IdSource } from '../../base/ids.js';
 import type { OpenBroker } from '../../core/broker.js';
 import type { ChannelName } from '../../core/channel-name.js';
 import { BrokerError } from '../../core/errors.js';
-import { HOME } from '../../core/ports/peer-partitions.js';
+import { CONTROLLER } from '../../core/ports/peer-partitions.js';
 import type { Change, RegistryEntry } from '../../core/registry/types.js';
 import { recordFact, type Catalog, type Fact } from './catalog.js';
-import { Mirrors, type MirrorsParts } from './catalog-followers.js';
+import { CatalogFollowers, type MirrorsParts } from './catalog-followers.js';
 import { Placing } from './placing.js';
 import { CHANNEL_KINDS, RECORD_KINDS, type ChannelKind, type ChannelRecord } from './records.js';
 import { isChannelChange, kindOf, Translation } from './translation.js';
@@ -15,11 +15,11 @@ const WAITING_MAX = 100_000;
 /** A lock on all names, because an alias change can alter which channel any batch refers to. */
 const ALIASES = '*';
 
-export interface KeeperParts extends MirrorsParts {
+export interface CatalogLeaderParts extends MirrorsParts {
   /** The controller partition's broker. */
   readonly broker: OpenBroker;
   readonly partitions: number;
-  readonly keptAtHome: readonly string[];
+  readonly controllerPrefixes: readonly string[];
   readonly ids: IdSource;
 }
 
@@ -29,16 +29,16 @@ interface Waiting {
 }
 
 /** The catalog leader: writes each batch as one journal entry, and confirms it once all nodes have it. */
-export class Keeper {
-  readonly #p: KeeperParts;
+export class CatalogLeader {
+  readonly #p: CatalogLeaderParts;
   readonly #catalog: Catalog;
-  readonly #mirrors: Mirrors;
+  readonly #followers: CatalogFollowers;
   readonly #placing: Placing;
   readonly #waiting: Waiting[] = [];
   /** The channel names locked by batches that are being written. */
   readonly #busy = new Set<string>();
 
-  constructor(parts: KeeperParts) {
+  constructor(parts: CatalogLeaderParts) {
     this.#p = parts;
     this.#catalog = parts.catalog;
     this.#catalog.replace([...this.#stored()]);
@@ -48,7 +48,7 @@ export class Keeper {
       if (was !== undefined) placing.count(was.partition, -1);
       if (is !== undefined) placing.count(is.partition, 1);
     });
-    this.#mirrors = new Mirrors(parts);
+    this.#followers = new CatalogFollowers(parts);
   }
 
   /** See `Broker.change`. Errors also wait for the followers, so a lookup after `already-exists` succeeds. */
@@ -62,14 +62,14 @@ export class Keeper {
     return written.finally(() => this.confirmed());
   }
 
-  /** See `Mirrors.confirmed`. */
+  /** See `CatalogFollowers.confirmed`. */
   confirmed(): Promise<unknown> | undefined {
-    return this.#mirrors.confirmed();
+    return this.#followers.confirmed();
   }
 
   /** Call this after the last change, because the followers would miss a later one. */
   close(): Promise<void> {
-    return this.#mirrors.close();
+    return this.#followers.close();
   }
 
   /** Starts waiting batches in order, up to the first that depends on a batch that is being written. */
@@ -123,7 +123,7 @@ export class Keeper {
 
   #publish(facts: readonly Fact[]): void {
     if (facts.length === 0) return;
-    this.#mirrors.publish(facts);
+    this.#followers.publish(facts);
     this.#catalog.apply(facts);
   }
 
@@ -149,11 +149,11 @@ export class Keeper {
   /** The current state of the controller partition's channel with this resolved name. */
   #ownChannel(of: ChannelKind, key: ChannelName): Fact {
     const { broker } = this.#p;
-    const isSubChannel = of === 'queue' && broker.baseOf(key) !== key;
+    const isGroup = of === 'queue' && broker.baseOf(key) !== key;
     const stats = of === 'queue' ? broker.queueStats(key) : broker.logStats(key);
-    if (stats === undefined || isSubChannel) return { of, key };
+    if (stats === undefined || isGroup) return { of, key };
     const incarnation = String(broker.idOf(of, key));
-    return { of, key, is: { partition: HOME, incarnation, settings: stats.settings } };
+    return { of, key, is: { partition: CONTROLLER, incarnation, settings: stats.settings } };
   }
 
   *#stored(): Generator<Fact> {

@@ -1,10 +1,10 @@
 import type { Log } from '../../base/log.js';
 import type { ChannelName } from '../../core/channel-name.js';
-import { HOME, type Neighbours } from '../../core/ports/peer-partitions.js';
-import type { Site } from '../../core/ports/placement.js';
+import { CONTROLLER, type PeerPartitions } from '../../core/ports/peer-partitions.js';
+import type { RoutingTarget } from '../../core/ports/placement.js';
 import { AliasTable } from '../../core/queue/state/alias-table.js';
 import { RegistryStore } from '../../core/registry/registry-store.js';
-import { queueOfSubChannel, resolveAlias, type AliasedNames } from '../../core/group-names.js';
+import { queueOfGroup, resolveAlias, type AliasedNames } from '../../core/group-names.js';
 import type { RegistryEntry } from '../../core/registry/types.js';
 import { CHANNEL_KINDS, FIRST_CHANNEL_ID, type ChannelKind, type ChannelRecord } from './records.js';
 
@@ -56,7 +56,7 @@ export class Catalog {
 
   /** The queue of a resolved name, which may be one of its message groups. Undefined if there is none. */
   baseOf(real: ChannelName): ChannelName | undefined {
-    return this.channels.queue.has(real) ? real : queueOfSubChannel(real, this.#names);
+    return this.channels.queue.has(real) ? real : queueOfGroup(real, this.#names);
   }
 
   /** The record of the queue for a resolved queue or message group name. */
@@ -71,10 +71,10 @@ export class Catalog {
     return kind === 'queue' ? this.queueAt(real) : this.channels.log.get(real);
   }
 
-  partitionOf(site: Site): number {
-    if (site === 'home') return HOME;
-    const record = 'queue' in site ? this.find('queue', site.queue) : this.find('log', site.log);
-    return record?.partition ?? HOME;
+  partitionOf(target: RoutingTarget): number {
+    if (target === 'home') return CONTROLLER;
+    const record = 'queue' in target ? this.find('queue', target.queue) : this.find('log', target.log);
+    return record?.partition ?? CONTROLLER;
   }
 
   /** The channel names with this prefix, sorted. */
@@ -155,7 +155,7 @@ export class Catalog {
 /** The catalog lookups through which a partition finds channels on its peer partitions. */
 export function knownBy(
   catalog: Catalog,
-): Pick<Neighbours, 'resolve' | 'queueAt' | 'logAt' | 'firstChannelId'> {
+): Pick<PeerPartitions, 'resolve' | 'queueAt' | 'logAt' | 'firstChannelId'> {
   return {
     resolve: (name) => catalog.resolve(name),
     queueAt: (name) => catalog.queueAt(name),

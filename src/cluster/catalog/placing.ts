@@ -1,4 +1,4 @@
-import { HOME } from '../../core/ports/peer-partitions.js';
+import { CONTROLLER } from '../../core/ports/peer-partitions.js';
 import { scoreOf } from '../partitions/assignment.js';
 import type { Catalog } from './catalog.js';
 import { CHANNEL_KINDS } from './records.js';
@@ -16,9 +16,9 @@ export class Placing {
 
   /** Chooses a partition with the fewest channels. A hash of the name breaks ties. */
   choose(name: string): number {
-    let best = { partition: HOME, count: Infinity, score: 0 };
+    let best = { partition: CONTROLLER, count: Infinity, score: 0 };
     this.#counts.forEach((count, partition) => {
-      if (partition === HOME || count > best.count) return;
+      if (partition === CONTROLLER || count > best.count) return;
       const score = scoreOf(name, partition);
       if (count < best.count || score > best.score) best = { partition, count, score };
     });

@@ -2,8 +2,8 @@ import type { IdSource } from '../../base/ids.js';
 import { channelName, type ChannelName } from '../../core/channel-name.js';
 import { BrokerError } from '../../core/errors.js';
 import { DEFAULT_LOG_SETTINGS, INHERITED_LOG_SETTINGS, type LogSettings } from '../../core/log-types.js';
-import { HOME } from '../../core/ports/peer-partitions.js';
-import type { Site } from '../../core/ports/placement.js';
+import { CONTROLLER } from '../../core/ports/peer-partitions.js';
+import type { RoutingTarget } from '../../core/ports/placement.js';
 import { DEFAULT_QUEUE_SETTINGS, type QueueSettings } from '../../core/queue-types.js';
 import type { Change } from '../../core/registry/types.js';
 import type { Catalog } from './catalog.js';
@@ -25,7 +25,7 @@ export interface TranslationParts {
   readonly catalog: Catalog;
   readonly placing: Placing;
   /** New channels with these prefixes go to the controller partition. */
-  readonly keptAtHome: readonly string[];
+  readonly controllerPrefixes: readonly string[];
   readonly ids: IdSource;
 }
 
@@ -54,7 +54,7 @@ export class Translation {
       if (change.ifMissing === true) return undefined;
       throw new BrokerError('already-exists', `Channel '${change.channel}' already exists`);
     }
-    if (known === undefined || known.partition === HOME) return change;
+    if (known === undefined || known.partition === CONTROLLER) return change;
     // The queue's leader accepts messages until it learns of the deletion, so a prior check could lose some.
     if (change.do === 'delete-queue' && change.ifEmpty === true)
       throw new BrokerError(
@@ -74,27 +74,28 @@ export class Translation {
 
   #create(change: Creation, kind: ChannelKind, name: ChannelName): Change | undefined {
     if (this.#made[kind].has(name)) return undefined;
-    const { placing, keptAtHome, ids } = this.#p;
+    const { placing, controllerPrefixes, ids } = this.#p;
     const settings = settingsOf(change);
     // A non-durable queue stays on the controller: it would be lost whenever its partition moved.
     const isInMemory = 'durable' in settings && !settings.durable;
-    const at = isInMemory || keptAtHome.some((prefix) => name.startsWith(prefix)) ? 'home' : change.at;
+    const at =
+      isInMemory || controllerPrefixes.some((prefix) => name.startsWith(prefix)) ? 'home' : change.at;
     const partition = at === undefined ? placing.choose(channelName(name)) : this.#partitionOf(at);
     this.#made[kind].set(channelName(name), partition);
     placing.count(partition, 1);
-    if (partition === HOME) return change;
+    if (partition === CONTROLLER) return change;
     const value: ChannelRecord = { partition, incarnation: ids.uuid(), settings };
     return { do: 'put', kind: RECORD_KINDS[kind], key: name, value };
   }
 
-  #partitionOf(site: Site): number {
-    if (site === 'home') return HOME;
+  #partitionOf(target: RoutingTarget): number {
+    if (target === 'home') return CONTROLLER;
     const { catalog } = this.#p;
     const made =
-      'queue' in site
-        ? this.#made.queue.get(catalog.resolve(site.queue))
-        : this.#made.log.get(catalog.resolve(site.log));
-    return made ?? catalog.partitionOf(site);
+      'queue' in target
+        ? this.#made.queue.get(catalog.resolve(target.queue))
+        : this.#made.log.get(catalog.resolve(target.log));
+    return made ?? catalog.partitionOf(target);
   }
 
   /** Checks for a name clash here, because the core knows only the controller's own channels. */

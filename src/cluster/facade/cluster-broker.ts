@@ -5,7 +5,7 @@ import { BrokerError } from '../../core/errors.js';
 import type { LiveTraffic } from '../../core/live/types.js';
 import type * as logs from '../../core/log-types.js';
 import type { OutgoingMessage, Translator } from '../../core/message.js';
-import { HOME } from '../../core/ports/peer-partitions.js';
+import { CONTROLLER } from '../../core/ports/peer-partitions.js';
 import type * as queues from '../../core/queue-types.js';
 import type { Change, RegistryView } from '../../core/registry/types.js';
 import type { Catalog } from '../catalog/catalog.js';
@@ -74,7 +74,7 @@ export class ClusterBroker implements Broker {
   ownerOf(kind: ChannelKind, channel: ChannelName): OwnPartition | undefined {
     const record = this.#catalog.find(kind, channel);
     const own = record === undefined ? undefined : this.#p.own.get(record.partition);
-    if (own === undefined || own.number === HOME) return own;
+    if (own === undefined || own.number === CONTROLLER) return own;
     return own.has(kind, kind === 'queue' ? this.baseOf(channel) : this.resolve(channel)) ? own : undefined;
   }
 
@@ -89,8 +89,8 @@ export class ClusterBroker implements Broker {
   }
 
   /** Home's: it is asked by what keeps its channels there. */
-  shortages(): readonly queues.Shortage[] {
-    return this.#p.own.get(HOME)?.broker.shortages() ?? [];
+  shortages(): readonly queues.ResourceAlarm[] {
+    return this.#p.own.get(CONTROLLER)?.broker.shortages() ?? [];
   }
 
   receive({ createMissing, ...request }: queues.ReceiveRequest): Promise<readonly queues.Delivery[]> {
@@ -102,8 +102,8 @@ export class ClusterBroker implements Broker {
     const { channel } = request;
     const record = this.#catalog.find('queue', channel);
     if (record === undefined) throw new BrokerError('not-found', `Queue '${channel}' does not exist`);
-    const home = record.partition === HOME ? this.#p.own.get(HOME) : undefined;
-    if (home !== undefined) return home.broker.consume(request);
+    const controller = record.partition === CONTROLLER ? this.#p.own.get(CONTROLLER) : undefined;
+    if (controller !== undefined) return controller.broker.consume(request);
     let last: BrokerError | undefined;
     let refusal = undefined as BrokerError | undefined;
     const consumer = new LateConsumer(

@@ -2,8 +2,8 @@ import { ByteReader, ByteWriter } from '../../base/bytes.js';
 import type { Clock } from '../../base/clock.js';
 import type { Log } from '../../base/log.js';
 import { BrokerError } from '../../core/errors.js';
-import { HOME } from '../../core/ports/peer-partitions.js';
-import type { NodeStream, Placement, Site, SiteHandlers } from '../../core/ports/placement.js';
+import { CONTROLLER } from '../../core/ports/peer-partitions.js';
+import type { NodeStream, Placement, RoutingTarget, TargetHandlers } from '../../core/ports/placement.js';
 import { fromAnotherNode, type CatalogAccess } from '../catalog/catalog-access.js';
 import type { Bus, Member } from '../contract.js';
 import { HOLD_MS, pause } from '../held-calls.js';
@@ -34,7 +34,7 @@ export class ClusterPlacement implements Placement {
   /** Home's connectors have begun the work that one node does for all. */
   leads = false;
   readonly #p: ClusterPlacementParts;
-  readonly #services = new Map<string, SiteHandlers>();
+  readonly #services = new Map<string, TargetHandlers>();
   readonly #watchers = new Set<() => void>();
   readonly #unserve: readonly (() => void)[];
 
@@ -46,17 +46,18 @@ export class ClusterPlacement implements Placement {
     ];
   }
 
-  isHere(site: Site): boolean {
+  isHere(target: RoutingTarget): boolean {
     const { access, broker, own } = this.#p;
-    const number = access.catalog.partitionOf(site);
-    if (number === HOME) return this.leads && own.get(HOME) !== undefined && access.isCurrent;
-    if (site === 'home' || !access.isCurrent) return false;
-    const partition = 'queue' in site ? broker.ownerOf('queue', site.queue) : broker.ownerOf('log', site.log);
+    const number = access.catalog.partitionOf(target);
+    if (number === CONTROLLER) return this.leads && own.get(CONTROLLER) !== undefined && access.isCurrent;
+    if (target === 'home' || !access.isCurrent) return false;
+    const partition =
+      'queue' in target ? broker.ownerOf('queue', target.queue) : broker.ownerOf('log', target.log);
     return partition?.claim.held === true;
   }
 
-  owns(site: Site): boolean {
-    return this.#p.own.get(this.#p.access.catalog.partitionOf(site)) !== undefined;
+  owns(target: RoutingTarget): boolean {
+    return this.#p.own.get(this.#p.access.catalog.partitionOf(target)) !== undefined;
   }
 
   watch(seen: () => void): () => void {
@@ -79,25 +80,30 @@ export class ClusterPlacement implements Placement {
     return this.#p.access.current();
   }
 
-  serve(service: string, handlers: SiteHandlers): () => void {
+  serve(service: string, handlers: TargetHandlers): () => void {
     this.#services.set(service, handlers);
     return () => {
       if (this.#services.get(service) === handlers) this.#services.delete(service);
     };
   }
 
-  call(service: string, site: Site, body: Uint8Array, signal?: AbortSignal): Promise<Uint8Array | 'here'> {
-    return this.#reach(site, (owner) =>
-      this.#p.links.call(owner, SERVICE, encode(service, site, body), signal),
+  call(
+    service: string,
+    target: RoutingTarget,
+    body: Uint8Array,
+    signal?: AbortSignal,
+  ): Promise<Uint8Array | 'here'> {
+    return this.#reach(target, (owner) =>
+      this.#p.links.call(owner, SERVICE, encode(service, target, body), signal),
     );
   }
 
-  open(service: string, site: Site): Promise<NodeStream | 'here'> {
-    return this.#reach(site, async (owner) => {
+  open(service: string, target: RoutingTarget): Promise<NodeStream | 'here'> {
+    return this.#reach(target, async (owner) => {
       let stream: NodeStream | undefined;
       try {
         stream = await this.#p.bus.open(owner, SERVICE);
-        await stream.write(encode(service, site, new Uint8Array(0)));
+        await stream.write(encode(service, target, new Uint8Array(0)));
         if ((await stream.read())?.[0] === TAKEN[0]) return stream;
       } catch (error) {
         this.#p.log.debug('Failed to open a stream to a routing target', { error: String(error) });
@@ -112,13 +118,13 @@ export class ClusterPlacement implements Placement {
     for (const unserve of this.#unserve) unserve();
   }
 
-  async #reach<T>(site: Site, ask: (owner: Member) => Promise<T>): Promise<T | 'here'> {
+  async #reach<T>(target: RoutingTarget, ask: (owner: Member) => Promise<T>): Promise<T | 'here'> {
     const { access, routes, clock } = this.#p;
     const until = clock.now() + HOLD_MS;
     for (;;) {
-      await this.#settled(site);
-      if (this.isHere(site)) return 'here';
-      const owner = await routes.run(access.catalog.partitionOf(site), (_, member) =>
+      await this.#settled(target);
+      if (this.isHere(target)) return 'here';
+      const owner = await routes.run(access.catalog.partitionOf(target), (_, member) =>
         Promise.resolve(member),
       );
       try {
@@ -133,15 +139,15 @@ export class ClusterPlacement implements Placement {
   }
 
   /** What home says of the registry, its client may ask any other node next. */
-  #settled(site: Site): Promise<unknown> | undefined {
+  #settled(target: RoutingTarget): Promise<unknown> | undefined {
     const { access } = this.#p;
-    return access.current() ?? (site === 'home' ? access.confirmed() : undefined);
+    return access.current() ?? (target === 'home' ? access.confirmed() : undefined);
   }
 
   async #answer(bytes: Uint8Array, signal: AbortSignal): Promise<Uint8Array> {
-    const { service, site, body } = decode(bytes);
-    if (site === 'home') await this.#p.access.confirmed();
-    const answer = this.isHere(site) ? this.#services.get(service)?.call?.(body, signal) : undefined;
+    const { service, target, body } = decode(bytes);
+    if (target === 'home') await this.#p.access.confirmed();
+    const answer = this.isHere(target) ? this.#services.get(service)?.call?.(body, signal) : undefined;
     if (answer === undefined) throw new NotHere();
     return answer;
   }
@@ -149,8 +155,8 @@ export class ClusterPlacement implements Placement {
   async #accept(stream: NodeStream): Promise<void> {
     const head = await stream.read();
     if (head === undefined) return;
-    const { service, site } = decode(head);
-    const handlers = this.isHere(site) ? this.#services.get(service) : undefined;
+    const { service, target } = decode(head);
+    const handlers = this.isHere(target) ? this.#services.get(service) : undefined;
     // The handler begins in the turn in which the site is known to be here.
     await Promise.all([
       stream.write(handlers?.stream === undefined ? REFUSED : TAKEN),
@@ -159,16 +165,16 @@ export class ClusterPlacement implements Placement {
   }
 }
 
-function encode(service: string, site: Site, body: Uint8Array): Uint8Array {
-  const head = JSON.stringify([service, site]);
+function encode(service: string, target: RoutingTarget, body: Uint8Array): Uint8Array {
+  const head = JSON.stringify([service, target]);
   const w = new ByteWriter(head.length + 8 + body.length);
   w.text(head);
   w.bytes(body);
   return w.buffer.subarray(0, w.length);
 }
 
-function decode(bytes: Uint8Array): { service: string; site: Site; body: Uint8Array } {
+function decode(bytes: Uint8Array): { service: string; target: RoutingTarget; body: Uint8Array } {
   const r = new ByteReader(bytes);
-  const [service, site] = JSON.parse(r.text()) as [string, Site];
-  return { service, site, body: bytes.subarray(r.at) };
+  const [service, target] = JSON.parse(r.text()) as [string, RoutingTarget];
+  return { service, target, body: bytes.subarray(r.at) };
 }

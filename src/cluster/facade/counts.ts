@@ -8,7 +8,7 @@ import type { OwnPartition } from '../partitions/own-partition.js';
 import type { Routes } from './route.js';
 
 /** Sub-channels of other nodes whose counts are kept; the oldest go first. */
-const SUB_CHANNELS_MAX = 50_000;
+const GROUPS_MAX = 50_000;
 
 const EMPTY_QUEUE = {
   ready: 0,
@@ -114,6 +114,6 @@ export class Counts {
     }
     for (const stats of logs)
       if (catalog.channels.log.has(stats.channel)) this.#said.log.set(stats.channel, stats);
-    this.#subChannels.trim(SUB_CHANNELS_MAX);
+    this.#subChannels.trim(GROUPS_MAX);
   }
 }

@@ -1,6 +1,6 @@
 import type { Clock } from '../../base/clock.js';
 import type { ChannelName } from '../../core/channel-name.js';
-import { HOME } from '../../core/ports/peer-partitions.js';
+import { CONTROLLER } from '../../core/ports/peer-partitions.js';
 import type { CatalogAccess } from '../catalog/catalog-access.js';
 import type { ChannelKind } from '../catalog/records.js';
 import { HeldCalls } from '../held-calls.js';
@@ -78,7 +78,9 @@ export class Dispatcher {
   }
 
   partitionOf(kind: ChannelKind, channel: ChannelName | undefined): number {
-    return channel === undefined ? HOME : (this.#access.catalog.find(kind, channel)?.partition ?? HOME);
+    return channel === undefined
+      ? CONTROLLER
+      : (this.#access.catalog.find(kind, channel)?.partition ?? CONTROLLER);
   }
 
   #go<T>(to: Destination, kind: ChannelKind, channel: ChannelName | undefined, call: Call<T>): Promise<T> {
@@ -99,7 +101,7 @@ export class Dispatcher {
       if (only !== undefined && destination !== only) return undefined;
       only = destination;
     }
-    return only ?? HOME;
+    return only ?? CONTROLLER;
   }
 
   #destinationOf({ kind, creates }: Scope, channel: ChannelName): Destination {
@@ -108,7 +110,7 @@ export class Dispatcher {
     const waiting = making.size === 0 ? undefined : making.get(catalog.resolve(channel));
     if (waiting !== undefined) return waiting;
     const record = catalog.find(kind, channel);
-    if (record !== undefined || !creates) return record?.partition ?? HOME;
+    if (record !== undefined || !creates) return record?.partition ?? CONTROLLER;
     return this.#make(kind, catalog.resolve(channel));
   }
 

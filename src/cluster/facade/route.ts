@@ -2,7 +2,7 @@ import type { Clock } from '../../base/clock.js';
 import type { Log } from '../../base/log.js';
 import { BrokerError } from '../../core/errors.js';
 import type { Translators } from '../../core/message-codec.js';
-import { HOME } from '../../core/ports/peer-partitions.js';
+import { CONTROLLER } from '../../core/ports/peer-partitions.js';
 import { fromAnotherNode } from '../catalog/catalog-access.js';
 import type { Coordinator, Member } from '../contract.js';
 import { HeldCalls, pause } from '../held-calls.js';
@@ -84,7 +84,7 @@ class Route {
     const way = this.#way ?? this.#takeOwn();
     if (way === undefined) return this.#hold(call, rank);
     // Home does not move while this node serves.
-    if (this.#number === HOME && way.owner === undefined) return call(way.partition, undefined);
+    if (this.#number === CONTROLLER && way.owner === undefined) return call(way.partition, undefined);
     const answer = call(way.partition, way.owner);
     way.open++;
     return answer.then(

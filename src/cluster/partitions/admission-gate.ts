@@ -4,7 +4,7 @@ import { BrokerError } from '../../core/errors.js';
 import type { CatalogAccess } from '../catalog/catalog-access.js';
 import type { ChannelKind } from '../catalog/records.js';
 import { HOLD_MS } from '../held-calls.js';
-import type { Alignment } from './reconciler.js';
+import type { Reconciler } from './reconciler.js';
 import { NotHere } from './partition.js';
 
 /** The most calls that can wait at one partition. */
@@ -29,22 +29,22 @@ interface Waiting {
   isCaughtUp: boolean;
 }
 
-export interface EntranceParts {
+export interface AdmissionGateParts {
   readonly partition: number;
   readonly access: CatalogAccess;
   /** Undefined for the controller partition, whose channels always match the catalog. */
-  readonly alignment: Alignment | undefined;
+  readonly reconciler: Reconciler | undefined;
   readonly clock: Clock;
 }
 
 /** The admission gate: admits calls in order, once the catalog is current and their channels match it. */
-export class Entrance {
-  readonly #p: EntranceParts;
+export class AdmissionGate {
+  readonly #p: AdmissionGateParts;
   readonly #waiting = new Set<Waiting>();
   #isCatchingUp = false;
   #isClosed = false;
 
-  constructor(parts: EntranceParts) {
+  constructor(parts: AdmissionGateParts) {
     this.#p = parts;
   }
 
@@ -80,7 +80,7 @@ export class Entrance {
         return;
       }
       const isAligned = this.#isAligned(waiting.need);
-      if (!isAligned && this.#p.alignment?.isStuck !== true) return;
+      if (!isAligned && this.#p.reconciler?.isStuck !== true) return;
       this.#waiting.delete(waiting);
       waiting.timer.cancel();
       try {
@@ -115,7 +115,7 @@ export class Entrance {
 
   #knows({ kind, of, anywhere = false }: Need): boolean {
     const { partition, access } = this.#p;
-    if (access.isHome) return true;
+    if (access.isController) return true;
     let last: ChannelName | undefined;
     for (const { channel } of of) {
       if (channel === last) continue;
@@ -127,17 +127,17 @@ export class Entrance {
   }
 
   #isAligned({ kind, of, all = false }: Need): boolean {
-    const { alignment, access } = this.#p;
-    if (alignment === undefined || alignment.isDone) return true;
+    const { reconciler, access } = this.#p;
+    if (reconciler === undefined || reconciler.isDone) return true;
     const { catalog } = access;
     return (
       !all &&
       of.every(({ channel }) => {
         const real = catalog.resolve(channel);
-        if (kind === 'log') return alignment.has(kind, real);
+        if (kind === 'log') return reconciler.has(kind, real);
         // A message group of a queue that is being deleted looks like an unknown queue, so it waits.
         const base = catalog.baseOf(real);
-        return base !== undefined && alignment.has(kind, base);
+        return base !== undefined && reconciler.has(kind, base);
       })
     );
   }

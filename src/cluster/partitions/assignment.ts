@@ -1,4 +1,4 @@
-import { HOME } from '../../core/ports/peer-partitions.js';
+import { CONTROLLER } from '../../core/ports/peer-partitions.js';
 
 /** A member that is willing to lead partitions numbered below its configured partition count. */
 export interface Taker {
@@ -30,7 +30,7 @@ export function assign(takers: readonly Taker[]): ReadonlyMap<number, string> {
         score: scoreOf(id, partition),
       })),
     )
-    .filter(({ partition }) => partition !== HOME)
+    .filter(({ partition }) => partition !== CONTROLLER)
     .sort((a, b) => b.score - a.score || (a.id < b.id ? -1 : 1));
   const count = Math.max(1, ...takers.map(({ partitions }) => partitions)) - 1;
   const share = Math.floor(count / takers.length);

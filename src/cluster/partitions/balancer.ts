@@ -1,5 +1,5 @@
 import type { Timer } from '../../base/clock.js';
-import { HOME } from '../../core/ports/peer-partitions.js';
+import { CONTROLLER } from '../../core/ports/peer-partitions.js';
 import { pause } from '../held-calls.js';
 import { assign, type Taker } from './assignment.js';
 import type { OwnPartition } from './own-partition.js';
@@ -109,7 +109,8 @@ export class Balancer {
         .members()
         .some(
           (one) =>
-            one.id !== coordinator.self.id && reportOf(one).owns.some((owned) => owned.partition === HOME),
+            one.id !== coordinator.self.id &&
+            reportOf(one).owns.some((owned) => owned.partition === CONTROLLER),
         );
     this.#pollsWithoutCatalog = isCutOff ? this.#pollsWithoutCatalog + 1 : 0;
     this.#rebalance();
@@ -123,7 +124,7 @@ export class Balancer {
     const reports = new Map(coordinator.members().map((member) => [member.id, reportOf(member)]));
     const plan = this.#planFor(reports);
     const standsByFor = this.#largeToInherit(plan, reports);
-    for (let partition = HOME + 1; partition < partitions; partition++) {
+    for (let partition = CONTROLLER + 1; partition < partitions; partition++) {
       const leader = plan.leaders.get(partition);
       const replica = this.#replicas.get(partition);
       if (replica?.isStopping === true) continue;

@@ -2,7 +2,7 @@ import { hostname } from 'node:os';
 import { deferred, type Deferred } from '../../base/deferred.js';
 import { within } from '../../base/within.js';
 import { BrokerError } from '../../core/errors.js';
-import { HOME } from '../../core/ports/peer-partitions.js';
+import { CONTROLLER } from '../../core/ports/peer-partitions.js';
 import type { Claim, MemberAbout } from '../contract.js';
 import { pause } from '../held-calls.js';
 import { claimOf } from './claims.js';
@@ -172,7 +172,7 @@ export class ControllerElection {
   async #isNextInLine({ coordinator, monotonicMs }: ElectionParts, followers: string[]): Promise<boolean> {
     const ahead = followers.filter((id) => id < coordinator.self.id).length;
     if (ahead === 0) return true;
-    const isLeaderless = await coordinator.owner(claimOf(HOME)).then(
+    const isLeaderless = await coordinator.owner(claimOf(CONTROLLER)).then(
       (leader) => leader === undefined,
       () => undefined,
     );
@@ -185,7 +185,7 @@ export class ControllerElection {
 
   #newReplica(parts: ElectionParts, acquireFirst: boolean): PartitionReplica<Service> {
     const replica: PartitionReplica<Service> = new PartitionReplica(
-      HOME,
+      CONTROLLER,
       {
         ...parts,
         serve: (opened) => this.#serve(parts, opened),

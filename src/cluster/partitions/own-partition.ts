@@ -6,14 +6,14 @@ import type { ChannelName } from '../../core/channel-name.js';
 import type * as logs from '../../core/log-types.js';
 import type { OutgoingMessage } from '../../core/message.js';
 import type { Journal } from '../../core/ports/journal.js';
-import { HOME } from '../../core/ports/peer-partitions.js';
+import { CONTROLLER } from '../../core/ports/peer-partitions.js';
 import { notOwner } from '../../core/ports/leadership.js';
 import type * as queues from '../../core/queue-types.js';
 import type { CatalogAccess } from '../catalog/catalog-access.js';
 import type { ChannelKind } from '../catalog/records.js';
 import type { Claim } from '../contract.js';
-import { Alignment } from './reconciler.js';
-import { Entrance, type Need } from './admission-gate.js';
+import { Reconciler } from './reconciler.js';
+import { AdmissionGate, type Need } from './admission-gate.js';
 import type { Extensions } from './extensions.js';
 import { LateConsumer, LateSubscription } from './late-readers.js';
 import { NotHere, type ChannelStats, type Partition } from './partition.js';
@@ -37,8 +37,8 @@ export class OwnPartition implements Partition, Opened {
   readonly journal: Journal;
   readonly claim: Claim;
   readonly #p: OwnPartitionParts;
-  readonly #alignment: Alignment | undefined;
-  readonly #entrance: Entrance;
+  readonly #reconciler: Reconciler | undefined;
+  readonly #gate: AdmissionGate;
   /** Callbacks that tell each consumer that this node has stopped serving the partition. */
   readonly #consumers = new Set<() => void>();
   readonly #ended: Deferred<void> = deferred();
@@ -57,9 +57,11 @@ export class OwnPartition implements Partition, Opened {
       this.look();
       parts.changed();
     };
-    this.#alignment =
-      partition === HOME ? undefined : new Alignment({ ...parts, partition, broker, logMade, aligned });
-    this.#entrance = new Entrance({ ...parts, partition, alignment: this.#alignment });
+    this.#reconciler =
+      partition === CONTROLLER
+        ? undefined
+        : new Reconciler({ ...parts, partition, broker, logMade, aligned });
+    this.#gate = new AdmissionGate({ ...parts, partition, reconciler: this.#reconciler });
   }
 
   get ended(): Promise<void> {
@@ -68,12 +70,12 @@ export class OwnPartition implements Partition, Opened {
 
   /** Whether the channel matches the catalog. `name` must be neither an alias nor a message group. */
   has(kind: ChannelKind, name: ChannelName): boolean {
-    return this.#alignment?.has(kind, name) ?? true;
+    return this.#reconciler?.has(kind, name) ?? true;
   }
 
   /** Admits waiting calls, for example when the catalog is current again. */
   look(): void {
-    this.#entrance.look();
+    this.#gate.look();
   }
 
   /** Applies the fan-out targets that the connectors registered for a log. */
@@ -85,8 +87,8 @@ export class OwnPartition implements Partition, Opened {
   /** Stops accepting calls. The code that opened the broker closes it. */
   end(): void {
     this.#hasEnded = true;
-    this.#alignment?.stop();
-    this.#entrance.close();
+    this.#reconciler?.stop();
+    this.#gate.close();
     this.#ended.resolve();
     for (const cancel of [...this.#consumers]) cancel();
   }
@@ -97,20 +99,20 @@ export class OwnPartition implements Partition, Opened {
   ): Promise<readonly queues.SendOutcome[]> {
     const all = options?.append !== undefined && options.append.length > 0;
     const need: Need = { kind: 'queue', of: messages, anywhere: options?.together === true, all };
-    return this.#entrance.pass(need, () => this.broker.send(messages, options));
+    return this.#gate.pass(need, () => this.broker.send(messages, options));
   }
 
   receive(request: queues.ReceiveRequest): Promise<readonly queues.Delivery[]> {
-    return this.#entrance.pass({ kind: 'queue', of: [request] }, () => this.broker.receive(request));
+    return this.#gate.pass({ kind: 'queue', of: [request] }, () => this.broker.receive(request));
   }
 
   consume(request: queues.ConsumeRequest): queues.Consumer {
     const need: Need = { kind: 'queue', of: [request] };
-    if (this.#entrance.isOpen(need)) return this.#consume(request);
+    if (this.#gate.isOpen(need)) return this.#consume(request);
     const source = { consume: (late: queues.ConsumeRequest) => this.#consume(late) };
     return new LateConsumer(
       request,
-      (begin) => this.#entrance.pass(need, async () => begin(source)),
+      (begin) => this.#gate.pass(need, async () => begin(source)),
       () => false,
     );
   }
@@ -150,30 +152,30 @@ export class OwnPartition implements Partition, Opened {
     const { tokens, settlement } = request;
     if (settlement.kind !== 'move' && settlement.kind !== 'reject') return this.broker.settle(request);
     const of = settlement.kind === 'move' ? [settlement] : tokens;
-    return this.#entrance.pass({ kind: 'queue', of, anywhere: true }, () => this.broker.settle(request));
+    return this.#gate.pass({ kind: 'queue', of, anywhere: true }, () => this.broker.settle(request));
   }
 
   peek(channel: ChannelName, max: number): Promise<readonly queues.PeekedMessage[]> {
-    return this.#entrance.pass({ kind: 'queue', of: [{ channel }] }, () => this.broker.peek(channel, max));
+    return this.#gate.pass({ kind: 'queue', of: [{ channel }] }, () => this.broker.peek(channel, max));
   }
 
   purge(channel: ChannelName, scope: queues.PurgeScope): Promise<queues.PurgeResult> {
-    return this.#entrance.pass({ kind: 'queue', of: [{ channel }] }, () => this.broker.purge(channel, scope));
+    return this.#gate.pass({ kind: 'queue', of: [{ channel }] }, () => this.broker.purge(channel, scope));
   }
 
   append(events: readonly OutgoingMessage[]): Promise<readonly logs.AppendResult[]> {
-    return this.#entrance.pass({ kind: 'log', of: events, all: true }, () => this.broker.append(events));
+    return this.#gate.pass({ kind: 'log', of: events, all: true }, () => this.broker.append(events));
   }
 
   subscribe(request: logs.SubscribeRequest): logs.LogSubscription {
     const need: Need = { kind: 'log', of: [request] };
     const subscribe = (): logs.LogSubscription => this.broker.subscribe(request);
-    if (this.#entrance.isOpen(need)) return subscribe();
-    return new LateSubscription((begin) => this.#entrance.pass(need, async () => begin(subscribe)));
+    if (this.#gate.isOpen(need)) return subscribe();
+    return new LateSubscription((begin) => this.#gate.pass(need, async () => begin(subscribe)));
   }
 
   readLog(request: logs.LogReadRequest): Promise<readonly logs.LogEvent[]> {
-    return this.#entrance.pass({ kind: 'log', of: [request] }, () => this.broker.readLog(request));
+    return this.#gate.pass({ kind: 'log', of: [request] }, () => this.broker.readLog(request));
   }
 
   stats(channels: readonly ChannelName[]): Promise<ChannelStats> {
@@ -187,14 +189,14 @@ export class OwnPartition implements Partition, Opened {
       };
     };
     // A channel that cannot be created has no stats, and must not block the stats of the others.
-    const isStuck = this.#alignment?.isStuck === true;
-    return this.#entrance.pass({ ...EVERYTHING, all: !isStuck }, read);
+    const isStuck = this.#reconciler?.isStuck === true;
+    return this.#gate.pass({ ...EVERYTHING, all: !isStuck }, read);
   }
 
-  acceptLetters(letters: Uint8Array): Promise<void> {
+  acceptOutboxMessages(letters: Uint8Array): Promise<void> {
     // Catch up first: the sender may know a newer queue, and a message for an unknown queue is dropped.
     return this.#p.access
       .caughtUp()
-      .then(() => this.#entrance.pass(EVERYTHING, () => this.broker.acceptLetters(letters)));
+      .then(() => this.#gate.pass(EVERYTHING, () => this.broker.acceptOutboxMessages(letters)));
   }
 }

@@ -16,7 +16,7 @@ import {
 /** The pause before a change that the journal rejected is retried. */
 const RETRY_MS = 200;
 
-export interface AlignmentParts {
+export interface ReconcilerParts {
   readonly partition: number;
   readonly broker: OpenBroker;
   readonly access: Pick<CatalogAccess, 'catalog'>;
@@ -32,8 +32,8 @@ export interface AlignmentParts {
  * The reconciler creates, updates and deletes a partition's channels to match the catalog. It compares state
  * instead of replaying events, so it does not matter how far an earlier leader got.
  */
-export class Alignment {
-  readonly #p: AlignmentParts;
+export class Reconciler {
+  readonly #p: ReconcilerParts;
   /** Channels that may differ from their record. */
   readonly #unaligned = { queue: new Set<ChannelName>(), log: new Set<ChannelName>() };
   readonly #unwatch: () => void;
@@ -42,7 +42,7 @@ export class Alignment {
   #isStopped = false;
 
   /** The catalog must have caught up since leadership was acquired: channels that it lacks are deleted. */
-  constructor(parts: AlignmentParts) {
+  constructor(parts: ReconcilerParts) {
     this.#p = parts;
     const { partition, broker, access } = parts;
     for (const kind of CHANNEL_KINDS) {

@@ -5,7 +5,7 @@ import { within } from '../../base/within.js';
 import type { OpenBroker } from '../../core/broker.js';
 import { BrokerError } from '../../core/errors.js';
 import type { Journal } from '../../core/ports/journal.js';
-import type { Tenure } from '../../core/ports/leadership.js';
+import type { Leadership } from '../../core/ports/leadership.js';
 import type { Claim, Coordinator } from '../contract.js';
 import { claimOf } from './claims.js';
 
@@ -28,7 +28,7 @@ export interface JournalRequest {
 export interface BrokerRequest {
   readonly partition: number;
   readonly journal: Journal;
-  readonly tenure: Tenure;
+  readonly leadership: Leadership;
   readonly lastCheckpoint: () => boolean;
 }
 
@@ -176,7 +176,7 @@ export class PartitionReplica<S extends Service> {
     const { openJournal, openBroker, log } = this.#p;
     const beganAsFollower = this.claim === undefined;
     const isHeld = (): boolean => this.claim?.held === true;
-    const tenure = {
+    const leadership = {
       get held() {
         return isHeld();
       },
@@ -189,7 +189,7 @@ export class PartitionReplica<S extends Service> {
         onDeposed: (reason) => this.#lose(reason),
       });
       const lastCheckpoint = (): boolean => !this.#hasSuccessor && isHeld();
-      return { journal, broker: await openBroker({ partition, journal, tenure, lastCheckpoint }) };
+      return { journal, broker: await openBroker({ partition, journal, leadership, lastCheckpoint }) };
     } catch (error) {
       // The old leader may have deleted what a follower had yet to read. Once it is fenced, that cannot happen again.
       if (!beganAsFollower || this.claim === undefined || this.isStopping) throw error;

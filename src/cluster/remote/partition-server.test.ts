@@ -167,8 +167,8 @@ describe('a partition that ends', () => {
   it('answers the calls it made, and refuses all behind them in their order', async () => {
     const { remote, local, caller } = await start();
     const slow = deferred<undefined>();
-    local.acceptLetters = () => slow.promise;
-    const made = remote.acceptLetters(Buffer.from('x'));
+    local.acceptOutboxMessages = () => slow.promise;
+    const made = remote.acceptOutboxMessages(Buffer.from('x'));
     const { cancels } = consume(remote);
     const next = failureOf(remote.subscribe({ channel: log, start: { from: 'new' } }).next(1));
     const waiting = remote.receive({ channel, max: 1, waitMs: 9_000, handOut: timed });

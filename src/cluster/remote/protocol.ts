@@ -18,7 +18,7 @@ export const Ask = {
   append: 6,
   readLog: 7,
   stats: 8,
-  acceptLetters: 9,
+  acceptOutboxMessages: 9,
   next: 10,
   // Without an answer.
   consume: 11,

@@ -185,7 +185,7 @@ describe('a partition of another node', () => {
 
   it('takes letters', async () => {
     const { local, remote } = await attachedPair();
-    await remote.acceptLetters(Buffer.from('letters'));
+    await remote.acceptOutboxMessages(Buffer.from('letters'));
     expect(local.letters.map(String)).toEqual(['letters']);
   });
 

@@ -107,9 +107,9 @@ class RemotePartition implements Partition {
     return this.#ask(Ask.stats, channels, (r: ByteReader) => readValue(r) as ChannelStats);
   }
 
-  acceptLetters(letters: Uint8Array): Promise<void> {
+  acceptOutboxMessages(letters: Uint8Array): Promise<void> {
     return this.#store(
-      Ask.acceptLetters,
+      Ask.acceptOutboxMessages,
       (w) => w.block(letters),
       () => undefined,
     );

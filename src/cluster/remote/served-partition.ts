@@ -133,8 +133,8 @@ export class ServedPartition implements SessionListener, ConsumerHost {
       case Ask.stats:
         this.#answer(id, partition.stats(readValue(r) as ChannelName[]), writeValue);
         return;
-      case Ask.acceptLetters:
-        this.#answer(id, partition.acceptLetters(r.block()), () => undefined);
+      case Ask.acceptOutboxMessages:
+        this.#answer(id, partition.acceptOutboxMessages(r.block()), () => undefined);
         return;
       case Ask.next:
         this.#answer(id, this.#subscriptions.next(r.varint(), readNumber(r)), answers.writeEvents);

@@ -1,7 +1,13 @@
 import { isInternal, type ChannelName } from '../../core/channel-name.js';
 import type { PartitionState } from '../../core/recovery/checkpoint.js';
-import { copyFamily, copyLog, copyNames, countOn, familiesOf } from '../../core/recovery/state-copy.js';
-import { HOME } from '../../core/ports/peer-partitions.js';
+import {
+  copyGroupedQueue,
+  copyLog,
+  copyNames,
+  countOn,
+  groupedQueuesOf,
+} from '../../core/recovery/state-copy.js';
+import { CONTROLLER } from '../../core/ports/peer-partitions.js';
 import { DEFAULT_QUEUE_SETTINGS } from '../../core/queue-types.js';
 import type { RegistryView } from '../../core/registry/types.js';
 import {
@@ -21,27 +27,29 @@ const OWN_KINDS: ReadonlySet<string> = new Set([RECORD_KINDS.queue, RECORD_KINDS
  * change. The channels that partitions have for their letters go, with whatever they hold.
  */
 export function followCatalog(states: readonly PartitionState[]): void {
-  const home = states[HOME] as PartitionState;
+  const controller = states[CONTROLLER] as PartitionState;
   states.forEach((state, partition) => {
     const recorded = <K extends ChannelKind>(kind: K, name: string): SettingsOf[K] | undefined => {
-      const record = home.registry.get<ChannelRecord<K>>(RECORD_KINDS[kind], name)?.value;
+      const record = controller.registry.get<ChannelRecord<K>>(RECORD_KINDS[kind], name)?.value;
       return record?.partition === partition && isMade(state.registry, kind, name, record)
         ? record.settings
         : undefined;
     };
-    const isOfHome = (kind: ChannelKind, name: string): boolean =>
-      partition === HOME && !isInternal(name) && home.registry.get(RECORD_KINDS[kind], name) === undefined;
-    for (const family of familiesOf(state)) {
-      const { name } = family.base;
+    const isOnController = (kind: ChannelKind, name: string): boolean =>
+      partition === CONTROLLER &&
+      !isInternal(name) &&
+      controller.registry.get(RECORD_KINDS[kind], name) === undefined;
+    for (const groupedQueue of groupedQueuesOf(state)) {
+      const { name } = groupedQueue.base;
       const settings = recorded('queue', name);
       if (settings !== undefined)
-        state.core.queues.updateSettings(family, { ...DEFAULT_QUEUE_SETTINGS, ...settings });
-      else if (!isOfHome('queue', name)) state.queues.drop(family);
+        state.core.queues.updateSettings(groupedQueue, { ...DEFAULT_QUEUE_SETTINGS, ...settings });
+      else if (!isOnController('queue', name)) state.queues.drop(groupedQueue);
     }
     for (const log of [...state.logs.byId.values()]) {
       const settings = recorded('log', log.name);
       if (settings !== undefined) log.settings = settings;
-      else if (!isOfHome('log', log.name)) state.logs.drop(log);
+      else if (!isOnController('log', log.name)) state.logs.drop(log);
     }
   });
 }
@@ -53,21 +61,21 @@ function isMade(registry: RegistryView, kind: ChannelKind, name: string, record:
 
 /** Fills an empty state with all that those of the partitions hold after `followCatalog`: the store of one machine. */
 export function merge(states: readonly PartitionState[], whole: PartitionState): PartitionState {
-  const home = states[HOME] as PartitionState;
+  const controller = states[CONTROLLER] as PartitionState;
   for (const state of states) countOn(state, whole);
   const { retired } = whole.core.queues.directory;
   for (const name of retired.keys()) if (isInternal(name)) retired.delete(name);
-  copyNames(home, whole, ({ kind }) => !OWN_KINDS.has(kind));
+  copyNames(controller, whole, ({ kind }) => !OWN_KINDS.has(kind));
   for (const state of states) {
-    for (const family of familiesOf(state)) copyFamily(state, family, whole);
+    for (const groupedQueue of groupedQueuesOf(state)) copyGroupedQueue(state, groupedQueue, whole);
     for (const log of state.logs.byId.values()) copyLog(log, whole);
   }
   // What no owner has made yet.
-  for (const { key, value } of home.registry.list<ChannelRecord<'queue'>>(RECORD_KINDS.queue)) {
+  for (const { key, value } of controller.registry.list<ChannelRecord<'queue'>>(RECORD_KINDS.queue)) {
     if (!whole.core.queues.byName.has(key))
       whole.queues.channels.create(key as ChannelName, { ...DEFAULT_QUEUE_SETTINGS, ...value.settings });
   }
-  for (const { key, value } of home.registry.list<ChannelRecord<'log'>>(RECORD_KINDS.log))
+  for (const { key, value } of controller.registry.list<ChannelRecord<'log'>>(RECORD_KINDS.log))
     if (!whole.logs.byName.has(key)) whole.logs.create(key as ChannelName, value.settings);
   return whole;
 }

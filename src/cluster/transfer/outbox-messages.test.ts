@@ -4,11 +4,11 @@ import { nextTurn } from '../../base/turn.js';
 import type { OpenBroker } from '../../core/broker.js';
 import type { ChannelName } from '../../core/channel-name.js';
 import { BrokerError } from '../../core/errors.js';
-import { familiesOf } from '../../core/recovery/state-copy.js';
-import { HOME, type Neighbours } from '../../core/ports/peer-partitions.js';
+import { groupedQueuesOf } from '../../core/recovery/state-copy.js';
+import { CONTROLLER, type PeerPartitions } from '../../core/ports/peer-partitions.js';
 import { DEFAULT_QUEUE_SETTINGS, type Settlement } from '../../core/queue-types.js';
 import { RECORD_KINDS } from '../catalog/records.js';
-import type { PrepareForLetters } from './index.js';
+import type { RestoreRouting } from './index.js';
 
 const on = (name: string): ChannelName => name as ChannelName;
 const [SOURCE, TARGET, TOPIC] = [on('source'), on('target'), on('topic')];
@@ -19,7 +19,7 @@ async function cluster(
   deadLetters: { channel: ChannelName } | { route: string } = { channel: TARGET },
 ): Promise<StoppedJournals> {
   const machine = new StoppedJournals(1);
-  await machine.serve(HOME, async (broker) => {
+  await machine.serve(CONTROLLER, async (broker) => {
     await broker.change([
       { do: 'create-log', channel: TOPIC },
       {
@@ -36,11 +36,11 @@ async function cluster(
 }
 
 /** Settles the first messages of the source, which leaves a letter for each in its outbox. */
-function post(
+function outboxPort(
   store: StoppedJournals,
   max: number,
   settlement: Settlement,
-  deliver?: Neighbours['deliver'],
+  deliver?: PeerPartitions['deliver'],
 ): Promise<void> {
   const use = async (broker: OpenBroker): Promise<void> => {
     broker.registerRouter('to', (channel) => [{ channel: on(channel), toLog: true }]);
@@ -58,16 +58,13 @@ function post(
 }
 
 /** The ready bodies of all queues, on the machine that the export is taken to. */
-async function exported(
-  store: StoppedJournals,
-  prepare?: PrepareForLetters,
-): Promise<Record<string, string>> {
+async function exported(store: StoppedJournals, prepare?: RestoreRouting): Promise<Record<string, string>> {
   const machine = await new StoppedJournals(1).import(await store.export(prepare));
-  const state = await machine.state(HOME);
+  const state = await machine.state(CONTROLLER);
   expect([...state.logs.byName.keys(), ...state.core.queues.directory.retired.keys()]).toEqual([TOPIC]);
-  return machine.serve(HOME, async (broker) => {
+  return machine.serve(CONTROLLER, async (broker) => {
     const bodies: Record<string, string> = {};
-    for (const { base } of familiesOf(state))
+    for (const { base } of groupedQueuesOf(state))
       bodies[base.name] = Buffer.concat(
         (await broker.peek(base.name, 10)).map(({ message }) => message.body),
       ).toString();
@@ -78,7 +75,7 @@ async function exported(
 describe('letters that wait when a cluster is exported', () => {
   it('are in their queues once, in that export and in the next', async () => {
     const store = await cluster();
-    await post(store, 3, { kind: 'reject' });
+    await outboxPort(store, 3, { kind: 'reject' });
     for (let i = 0; i < 2; i++)
       expect(await exported(store)).toEqual({ source: 'd', target: 'abc', subscription: '' });
   });
@@ -86,12 +83,12 @@ describe('letters that wait when a cluster is exported', () => {
   it('are not doubled when they have arrived, and the answer was lost', async () => {
     const store = await cluster();
     const batches: Uint8Array[] = [];
-    await post(store, 2, { kind: 'reject' }, (_, letters) => {
+    await outboxPort(store, 2, { kind: 'reject' }, (_, letters) => {
       batches.push(letters);
       return Promise.reject(new BrokerError('unavailable', 'no answer'));
     });
     await store.serve(AT.target, async (broker) => {
-      await broker.acceptLetters(batches[0]!);
+      await broker.acceptOutboxMessages(batches[0]!);
       expect(broker.queueStats(TARGET)?.ready).toBeGreaterThan(0);
     });
     expect(await exported(store)).toEqual({ source: 'cd', target: 'ab', subscription: '' });
@@ -100,23 +97,23 @@ describe('letters that wait when a cluster is exported', () => {
   it('reach a queue that its partition has not made yet', async () => {
     const store = await cluster();
     const value = { partition: AT.target, incarnation: 'new', settings: DEFAULT_QUEUE_SETTINGS };
-    await store.serve(HOME, (broker) =>
+    await store.serve(CONTROLLER, (broker) =>
       broker.change([{ do: 'put', kind: RECORD_KINDS.queue, key: 'new', value }]),
     );
-    await post(store, 1, { kind: 'move', channel: on('new') });
+    await outboxPort(store, 1, { kind: 'move', channel: on('new') });
     expect(await exported(store)).toMatchObject({ source: 'bcd', new: 'a' });
   });
 
   it('make the queue for dead letters that is missing', async () => {
     const store = await cluster({ channel: on('missing') });
-    await post(store, 2, { kind: 'reject' });
+    await outboxPort(store, 2, { kind: 'reject' });
     expect(await exported(store)).toMatchObject({ source: 'cd', missing: 'ab' });
   });
 
   it('are copied from a log to its queues, which takes more letters', async () => {
     const store = await cluster({ route: `to:${TOPIC}` });
-    await post(store, 2, { kind: 'reject' });
-    const prepare: PrepareForLetters = (brokers) =>
+    await outboxPort(store, 2, { kind: 'reject' });
+    const prepare: RestoreRouting = (brokers) =>
       brokers[AT.topic]?.setFanOut(TOPIC, [{ queue: on('subscription') }]);
     expect(await exported(store, prepare)).toEqual({ source: 'cd', target: '', subscription: 'ab' });
   });
@@ -125,15 +122,15 @@ describe('letters that wait when a cluster is exported', () => {
     const store = await cluster();
     const handOut = { kind: 'lease', leaseMs: 1000 } as const;
     await store.serve(AT.source, (broker) => broker.receive({ channel: SOURCE, max: 1, waitMs: 0, handOut }));
-    await post(store, 1, { kind: 'reject' });
+    await outboxPort(store, 1, { kind: 'reject' });
     store.time.advance(60_000);
     expect(await exported(store)).toEqual({ source: 'cd', target: 'b', subscription: '' });
   });
 
   it('fail the export when their partition cannot store them, and stay', async () => {
     const store = await cluster();
-    await post(store, 1, { kind: 'reject' });
-    const full: PrepareForLetters = () => (store.journals[AT.target]!.faults.lowSpace = true);
+    await outboxPort(store, 1, { kind: 'reject' });
+    const full: RestoreRouting = () => (store.journals[AT.target]!.faults.lowSpace = true);
     await expect(store.export(full)).rejects.toThrow(/nearly full/);
     expect(await exported(store)).toMatchObject({ source: 'bcd', target: 'a' });
   });

@@ -6,12 +6,12 @@ import { openBroker, type OpenBroker } from '../../core/broker.js';
 import { isInternal, type ChannelName } from '../../core/channel-name.js';
 import { BrokerError } from '../../core/errors.js';
 import type { PartitionState } from '../../core/recovery/checkpoint.js';
-import { familiesOf } from '../../core/recovery/state-copy.js';
-import { HOME, type Neighbours } from '../../core/ports/peer-partitions.js';
+import { groupedQueuesOf } from '../../core/recovery/state-copy.js';
+import { CONTROLLER, type PeerPartitions } from '../../core/ports/peer-partitions.js';
 import { DEFAULT_QUEUE_SETTINGS } from '../../core/queue-types.js';
 import { Catalog, knownBy, recordFact, type Fact } from '../catalog/catalog.js';
 import { CHANNEL_KINDS, FIRST_CHANNEL_ID, RECORD_KINDS, type ChannelRecord } from '../catalog/records.js';
-import { Alignment, type AlignmentParts } from '../partitions/reconciler.js';
+import { Reconciler, type ReconcilerParts } from '../partitions/reconciler.js';
 import type { StoppedCluster } from './stopped-cluster.js';
 
 /** How often it is looked whether letters are left, and how long none may arrive while some are. */
@@ -19,31 +19,31 @@ const LOOK_MS = 10;
 const STUCK_MS = 30_000;
 
 /** Tells the brokers of all partitions, home's first, what connectors would, as far as it decides where a letter ends up. */
-export type PrepareForLetters = (brokers: readonly [Broker, ...Broker[]]) => void;
+export type RestoreRouting = (brokers: readonly [Broker, ...Broker[]]) => void;
 
 export function hasLetters(state: PartitionState): boolean {
-  return familiesOf(state).some(({ base }) => isInternal(base.name) && !base.empty);
+  return groupedQueuesOf(state).some(({ base }) => isInternal(base.name) && !base.empty);
 }
 
 /** Which channel is where, by home's state. */
-export function catalogOf(home: PartitionState, log: Log): Catalog {
+export function catalogOf(controller: PartitionState, log: Log): Catalog {
   const here = (id: number): Omit<ChannelRecord, 'settings'> => ({
-    partition: HOME,
+    partition: CONTROLLER,
     incarnation: String(id),
   });
   const facts: Fact[] = [];
-  for (const { base, settings } of familiesOf(home))
+  for (const { base, settings } of groupedQueuesOf(controller))
     if (!isInternal(base.name))
       facts.push({ of: 'queue', key: base.name, is: { ...here(base.id), settings } });
-  for (const { id, name, settings } of home.logs.byId.values())
+  for (const { id, name, settings } of controller.logs.byId.values())
     if (!isInternal(name)) facts.push({ of: 'log', key: name, is: { ...here(id), settings } });
-  for (const [key, is] of home.queues.channels.aliases)
+  for (const [key, is] of controller.queues.channels.aliases)
     facts.push({ of: 'alias', key: key as ChannelName, is });
   for (const of of CHANNEL_KINDS) {
-    for (const { key, value } of home.registry.list<ChannelRecord>(RECORD_KINDS[of]))
+    for (const { key, value } of controller.registry.list<ChannelRecord>(RECORD_KINDS[of]))
       facts.push({ of, key: key as ChannelName, is: value });
   }
-  facts.push(...home.registry.list(FIRST_CHANNEL_ID.kind).map(recordFact));
+  facts.push(...controller.registry.list(FIRST_CHANNEL_ID.kind).map(recordFact));
   const catalog = new Catalog(log);
   catalog.apply(facts);
   return catalog;
@@ -53,47 +53,47 @@ export function catalogOf(home: PartitionState, log: Log): Catalog {
  * Does what the next start of the cluster would: the partitions follow the catalog, and take the letters that wait for them, once each
  * wherever this ends. Their time stands still meanwhile, so that no lease ends and nothing expires.
  */
-export async function deliverLetters(
+export async function deliverOutboxMessages(
   cluster: StoppedCluster,
   catalog: Catalog,
-  prepare: PrepareForLetters,
+  prepare: RestoreRouting,
 ): Promise<void> {
   const { log } = cluster;
   const now = cluster.clock.now();
   const clock: Clock = { now: () => now, after: () => ({ cancel: () => undefined }) };
-  const post = new Post(catalog);
+  const outboxPort = new OutboxPort(catalog);
   try {
     for (let partition = 0; partition < cluster.partitions; partition++) {
       const journal = await cluster.open(partition);
-      const neighbours = post.neighboursOf(partition);
+      const peerPartitions = outboxPort.peerPartitionsOf(partition);
       // The limits of this machine are not the cluster's, which has taken the letters already.
       const broker = await openBroker({
         journal,
         clock,
         log,
-        neighbours,
+        peerPartitions,
         limits: { memoryBytesMax: Infinity },
       });
-      post.brokers.push(broker);
-      if (partition !== HOME) await align({ partition, broker, access: { catalog }, clock, log });
+      outboxPort.brokers.push(broker);
+      if (partition !== CONTROLLER) await align({ partition, broker, access: { catalog }, clock, log });
     }
-    prepare(post.brokers as [OpenBroker, ...OpenBroker[]]);
-    await post.deliverAll(cluster.clock);
+    prepare(outboxPort.brokers as [OpenBroker, ...OpenBroker[]]);
+    await outboxPort.deliverAll(cluster.clock);
   } finally {
-    await post.close();
+    await outboxPort.close();
   }
 }
 
-async function align(parts: Omit<AlignmentParts, 'logMade' | 'aligned'>): Promise<void> {
+async function align(parts: Omit<ReconcilerParts, 'logMade' | 'aligned'>): Promise<void> {
   const round = deferred<unknown>();
-  const alignment = new Alignment({ ...parts, logMade: () => undefined, aligned: round.resolve });
-  const failure = alignment.isDone ? undefined : await round.promise;
-  alignment.stop();
+  const reconciler = new Reconciler({ ...parts, logMade: () => undefined, aligned: round.resolve });
+  const failure = reconciler.isDone ? undefined : await round.promise;
+  reconciler.stop();
   if (failure !== undefined) throw BrokerError.from(failure);
 }
 
 /** Carries letters between the brokers of one process. */
-class Post {
+class OutboxPort {
   readonly brokers: OpenBroker[] = [];
   readonly #catalog: Catalog;
   /** Whether letters may go; false: they never will. */
@@ -106,12 +106,12 @@ class Post {
     this.#catalog = catalog;
   }
 
-  neighboursOf(partition: number): Neighbours {
+  peerPartitionsOf(partition: number): PeerPartitions {
     return {
       partition,
       ...knownBy(this.#catalog),
-      deliver: (to, letters) => this.#doing(() => this.#at(to).acceptLetters(letters)),
-      createAtHome: (queues) => this.#doing(() => this.#createAtHome(queues)),
+      deliver: (to, letters) => this.#doing(() => this.#at(to).acceptOutboxMessages(letters)),
+      createOnController: (queues) => this.#doing(() => this.#createOnController(queues)),
       memoryBytes: () => 0,
     };
   }
@@ -158,11 +158,13 @@ class Post {
     }
   }
 
-  async #createAtHome(queues: readonly ChannelName[]): Promise<void> {
+  async #createOnController(queues: readonly ChannelName[]): Promise<void> {
     const catalog = this.#catalog;
     const missing = queues.filter((name) => catalog.queueAt(name) === undefined);
-    await this.#at(HOME).change(missing.map((channel) => ({ do: 'create-queue', channel, ifMissing: true })));
-    const is = { partition: HOME, incarnation: '', settings: DEFAULT_QUEUE_SETTINGS };
+    await this.#at(CONTROLLER).change(
+      missing.map((channel) => ({ do: 'create-queue', channel, ifMissing: true })),
+    );
+    const is = { partition: CONTROLLER, incarnation: '', settings: DEFAULT_QUEUE_SETTINGS };
     catalog.apply(missing.map((key) => ({ of: 'queue', key, is })));
   }
 }

@@ -4,42 +4,42 @@ import { EventLog } from '../../core/log/event-log.js';
 import { listedSlots } from '../../core/log/held-copies.js';
 import type { PartitionState } from '../../core/recovery/checkpoint.js';
 import {
-  copyFamily,
+  copyGroupedQueue,
   copyLog,
   copyNames,
   countOn,
-  familiesOf,
+  groupedQueuesOf,
   putEntry,
 } from '../../core/recovery/state-copy.js';
 import type { Position } from '../../core/ports/journal.js';
-import { HOME } from '../../core/ports/peer-partitions.js';
-import type { Site } from '../../core/ports/placement.js';
-import type { Family } from '../../core/queue/state/grouped-queue.js';
+import { CONTROLLER } from '../../core/ports/peer-partitions.js';
+import type { RoutingTarget } from '../../core/ports/placement.js';
+import type { GroupedQueue } from '../../core/queue/state/grouped-queue.js';
 import { RECORD_KINDS, type ChannelKind, type ChannelRecord, type MadeRecord } from '../catalog/records.js';
 
 /** The `at` with which a channel would be made in a cluster. */
-export type SiteOf = (kind: ChannelKind, name: ChannelName) => Site | undefined;
+export type TargetOf = (kind: ChannelKind, name: ChannelName) => RoutingTarget | undefined;
 
-type Channel = Family | EventLog;
+type Channel = GroupedQueue | EventLog;
 
 /** Fills the empty states of all partitions, home's first, with what one store holds, as if it had been made in the cluster. */
 export function spread(
   whole: PartitionState,
   states: readonly PartitionState[],
-  { siteOf, ids }: { readonly siteOf: SiteOf; readonly ids: IdSource },
+  { targetOf, ids }: { readonly targetOf: TargetOf; readonly ids: IdSource },
 ): void {
-  const home = states[HOME] as PartitionState;
+  const controller = states[CONTROLLER] as PartitionState;
   for (const state of states) countOn(whole, state);
-  copyNames(whole, home);
-  for (const [channel, partition] of partitionsOf(whole, states.length, siteOf)) {
+  copyNames(whole, controller);
+  for (const [channel, partition] of partitionsOf(whole, states.length, targetOf)) {
     const state = states[partition] as PartitionState;
     if (channel instanceof EventLog) copyLog(channel, state);
-    else copyFamily(whole, channel, state);
-    if (partition === HOME) continue;
+    else copyGroupedQueue(whole, channel, state);
+    if (partition === CONTROLLER) continue;
     const [kind, key] = nameOf(channel);
     const made: MadeRecord = { incarnation: ids.uuid() };
     const record: ChannelRecord = { partition, ...made, settings: channel.settings };
-    putEntry(home, { kind: RECORD_KINDS[kind], key, version: 1, value: record });
+    putEntry(controller, { kind: RECORD_KINDS[kind], key, version: 1, value: record });
     putEntry(state, { kind: RECORD_KINDS[kind], key, version: 1, value: made });
   }
 }
@@ -49,22 +49,22 @@ function nameOf(channel: Channel): readonly [ChannelKind, ChannelName] {
 }
 
 /** Those that belong together go to the partition with the fewest channels so far, or home when one of them has to. */
-function partitionsOf(whole: PartitionState, count: number, siteOf: SiteOf): Map<Channel, number> {
-  const channels = [...whole.logs.byId.values(), ...familiesOf(whole)];
+function partitionsOf(whole: PartitionState, count: number, targetOf: TargetOf): Map<Channel, number> {
+  const channels = [...whole.logs.byId.values(), ...groupedQueuesOf(whole)];
   const groups = new Groups<Channel | 'home'>();
   for (const channel of channels) {
-    const site = siteOf(...nameOf(channel));
-    if (site !== undefined) groups.join(channel, channelAt(whole, site) ?? 'home');
+    const target = targetOf(...nameOf(channel));
+    if (target !== undefined) groups.join(channel, channelAt(whole, target) ?? 'home');
   }
   for (const [alias, name] of whole.queues.channels.aliases) {
-    const [queue, site] = [channelAt(whole, { queue: name }), siteOf('queue', alias as ChannelName)];
+    const [queue, target] = [channelAt(whole, { queue: name }), targetOf('queue', alias as ChannelName)];
     // Who is at home reaches the queue of an alias anywhere; a queue is set back to a log in the log's partition only.
-    const beside = site === undefined ? undefined : channelAt(whole, site);
+    const beside = target === undefined ? undefined : channelAt(whole, target);
     if (queue !== undefined && beside !== undefined) groups.join(queue, beside);
   }
-  for (const [family, log] of holdersOfCopies(whole)) groups.join(family, log);
-  const ofGroups = new Map([[groups.of('home'), HOME]]);
-  const sizes = Array.from({ length: count }, (_, partition) => (partition === HOME ? Infinity : 0));
+  for (const [groupedQueue, log] of holdersOfCopies(whole)) groups.join(groupedQueue, log);
+  const ofGroups = new Map([[groups.of('home'), CONTROLLER]]);
+  const sizes = Array.from({ length: count }, (_, partition) => (partition === CONTROLLER ? Infinity : 0));
   const partitions = new Map<Channel, number>();
   for (const channel of channels) {
     const group = groups.of(channel);
@@ -76,21 +76,21 @@ function partitionsOf(whole: PartitionState, count: number, siteOf: SiteOf): Map
   return partitions;
 }
 
-function channelAt({ queues, logs }: PartitionState, site: Site): Channel | undefined {
-  if (site === 'home') return undefined;
-  return 'log' in site ? logs.find(site.log) : queues.channels.find(site.queue)?.family;
+function channelAt({ queues, logs }: PartitionState, target: RoutingTarget): Channel | undefined {
+  if (target === 'home') return undefined;
+  return 'log' in target ? logs.find(target.log) : queues.channels.find(target.queue)?.groupedQueue;
 }
 
 /** A copy is known as that of an event by lying where the event does, which it can in one journal only. */
-function* holdersOfCopies(whole: PartitionState): Generator<readonly [Family, EventLog]> {
+function* holdersOfCopies(whole: PartitionState): Generator<readonly [GroupedQueue, EventLog]> {
   const logsAt = new Map<Position, EventLog>();
   for (const log of whole.logs.byId.values())
     for (let s = log.index.first; s < log.index.end; s++) logsAt.set(log.index.position(s), log);
-  for (const family of familiesOf(whole)) {
+  for (const groupedQueue of groupedQueuesOf(whole)) {
     const logs = new Set<EventLog | undefined>();
-    for (const slot of listedSlots(whole.core, family))
+    for (const slot of listedSlots(whole.core, groupedQueue))
       logs.add(logsAt.get(whole.core.queues.table.position(slot)));
-    for (const log of logs) if (log !== undefined) yield [family, log];
+    for (const log of logs) if (log !== undefined) yield [groupedQueue, log];
   }
 }
 

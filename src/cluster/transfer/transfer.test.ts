@@ -2,13 +2,13 @@ import { describe, expect, it } from 'vitest';
 import { contentsOf, StoppedJournals } from '../../../test/support/stopped-journals.js';
 import type { Broker } from '../../core/broker-api.js';
 import type { ChannelName } from '../../core/channel-name.js';
-import { familiesOf } from '../../core/recovery/state-copy.js';
-import { HOME } from '../../core/ports/peer-partitions.js';
-import type { Site } from '../../core/ports/placement.js';
+import { groupedQueuesOf } from '../../core/recovery/state-copy.js';
+import { CONTROLLER } from '../../core/ports/peer-partitions.js';
+import type { RoutingTarget } from '../../core/ports/placement.js';
 import { DEFAULT_QUEUE_SETTINGS, type Delivery } from '../../core/queue-types.js';
 import { createMemoryJournal } from '../../journal/memory/index.js';
 import { FIRST_CHANNEL_ID, RECORD_KINDS, type ChannelKind, type ChannelRecord } from '../catalog/records.js';
-import type { SiteOf } from './index.js';
+import type { TargetOf } from './index.js';
 
 const on = (name: string): ChannelName => name as ChannelName;
 const HOUR_MS = 3_600_000;
@@ -31,7 +31,7 @@ function take(broker: Broker, channel: string, max = 100): Promise<readonly Deli
 /** Messages in every state, logs with copies and positions, and what has a name. */
 async function machine(): Promise<StoppedJournals> {
   const store = new StoppedJournals(1);
-  await store.serve(HOME, async (broker) => {
+  await store.serve(CONTROLLER, async (broker) => {
     await broker.change([
       { do: 'create-queue', channel: on('plain'), settings: { dedupWindowMs: HOUR_MS, maxPriority: 3 } },
       {
@@ -79,8 +79,8 @@ async function machine(): Promise<StoppedJournals> {
   return store;
 }
 
-async function cluster(partitions: number, siteOf?: SiteOf): Promise<StoppedJournals> {
-  return new StoppedJournals(partitions).import(await (await machine()).export(), siteOf);
+async function cluster(partitions: number, targetOf?: TargetOf): Promise<StoppedJournals> {
+  return new StoppedJournals(partitions).import(await (await machine()).export(), targetOf);
 }
 
 async function recordOf(
@@ -88,11 +88,11 @@ async function recordOf(
   kind: ChannelKind,
   name: string,
 ): Promise<ChannelRecord | undefined> {
-  return (await store.state(HOME)).registry.get<ChannelRecord>(RECORD_KINDS[kind], name)?.value;
+  return (await store.state(CONTROLLER)).registry.get<ChannelRecord>(RECORD_KINDS[kind], name)?.value;
 }
 
 async function partitionOf(store: StoppedJournals, kind: ChannelKind, name: string): Promise<number> {
-  return (await recordOf(store, kind, name))?.partition ?? HOME;
+  return (await recordOf(store, kind, name))?.partition ?? CONTROLLER;
 }
 
 async function onMachine(store: StoppedJournals): Promise<StoppedJournals> {
@@ -104,9 +104,9 @@ describe('a store that is carried between machines and clusters', () => {
     'is what it was after clusters of %j partitions',
     async (sizes) => {
       let store = await machine();
-      const before = contentsOf(await store.state(HOME));
+      const before = contentsOf(await store.state(CONTROLLER));
       for (const size of [...sizes, 1]) store = await new StoppedJournals(size).import(await store.export());
-      expect(contentsOf(await store.state(HOME))).toEqual(before);
+      expect(contentsOf(await store.state(CONTROLLER))).toEqual(before);
     },
   );
 
@@ -116,7 +116,7 @@ describe('a store that is carried between machines and clusters', () => {
     for (let partition = 0; partition < 4; partition++) {
       const state = await store.state(partition);
       const channels = [
-        ...familiesOf(state).map(({ base, settings }) => ['queue', base.name, settings] as const),
+        ...groupedQueuesOf(state).map(({ base, settings }) => ['queue', base.name, settings] as const),
         ...[...state.logs.byId.values()].map(({ name, settings }) => ['log', name, settings] as const),
       ];
       sizes.push(channels.length);
@@ -135,7 +135,7 @@ describe('a store that is carried between machines and clusters', () => {
     const queues = await Promise.all(
       ['copies', 'idle', 'fifo', 'twin'].map((name) => partitionOf(store, 'queue', name)),
     );
-    expect(queues).toEqual([topic, await partitionOf(store, 'log', 'plain'), HOME, HOME]);
+    expect(queues).toEqual([topic, await partitionOf(store, 'log', 'plain'), CONTROLLER, CONTROLLER]);
     expect(
       await store.serve(topic, (broker) => Promise.resolve(broker.copiesLeft(on('copies'), on('topic')))),
     ).toEqual({
@@ -146,15 +146,15 @@ describe('a store that is carried between machines and clusters', () => {
   });
 
   it('keeps a queue with the log that an alias of it belongs to', async () => {
-    const placed = async (site: Site): Promise<number[]> => {
+    const placed = async (target: RoutingTarget): Promise<number[]> => {
       const store = await cluster(16, (kind, name) =>
-        kind === 'queue' && name === 'other' ? site : undefined,
+        kind === 'queue' && name === 'other' ? target : undefined,
       );
       return [await partitionOf(store, 'queue', 'plain'), await partitionOf(store, 'log', 'topic')];
     };
     const [queue, log] = await placed({ log: on('topic') });
     expect(queue).toBe(log);
-    expect(await placed('home')).not.toContain(HOME);
+    expect(await placed('home')).not.toContain(CONTROLLER);
   });
 
   it('stays at home when the bodies come before the state', async () => {
@@ -166,7 +166,7 @@ describe('a store that is carried between machines and clusters', () => {
     ];
     for (const partitions of [1, 3]) {
       const store = await new StoppedJournals(partitions).import(older);
-      expect(contentsOf(await store.state(HOME))).toEqual(contentsOf(await first.state(HOME)));
+      expect(contentsOf(await store.state(CONTROLLER))).toEqual(contentsOf(await first.state(CONTROLLER)));
     }
   });
 
@@ -208,13 +208,13 @@ describe('a store that is carried between machines and clusters', () => {
   it('gives no sequence again that a crash may have taken from the journal', async () => {
     const store = new StoppedJournals(1);
     store.time.advance(HOUR_MS);
-    await store.serve(HOME, async (broker) => {
+    await store.serve(CONTROLLER, async (broker) => {
       await broker.change([{ do: 'create-queue', channel: on('q') }]);
       await send(broker, 'q', 'x');
-      store.journals[HOME] = createMemoryJournal({ image: store.journals[HOME]!.image() });
+      store.journals[CONTROLLER] = createMemoryJournal({ image: store.journals[CONTROLLER]!.image() });
     });
-    const [family] = familiesOf(await (await onMachine(store)).state(HOME));
-    expect(family?.nextSequence).toBeGreaterThan(HOUR_MS);
+    const [groupedQueue] = groupedQueuesOf(await (await onMachine(store)).state(CONTROLLER));
+    expect(groupedQueue?.nextSequence).toBeGreaterThan(HOUR_MS);
   });
 
   it('is refused by a cluster of which one partition holds something, and when a body is missing', async () => {
@@ -224,7 +224,7 @@ describe('a store that is carried between machines and clusters', () => {
     await expect(used.import(items)).rejects.toThrow(/not empty/);
     const lacking = new StoppedJournals(3);
     await expect(lacking.import(items.slice(0, -1))).rejects.toThrow(/the body of a message is missing/);
-    expect(await lacking.journals[HOME]?.checkpoint()).toBeUndefined();
+    expect(await lacking.journals[CONTROLLER]?.checkpoint()).toBeUndefined();
   });
 });
 
@@ -236,7 +236,7 @@ describe('the export of a cluster whose partitions are behind the catalog', () =
       ({ do: 'put', kind: RECORD_KINDS[kind], key, value }) as const;
     const [fifo, twin, moved] = [await record('fifo'), await record('twin'), await record('moved')];
     const settings = { ...DEFAULT_QUEUE_SETTINGS, maxLength: 7 };
-    await store.serve(HOME, (broker) =>
+    await store.serve(CONTROLLER, (broker) =>
       broker.change([
         { do: 'remove', kind: RECORD_KINDS.queue, key: 'plain' },
         { do: 'remove', kind: RECORD_KINDS.log, key: 'topic' },
@@ -249,7 +249,7 @@ describe('the export of a cluster whose partitions are behind the catalog', () =
     );
     await (
       await onMachine(store)
-    ).serve(HOME, (broker) => {
+    ).serve(CONTROLLER, (broker) => {
       const queues = broker.queues('').map((name) => {
         const { ready, lastSequence, settings } = broker.queueStats(name)!;
         return [name, ready, lastSequence, settings.maxLength];

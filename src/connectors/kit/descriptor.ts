@@ -2,7 +2,7 @@ import type * as v from 'valibot';
 import type { Broker } from '../../core/broker-api.js';
 import type { ChannelName } from '../../core/channel-name.js';
 import type { Translator } from '../../core/message.js';
-import type { Site } from '../../core/ports/placement.js';
+import type { RoutingTarget } from '../../core/ports/placement.js';
 import type { RegistryView } from '../../core/registry/types.js';
 import type { Connector, ConnectorContext } from './connector.js';
 import type { ConnectorResources } from './resources.js';
@@ -82,7 +82,9 @@ export interface StoredData<Settings = unknown> {
   /** `prefixes` are the channel prefixes of all connectors. */
   resources(broker: Broker, settings: Settings, prefixes: readonly string[]): ConnectorResources;
   /** Where an import into a cluster must put a channel. Undefined: in any partition. */
-  placement?(registry: RegistryView): (kind: 'queue' | 'log', channel: ChannelName) => Site | undefined;
+  placement?(
+    registry: RegistryView,
+  ): (kind: 'queue' | 'log', channel: ChannelName) => RoutingTarget | undefined;
   /** Sets up the routing that an export needs to deliver outbox messages. The controller partition's broker comes first. */
   restoreRouting?(brokers: readonly [Broker, ...Broker[]]): void;
 }

@@ -26,7 +26,7 @@ import type {
   SendOutcome,
   SettleRequest,
   SettleResult,
-  Shortage,
+  ResourceAlarm,
 } from '../queue-types.js';
 import type { Change, RegistryView } from '../registry/types.js';
 import { AllowedWaits } from './allowed-waits.js';
@@ -90,7 +90,7 @@ export class AuthorizedBroker implements Broker {
     });
   }
 
-  shortages(): readonly Shortage[] {
+  shortages(): readonly ResourceAlarm[] {
     return this.#broker.shortages();
   }
 

@@ -2,7 +2,7 @@ import type { ChannelName } from '../channel-name.js';
 import type {
   EventSubscribeRequest,
   LiveActivity,
-  LiveFigures,
+  LiveStats,
   LiveKind,
   LiveMessage,
   LiveReply,
@@ -108,7 +108,7 @@ export class AuthorizedLive implements LiveTraffic {
     this.#live.forget(kind, channel);
   }
 
-  figures(): LiveFigures {
+  figures(): LiveStats {
     return this.#live.figures();
   }
 }

@@ -13,7 +13,7 @@ import { isWild, patternFault } from './subject-trie.js';
 import type {
   EventSubscribeRequest,
   LiveActivity,
-  LiveFigures,
+  LiveStats,
   LiveKind,
   LiveReply,
   LiveSubscription,
@@ -110,7 +110,7 @@ export class LiveService implements LiveTraffic {
     this.#link.forget(kind, channel);
   }
 
-  figures(): LiveFigures {
+  figures(): LiveStats {
     return {
       subscribers: this.#router.subscribers,
       subscribersElsewhere: this.#router.subscribersElsewhere,

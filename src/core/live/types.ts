@@ -114,7 +114,7 @@ export interface LiveActivity {
 }
 
 /** Figures of all live traffic of this node. */
-export interface LiveFigures {
+export interface LiveStats {
   readonly subscribers: number;
   /** Those at other nodes that this one has heard of. */
   readonly subscribersElsewhere: number;
@@ -147,5 +147,5 @@ export interface LiveTraffic {
   activityOfAll(kind: LiveKind): Promise<readonly LiveActivity[]>;
   /** Forgets, on all nodes, the figures of a channel that nobody listens to. */
   forget(kind: LiveKind, channel: ChannelName): void;
-  figures(): LiveFigures;
+  figures(): LiveStats;
 }

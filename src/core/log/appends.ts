@@ -108,7 +108,7 @@ export class Appends {
     const operation = this.#operation(events, ADMITTED, from);
     operation.ended = ended;
     // The remove record must follow the deferred record of its delivery.
-    this.#core.pipeline.flushSide();
+    this.#core.pipeline.flushDeferred();
     this.write(
       operation,
       events,
@@ -142,21 +142,21 @@ export class Appends {
 
   /** The record that removes a dead letter from its source queue. */
   departure({ queue, slot }: Sender): NonNullable<PendingOperation['acks']> {
-    const { family } = queue;
+    const { groupedQueue } = queue;
     const sequence = this.#core.queues.table.sequence(slot);
     return {
-      durable: family.settings.durable,
+      durable: groupedQueue.settings.durable,
       write: (w) => {
-        if (!family.settings.durable || queue.deleted) return;
+        if (!groupedQueue.settings.durable || queue.deleted) return;
         w.u8(RecordType.remove);
-        w.u32(family.base.id);
+        w.u32(groupedQueue.base.id);
         writeSequences(w, [sequence]);
       },
     };
   }
 
   #operation(events: readonly OutgoingMessage[], manner: Manner, from?: Sender): AppendOperation {
-    const parted = this.#queues.channels.post?.sortEvents(events, manner.refusable);
+    const parted = this.#queues.channels.outboxPort?.sortEvents(events, manner.refusable);
     const runs = this.#runsOf(parted?.here ?? events, manner.createMissing);
     const operation = new AppendOperation(this, runs, from);
     operation.parted = parted;

@@ -2,10 +2,10 @@ import type { ChannelName } from '../channel-name.js';
 import type { CoreContext } from '../core-context.js';
 import type { OutgoingMessage } from '../message.js';
 import { MessageView } from '../message-codec.js';
-import { RecordType, writeArrival, type Arrival } from '../records/records.js';
-import { blankArrival, fillArrival, setExtras } from '../queue/enqueue/enqueue-record.js';
+import { RecordType, writeEnqueueRecord, type EnqueueRecord } from '../records/records.js';
+import { blankEnqueueRecord, fillEnqueueRecord, setExtras } from '../queue/enqueue/enqueue-record.js';
 import type { Queue } from '../queue/state/grouped-queue.js';
-import type { Address, Post } from '../queue/enqueue/outbox-port.js';
+import type { Address, OutboxPort } from '../queue/enqueue/outbox-port.js';
 import type { QueueService } from '../queue/queue-service.js';
 import type { Run } from './appends.js';
 import type { FanOutTarget } from '../log-types.js';
@@ -23,7 +23,7 @@ export class FanOut {
   readonly #core: CoreContext;
   readonly #queues: QueueService;
   // Reused for each copy, so nothing may keep a reference to it.
-  readonly #arrival = blankArrival();
+  readonly #enqueued = blankEnqueueRecord();
   /** The current run's messages, decoded on demand for routes. */
   #views: (MessageView | undefined)[] = [];
   // The open `copies` record, which consecutive copies for the same queue extend.
@@ -40,12 +40,12 @@ export class FanOut {
   /** Writes the copies of a run, one target at a time. Throws if a copy's channel is rejected. */
   write(run: Run, events: readonly OutgoingMessage[], append: { copies: Copies; refusable: boolean }): void {
     const { copies } = append;
-    const { post } = this.#queues.channels;
+    const { outboxPort } = this.#queues.channels;
     this.#views = [];
     for (const target of run.log.targets) {
-      const address = post?.forCopies(target.queue, append.refusable);
-      if (post !== undefined && address !== undefined) {
-        this.#post(run, { post, address, route: target.route }, { events, copies });
+      const address = outboxPort?.forCopies(target.queue, append.refusable);
+      if (outboxPort !== undefined && address !== undefined) {
+        this.#outboxPort(run, { outboxPort, address, route: target.route }, { events, copies });
         continue;
       }
       const base = this.#queues.channels.find(target.queue);
@@ -60,9 +60,13 @@ export class FanOut {
   }
 
   /** Writes the copies for a queue in another partition, as outbox messages that refer to their events. */
-  #post(
+  #outboxPort(
     run: Run,
-    { post, address, route }: { post: Post; address: Address; route: FanOutTarget['route'] },
+    {
+      outboxPort,
+      address,
+      route,
+    }: { outboxPort: OutboxPort; address: Address; route: FanOutTarget['route'] },
     { events, copies }: { events: readonly OutgoingMessage[]; copies: Copies },
   ): void {
     const { index } = run.log;
@@ -70,11 +74,11 @@ export class FanOut {
       const channel = route === undefined ? address.to : this.#channelOf(route, run, s);
       if (channel === undefined) continue;
       const { priority, body } = events[run.at + s - run.first] as OutgoingMessage;
-      const arrival = post.enter(post.within(address, channel), { priority }, index.storedAt(s));
+      const enqueued = outboxPort.enter(outboxPort.within(address, channel), { priority }, index.storedAt(s));
       const stored = { length: index.length(s), bodyBytes: body.length };
-      this.#addSingle(arrival, index.position(s), stored.length);
-      const slot = this.#core.queues.allocateUnplaced(address.outbox, arrival, index.position(s), stored);
-      setExtras(this.#core, slot, arrival);
+      this.#addSingle(enqueued, index.position(s), stored.length);
+      const slot = this.#core.queues.allocateUnplaced(address.outbox, enqueued, index.position(s), stored);
+      setExtras(this.#core, slot, enqueued);
       copies.slots.push(slot);
       copies.queues.push(address.outbox);
     }
@@ -82,7 +86,7 @@ export class FanOut {
 
   #routed(route: Route, run: Run, sequence: number): Queue | undefined {
     const channel = this.#channelOf(route, run, sequence);
-    return channel === undefined ? undefined : this.#queues.channels.forArrival(channel, false);
+    return channel === undefined ? undefined : this.#queues.channels.forEnqueue(channel, false);
   }
 
   #channelOf(route: Route, run: Run, sequence: number): ChannelName | undefined {
@@ -103,16 +107,16 @@ export class FanOut {
     const { index } = run.log;
     const at = index.position(what.sequence);
     const length = index.length(what.sequence);
-    const arrival = this.#arrival;
+    const enqueued = this.#enqueued;
     // A copy ignores the event's own delay and TTL. Only the queue's settings apply.
-    fillArrival(arrival, queue, NO_POLICY, index.storedAt(what.sequence));
-    const { maxPriority } = queue.family.settings;
-    if (maxPriority > 0) arrival.priority = Math.min(event.priority ?? 0, maxPriority);
-    if (arrival.expiresAt === 0 && arrival.priority === 0) this.#add(queue, at, length);
-    else this.#addSingle(arrival, at, length);
+    fillEnqueueRecord(enqueued, queue, NO_POLICY, index.storedAt(what.sequence));
+    const { maxPriority } = queue.groupedQueue.settings;
+    if (maxPriority > 0) enqueued.priority = Math.min(event.priority ?? 0, maxPriority);
+    if (enqueued.expiresAt === 0 && enqueued.priority === 0) this.#add(queue, at, length);
+    else this.#addSingle(enqueued, at, length);
     const stored = { length, bodyBytes: event.body.length };
-    const slot = this.#core.queues.allocateUnplaced(queue, arrival, at, stored);
-    setExtras(this.#core, slot, arrival);
+    const slot = this.#core.queues.allocateUnplaced(queue, enqueued, at, stored);
+    setExtras(this.#core, slot, enqueued);
     what.copies.slots.push(slot);
     what.copies.queues.push(queue);
   }
@@ -120,7 +124,7 @@ export class FanOut {
   /** Adds a plain copy to the open record if its sequence is the next one there, else to a new record. */
   #add(queue: Queue, at: number, length: number): void {
     const { main } = this.#core.pipeline;
-    const { sequence, enqueuedAt } = this.#arrival;
+    const { sequence, enqueuedAt } = this.#enqueued;
     if (this.#open !== queue || this.#openSequence !== sequence) {
       this.#close();
       main.u8(RecordType.copies);
@@ -145,11 +149,11 @@ export class FanOut {
     this.#count = 0;
   }
 
-  #addSingle(arrival: Arrival, at: number, length: number): void {
+  #addSingle(enqueued: EnqueueRecord, at: number, length: number): void {
     const { main } = this.#core.pipeline;
     this.#close();
     main.u8(RecordType.copy);
-    writeArrival(main, arrival);
+    writeEnqueueRecord(main, enqueued);
     main.u32(at);
     main.u32(length);
   }

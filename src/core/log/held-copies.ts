@@ -1,5 +1,5 @@
 import type { CoreContext } from '../core-context.js';
-import type { Family } from '../queue/state/grouped-queue.js';
+import type { GroupedQueue } from '../queue/state/grouped-queue.js';
 import { State } from '../queue/state/message-table.js';
 import type { SlotList } from '../queue/state/slot-list.js';
 import type { EventIndex } from './event-index.js';
@@ -16,30 +16,30 @@ export interface Content {
 }
 
 /** Slots that are ready, delayed or in flight. */
-export function listedSlots(core: Pick<CoreContext, 'queues'>, family: Family): number[] {
+export function listedSlots(core: Pick<CoreContext, 'queues'>, groupedQueue: GroupedQueue): number[] {
   const { table } = core.queues;
   const slots: number[] = [];
   const take = (list: SlotList): void => {
     for (let slot = list.head; slot >= 0; slot = table.next(slot)) slots.push(slot);
   };
-  for (const member of family.members) for (const list of member.lists) take(list);
-  take(family.delayed);
-  for (const slot of family.inFlight.values()) slots.push(slot);
+  for (const member of groupedQueue.members) for (const list of member.lists) take(list);
+  take(groupedQueue.delayed);
+  for (const slot of groupedQueue.inFlight.values()) slots.push(slot);
   return slots;
 }
 
 /** All slots of a queue. Scans the whole table only if some are pending or picked. */
-export function contentOf(core: Pick<CoreContext, 'queues'>, family: Family): Content {
+export function contentOf(core: Pick<CoreContext, 'queues'>, groupedQueue: GroupedQueue): Content {
   const { table, byId } = core.queues;
-  const slots = listedSlots(core, family);
+  const slots = listedSlots(core, groupedQueue);
   let onTheWay = false;
-  for (const member of family.members) if (member.arriving + member.picked > 0) onTheWay = true;
+  for (const member of groupedQueue.members) if (member.arriving + member.picked > 0) onTheWay = true;
   const arriving: number[] = [];
   const picked: number[] = [];
   for (let slot = 0; onTheWay && slot < table.end; slot++) {
     const state = table.state(slot);
     if (state !== State.pending && state !== State.picked) continue;
-    if (byId.get(table.queue(slot))?.family !== family) continue;
+    if (byId.get(table.queue(slot))?.groupedQueue !== groupedQueue) continue;
     if (state === State.pending) arriving.push(slot);
     else picked.push(slot);
   }

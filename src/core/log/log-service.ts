@@ -160,7 +160,7 @@ export class LogService {
     const first = log.retainFrom(this.#core.clock.now());
     if (first > log.index.first) {
       this.trim(log, first);
-      const w = this.#core.pipeline.side(32);
+      const w = this.#core.pipeline.deferred(32);
       w.u8(RecordType.logTrim);
       w.u32(log.id);
       w.u64(first);
@@ -201,11 +201,11 @@ export class LogService {
     }
     const kept = durable === undefined ? undefined : log.cursors.get(durable);
     const next = kept === undefined ? this.#startOf(log, request.start) : kept + 1;
-    const { tenure, timeouts, clock, scheduler } = this.#core;
+    const { leadership, timeouts, clock, scheduler } = this.#core;
     const host: SubscriptionHost = {
       read: this.read.bind(this),
       saveCursor: this.#saveCursor.bind(this),
-      mayAnswer: () => tenure.held,
+      mayAnswer: () => leadership.held,
       askAgain: (wake) => {
         timeouts.set(clock.now() + NOT_HELD_RETRY_MS, wake);
         scheduler.poke();
@@ -235,7 +235,7 @@ export class LogService {
 
   #saveCursor(log: EventLog, name: string, sequence: number): void {
     log.cursors.set(name, sequence);
-    const w = this.#core.pipeline.side(32 + name.length * 3);
+    const w = this.#core.pipeline.deferred(32 + name.length * 3);
     w.u8(RecordType.cursor);
     w.u32(log.id);
     w.text(name);

@@ -1,5 +1,5 @@
 import type { CoreContext } from '../core-context.js';
-import type { Family } from '../queue/state/grouped-queue.js';
+import type { GroupedQueue } from '../queue/state/grouped-queue.js';
 import { State } from '../queue/state/message-table.js';
 import type { EventLog } from './event-log.js';
 import { listedSlots } from './held-copies.js';
@@ -8,7 +8,7 @@ import type { RewindRequest } from '../log-types.js';
 
 /** The queue, log and sequence ranges of one rewind. */
 export interface RewindScope {
-  readonly family: Family;
+  readonly groupedQueue: GroupedQueue;
   readonly log: EventLog | undefined;
   readonly request: RewindRequest;
   /** The queue's old messages have lower sequences. Its new content is numbered from here. */
@@ -30,20 +30,20 @@ export interface Plan {
 type Core = Pick<CoreContext, 'queues' | 'limits'>;
 
 /** Whether the queue held this message when the rewind began. Picked messages count too. */
-export function isOld({ queues }: Core, { family, first }: RewindScope, slot: number): boolean {
+export function isOld({ queues }: Core, { groupedQueue, first }: RewindScope, slot: number): boolean {
   const { table, byId } = queues;
   const state = table.state(slot);
   if (state === State.free || state === State.pending) return false;
-  return table.sequence(slot) < first && byId.get(table.queue(slot))?.family === family;
+  return table.sequence(slot) < first && byId.get(table.queue(slot))?.groupedQueue === groupedQueue;
 }
 
 /** Visits the old messages that the queue still holds. `visit` may remove them. */
 export function* eachOld(core: Core, scope: RewindScope, visit: (slot: number) => void): Sliced<void> {
   const { table } = core.queues;
-  const { family } = scope;
+  const { groupedQueue } = scope;
   const slice = core.limits.rewindSliceMax;
-  if (family.ready + family.delayed.count + family.inFlight.size <= slice) {
-    for (const slot of listedSlots(core, family)) if (isOld(core, scope, slot)) visit(slot);
+  if (groupedQueue.ready + groupedQueue.delayed.count + groupedQueue.inFlight.size <= slice) {
+    for (const slot of listedSlots(core, groupedQueue)) if (isOld(core, scope, slot)) visit(slot);
     return;
   }
   // Scans the table, because the lists change between ticks.

@@ -2,9 +2,15 @@ import { nextTurn } from '../../base/turn.js';
 import type { ChannelName } from '../channel-name.js';
 import type { CoreContext } from '../core-context.js';
 import { BrokerError } from '../errors.js';
-import { RecordType, writeArrival, writeGiveBack, writeSequences, type Stored } from '../records/records.js';
-import { blankArrival, setExtras, type MutableArrival } from '../queue/enqueue/enqueue-record.js';
-import type { Family, Queue } from '../queue/state/grouped-queue.js';
+import {
+  RecordType,
+  writeEnqueueRecord,
+  writeRequeue,
+  writeSequences,
+  type Stored,
+} from '../records/records.js';
+import { blankEnqueueRecord, setExtras, type MutableEnqueueRecord } from '../queue/enqueue/enqueue-record.js';
+import type { GroupedQueue, Queue } from '../queue/state/grouped-queue.js';
 import { State } from '../queue/state/message-table.js';
 import type { QueueService } from '../queue/queue-service.js';
 import type { EventLog } from './event-log.js';
@@ -44,7 +50,7 @@ interface Copy {
   /** The sequence of the queue's current copy; 0 = none. */
   readonly held: number;
   readonly channel: ChannelName;
-  readonly arrival: MutableArrival;
+  readonly enqueued: MutableEnqueueRecord;
   readonly position: number;
   readonly stored: Stored;
 }
@@ -72,22 +78,22 @@ export class RewindWork {
   constructor(
     core: CoreContext,
     parts: { queues: QueueService; host: RewindHost },
-    what: Pick<RewindScope, 'family' | 'log' | 'request'>,
+    what: Pick<RewindScope, 'groupedQueue' | 'log' | 'request'>,
   ) {
-    const { family, log } = what;
+    const { groupedQueue, log } = what;
     this.#core = core;
     this.#queues = parts.queues;
     this.#host = parts.host;
     this.#slice = core.limits.rewindSliceMax;
     this.#staged = new StagedCopies(core, this.#slice);
     const events = log === undefined ? 0 : Math.max(log.committed + 1 - log.index.first, 0);
-    const held = family.ready + family.delayed.count + family.inFlight.size;
-    const first = family.nextSequence;
+    const held = groupedQueue.ready + groupedQueue.delayed.count + groupedQueue.inFlight.size;
+    const first = groupedQueue.nextSequence;
     // An upper bound on the number of copies.
-    family.nextSequence += events + held;
+    groupedQueue.nextSequence += events + held;
     this.#scope = { ...what, first, upTo: log?.committed ?? 0 };
     this.#nextSequence = first;
-    family.departed = new Set();
+    groupedQueue.departed = new Set();
     this.#putBehind();
   }
 
@@ -95,13 +101,16 @@ export class RewindWork {
   #putBehind(): void {
     const { queues, pipeline } = this.#core;
     const { table, byId } = queues;
-    const { family } = this.#scope;
+    const { groupedQueue } = this.#scope;
     // Include the moves in the deferred batch and the entries that are to be rewritten.
-    pipeline.flushSide();
+    pipeline.flushDeferred();
     // A set, because a slot may wait for two entries: its own, and the one that syncs it.
     const waiting = new Set(pipeline.waiting().flatMap(({ slots }) => slots ?? []));
     const arriving = [...waiting]
-      .filter((slot) => table.state(slot) === State.pending && byId.get(table.queue(slot))?.family === family)
+      .filter(
+        (slot) =>
+          table.state(slot) === State.pending && byId.get(table.queue(slot))?.groupedQueue === groupedQueue,
+      )
       .sort((a, b) => table.sequence(a) - table.sequence(b));
     const delayOf = (slot: number): number => table.extras.get(slot)?.delayedTo ?? 0;
     // One record for each run of messages with the same delay.
@@ -110,21 +119,21 @@ export class RewindWork {
       const from = at;
       while (at < arriving.length && delayOf(arriving[at] as number) === delayedTo) at++;
       const together = arriving.slice(from, at);
-      const newSequence = family.nextSequence;
-      family.nextSequence += together.length;
+      const newSequence = groupedQueue.nextSequence;
+      groupedQueue.nextSequence += together.length;
       const sequences = together.map((slot) => table.sequence(slot));
-      const back = { queue: family.base.id, newSequence, delayedTo, uncounted: false, sequences };
-      writeGiveBack(pipeline.side(together.length * 20 + 64), back);
+      const back = { queue: groupedQueue.base.id, newSequence, delayedTo, uncounted: false, sequences };
+      writeRequeue(pipeline.deferred(together.length * 20 + 64), back);
       together.forEach((slot, i) => queues.renumber(slot, newSequence + i));
     }
-    pipeline.flushSide();
+    pipeline.flushDeferred();
   }
 
   async run(): Promise<RewindResult> {
     this.#checkAlive();
     const plan = await inSlices(planOf(this.#core, this.#scope));
     const rest = await this.#stageAll(plan);
-    await untilAllIsSettled(this.#core, this.#scope.family);
+    await untilAllIsSettled(this.#core, this.#scope.groupedQueue);
     this.#checkAlive();
     const durable = this.#commit(rest);
     // The first slice runs in this tick, which completes a small rewind.
@@ -141,8 +150,9 @@ export class RewindWork {
   }
 
   #checkAlive(): void {
-    const { family, log } = this.#scope;
-    if (family.base.deleted) throw new BrokerError('not-found', `Queue '${family.base.name}' was deleted`);
+    const { groupedQueue, log } = this.#scope;
+    if (groupedQueue.base.deleted)
+      throw new BrokerError('not-found', `Queue '${groupedQueue.base.name}' was deleted`);
     if (log?.deleted === true) throw new BrokerError('not-found', `Log '${log.name}' was deleted`);
   }
 
@@ -166,9 +176,9 @@ export class RewindWork {
 
   /** The channel for a restored event. Undefined if it is filtered out or no longer in the log. */
   async #route(event: number): Promise<Pick<Wanted, 'channel' | 'bodyBytes'> | undefined> {
-    const { family, log, request } = this.#scope;
+    const { groupedQueue, log, request } = this.#scope;
     const { route } = request;
-    if (route === undefined || log === undefined) return { channel: family.base.name };
+    if (route === undefined || log === undefined) return { channel: groupedQueue.base.name };
     while (this.#readAt < this.#read.length && (this.#read[this.#readAt]?.sequence ?? 0) < event)
       this.#readAt++;
     if (this.#readAt >= this.#read.length) {
@@ -225,7 +235,7 @@ export class RewindWork {
     return {
       held: 0,
       channel,
-      arrival: { ...blankArrival(), enqueuedAt: storedAt },
+      enqueued: { ...blankEnqueueRecord(), enqueuedAt: storedAt },
       position: log.index.position(event),
       // If the event was not read, its whole length counts as body.
       stored: { length, bodyBytes: bodyBytes ?? length },
@@ -237,8 +247,8 @@ export class RewindWork {
     const extras = table.extras.get(slot);
     // A rewind drops the delay of a requeued message, but keeps the sender's initial delay.
     const isScheduled = table.state(slot) === State.delayed && !this.#core.queues.wasOut(slot);
-    const arrival: MutableArrival = {
-      ...blankArrival(),
+    const enqueued: MutableEnqueueRecord = {
+      ...blankEnqueueRecord(),
       delayedTo: isScheduled ? (extras?.delayedTo ?? 0) : 0,
       enqueuedAt: table.enqueuedAt(slot),
       priority: table.priority(slot),
@@ -249,23 +259,23 @@ export class RewindWork {
     };
     const { name: channel } = byId.get(table.queue(slot)) as Queue;
     const stored = { length: table.length(slot), bodyBytes: table.bodyBytes(slot) };
-    return { held: table.sequence(slot), channel, arrival, position: table.position(slot), stored };
+    return { held: table.sequence(slot), channel, enqueued, position: table.position(slot), stored };
   }
 
-  #stage({ held, channel, arrival, position, stored }: Copy, event: number): void {
+  #stage({ held, channel, enqueued, position, stored }: Copy, event: number): void {
     const { queues, pipeline } = this.#core;
     const { main } = pipeline;
-    const queue = this.#queues.channels.forArrival(channel, false);
-    arrival.queue = queue.id;
-    arrival.sequence = this.#nextSequence++;
+    const queue = this.#queues.channels.forEnqueue(channel, false);
+    enqueued.queue = queue.id;
+    enqueued.sequence = this.#nextSequence++;
     main.u8(RecordType.stage);
-    writeArrival(main, arrival);
+    writeEnqueueRecord(main, enqueued);
     main.u64(position);
     main.u32(stored.length);
     main.u32(stored.bodyBytes);
-    const slot = queues.allocate(queue, arrival, position, stored);
+    const slot = queues.allocate(queue, enqueued, position, stored);
     queues.live.share(position);
-    setExtras(this.#core, slot, arrival);
+    setExtras(this.#core, slot, enqueued);
     this.#staged.add({ slot, queue, event, held });
   }
 
@@ -275,28 +285,28 @@ export class RewindWork {
   #commit(rest: readonly Wanted[]): Promise<void> {
     const { pipeline } = this.#core;
     const { main } = pipeline;
-    const { family, first } = this.#scope;
-    pipeline.flushSide();
+    const { groupedQueue, first } = this.#scope;
+    pipeline.flushDeferred();
     this.#write(rest);
     main.u8(RecordType.rewound);
-    main.u32(family.base.id);
+    main.u32(groupedQueue.base.id);
     main.u64(first);
     const departed = this.#withdraw();
     if (departed.length > 0) {
       main.u8(RecordType.remove);
-      main.u32(family.base.id);
+      main.u32(groupedQueue.base.id);
       writeSequences(main, departed);
     }
     const durable = this.#append();
-    family.rewoundBelow = first;
+    groupedQueue.rewoundBelow = first;
     return durable;
   }
 
   /** Withdraws staged copies whose originals have left the queue since. Returns their sequences. */
   #withdraw(): number[] {
-    const { family, log, request } = this.#scope;
-    const departed = family.departed ?? new Set<number>();
-    family.departed = undefined;
+    const { groupedQueue, log, request } = this.#scope;
+    const departed = groupedQueue.departed ?? new Set<number>();
+    groupedQueue.departed = undefined;
     return this.#staged.withdraw(departed, (event) => {
       this.#kept--;
       if (event === 0 || log === undefined || event < log.index.first) return false;
@@ -323,12 +333,12 @@ export class RewindWork {
   /** Removes the old messages, then enqueues the staged ones. */
   *#apply(): Sliced<void> {
     const { queues } = this.#core;
-    const { family } = this.#scope;
+    const { groupedQueue } = this.#scope;
     yield* eachOld(this.#core, this.#scope, (slot) => {
       queues.remove(queues.byId.get(queues.table.queue(slot)) as Queue, slot);
       this.#removed++;
     });
-    family.rewoundBelow = 0;
+    groupedQueue.rewoundBelow = 0;
     yield* this.#staged.letIn();
   }
 }
@@ -336,33 +346,34 @@ export class RewindWork {
 /** Waits until no message is picked or dispatched early. That is soon, because dispatch is paused. */
 export async function untilAllIsSettled(
   core: Pick<CoreContext, 'clock' | 'queues'>,
-  family: Family,
+  groupedQueue: GroupedQueue,
 ): Promise<void> {
-  while (!family.base.deleted && (isPicked(family) || holdsEarly(core, family)))
+  while (!groupedQueue.base.deleted && (isPicked(groupedQueue) || holdsEarly(core, groupedQueue)))
     await new Promise<void>((resolve) => void core.clock.after(PICKED_AGAIN_MS, resolve));
 }
 
 /** Whether a message was dispatched before it is durable. A rewrite may still change its position. */
-function holdsEarly({ queues }: Pick<CoreContext, 'queues'>, family: Family): boolean {
+function holdsEarly({ queues }: Pick<CoreContext, 'queues'>, groupedQueue: GroupedQueue): boolean {
   if (queues.early.size === 0) return false;
-  for (const slot of family.inFlight.values()) if (queues.early.at(slot) !== undefined) return true;
+  for (const slot of groupedQueue.inFlight.values()) if (queues.early.at(slot) !== undefined) return true;
   return false;
 }
 
-function isPicked(family: Family): boolean {
-  for (const member of family.members) if (member.picked > 0) return true;
+function isPicked(groupedQueue: GroupedQueue): boolean {
+  for (const member of groupedQueue.members) if (member.picked > 0) return true;
   return false;
 }
 
 /** Merges events and other messages by time, then journal position. Skips the oldest missing events. */
 function* inOrder(
   plan: Plan,
-  { log, family }: Pick<RewindScope, 'log' | 'family'>,
+  { log, groupedQueue }: Pick<RewindScope, 'log' | 'groupedQueue'>,
   { queues }: Pick<CoreContext, 'queues'>,
 ): Generator<Wanted> {
   const { table, byId } = queues;
   const { sequences, slots, others } = plan;
-  const channelOf = (slot: number): ChannelName => byId.get(table.queue(slot))?.name ?? family.base.name;
+  const channelOf = (slot: number): ChannelName =>
+    byId.get(table.queue(slot))?.name ?? groupedQueue.base.name;
   let skip = plan.skipped;
   let next = 0;
   const isBefore = (other: number, event: number): boolean => {
@@ -377,7 +388,7 @@ function* inOrder(
       const other = others[next] as number;
       yield { event: 0, slot: other, channel: channelOf(other) };
     }
-    yield { event, slot, channel: slot < 0 ? family.base.name : channelOf(slot) };
+    yield { event, slot, channel: slot < 0 ? groupedQueue.base.name : channelOf(slot) };
   }
   for (; next < others.length; next++) {
     const other = others[next] as number;

@@ -2,7 +2,7 @@ import type { ChannelName } from '../channel-name.js';
 import type { CoreContext } from '../core-context.js';
 import { BrokerError } from '../errors.js';
 import { refuseWhenFarBehind } from '../queue/state/backlog.js';
-import type { Family } from '../queue/state/grouped-queue.js';
+import type { GroupedQueue } from '../queue/state/grouped-queue.js';
 import type { QueueService } from '../queue/queue-service.js';
 import type { EventLog } from './event-log.js';
 import { contentOf, HeldCopies } from './held-copies.js';
@@ -30,10 +30,10 @@ export class Rewinds {
   }
 
   copiesLeft(queue: ChannelName, log: ChannelName): CopiesLeft {
-    this.#queues.channels.post?.requireHere(queue, log);
-    const family = this.#family(queue);
+    this.#queues.channels.outboxPort?.requireHere(queue, log);
+    const groupedQueue = this.#groupedQueue(queue);
     const events = this.#log(log);
-    const { slots, picked } = contentOf(this.#core, family);
+    const { slots, picked } = contentOf(this.#core, groupedQueue);
     const held = new HeldCopies(this.#core, events, [...slots, ...picked]);
     const runs: number[] = [];
     let open = false;
@@ -48,41 +48,44 @@ export class Rewinds {
 
   /** Rewinds of the same queue run one at a time. */
   async rewind(request: RewindRequest): Promise<RewindResult> {
-    this.#queues.channels.post?.requireHere(request.queue, request.log);
-    const family = this.#family(request.queue);
+    this.#queues.channels.outboxPort?.requireHere(request.queue, request.log);
+    const groupedQueue = this.#groupedQueue(request.queue);
     const log = request.log === undefined ? undefined : this.#log(request.log);
-    if (!family.settings.durable)
-      throw new BrokerError('precondition', `Cannot rewind queue '${family.base.name}': it is not durable`);
+    if (!groupedQueue.settings.durable)
+      throw new BrokerError(
+        'precondition',
+        `Cannot rewind queue '${groupedQueue.base.name}': it is not durable`,
+      );
     refuseWhenFarBehind(this.#core);
-    family.paused++;
+    groupedQueue.paused++;
     this.active++;
-    const before = family.rewinding;
+    const before = groupedQueue.rewinding;
     const work = (async () => {
       if (before !== undefined) await before;
-      return this.#rewind({ family, log, request });
+      return this.#rewind({ groupedQueue, log, request });
     })();
     const ended = work.then(NOTHING, NOTHING);
-    family.rewinding = ended;
+    groupedQueue.rewinding = ended;
     try {
       return await work;
     } finally {
-      if (family.rewinding === ended) family.rewinding = undefined;
+      if (groupedQueue.rewinding === ended) groupedQueue.rewinding = undefined;
       this.active--;
-      family.paused--;
-      this.#core.queues.touch(family);
-      this.#queues.handOut.serveDirty();
+      groupedQueue.paused--;
+      this.#core.queues.touch(groupedQueue);
+      this.#queues.dispatcher.serveDirty();
     }
   }
 
   async #rewind(what: {
-    family: Family;
+    groupedQueue: GroupedQueue;
     log: EventLog | undefined;
     request: RewindRequest;
   }): Promise<RewindResult> {
-    const { family } = what;
+    const { groupedQueue } = what;
     // The cleaner changes the positions that identify copies, and would miss copies made meanwhile.
     await this.housekeepingIdle();
-    await untilAllIsSettled(this.#core, family);
+    await untilAllIsSettled(this.#core, groupedQueue);
     const work = new RewindWork(this.#core, { queues: this.#queues, host: this.#host }, what);
     try {
       return await work.run();
@@ -90,16 +93,16 @@ export class Rewinds {
       await work.abandon();
       throw caught;
     } finally {
-      family.departed = undefined;
-      family.rewoundBelow = 0;
+      groupedQueue.departed = undefined;
+      groupedQueue.rewoundBelow = 0;
     }
   }
 
-  #family(name: ChannelName): Family {
+  #groupedQueue(name: ChannelName): GroupedQueue {
     const queue = this.#queues.channels.find(name);
-    if (queue === undefined || queue.isSubChannel)
+    if (queue === undefined || queue.isGroup)
       throw new BrokerError('not-found', `Queue '${name}' does not exist`);
-    return queue.family;
+    return queue.groupedQueue;
   }
 
   #log(name: ChannelName): EventLog {

@@ -4,12 +4,12 @@ import { BrokerError } from '../errors.js';
 import type { LogService } from '../log/log-service.js';
 import type { OutgoingMessage } from '../message.js';
 import { mintedId } from '../message-codec.js';
-import type { Arrival } from '../records/records.js';
-import { HOME, type Neighbours, type Place } from '../ports/peer-partitions.js';
+import type { EnqueueRecord } from '../records/records.js';
+import { CONTROLLER, type PeerPartitions, type Place } from '../ports/peer-partitions.js';
 import { setExtras } from '../queue/enqueue/enqueue-record.js';
-import { ArrivalWriter } from '../queue/enqueue/enqueue-writer.js';
+import { EnqueueWriter } from '../queue/enqueue/enqueue-writer.js';
 import type { Queue } from '../queue/state/grouped-queue.js';
-import type { Address, Handling, PartedEvents, Post, Posted } from '../queue/enqueue/outbox-port.js';
+import type { Address, Handling, PartedEvents, OutboxPort, Posted } from '../queue/enqueue/outbox-port.js';
 import type { Acceptance } from '../queue/enqueue/send-operation.js';
 import type { QueueSettings, SendOutcome } from '../queue-types.js';
 import { sealed } from './outbox-messages.js';
@@ -20,36 +20,39 @@ import { PostedMessage } from './posted-message.js';
  * Uses the catalog to choose the outbox for each message. Messages for a channel that is placed on this
  * partition but not yet created wait in the partition's outbox to itself.
  */
-export class Addresses implements Post {
+export class Addresses implements OutboxPort {
   readonly #core: CoreContext;
-  readonly #neighbours: Neighbours;
+  readonly #peerPartitions: PeerPartitions;
   readonly #outboxes: Outboxes;
   readonly #logs: LogService;
-  readonly #writer: ArrivalWriter;
+  readonly #writer: EnqueueWriter;
 
-  constructor(core: CoreContext, parts: { neighbours: Neighbours; outboxes: Outboxes; logs: LogService }) {
+  constructor(
+    core: CoreContext,
+    parts: { peerPartitions: PeerPartitions; outboxes: Outboxes; logs: LogService },
+  ) {
     this.#core = core;
-    this.#neighbours = parts.neighbours;
+    this.#peerPartitions = parts.peerPartitions;
     this.#outboxes = parts.outboxes;
     this.#logs = parts.logs;
-    this.#writer = new ArrivalWriter(core);
+    this.#writer = new EnqueueWriter(core);
   }
 
   settingsOf(queue: ChannelName): QueueSettings | undefined {
-    return this.#neighbours.queueAt(this.#neighbours.resolve(queue))?.settings;
+    return this.#peerPartitions.queueAt(this.#peerPartitions.resolve(queue))?.settings;
   }
 
   hasLog(name: ChannelName): boolean {
-    return this.#neighbours.logAt(this.#neighbours.resolve(name)) !== undefined;
+    return this.#peerPartitions.logAt(this.#peerPartitions.resolve(name)) !== undefined;
   }
 
   requireHere(queue: ChannelName, log: ChannelName | undefined): void {
-    const neighbours = this.#neighbours;
+    const peerPartitions = this.#peerPartitions;
     const places = [
-      neighbours.queueAt(neighbours.resolve(queue)),
-      log === undefined ? undefined : neighbours.logAt(neighbours.resolve(log)),
+      peerPartitions.queueAt(peerPartitions.resolve(queue)),
+      log === undefined ? undefined : peerPartitions.logAt(peerPartitions.resolve(log)),
     ];
-    if (places.some((place) => place !== undefined && place.partition !== neighbours.partition))
+    if (places.some((place) => place !== undefined && place.partition !== peerPartitions.partition))
       throw new BrokerError(
         'precondition',
         `Cannot rewind queue '${queue}': the queue and its log must be on the same partition`,
@@ -59,11 +62,11 @@ export class Addresses implements Post {
   /** Whether the queue with this real name, or the queue of this message group, exists on this partition. */
   isMade(queue: ChannelName): boolean {
     const { directory } = this.#core.queues;
-    return directory.byName.has(queue) || directory.familyOf(queue) !== undefined;
+    return directory.byName.has(queue) || directory.groupedQueueOf(queue) !== undefined;
   }
 
   #isHere(queue: ChannelName, partition: number): boolean {
-    return partition === this.#neighbours.partition && this.isMade(queue);
+    return partition === this.#peerPartitions.partition && this.isMade(queue);
   }
 
   /** Validates the name here, while the sender can still be given the error. */
@@ -100,8 +103,8 @@ export class Addresses implements Post {
   }
 
   forSend(queue: ChannelName): { address: Address; settings: QueueSettings } | BrokerError | undefined {
-    const real = this.#neighbours.resolve(queue);
-    const place = this.#neighbours.queueAt(real);
+    const real = this.#peerPartitions.resolve(queue);
+    const place = this.#peerPartitions.queueAt(real);
     if (place === undefined || this.#isHere(real, place.partition)) return undefined;
     this.#refuseWhenFull(this.#outboxes.queueFor(place.partition));
     try {
@@ -133,12 +136,12 @@ export class Addresses implements Post {
         const storedAt = this.#core.clock.now();
         for (const [i, to] of away) {
           const event = events[i] as OutgoingMessage;
-          const arrival = this.enter(to, {}, storedAt);
-          const slot = this.#writer.store(to.outbox, arrival, event);
-          setExtras(this.#core, slot, arrival);
+          const enqueued = this.enter(to, {}, storedAt);
+          const slot = this.#writer.store(to.outbox, enqueued, event);
+          setExtras(this.#core, slot, enqueued);
           letters.slots.push(slot);
           letters.queues.push(to.outbox);
-          const id = event.id ?? mintedId(to.outbox.family.mintId, arrival.sequence);
+          const id = event.id ?? mintedId(to.outbox.groupedQueue.mintId, enqueued.sequence);
           results.splice(i, 0, { sequence: 0, id, storedAt });
         }
       },
@@ -146,21 +149,21 @@ export class Addresses implements Post {
   }
 
   forEvent(log: ChannelName, isSent = false): Address | undefined {
-    const real = this.#neighbours.resolve(log);
-    const place = this.#neighbours.logAt(real);
+    const real = this.#peerPartitions.resolve(log);
+    const place = this.#peerPartitions.logAt(real);
     if (place === undefined) return undefined;
-    if (place.partition === this.#neighbours.partition && this.#logs.byName.has(real)) return undefined;
+    if (place.partition === this.#peerPartitions.partition && this.#logs.byName.has(real)) return undefined;
     return { ...this.#addressAt(real, place, isSent), toLog: true };
   }
 
   forMove(queue: ChannelName, createMissing: boolean): Address | undefined {
-    const real = this.#neighbours.resolve(queue);
-    const partition = this.#neighbours.queueAt(real)?.partition;
+    const real = this.#peerPartitions.resolve(queue);
+    const partition = this.#peerPartitions.queueAt(real)?.partition;
     if (partition === undefined) {
       if (!createMissing) throw new BrokerError('not-found', `Queue '${queue}' does not exist`);
-      return { ...this.#address(real, HOME), createMissing };
+      return { ...this.#address(real, CONTROLLER), createMissing };
     }
-    if (partition !== this.#neighbours.partition) return this.#address(real, partition);
+    if (partition !== this.#peerPartitions.partition) return this.#address(real, partition);
     if (!this.isMade(real))
       return { ...this.#address(real, partition), createMissing: createMissing || undefined };
     // Do not overtake messages that entered the outbox before the queue was created.
@@ -168,8 +171,8 @@ export class Addresses implements Post {
   }
 
   forCopies(queue: ChannelName, refusable: boolean): Address | undefined {
-    const real = this.#neighbours.resolve(queue);
-    const place = this.#neighbours.queueAt(real);
+    const real = this.#peerPartitions.resolve(queue);
+    const place = this.#peerPartitions.queueAt(real);
     if (place === undefined || this.#isHere(real, place.partition)) return undefined;
     const address = this.#addressAt(real, place, refusable);
     if (refusable) this.#refuseWhenFull(address.outbox);
@@ -177,15 +180,15 @@ export class Addresses implements Post {
   }
 
   within(address: Address, channel: ChannelName): Address {
-    const to = this.#neighbours.resolve(channel);
+    const to = this.#peerPartitions.resolve(channel);
     return to === address.to ? address : { ...address, to: channelName(to) };
   }
 
-  enter(address: Address, handling: Handling, at: number): Arrival {
+  enter(address: Address, handling: Handling, at: number): EnqueueRecord {
     return this.#outboxes.enter(address.outbox, { envelope: sealed(address, handling), at, aside: false });
   }
 
-  enterAside(address: Address, handling: Handling, at: number): Arrival {
+  enterDeferred(address: Address, handling: Handling, at: number): EnqueueRecord {
     return this.#outboxes.enter(address.outbox, { envelope: sealed(address, handling), at, aside: true });
   }
 

@@ -77,7 +77,7 @@ describe.each(Object.entries(STEPS))('letters arrive once and in order: %s', (_,
   it.each(cases)('partitions $sides crash, with $seed loose entries kept', async ({ sides, seed }) => {
     const p = await waiting();
     await step(p);
-    for (const side of sides) await p.crash(side, seed);
+    for (const deferred of sides) await p.crash(deferred, seed);
     goOn(p);
     expect([await inTheEnd(p), await p.bodies('log')]).toEqual(['abcz', ['b']]);
   });
@@ -94,7 +94,7 @@ describe.each(Object.entries(STEPS))('letters arrive once and in order: %s', (_,
     goOn(p);
     await written;
     expect(await journal.checkpoint()).toBeDefined();
-    for (const side of [2, 1]) await p[end](side);
+    for (const deferred of [2, 1]) await p[end](deferred);
     expect([await inTheEnd(p), await p.bodies('log')]).toEqual(['abcz', ['b']]);
   });
 });
@@ -109,9 +109,9 @@ describe('the target', () => {
     };
     await p.pass(100);
     expect(await inTheEnd(p)).toBe('abcz');
-    await p.at(2).acceptLetters(late as Uint8Array);
+    await p.at(2).acceptOutboxMessages(late as Uint8Array);
     expect(await p.bodies('q')).toHaveLength(4);
-    await expect(p.at(2).acceptLetters(Buffer.from('no'))).rejects.toMatchObject({
+    await expect(p.at(2).acceptOutboxMessages(Buffer.from('no'))).rejects.toMatchObject({
       kind: 'invalid-argument',
     });
   });
@@ -145,11 +145,11 @@ describe('the target', () => {
 describe('the source', () => {
   it('delivers nothing while its tenure is not held', async () => {
     const p = await waiting();
-    p.owner(1).tenure.held = false;
+    p.owner(1).leadership.held = false;
     p.link = WORKING;
     await p.pass(1000);
     expect(await p.bodies('q')).toEqual([]);
-    p.owner(1).tenure.held = true;
+    p.owner(1).leadership.held = true;
     expect(await inTheEnd(p)).toBe('abcz');
   });
 

@@ -4,10 +4,10 @@ import type { LogService } from '../log/log-service.js';
 import type { OutgoingMessage } from '../message.js';
 import { MessageView, type EncodedMessage } from '../message-codec.js';
 import type { PendingOperation } from '../records/pipeline.js';
-import type { Arrival } from '../records/records.js';
+import type { EnqueueRecord } from '../records/records.js';
 import type { EventsAlong } from '../queue/enqueue/along.js';
-import { newArrival, setExtras } from '../queue/enqueue/enqueue-record.js';
-import type { ArrivalWriter } from '../queue/enqueue/enqueue-writer.js';
+import { newEnqueueRecord, setExtras } from '../queue/enqueue/enqueue-record.js';
+import type { EnqueueWriter } from '../queue/enqueue/enqueue-writer.js';
 import { exceeds, refusesDeadLetter } from '../queue/state/bounds.js';
 import { addEarlierDeliveries } from '../queue/dead-letter/earlier-deliveries.js';
 import type { Queue } from '../queue/state/grouped-queue.js';
@@ -23,7 +23,7 @@ export interface IntakeParts {
   readonly queues: QueueService;
   readonly logs: LogService;
   readonly addresses: Addresses;
-  readonly writer: ArrivalWriter;
+  readonly writer: EnqueueWriter;
 }
 
 /** An outbox message whose next destination is known. */
@@ -100,13 +100,13 @@ export class IntakeEntry {
     } else if (envelope.toLog === true) {
       this.#appendEvent(message);
     } else {
-      const queue = queues.channels.forArrival(envelope.to, false);
+      const queue = queues.channels.forEnqueue(envelope.to, false);
       const refuses = envelope.reRoutedFrom === undefined ? isFull : refusesDeadLetter;
       const isRefused = envelope.refusable === true && refuses(queue, view.bodyBytes);
       // The send is already confirmed, so if no dead-letter route is known, the queue exceeds its limit.
       const instead = isRefused ? queues.deadLetters.copiesOfRefused(queue, view) : undefined;
       if (instead !== undefined) this.#deadLetter(view, instead);
-      else if (core.queues.dedupIds.recall(queue.family, envelope.dedupId, at) === undefined)
+      else if (core.queues.dedupIds.recall(queue.groupedQueue, envelope.dedupId, at) === undefined)
         this.#enqueue(queue, message, { handling: envelope, at, view });
     }
   }
@@ -123,16 +123,16 @@ export class IntakeEntry {
     { handling, at, view }: { handling: Handling; at: number; view: MessageView },
   ): void {
     const { policy, priority, dedupId } = handling;
-    const arrival = newArrival(queue, { ...message, policy, priority, dedupId }, at);
-    arrival.expiresAt = handling.expiresAt ?? arrival.expiresAt;
-    arrival.reRoutedFrom = handling.reRoutedFrom ?? '';
-    const slot = this.#store(queue, arrival, message);
+    const enqueued = newEnqueueRecord(queue, { ...message, policy, priority, dedupId }, at);
+    enqueued.expiresAt = handling.expiresAt ?? enqueued.expiresAt;
+    enqueued.reRoutedFrom = handling.reRoutedFrom ?? '';
+    const slot = this.#store(queue, enqueued, message);
     const { queues, pipeline } = this.#parts.core;
     addEarlierDeliveries(queues.table, pipeline.main, { queue, slot, count: handling.deliveries ?? 0 });
-    if (arrival.dedupId === '') return;
-    const { sequence, expiresAt, delayedTo } = arrival;
+    if (enqueued.dedupId === '') return;
+    const { sequence, expiresAt, delayedTo } = enqueued;
     const known = { at, id: view.id, channel: queue.name, sequence, enqueuedAt: at, expiresAt, delayedTo };
-    queues.dedupIds.remember(queue.family, arrival.dedupId, known);
+    queues.dedupIds.remember(queue.groupedQueue, enqueued.dedupId, known);
   }
 
   /** Dead letters go into this entry, because a separate one would be duplicated when a batch is resent. */
@@ -147,34 +147,34 @@ export class IntakeEntry {
       const address = toLog ? addresses.forEvent(copy.channel) : addresses.forMove(copy.channel, true);
       if (address !== undefined) this.#store(address.outbox, addresses.enter(address, handling, at), message);
       else if (toLog) this.#appendEvent(message);
-      else this.#enqueue(queues.channels.forArrival(copy.channel, false), message, { handling, at, view });
+      else this.#enqueue(queues.channels.forEnqueue(copy.channel, false), message, { handling, at, view });
     }
   }
 
-  #store(queue: Queue, arrival: Arrival, message: OutgoingMessage | EncodedMessage): number {
+  #store(queue: Queue, enqueued: EnqueueRecord, message: OutgoingMessage | EncodedMessage): number {
     const { core, queues, writer } = this.#parts;
     const store = core.queues;
     // A message with a dedup id needs its own content, because replay reads the message id from it.
-    const content = 'encoded' in message && arrival.dedupId === '' ? message.encoded : undefined;
+    const content = 'encoded' in message && enqueued.dedupId === '' ? message.encoded : undefined;
     const original = content === undefined ? undefined : this.#stored.get(content);
     let slot: number;
-    if (!queue.family.settings.durable) slot = writer.keep(queue, arrival, message);
-    else if (original !== undefined) slot = writer.refer(queue, arrival, original);
+    if (!queue.groupedQueue.settings.durable) slot = writer.keep(queue, enqueued, message);
+    else if (original !== undefined) slot = writer.refer(queue, enqueued, original);
     else {
-      slot = writer.store(queue, arrival, message);
+      slot = writer.store(queue, enqueued, message);
       if (content !== undefined) this.#stored.set(content, slot);
     }
-    setExtras(core, slot, arrival);
+    setExtras(core, slot, enqueued);
     this.#written.push({
       slots: [slot],
       place: (position) => {
         store.place(slot, position);
-        if (original !== undefined && queue.family.settings.durable)
+        if (original !== undefined && queue.groupedQueue.settings.durable)
           store.live.share(store.table.position(slot));
       },
       commit: () => queues.land([slot], [queue]),
       lose: () => {
-        store.dedupIds.forget(queue.family, arrival.dedupId, arrival.sequence);
+        store.dedupIds.forget(queue.groupedQueue, enqueued.dedupId, enqueued.sequence);
         queues.abandon([slot], [queue]);
       },
     });
@@ -183,7 +183,7 @@ export class IntakeEntry {
 }
 
 /** Whether the queue refuses one more message. Earlier messages of this entry count as `arriving`. */
-function isFull({ family: { settings, base } }: Queue, bodyBytes: number): boolean {
+function isFull({ groupedQueue: { settings, base } }: Queue, bodyBytes: number): boolean {
   return (
     settings.overflow !== 'drop-head' &&
     (exceeds(settings.maxLength, base.ready + base.arriving + 1) ||

@@ -1,7 +1,7 @@
 import { INTERNAL_PREFIX, type ChannelName } from '../channel-name.js';
 import { BrokerError } from '../errors.js';
 import { RecordType } from '../records/records.js';
-import { HOME, type Neighbours } from '../ports/peer-partitions.js';
+import { CONTROLLER, type PeerPartitions } from '../ports/peer-partitions.js';
 import { notOwner } from '../ports/leadership.js';
 import { IntakeEntry, type Incoming, type IntakeParts } from './intake-entry.js';
 import { decodeBatch, unsealed, type Batch, type Envelope } from './outbox-messages.js';
@@ -18,14 +18,14 @@ type Opened = Omit<Incoming, 'onward'>;
 /** Stores outbox messages exactly once: those above their source's high-water mark, with the new mark. */
 export class Intake {
   readonly #parts: IntakeParts;
-  readonly #neighbours: Neighbours;
+  readonly #peerPartitions: PeerPartitions;
   readonly #outboxes: Outboxes;
   /** Each source's last call. Calls run one at a time, so each reads a durable high-water mark. */
   readonly #last = new Map<number, Promise<void>>();
 
-  constructor(parts: IntakeParts, neighbours: Neighbours, outboxes: Outboxes) {
+  constructor(parts: IntakeParts, peerPartitions: PeerPartitions, outboxes: Outboxes) {
     this.#parts = parts;
-    this.#neighbours = neighbours;
+    this.#peerPartitions = peerPartitions;
     this.#outboxes = outboxes;
   }
 
@@ -44,7 +44,7 @@ export class Intake {
   }
 
   #admit(): void {
-    if (!this.#parts.core.tenure.held) throw notOwner();
+    if (!this.#parts.core.leadership.held) throw notOwner();
     this.#parts.queues.admission.check([]);
   }
 
@@ -54,8 +54,8 @@ export class Intake {
     const last = fresh.at(-1);
     if (last === undefined) return;
     const opened = fresh.map(({ envelope, at, content }) => ({ envelope: unsealed(envelope), at, content }));
-    const missing = this.#neighbours.partition === HOME ? this.#missing(opened) : [];
-    if (missing.length > 0) await this.#neighbours.createAtHome(missing);
+    const missing = this.#peerPartitions.partition === CONTROLLER ? this.#missing(opened) : [];
+    if (missing.length > 0) await this.#peerPartitions.createOnController(missing);
     this.#admit();
     const incoming = opened.flatMap((letter) => this.#placed(letter) ?? []);
     await this.#write(incoming, { source: String(source), before: mark, after: last.number });
@@ -63,34 +63,34 @@ export class Intake {
 
   #missing(letters: readonly Opened[]): ChannelName[] {
     const wanted = letters.filter(({ envelope }) => envelope.createMissing === true);
-    const names = new Set(wanted.map(({ envelope }) => this.#neighbours.resolve(envelope.to)));
-    return [...names].filter((name) => this.#neighbours.queueAt(name) === undefined);
+    const names = new Set(wanted.map(({ envelope }) => this.#peerPartitions.resolve(envelope.to)));
+    return [...names].filter((name) => this.#peerPartitions.queueAt(name) === undefined);
   }
 
   /** Routes a message. Undefined if its channel is gone. Throws `unavailable` if it is not yet created. */
   #placed(letter: Opened): Incoming | undefined {
     const { addresses, logs } = this.#parts;
-    const to = this.#neighbours.resolve(letter.envelope.to);
+    const to = this.#peerPartitions.resolve(letter.envelope.to);
     const envelope = { ...letter.envelope, to };
     const { toLog, incarnation, createMissing } = envelope;
     const partition = this.#partitionOf(envelope);
     if (partition === undefined) return undefined;
-    if (partition !== this.#neighbours.partition) {
+    if (partition !== this.#peerPartitions.partition) {
       const onward = { outbox: this.#outboxes.queueFor(partition), to, toLog, incarnation, createMissing };
       return { ...letter, envelope, onward };
     }
     const isMade =
       toLog === true
         ? logs.byName.has(to)
-        : addresses.isMade(to) && this.#neighbours.queueAt(to) !== undefined;
+        : addresses.isMade(to) && this.#peerPartitions.queueAt(to) !== undefined;
     if (!isMade)
       throw new BrokerError('unavailable', `Channel '${to}' has not been created on its partition yet`);
     return { ...letter, envelope, onward: undefined };
   }
 
   #partitionOf({ to, toLog, incarnation, createMissing }: Envelope): number | undefined {
-    const place = toLog === true ? this.#neighbours.logAt(to) : this.#neighbours.queueAt(to);
-    if (place === undefined) return createMissing === true ? HOME : undefined;
+    const place = toLog === true ? this.#peerPartitions.logAt(to) : this.#peerPartitions.queueAt(to);
+    if (place === undefined) return createMissing === true ? CONTROLLER : undefined;
     return incarnation === undefined || incarnation === place.incarnation ? place.partition : undefined;
   }
 

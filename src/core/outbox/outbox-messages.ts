@@ -12,7 +12,7 @@ const LETTER_BYTES = 40;
 /** An outbox message's address and options. The outbox stores it in the message's `reRoutedFrom` field. */
 export type Envelope = Omit<Address, 'outbox'> & Handling;
 
-export interface Letter {
+export interface OutboxMessage {
   /** Its sequence number in the outbox. Numbers increase, but may have gaps. */
   readonly number: number;
   /** Unix ms when it would have entered its channel. */
@@ -25,7 +25,7 @@ export interface Letter {
 
 export interface Batch {
   readonly source: number;
-  readonly letters: readonly Letter[];
+  readonly letters: readonly OutboxMessage[];
 }
 
 export function sealed({ to, toLog, incarnation, createMissing }: Address, handling: Handling): string {
@@ -80,7 +80,7 @@ export function decodeBatch(bytes: Uint8Array): Batch {
     const r = new ByteReader(bytes);
     if (r.u8() !== FORMAT) throw new RangeError('Unknown format of an outbox batch');
     const source = r.varint();
-    const letters: Letter[] = [];
+    const letters: OutboxMessage[] = [];
     for (let left = r.varint(); left > 0; left--) {
       const head = { number: r.u64(), at: r.u64(), envelope: r.text() };
       const same = r.varint();

@@ -3,8 +3,8 @@ import type { CoreContext } from '../core-context.js';
 import type { LogService } from '../log/log-service.js';
 import type { AppendResult } from '../log-types.js';
 import type { OutgoingMessage } from '../message.js';
-import type { Neighbours } from '../ports/peer-partitions.js';
-import { ArrivalWriter } from '../queue/enqueue/enqueue-writer.js';
+import type { PeerPartitions } from '../ports/peer-partitions.js';
+import { EnqueueWriter } from '../queue/enqueue/enqueue-writer.js';
 import type { QueueService } from '../queue/queue-service.js';
 import type { SendOptions, SendOutcome, SettleRequest, SettleResult } from '../queue-types.js';
 import { Addresses } from './addresses.js';
@@ -18,24 +18,28 @@ const ENVELOPE_BYTES = 160;
 const NOWHERE = INTERNAL_PREFIX as ChannelName;
 
 /** Exchanges outbox messages between a partition and its peers. Created after the partition's recovery. */
-export class PostOffice {
+export class OutboxRouter {
   readonly #core: CoreContext;
   readonly #queues: QueueService;
   readonly #logs: LogService;
   readonly #outboxes: Outboxes;
   readonly #intake: Intake;
 
-  constructor(core: CoreContext, neighbours: Neighbours, parts: { queues: QueueService; logs: LogService }) {
+  constructor(
+    core: CoreContext,
+    peerPartitions: PeerPartitions,
+    parts: { queues: QueueService; logs: LogService },
+  ) {
     const { queues, logs } = parts;
-    const outboxes = new Outboxes(core, neighbours, queues.channels);
-    const addresses = new Addresses(core, { neighbours, outboxes, logs });
-    const writer = new ArrivalWriter(core);
+    const outboxes = new Outboxes(core, peerPartitions, queues.channels);
+    const addresses = new Addresses(core, { peerPartitions, outboxes, logs });
+    const writer = new EnqueueWriter(core);
     this.#core = core;
     this.#queues = queues;
     this.#logs = logs;
     this.#outboxes = outboxes;
-    this.#intake = new Intake({ core, queues, logs, addresses, writer }, neighbours, outboxes);
-    queues.channels.post = addresses;
+    this.#intake = new Intake({ core, queues, logs, addresses, writer }, peerPartitions, outboxes);
+    queues.channels.outboxPort = addresses;
   }
 
   /** The numbers of internal queues and logs, which the stats leave out. */
@@ -67,7 +71,7 @@ export class PostOffice {
   /** See `OpenBroker.lettersDelivered`. */
   delivered(): Promise<void> | undefined {
     const outboxes = this.#outboxes;
-    const leaving = this.#queues.lettersUnderWay.awaited(NOWHERE);
+    const leaving = this.#queues.pendingDeadLetters.awaited(NOWHERE);
     return outboxes.delivered(leaving?.then(() => outboxes.awaited()) ?? outboxes.awaited());
   }
 
@@ -102,7 +106,7 @@ export class PostOffice {
     const answer = this.#queues.settle(request);
     if (request.durable !== true || kind === 'ack' || kind === 'extend') return answer;
     // Its outbox messages are written later if a body must be read first or a message is not yet durable.
-    if (!this.#queues.lettersUnderWay.someLeaveLater && this.#core.queues.early.size === 0)
+    if (!this.#queues.pendingDeadLetters.someLeaveLater && this.#core.queues.early.size === 0)
       return this.#after(answer, since);
     return answer.then((result) => this.#after(Promise.resolve(result), since));
   }

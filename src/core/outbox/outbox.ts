@@ -1,13 +1,13 @@
 import type { CoreContext } from '../core-context.js';
-import type { Neighbours } from '../ports/peer-partitions.js';
+import type { PeerPartitions } from '../ports/peer-partitions.js';
 import { notOwner } from '../ports/leadership.js';
 import { Bodies } from '../queue/state/bodies.js';
 import { Effects } from '../queue/state/effects.js';
 import type { Queue } from '../queue/state/grouped-queue.js';
-import { encodeBatch, type Letter } from './outbox-messages.js';
+import { encodeBatch, type OutboxMessage } from './outbox-messages.js';
 
 /** Limits per batch: messages, and bytes of contents and envelopes. A single message always fits. */
-export const BATCH_LETTERS_MAX = 1000;
+export const BATCH_MESSAGES_MAX = 1000;
 export const BATCH_BYTES_MAX = 512 * 1024;
 
 /** The pause after a failed batch. It doubles each time, up to the longest. */
@@ -15,7 +15,7 @@ const FIRST_PAUSE_MS = 20;
 export const LONGEST_PAUSE_MS = 500;
 
 interface Parts {
-  readonly neighbours: Neighbours;
+  readonly peerPartitions: PeerPartitions;
   readonly target: number;
   readonly queue: Queue;
   /** Called after a batch was delivered and removed. */
@@ -51,7 +51,7 @@ export class Outbox {
   }
 
   get lastNumber(): number {
-    return this.queue.family.nextSequence - 1;
+    return this.queue.groupedQueue.nextSequence - 1;
   }
 
   /** Whether no message up to this number is still waiting or being enqueued. */
@@ -98,25 +98,25 @@ export class Outbox {
   }
 
   async #deliverFront(): Promise<void> {
-    const { neighbours, target } = this.#parts;
-    this.#requireTenure();
+    const { peerPartitions, target } = this.#parts;
+    this.#requireLeadership();
     while (this.doubtful) await this.#durable();
     const slots = this.#front();
     const letters = await this.#read(slots);
-    this.#requireTenure();
-    await neighbours.deliver(target, encodeBatch({ source: neighbours.partition, letters }));
+    this.#requireLeadership();
+    await peerPartitions.deliver(target, encodeBatch({ source: peerPartitions.partition, letters }));
     // If leadership was lost, the next leader delivers them again and the target drops the duplicates.
-    this.#requireTenure();
+    this.#requireLeadership();
     this.#effects.remove(
-      this.queue.family,
+      this.queue.groupedQueue,
       letters.map(({ number }) => number),
     );
     for (const slot of slots) this.#core.queues.remove(this.queue, slot);
     this.#parts.delivered();
   }
 
-  #requireTenure(): void {
-    if (this.#stopped || !this.#core.tenure.held) throw notOwner();
+  #requireLeadership(): void {
+    if (this.#stopped || !this.#core.leadership.held) throw notOwner();
   }
 
   #durable(): Promise<void> {
@@ -138,17 +138,17 @@ export class Outbox {
     for (let slot = this.queue.front; slot >= 0; slot = table.next(slot)) {
       bytes += table.extrasOf(slot).reRoutedFrom.length;
       if (!positions.has(table.position(slot))) bytes += table.length(slot);
-      if (slots.length === BATCH_LETTERS_MAX || (slots.length > 0 && bytes > BATCH_BYTES_MAX)) break;
+      if (slots.length === BATCH_MESSAGES_MAX || (slots.length > 0 && bytes > BATCH_BYTES_MAX)) break;
       positions.add(table.position(slot));
       slots.push(slot);
     }
     return slots;
   }
 
-  async #read(slots: readonly number[]): Promise<Letter[]> {
+  async #read(slots: readonly number[]): Promise<OutboxMessage[]> {
     const { table } = this.#core.queues;
     const contents = new Map<number, Uint8Array>();
-    const letters: Letter[] = [];
+    const letters: OutboxMessage[] = [];
     for (const slot of slots) {
       const position = table.position(slot);
       // Copy it, because peeked bytes may be reused while the next body is read.

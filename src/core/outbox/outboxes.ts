@@ -1,8 +1,8 @@
 import { INTERNAL_PREFIX, type ChannelName } from '../channel-name.js';
 import type { CoreContext } from '../core-context.js';
-import type { Arrival } from '../records/records.js';
-import type { Neighbours } from '../ports/peer-partitions.js';
-import { blankArrival } from '../queue/enqueue/enqueue-record.js';
+import type { EnqueueRecord } from '../records/records.js';
+import type { PeerPartitions } from '../ports/peer-partitions.js';
+import { blankEnqueueRecord } from '../queue/enqueue/enqueue-record.js';
 import type { Channels } from '../queue/state/channels.js';
 import type { Queue } from '../queue/state/grouped-queue.js';
 import { Outbox } from './outbox.js';
@@ -25,7 +25,7 @@ interface Wait {
 /** The outboxes of a partition, and the callers that wait for their messages to be delivered. */
 export class Outboxes {
   readonly #core: CoreContext;
-  readonly #neighbours: Neighbours;
+  readonly #peerPartitions: PeerPartitions;
   readonly #channels: Channels;
   readonly #byTarget = new Map<number, Outbox>();
   readonly #byQueue = new Map<Queue, Outbox>();
@@ -38,9 +38,9 @@ export class Outboxes {
   /** Outbox messages waiting, as of the last commit or delivery. */
   letters = 0;
 
-  constructor(core: CoreContext, neighbours: Neighbours, channels: Channels) {
+  constructor(core: CoreContext, peerPartitions: PeerPartitions, channels: Channels) {
     this.#core = core;
-    this.#neighbours = neighbours;
+    this.#peerPartitions = peerPartitions;
     this.#channels = channels;
     for (const queue of core.queues.byName.values())
       if (queue.name.startsWith(OUTBOX_PREFIX))
@@ -62,7 +62,7 @@ export class Outboxes {
 
   #adopt(target: number, queue: Queue): void {
     const delivered = (): void => this.look();
-    const outbox = new Outbox(this.#core, { neighbours: this.#neighbours, target, queue, delivered });
+    const outbox = new Outbox(this.#core, { peerPartitions: this.#peerPartitions, target, queue, delivered });
     if (this.#stopped) outbox.stop();
     this.#byTarget.set(target, outbox);
     this.#byQueue.set(queue, outbox);
@@ -73,16 +73,16 @@ export class Outboxes {
   }
 
   /** Numbers a message. Numbers must follow journal order, so deferred ones are flushed before others. */
-  enter(queue: Queue, letter: { envelope: string; at: number; aside: boolean }): Arrival {
-    if (this.#aside && !letter.aside) this.#core.pipeline.flushSide();
+  enter(queue: Queue, letter: { envelope: string; at: number; aside: boolean }): EnqueueRecord {
+    if (this.#aside && !letter.aside) this.#core.pipeline.flushDeferred();
     this.#aside = letter.aside;
     (this.#byQueue.get(queue) as Outbox).writtenAt = ++this.written;
-    const arrival = blankArrival();
-    arrival.queue = queue.id;
-    arrival.sequence = queue.family.nextSequence++;
-    arrival.enqueuedAt = letter.at;
-    arrival.reRoutedFrom = letter.envelope;
-    return arrival;
+    const enqueued = blankEnqueueRecord();
+    enqueued.queue = queue.id;
+    enqueued.sequence = queue.groupedQueue.nextSequence++;
+    enqueued.enqueuedAt = letter.at;
+    enqueued.reRoutedFrom = letter.envelope;
+    return enqueued;
   }
 
   doubt(queue: Queue): void {

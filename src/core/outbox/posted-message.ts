@@ -1,23 +1,27 @@
 import type { ChannelName } from '../channel-name.js';
 import type { OutgoingMessage } from '../message.js';
 import { mintedId } from '../message-codec.js';
-import type { Arrival } from '../records/records.js';
+import type { EnqueueRecord } from '../records/records.js';
 import { endOfLife } from '../queue/state/bounds.js';
-import type { Address, Post, Posted } from '../queue/enqueue/outbox-port.js';
+import type { Address, OutboxPort, Posted } from '../queue/enqueue/outbox-port.js';
 import { Acceptance } from '../queue/enqueue/send-operation.js';
 import type { QueueSettings } from '../queue-types.js';
 
 /** A sent message that goes through an outbox. Its sequence stays 0, and its times are its target queue's. */
 export class PostedMessage extends Acceptance implements Posted {
-  readonly #post: Post;
+  readonly #outboxPort: OutboxPort;
   readonly #address: Address;
   readonly #settings: QueueSettings;
   readonly #message: OutgoingMessage;
   #number = 0;
 
-  constructor(post: Post, place: { address: Address; settings: QueueSettings }, message: OutgoingMessage) {
+  constructor(
+    outboxPort: OutboxPort,
+    place: { address: Address; settings: QueueSettings },
+    message: OutgoingMessage,
+  ) {
     super(place.address.outbox, message);
-    this.#post = post;
+    this.#outboxPort = outboxPort;
     this.#address = place.address;
     this.#settings = place.settings;
     this.#message = message;
@@ -28,18 +32,22 @@ export class PostedMessage extends Acceptance implements Posted {
   }
 
   override get id(): string {
-    return this.#message.id ?? this.original?.id ?? mintedId(this.queue.family.mintId, this.#number);
+    return this.#message.id ?? this.original?.id ?? mintedId(this.queue.groupedQueue.mintId, this.#number);
   }
 
-  enter(now: number): Arrival {
+  enter(now: number): EnqueueRecord {
     const { policy, priority, dedupId } = this.#message;
-    const arrival = this.#post.enter(this.#address, { policy, priority, dedupId, refusable: true }, now);
+    const enqueued = this.#outboxPort.enter(
+      this.#address,
+      { policy, priority, dedupId, refusable: true },
+      now,
+    );
     const delayMs = this.#delayMs();
-    this.#number = arrival.sequence;
+    this.#number = enqueued.sequence;
     this.enqueuedAt = now;
     this.delayedTo = delayMs > 0 ? now + delayMs : 0;
     this.expiresAt = endOfLife(now + delayMs, policy?.expirationMs, this.#settings.messageTtlMs);
-    return arrival;
+    return enqueued;
   }
 
   #delayMs(): number {

@@ -3,7 +3,7 @@ import { CUT, message, named, Partitions, WORKING } from '../../../test/support/
 import { channelNameFault } from '../channel-name.js';
 import type { SendResult } from '../queue-types.js';
 import { decodeBatch } from './outbox-messages.js';
-import { BATCH_BYTES_MAX, BATCH_LETTERS_MAX } from './outbox.js';
+import { BATCH_BYTES_MAX, BATCH_MESSAGES_MAX } from './outbox.js';
 import { DELIVERY_WAIT_MS } from './outboxes.js';
 
 const GROUPS = { subChannelMarks: ['.g.'] };
@@ -95,7 +95,7 @@ describe('a send with messages for another partition', () => {
       i === 1 ? 'x'.repeat(BATCH_BYTES_MAX * 2) : String(i),
     );
     await p.at(1).send(bodies.map((body) => message('q', body)));
-    expect(sizes).toEqual([1, 1, BATCH_LETTERS_MAX, BATCH_LETTERS_MAX, 498]);
+    expect(sizes).toEqual([1, 1, BATCH_MESSAGES_MAX, BATCH_MESSAGES_MAX, 498]);
     expect(await p.bodies('q')).toEqual(bodies);
   });
 

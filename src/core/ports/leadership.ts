@@ -4,13 +4,13 @@ import { BrokerError } from '../errors.js';
  * Whether this node leads the partition. The journal itself rejects a fenced leader's appends, so this guards
  * only answers from memory. Every operation checks it, so it must be cheap.
  */
-export interface Tenure {
+export interface Leadership {
   /** False as soon as another node may have taken over, even if this process was suspended meanwhile. */
   readonly held: boolean;
 }
 
 /** For a broker that is the only user of its journal. */
-export const UNCONTESTED: Tenure = { held: true };
+export const UNCONTESTED: Leadership = { held: true };
 
 export function notOwner(): BrokerError {
   return new BrokerError('unavailable', 'This node is not the leader at the moment. Try again');

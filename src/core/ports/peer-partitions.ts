@@ -2,7 +2,7 @@ import type { ChannelName } from '../channel-name.js';
 import type { QueueSettings } from '../queue-types.js';
 
 /** The controller partition, which holds the registry and the channels that are placed nowhere else. */
-export const HOME = 0;
+export const CONTROLLER = 0;
 
 /** The location of a channel. */
 export interface Place {
@@ -12,7 +12,7 @@ export interface Place {
 }
 
 /** A partition's view of its peer partitions. Messages for their channels go through its outbox. */
-export interface Neighbours {
+export interface PeerPartitions {
   /** This partition's own number. */
   readonly partition: number;
   /** Resolves a name through the cluster's aliases. */
@@ -22,10 +22,10 @@ export interface Neighbours {
   logAt(name: ChannelName): Place | undefined;
   /** The lowest id for a new channel. Imported messages may have ids derived from lower channel ids. */
   firstChannelId(): number;
-  /** Calls `acceptLetters` on a partition, possibly this one. Rejects unless known to be durable there. */
+  /** Calls `acceptOutboxMessages` on a partition, possibly this one. Rejects unless known to be durable there. */
   deliver(partition: number, letters: Uint8Array): Promise<void>;
   /** Creates on the controller partition those of these queues that do not exist anywhere. */
-  createAtHome(queues: readonly ChannelName[]): Promise<void>;
+  createOnController(queues: readonly ChannelName[]): Promise<void>;
   /** Memory used by this node's other partitions, because the memory limit applies to their sum. */
   memoryBytes(): number;
 }

@@ -10,18 +10,18 @@ import { DamagedBytes } from '../ports/journal.js';
 import { notOwner } from '../ports/leadership.js';
 import { Admission } from './enqueue/admission.js';
 import type { AppendAlong } from './enqueue/along.js';
-import { Arrivals } from './enqueue/enqueuer.js';
+import { Enqueuer } from './enqueue/enqueuer.js';
 import { Bodies } from './state/bodies.js';
 import type { ChannelIds } from './state/channels.js';
 import { Channels } from './state/channels.js';
 import { DeadLetters } from './dead-letter/dead-letters.js';
 import { MessageOut } from './dispatch/delivery.js';
 import { Effects } from './state/effects.js';
-import type { Family, Queue } from './state/grouped-queue.js';
-import { HandOut } from './dispatch/dispatcher.js';
+import type { GroupedQueue, Queue } from './state/grouped-queue.js';
+import { Dispatcher } from './dispatch/dispatcher.js';
 import { LapsedLeases } from './settle/lapsed-leases.js';
-import type { LetterLogs } from './dead-letter/dead-letter-routes.js';
-import { LettersUnderWay } from './dead-letter/pending-dead-letters.js';
+import type { DeadLetterLogs } from './dead-letter/dead-letter-routes.js';
+import { PendingDeadLetters } from './dead-letter/pending-dead-letters.js';
 import type { MessageTable } from './state/message-table.js';
 import { State } from './state/message-table.js';
 import { Mover } from './dead-letter/mover.js';
@@ -61,34 +61,34 @@ export class QueueService {
   readonly admission: Admission;
   readonly bodies: Bodies;
   readonly #effects: Effects;
-  readonly #arrivals: Arrivals;
-  readonly handOut: HandOut;
+  readonly #enqueuer: Enqueuer;
+  readonly dispatcher: Dispatcher;
   readonly #settlements: Settlements;
   readonly #unanswered: UnansweredSettlements;
   readonly #lapsed: LapsedLeases;
   readonly #returns: Returns;
   readonly #sweeper: Sweeper;
   readonly deadLetters: DeadLetters;
-  readonly lettersUnderWay: LettersUnderWay;
+  readonly pendingDeadLetters: PendingDeadLetters;
 
   constructor(core: CoreContext, ids: ChannelIds) {
     this.#core = core;
     const channels = new Channels(core, ids);
     const effects = new Effects(core.pipeline);
     const bodies = new Bodies(core);
-    const underWay = new LettersUnderWay(core);
+    const underWay = new PendingDeadLetters(core);
     const lapsed = new LapsedLeases(core.queues);
     const mover = new Mover(core, { channels, effects, bodies, underWay, lapsed });
     const deadLetters = new DeadLetters(core, { channels, effects, bodies, mover, underWay });
-    this.lettersUnderWay = underWay;
+    this.pendingDeadLetters = underWay;
     this.deadLetters = deadLetters;
     this.channels = channels;
     this.bodies = bodies;
     this.admission = new Admission(core);
     this.#effects = effects;
-    const handOut = new HandOut(core, { bodies, effects, deadLetters });
-    this.handOut = handOut;
-    this.#arrivals = new Arrivals(core, { channels, deadLetters, admission: this.admission, handOut });
+    const dispatcher = new Dispatcher(core, { bodies, effects, deadLetters });
+    this.dispatcher = dispatcher;
+    this.#enqueuer = new Enqueuer(core, { channels, deadLetters, admission: this.admission, dispatcher });
     this.#lapsed = lapsed;
     const returns = new Returns(core, { effects, deadLetters, lapsed });
     this.#returns = returns;
@@ -100,21 +100,22 @@ export class QueueService {
     });
     core.scheduler.add(this.#deadlineSource());
     core.scheduler.add(this.#retentionSource());
-    core.scheduler.add(core.queues.dedupIds.source((id) => core.queues.byId.get(id)?.family));
+    core.scheduler.add(core.queues.dedupIds.source((id) => core.queues.byId.get(id)?.groupedQueue));
   }
 
   /** Enables dead-lettering to logs, and events in the entry of a send. */
-  connectLogs(logs: LetterLogs, appendAlong: AppendAlong): void {
+  connectLogs(logs: DeadLetterLogs, appendAlong: AppendAlong): void {
     this.deadLetters.logs = logs;
-    this.#arrivals.appendAlong = appendAlong;
+    this.#enqueuer.appendAlong = appendAlong;
   }
 
   #retentionSource(): DeadlineSource {
     const { retention, byId } = this.#core.queues;
     const retire = (now: number): void => {
       for (let id = retention.pop(now); id >= 0; id = retention.pop(now)) {
-        const family = byId.get(id)?.family;
-        if (family !== undefined && family.settings.retentionMs > 0) this.#sweeper.retire(family, now);
+        const groupedQueue = byId.get(id)?.groupedQueue;
+        if (groupedQueue !== undefined && groupedQueue.settings.retentionMs > 0)
+          this.#sweeper.retire(groupedQueue, now);
       }
     };
     return { deadlines: retention, run: retire };
@@ -125,7 +126,7 @@ export class QueueService {
     const { deadlines } = core.queues;
     const sweep = (now: number): void => {
       this.#sweeper.sweep(now);
-      this.handOut.serveDirty();
+      this.dispatcher.serveDirty();
     };
     // A sweep writes records, so it waits while the journal is far behind.
     return { deadlines, run: sweep, isSuspended: () => isFarBehind(core) };
@@ -136,9 +137,9 @@ export class QueueService {
     this.deadLetters.resume();
     const { byId, deadlines } = this.#core.queues;
     for (const queue of byId.values()) {
-      if (queue.isSubChannel || queue.family.inFlight.size === 0) continue;
-      const slots = queue.family.inFlight.values().filter((slot) => deadlines.of(slot) === undefined);
-      if (slots.length > 0) this.#returns.returnEndless(queue.family, slots);
+      if (queue.isGroup || queue.groupedQueue.inFlight.size === 0) continue;
+      const slots = queue.groupedQueue.inFlight.values().filter((slot) => deadlines.of(slot) === undefined);
+      if (slots.length > 0) this.#returns.returnEndless(queue.groupedQueue, slots);
     }
   }
 
@@ -147,8 +148,8 @@ export class QueueService {
     if (messages.length === 0 && (options.append?.length ?? 0) + (options.acks?.length ?? 0) === 0)
       return Promise.resolve([]);
     try {
-      const sent = this.#arrivals.send(messages, options);
-      this.handOut.serveDirty();
+      const sent = this.#enqueuer.send(messages, options);
+      this.dispatcher.serveDirty();
       return sent;
     } catch (caught) {
       return Promise.reject(BrokerError.from(caught));
@@ -160,19 +161,20 @@ export class QueueService {
     const queue = this.channels.find(name);
     const { dedupIds } = this.#core.queues;
     return (
-      queue !== undefined && dedupIds.recall(queue.family, dedupId, this.#core.clock.now()) !== undefined
+      queue !== undefined &&
+      dedupIds.recall(queue.groupedQueue, dedupId, this.#core.clock.now()) !== undefined
     );
   }
 
   /** Enqueues a log's fan-out copies once they are durable. */
   land(slots: readonly number[], queues: readonly Queue[]): void {
-    slots.forEach((slot, i) => this.#arrivals.land(queues[i] as Queue, slot));
+    slots.forEach((slot, i) => this.#enqueuer.land(queues[i] as Queue, slot));
   }
 
   /** Discards a log's fan-out copies after their write failed. */
   abandon(slots: readonly number[], queues: readonly Queue[]): void {
     for (let i = slots.length - 1; i >= 0; i--)
-      this.#arrivals.abandon(queues[i] as Queue, slots[i] as number);
+      this.#enqueuer.abandon(queues[i] as Queue, slots[i] as number);
   }
 
   receive(request: ReceiveRequest): Promise<readonly Delivery[]> {
@@ -183,14 +185,14 @@ export class QueueService {
           'The maximum number of messages to receive must be at least 1',
         );
       const place = this.channels.forConsumer(request.channel, request.createMissing === true);
-      return this.handOut.receive(place, request);
+      return this.dispatcher.receive(place, request);
     } catch (caught) {
       return Promise.reject(BrokerError.from(caught));
     }
   }
 
   consume(request: ConsumeRequest): Consumer {
-    return this.handOut.consume(this.channels.forConsumer(request.channel, false), request);
+    return this.dispatcher.consume(this.channels.forConsumer(request.channel, false), request);
   }
 
   settle(request: SettleRequest): Promise<SettleResult> {
@@ -203,7 +205,7 @@ export class QueueService {
           request,
         );
       const settled = this.#settlements.settle(request);
-      this.handOut.serveDirty();
+      this.dispatcher.serveDirty();
       return settled;
     } catch (caught) {
       return Promise.reject(BrokerError.from(caught));
@@ -212,7 +214,7 @@ export class QueueService {
 
   async #settleAfter(wait: (done: () => void) => void, request: SettleRequest): Promise<SettleResult> {
     await new Promise<void>((resolve) => wait(() => resolve()));
-    return this.#core.tenure.held ? this.settle(request) : this.refuseToSettle(request);
+    return this.#core.leadership.held ? this.settle(request) : this.refuseToSettle(request);
   }
 
   /** Rejects a settlement because leadership is in doubt. See `UnansweredSettlements`. */
@@ -223,7 +225,7 @@ export class QueueService {
 
   lettersInto(name: ChannelName): Promise<void> | undefined {
     const queue = this.channels.find(name);
-    return this.lettersUnderWay.awaited(queue?.family ?? this.channels.resolve(name));
+    return this.pendingDeadLetters.awaited(queue?.groupedQueue ?? this.channels.resolve(name));
   }
 
   holds(token: LeaseToken): boolean {
@@ -231,10 +233,10 @@ export class QueueService {
   }
 
   async peek(name: ChannelName, max: number): Promise<readonly PeekedMessage[]> {
-    const { family, only } = this.channels.forConsumer(name, false);
+    const { groupedQueue, only } = this.channels.forConsumer(name, false);
     const { table, byName } = this.#core.queues;
     const one = only === undefined ? undefined : byName.get(only);
-    const members = only === undefined ? [...family.members] : one === undefined ? [] : [one];
+    const members = only === undefined ? [...groupedQueue.members] : one === undefined ? [] : [one];
     const now = this.#core.clock.now();
     const slots: number[] = [];
     for (const member of members) {
@@ -274,11 +276,11 @@ export class QueueService {
   }
 
   async purge(name: ChannelName, scope: PurgeScope): Promise<PurgeResult> {
-    const { family, only } = this.channels.forConsumer(name, false);
+    const { groupedQueue, only } = this.channels.forConsumer(name, false);
     refuseWhenFarBehind(this.#core);
     // Wait for a running rewind, so that the messages it restores are purged too.
-    while (family.rewinding !== undefined) await family.rewinding;
-    if (family.base.deleted) throw new BrokerError('not-found', `Queue '${name}' does not exist`);
+    while (groupedQueue.rewinding !== undefined) await groupedQueue.rewinding;
+    if (groupedQueue.base.deleted) throw new BrokerError('not-found', `Queue '${name}' does not exist`);
     const bits =
       (scope.ready ? PurgeBits.ready : 0) |
       (scope.delayed ? PurgeBits.delayed : 0) |
@@ -289,21 +291,22 @@ export class QueueService {
     const now = this.#core.clock.now();
     this.#sweeper.sweep(now);
     // Messages that are not durable yet are not purged.
-    const below = this.#firstArriving(family);
+    const below = this.#firstArriving(groupedQueue);
     const gone: Mutable<PurgeResult> = { ready: 0, delayed: 0, inFlight: 0 };
     if (member === undefined) {
-      this.#effects.purge(family, bits, below, now);
+      this.#effects.purge(groupedQueue, bits, below, now);
       // The record must precede later sends, because a full purge clears the dedup window.
-      this.#core.pipeline.flushSide();
-      add(gone, applyPurge(this.#core, family, { scope: bits, below, only: undefined }));
+      this.#core.pipeline.flushDeferred();
+      add(gone, applyPurge(this.#core, groupedQueue, { scope: bits, below, only: undefined }));
     }
     // A purge record covers neither a single group nor messages behind a pending one.
-    if (member !== undefined || below < family.nextSequence) this.#removeEach(family, { bits, member, gone });
-    this.handOut.serveDirty();
-    if (!family.settings.durable) return gone;
+    if (member !== undefined || below < groupedQueue.nextSequence)
+      this.#removeEach(groupedQueue, { bits, member, gone });
+    this.dispatcher.serveDirty();
+    if (!groupedQueue.settings.durable) return gone;
     return new Promise((resolve, reject) => {
-      this.#core.pipeline.side(0);
-      this.#core.pipeline.forceSide({
+      this.#core.pipeline.deferred(0);
+      this.#core.pipeline.syncDeferred({
         position: -1,
         commit: () => {
           resolve(gone);
@@ -314,21 +317,21 @@ export class QueueService {
   }
 
   #removeEach(
-    family: Family,
+    groupedQueue: GroupedQueue,
     order: { bits: number; member: Queue | undefined; gone: Mutable<PurgeResult> },
   ): void {
     const { queues } = this.#core;
     const { table } = queues;
-    const members = order.member === undefined ? [...family.members] : [order.member];
+    const members = order.member === undefined ? [...groupedQueue.members] : [order.member];
     const ready = members.flatMap((member) => member.lists.flatMap((list) => [...slotsOf(table, list)]));
     const isOurs = (slot: number): boolean =>
       order.member === undefined || table.queue(slot) === order.member.id;
-    const delayed = [...slotsOf(table, family.delayed)].filter(isOurs);
-    const inFlight = family.inFlight.values().filter(isOurs);
+    const delayed = [...slotsOf(table, groupedQueue.delayed)].filter(isOurs);
+    const inFlight = groupedQueue.inFlight.values().filter(isOurs);
     const take = (bit: number, slots: readonly number[]): number => {
       if ((order.bits & bit) === 0 || slots.length === 0) return 0;
       this.#effects.remove(
-        family,
+        groupedQueue,
         slots.map((slot) => table.sequence(slot)),
       );
       for (const slot of slots) queues.remove(queues.byId.get(table.queue(slot)) as Queue, slot);
@@ -340,68 +343,69 @@ export class QueueService {
   }
 
   /** The lowest pending sequence, or the next sequence if no message is pending. */
-  #firstArriving(family: Family): number {
+  #firstArriving(groupedQueue: GroupedQueue): number {
     let arriving = false;
-    for (const member of family.members) if (member.arriving > 0) arriving = true;
-    let lowest = family.nextSequence;
+    for (const member of groupedQueue.members) if (member.arriving > 0) arriving = true;
+    let lowest = groupedQueue.nextSequence;
     if (!arriving) return lowest;
     const { table, byId } = this.#core.queues;
     for (let slot = 0; slot < table.end; slot++) {
-      if (table.state(slot) !== State.pending || byId.get(table.queue(slot))?.family !== family) continue;
+      if (table.state(slot) !== State.pending || byId.get(table.queue(slot))?.groupedQueue !== groupedQueue)
+        continue;
       lowest = Math.min(lowest, table.sequence(slot));
     }
     return lowest;
   }
 
   /** Applies new settings in memory. The caller has journaled them. */
-  update(family: Family, settings: QueueSettings): void {
-    this.#core.queues.updateSettings(family, settings);
-    this.#core.queues.touch(family);
+  update(groupedQueue: GroupedQueue, settings: QueueSettings): void {
+    this.#core.queues.updateSettings(groupedQueue, settings);
+    this.#core.queues.touch(groupedQueue);
   }
 
   /** Deletes a queue and its groups in memory. The caller has journaled it. */
-  drop(family: Family): void {
-    this.handOut.cancelAll(family);
-    this.#lapsed.forget(family);
-    this.#core.queues.dropFamily(family);
+  drop(groupedQueue: GroupedQueue): void {
+    this.dispatcher.cancelAll(groupedQueue);
+    this.#lapsed.forget(groupedQueue);
+    this.#core.queues.dropGroupedQueue(groupedQueue);
   }
 
   stats(name: ChannelName): QueueStats | undefined {
     const queue = this.channels.find(name);
     if (queue === undefined) return undefined;
-    const { family } = queue;
-    const one = queue.isSubChannel;
-    const isSmall = family.members.size <= EAGER_MEMBERS_MAX;
+    const { groupedQueue } = queue;
+    const one = queue.isGroup;
+    const isSmall = groupedQueue.members.size <= EAGER_MEMBERS_MAX;
     const stats = {
       channel: queue.name,
-      settings: family.settings,
-      ready: one ? queue.ready : family.ready,
-      delayed: one ? queue.delayedCount : family.delayed.count,
-      inFlight: one ? queue.inFlight : family.inFlight.size,
-      bytes: family.bytes,
-      subChannels: family.members.size - 1,
-      consumers: family.consumers.length,
-      waiters: family.waiters.size,
-      firstSequence: isSmall ? this.#firstSequence(family) : 0,
-      lastSequence: family.nextSequence - 1,
-      sent: family.sent,
-      delivered: family.delivered,
-      acknowledged: family.acknowledged,
-      expired: family.expired,
-      deadLettered: family.deadLettered,
-      heldDeadLetters: this.#core.queues.heldLetters.of(family)?.bySlot.size,
+      settings: groupedQueue.settings,
+      ready: one ? queue.ready : groupedQueue.ready,
+      delayed: one ? queue.delayedCount : groupedQueue.delayed.count,
+      inFlight: one ? queue.inFlight : groupedQueue.inFlight.size,
+      bytes: groupedQueue.bytes,
+      subChannels: groupedQueue.members.size - 1,
+      consumers: groupedQueue.consumers.length,
+      waiters: groupedQueue.waiters.size,
+      firstSequence: isSmall ? this.#firstSequence(groupedQueue) : 0,
+      lastSequence: groupedQueue.nextSequence - 1,
+      sent: groupedQueue.sent,
+      delivered: groupedQueue.delivered,
+      acknowledged: groupedQueue.acknowledged,
+      expired: groupedQueue.expired,
+      deadLettered: groupedQueue.deadLettered,
+      heldDeadLetters: this.#core.queues.heldDeadLetters.of(groupedQueue)?.bySlot.size,
     };
     // `firstSequence` scans every member, so with many members it is computed on access.
     return isSmall
       ? stats
-      : Object.defineProperty(stats, 'firstSequence', { get: () => this.#firstSequence(family) });
+      : Object.defineProperty(stats, 'firstSequence', { get: () => this.#firstSequence(groupedQueue) });
   }
 
   /** The sequence of the first ready message; 0 = none. */
-  #firstSequence(family: Family): number {
+  #firstSequence(groupedQueue: GroupedQueue): number {
     const { queues } = this.#core;
     let first = Infinity;
-    for (const member of family.members) {
+    for (const member of groupedQueue.members) {
       const slot = member.front;
       if (slot >= 0) first = Math.min(first, queues.table.sequence(slot));
     }
@@ -411,8 +415,7 @@ export class QueueService {
   names(prefix: string): readonly ChannelName[] {
     const out: ChannelName[] = [];
     for (const queue of this.#core.queues.byName.values()) {
-      if (!queue.isSubChannel && queue.name.startsWith(prefix) && !isInternal(queue.name))
-        out.push(queue.name);
+      if (!queue.isGroup && queue.name.startsWith(prefix) && !isInternal(queue.name)) out.push(queue.name);
     }
     return out.sort();
   }

@@ -70,12 +70,12 @@ describe('pipeline', () => {
 
   it('gathers side effects until the end of the turn, or until they have to go out', async () => {
     const { pipeline, commit, entries, said } = world();
-    pipeline.side(1).bytes(Buffer.from('x'));
-    pipeline.side(1).bytes(Buffer.from('y'));
+    pipeline.deferred(1).bytes(Buffer.from('x'));
+    pipeline.deferred(1).bytes(Buffer.from('y'));
     pipeline.whenDurable(operation(said, 'xy'));
-    pipeline.flushSide();
-    pipeline.flushSide();
-    pipeline.side(1).bytes(Buffer.from('z'));
+    pipeline.flushDeferred();
+    pipeline.flushDeferred();
+    pipeline.deferred(1).bytes(Buffer.from('z'));
     await turn();
     commit();
     expect(await entries()).toEqual(['xy', 'z']);
@@ -97,7 +97,7 @@ describe('pipeline', () => {
     pipeline.appendLasting(opening, () => said.push('settled'));
     write(pipeline.main, 'a');
     pipeline.append(pipeline.main, true, operation(said, 'a'));
-    pipeline.side(1).bytes(Buffer.from('effect'));
+    pipeline.deferred(1).bytes(Buffer.from('effect'));
     await turn();
     write(pipeline.main, 'b');
     pipeline.append(pipeline.main, true, operation(said, 'b'));
@@ -108,7 +108,7 @@ describe('pipeline', () => {
     pipeline.append(pipeline.main, true, operation(said, 'c'));
     faults.failNextGroup = noSpace();
     commit();
-    pipeline.flushSide();
+    pipeline.flushDeferred();
     commit();
     write(pipeline.main, 'd');
     pipeline.append(pipeline.main, true, undefined);
@@ -121,12 +121,12 @@ describe('pipeline', () => {
     const append = vi.spyOn(journal, 'append');
     const many = 100;
     for (let i = 0; i < many; i++) {
-      pipeline.side(1).bytes(Buffer.from(`${String(i)} `));
-      pipeline.flushSide();
+      pipeline.deferred(1).bytes(Buffer.from(`${String(i)} `));
+      pipeline.flushDeferred();
     }
     const turns = 200;
     for (let i = many; i < turns; i++) {
-      pipeline.side(1).bytes(Buffer.from(`${String(i)} `));
+      pipeline.deferred(1).bytes(Buffer.from(`${String(i)} `));
       if (i === 150) pipeline.whenDurable(operation(said, 'ack'));
       await turn();
       faults.failNextGroup = noSpace();
@@ -134,7 +134,7 @@ describe('pipeline', () => {
     }
     expect(append.mock.calls.length).toBeLessThanOrEqual(many + (turns - many) * FIRST_TRY);
     expect(said.filter((one) => one.startsWith('ack'))).toEqual(['ack lost: no space']);
-    pipeline.side(1).bytes(Buffer.from('last'));
+    pipeline.deferred(1).bytes(Buffer.from('last'));
     pipeline.whenDurable(operation(said, 'last'));
     for (let i = 0; i < 20; i++) {
       await turn();
@@ -149,12 +149,12 @@ describe('pipeline', () => {
   it('writes everything that was lost before what cannot wait, in its order', async () => {
     const { pipeline, faults, commit, entries, said } = world();
     for (const effect of ['one', 'two', 'three']) {
-      pipeline.side(1).bytes(Buffer.from(effect));
-      pipeline.flushSide();
+      pipeline.deferred(1).bytes(Buffer.from(effect));
+      pipeline.flushDeferred();
     }
     faults.failNextGroup = noSpace();
     commit();
-    pipeline.side(1).bytes(Buffer.from('four'));
+    pipeline.deferred(1).bytes(Buffer.from('four'));
     await turn();
     // The first is tried, and the rest waits for it.
     write(pipeline.main, 'arrival');
@@ -181,7 +181,7 @@ describe('pipeline', () => {
     commit();
     pipeline.whenDurable(operation(said, 'durable'));
     expect(said).not.toContain('durable committed');
-    pipeline.flushSide();
+    pipeline.flushDeferred();
     commit();
     expect(said).toContain('durable committed');
     expect(journal.stats().syncs).toBe(1);
@@ -205,9 +205,9 @@ describe('pipeline', () => {
   it('refuses side effects once it is closed', () => {
     const { pipeline, said } = world();
     pipeline.close();
-    pipeline.side(1).bytes(Buffer.from('x'));
-    pipeline.forceSide(operation(said, 'x'));
-    pipeline.flushSide();
+    pipeline.deferred(1).bytes(Buffer.from('x'));
+    pipeline.syncDeferred(operation(said, 'x'));
+    pipeline.flushDeferred();
     expect(said).toEqual(['x lost: The broker is shutting down']);
   });
 });

@@ -59,11 +59,11 @@ const MESSAGE_BYTES = 512;
  */
 export class Pipeline implements JournalListener {
   readonly main: EntryWriter;
-  readonly #side: EntryWriter;
+  readonly #deferred: EntryWriter;
   readonly #journal: Journal;
   readonly #afterCommit: () => void;
-  #sideForced = false;
-  #sideWaiting: PendingOperation[] = [];
+  #deferredSynced = false;
+  #deferredWaiting: PendingOperation[] = [];
   #scheduled = false;
   // Operations in entry order. Those before #head are done.
   #pending: PendingOperation[] = [];
@@ -90,7 +90,7 @@ export class Pipeline implements JournalListener {
     this.#journal = journal;
     const memory = journal.arena?.bind(journal);
     this.main = new EntryWriter(undefined, memory);
-    this.#side = new EntryWriter(undefined, memory);
+    this.#deferred = new EntryWriter(undefined, memory);
     this.#afterCommit = afterCommit;
   }
 
@@ -98,12 +98,12 @@ export class Pipeline implements JournalListener {
   get backlogBytes(): number {
     const operations = this.#pending.length - this.#head + this.#lost.size;
     const written = this.#journal.position - (this.#committedBelow ?? this.#journal.position);
-    const side = this.#side.open ? this.#side.size : 0;
-    const entries = written + side + this.#lost.bytes;
+    const deferred = this.#deferred.open ? this.#deferred.size : 0;
+    const entries = written + deferred + this.#lost.bytes;
     return operations * OPERATION_BYTES + this.#messages * MESSAGE_BYTES + entries + this.#setAside;
   }
 
-  /** Whether lost entries await a retry, by the next append or `flushSide`, or gradually by `tryAgain`. */
+  /** Whether lost entries await a retry, by the next append or `flushDeferred`, or gradually by `tryAgain`. */
   get writesAgain(): boolean {
     return this.#lost.size > 0;
   }
@@ -149,10 +149,10 @@ export class Pipeline implements JournalListener {
    */
   appendKept(
     writer: EntryWriter,
-    arrival: Omit<Lasting, 'entry' | 'forced'> & { readonly forced?: boolean },
+    enqueued: Omit<Lasting, 'entry' | 'forced'> & { readonly forced?: boolean },
   ): void {
     this.#writeLost();
-    this.#lasting({ ...arrival, entry: writer.take(), forced: arrival.forced ?? true });
+    this.#lasting({ ...enqueued, entry: writer.take(), forced: enqueued.forced ?? true });
   }
 
   /** Ends the open entry of `writer`. A small one is copied into `main`'s arena to keep writes contiguous. */
@@ -189,7 +189,7 @@ export class Pipeline implements JournalListener {
    */
   tryAgain(): void {
     if (this.#lost.size === 0 || this.#closed !== undefined) {
-      this.flushSide();
+      this.flushDeferred();
       return;
     }
     if (this.#retrying) return;
@@ -199,7 +199,7 @@ export class Pipeline implements JournalListener {
       // The journal was closed.
       this.#closed = BrokerError.from(caught);
       this.#lost.refuse(this.#closed);
-      this.flushSide();
+      this.flushDeferred();
       return;
     }
     this.#retrying = true;
@@ -244,25 +244,25 @@ export class Pipeline implements JournalListener {
   }
 
   /** Returns the deferred batch, to add a record to. It is appended by the end of this tick. */
-  side(sizeHint: number): EntryWriter {
-    if (!this.#side.open) this.#side.begin(Math.max(sizeHint, SIDE_BYTES));
+  deferred(sizeHint: number): EntryWriter {
+    if (!this.#deferred.open) this.#deferred.begin(Math.max(sizeHint, DEFERRED_BYTES));
     if (!this.#scheduled) {
       this.#scheduled = true;
       queueMicrotask(this.#flushScheduled);
     }
-    return this.#side;
+    return this.#deferred;
   }
 
   /** Makes the deferred batch synced and notifies `operation` once it is durable. Write a record first. */
-  forceSide(operation: PendingOperation | undefined): void {
-    this.#sideForced = true;
-    if (operation !== undefined) this.#sideWaiting.push(operation);
+  syncDeferred(operation: PendingOperation | undefined): void {
+    this.#deferredSynced = true;
+    if (operation !== undefined) this.#deferredWaiting.push(operation);
   }
 
   /** Notifies `operation` when every record written so far is durable. */
   whenDurable(operation: PendingOperation): void {
-    if (this.#loose || this.#lost.size > 0) this.side(0);
-    if (this.#side.open) this.forceSide(operation);
+    if (this.#loose || this.#lost.size > 0) this.deferred(0);
+    if (this.#deferred.open) this.syncDeferred(operation);
     else this.afterPending(operation);
   }
 
@@ -272,14 +272,14 @@ export class Pipeline implements JournalListener {
   };
 
   /** Appends the deferred batch now. Call it before writing a record that must follow the batch. */
-  flushSide(): void {
+  flushDeferred(): void {
     if (this.#closed === undefined) this.#writeLost();
-    if (!this.#side.open) return;
-    const entry = this.#takeBehindMain(this.#side);
-    const waiting = this.#sideWaiting;
-    const forced = this.#sideForced;
-    this.#sideForced = false;
-    if (waiting.length > 0) this.#sideWaiting = [];
+    if (!this.#deferred.open) return;
+    const entry = this.#takeBehindMain(this.#deferred);
+    const waiting = this.#deferredWaiting;
+    const forced = this.#deferredSynced;
+    this.#deferredSynced = false;
+    if (waiting.length > 0) this.#deferredWaiting = [];
     if (this.#closed !== undefined) {
       for (const operation of waiting) operation.lose(this.#closed);
       return;
@@ -324,7 +324,7 @@ export class Pipeline implements JournalListener {
     for (const operation of gone.reverse()) operation.lose(error);
     this.#lost.tell();
     // The deferred batch must follow the entries that just failed, so its waiters fail too.
-    if (this.#lost.size > 0) for (const operation of this.#sideWaiting.splice(0)) operation.lose(error);
+    if (this.#lost.size > 0) for (const operation of this.#deferredWaiting.splice(0)) operation.lose(error);
     const refusal = this.#closed ?? this.#refusal;
     if (refusal !== undefined) this.#lost.refuse(refusal);
     this.#compact();
@@ -360,7 +360,7 @@ export class Pipeline implements JournalListener {
 
   /** Flushes the deferred batch and refuses any records that are added to it later. */
   close(): void {
-    this.flushSide();
+    this.flushDeferred();
     const error = new BrokerError('draining', 'The broker is shutting down');
     this.#closed = error;
     this.#lost.refuse(error);
@@ -375,4 +375,4 @@ const DONE: PendingOperation = { position: -1, commit: NOTHING, lose: NOTHING };
 const ADOPT_BYTES_MAX = 64 * 1024;
 
 /** Initial capacity of a deferred batch, which grows as needed. */
-const SIDE_BYTES = 4096;
+const DEFERRED_BYTES = 4096;

@@ -3,13 +3,13 @@ import { describe, expect, it } from 'vitest';
 import { ByteWriter } from '../../base/bytes.js';
 import type { ChannelName } from '../channel-name.js';
 import { encodeMessage } from '../message-codec.js';
-import { blankArrival } from '../queue/enqueue/enqueue-record.js';
+import { blankEnqueueRecord } from '../queue/enqueue/enqueue-record.js';
 import type { RecordVisitor } from './records.js';
 import {
   RecordType,
   visitRecords,
-  writeArrival,
-  writeGiveBack,
+  writeEnqueueRecord,
+  writeRequeue,
   writeOpenChannel,
   writeSequences,
 } from './records.js';
@@ -56,7 +56,7 @@ const id = fc.nat({ max: 0xffffffff });
 const big = fc.maxSafeNat();
 const text = fc.string({ unit: 'grapheme', maxLength: 30 });
 const sequences = fc.array(fc.nat(10_000), { minLength: 1, maxLength: 20 });
-const arrival = fc.record({
+const enqueued = fc.record({
   queue: id,
   sequence: big,
   enqueuedAt: big,
@@ -137,7 +137,7 @@ const cases: fc.Arbitrary<Case>[] = [
   })),
   fc
     .record({ queue: id, newSequence: big, delayedTo: big, uncounted: fc.boolean(), sequences })
-    .map((back) => ({ write: (w) => writeGiveBack(w, back), told: () => ['giveBack', back] })),
+    .map((back) => ({ write: (w) => writeRequeue(w, back), told: () => ['giveBack', back] })),
   fc.tuple(id, big, sequences).map(([queue, ends, list]) => ({
     write: (w) => {
       w.u8(RecordType.extend);
@@ -147,12 +147,12 @@ const cases: fc.Arbitrary<Case>[] = [
     },
     told: () => ['extend', queue, ends, list],
   })),
-  fc.tuple(id, big, arrival).map(([queue, sequence, to]) => ({
+  fc.tuple(id, big, enqueued).map(([queue, sequence, to]) => ({
     write: (w) => {
       w.u8(RecordType.transfer);
       w.u32(queue);
       w.u64(sequence);
-      writeArrival(w, to);
+      writeEnqueueRecord(w, to);
     },
     told: () => ['transfer', queue, sequence, to],
   })),
@@ -210,13 +210,13 @@ const cases: fc.Arbitrary<Case>[] = [
     },
     told: () => ['aliasRemove', alias],
   })),
-  fc.tuple(arrival, fc.uint8Array()).map(([a, body]): Case => {
+  fc.tuple(enqueued, fc.uint8Array()).map(([a, body]): Case => {
     const bytes = stored(body);
     const { length } = bytes;
     return {
       write: (w) => {
         w.u8(RecordType.send);
-        writeArrival(w, a);
+        writeEnqueueRecord(w, a);
         w.u32(length);
         w.bytes(bytes);
       },
@@ -229,10 +229,10 @@ const cases: fc.Arbitrary<Case>[] = [
       ],
     };
   }),
-  arrival.map((a) => ({
+  enqueued.map((a) => ({
     write: (w) => {
       w.u8(RecordType.copy);
-      writeArrival(w, a);
+      writeEnqueueRecord(w, a);
       w.u32(COPIED_AT);
       w.u32(COPIED.length);
     },
@@ -252,10 +252,10 @@ const cases: fc.Arbitrary<Case>[] = [
       { log, sequence, storedAt, position: position + end - bytes.length, length: bytes.length },
     ],
   })),
-  fc.tuple(arrival, big, fc.nat(500)).map(([a, at, length]) => ({
+  fc.tuple(enqueued, big, fc.nat(500)).map(([a, at, length]) => ({
     write: (w) => {
       w.u8(RecordType.reference);
-      writeArrival(w, a);
+      writeEnqueueRecord(w, a);
       w.u64(at);
       w.u32(length);
     },
@@ -273,16 +273,16 @@ const cases: fc.Arbitrary<Case>[] = [
     },
     told: (position) => [
       'send',
-      { ...blankArrival(), queue, sequence, enqueuedAt },
+      { ...blankEnqueueRecord(), queue, sequence, enqueuedAt },
       position + COPIED_AT,
       COPIED_STORED,
       undefined,
     ],
   })),
-  fc.tuple(arrival, big, id, id).map(([a, at, length, bodyBytes]) => ({
+  fc.tuple(enqueued, big, id, id).map(([a, at, length, bodyBytes]) => ({
     write: (w) => {
       w.u8(RecordType.stage);
-      writeArrival(w, a);
+      writeEnqueueRecord(w, a);
       w.u64(at);
       w.u32(length);
       w.u32(bodyBytes);

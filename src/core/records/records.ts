@@ -13,7 +13,7 @@ export const RecordType = {
   send: 4,
   deliver: 5,
   remove: 6,
-  giveBack: 7,
+  requeue: 7,
   extend: 8,
   transfer: 9,
   purge: 10,
@@ -52,7 +52,7 @@ export interface Stored {
 }
 
 /** How a message enters a queue. Times are Unix ms; 0 or '' = none. */
-export interface Arrival {
+export interface EnqueueRecord {
   readonly queue: number;
   readonly sequence: number;
   readonly enqueuedAt: number;
@@ -65,7 +65,7 @@ export interface Arrival {
   readonly reRoutedFrom: string;
 }
 
-export function writeArrival(w: ByteWriter, a: Arrival): void {
+export function writeEnqueueRecord(w: ByteWriter, a: EnqueueRecord): void {
   const flags =
     (a.expiresAt === 0 ? 0 : HAS_EXPIRY) |
     (a.delayedTo === 0 ? 0 : HAS_DELAY) |
@@ -89,7 +89,7 @@ export function writeArrival(w: ByteWriter, a: Arrival): void {
   if (a.reRoutedFrom !== '') w.text(a.reRoutedFrom);
 }
 
-export function readArrival(r: ByteReader): Arrival {
+export function readEnqueueRecord(r: ByteReader): EnqueueRecord {
   const queue = r.u32();
   const sequence = r.u64();
   const enqueuedAt = r.u64();
@@ -151,16 +151,16 @@ export interface RecordVisitor {
   channelSettings(id: number, settings: string): void;
   deleteChannel(id: number): void;
   /** `payload` is undefined for a copy that refers to another message's bytes. */
-  send(arrival: Arrival, position: number, stored: Stored, payload: Uint8Array | undefined): void;
+  send(enqueued: EnqueueRecord, position: number, stored: Stored, payload: Uint8Array | undefined): void;
   /** A message that is enqueued only if the `rewound` record of its queue follows. */
-  stage(arrival: Arrival, position: number, stored: Stored): void;
+  stage(enqueued: EnqueueRecord, position: number, stored: Stored): void;
   /** Completes a rewind: removes the messages below `first` and enqueues those staged from `first` on. */
   rewound(queue: number, first: number): void;
   deliver(queue: number, at: number, leaseEndsAt: number, sequences: readonly number[]): void;
   remove(queue: number, sequences: readonly number[]): void;
-  giveBack(back: GiveBack): void;
+  requeue(back: Requeue): void;
   extend(queue: number, leaseEndsAt: number, sequences: readonly number[]): void;
-  transfer(fromQueue: number, sequence: number, arrival: Arrival): void;
+  transfer(fromQueue: number, sequence: number, enqueued: EnqueueRecord): void;
   /** `at` is in Unix ms. Messages whose delay had ended by then count as ready. */
   purge(queue: number, scope: number, belowSequence: number, at: number): void;
   logAppend(event: LoggedEvent): void;
@@ -202,7 +202,7 @@ export interface LoggedEvent {
 }
 
 /** Requeued messages. `newSequence` is the first of their new sequences, or 0 to keep their place. */
-export interface GiveBack {
+export interface Requeue {
   readonly queue: number;
   readonly sequences: readonly number[];
   readonly newSequence: number;
@@ -212,8 +212,8 @@ export interface GiveBack {
   readonly uncounted: boolean;
 }
 
-export function writeGiveBack(w: ByteWriter, b: GiveBack): void {
-  w.u8(RecordType.giveBack);
+export function writeRequeue(w: ByteWriter, b: Requeue): void {
+  w.u8(RecordType.requeue);
   w.u32(b.queue);
   w.u64(b.newSequence);
   w.u64(b.delayedTo);
@@ -246,17 +246,17 @@ function visitRecord(position: number, r: ByteReader, v: RecordVisitor): void {
       v.deleteChannel(r.u32());
       return;
     case RecordType.send: {
-      const arrival = readArrival(r);
+      const enqueued = readEnqueueRecord(r);
       const length = r.u32();
       const at = r.at;
       const payload = r.bytes(length);
-      v.send(arrival, position + at, { length, bodyBytes: bodyBytesAt(r.buffer, at, length) }, payload);
+      v.send(enqueued, position + at, { length, bodyBytes: bodyBytesAt(r.buffer, at, length) }, payload);
       return;
     }
     case RecordType.copy: {
-      const arrival = readArrival(r);
+      const enqueued = readEnqueueRecord(r);
       const offset = r.u32();
-      v.send(arrival, position + offset, storedAt(r, offset), undefined);
+      v.send(enqueued, position + offset, storedAt(r, offset), undefined);
       return;
     }
     case RecordType.copies:
@@ -268,21 +268,21 @@ function visitRecord(position: number, r: ByteReader, v: RecordVisitor): void {
     case RecordType.remove:
       v.remove(r.u32(), list(r));
       return;
-    case RecordType.giveBack: {
+    case RecordType.requeue: {
       const back = {
         queue: r.u32(),
         newSequence: r.u64(),
         delayedTo: r.u64(),
         uncounted: r.u8() === 1,
       };
-      v.giveBack({ ...back, sequences: list(r) });
+      v.requeue({ ...back, sequences: list(r) });
       return;
     }
     case RecordType.extend:
       v.extend(r.u32(), r.u64(), list(r));
       return;
     case RecordType.transfer:
-      v.transfer(r.u32(), r.u64(), readArrival(r));
+      v.transfer(r.u32(), r.u64(), readEnqueueRecord(r));
       return;
     case RecordType.purge:
       v.purge(r.u32(), r.u8(), r.u64(), r.u64());
@@ -300,8 +300,8 @@ function visitCopies(position: number, r: ByteReader, v: RecordVisitor): void {
   const count = r.u32();
   for (let i = 0; i < count; i++) {
     const offset = r.u32();
-    const arrival = { ...PLAIN, queue, sequence: first + i, enqueuedAt };
-    v.send(arrival, position + offset, storedAt(r, offset), undefined);
+    const enqueued = { ...PLAIN, queue, sequence: first + i, enqueuedAt };
+    v.send(enqueued, position + offset, storedAt(r, offset), undefined);
   }
 }
 
@@ -311,7 +311,7 @@ function storedAt(r: ByteReader, offset: number): Stored {
   return { length, bodyBytes: bodyBytesAt(r.buffer, offset, length) };
 }
 
-const PLAIN: Omit<Arrival, 'queue' | 'sequence' | 'enqueuedAt'> = {
+const PLAIN: Omit<EnqueueRecord, 'queue' | 'sequence' | 'enqueuedAt'> = {
   expiresAt: 0,
   delayedTo: 0,
   priority: 0,
@@ -351,17 +351,17 @@ function visitRareRecord(type: number, position: number, r: ByteReader, v: Recor
       v.aliasRemove(r.text());
       return;
     case RecordType.reference: {
-      const arrival = readArrival(r);
+      const enqueued = readEnqueueRecord(r);
       const position = r.u64();
       const length = r.u32();
       // This record has no body length, so the length of the whole message stands in for it.
-      v.send(arrival, position, { length, bodyBytes: length }, undefined);
+      v.send(enqueued, position, { length, bodyBytes: length }, undefined);
       return;
     }
     case RecordType.stage: {
-      const arrival = readArrival(r);
+      const enqueued = readEnqueueRecord(r);
       const position = r.u64();
-      v.stage(arrival, position, { length: r.u32(), bodyBytes: r.u32() });
+      v.stage(enqueued, position, { length: r.u32(), bodyBytes: r.u32() });
       return;
     }
     case RecordType.rewound:

@@ -5,7 +5,7 @@ import { BrokerError } from '../errors.js';
 import { EventLog } from '../log/event-log.js';
 import type { LogService } from '../log/log-service.js';
 import type { LogSettings } from '../log-types.js';
-import type { DedupEntry, Family, Queue } from '../queue/state/grouped-queue.js';
+import type { DedupEntry, GroupedQueue, Queue } from '../queue/state/grouped-queue.js';
 import { CHUNK_SLOTS, State } from '../queue/state/message-table.js';
 import type { QueueService } from '../queue/queue-service.js';
 import type { SlotList } from '../queue/state/slot-list.js';
@@ -44,12 +44,12 @@ export function writeCheckpoint(
   w.u32(queues.channels.ids.next);
   w.varint(core.queues.directory.freeIds.length);
   for (const id of core.queues.directory.freeIds) w.u32(id);
-  const families: Family[] = [];
+  const groupedQueues: GroupedQueue[] = [];
   for (const queue of core.queues.byId.values()) {
-    if (!queue.isSubChannel && queue.family.settings.durable) families.push(queue.family);
+    if (!queue.isGroup && queue.groupedQueue.settings.durable) groupedQueues.push(queue.groupedQueue);
   }
-  w.varint(families.length);
-  for (const family of families) writeFamily(w, family);
+  w.varint(groupedQueues.length);
+  for (const groupedQueue of groupedQueues) writeGroupedQueue(w, groupedQueue);
   w.varint(arriving.length);
   for (const slot of arriving) w.varint(slot);
   writeExtras(w, core);
@@ -85,21 +85,21 @@ function bytesOf(settings: QueueSettings): Uint8Array {
   return bytes;
 }
 
-function writeFamily(w: ByteWriter, family: Family): void {
-  w.u32(family.base.id);
-  w.text(family.base.name);
-  w.block(bytesOf(family.settings));
-  w.u64(family.nextSequence);
-  writeList(w, family.delayed);
-  w.varint(family.dedup.size);
-  for (const [id, entry] of family.dedup) {
+function writeGroupedQueue(w: ByteWriter, groupedQueue: GroupedQueue): void {
+  w.u32(groupedQueue.base.id);
+  w.text(groupedQueue.base.name);
+  w.block(bytesOf(groupedQueue.settings));
+  w.u64(groupedQueue.nextSequence);
+  writeList(w, groupedQueue.delayed);
+  w.varint(groupedQueue.dedup.size);
+  for (const [id, entry] of groupedQueue.dedup) {
     w.text(id);
     w.text(JSON.stringify(entry));
   }
-  w.varint(family.members.size);
-  for (const member of family.members) {
+  w.varint(groupedQueue.members.size);
+  for (const member of groupedQueue.members) {
     w.u32(member.id);
-    if (member.isSubChannel) w.text(member.name);
+    if (member.isGroup) w.text(member.name);
     w.varint(member.delayedCount);
     w.varint(member.held);
     w.u64(member.readyBytes);
@@ -217,7 +217,7 @@ export function readCheckpoint(state: PartitionState, data: Uint8Array, owned = 
   const { core, queues, logs, registry } = state;
   queues.channels.ids.next = r.u32();
   for (let left = r.varint(); left > 0; left--) core.queues.directory.freeIds.push(r.u32());
-  for (let left = r.varint(); left > 0; left--) readFamily(r, core);
+  for (let left = r.varint(); left > 0; left--) readGroupedQueue(r, core);
   const arriving: number[] = [];
   for (let left = r.varint(); left > 0; left--) arriving.push(r.varint());
   const deadlines = readExtras(r, core);
@@ -233,23 +233,23 @@ export function readCheckpoint(state: PartitionState, data: Uint8Array, owned = 
   readRetired(r, core);
 }
 
-function readFamily(r: ByteReader, core: CoreContext): void {
+function readGroupedQueue(r: ByteReader, core: CoreContext): void {
   const id = r.u32();
   const name = r.text() as ChannelName;
   const base = core.queues.createQueue(id, name, JSON.parse(r.text()) as QueueSettings);
-  const { family } = base;
-  family.nextSequence = r.u64();
-  readList(r, family.delayed);
+  const { groupedQueue } = base;
+  groupedQueue.nextSequence = r.u64();
+  readList(r, groupedQueue.delayed);
   for (let left = r.varint(); left > 0; left--) {
     const dedupId = r.text();
-    core.queues.dedupIds.restore(family, dedupId, JSON.parse(r.text()) as DedupEntry);
+    core.queues.dedupIds.restore(groupedQueue, dedupId, JSON.parse(r.text()) as DedupEntry);
   }
   for (let left = r.varint(); left > 0; left--) {
     const memberId = r.u32();
     const member =
       memberId === id
         ? base
-        : core.queues.directory.createSubChannel(memberId, r.text() as ChannelName, family);
+        : core.queues.directory.createGroup(memberId, r.text() as ChannelName, groupedQueue);
     readMember(r, member);
   }
 }
@@ -265,7 +265,7 @@ function readMember(r: ByteReader, member: Queue): void {
     readList(r, list);
     member.ready += list.count;
   }
-  member.family.ready += member.ready;
+  member.groupedQueue.ready += member.ready;
 }
 
 function readList(r: ByteReader, list: SlotList): void {

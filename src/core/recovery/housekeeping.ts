@@ -169,7 +169,7 @@ export class Housekeeping {
     }
     // Registry changes apply only once durable, so a checkpoint cannot represent a pending one.
     if (this.#changes.pending > 0 || this.#state.logs.rewinds.active > 0) return false;
-    pipeline.flushSide();
+    pipeline.flushDeferred();
     const position = journal.position;
     const arriving = pipeline.waiting().flatMap((operation) => operation.slots ?? []);
     const parts = writeCheckpoint(this.#state, arriving, this.#blanks.splice(0));
@@ -200,7 +200,7 @@ export class Housekeeping {
   #discard(): void {
     const { journal, queues, pipeline } = this.#state.core;
     // The records that emptied the extents must be in the journal before the extents are discarded.
-    pipeline.flushSide();
+    pipeline.flushDeferred();
     const boundary = Math.floor(this.#checkpointAt / journal.extentBytes);
     const live = new Set(queues.live.extents());
     const idle = journal.extents().filter((extent) => extent < boundary && !live.has(extent));

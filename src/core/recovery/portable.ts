@@ -18,7 +18,7 @@ export type PortableItem =
   | { readonly kind: 'state'; readonly bytes: Uint8Array };
 
 /** Counts of what was exported or imported. */
-export interface PortableFigures {
+export interface PortableStats {
   messages: number;
   events: number;
   bodies: number;
@@ -29,7 +29,7 @@ export interface PortableFigures {
 const CARRIED_FROM = 2 ** 50;
 
 /** Yields a store's recovered state, then its bodies one by one. Nothing else may use the store meanwhile. */
-export async function* exportState(parts: StoppedParts): AsyncGenerator<PortableItem, PortableFigures> {
+export async function* exportState(parts: StoppedParts): AsyncGenerator<PortableItem, PortableStats> {
   const state = await recoveredState(parts);
   if (parts.journal.detectsDamage === true) await leaveOutDamaged(state);
   return yield* exportStates([state], () => state);
@@ -68,7 +68,7 @@ async function leaveOutDamaged(state: PartitionState): Promise<void> {
 export async function* exportStates(
   states: readonly PartitionState[],
   join: () => PartitionState,
-): AsyncGenerator<PortableItem, PortableFigures> {
+): AsyncGenerator<PortableItem, PortableStats> {
   const figures = { messages: 0, events: 0, bodies: 0, bytes: 0 };
   const sources = states.map((state) => {
     const bodies = new Map([...bodiesOf(state, figures).lengths].sort(([a], [b]) => a - b));
@@ -96,10 +96,7 @@ export async function* exportStates(
 }
 
 /** Imports into an empty store, or rejects with `precondition`. The store is unusable until this resolves. */
-export function importState(
-  parts: StoppedParts,
-  items: AsyncIterable<PortableItem>,
-): Promise<PortableFigures> {
+export function importState(parts: StoppedParts, items: AsyncIterable<PortableItem>): Promise<PortableStats> {
   return importStates([parts], items, (whole) => [whole]);
 }
 
@@ -111,7 +108,7 @@ export async function importStates(
   stores: readonly [StoppedParts, ...StoppedParts[]],
   items: AsyncIterable<PortableItem>,
   divide: (whole: PartitionState, allInFirst: boolean) => readonly PartitionState[],
-): Promise<PortableFigures> {
+): Promise<PortableStats> {
   for (const { journal } of stores) await mustBeEmpty(journal);
   const writers = stores.map(({ journal }) => new BodyWriter(journal, stores.length));
   const figures = { messages: 0, events: 0, bodies: 0, bytes: 0 };
@@ -186,7 +183,7 @@ interface Bodies {
 }
 
 /** Every body that something refers to. */
-function bodiesOf(state: PartitionState, figures: PortableFigures): Bodies {
+function bodiesOf(state: PartitionState, figures: PortableStats): Bodies {
   const { table } = state.core.queues;
   const lengths = new Map<Position, number>();
   const shared = new Set<Position>();

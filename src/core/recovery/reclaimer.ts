@@ -106,7 +106,7 @@ export class Reclaimer {
       new Map([...this.#sparse(copyBytes)].filter(([extent]) => targets.includes(extent)));
     for (let round = 0; round < CHECKPOINTS_KEPT && remaining().size > 0; round++) {
       // An empty entry: a checkpoint at the same position would replace the newest instead of the oldest.
-      pipeline.side(0);
+      pipeline.deferred(0);
       if (!(await this.#steps.checkpoint())) return;
       if (round === 0 && copyBytes > 0) await this.#steps.clean(copyBytes);
       await this.#discard();
@@ -119,8 +119,8 @@ export class Reclaimer {
   /** The journal frees an extent once everything written before the discard is durable. */
   async #discard(): Promise<void> {
     const { journal, pipeline } = this.#core;
-    pipeline.side(0);
-    pipeline.flushSide();
+    pipeline.deferred(0);
+    pipeline.flushDeferred();
     await journal.flush();
     this.#steps.discard();
     await journal.flush();

@@ -5,7 +5,7 @@ import type { LogService } from '../log/log-service.js';
 import type { LogSettings } from '../log-types.js';
 import { DEFAULT_LOG_SETTINGS } from '../log-types.js';
 import { setExtras } from '../queue/enqueue/enqueue-record.js';
-import type { Family, Queue } from '../queue/state/grouped-queue.js';
+import type { GroupedQueue, Queue } from '../queue/state/grouped-queue.js';
 import { applyTransfer } from '../queue/dead-letter/mover.js';
 import { applyPurge } from '../queue/settle/purge.js';
 import type { QueueService } from '../queue/queue-service.js';
@@ -16,8 +16,8 @@ import type { RegistryStore } from '../registry/registry-store.js';
 import { MessageView, mintedId } from '../message-codec.js';
 import { StagedSlots } from './staged-slots.js';
 import type {
-  Arrival,
-  GiveBack,
+  EnqueueRecord,
+  Requeue,
   LoggedEvent,
   OpenChannel,
   RecordVisitor,
@@ -39,7 +39,7 @@ interface Parts {
 export class Recovery implements RecordVisitor {
   readonly #parts: Parts;
   /** Sequence-to-slot indexes, built for a queue when a record names a message that is not at its front. */
-  readonly #found = new Map<Family, Map<number, number>>();
+  readonly #found = new Map<GroupedQueue, Map<number, number>>();
   /** Maps the old position of each compacted body to its new one. */
   readonly #moved = new Map<number, number>();
 
@@ -79,14 +79,14 @@ export class Recovery implements RecordVisitor {
       core.queues.dropIfEmpty(former);
     }
     // The queue may be deleted or non-durable. The record then only shows that the id was reused.
-    const family = core.queues.byId.get(baseId)?.family;
-    if (family !== undefined) core.queues.directory.createSubChannel(id, channel, family);
+    const groupedQueue = core.queues.byId.get(baseId)?.groupedQueue;
+    if (groupedQueue !== undefined) core.queues.directory.createGroup(id, channel, groupedQueue);
   }
 
   channelSettings(id: number, settings: string): void {
-    const family = this.#parts.core.queues.byId.get(id)?.family;
-    if (family !== undefined) {
-      this.#parts.core.queues.updateSettings(family, {
+    const groupedQueue = this.#parts.core.queues.byId.get(id)?.groupedQueue;
+    if (groupedQueue !== undefined) {
+      this.#parts.core.queues.updateSettings(groupedQueue, {
         ...DEFAULT_QUEUE_SETTINGS,
         ...(JSON.parse(settings) as QueueSettings),
       });
@@ -97,92 +97,92 @@ export class Recovery implements RecordVisitor {
   }
 
   deleteChannel(id: number): void {
-    const family = this.#parts.core.queues.byId.get(id)?.family;
-    if (family !== undefined) {
-      this.#found.delete(family);
-      this.#staged.drop(family);
-      this.#parts.queues.drop(family);
+    const groupedQueue = this.#parts.core.queues.byId.get(id)?.groupedQueue;
+    if (groupedQueue !== undefined) {
+      this.#found.delete(groupedQueue);
+      this.#staged.drop(groupedQueue);
+      this.#parts.queues.drop(groupedQueue);
     }
     const log = this.#parts.logs.byId.get(id);
     if (log !== undefined) this.#parts.logs.drop(log);
   }
 
-  send(arrival: Arrival, position: number, stored: Stored, payload: Uint8Array | undefined): void {
+  send(enqueued: EnqueueRecord, position: number, stored: Stored, payload: Uint8Array | undefined): void {
     const { core } = this.#parts;
-    const queue = core.queues.byId.get(arrival.queue);
+    const queue = core.queues.byId.get(enqueued.queue);
     if (queue === undefined) return;
-    const { family } = queue;
-    family.nextSequence = Math.max(family.nextSequence, arrival.sequence + 1);
-    const { sequence, enqueuedAt } = arrival;
-    const slot = core.queues.allocate(queue, arrival, position, stored);
+    const { groupedQueue } = queue;
+    groupedQueue.nextSequence = Math.max(groupedQueue.nextSequence, enqueued.sequence + 1);
+    const { sequence, enqueuedAt } = enqueued;
+    const slot = core.queues.allocate(queue, enqueued, position, stored);
     if (payload === undefined) core.queues.live.share(position);
-    setExtras(core, slot, arrival);
+    setExtras(core, slot, enqueued);
     core.queues.arrive(queue, slot);
-    this.#found.get(family)?.set(sequence, slot);
-    if (arrival.dedupId !== '') {
+    this.#found.get(groupedQueue)?.set(sequence, slot);
+    if (enqueued.dedupId !== '') {
       const entry = {
         at: enqueuedAt,
         id:
           payload === undefined
-            ? mintedId(family.mintId, sequence)
+            ? mintedId(groupedQueue.mintId, sequence)
             : new MessageView(payload, core.translators).id,
         channel: queue.name,
         sequence,
         enqueuedAt,
-        expiresAt: arrival.expiresAt,
-        delayedTo: arrival.delayedTo,
+        expiresAt: enqueued.expiresAt,
+        delayedTo: enqueued.delayedTo,
       };
-      core.queues.dedupIds.remember(family, arrival.dedupId, entry);
+      core.queues.dedupIds.remember(groupedQueue, enqueued.dedupId, entry);
     }
   }
 
-  stage(arrival: Arrival, position: number, stored: Stored): void {
-    this.#staged.add(arrival, position, stored);
+  stage(enqueued: EnqueueRecord, position: number, stored: Stored): void {
+    this.#staged.add(enqueued, position, stored);
   }
 
   rewound(baseId: number, first: number): void {
-    const family = this.#parts.core.queues.byId.get(baseId)?.family;
-    if (family === undefined) return;
-    this.#found.delete(family);
-    this.#staged.letIn(family, first);
+    const groupedQueue = this.#parts.core.queues.byId.get(baseId)?.groupedQueue;
+    if (groupedQueue === undefined) return;
+    this.#found.delete(groupedQueue);
+    this.#staged.letIn(groupedQueue, first);
   }
 
-  #slot(family: Family, sequence: number): number {
+  #slot(groupedQueue: GroupedQueue, sequence: number): number {
     const { queues } = this.#parts.core;
     const { table } = queues;
-    const leased = family.inFlight.get(sequence);
+    const leased = groupedQueue.inFlight.get(sequence);
     if (leased !== undefined) return leased;
-    const front = family.base.front;
+    const front = groupedQueue.base.front;
     if (front >= 0 && table.sequence(front) === sequence) return front;
-    let index = this.#found.get(family);
+    let index = this.#found.get(groupedQueue);
     if (index === undefined) {
-      index = indexOf(this.#parts.core, family);
-      this.#found.set(family, index);
+      index = indexOf(this.#parts.core, groupedQueue);
+      this.#found.set(groupedQueue, index);
     }
     const slot = index.get(sequence);
     // The slot may have been freed and taken by another message since.
     if (slot === undefined || table.sequence(slot) !== sequence) return -1;
-    return queues.byId.get(table.queue(slot))?.family === family ? slot : -1;
+    return queues.byId.get(table.queue(slot))?.groupedQueue === groupedQueue ? slot : -1;
   }
 
   #each(
     baseId: number,
     sequences: readonly number[],
-    run: (family: Family, queue: Queue, slot: number) => void,
+    run: (groupedQueue: GroupedQueue, queue: Queue, slot: number) => void,
   ): void {
     const { queues } = this.#parts.core;
-    const family = queues.byId.get(baseId)?.family;
-    if (family === undefined) return;
+    const groupedQueue = queues.byId.get(baseId)?.groupedQueue;
+    if (groupedQueue === undefined) return;
     for (const sequence of sequences) {
-      const slot = this.#slot(family, sequence);
+      const slot = this.#slot(groupedQueue, sequence);
       const queue = slot < 0 ? undefined : queues.byId.get(queues.table.queue(slot));
-      if (queue !== undefined) run(family, queue, slot);
+      if (queue !== undefined) run(groupedQueue, queue, slot);
     }
   }
 
   deliver(baseId: number, at: number, leaseEndsAt: number, sequences: readonly number[]): void {
     const { queues } = this.#parts.core;
-    this.#each(baseId, sequences, (_family, queue, slot) => {
+    this.#each(baseId, sequences, (_groupedQueue, queue, slot) => {
       queues.pick(queue, slot);
       queues.lease(queue, slot, at, leaseEndsAt);
     });
@@ -190,21 +190,24 @@ export class Recovery implements RecordVisitor {
 
   remove(baseId: number, sequences: readonly number[]): void {
     const { queues } = this.#parts.core;
-    this.#each(baseId, sequences, (family, queue, slot) => {
-      this.#found.get(family)?.delete(queues.table.sequence(slot));
+    this.#each(baseId, sequences, (groupedQueue, queue, slot) => {
+      this.#found.get(groupedQueue)?.delete(queues.table.sequence(slot));
       queues.remove(queue, slot);
     });
   }
 
-  giveBack(back: GiveBack): void {
+  requeue(back: Requeue): void {
     const { core } = this.#parts;
-    const family = core.queues.byId.get(back.queue)?.family;
-    if (family === undefined) return;
+    const groupedQueue = core.queues.byId.get(back.queue)?.groupedQueue;
+    if (groupedQueue === undefined) return;
     if (back.newSequence > 0) {
-      family.nextSequence = Math.max(family.nextSequence, back.newSequence + back.sequences.length);
+      groupedQueue.nextSequence = Math.max(
+        groupedQueue.nextSequence,
+        back.newSequence + back.sequences.length,
+      );
     }
     back.sequences.forEach((sequence, i) => {
-      const slot = this.#slot(family, sequence);
+      const slot = this.#slot(groupedQueue, sequence);
       if (slot < 0) return;
       const newSequence = back.newSequence > 0 ? back.newSequence + i : 0;
       placeBack(core, [slot], {
@@ -213,7 +216,7 @@ export class Recovery implements RecordVisitor {
         uncounted: back.uncounted,
       });
       // Fetched only now, because `#slot` may have just built the index.
-      const index = this.#found.get(family);
+      const index = this.#found.get(groupedQueue);
       index?.delete(sequence);
       index?.set(core.queues.table.sequence(slot), slot);
     });
@@ -221,35 +224,35 @@ export class Recovery implements RecordVisitor {
 
   extend(baseId: number, leaseEndsAt: number, sequences: readonly number[]): void {
     const { queues } = this.#parts.core;
-    this.#each(baseId, sequences, (family, _queue, slot) => {
-      if (family.inFlight.has(queues.table.sequence(slot))) queues.extend(slot, leaseEndsAt);
+    this.#each(baseId, sequences, (groupedQueue, _queue, slot) => {
+      if (groupedQueue.inFlight.has(queues.table.sequence(slot))) queues.extend(slot, leaseEndsAt);
     });
   }
 
-  transfer(fromBase: number, sequence: number, arrival: Arrival): void {
+  transfer(fromBase: number, sequence: number, enqueued: EnqueueRecord): void {
     const { core } = this.#parts;
-    const target = core.queues.byId.get(arrival.queue);
-    this.#each(fromBase, [sequence], (family, queue, slot) => {
-      this.#found.get(family)?.delete(sequence);
+    const target = core.queues.byId.get(enqueued.queue);
+    this.#each(fromBase, [sequence], (groupedQueue, queue, slot) => {
+      this.#found.get(groupedQueue)?.delete(sequence);
       if (target === undefined) {
         core.queues.remove(queue, slot);
         return;
       }
-      target.family.nextSequence = Math.max(target.family.nextSequence, arrival.sequence + 1);
+      target.groupedQueue.nextSequence = Math.max(target.groupedQueue.nextSequence, enqueued.sequence + 1);
       core.queues.pick(queue, slot);
-      applyTransfer(core, { queue, slot, target, arrival });
+      applyTransfer(core, { queue, slot, target, enqueued });
       core.queues.arrive(target, slot);
-      this.#found.get(target.family)?.set(arrival.sequence, slot);
+      this.#found.get(target.groupedQueue)?.set(enqueued.sequence, slot);
     });
   }
 
   purge(baseId: number, scope: number, belowSequence: number, at: number): void {
-    const family = this.#parts.core.queues.byId.get(baseId)?.family;
-    if (family === undefined) return;
-    this.#found.delete(family);
+    const groupedQueue = this.#parts.core.queues.byId.get(baseId)?.groupedQueue;
+    if (groupedQueue === undefined) return;
+    this.#found.delete(groupedQueue);
     // The end of a delay leaves no record of its own.
-    endDelays(this.#parts.core, family, at);
-    applyPurge(this.#parts.core, family, { scope, below: belowSequence, only: undefined });
+    endDelays(this.#parts.core, groupedQueue, at);
+    applyPurge(this.#parts.core, groupedQueue, { scope, below: belowSequence, only: undefined });
   }
 
   logAppend({ log: id, sequence, storedAt, position, length }: LoggedEvent): void {
@@ -314,10 +317,10 @@ export class Recovery implements RecordVisitor {
   }
 }
 
-function endDelays(core: CoreContext, family: Family, at: number): void {
+function endDelays(core: CoreContext, groupedQueue: GroupedQueue, at: number): void {
   const { queues } = core;
   const { table } = queues;
-  for (let slot = family.delayed.head; slot >= 0;) {
+  for (let slot = groupedQueue.delayed.head; slot >= 0;) {
     const next = table.next(slot);
     const queue = queues.byId.get(table.queue(slot));
     if (queue !== undefined && (queues.deadlines.of(slot) ?? Infinity) <= at) queues.endDelay(queue, slot);
@@ -325,15 +328,15 @@ function endDelays(core: CoreContext, family: Family, at: number): void {
   }
 }
 
-function indexOf(core: CoreContext, family: Family): Map<number, number> {
+function indexOf(core: CoreContext, groupedQueue: GroupedQueue): Map<number, number> {
   const { table } = core.queues;
   const index = new Map<number, number>();
-  for (const member of family.members) {
+  for (const member of groupedQueue.members) {
     for (const list of member.lists) {
       for (let slot = list.head; slot >= 0; slot = table.next(slot)) index.set(table.sequence(slot), slot);
     }
   }
-  for (let slot = family.delayed.head; slot >= 0; slot = table.next(slot))
+  for (let slot = groupedQueue.delayed.head; slot >= 0; slot = table.next(slot))
     index.set(table.sequence(slot), slot);
   return index;
 }

@@ -160,7 +160,7 @@ it('numbers go on without a gap behind a broker that closed without a checkpoint
 it('numbers go on without a gap for a follower, which does not read the last checkpoint', async () => {
   const [clock, journal] = [new ManualClock(1_800_000_000_000), createMemoryJournal({})];
   const message = { channel, body: Buffer.from('x') };
-  const owner = await openBroker({ journal, clock, log: silentLog, tenure: { held: true } });
+  const owner = await openBroker({ journal, clock, log: silentLog, leadership: { held: true } });
   await owner.send([message], { createMissing: true });
   await owner.close();
   const followed = createMemoryJournal({ image: journal.image() });

@@ -1,6 +1,6 @@
 import { EventLog } from '../log/event-log.js';
 import { listedSlots } from '../log/held-copies.js';
-import type { Family, Queue } from '../queue/state/grouped-queue.js';
+import type { GroupedQueue, Queue } from '../queue/state/grouped-queue.js';
 import { State } from '../queue/state/message-table.js';
 import type { QueueStore } from '../queue/state/queue-store.js';
 import type { RegistryEntry } from '../registry/types.js';
@@ -12,30 +12,30 @@ import type { PartitionState } from './checkpoint.js';
  */
 
 /** The queues of a state, without their message groups. */
-export function familiesOf({ core }: PartitionState): Family[] {
-  return core.queues.byId.values().flatMap((queue) => (queue.isSubChannel ? [] : [queue.family]));
+export function groupedQueuesOf({ core }: PartitionState): GroupedQueue[] {
+  return core.queues.byId.values().flatMap((queue) => (queue.isGroup ? [] : [queue.groupedQueue]));
 }
 
-export function copyFamily(from: PartitionState, family: Family, to: PartitionState): void {
+export function copyGroupedQueue(from: PartitionState, groupedQueue: GroupedQueue, to: PartitionState): void {
   const source = from.core.queues;
   const { queues } = to.core;
   const { ids } = to.queues.channels;
-  const copy = queues.createQueue(ids.take(), family.base.name, family.settings).family;
-  copy.nextSequence = family.nextSequence;
-  for (const [id, entry] of family.dedup) queues.dedupIds.restore(copy, id, entry);
-  const members = new Map([[family.base.id, copy.base]]);
-  for (const { id, name, isSubChannel } of family.members)
-    if (isSubChannel) members.set(id, queues.directory.createSubChannel(ids.take(), name, copy));
-  for (const slot of listedSlots(from.core, family))
+  const copy = queues.createQueue(ids.take(), groupedQueue.base.name, groupedQueue.settings).groupedQueue;
+  copy.nextSequence = groupedQueue.nextSequence;
+  for (const [id, entry] of groupedQueue.dedup) queues.dedupIds.restore(copy, id, entry);
+  const members = new Map([[groupedQueue.base.id, copy.base]]);
+  for (const { id, name, isGroup } of groupedQueue.members)
+    if (isGroup) members.set(id, queues.directory.createGroup(ids.take(), name, copy));
+  for (const slot of listedSlots(from.core, groupedQueue))
     copySlot(source, slot, queues, members.get(source.table.queue(slot)) as Queue);
 }
 
 function copySlot(from: QueueStore, slot: number, to: QueueStore, queue: Queue): void {
   const { table } = from;
   const enqueuedAt = table.enqueuedAt(slot);
-  const arrival = { sequence: table.sequence(slot), enqueuedAt, priority: table.priority(slot) };
+  const enqueued = { sequence: table.sequence(slot), enqueuedAt, priority: table.priority(slot) };
   const stored = { length: table.length(slot), bodyBytes: table.bodyBytes(slot) };
-  const copy = to.allocate(queue, arrival, table.position(slot), stored);
+  const copy = to.allocate(queue, enqueued, table.position(slot), stored);
   const state = table.state(slot);
   const deadline = from.deadlines.of(slot) ?? 0;
   to.arrivePicked(queue, copy);

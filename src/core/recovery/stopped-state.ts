@@ -48,7 +48,7 @@ export function emptyState({ journal, clock, log }: StoppedParts): PartitionStat
     clock,
     log,
     journal,
-    tenure: UNCONTESTED,
+    leadership: UNCONTESTED,
     pipeline: new Pipeline(journal, () => undefined),
     queues: new QueueStore(new LiveExtents(journal.extentBytes)),
     scheduler: new Scheduler(clock),

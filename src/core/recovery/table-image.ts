@@ -87,7 +87,7 @@ export function restoreTable(
       continue;
     }
     const queue = byId.get(table.queue(slot)) as Queue;
-    queue.family.bytes += table.length(slot);
+    queue.groupedQueue.bytes += table.length(slot);
     live.add(table.position(slot), table.length(slot));
     if (state === State.ready) queue.readyBytes += table.bodyBytes(slot);
     else if (state === State.inFlight) core.queues.addInFlight(queue, slot);
@@ -104,7 +104,7 @@ export function restoreTable(
   }
   for (const slot of picked.reverse()) core.queues.putBack(byId.get(table.queue(slot)) as Queue, slot);
   for (const queue of byId.values()) {
-    queue.family.enroll(queue);
-    core.queues.armRetention(queue.family);
+    queue.groupedQueue.enroll(queue);
+    core.queues.armRetention(queue.groupedQueue);
   }
 }

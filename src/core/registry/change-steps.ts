@@ -8,7 +8,7 @@ import type { LogSettings } from '../log-types.js';
 import { DEFAULT_LOG_SETTINGS, INHERITED_LOG_SETTINGS } from '../log-types.js';
 import { EntryWriter } from '../records/entry-writer.js';
 import { ChannelKind, RecordType, writeOpenChannel } from '../records/records.js';
-import type { Family } from '../queue/state/grouped-queue.js';
+import type { GroupedQueue } from '../queue/state/grouped-queue.js';
 import type { QueueService } from '../queue/queue-service.js';
 import type { QueueSettings } from '../queue-types.js';
 import { DEFAULT_QUEUE_SETTINGS } from '../queue-types.js';
@@ -80,7 +80,7 @@ export class ChangeSteps {
         this.#checkNew(change.channel, change.ifMissing === true, this.#parts.logs.find(change.channel));
         return;
       case 'update-queue':
-        this.#family(change.channel);
+        this.#groupedQueue(change.channel);
         return;
       case 'update-log':
         this.#log(change.channel);
@@ -98,9 +98,9 @@ export class ChangeSteps {
 
   /** Later sends are journaled after the deletion and fail with `not-found`, so they need no check. */
   #checkEmpty(name: ChannelName): void {
-    const family = this.#parts.queues.channels.find(name)?.family;
-    if (family === undefined) return;
-    for (const { ready, arriving } of family.members)
+    const groupedQueue = this.#parts.queues.channels.find(name)?.groupedQueue;
+    if (groupedQueue === undefined) return;
+    for (const { ready, arriving } of groupedQueue.members)
       if (ready + arriving > 0) throw new BrokerError('precondition', `Queue '${name}' is not empty`);
   }
 
@@ -120,11 +120,11 @@ export class ChangeSteps {
       );
     const fault = channelNameFault(alias) ?? channelNameFault(channel);
     if (fault !== undefined) throw new BrokerError('invalid-argument', fault);
-    const { byName, familyOf } = {
+    const { byName, groupedQueueOf } = {
       byName: this.#core.queues.byName,
-      familyOf: this.#core.queues.directory.familyOf(alias),
+      groupedQueueOf: this.#core.queues.directory.groupedQueueOf(alias),
     };
-    if (byName.has(alias) || this.#parts.logs.byName.has(alias) || familyOf !== undefined) {
+    if (byName.has(alias) || this.#parts.logs.byName.has(alias) || groupedQueueOf !== undefined) {
       throw new BrokerError(
         'precondition',
         `Cannot create alias '${alias}': a channel already uses that name`,
@@ -144,11 +144,11 @@ export class ChangeSteps {
     }
   }
 
-  #family(name: ChannelName): Family {
+  #groupedQueue(name: ChannelName): GroupedQueue {
     const queue = this.#parts.queues.channels.find(name);
-    if (queue === undefined || queue.isSubChannel)
+    if (queue === undefined || queue.isGroup)
       throw new BrokerError('not-found', `Queue '${name}' does not exist`);
-    return queue.family;
+    return queue.groupedQueue;
   }
 
   #log(name: ChannelName): EventLog {
@@ -166,7 +166,7 @@ export class ChangeSteps {
       case 'create-queue':
         return this.#createQueue(change.channel, { ...DEFAULT_QUEUE_SETTINGS, ...change.settings });
       case 'update-queue':
-        return this.#updateQueue(this.#family(change.channel), change.settings);
+        return this.#updateQueue(this.#groupedQueue(change.channel), change.settings);
       case 'delete-queue':
         return this.#deleteQueue(change.channel);
       case 'create-log':
@@ -240,10 +240,10 @@ export class ChangeSteps {
       },
       lose: () => {
         if (queue.deleted) return;
-        const { family } = queue;
+        const { groupedQueue } = queue;
         // Sends that failed with this entry have already been removed from the queue.
-        if ([...family.members].every((member) => member.empty)) {
-          this.#parts.queues.drop(family);
+        if ([...groupedQueue.members].every((member) => member.empty)) {
+          this.#parts.queues.drop(groupedQueue);
           return;
         }
         // Messages moved here meanwhile exist nowhere else, so keep the queue and write its record again.
@@ -272,36 +272,36 @@ export class ChangeSteps {
     };
   }
 
-  #updateQueue(family: Family, partial: Partial<QueueSettings>): Step {
-    const settings = { ...family.settings, ...partial, durable: family.settings.durable };
+  #updateQueue(groupedQueue: GroupedQueue, partial: Partial<QueueSettings>): Step {
+    const settings = { ...groupedQueue.settings, ...partial, durable: groupedQueue.settings.durable };
     const json = JSON.stringify(settings);
     return {
       version: 0,
       write: (w) => {
         if (!settings.durable) return;
         w.u8(RecordType.channelSettings);
-        w.u32(family.base.id);
+        w.u32(groupedQueue.base.id);
         w.text(json);
       },
       apply: () => {
-        if (!family.base.deleted) this.#parts.queues.update(family, settings);
+        if (!groupedQueue.base.deleted) this.#parts.queues.update(groupedQueue, settings);
       },
     };
   }
 
   #deleteQueue(name: ChannelName): Step {
     const queue = this.#parts.queues.channels.find(name);
-    if (queue === undefined || queue.isSubChannel) return { version: 0 };
-    const { family } = queue;
+    if (queue === undefined || queue.isGroup) return { version: 0 };
+    const { groupedQueue } = queue;
     return {
       version: 0,
       write: (w) => {
-        if (!family.settings.durable) return;
+        if (!groupedQueue.settings.durable) return;
         w.u8(RecordType.deleteChannel);
         w.u32(queue.id);
       },
       apply: () => {
-        if (!queue.deleted) this.#parts.queues.drop(family);
+        if (!queue.deleted) this.#parts.queues.drop(groupedQueue);
       },
     };
   }

@@ -121,7 +121,7 @@ export class Changes {
     outcome: { readonly commit: () => void; readonly lose: (error: BrokerError) => void },
   ): void {
     const { pipeline } = this.#core;
-    pipeline.flushSide();
+    pipeline.flushDeferred();
     const { main } = pipeline;
     main.begin(1024);
     for (const step of steps) step.write?.(main);

@@ -1,14 +1,14 @@
-import { notOwner, type Tenure } from '../ports/leadership.js';
+import { notOwner, type Leadership } from '../ports/leadership.js';
 import type { RegistryEntry, RegistryIndex, RegistryView } from './types.js';
 
 /** A leader's registry. Reads fail while leadership is in doubt, since another node may have changed it. */
 export class OwnedRegistry implements RegistryView {
   readonly #registry: RegistryView;
-  readonly #tenure: Tenure;
+  readonly #leadership: Leadership;
 
-  constructor(registry: RegistryView, tenure: Tenure) {
+  constructor(registry: RegistryView, leadership: Leadership) {
     this.#registry = registry;
-    this.#tenure = tenure;
+    this.#leadership = leadership;
   }
 
   get<T>(kind: string, key: string): RegistryEntry<T> | undefined {
@@ -42,6 +42,6 @@ export class OwnedRegistry implements RegistryView {
   }
 
   #check(): void {
-    if (!this.#tenure.held) throw notOwner();
+    if (!this.#leadership.held) throw notOwner();
   }
 }

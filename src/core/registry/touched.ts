@@ -45,6 +45,6 @@ export class Touched {
 
   /** A queue, its aliases and its message groups all count as one name. */
   #baseOf(name: ChannelName): ChannelName {
-    return this.#channels.find(name)?.family.base.name ?? this.#channels.resolve(name);
+    return this.#channels.find(name)?.groupedQueue.base.name ?? this.#channels.resolve(name);
   }
 }

@@ -4,8 +4,8 @@ import type { BodyBudget } from '../../base/body-budget.js';
 import { CHANNEL_NAME_BYTES_MAX } from '../../core/channel-name.js';
 import { channelName } from '../../core/channel-name.js';
 import { BrokerError } from '../../core/errors.js';
-import { HOME } from '../../core/ports/peer-partitions.js';
-import type { Site } from '../../core/ports/placement.js';
+import { CONTROLLER } from '../../core/ports/peer-partitions.js';
+import type { RoutingTarget } from '../../core/ports/placement.js';
 import type { Clock } from '../../base/clock.js';
 import type { IdSource } from '../../base/ids.js';
 import type { Log } from '../../base/log.js';
@@ -38,7 +38,7 @@ export interface AdminOptions extends ApiAccess {
   /** Absent: this broker runs alone. */
   readonly cluster?: (() => ClusterStatus) | undefined;
   /** Absent: there is one. */
-  readonly partitionOf?: ((site: Site) => number) | undefined;
+  readonly partitionOf?: ((site: RoutingTarget) => number) | undefined;
   readonly overview: OverviewSources;
   /** Absent: no channel name belongs to a connector. */
   readonly resources?: ResourceSource | undefined;
@@ -86,7 +86,7 @@ export function buildAdmin(options: AdminOptions): AdminApi {
     const isQueue = broker.queueStats(broker.baseOf(name)) !== undefined;
     if (!isQueue && broker.logStats(name) === undefined)
       throw new BrokerError('not-found', `No queue or log is named '${name}'.`);
-    const partition = options.partitionOf?.(isQueue ? { queue: name } : { log: name }) ?? HOME;
+    const partition = options.partitionOf?.(isQueue ? { queue: name } : { log: name }) ?? CONTROLLER;
     return { ...options.cluster(), channel: { name: broker.baseOf(name), partition } };
   });
   app.get('/api/v1/overview', async (request) => {

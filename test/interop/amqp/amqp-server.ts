@@ -13,7 +13,7 @@ import type { TlsSource } from '../../../src/connectors/kit/tls-gate.js';
 import type { OpenBroker } from '../../../src/core/broker.js';
 import { openBroker } from '../../../src/core/broker.js';
 import type { CoreLimits } from '../../../src/core/core-context.js';
-import { UNCONTESTED, type Tenure } from '../../../src/core/ports/leadership.js';
+import { UNCONTESTED, type Leadership } from '../../../src/core/ports/leadership.js';
 import { MemoryJournal } from '../../../src/journal/memory/index.js';
 import type { MemoryFaults } from '../../../src/journal/memory/index.js';
 import { openAccess } from '../../support/access.js';
@@ -24,7 +24,7 @@ export interface AmqpServerOptions {
   readonly journal?: MemoryJournal;
   readonly clock?: Clock;
   /** Default: nobody else has the journal. */
-  readonly tenure?: Tenure;
+  readonly leadership?: Leadership;
   /** Who stands behind tokens; without it none is asked for. */
   readonly identity?: Identity;
   readonly tls?: TlsSource;
@@ -57,7 +57,7 @@ export async function startAmqpServer(options: AmqpServerOptions = {}): Promise<
     clock,
     log,
     limits: options.limits ?? {},
-    tenure: options.tenure ?? UNCONTESTED,
+    leadership: options.leadership ?? UNCONTESTED,
   });
   const config = v.parse(amqpConfigSchema, { enable: true, port: 0, ...options.config });
   const context = {

@@ -149,7 +149,7 @@ export class QueueModel {
   #refuse(one: ModelSend): void {
     const { overflow, deadLetter } = this.settings(one.channel);
     if (overflow !== 'reject-dead-letter' || deadLetter?.reasons.includes('overflow') !== true) return;
-    this.bury(this.#accept(one), 'overflow');
+    this.moveToDeadLetter(this.#accept(one), 'overflow');
   }
 
   #full(one: ModelSend, taken: { messages: number; bytes: number }): boolean {
@@ -281,7 +281,7 @@ export class QueueModel {
       const head = over ? line.shift() : undefined;
       if (head === undefined) return dropped;
       dropped = true;
-      this.bury(head, 'overflow');
+      this.moveToDeadLetter(head, 'overflow');
     }
   }
 
@@ -300,7 +300,7 @@ export class QueueModel {
     return limit > 0 && m.count >= limit;
   }
 
-  bury(m: ModelMessage, reason: DeadLetterReason): void {
+  moveToDeadLetter(m: ModelMessage, reason: DeadLetterReason): void {
     const { deadLetter } = this.settings(m.channel);
     if (reason === 'max-receives' && m.max > 0) {
       if (m.maxQueue === '') this.remove(m);
@@ -366,21 +366,22 @@ export class QueueModel {
         const base = baseOf(m.channel);
         expired.set(base, [...(expired.get(base) ?? []), m]);
       }
-      if (m.state === 'ready' && m.expiresAt > 0 && m.expiresAt <= this.now) this.bury(m, 'expired');
+      if (m.state === 'ready' && m.expiresAt > 0 && m.expiresAt <= this.now)
+        this.moveToDeadLetter(m, 'expired');
     }
     for (const [base, messages] of expired)
-      this.giveBack(messages, { to: this.settings(base).expiredLeaseTo, delayMs: 0, uncounted: false });
+      this.requeue(messages, { to: this.settings(base).expiredLeaseTo, delayMs: 0, uncounted: false });
   }
 
   /** Messages of one family go back, together: what is too much then leaves before anybody is served. */
-  giveBack(
+  requeue(
     messages: readonly ModelMessage[],
     how: { to: 'origin' | 'tail'; delayMs: number; uncounted: boolean },
   ): void {
     const back: ModelMessage[] = [];
     for (const m of [...messages].sort((a, b) => a.sequence - b.sequence)) {
-      if (m.expiresAt > 0 && m.expiresAt <= this.now) this.bury(m, 'expired');
-      else if (!how.uncounted && this.overLimit(m)) this.bury(m, 'max-receives');
+      if (m.expiresAt > 0 && m.expiresAt <= this.now) this.moveToDeadLetter(m, 'expired');
+      else if (!how.uncounted && this.overLimit(m)) this.moveToDeadLetter(m, 'max-receives');
       else back.push(m);
     }
     for (const m of back) {

@@ -286,14 +286,14 @@ export class QueueRun extends QueueRig {
         const base = baseOf(messages[at]!.channel);
         const end = messages.findIndex((m, i) => i > at && baseOf(m.channel) !== base);
         const together = messages.slice(at, end < 0 ? messages.length : end);
-        this.model.giveBack(together, how);
+        this.model.requeue(together, how);
         at += together.length;
       }
       return;
     }
     for (const m of messages) {
       if (how.kind === 'ack') this.model.remove(m);
-      else if (how.kind === 'reject') this.model.bury(m, 'rejected');
+      else if (how.kind === 'reject') this.model.moveToDeadLetter(m, 'rejected');
       else if (how.kind === 'move') this.model.move(m, 'dead', 'moved');
       else m.leaseEndsAt = how.leaseMs > 0 ? this.clock.now() + how.leaseMs : 0;
     }

@@ -89,7 +89,7 @@ export const QUEUES: Readonly<Record<string, Partial<QueueSettings>>> = {
     deadLetter: { target: { channel: name('dead') }, maxReceiveCount: 2, reasons: ALL },
     dedupWindowMs: 500,
   },
-  family: {
+  groupedQueue: {
     subChannelMarks: ['.g.'],
     deadLetter: {
       target: { channel: name('deadFamily') },

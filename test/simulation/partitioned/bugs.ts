@@ -1,6 +1,6 @@
 import { nextTurn } from '../../../src/base/turn.js';
 import { CatalogAccess } from '../../../src/cluster/catalog/catalog-access.js';
-import { Mirrors } from '../../../src/cluster/catalog/catalog-followers.js';
+import { CatalogFollowers } from '../../../src/cluster/catalog/catalog-followers.js';
 import { ClusterBroker } from '../../../src/cluster/facade/cluster-broker.js';
 import { Routes, type Call } from '../../../src/cluster/facade/route.js';
 import { ClusterNode } from '../../../src/cluster/node.js';
@@ -59,7 +59,7 @@ export const BUGS = {
     ),
 
   'a change is confirmed before the mirrors have it': () =>
-    patch(Mirrors, 'confirmed', () => () => undefined),
+    patch(CatalogFollowers, 'confirmed', () => () => undefined),
 
   'a new owner aligns its channels by a stale catalog': () => {
     const justOpened = new WeakSet<CatalogAccess>();

@@ -1,5 +1,5 @@
 import type { ChannelName } from '../../../src/core/channel-name.js';
-import { HOME } from '../../../src/core/ports/peer-partitions.js';
+import { CONTROLLER } from '../../../src/core/ports/peer-partitions.js';
 import { Violation } from '../history.js';
 import { TAP, TOPIC } from './channels.js';
 import { keyOf } from './ledger.js';
@@ -64,7 +64,7 @@ export class Ending {
     if (owned.length < journals.length) return 'a partition has no owner';
     const shares = members
       .filter(({ process }) => !process.isGateway)
-      .map(({ node }) => node.own.all().filter(({ number }) => number !== HOME).length);
+      .map(({ node }) => node.own.all().filter(({ number }) => number !== CONTROLLER).length);
     const isShared = shares.reduce((sum, share) => sum + share) === journals.length - 1;
     if (!isShared || Math.max(...shares) - Math.min(...shares) > 1) return `the shares are ${shares.join()}`;
     if (owned.some(({ broker }) => broker.letters > 0)) return 'letters wait';

@@ -6,7 +6,7 @@ import { openNatsBus } from '../../../src/cluster/nats/bus.js';
 import { ClusterNode } from '../../../src/cluster/node.js';
 import { ControllerElection } from '../../../src/cluster/partitions/controller-election.js';
 import { openBroker, type BrokerOptions, type OpenBroker } from '../../../src/core/broker.js';
-import { HOME } from '../../../src/core/ports/peer-partitions.js';
+import { CONTROLLER } from '../../../src/core/ports/peer-partitions.js';
 import type { Delivery } from '../../../src/core/queue-types.js';
 import type { ClockFaults } from '../../support/simulated-time.js';
 import { BaseProcess, LIMITS, START_AGAIN_MS, TIMES } from '../base-process.js';
@@ -38,7 +38,7 @@ export class PartitionedProcess extends BaseProcess {
   }
 
   get isOwner(): boolean {
-    return this.member?.node.access.isHome === true;
+    return this.member?.node.access.isController === true;
   }
 
   override kill(): void {
@@ -139,7 +139,7 @@ export class PartitionedProcess extends BaseProcess {
       coordinator,
       bus,
       partitions: journals.length,
-      keptAtHome: [],
+      controllerPrefixes: [],
       leaseMs: TIMES.leaseMs,
       openJournal: (request) => this.openJournal(request),
       limitsOf: () => LIMITS,
@@ -156,7 +156,7 @@ export class PartitionedProcess extends BaseProcess {
 
   /** What is handed out is written down where it happens: a client hears of it any time later, or never. */
   async #openWatched(options: BrokerOptions, node: ClusterNode): Promise<OpenBroker> {
-    const partition = options.neighbours?.partition ?? HOME;
+    const partition = options.peerPartitions?.partition ?? CONTROLLER;
     const broker = await openBroker(options);
     const [receive, consume] = [broker.receive.bind(broker), broker.consume.bind(broker)];
     const watcher = (): ((deliveries: readonly Delivery[]) => readonly Delivery[]) => {

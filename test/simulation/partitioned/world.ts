@@ -1,7 +1,7 @@
 import { silentLog } from '../../../src/base/log.js';
 import { openBroker } from '../../../src/core/broker.js';
 import type { ChannelName } from '../../../src/core/channel-name.js';
-import type { Neighbours } from '../../../src/core/ports/peer-partitions.js';
+import type { PeerPartitions } from '../../../src/core/ports/peer-partitions.js';
 import type { Delivery } from '../../../src/core/queue-types.js';
 import { MemoryJournal } from '../../../src/journal/memory/memory-journal.js';
 import { SimulatedSubjects } from '../../support/simulated-subjects.js';
@@ -143,8 +143,8 @@ let loading: Promise<void> | undefined;
 /** The first broker with neighbours loads code, in a time that no virtual clock knows of. */
 function loadOutbox(): Promise<void> {
   return (loading ??= (async () => {
-    const neighbours = { partition: 1, memoryBytes: () => 0 } as Neighbours;
+    const peerPartitions = { partition: 1, memoryBytes: () => 0 } as PeerPartitions;
     const clock = new ProcessClock(new SimulatedTime());
-    await (await openBroker({ journal: new MemoryJournal(), clock, log: silentLog, neighbours })).close();
+    await (await openBroker({ journal: new MemoryJournal(), clock, log: silentLog, peerPartitions })).close();
   })());
 }

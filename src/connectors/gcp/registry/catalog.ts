@@ -1,6 +1,6 @@
 import type { Broker } from '../../../core/broker-api.js';
 import type { ChannelName } from '../../../core/channel-name.js';
-import { subChannelOf } from '../../../core/group-names.js';
+import { groupChannelOf } from '../../../core/group-names.js';
 import type { FanOutTarget } from '../../../core/log-types.js';
 import type { StoredMessage } from '../../../core/message.js';
 import type { Placement } from '../../../core/ports/placement.js';
@@ -206,7 +206,7 @@ function orderedPlace(broker: Broker, queue: ChannelName): (message: StoredMessa
     if (key === '' || broker.resolve(queue) !== queue) return queue;
     if (key !== lastKey || broker.baseOf(lastChannel) !== queue) {
       lastKey = key;
-      lastChannel = subChannelOf(broker, queue, queue + orderingKeySuffix(key));
+      lastChannel = groupChannelOf(broker, queue, queue + orderingKeySuffix(key));
     }
     return lastChannel;
   };

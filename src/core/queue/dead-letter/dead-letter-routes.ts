@@ -7,8 +7,8 @@ import { encodeMessage, MessageView } from '../../message-codec.js';
 import { refusesDeadLetter } from '../state/bounds.js';
 import type { Channels } from '../state/channels.js';
 import type { Queue } from '../state/grouped-queue.js';
-import type { Death, HeldLetter } from './held-dead-letters.js';
-import type { LettersUnderWay } from './pending-dead-letters.js';
+import type { Death, HeldDeadLetter } from './held-dead-letters.js';
+import type { PendingDeadLetters } from './pending-dead-letters.js';
 import { copyOf, type Mover } from './mover.js';
 import type { DeadLetterCopy, DeadLetterReason } from '../../queue-types.js';
 
@@ -19,7 +19,7 @@ const REFUSALS_MAX = 64;
 export type Forwarding = 'left' | 'waits' | 'unavailable';
 
 /** The log operations that dead-lettering needs. */
-export interface LetterLogs {
+export interface DeadLetterLogs {
   has(name: ChannelName): boolean;
   /** The log's real name, if `name` is an alias. */
   nameOf(name: ChannelName): ChannelName;
@@ -29,13 +29,13 @@ export interface LetterLogs {
    */
   forward(
     events: readonly OutgoingMessage[],
-    from: LetterPlace | undefined,
+    from: DeadLetterPlace | undefined,
     ended: (written: boolean) => void,
   ): void;
 }
 
 /** The picked slot that holds a dead letter until it has moved. */
-export interface LetterPlace {
+export interface DeadLetterPlace {
   readonly queue: Queue;
   readonly slot: number;
 }
@@ -54,19 +54,19 @@ interface PartedCopies {
 }
 
 /** Moves dead letters to the targets of a route: queues, logs or both. */
-export class LetterRoutes {
+export class DeadLetterRoutes {
   readonly #core: CoreContext;
   readonly #channels: Channels;
   readonly #mover: Mover;
-  readonly #underWay: LettersUnderWay;
-  readonly #keep: (from: LetterPlace) => void;
-  logs: LetterLogs | undefined;
+  readonly #underWay: PendingDeadLetters;
+  readonly #keep: (from: DeadLetterPlace) => void;
+  logs: DeadLetterLogs | undefined;
 
   /** `keep` is called with picked dead letters that cannot be moved now. */
   constructor(
     core: CoreContext,
-    parts: { channels: Channels; mover: Mover; underWay: LettersUnderWay },
-    keep: (from: LetterPlace) => void,
+    parts: { channels: Channels; mover: Mover; underWay: PendingDeadLetters },
+    keep: (from: DeadLetterPlace) => void,
   ) {
     this.#core = core;
     this.#channels = parts.channels;
@@ -77,7 +77,7 @@ export class LetterRoutes {
 
   /** Routes a picked dead letter. Returns a promise if its copies for queues are written later. */
   send(
-    from: LetterPlace,
+    from: DeadLetterPlace,
     letter: { route: string; reason: DeadLetterReason; body: Uint8Array },
   ): Promise<void> | undefined {
     const routable = this.#routable(from, { reason: letter.reason, at: this.#core.clock.now() }, letter.body);
@@ -95,7 +95,7 @@ export class LetterRoutes {
    */
   sendHeld(
     queue: Queue,
-    letter: HeldLetter,
+    letter: HeldDeadLetter,
     { route, body, full }: { route: string; body: Uint8Array; full: Set<ChannelName> },
   ): Forwarding {
     const from = { queue, slot: letter.slot };
@@ -111,7 +111,7 @@ export class LetterRoutes {
       this.#core.queues.pick(queue, letter.slot);
       const leaving = this.#leave(from, view, copies);
       if (leaving !== undefined) this.#underWay.leavesAfter(leaving);
-      return this.#core.queues.heldLetters.of(queue.family)?.bySlot.has(letter.slot) === true
+      return this.#core.queues.heldDeadLetters.of(queue.groupedQueue)?.bySlot.has(letter.slot) === true
         ? 'waits'
         : 'left';
     }
@@ -122,7 +122,7 @@ export class LetterRoutes {
     return 'waits';
   }
 
-  #routable({ queue, slot }: LetterPlace, { reason, at }: Death, body: Uint8Array): Routable {
+  #routable({ queue, slot }: DeadLetterPlace, { reason, at }: Death, body: Uint8Array): Routable {
     const { table } = this.#core.queues;
     const view = new MessageView(body, this.#core.translators);
     const reRoutedFrom = table.extras.get(slot)?.reRoutedFrom ?? '';
@@ -145,14 +145,14 @@ export class LetterRoutes {
     return copies.flatMap((copy) => {
       const target = this.#refusing(copy, view);
       if (target === undefined) return [{ ...copy, refusable: true }];
-      const { overflow, deadLetter } = target.family.settings;
+      const { overflow, deadLetter } = target.groupedQueue.settings;
       if (overflow !== 'reject-dead-letter' || deadLetter?.reasons.includes('overflow') !== true) return [];
       if (budget.refusals-- <= 0) return [];
-      target.family.deadLettered++;
+      target.groupedQueue.deadLettered++;
       if ('channel' in deadLetter.target)
         return [{ ...copy, channel: deadLetter.target.channel, reRoutedFrom: target.name }];
       const w = new ByteWriter(view.payload.length + (copy.originBytes?.length ?? 0));
-      encodeMessage(w, copyOf(view, copy, true), target.family.mintId, 0);
+      encodeMessage(w, copyOf(view, copy, true), target.groupedQueue.mintId, 0);
       const refused = new MessageView(w.buffer.subarray(0, w.length), this.#core.translators);
       const onward = this.#routeRefused(target, deadLetter.target.route, refused, source.name);
       if (onward === undefined) return [copy];
@@ -183,7 +183,11 @@ export class LetterRoutes {
   }
 
   /** Writes the copies and removes the picked message. */
-  #leave(from: LetterPlace, view: MessageView, copies: readonly DeadLetterCopy[]): Promise<void> | undefined {
+  #leave(
+    from: DeadLetterPlace,
+    view: MessageView,
+    copies: readonly DeadLetterCopy[],
+  ): Promise<void> | undefined {
     const { toQueues, toLogs } = parted(copies);
     if (toLogs.length > 0 && toQueues.length > 0)
       return this.#sendToBoth(from, view.payload, { toQueues, toLogs });
@@ -217,7 +221,7 @@ export class LetterRoutes {
    * Writes to logs first, then to queues. If the broker stops in between, the message stays in its queue and
    * is dead-lettered again. Resolves when the second step has begun.
    */
-  #sendToBoth(from: LetterPlace, body: Uint8Array, { toQueues, toLogs }: PartedCopies): Promise<void> {
+  #sendToBoth(from: DeadLetterPlace, body: Uint8Array, { toQueues, toLogs }: PartedCopies): Promise<void> {
     // Copied, because peeked bytes may be overwritten.
     const view = new MessageView(Buffer.from(body), this.#core.translators);
     return new Promise((resolve) => {
@@ -235,7 +239,7 @@ export class LetterRoutes {
   }
 
   /** Runs a move. Only a core limit can fail it; nothing has changed then, and the message is retried. */
-  #trying(from: LetterPlace | undefined, move: () => void): boolean {
+  #trying(from: DeadLetterPlace | undefined, move: () => void): boolean {
     try {
       move();
       return true;
@@ -251,7 +255,7 @@ export class LetterRoutes {
   #forward(
     view: MessageView,
     copies: readonly DeadLetterCopy[],
-    from: LetterPlace | undefined,
+    from: DeadLetterPlace | undefined,
     ended: (written: boolean) => void,
   ): void {
     const { logs } = this;
@@ -274,9 +278,9 @@ export class LetterRoutes {
   }
 
   #exists({ channel, toLog }: DeadLetterCopy): boolean {
-    const { post } = this.#channels;
-    if (post !== undefined)
-      return toLog === true ? post.hasLog(channel) : post.settingsOf(channel) !== undefined;
+    const { outboxPort } = this.#channels;
+    if (outboxPort !== undefined)
+      return toLog === true ? outboxPort.hasLog(channel) : outboxPort.settingsOf(channel) !== undefined;
     return toLog === true ? this.logs?.has(channel) === true : this.#channels.find(channel) !== undefined;
   }
 

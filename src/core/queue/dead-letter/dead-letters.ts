@@ -9,10 +9,10 @@ import type { Bodies } from '../state/bodies.js';
 import { exceeds } from '../state/bounds.js';
 import type { Channels } from '../state/channels.js';
 import type { Effects } from '../state/effects.js';
-import type { Family, Queue } from '../state/grouped-queue.js';
-import { HeldLetterRetries } from './held-dead-letter-retries.js';
-import { LetterRoutes, type LetterLogs } from './dead-letter-routes.js';
-import type { LettersUnderWay } from './pending-dead-letters.js';
+import type { GroupedQueue, Queue } from '../state/grouped-queue.js';
+import { HeldDeadLetterRetries } from './held-dead-letter-retries.js';
+import { DeadLetterRoutes, type DeadLetterLogs } from './dead-letter-routes.js';
+import type { PendingDeadLetters } from './pending-dead-letters.js';
 import type { Mover } from './mover.js';
 import type { DeadLetterCopy, DeadLetterReason, DeadLetterTarget } from '../../queue-types.js';
 
@@ -25,9 +25,9 @@ export class DeadLetters {
   readonly #effects: Effects;
   readonly #bodies: Bodies;
   readonly #mover: Mover;
-  readonly #underWay: LettersUnderWay;
-  readonly #routes: LetterRoutes;
-  readonly #held: HeldLetterRetries;
+  readonly #underWay: PendingDeadLetters;
+  readonly #routes: DeadLetterRoutes;
+  readonly #held: HeldDeadLetterRetries;
   /** The last pending body read of each queue. Later dead letters wait for it, to keep their order. */
   readonly #reads = new Map<Queue, Promise<Uint8Array>>();
 
@@ -38,7 +38,7 @@ export class DeadLetters {
       effects: Effects;
       bodies: Bodies;
       mover: Mover;
-      underWay: LettersUnderWay;
+      underWay: PendingDeadLetters;
     },
   ) {
     this.#core = core;
@@ -46,8 +46,8 @@ export class DeadLetters {
     this.#bodies = parts.bodies;
     this.#mover = parts.mover;
     this.#underWay = parts.underWay;
-    this.#routes = new LetterRoutes(core, parts, ({ queue, slot }) => this.#keep(queue, slot));
-    this.#held = new HeldLetterRetries(core, {
+    this.#routes = new DeadLetterRoutes(core, parts, ({ queue, slot }) => this.#keep(queue, slot));
+    this.#held = new HeldDeadLetterRetries(core, {
       ...parts,
       routes: this.#routes,
       release: (queue, { slot, reason }) => {
@@ -64,7 +64,7 @@ export class DeadLetters {
   }
 
   /** Enables dead-lettering to logs. */
-  set logs(logs: LetterLogs) {
+  set logs(logs: DeadLetterLogs) {
     this.#routes.logs = logs;
   }
 
@@ -74,8 +74,8 @@ export class DeadLetters {
   }
 
   /** Whether the message is older than the queue's retention period. */
-  pastRetention(family: Family, slot: number, now: number): boolean {
-    const { retentionMs } = family.settings;
+  pastRetention(groupedQueue: GroupedQueue, slot: number, now: number): boolean {
+    const { retentionMs } = groupedQueue.settings;
     return retentionMs > 0 && this.#core.queues.table.enqueuedAt(slot) + retentionMs <= now;
   }
 
@@ -86,12 +86,12 @@ export class DeadLetters {
     { now, later }: { readonly now: number; readonly later?: Promise<void>[] },
   ): boolean {
     if (this.pastLife(slot, now)) {
-      const leaving = this.bury(queue, slot, 'expired');
+      const leaving = this.moveToDeadLetter(queue, slot, 'expired');
       if (leaving !== undefined) later?.push(leaving);
       return true;
     }
-    if (!this.pastRetention(queue.family, slot, now)) return false;
-    queue.family.expired++;
+    if (!this.pastRetention(queue.groupedQueue, slot, now)) return false;
+    queue.groupedQueue.expired++;
     this.drop(queue, slot);
     return true;
   }
@@ -100,7 +100,7 @@ export class DeadLetters {
   overLimit(queue: Queue, slot: number): boolean {
     const { table } = this.#core.queues;
     const own = table.extras.size > 0 ? (table.extras.get(slot)?.maxReceiveCount ?? 0) : 0;
-    const limit = own > 0 ? own : (queue.family.settings.deadLetter?.maxReceiveCount ?? 0);
+    const limit = own > 0 ? own : (queue.groupedQueue.settings.deadLetter?.maxReceiveCount ?? 0);
     return limit > 0 && table.receives(slot) >= limit;
   }
 
@@ -108,17 +108,17 @@ export class DeadLetters {
    * Dead-letters a message from any state, or drops it if there is no target. Returns a promise if its body
    * has to be read first.
    */
-  bury(queue: Queue, slot: number, reason: DeadLetterReason): Promise<void> | undefined {
-    const { family } = queue;
-    if (reason === 'expired') family.expired++;
+  moveToDeadLetter(queue: Queue, slot: number, reason: DeadLetterReason): Promise<void> | undefined {
+    const { groupedQueue } = queue;
+    if (reason === 'expired') groupedQueue.expired++;
     const target = this.#targetOf(queue, slot, reason);
     if (target === undefined) {
       this.drop(queue, slot);
       return undefined;
     }
-    family.deadLettered++;
+    groupedQueue.deadLettered++;
     const leaving =
-      'route' in target && family.settings.deadLetter?.atLeastOnce === true
+      'route' in target && groupedQueue.settings.deadLetter?.atLeastOnce === true
         ? this.#held.hold(queue, slot, { reason, at: this.#core.clock.now() })
         : this.#sendTo(target, queue, slot, reason);
     if (leaving !== undefined) this.#underWay.leavesAfter(leaving);
@@ -179,7 +179,7 @@ export class DeadLetters {
         keepExpiry,
         keepLimit: false,
         createMissing: true,
-        redrive: reason === 'max-receives' && queue.family.settings.deadLetter?.inOrder === true,
+        redrive: reason === 'max-receives' && queue.groupedQueue.settings.deadLetter?.inOrder === true,
       };
       return this.#mover.move(queue, slot, order);
     } catch (caught) {
@@ -203,7 +203,7 @@ export class DeadLetters {
   }
 
   drop(queue: Queue, slot: number): void {
-    this.#effects.remove(queue.family, [this.#core.queues.table.sequence(slot)]);
+    this.#effects.remove(queue.groupedQueue, [this.#core.queues.table.sequence(slot)]);
     this.#core.queues.remove(queue, slot);
   }
 
@@ -214,39 +214,39 @@ export class DeadLetters {
         return extras.maxReceiveQueue === '' ? undefined : { channel: extras.maxReceiveQueue as ChannelName };
       }
     }
-    const settings = queue.family.settings.deadLetter;
+    const settings = queue.groupedQueue.settings.deadLetter;
     return settings?.reasons.includes(reason) === true ? settings.target : undefined;
   }
 
   /** Drops from the front of the highest priority until the queue is within its length limits. */
   trim(queue: Queue): void {
-    const { maxLength, maxLengthBytes } = queue.family.settings;
+    const { maxLength, maxLengthBytes } = queue.groupedQueue.settings;
     for (;;) {
       const over = exceeds(maxLength, queue.ready) || exceeds(maxLengthBytes, queue.readyBytes);
       const head = over ? queue.front : -1;
       if (head < 0) return;
-      void this.bury(queue, head, 'overflow');
+      void this.moveToDeadLetter(queue, head, 'overflow');
     }
   }
 
   /** Targets of a message that a full queue rejects, for the caller to write. Undefined if routing fails. */
   copiesOfRefused(queue: Queue, view: MessageView): readonly DeadLetterCopy[] | undefined {
-    const { overflow, deadLetter } = queue.family.settings;
+    const { overflow, deadLetter } = queue.groupedQueue.settings;
     if (overflow !== 'reject-dead-letter' || deadLetter?.reasons.includes('overflow') !== true) return [];
     const { target } = deadLetter;
     const copies = 'channel' in target ? [target] : this.#routes.copiesOfRefused(queue, target.route, view);
-    if (copies !== undefined) queue.family.deadLettered++;
+    if (copies !== undefined) queue.groupedQueue.deadLettered++;
     return copies;
   }
 
   /** Dead-letters a message that a full queue rejected, without enqueuing it first. */
   refuse(queue: Queue, message: OutgoingMessage): void {
-    const settings = queue.family.settings.deadLetter;
+    const settings = queue.groupedQueue.settings.deadLetter;
     if (settings?.reasons.includes('overflow') !== true) return;
     const w = new ByteWriter(message.body.length + 256);
-    encodeMessage(w, message, queue.family.base.id, 0);
+    encodeMessage(w, message, queue.groupedQueue.base.id, 0);
     const view = new MessageView(w.buffer.subarray(0, w.length), this.#core.translators);
-    queue.family.deadLettered++;
+    queue.groupedQueue.deadLettered++;
     const { target } = settings;
     if ('channel' in target) this.#mover.resend(view, [{ channel: target.channel }], undefined);
     else this.#routes.resend(queue, target.route, view);

@@ -1,5 +1,5 @@
 import type { ByteWriter } from '../../../base/bytes.js';
-import { RecordType, writeGiveBack, writeSequences } from '../../records/records.js';
+import { RecordType, writeRequeue, writeSequences } from '../../records/records.js';
 import type { Queue } from '../state/grouped-queue.js';
 import type { MessageTable } from '../state/message-table.js';
 
@@ -23,7 +23,7 @@ export function addEarlierDeliveries(
   table.chunk(slot).count[table.index(slot)] = count;
   table.chunk(slot).firstReceived[table.index(slot)] = 1;
   table.extrasOf(slot).uncounted = count;
-  const { base, settings } = queue.family;
+  const { base, settings } = queue.groupedQueue;
   if (!settings.durable) return;
   const sequences = new Array<number>(count).fill(table.sequence(slot));
   w.u8(RecordType.deliver);
@@ -31,5 +31,5 @@ export function addEarlierDeliveries(
   w.u64(table.enqueuedAt(slot));
   w.u64(0);
   writeSequences(w, sequences);
-  writeGiveBack(w, { queue: base.id, sequences, newSequence: 0, delayedTo: 0, uncounted: true });
+  writeRequeue(w, { queue: base.id, sequences, newSequence: 0, delayedTo: 0, uncounted: true });
 }

@@ -5,9 +5,9 @@ import { setAsidePicked } from '../state/damaged-bodies.js';
 import { DamagedBytes } from '../../ports/journal.js';
 import type { Bodies } from '../state/bodies.js';
 import type { Effects } from '../state/effects.js';
-import type { Family, Queue } from '../state/grouped-queue.js';
-import { heldUntil, isHeld, type Death, type HeldLetter } from './held-dead-letters.js';
-import type { Forwarding, LetterRoutes } from './dead-letter-routes.js';
+import type { GroupedQueue, Queue } from '../state/grouped-queue.js';
+import { heldUntil, isHeld, type Death, type HeldDeadLetter } from './held-dead-letters.js';
+import type { Forwarding, DeadLetterRoutes } from './dead-letter-routes.js';
 
 /** Pause between two rounds of retries. It doubles while nothing can be forwarded. */
 const RETRY_MS_MIN = 10;
@@ -24,9 +24,9 @@ const OTHER_FAILURES_MAX = 64;
 interface Parts {
   readonly effects: Effects;
   readonly bodies: Bodies;
-  readonly routes: LetterRoutes;
+  readonly routes: DeadLetterRoutes;
   /** Dead-letters a message without holding it, for a queue that no longer asks for at-least-once. */
-  readonly release: (queue: Queue, letter: HeldLetter) => void;
+  readonly release: (queue: Queue, letter: HeldDeadLetter) => void;
 }
 
 /** The retry state of one queue. */
@@ -35,17 +35,17 @@ interface Retries {
   /** Targets that were full since the last round began. Later messages must not overtake the ones that wait for them. */
   readonly full: Set<ChannelName>;
   /** Where the search behind the oldest messages continues. */
-  cursor: Iterator<HeldLetter> | undefined;
+  cursor: Iterator<HeldDeadLetter> | undefined;
   /** The last attempt that waits for a body. Later attempts run after it. */
   reading: Promise<Forwarding> | undefined;
 }
 
 /** At-least-once dead-lettering: holds each dead letter in its source queue, and retries until its targets have taken it. */
-export class HeldLetterRetries {
+export class HeldDeadLetterRetries {
   readonly #core: CoreContext;
   readonly #parts: Parts;
   /** Each of these has a round that is scheduled or running. */
-  readonly #retries = new Map<Family, Retries>();
+  readonly #retries = new Map<GroupedQueue, Retries>();
 
   constructor(core: CoreContext, parts: Parts) {
     this.#core = core;
@@ -55,14 +55,14 @@ export class HeldLetterRetries {
   /** Holds a message, from any state, and makes the first attempt. Returns a promise when its body has to be read first. */
   hold(queue: Queue, slot: number, death: Death): Promise<void> | undefined {
     const store = this.#core.queues;
-    const { family } = queue;
+    const { groupedQueue } = queue;
     const delayedTo = heldUntil(death);
     const sequences = [store.table.sequence(slot)];
-    this.#parts.effects.giveBack(family, { sequences, newSequence: 0, delayedTo, uncounted: false });
+    this.#parts.effects.requeue(groupedQueue, { sequences, newSequence: 0, delayedTo, uncounted: false });
     store.pick(queue, slot);
     store.putDelayed(queue, slot, delayedTo);
-    const letter = store.heldLetters.of(family)?.bySlot.get(slot) as HeldLetter;
-    const attempt = this.#attempt(family, this.#watch(family, RETRY_MS_MIN), letter);
+    const letter = store.heldDeadLetters.of(groupedQueue)?.bySlot.get(slot) as HeldDeadLetter;
+    const attempt = this.#attempt(groupedQueue, this.#watch(groupedQueue, RETRY_MS_MIN), letter);
     return typeof attempt === 'string' ? undefined : attempt.then(() => undefined);
   }
 
@@ -72,7 +72,7 @@ export class HeldLetterRetries {
     const delayedTo = store.table.extras.get(slot)?.delayedTo ?? 0;
     if (!isHeld(delayedTo)) return false;
     store.putDelayed(queue, slot, delayedTo);
-    this.#watch(queue.family, RETRY_MS_MAX);
+    this.#watch(queue.groupedQueue, RETRY_MS_MAX);
     return true;
   }
 
@@ -91,44 +91,45 @@ export class HeldLetterRetries {
     }
   }
 
-  #watch(family: Family, pauseMs: number): Retries {
-    const known = this.#retries.get(family);
+  #watch(groupedQueue: GroupedQueue, pauseMs: number): Retries {
+    const known = this.#retries.get(groupedQueue);
     if (known !== undefined) return known;
     const retries: Retries = { pauseMs, full: new Set(), cursor: undefined, reading: undefined };
-    this.#retries.set(family, retries);
-    this.#schedule(family, retries);
+    this.#retries.set(groupedQueue, retries);
+    this.#schedule(groupedQueue, retries);
     return retries;
   }
 
-  #schedule(family: Family, retries: Retries): void {
+  #schedule(groupedQueue: GroupedQueue, retries: Retries): void {
     const { timeouts, clock, scheduler } = this.#core;
     timeouts.set(clock.now() + retries.pauseMs, () => {
-      void this.#round(family, retries).then((progress) => {
+      void this.#round(groupedQueue, retries).then((progress) => {
         retries.pauseMs = progress ? RETRY_MS_MIN : Math.min(retries.pauseMs * 2, RETRY_MS_MAX);
-        if (this.#core.queues.heldLetters.of(family) === undefined) this.#retries.delete(family);
-        else this.#schedule(family, retries);
+        if (this.#core.queues.heldDeadLetters.of(groupedQueue) === undefined)
+          this.#retries.delete(groupedQueue);
+        else this.#schedule(groupedQueue, retries);
       });
     });
     scheduler.poke();
   }
 
   /** Resolves to whether any message left. */
-  async #round(family: Family, retries: Retries): Promise<boolean> {
-    const { bySlot } = this.#core.queues.heldLetters.of(family) ?? {};
+  async #round(groupedQueue: GroupedQueue, retries: Retries): Promise<boolean> {
+    const { bySlot } = this.#core.queues.heldDeadLetters.of(groupedQueue) ?? {};
     if (bySlot === undefined) return false;
     retries.full.clear();
-    const oldest = await this.#run(family, retries, bySlot.values(), OLDEST_FAILURES_MAX);
+    const oldest = await this.#run(groupedQueue, retries, bySlot.values(), OLDEST_FAILURES_MAX);
     if (oldest.end !== 'failures') return oldest.progress;
     retries.cursor ??= bySlot.values();
-    const others = await this.#run(family, retries, retries.cursor, OTHER_FAILURES_MAX);
+    const others = await this.#run(groupedQueue, retries, retries.cursor, OTHER_FAILURES_MAX);
     if (others.end === 'last') retries.cursor = undefined;
     return oldest.progress || others.progress;
   }
 
   async #run(
-    family: Family,
+    groupedQueue: GroupedQueue,
     retries: Retries,
-    letters: Iterator<HeldLetter>,
+    letters: Iterator<HeldDeadLetter>,
     failuresMax: number,
   ): Promise<{ progress: boolean; end: 'last' | 'failures' | 'paused' }> {
     let progress = false;
@@ -136,7 +137,7 @@ export class HeldLetterRetries {
       const next = letters.next();
       if (next.done === true) return { progress, end: 'last' };
       const cost = 1 + next.value.bodyBytes / BYTES_PER_MESSAGE;
-      const result = await this.#attempt(family, retries, next.value);
+      const result = await this.#attempt(groupedQueue, retries, next.value);
       if (result === 'unavailable') break;
       work += cost;
       if (result === 'left') progress = true;
@@ -146,26 +147,30 @@ export class HeldLetterRetries {
     return { progress, end: 'paused' };
   }
 
-  #attempt(family: Family, retries: Retries, letter: HeldLetter): Forwarding | Promise<Forwarding> {
+  #attempt(
+    groupedQueue: GroupedQueue,
+    retries: Retries,
+    letter: HeldDeadLetter,
+  ): Forwarding | Promise<Forwarding> {
     const { bodies } = this.#parts;
-    if (!this.#holds(family, letter)) return 'left';
+    if (!this.#holds(groupedQueue, letter)) return 'left';
     const body = retries.reading === undefined ? bodies.peek(letter.slot) : undefined;
-    if (body !== undefined) return this.#forward(family, retries, letter, body);
+    if (body !== undefined) return this.#forward(groupedQueue, retries, letter, body);
     const reading = (retries.reading ?? Promise.resolve())
       .then(async () =>
-        this.#holds(family, letter)
-          ? this.#forward(family, retries, letter, await bodies.read(letter.slot))
+        this.#holds(groupedQueue, letter)
+          ? this.#forward(groupedQueue, retries, letter, await bodies.read(letter.slot))
           : 'left',
       )
       .catch((caught: unknown): Forwarding => {
-        if (!this.#holds(family, letter)) return 'left';
+        if (!this.#holds(groupedQueue, letter)) return 'left';
         if (caught instanceof DamagedBytes) {
           this.#core.queues.pick(this.#core.queues.queueOf(letter.slot), letter.slot);
           setAsidePicked(this.#core, letter.slot, caught);
           return 'left';
         }
         this.#core.log.error('Failed to read a message for dead-lettering; retrying', {
-          channel: family.base.name,
+          channel: groupedQueue.base.name,
           error: String(caught),
         });
         return 'waits';
@@ -177,11 +182,16 @@ export class HeldLetterRetries {
     return reading;
   }
 
-  #forward(family: Family, { full }: Retries, letter: HeldLetter, body: Uint8Array): Forwarding {
-    if (!this.#holds(family, letter)) return 'left';
-    if (!this.#core.tenure.held || isFarBehind(this.#core)) return 'unavailable';
+  #forward(
+    groupedQueue: GroupedQueue,
+    { full }: Retries,
+    letter: HeldDeadLetter,
+    body: Uint8Array,
+  ): Forwarding {
+    if (!this.#holds(groupedQueue, letter)) return 'left';
+    if (!this.#core.leadership.held || isFarBehind(this.#core)) return 'unavailable';
     const queue = this.#core.queues.queueOf(letter.slot);
-    const settings = family.settings.deadLetter;
+    const settings = groupedQueue.settings.deadLetter;
     if (settings?.atLeastOnce === true && 'route' in settings.target)
       return this.#parts.routes.sendHeld(queue, letter, { route: settings.target.route, body, full });
     this.#parts.release(queue, letter);
@@ -189,7 +199,7 @@ export class HeldLetterRetries {
   }
 
   /** False once it was purged, forwarded or deleted with its queue: its slot may be another message's by then. */
-  #holds(family: Family, letter: HeldLetter): boolean {
-    return this.#core.queues.heldLetters.of(family)?.bySlot.get(letter.slot) === letter;
+  #holds(groupedQueue: GroupedQueue, letter: HeldDeadLetter): boolean {
+    return this.#core.queues.heldDeadLetters.of(groupedQueue)?.bySlot.get(letter.slot) === letter;
   }
 }

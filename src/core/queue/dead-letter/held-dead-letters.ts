@@ -1,5 +1,5 @@
 import type { ChannelName } from '../../channel-name.js';
-import type { Family } from '../state/grouped-queue.js';
+import type { GroupedQueue } from '../state/grouped-queue.js';
 import type { DeadLetterReason } from '../../queue-types.js';
 
 /*
@@ -34,7 +34,7 @@ export function deathOf(delayedTo: number): Death {
   return { reason: REASONS[code % REASON_CODES] ?? 'rejected', at: Math.floor(code / REASON_CODES) };
 }
 
-export interface HeldLetter extends Death {
+export interface HeldDeadLetter extends Death {
   readonly slot: number;
   readonly bodyBytes: number;
   /** Targets that have their copy already. Not stored: after a restart they may get a second one. */
@@ -43,36 +43,39 @@ export interface HeldLetter extends Death {
 
 /** The held dead letters of one queue, oldest first. */
 export interface HeldOfQueue {
-  readonly bySlot: Map<number, HeldLetter>;
+  readonly bySlot: Map<number, HeldDeadLetter>;
   bodyBytes: number;
 }
 
 /** Index of the held dead letters of all queues. */
-export class HeldLetters {
-  readonly #byFamily = new Map<Family, HeldOfQueue>();
+export class HeldDeadLetters {
+  readonly #byGroupedQueue = new Map<GroupedQueue, HeldOfQueue>();
 
   /** Undefined when the queue holds none. */
-  of(family: Family): HeldOfQueue | undefined {
-    return this.#byFamily.size === 0 ? undefined : this.#byFamily.get(family);
+  of(groupedQueue: GroupedQueue): HeldOfQueue | undefined {
+    return this.#byGroupedQueue.size === 0 ? undefined : this.#byGroupedQueue.get(groupedQueue);
   }
 
-  add(family: Family, letter: HeldLetter): void {
-    const held = this.#byFamily.get(family) ?? { bySlot: new Map<number, HeldLetter>(), bodyBytes: 0 };
-    this.#byFamily.set(family, held);
+  add(groupedQueue: GroupedQueue, letter: HeldDeadLetter): void {
+    const held = this.#byGroupedQueue.get(groupedQueue) ?? {
+      bySlot: new Map<number, HeldDeadLetter>(),
+      bodyBytes: 0,
+    };
+    this.#byGroupedQueue.set(groupedQueue, held);
     held.bySlot.set(letter.slot, letter);
     held.bodyBytes += letter.bodyBytes;
   }
 
-  remove(family: Family, slot: number): void {
-    const held = this.of(family);
+  remove(groupedQueue: GroupedQueue, slot: number): void {
+    const held = this.of(groupedQueue);
     const letter = held?.bySlot.get(slot);
     if (held === undefined || letter === undefined) return;
     held.bySlot.delete(slot);
     held.bodyBytes -= letter.bodyBytes;
-    if (held.bySlot.size === 0) this.#byFamily.delete(family);
+    if (held.bySlot.size === 0) this.#byGroupedQueue.delete(groupedQueue);
   }
 
-  clear(family: Family): void {
-    this.#byFamily.delete(family);
+  clear(groupedQueue: GroupedQueue): void {
+    this.#byGroupedQueue.delete(groupedQueue);
   }
 }

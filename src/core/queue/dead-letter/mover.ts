@@ -5,18 +5,18 @@ import type { MessageView } from '../../message-codec.js';
 import { encodeMessage } from '../../message-codec.js';
 import { setAsidePicked } from '../state/damaged-bodies.js';
 import type { PendingOperation } from '../../records/pipeline.js';
-import type { Arrival } from '../../records/records.js';
-import { RecordType, writeArrival, writeSequences } from '../../records/records.js';
+import type { EnqueueRecord } from '../../records/records.js';
+import { RecordType, writeEnqueueRecord, writeSequences } from '../../records/records.js';
 import { DamagedBytes } from '../../ports/journal.js';
 import { TAKEN_SUFFIX } from '../../group-names.js';
-import { newArrival, setExtras } from '../enqueue/enqueue-record.js';
+import { newEnqueueRecord, setExtras } from '../enqueue/enqueue-record.js';
 import type { Bodies } from '../state/bodies.js';
 import type { Channels } from '../state/channels.js';
 import { addEarlierDeliveries, totalDeliveries } from './earlier-deliveries.js';
 import type { Effects } from '../state/effects.js';
 import type { Queue } from '../state/grouped-queue.js';
 import type { LapsedLeases } from '../settle/lapsed-leases.js';
-import type { LettersUnderWay } from './pending-dead-letters.js';
+import type { PendingDeadLetters } from './pending-dead-letters.js';
 import type { Address, Handling } from '../enqueue/outbox-port.js';
 import type { DeadLetterCopy } from '../../queue-types.js';
 
@@ -48,7 +48,7 @@ export class Mover {
   readonly #channels: Channels;
   readonly #effects: Effects;
   readonly #bodies: Bodies;
-  readonly #underWay: LettersUnderWay;
+  readonly #underWay: PendingDeadLetters;
   readonly #lapsed: LapsedLeases;
 
   constructor(
@@ -57,7 +57,7 @@ export class Mover {
       channels: Channels;
       effects: Effects;
       bodies: Bodies;
-      underWay: LettersUnderWay;
+      underWay: PendingDeadLetters;
       lapsed: LapsedLeases;
     },
   ) {
@@ -75,11 +75,11 @@ export class Mover {
    */
   move(queue: Queue, slot: number, given: MoveOrder): Promise<void> | undefined {
     const place = this.#placeIn(queue, given.target);
-    const address = this.#channels.post?.forMove(place, given.createMissing);
-    const target = address?.outbox ?? this.#channels.forArrival(place, given.createMissing);
+    const address = this.#channels.outboxPort?.forMove(place, given.createMissing);
+    const target = address?.outbox ?? this.#channels.forEnqueue(place, given.createMissing);
     const order: Move = address === undefined ? given : { ...given, address };
     this.#core.queues.pick(queue, slot);
-    if (queue.family.settings.durable && target.family.settings.durable) {
+    if (queue.groupedQueue.settings.durable && target.groupedQueue.settings.durable) {
       this.#transfer(queue, slot, target, order);
       return undefined;
     }
@@ -115,15 +115,17 @@ export class Mover {
 
   /** A message keeps its message group if the target uses the same group separator. */
   #placeIn(queue: Queue, target: ChannelName): ChannelName {
-    if (!queue.isSubChannel) return target;
-    const suffix = queue.name.slice(queue.family.base.name.length);
-    const { post } = this.#channels;
+    if (!queue.isGroup) return target;
+    const suffix = queue.name.slice(queue.groupedQueue.base.name.length);
+    const { outboxPort } = this.#channels;
     const settings =
-      post === undefined ? this.#channels.find(target)?.family.settings : post.settingsOf(target);
+      outboxPort === undefined
+        ? this.#channels.find(target)?.groupedQueue.settings
+        : outboxPort.settingsOf(target);
     const marks = settings?.subChannelMarks ?? [];
     if (!marks.some((mark) => suffix.startsWith(mark))) return target;
     let place = target + suffix;
-    while (this.#channels.find(place as ChannelName)?.isSubChannel === false) place += TAKEN_SUFFIX;
+    while (this.#channels.find(place as ChannelName)?.isGroup === false) place += TAKEN_SUFFIX;
     return place as ChannelName;
   }
 
@@ -141,21 +143,21 @@ export class Mover {
     };
   }
 
-  #arrival(slot: number, target: Queue, order: Move, entry: 'main' | 'side'): Arrival {
-    const { post } = this.#channels;
-    if (post !== undefined && order.address !== undefined) {
+  #enqueued(slot: number, target: Queue, order: Move, entry: 'main' | 'deferred'): EnqueueRecord {
+    const { outboxPort } = this.#channels;
+    if (outboxPort !== undefined && order.address !== undefined) {
       const letter = [order.address, this.#handling(slot, order), this.#core.clock.now()] as const;
-      return entry === 'side' ? post.enterAside(...letter) : post.enter(...letter);
+      return entry === 'deferred' ? outboxPort.enterDeferred(...letter) : outboxPort.enter(...letter);
     }
     const { table } = this.#core.queues;
     const extras = table.extras.get(slot);
     const expiresAt = order.keepExpiry ? (extras?.expiresAt ?? 0) : 0;
     const limit = order.keepLimit ? extras : undefined;
-    const fresh = newArrival(target, NO_MESSAGE, this.#core.clock.now());
+    const fresh = newEnqueueRecord(target, NO_MESSAGE, this.#core.clock.now());
     return {
       ...fresh,
       expiresAt: expiresAt > 0 ? expiresAt : fresh.expiresAt,
-      priority: Math.min(table.priority(slot), target.family.settings.maxPriority),
+      priority: Math.min(table.priority(slot), target.groupedQueue.settings.maxPriority),
       maxReceiveCount: limit?.maxReceiveCount ?? 0,
       maxReceiveQueue: limit?.maxReceiveQueue ?? '',
       reRoutedFrom: order.reRoutedFrom,
@@ -165,29 +167,29 @@ export class Mover {
   #transfer(queue: Queue, slot: number, target: Queue, order: Move): void {
     const { queues, pipeline } = this.#core;
     const sequence = queues.table.sequence(slot);
-    const arrival = this.#arrival(slot, target, order, 'side');
+    const enqueued = this.#enqueued(slot, target, order, 'deferred');
     // On the way to another partition, the envelope carries the number.
     const isLocalRedrive = order.redrive === true && order.address === undefined;
     const count = isLocalRedrive ? totalDeliveries(queues.table, slot) : 0;
-    const w = pipeline.side(128);
+    const w = pipeline.deferred(128);
     w.u8(RecordType.transfer);
-    w.u32(queue.family.base.id);
+    w.u32(queue.groupedQueue.base.id);
     w.u64(sequence);
-    writeArrival(w, arrival);
-    applyTransfer(this.#core, { queue, slot, target, arrival });
+    writeEnqueueRecord(w, enqueued);
+    applyTransfer(this.#core, { queue, slot, target, enqueued });
     addEarlierDeliveries(queues.table, w, { queue: target, slot, count });
-    if (isLocalRedrive && !queue.isOrdered) this.#lapsed.noteDeadLetter(queue.family, sequence, slot);
-    pipeline.forceSide(this.#landing(target, slot));
+    if (isLocalRedrive && !queue.isOrdered) this.#lapsed.noteDeadLetter(queue.groupedQueue, sequence, slot);
+    pipeline.syncDeferred(this.#landing(target, slot));
   }
 
   #landing(target: Queue, slot: number): PendingOperation {
-    this.#underWay.left(target.family);
+    this.#underWay.left(target.groupedQueue);
     const land = (): void => {
       this.#land(target, slot);
     };
     // If the write fails, the journal still has the message in its old queue. In memory the move stands.
     const lose = (): void => {
-      this.#channels.post?.doubt(target);
+      this.#channels.outboxPort?.doubt(target);
       land();
     };
     return { position: -1, slots: [slot], commit: land, lose };
@@ -195,7 +197,7 @@ export class Mover {
 
   #land(target: Queue, slot: number): void {
     const store = this.#core.queues;
-    this.#underWay.landed(target.family);
+    this.#underWay.landed(target.groupedQueue);
     if (target.deleted) store.abandon(target, slot);
     else store.land(target, slot);
   }
@@ -203,26 +205,26 @@ export class Mover {
   #carry(m: { queue: Queue; slot: number; target: Queue; order: Move; body: Uint8Array }): void {
     const { queue, slot, target, order, body } = m;
     const { queues, pipeline } = this.#core;
-    const arrival = this.#arrival(slot, target, order, 'main');
+    const enqueued = this.#enqueued(slot, target, order, 'main');
     const stored = { length: body.length, bodyBytes: queues.table.bodyBytes(slot) };
-    if (!target.family.settings.durable) {
-      const kept = queues.allocate(target, arrival, -1, stored);
+    if (!target.groupedQueue.settings.durable) {
+      const kept = queues.allocate(target, enqueued, -1, stored);
       queues.table.keepInMemory(kept, Buffer.from(body));
-      setExtras(this.#core, kept, arrival);
+      setExtras(this.#core, kept, enqueued);
       queues.land(target, kept);
     } else {
       const { main } = pipeline;
       main.begin(body.length + 256);
       main.u8(RecordType.send);
-      writeArrival(main, arrival);
+      writeEnqueueRecord(main, enqueued);
       main.u32(body.length);
       const at = main.offset;
       main.bytes(body);
-      const moved = queues.allocateUnplaced(target, arrival, at, stored);
-      setExtras(this.#core, moved, arrival);
+      const moved = queues.allocateUnplaced(target, enqueued, at, stored);
+      setExtras(this.#core, moved, enqueued);
       this.#keep([{ target, slot: moved }]);
     }
-    this.#effects.remove(queue.family, [queues.table.sequence(slot)]);
+    this.#effects.remove(queue.groupedQueue, [queues.table.sequence(slot)]);
     queues.remove(queue, slot);
   }
 
@@ -233,17 +235,17 @@ export class Mover {
     from: { queue: Queue; slot: number } | undefined,
   ): void {
     const { queues, pipeline, clock } = this.#core;
-    const { post } = this.#channels;
-    const addresses = copies.map((copy) => post?.forMove(copy.channel, true));
+    const { outboxPort } = this.#channels;
+    const addresses = copies.map((copy) => outboxPort?.forMove(copy.channel, true));
     const targets = copies.map(
-      (copy, i) => addresses[i]?.outbox ?? this.#channels.forArrival(copy.channel, true),
+      (copy, i) => addresses[i]?.outbox ?? this.#channels.forEnqueue(copy.channel, true),
     );
-    pipeline.flushSide();
+    pipeline.flushDeferred();
     const { main } = pipeline;
     main.begin(view.payload.length * Math.max(1, copies.length) + 256);
-    if (from?.queue.family.settings.durable === true) {
+    if (from?.queue.groupedQueue.settings.durable === true) {
       main.u8(RecordType.remove);
-      main.u32(from.queue.family.base.id);
+      main.u32(from.queue.groupedQueue.base.id);
       writeSequences(main, [queues.table.sequence(from.slot)]);
     }
     const landings: Landing[] = [];
@@ -252,25 +254,25 @@ export class Mover {
       const message = copyOf(view, copy, from !== undefined);
       const address = addresses[i];
       const reRoutedFrom = copy.reRoutedFrom ?? from?.queue.name ?? '';
-      const arrival =
-        post === undefined || address === undefined
-          ? { ...newArrival(target, message, clock.now()), reRoutedFrom }
-          : post.enter(
+      const enqueued =
+        outboxPort === undefined || address === undefined
+          ? { ...newEnqueueRecord(target, message, clock.now()), reRoutedFrom }
+          : outboxPort.enter(
               address,
               { priority: message.priority, reRoutedFrom, refusable: copy.refusable },
               clock.now(),
             );
       main.u8(RecordType.send);
-      writeArrival(main, arrival);
+      writeEnqueueRecord(main, enqueued);
       const lengthAt = main.offset;
       main.u32(0);
       const at = main.offset;
-      encodeMessage(main, message, target.family.mintId, arrival.sequence);
+      encodeMessage(main, message, target.groupedQueue.mintId, enqueued.sequence);
       const length = main.offset - at;
       main.patchU32(lengthAt, length);
       const stored = { length, bodyBytes: message.body.length };
-      const slot = queues.allocateUnplaced(target, arrival, at, stored);
-      setExtras(this.#core, slot, arrival);
+      const slot = queues.allocateUnplaced(target, enqueued, at, stored);
+      setExtras(this.#core, slot, enqueued);
       landings.push({ target, slot });
     });
     if (from !== undefined) queues.remove(from.queue, from.slot);
@@ -284,7 +286,7 @@ export class Mover {
   /** Appends the main entry and retries until it is durable, since it has the only copy of the messages. */
   #keep(landings: readonly Landing[]): void {
     const { queues, pipeline } = this.#core;
-    for (const { target } of landings) this.#underWay.left(target.family);
+    for (const { target } of landings) this.#underWay.left(target.groupedQueue);
     let base = -1;
     pipeline.appendKept(pipeline.main, {
       slots: landings.map(({ slot }) => slot),
@@ -305,21 +307,21 @@ export class Mover {
 /** Applies a transfer record in memory, leaving the slot pending in `target`. Replay uses this too. */
 export function applyTransfer(
   core: Pick<CoreContext, 'queues'>,
-  t: { queue: Queue; slot: number; target: Queue; arrival: Arrival },
+  t: { queue: Queue; slot: number; target: Queue; enqueued: EnqueueRecord },
 ): void {
   const { table } = core.queues;
-  const { arrival } = t;
-  core.queues.rehome(t.queue, t.slot, t.target, arrival.sequence);
+  const { enqueued } = t;
+  core.queues.rehome(t.queue, t.slot, t.target, enqueued.sequence);
   const c = table.chunk(t.slot);
   const i = table.index(t.slot);
-  c.enqueuedAt[i] = arrival.enqueuedAt;
-  c.priority[i] = arrival.priority;
+  c.enqueuedAt[i] = enqueued.enqueuedAt;
+  c.priority[i] = enqueued.priority;
   const extras = table.extrasOf(t.slot);
-  extras.expiresAt = arrival.expiresAt;
-  extras.delayedTo = arrival.delayedTo;
-  extras.maxReceiveCount = arrival.maxReceiveCount;
-  extras.maxReceiveQueue = arrival.maxReceiveQueue;
-  extras.reRoutedFrom = arrival.reRoutedFrom;
+  extras.expiresAt = enqueued.expiresAt;
+  extras.delayedTo = enqueued.delayedTo;
+  extras.maxReceiveCount = enqueued.maxReceiveCount;
+  extras.maxReceiveQueue = enqueued.maxReceiveQueue;
+  extras.reRoutedFrom = enqueued.reRoutedFrom;
   extras.uncounted = 0;
 }
 

@@ -1,13 +1,13 @@
 import type { ChannelName } from '../../channel-name.js';
 import type { CoreContext } from '../../core-context.js';
-import type { Family } from '../state/grouped-queue.js';
+import type { GroupedQueue } from '../state/grouped-queue.js';
 import { dropsHead } from '../state/bounds.js';
 
 /** Longest wait for dead letters, so that a stalled journal does not block read-only calls. */
 const WAIT_MS = 5_000;
 
 /** The target of a dead letter: a queue, or the name of a log. */
-type Destination = Family | ChannelName;
+type Destination = GroupedQueue | ChannelName;
 
 /** Most consecutive queues to follow a dead letter through, when each one passes it on at once. */
 const HOPS_MAX = 16;
@@ -16,7 +16,7 @@ const HOPS_MAX = 16;
  * Tracks dead letters that have left their queue but not reached their target, so that calls which report
  * counts can wait for them. Other messages cost nothing here.
  */
-export class LettersUnderWay {
+export class PendingDeadLetters {
   readonly #core: CoreContext;
   /** Number of pending dead letters for each target. Targets with none are not listed. */
   readonly #into = new Map<Destination, number>();

@@ -1,5 +1,5 @@
 import type { ChannelName } from '../../channel-name.js';
-import type { Family, Queue } from '../state/grouped-queue.js';
+import type { GroupedQueue, Queue } from '../state/grouped-queue.js';
 import type { ConsumeRequest } from '../../queue-types.js';
 
 /** A consumer and its remaining credit. */
@@ -21,34 +21,38 @@ export function hungry(consumer: ConsumerState): boolean {
 }
 
 /** The next consumer to serve: round-robin among those of the highest priority that have credit. */
-export function nextConsumer(family: Family, byName: ReadonlyMap<string, Queue>): ConsumerState | undefined {
-  const { consumers } = family;
+export function nextConsumer(
+  groupedQueue: GroupedQueue,
+  byName: ReadonlyMap<string, Queue>,
+): ConsumerState | undefined {
+  const { consumers } = groupedQueue;
   let best: ConsumerState | undefined;
-  let bestAt = family.turn;
+  let bestAt = groupedQueue.turn;
   for (let i = 1; i <= consumers.length; i++) {
-    const at = (family.turn + i) % consumers.length;
+    const at = (groupedQueue.turn + i) % consumers.length;
     const consumer = consumers[at] as ConsumerState;
-    if (!hungry(consumer) || (consumer.request.single === true && family.active !== consumer)) continue;
+    if (!hungry(consumer) || (consumer.request.single === true && groupedQueue.active !== consumer)) continue;
     if (consumer.only !== undefined && byName.get(consumer.only)?.eligible !== true) continue;
     if (best === undefined || consumer.priority > best.priority) {
       best = consumer;
       bestAt = at;
     }
   }
-  family.turn = bestAt;
+  groupedQueue.turn = bestAt;
   return best;
 }
 
 /** Removes a consumer. Returns true if it was the single active consumer and another one took over. */
-export function leave(family: Family, consumer: ConsumerState): boolean {
+export function leave(groupedQueue: GroupedQueue, consumer: ConsumerState): boolean {
   consumer.cancelled = true;
-  const at = family.consumers.indexOf(consumer);
-  if (at >= 0) family.consumers.splice(at, 1);
-  if (family.active !== consumer) return false;
-  family.active = undefined;
-  for (const other of family.consumers) {
+  const at = groupedQueue.consumers.indexOf(consumer);
+  if (at >= 0) groupedQueue.consumers.splice(at, 1);
+  if (groupedQueue.active !== consumer) return false;
+  groupedQueue.active = undefined;
+  for (const other of groupedQueue.consumers) {
     if (other.request.single !== true) continue;
-    if (family.active === undefined || other.priority > family.active.priority) family.active = other;
+    if (groupedQueue.active === undefined || other.priority > groupedQueue.active.priority)
+      groupedQueue.active = other;
   }
-  return family.active !== undefined;
+  return groupedQueue.active !== undefined;
 }

@@ -5,7 +5,7 @@ import type { ConsumePlace } from '../state/channels.js';
 import type { ConsumerState } from './consumer-rotation.js';
 import { hungry, leave, nextConsumer } from './consumer-rotation.js';
 import type { EarlyDelivery } from './early-deliveries.js';
-import type { Family, Queue } from '../state/grouped-queue.js';
+import type { GroupedQueue, Queue } from '../state/grouped-queue.js';
 import type { Leases } from './leases.js';
 import type { Picker } from './picker.js';
 import type { Consumer, ConsumeRequest } from '../../queue-types.js';
@@ -41,10 +41,10 @@ export class Consumers {
   }
 
   consume(place: ConsumePlace, request: ConsumeRequest): Consumer {
-    const { family, only } = place;
-    const taken = family.consumers.some((c) => c.request.exclusive === true);
-    if (taken || (request.exclusive === true && family.consumers.length > 0)) {
-      throw new BrokerError('forbidden', `Queue '${family.base.name}' is in exclusive use`);
+    const { groupedQueue, only } = place;
+    const taken = groupedQueue.consumers.some((c) => c.request.exclusive === true);
+    if (taken || (request.exclusive === true && groupedQueue.consumers.length > 0)) {
+      throw new BrokerError('forbidden', `Queue '${groupedQueue.base.name}' is in exclusive use`);
     }
     if (this.#count >= this.#core.limits.consumersMax)
       throw new BrokerError('limit', `Too many consumers (limit ${this.#core.limits.consumersMax})`);
@@ -58,42 +58,42 @@ export class Consumers {
       cancelled: false,
       batch: [],
     };
-    family.consumers.push(consumer);
-    family.attended = true;
-    if (request.early !== true) family.lateConsumers++;
+    groupedQueue.consumers.push(consumer);
+    groupedQueue.attended = true;
+    if (request.early !== true) groupedQueue.lateConsumers++;
     this.#count++;
-    if (request.single === true) family.active ??= consumer;
+    if (request.single === true) groupedQueue.active ??= consumer;
     // Deferred, so that the caller has its handle before the first delivery.
     queueMicrotask(() => {
-      this.#core.queues.touch(family);
+      this.#core.queues.touch(groupedQueue);
       this.#serveDirty();
     });
     return {
       get active() {
-        return request.single !== true || family.active === consumer;
+        return request.single !== true || groupedQueue.active === consumer;
       },
       grant: (messages, bytes) => {
         consumer.credit += messages;
         consumer.creditBytes += bytes ?? 0;
-        if (family.ready === 0 || consumer.cancelled) return;
-        this.#core.queues.touch(family);
+        if (groupedQueue.ready === 0 || consumer.cancelled) return;
+        this.#core.queues.touch(groupedQueue);
         this.#serveDirty();
       },
       cancel: () => {
-        this.drop(family, consumer);
+        this.drop(groupedQueue, consumer);
       },
     };
   }
 
   /** Removes a consumer. If a standby consumer takes over, it gets the ready messages. */
-  drop(family: Family, consumer: ConsumerState): void {
+  drop(groupedQueue: GroupedQueue, consumer: ConsumerState): void {
     if (!consumer.cancelled) {
       this.#count--;
-      if (consumer.request.early !== true) family.lateConsumers--;
+      if (consumer.request.early !== true) groupedQueue.lateConsumers--;
     }
-    if (!leave(family, consumer) || family.ready === 0) return;
+    if (!leave(groupedQueue, consumer) || groupedQueue.ready === 0) return;
     queueMicrotask(() => {
-      this.#core.queues.touch(family);
+      this.#core.queues.touch(groupedQueue);
       this.#serveDirty();
     });
   }
@@ -102,31 +102,31 @@ export class Consumers {
   handEarly(queue: Queue, slot: number): EarlyDelivery | undefined {
     const store = this.#core.queues;
     const body = this.#bodies.peek(slot);
-    const consumer = body === undefined ? undefined : nextConsumer(queue.family, store.byName);
+    const consumer = body === undefined ? undefined : nextConsumer(queue.groupedQueue, store.byName);
     if (body === undefined || consumer === undefined) return undefined;
     const delivery = store.early.begin(slot);
     store.arrivePicked(queue, slot);
     consumer.credit--;
     if (consumer.creditBytes !== Infinity) consumer.creditBytes -= store.table.length(slot);
-    this.#hand(queue.family, consumer, { slots: [slot], bodies: [body] });
+    this.#hand(queue.groupedQueue, consumer, { slots: [slot], bodies: [body] });
     return delivery;
   }
 
   /** Runs one round over the consumers. Returns whether anything was dispatched. */
-  serve(family: Family): boolean {
+  serve(groupedQueue: GroupedQueue): boolean {
     const most = this.#core.limits.deliveriesPerTurnMax;
-    const { consumers } = family;
+    const { consumers } = groupedQueue;
     if (consumers.length === 1) {
       const only = consumers[0] as ConsumerState;
       if (!hungry(only)) return false;
-      this.#feed(family, only, Math.min(only.credit, most));
+      this.#feed(groupedQueue, only, Math.min(only.credit, most));
     } else {
       for (let handed = 0; handed < most; handed++) {
-        const { turn } = family;
-        const consumer = nextConsumer(family, this.#core.queues.byName);
-        if (consumer !== undefined && this.#feed(family, consumer, 1)) continue;
+        const { turn } = groupedQueue;
+        const consumer = nextConsumer(groupedQueue, this.#core.queues.byName);
+        if (consumer !== undefined && this.#feed(groupedQueue, consumer, 1)) continue;
         // Nothing was dispatched, so the rotation must not advance.
-        family.turn = turn;
+        groupedQueue.turn = turn;
         break;
       }
     }
@@ -137,14 +137,14 @@ export class Consumers {
       const slots = consumer.batch;
       consumer.batch = [];
       progress = true;
-      this.#deliver(family, consumer, slots);
+      this.#deliver(groupedQueue, consumer, slots);
     }
     return progress;
   }
 
-  #feed(family: Family, consumer: ConsumerState, max: number): boolean {
+  #feed(groupedQueue: GroupedQueue, consumer: ConsumerState, max: number): boolean {
     const { table } = this.#core.queues;
-    const slots = this.#picker.pick(family, {
+    const slots = this.#picker.pick(groupedQueue, {
       only: consumer.only,
       max,
       maxBytes: consumer.creditBytes,
@@ -163,30 +163,30 @@ export class Consumers {
     return true;
   }
 
-  #deliver(family: Family, consumer: ConsumerState, slots: number[]): void {
+  #deliver(groupedQueue: GroupedQueue, consumer: ConsumerState, slots: number[]): void {
     const bodies = this.#bodies.peekAll(slots);
     if (bodies !== undefined) {
       if (consumer.cancelled) this.#picker.putBack(slots);
-      else this.#hand(family, consumer, { slots, bodies });
+      else this.#hand(groupedQueue, consumer, { slots, bodies });
       return;
     }
     consumer.loading = true;
     this.#bodies.readAll(slots).then(
       (read) => {
         consumer.loading = false;
-        if (consumer.cancelled || !this.#core.tenure.held) {
+        if (consumer.cancelled || !this.#core.leadership.held) {
           this.#giveCreditBack(consumer, slots);
           this.#picker.putBack(slots);
         } else {
-          this.#hand(family, consumer, { slots, bodies: read });
+          this.#hand(groupedQueue, consumer, { slots, bodies: read });
         }
-        this.#core.queues.touch(family);
+        this.#core.queues.touch(groupedQueue);
         this.#serveDirty();
       },
       (caught: unknown) => {
         consumer.loading = false;
         this.#giveCreditBack(consumer, slots);
-        this.#unreadable.setAside(family, slots, caught);
+        this.#unreadable.setAside(groupedQueue, slots, caught);
       },
     );
   }
@@ -198,8 +198,12 @@ export class Consumers {
     for (const slot of slots) consumer.creditBytes += this.#core.queues.table.length(slot);
   }
 
-  #hand(family: Family, consumer: ConsumerState, batch: { slots: number[]; bodies: Uint8Array[] }): void {
-    const deliveries = this.#leases.grant(family, batch.slots, {
+  #hand(
+    groupedQueue: GroupedQueue,
+    consumer: ConsumerState,
+    batch: { slots: number[]; bodies: Uint8Array[] },
+  ): void {
+    const deliveries = this.#leases.grant(groupedQueue, batch.slots, {
       bodies: batch.bodies,
       handOut: consumer.request.handOut,
     });

@@ -8,7 +8,7 @@ import { Consumers } from './consumers.js';
 import type { DeadLetters } from '../dead-letter/dead-letters.js';
 import type { EarlyDelivery } from './early-deliveries.js';
 import type { Effects } from '../state/effects.js';
-import type { Family, Queue } from '../state/grouped-queue.js';
+import type { GroupedQueue, Queue } from '../state/grouped-queue.js';
 import { Leases } from './leases.js';
 import { State } from '../state/message-table.js';
 import type { PickLimits } from './picker.js';
@@ -18,7 +18,7 @@ import { UnreadableBodies } from './unreadable-bodies.js';
 import { Waits, type Waiter } from './waits.js';
 
 /** Dispatches messages: to waiting receives in order, and to consumers round-robin within their credit. */
-export class HandOut {
+export class Dispatcher {
   readonly #core: CoreContext;
   readonly #bodies: Bodies;
   readonly #picker: Picker;
@@ -61,7 +61,7 @@ export class HandOut {
 
   #serveTurn(): void {
     const store = this.#core.queues;
-    if (!this.#core.tenure.held) {
+    if (!this.#core.leadership.held) {
       this.#serveLater();
       return;
     }
@@ -73,7 +73,7 @@ export class HandOut {
         const grown = this.#serveAll();
         // Expire before trimming, so that expired messages do not push out live ones.
         if (store.landed.size > 0) this.#endLives();
-        if (grown !== undefined) for (const family of grown) this.#trim(family);
+        if (grown !== undefined) for (const groupedQueue of grown) this.#trim(groupedQueue);
       } while (store.dirty.length > 0);
     } finally {
       this.#serving = false;
@@ -83,16 +83,16 @@ export class HandOut {
   }
 
   /** Serves the dirty queues. Returns those that may now be over their length limit. */
-  #serveAll(): Set<Family> | undefined {
+  #serveAll(): Set<GroupedQueue> | undefined {
     const store = this.#core.queues;
-    let grown: Set<Family> | undefined;
+    let grown: Set<GroupedQueue> | undefined;
     while (store.dirty.length > 0) {
-      const families = store.dirty;
+      const groupedQueues = store.dirty;
       store.dirty = [];
-      for (const family of families) {
-        family.dirty = false;
-        this.#serve(family);
-        if (family.grown.size > 0) (grown ??= new Set()).add(family);
+      for (const groupedQueue of groupedQueues) {
+        groupedQueue.dirty = false;
+        this.#serve(groupedQueue);
+        if (groupedQueue.grown.size > 0) (grown ??= new Set()).add(groupedQueue);
       }
     }
     return grown;
@@ -107,7 +107,7 @@ export class HandOut {
       const queue = table.state(slot) === State.ready ? store.byId.get(table.queue(slot)) : undefined;
       if (queue === undefined || this.#deadLetters.endLife(queue, slot, { now })) continue;
       // The sweeper left its deadline to this check. The settings may have changed, so set it again.
-      if (store.deadlines.of(slot) === undefined) store.armLife(queue.family, slot);
+      if (store.deadlines.of(slot) === undefined) store.armLife(queue.groupedQueue, slot);
     }
     landed.clear();
   }
@@ -124,20 +124,20 @@ export class HandOut {
   }
 
   /** Drops messages from the front of the members that are over their length limit. */
-  #trim(family: Family): void {
+  #trim(groupedQueue: GroupedQueue): void {
     // A rewind is about to replace the messages. The queue is trimmed after that.
-    if (family.paused > 0) return;
-    const grown = [...family.grown];
-    family.grown.clear();
+    if (groupedQueue.paused > 0) return;
+    const grown = [...groupedQueue.grown];
+    groupedQueue.grown.clear();
     for (const queue of grown) if (!queue.deleted) this.#deadLetters.trim(queue);
   }
 
   receive(place: ConsumePlace, request: ReceiveRequest): Promise<readonly Delivery[]> {
-    const { family, only } = place;
+    const { groupedQueue, only } = place;
     if (request.signal?.aborted === true) return Promise.resolve([]);
     refuseWhenFarBehind(this.#core);
     // This cannot overtake a waiter: waiters were served when the messages became ready.
-    const slots = this.#picker.pick(family, limitsOf(family, request, only));
+    const slots = this.#picker.pick(groupedQueue, limitsOf(groupedQueue, request, only));
     if (slots.length === 0 && request.waitMs <= 0) return Promise.resolve([]);
     if (slots.length === 0 && this.#waits.full) {
       return Promise.reject(
@@ -146,18 +146,18 @@ export class HandOut {
     }
     const bodies = slots.length > 0 ? this.#bodies.peekAll(slots) : undefined;
     if (bodies !== undefined) {
-      const leased = this.#leases.grant(family, slots, { bodies, handOut: request.handOut });
+      const leased = this.#leases.grant(groupedQueue, slots, { bodies, handOut: request.handOut });
       this.#core.scheduler.poke();
       return Promise.resolve(leased);
     }
     return new Promise((resolve, reject) => {
-      const waiter = this.#waits.create(family, { only, request, resolve, reject });
+      const waiter = this.#waits.create(groupedQueue, { only, request, resolve, reject });
       if (slots.length > 0) {
-        this.#complete(family, waiter, slots);
+        this.#complete(groupedQueue, waiter, slots);
         this.#core.scheduler.poke();
         return;
       }
-      this.#waits.add(family, waiter);
+      this.#waits.add(groupedQueue, waiter);
       this.#core.scheduler.poke();
     });
   }
@@ -167,48 +167,53 @@ export class HandOut {
   }
 
   /** Tells waiting receives and consumers that the queue was deleted. */
-  cancelAll(family: Family): void {
-    const error = new BrokerError('not-found', `Queue '${family.base.name}' was deleted`);
-    this.#waits.endAll(family, error);
-    family.active = undefined;
-    for (const consumer of [...family.consumers]) {
-      this.#consumers.drop(family, consumer);
+  cancelAll(groupedQueue: GroupedQueue): void {
+    const error = new BrokerError('not-found', `Queue '${groupedQueue.base.name}' was deleted`);
+    this.#waits.endAll(groupedQueue, error);
+    groupedQueue.active = undefined;
+    for (const consumer of [...groupedQueue.consumers]) {
+      this.#consumers.drop(groupedQueue, consumer);
       consumer.request.onCancel(error);
     }
   }
 
   /** Gives all waiting receives an empty answer, at shutdown. */
-  endWaits(families: Iterable<Family>): void {
-    for (const family of families) this.#waits.endAll(family);
+  endWaits(groupedQueues: Iterable<GroupedQueue>): void {
+    for (const groupedQueue of groupedQueues) this.#waits.endAll(groupedQueue);
   }
 
-  #serve(family: Family): void {
-    while (family.ready > 0) {
+  #serve(groupedQueue: GroupedQueue): void {
+    while (groupedQueue.ready > 0) {
       let progress = false;
-      for (let link = family.waiters.first; link !== undefined; link = link.next) {
+      for (let link = groupedQueue.waiters.first; link !== undefined; link = link.next) {
         const waiter = link.value;
-        const slots = this.#picker.pick(family, limitsOf(family, waiter.request, waiter.only));
+        const slots = this.#picker.pick(groupedQueue, limitsOf(groupedQueue, waiter.request, waiter.only));
         if (slots.length === 0) {
           // A waiter for a single group may find nothing while the next waiter would.
           if (waiter.only !== undefined) continue;
           break;
         }
-        this.#waits.remove(family, waiter);
-        this.#complete(family, waiter, slots);
+        this.#waits.remove(groupedQueue, waiter);
+        this.#complete(groupedQueue, waiter, slots);
         progress = true;
         break;
       }
-      if (family.consumers.length > 0 && this.#consumers.serve(family)) progress = true;
+      if (groupedQueue.consumers.length > 0 && this.#consumers.serve(groupedQueue)) progress = true;
       if (!progress) return;
     }
   }
 
   /** Whether a message may be dispatched before it is durable: all consumers opt in, and it is next. */
   takesEarly(queue: Queue, slot: number): boolean {
-    const { family } = queue;
-    if (family.consumers.length === 0 || family.lateConsumers > 0 || family.waiters.size > 0) return false;
-    if (queue.isSubChannel || family.ready + queue.picked > 0 || queue.arriving > 1) return false;
-    if (this.#serving || family.paused > 0 || isFarBehind(this.#core)) return false;
+    const { groupedQueue } = queue;
+    if (
+      groupedQueue.consumers.length === 0 ||
+      groupedQueue.lateConsumers > 0 ||
+      groupedQueue.waiters.size > 0
+    )
+      return false;
+    if (queue.isGroup || groupedQueue.ready + queue.picked > 0 || queue.arriving > 1) return false;
+    if (this.#serving || groupedQueue.paused > 0 || isFarBehind(this.#core)) return false;
     return (this.#core.queues.table.extras.get(slot)?.delayedTo ?? 0) === 0;
   }
 
@@ -217,52 +222,60 @@ export class HandOut {
     return this.#consumers.handEarly(queue, slot);
   }
 
-  #complete(family: Family, waiter: Waiter, slots: number[]): void {
+  #complete(groupedQueue: GroupedQueue, waiter: Waiter, slots: number[]): void {
     const { handOut } = waiter.request;
     const bodies = this.#bodies.peekAll(slots);
     if (bodies !== undefined) {
-      this.#waits.answer(waiter, this.#leases.grant(family, slots, { bodies, handOut }));
+      this.#waits.answer(waiter, this.#leases.grant(groupedQueue, slots, { bodies, handOut }));
       return;
     }
-    family.reading += slots.length;
+    groupedQueue.reading += slots.length;
     this.#bodies.readAll(slots).then(
       (read) => {
-        family.reading -= slots.length;
-        if (waiter.cancelled || !this.#core.tenure.held) {
+        groupedQueue.reading -= slots.length;
+        if (waiter.cancelled || !this.#core.leadership.held) {
           this.#picker.putBack(slots);
           this.#waits.answer(waiter, []);
         } else {
-          this.#waits.answer(waiter, this.#leases.grant(family, slots, { bodies: read, handOut }));
+          this.#waits.answer(waiter, this.#leases.grant(groupedQueue, slots, { bodies: read, handOut }));
         }
         this.serveDirty();
       },
       (caught: unknown) => {
-        family.reading -= slots.length;
+        groupedQueue.reading -= slots.length;
         if (caught instanceof DamagedSlots) {
-          this.#unreadable.removeDamaged(family, slots, caught);
-          this.#pickAgain(family, waiter);
+          this.#unreadable.removeDamaged(groupedQueue, slots, caught);
+          this.#pickAgain(groupedQueue, waiter);
           return;
         }
         this.#waits.refuse(waiter, BrokerError.from(caught));
-        this.#unreadable.setAside(family, slots, caught);
+        this.#unreadable.setAside(groupedQueue, slots, caught);
       },
     );
   }
 
   /** A receive whose messages included damaged ones gets the next that are ready, or an empty answer. */
-  #pickAgain(family: Family, waiter: Waiter): void {
-    const isWanted = !waiter.cancelled && !family.base.deleted;
-    const slots = isWanted ? this.#picker.pick(family, limitsOf(family, waiter.request, waiter.only)) : [];
-    if (slots.length > 0) this.#complete(family, waiter, slots);
+  #pickAgain(groupedQueue: GroupedQueue, waiter: Waiter): void {
+    const isWanted = !waiter.cancelled && !groupedQueue.base.deleted;
+    const slots = isWanted
+      ? this.#picker.pick(groupedQueue, limitsOf(groupedQueue, waiter.request, waiter.only))
+      : [];
+    if (slots.length > 0) this.#complete(groupedQueue, waiter, slots);
     else this.#waits.answer(waiter, []);
     this.serveDirty();
   }
 }
 
-function limitsOf(family: Family, request: ReceiveRequest, only: ChannelName | undefined): PickLimits {
+function limitsOf(
+  groupedQueue: GroupedQueue,
+  request: ReceiveRequest,
+  only: ChannelName | undefined,
+): PickLimits {
   const { max, inFlightMax } = request;
   const room =
-    inFlightMax === undefined ? max : Math.min(max, inFlightMax - family.inFlight.size - family.reading);
+    inFlightMax === undefined
+      ? max
+      : Math.min(max, inFlightMax - groupedQueue.inFlight.size - groupedQueue.reading);
   return {
     only,
     max: room,

@@ -18,7 +18,7 @@ const text = (delivery: Delivery): string => Buffer.from(delivery.message.body).
 /** A broker whose journal commits when the test says so. */
 describe('messages handed out before they are durable', () => {
   const faults: MemoryFaults = {};
-  const tenure = { held: true };
+  const leadership = { held: true };
   let clock: ManualClock;
   let journal: MemoryJournal;
   let broker: OpenBroker;
@@ -30,7 +30,7 @@ describe('messages handed out before they are durable', () => {
     clock = new ManualClock();
     got = [];
     journal = createMemoryJournal({ faults, ...(image !== undefined && { image }) });
-    broker = await openBroker({ journal, clock, log: silentLog, tenure });
+    broker = await openBroker({ journal, clock, log: silentLog, leadership });
   };
   beforeEach(async () => {
     await open();
@@ -220,9 +220,9 @@ describe('messages handed out before they are durable', () => {
     void send('a').catch(() => undefined);
     const settled = settle({ kind: 'nack', to: 'origin' });
     const refused = expect(settled).rejects.toMatchObject({ kind: 'unavailable' });
-    tenure.held = false;
+    leadership.held = false;
     await commit();
-    tenure.held = true;
+    leadership.held = true;
     await refused;
     expect(got).toHaveLength(1);
   });
@@ -370,13 +370,13 @@ describe('messages handed out before they are durable', () => {
       faults.failNextGroup = new BrokerError('unavailable', 'no space');
       await commit();
       expect(await isOver(sent)).toBe(false);
-      if (end === 'tenure') tenure.held = false;
+      if (end === 'tenure') leadership.held = false;
       else broker.drain();
       faults.failNextGroup = new BrokerError('unavailable', 'no space');
       clock.advance(1000);
       await commit();
       await expect(sent).rejects.toMatchObject({ kind: end === 'tenure' ? 'unavailable' : 'draining' });
-      tenure.held = true;
+      leadership.held = true;
       // It was handed out: it is there, should the node go on.
       clock.advance(1000);
       await commit();

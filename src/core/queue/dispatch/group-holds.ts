@@ -32,8 +32,8 @@ export class GroupHold implements PendingOperation {
     for (const group of this.#groups) {
       group.unsyncedAcks--;
       if (group.deleted || queues.dropIfEmpty(group) || !group.eligible) continue;
-      group.family.enroll(group);
-      queues.touch(group.family);
+      group.groupedQueue.enroll(group);
+      queues.touch(group.groupedQueue);
     }
   }
 
@@ -42,7 +42,7 @@ export class GroupHold implements PendingOperation {
     const { timeouts, clock, scheduler, pipeline } = this.#core;
     timeouts.set(clock.now() + NOT_HELD_RETRY_MS, () => {
       // Opening the deferred batch guarantees a commit, after which waiting consumers are served.
-      pipeline.side(0);
+      pipeline.deferred(0);
       this.releaseWhenDurable();
     });
     scheduler.poke();

@@ -1,7 +1,7 @@
 import type { CoreContext } from '../../core-context.js';
 import { MessageOut } from './delivery.js';
 import type { Effects } from '../state/effects.js';
-import type { Family, Queue } from '../state/grouped-queue.js';
+import type { GroupedQueue, Queue } from '../state/grouped-queue.js';
 import type { HandOut } from '../../queue-types.js';
 
 /** The bodies to deliver, and the dispatch mode. */
@@ -21,7 +21,7 @@ export class Leases {
   }
 
   /** Leases picked messages, or removes them for `auto`. Skips those whose queue was deleted meanwhile. */
-  grant(family: Family, slots: readonly number[], content: Content): MessageOut[] {
+  grant(groupedQueue: GroupedQueue, slots: readonly number[], content: Content): MessageOut[] {
     const store = this.#core.queues;
     const { table } = store;
     const now = this.#core.clock.now();
@@ -52,12 +52,12 @@ export class Leases {
       if (store.early.size > 0) store.early.at(slot)?.acknowledge();
       store.remove(queue, slot);
     }
-    family.delivered += out.length;
+    groupedQueue.delivered += out.length;
     if (auto) {
-      family.acknowledged += out.length;
-      this.#effects.remove(family, sequences);
+      groupedQueue.acknowledged += out.length;
+      this.#effects.remove(groupedQueue, sequences);
     } else {
-      this.#effects.deliver(family, now, leaseEndsAt, sequences);
+      this.#effects.deliver(groupedQueue, now, leaseEndsAt, sequences);
     }
     return out;
   }

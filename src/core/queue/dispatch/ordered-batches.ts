@@ -1,4 +1,4 @@
-import type { Family } from '../state/grouped-queue.js';
+import type { GroupedQueue } from '../state/grouped-queue.js';
 import type { QueueStore } from '../state/queue-store.js';
 
 /** The lease of a message whose acknowledgement waits for an earlier message is renewed for this long whenever it ends. */
@@ -22,14 +22,18 @@ export function orderedBatch(sequences: number[]): OrderedBatch {
 }
 
 /** Rebuilds the batches of these leases after a restart. One pass over the leases serves all groups of the queue. */
-export function restoreBatches(store: QueueStore, family: Family, slots: readonly number[]): void {
+export function restoreBatches(
+  store: QueueStore,
+  groupedQueue: GroupedQueue,
+  slots: readonly number[],
+): void {
   const isUntracked = (slot: number): boolean => {
     const group = store.queueOf(slot);
     return group.batch === undefined && group.inFlight > 1 && group.isOrdered;
   };
   if (!slots.some(isUntracked)) return;
   // The leases come by rising sequence.
-  for (const slot of family.inFlight.values().filter(isUntracked))
+  for (const slot of groupedQueue.inFlight.values().filter(isUntracked))
     (store.queueOf(slot).batch ??= orderedBatch([])).sequences.push(store.table.sequence(slot));
 }
 
@@ -39,7 +43,7 @@ export function restoreBatches(store: QueueStore, family: Family, slots: readonl
  */
 export function acknowledgeInOrder(
   store: QueueStore,
-  family: Family,
+  groupedQueue: GroupedQueue,
   { slots, refuse }: { readonly slots: readonly number[]; readonly refuse: boolean },
 ): number[] {
   const removable: number[] = [];
@@ -55,7 +59,7 @@ export function acknowledgeInOrder(
   for (const batch of batches) {
     for (; batch.next < batch.sequences.length; batch.next++) {
       const sequence = batch.sequences[batch.next] as number;
-      const slot = family.inFlight.get(sequence);
+      const slot = groupedQueue.inFlight.get(sequence);
       if (slot === undefined) continue;
       if (!batch.waitingAcks.delete(sequence)) break;
       removable.push(slot);
@@ -72,7 +76,7 @@ export function acknowledgeInOrder(
  */
 export function recallBatches(
   store: QueueStore,
-  family: Family,
+  groupedQueue: GroupedQueue,
   { slots, now }: { readonly slots: readonly number[]; readonly now: number },
 ): { readonly returned: readonly number[]; readonly following: readonly number[] } {
   const returned: number[] = [];
@@ -87,7 +91,7 @@ export function recallBatches(
   const following: number[] = [];
   for (const [{ sequences }, first] of firstOfBatch) {
     for (const sequence of sequences.splice(sequences.indexOf(first))) {
-      const slot = family.inFlight.get(sequence);
+      const slot = groupedQueue.inFlight.get(sequence);
       if (slot !== undefined) (sequence === first ? returned : following).push(slot);
     }
   }

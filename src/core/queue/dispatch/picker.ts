@@ -1,7 +1,7 @@
 import type { ChannelName } from '../../channel-name.js';
 import type { CoreContext } from '../../core-context.js';
 import type { DeadLetters } from '../dead-letter/dead-letters.js';
-import type { Family, Queue } from '../state/grouped-queue.js';
+import type { GroupedQueue, Queue } from '../state/grouped-queue.js';
 import { orderedBatch, type OrderedBatch } from './ordered-batches.js';
 
 /** How much one pick may take, and from which message group. */
@@ -16,7 +16,7 @@ export interface PickLimits {
 
 /** The most slots a pick may hold after serving this member, given that it already has `picked`. */
 function mostOf(member: Queue, { max, perSubChannelMax }: PickLimits, picked: number): number {
-  return member.isSubChannel ? Math.min(max, picked + perSubChannelMax) : max;
+  return member.isGroup ? Math.min(max, picked + perSubChannelMax) : max;
 }
 
 /** Chooses the messages to dispatch: round-robin across groups, then by priority and sequence. */
@@ -30,19 +30,19 @@ export class Picker {
   }
 
   /** Picks up to `max` messages. Expired and over-limit ones on the way are dead-lettered or dropped. */
-  pick(family: Family, limits: PickLimits): number[] {
+  pick(groupedQueue: GroupedQueue, limits: PickLimits): number[] {
     const slots: number[] = [];
-    if (family.paused > 0) return slots;
+    if (groupedQueue.paused > 0) return slots;
     let bytes = 0;
     const only = limits.only === undefined ? undefined : this.#core.queues.byName.get(limits.only);
     if (limits.only !== undefined && only?.eligible !== true) return slots;
     while (slots.length < limits.max && bytes < limits.maxBytes) {
-      const member = only ?? family.nextMember();
+      const member = only ?? groupedQueue.nextMember();
       if (member === undefined) break;
       const before = slots.length;
       const isBatch = limits.batchRoom > 0 && member.isOrdered;
       const most = isBatch
-        ? before + Math.ceil((limits.batchRoom - before) / (family.ringSize + 1))
+        ? before + Math.ceil((limits.batchRoom - before) / (groupedQueue.ringSize + 1))
         : mostOf(member, limits, before);
       while (slots.length < most) {
         const slot = this.#takeFront(member);
@@ -57,7 +57,7 @@ export class Picker {
         bytes += length;
       }
       member.batch = isBatch ? this.#batchOf(slots, before) : undefined;
-      family.enroll(member);
+      groupedQueue.enroll(member);
       if (only !== undefined || (slots.length === before && member.eligible)) break;
     }
     return slots;
@@ -74,7 +74,7 @@ export class Picker {
   #takeFront(queue: Queue): number {
     const store = this.#core.queues;
     const { table } = store;
-    const { retentionMs } = queue.family.settings;
+    const { retentionMs } = queue.groupedQueue.settings;
     for (;;) {
       const slot = queue.front;
       if (slot < 0 || table.sequence(slot) > (queue.leased?.[0] ?? Infinity)) return -1;
@@ -82,17 +82,17 @@ export class Picker {
         const now = this.#core.clock.now();
         const expiresAt = table.extras.get(slot)?.expiresAt ?? 0;
         if (expiresAt > 0 && expiresAt <= now && !store.landed.has(slot)) {
-          void this.#deadLetters.bury(queue, slot, 'expired');
+          void this.#deadLetters.moveToDeadLetter(queue, slot, 'expired');
           continue;
         }
         if (retentionMs > 0 && table.enqueuedAt(slot) + retentionMs <= now) {
-          queue.family.expired++;
+          queue.groupedQueue.expired++;
           this.#deadLetters.drop(queue, slot);
           continue;
         }
       }
-      if (queue.buriesInOrder && this.#deadLetters.overLimit(queue, slot)) {
-        void this.#deadLetters.bury(queue, slot, 'max-receives');
+      if (queue.deadLettersInOrder && this.#deadLetters.overLimit(queue, slot)) {
+        void this.#deadLetters.moveToDeadLetter(queue, slot, 'max-receives');
         continue;
       }
       store.pick(queue, slot);

@@ -2,7 +2,7 @@ import type { CoreContext } from '../../core-context.js';
 import { BrokerError } from '../../errors.js';
 import { setAsidePicked } from '../state/damaged-bodies.js';
 import { DamagedSlots } from '../state/bodies.js';
-import type { Family } from '../state/grouped-queue.js';
+import type { GroupedQueue } from '../state/grouped-queue.js';
 import type { Picker } from './picker.js';
 
 /** How long a message whose body could not be read is set aside. */
@@ -22,16 +22,20 @@ export class UnreadableBodies {
   }
 
   /** Removes the damaged messages, and puts the others back in their places to be picked again. */
-  removeDamaged(family: Family, slots: readonly number[], { slots: damaged }: DamagedSlots): void {
+  removeDamaged(
+    groupedQueue: GroupedQueue,
+    slots: readonly number[],
+    { slots: damaged }: DamagedSlots,
+  ): void {
     this.#picker.putBack(slots.filter((slot) => !damaged.has(slot)));
     for (const [slot, damage] of damaged) setAsidePicked(this.#core, slot, damage);
-    this.#core.queues.touch(family);
+    this.#core.queues.touch(groupedQueue);
   }
 
   /** Removes damaged messages. After other errors, retries later, and sooner if the store was unavailable. */
-  setAside(family: Family, slots: readonly number[], caught: unknown): void {
+  setAside(groupedQueue: GroupedQueue, slots: readonly number[], caught: unknown): void {
     if (caught instanceof DamagedSlots) {
-      this.removeDamaged(family, slots, caught);
+      this.removeDamaged(groupedQueue, slots, caught);
       this.#serveDirty();
       return;
     }
@@ -53,7 +57,7 @@ export class UnreadableBodies {
         this.#serveDirty();
       });
     }
-    store.touch(family);
+    store.touch(groupedQueue);
     this.#serveDirty();
   }
 }

@@ -2,7 +2,7 @@ import type { Link } from '../../../base/linked-list.js';
 import type { ChannelName } from '../../channel-name.js';
 import type { CoreContext } from '../../core-context.js';
 import type { BrokerError } from '../../errors.js';
-import type { Family } from '../state/grouped-queue.js';
+import type { GroupedQueue } from '../state/grouped-queue.js';
 import type { Delivery, ReceiveRequest } from '../../queue-types.js';
 
 /** A receive that waits for messages (a long poll). */
@@ -34,7 +34,7 @@ export class Waits {
   }
 
   /** Creates a waiter and listens to its abort signal. `add` puts it on the list. */
-  create(family: Family, parts: Pick<Waiter, 'only' | 'request' | 'resolve' | 'reject'>): Waiter {
+  create(groupedQueue: GroupedQueue, parts: Pick<Waiter, 'only' | 'request' | 'resolve' | 'reject'>): Waiter {
     const waiter: Waiter = {
       only: parts.only,
       request: parts.request,
@@ -45,27 +45,27 @@ export class Waits {
       cancelled: false,
       abort: () => {
         waiter.cancelled = true;
-        if (waiter.link !== undefined) this.end(family, waiter);
+        if (waiter.link !== undefined) this.end(groupedQueue, waiter);
       },
     };
     parts.request.signal?.addEventListener('abort', waiter.abort, { once: true });
     return waiter;
   }
 
-  add(family: Family, waiter: Waiter): void {
-    waiter.link = family.waiters.push(waiter);
-    family.attended = true;
+  add(groupedQueue: GroupedQueue, waiter: Waiter): void {
+    waiter.link = groupedQueue.waiters.push(waiter);
+    groupedQueue.attended = true;
     this.#count++;
     waiter.timeout = this.#core.timeouts.set(this.#core.clock.now() + waiter.request.waitMs, () => {
       waiter.timeout = -1;
-      this.end(family, waiter);
+      this.end(groupedQueue, waiter);
     });
   }
 
   /** Takes a waiter off the list. It can still be aborted until it is answered. */
-  remove(family: Family, waiter: Waiter): void {
+  remove(groupedQueue: GroupedQueue, waiter: Waiter): void {
     if (waiter.link === undefined) return;
-    family.waiters.remove(waiter.link);
+    groupedQueue.waiters.remove(waiter.link);
     waiter.link = undefined;
     this.#count--;
     if (waiter.timeout >= 0) this.#core.timeouts.cancel(waiter.timeout);
@@ -83,20 +83,20 @@ export class Waits {
   }
 
   /** Ends a wait with an empty answer. */
-  end(family: Family, waiter: Waiter): void {
-    this.remove(family, waiter);
+  end(groupedQueue: GroupedQueue, waiter: Waiter): void {
+    this.remove(groupedQueue, waiter);
     this.answer(waiter, []);
   }
 
   /** Ends all waits of a queue, with `error` or else with an empty answer. */
-  endAll(family: Family, error?: BrokerError): void {
-    for (const waiter of family.waiters.values()) {
+  endAll(groupedQueue: GroupedQueue, error?: BrokerError): void {
+    for (const waiter of groupedQueue.waiters.values()) {
       if (error === undefined) {
-        this.end(family, waiter);
+        this.end(groupedQueue, waiter);
         continue;
       }
       waiter.cancelled = true;
-      this.remove(family, waiter);
+      this.remove(groupedQueue, waiter);
       this.refuse(waiter, error);
     }
   }

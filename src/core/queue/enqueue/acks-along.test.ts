@@ -153,12 +153,12 @@ describe('acknowledging in the entry of a send', () => {
     'loses nothing that came to the same sub-channel meanwhile (checkpoint between: %s)',
     async (withCheckpoint) => {
       const { broker, journal } = await withOneTaken();
-      const [family, group] = ['f', 'f.g.a'] as ChannelName[];
+      const [groupedQueue, group] = ['f', 'f.g.a'] as ChannelName[];
       const settings = { subChannelMarks: ['.g.'] };
-      await broker.change([{ do: 'create-queue', channel: family!, settings }]);
+      await broker.change([{ do: 'create-queue', channel: groupedQueue!, settings }]);
       await broker.send([message(group!)]);
       const request = {
-        channel: family!,
+        channel: groupedQueue!,
         max: 1,
         waitMs: 0,
         handOut: { kind: 'lease', leaseMs: 0 },
@@ -172,9 +172,9 @@ describe('acknowledging in the entry of a send', () => {
       journal.commit();
       await Promise.all(sent);
       await nextTurn();
-      expect(broker.queueStats(family!)).toMatchObject({ ready: 1, inFlight: 0 });
+      expect(broker.queueStats(groupedQueue!)).toMatchObject({ ready: 1, inFlight: 0 });
       const again = await opened(journal.image());
-      expect(again.broker.queueStats(family!)).toMatchObject({ ready: 1, inFlight: 0 });
+      expect(again.broker.queueStats(groupedQueue!)).toMatchObject({ ready: 1, inFlight: 0 });
     },
   );
 });

@@ -2,7 +2,7 @@ import type { CoreContext } from '../../core-context.js';
 import type { EntryWriter } from '../../records/entry-writer.js';
 import { RecordType, writeSequences } from '../../records/records.js';
 import type { EarlyDelivery } from '../dispatch/early-deliveries.js';
-import type { Family } from '../state/grouped-queue.js';
+import type { GroupedQueue } from '../state/grouped-queue.js';
 import type { LeaseToken } from '../../queue-types.js';
 
 /** Acks in the journal entry of a send. Their messages are removed only if that entry becomes durable. */
@@ -20,22 +20,22 @@ export class AcksAlong {
 
   /** Whether any of the messages is in a durable queue, which makes a journal entry necessary. */
   get durable(): boolean {
-    for (const family of this.#owned().keys()) if (family.settings.durable) return true;
+    for (const groupedQueue of this.#owned().keys()) if (groupedQueue.settings.durable) return true;
     return false;
   }
 
   /** The slots of the tokens that are still valid, by queue. A repeated token counts once. */
-  #owned(): Map<Family, Set<number>> {
+  #owned(): Map<GroupedQueue, Set<number>> {
     const { byName, table } = this.#core.queues;
-    const owned = new Map<Family, Set<number>>();
+    const owned = new Map<GroupedQueue, Set<number>>();
     for (const token of this.#tokens) {
-      const family = byName.get(token.channel)?.family;
-      const slot = family?.inFlight.get(token.sequence);
-      if (family === undefined || slot === undefined || table.count(slot) !== token.attempt) continue;
+      const groupedQueue = byName.get(token.channel)?.groupedQueue;
+      const slot = groupedQueue?.inFlight.get(token.sequence);
+      if (groupedQueue === undefined || slot === undefined || table.count(slot) !== token.attempt) continue;
       // After a crash a token may become valid again, but the entry being written does not include it.
       if (this.#hasBegun && !this.#leaving.has(slot)) continue;
-      const slots = owned.get(family);
-      if (slots === undefined) owned.set(family, new Set([slot]));
+      const slots = owned.get(groupedQueue);
+      if (slots === undefined) owned.set(groupedQueue, new Set([slot]));
       else slots.add(slot);
     }
     return owned;
@@ -44,10 +44,10 @@ export class AcksAlong {
   /** Writes the remove records into an open entry. */
   write(w: EntryWriter): void {
     const { table } = this.#core.queues;
-    for (const [family, slots] of this.#owned()) {
-      if (!family.settings.durable) continue;
+    for (const [groupedQueue, slots] of this.#owned()) {
+      if (!groupedQueue.settings.durable) continue;
       w.u8(RecordType.remove);
-      w.u32(family.base.id);
+      w.u32(groupedQueue.base.id);
       writeSequences(
         w,
         [...slots].map((slot) => table.sequence(slot)),
@@ -71,12 +71,12 @@ export class AcksAlong {
   /** The entry is durable, so the messages are removed. */
   commit(): void {
     const { queues } = this.#core;
-    for (const [family, slots] of this.#owned()) {
+    for (const [groupedQueue, slots] of this.#owned()) {
       for (const slot of slots) {
         const queue = queues.byId.get(queues.table.queue(slot));
         if (queue !== undefined) queues.remove(queue, slot);
       }
-      family.acknowledged += slots.size;
+      groupedQueue.acknowledged += slots.size;
     }
   }
 }

@@ -3,11 +3,11 @@ import { BrokerError } from '../../errors.js';
 import { sharesContent, type OutgoingMessage } from '../../message.js';
 import { BEHIND, isBehind } from '../state/backlog.js';
 import { SLOT_BYTES } from '../state/message-table.js';
-import type { Shortage } from '../../queue-types.js';
+import type { ResourceAlarm } from '../../queue-types.js';
 
 // Heap bytes per object, measured with names of typical length and rounded up.
 const QUEUE_BYTES = 2048;
-const SUB_CHANNEL_BYTES = 512;
+const GROUP_BYTES = 512;
 const EXTRAS_BYTES = 160;
 const KEPT_MESSAGE_BYTES = 100;
 const DEDUP_ID_BYTES = 700;
@@ -26,14 +26,14 @@ export class Admission {
   /** Estimated memory of message slots, non-durable bodies, channels, dedup ids and the registry. */
   get memoryBytes(): number {
     const { table, directory, dedupIds } = this.#core.queues;
-    const { families, byId } = directory;
+    const { groupedQueues, byId } = directory;
     return (
       table.used * SLOT_BYTES +
       table.memoryBytes +
       table.memory.size * KEPT_MESSAGE_BYTES +
       table.extras.size * EXTRAS_BYTES +
-      families * QUEUE_BYTES +
-      (byId.size - families) * SUB_CHANNEL_BYTES +
+      groupedQueues * QUEUE_BYTES +
+      (byId.size - groupedQueues) * GROUP_BYTES +
       dedupIds.count * DEDUP_ID_BYTES +
       this.otherBytes()
     );
@@ -45,16 +45,16 @@ export class Admission {
   }
 
   /** The kinds of all current resource alarms. */
-  shortages(): Shortage[] {
-    const short: Shortage[] = [];
+  shortages(): ResourceAlarm[] {
+    const short: ResourceAlarm[] = [];
     if (this.#core.journal.shortage !== undefined || isBehind(this.#core)) short.push('disk');
     if (this.#lacksMemory()) short.push('memory');
     return short;
   }
 
   #lacksMemory(): boolean {
-    const { neighbours, limits } = this.#core;
-    return this.memoryBytes + (neighbours?.memoryBytes() ?? 0) > limits.memoryBytesMax;
+    const { peerPartitions, limits } = this.#core;
+    return this.memoryBytes + (peerPartitions?.memoryBytes() ?? 0) > limits.memoryBytesMax;
   }
 
   #ownShortage(): string | undefined {

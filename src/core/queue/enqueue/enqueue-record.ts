@@ -1,13 +1,13 @@
 import type { CoreContext } from '../../core-context.js';
 import type { OutgoingMessage } from '../../message.js';
-import type { Arrival } from '../../records/records.js';
+import type { EnqueueRecord } from '../../records/records.js';
 import { endOfLife } from '../state/bounds.js';
 import type { Queue } from '../state/grouped-queue.js';
 
 /** An enqueue record that is reused for each message of a batch. */
-export type MutableArrival = { -readonly [K in keyof Arrival]: Arrival[K] };
+export type MutableEnqueueRecord = { -readonly [K in keyof EnqueueRecord]: EnqueueRecord[K] };
 
-export function blankArrival(): MutableArrival {
+export function blankEnqueueRecord(): MutableEnqueueRecord {
   return {
     queue: 0,
     sequence: 0,
@@ -23,14 +23,19 @@ export function blankArrival(): MutableArrival {
 }
 
 /** Fills the record with the next sequence, and with times from the message's policy and queue settings. */
-export function fillArrival(a: MutableArrival, queue: Queue, message: OutgoingMessage, now: number): void {
-  const { family } = queue;
-  const { settings } = family;
+export function fillEnqueueRecord(
+  a: MutableEnqueueRecord,
+  queue: Queue,
+  message: OutgoingMessage,
+  now: number,
+): void {
+  const { groupedQueue } = queue;
+  const { settings } = groupedQueue;
   const policy = message.policy;
   const asked = policy?.delayMs ?? 0;
   const delayMs = asked > 0 && queue.isOrdered ? Math.min(asked, settings.orderedDelayMsMax ?? asked) : asked;
   a.queue = queue.id;
-  a.sequence = family.nextSequence++;
+  a.sequence = groupedQueue.nextSequence++;
   a.enqueuedAt = now;
   a.expiresAt = endOfLife(now + delayMs, policy?.expirationMs, settings.messageTtlMs);
   a.delayedTo = delayMs > 0 ? now + delayMs : 0;
@@ -41,14 +46,14 @@ export function fillArrival(a: MutableArrival, queue: Queue, message: OutgoingMe
   a.reRoutedFrom = '';
 }
 
-export function newArrival(queue: Queue, message: OutgoingMessage, now: number): MutableArrival {
-  const arrival = blankArrival();
-  fillArrival(arrival, queue, message, now);
-  return arrival;
+export function newEnqueueRecord(queue: Queue, message: OutgoingMessage, now: number): MutableEnqueueRecord {
+  const enqueued = blankEnqueueRecord();
+  fillEnqueueRecord(enqueued, queue, message, now);
+  return enqueued;
 }
 
 /** Stores the rarely used fields, which have no column in the message table. */
-export function setExtras(core: Pick<CoreContext, 'queues'>, slot: number, a: Arrival): void {
+export function setExtras(core: Pick<CoreContext, 'queues'>, slot: number, a: EnqueueRecord): void {
   if (a.expiresAt === 0 && a.delayedTo === 0 && a.maxReceiveCount === 0 && a.reRoutedFrom === '') return;
   const extras = core.queues.table.extrasOf(slot);
   extras.expiresAt = a.expiresAt;

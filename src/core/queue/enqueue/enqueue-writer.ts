@@ -2,7 +2,7 @@ import { ByteWriter } from '../../../base/bytes.js';
 import type { CoreContext } from '../../core-context.js';
 import type { OutgoingMessage } from '../../message.js';
 import { encodeMessage } from '../../message-codec.js';
-import { RecordType, writeArrival, type Arrival } from '../../records/records.js';
+import { RecordType, writeEnqueueRecord, type EnqueueRecord } from '../../records/records.js';
 import type { Queue } from '../state/grouped-queue.js';
 
 const SCRATCH_BYTES = 4096;
@@ -11,7 +11,7 @@ const SCRATCH_BYTES = 4096;
  * Stores the content of a new message and allocates its slot. Positions are offsets into the main entry until
  * that entry is appended.
  */
-export class ArrivalWriter {
+export class EnqueueWriter {
   readonly #core: CoreContext;
   readonly #scratch = new ByteWriter(SCRATCH_BYTES);
 
@@ -20,43 +20,46 @@ export class ArrivalWriter {
   }
 
   /** Writes the message into the open main entry. */
-  store(queue: Queue, arrival: Arrival, message: OutgoingMessage): number {
+  store(queue: Queue, enqueued: EnqueueRecord, message: OutgoingMessage): number {
     const { main } = this.#core.pipeline;
     main.u8(RecordType.send);
-    writeArrival(main, arrival);
+    writeEnqueueRecord(main, enqueued);
     const lengthAt = main.offset;
     main.u32(0);
     const at = main.offset;
-    encodeMessage(main, message, queue.family.mintId, arrival.sequence);
+    encodeMessage(main, message, queue.groupedQueue.mintId, enqueued.sequence);
     const length = main.offset - at;
     main.patchU32(lengthAt, length);
-    return this.#core.queues.allocateUnplaced(queue, arrival, at, { length, bodyBytes: message.body.length });
+    return this.#core.queues.allocateUnplaced(queue, enqueued, at, {
+      length,
+      bodyBytes: message.body.length,
+    });
   }
 
   /** Writes a reference to the content of slot `original`, which is in the same entry. */
-  refer(queue: Queue, arrival: Arrival, original: number): number {
+  refer(queue: Queue, enqueued: EnqueueRecord, original: number): number {
     const { queues, pipeline } = this.#core;
     const { main } = pipeline;
     const at = queues.table.position(original);
     const length = queues.table.length(original);
     main.u8(RecordType.copy);
-    writeArrival(main, arrival);
+    writeEnqueueRecord(main, enqueued);
     main.u32(at);
     main.u32(length);
-    return queues.allocateUnplaced(queue, arrival, at, {
+    return queues.allocateUnplaced(queue, enqueued, at, {
       length,
       bodyBytes: queues.table.bodyBytes(original),
     });
   }
 
   /** Keeps the message in memory, without journaling it. */
-  keep(queue: Queue, arrival: Arrival, message: OutgoingMessage): number {
+  keep(queue: Queue, enqueued: EnqueueRecord, message: OutgoingMessage): number {
     const { queues } = this.#core;
     const scratch = this.#scratch;
     scratch.length = 0;
-    encodeMessage(scratch, message, queue.family.mintId, arrival.sequence);
+    encodeMessage(scratch, message, queue.groupedQueue.mintId, enqueued.sequence);
     const bytes = Buffer.from(scratch.buffer.subarray(0, scratch.length));
-    const slot = queues.allocate(queue, arrival, -1, {
+    const slot = queues.allocate(queue, enqueued, -1, {
       length: bytes.length,
       bodyBytes: message.body.length,
     });

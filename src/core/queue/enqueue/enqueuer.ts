@@ -4,33 +4,33 @@ import { sharesContent, type OutgoingMessage } from '../../message.js';
 import { AcksAlong } from './acks-along.js';
 import { NOTHING_ALONG, type Along, type AppendAlong, type EventsAlong } from './along.js';
 import type { Admission } from './admission.js';
-import { blankArrival, fillArrival, setExtras } from './enqueue-record.js';
-import { ArrivalWriter } from './enqueue-writer.js';
+import { blankEnqueueRecord, fillEnqueueRecord, setExtras } from './enqueue-record.js';
+import { EnqueueWriter } from './enqueue-writer.js';
 import { exceeds } from '../state/bounds.js';
 import type { Channels } from '../state/channels.js';
 import type { DeadLetters } from '../dead-letter/dead-letters.js';
 import type { EarlyDelivery } from '../dispatch/early-deliveries.js';
 import type { DedupEntry, Queue } from '../state/grouped-queue.js';
-import type { HandOut } from '../dispatch/dispatcher.js';
+import type { Dispatcher } from '../dispatch/dispatcher.js';
 import { mayBePatient, PatientSend } from './patient-send.js';
 import { Acceptance, SendOperation } from './send-operation.js';
 import type { SendOptions, SendOutcome, SendResult } from '../../queue-types.js';
 
 /** Estimated bytes that an entry needs for each message, besides its content. */
-const ARRIVAL_BYTES = 128;
+const ENQUEUE_RECORD_BYTES = 128;
 
 /** Validates sends, journals them, and enqueues their messages once they are durable. */
-export class Arrivals {
+export class Enqueuer {
   readonly #core: CoreContext;
   readonly #channels: Channels;
   readonly #deadLetters: DeadLetters;
   readonly #admission: Admission;
-  readonly #handOut: HandOut;
-  readonly #writer: ArrivalWriter;
+  readonly #dispatcher: Dispatcher;
+  readonly #writer: EnqueueWriter;
   /** Capacity that the current batch has used in queues that reject messages when full. */
   readonly #taken = new Map<Queue, { messages: number; bytes: number }>();
   // Reused for each message, so nothing may keep a reference to it.
-  readonly #arrival = blankArrival();
+  readonly #enqueued = blankEnqueueRecord();
   // For the current batch: how many records it wrote, and whether the entry must be synced before the answer.
   #records = 0;
   #forced = false;
@@ -39,30 +39,30 @@ export class Arrivals {
 
   constructor(
     core: CoreContext,
-    parts: { channels: Channels; deadLetters: DeadLetters; admission: Admission; handOut: HandOut },
+    parts: { channels: Channels; deadLetters: DeadLetters; admission: Admission; dispatcher: Dispatcher },
   ) {
     this.#core = core;
-    this.#writer = new ArrivalWriter(core);
+    this.#writer = new EnqueueWriter(core);
     this.#channels = parts.channels;
     this.#deadLetters = parts.deadLetters;
     this.#admission = parts.admission;
-    this.#handOut = parts.handOut;
+    this.#dispatcher = parts.dispatcher;
   }
 
   send(messages: readonly OutgoingMessage[], options: SendOptions): Promise<readonly SendOutcome[]> {
     const now = this.#core.clock.now();
     const bytes = this.#admission.check(messages);
     const outcomes = new Array<SendOutcome>(messages.length);
-    this.#channels.post?.sortMessages(messages, outcomes);
+    this.#channels.outboxPort?.sortMessages(messages, outcomes);
     const duplicates = this.#decide(messages, options, outcomes, now);
     const along = this.#along(options, outcomes);
     const { acks, events } = along;
     // The remove records must follow the deferred records of their deliveries.
-    if (acks !== undefined) this.#core.pipeline.flushSide();
+    if (acks !== undefined) this.#core.pipeline.flushDeferred();
     this.#records = 0;
     this.#forced = false;
     // Events go first: they may be rejected, and at this point there is nothing to undo.
-    if (events !== undefined) this.#writeEvents(events, bytes + messages.length * ARRIVAL_BYTES);
+    if (events !== undefined) this.#writeEvents(events, bytes + messages.length * ENQUEUE_RECORD_BYTES);
     this.#write(messages, outcomes, bytes, now);
     if (acks?.durable === true) this.#writeAcks(acks);
     acks?.begin();
@@ -100,7 +100,7 @@ export class Arrivals {
   #early(outcomes: readonly SendOutcome[]): readonly Acceptance[] {
     const early: Acceptance[] = [];
     for (const outcome of outcomes)
-      if (outcome instanceof Acceptance && this.#handOut.takesEarly(outcome.queue, outcome.slot))
+      if (outcome instanceof Acceptance && this.#dispatcher.takesEarly(outcome.queue, outcome.slot))
         early.push(outcome);
     return early;
   }
@@ -135,7 +135,7 @@ export class Arrivals {
       refused: (error) => operation.refuse(error),
     });
     for (const acceptance of early) {
-      acceptance.early = this.#handOut.handEarly(acceptance.queue, acceptance.slot);
+      acceptance.early = this.#dispatcher.handEarly(acceptance.queue, acceptance.slot);
       if (acceptance.early === undefined) slots.push(acceptance.slot);
     }
     patient?.handedOut();
@@ -179,7 +179,7 @@ export class Arrivals {
 
   #writeAcks(acks: AcksAlong): void {
     const { main } = this.#core.pipeline;
-    if (this.#records++ === 0) main.begin(ARRIVAL_BYTES);
+    if (this.#records++ === 0) main.begin(ENQUEUE_RECORD_BYTES);
     this.#forced = true;
     acks.write(main);
   }
@@ -199,18 +199,18 @@ export class Arrivals {
     for (let i = 0; i < messages.length; i++) {
       const message = messages[i] as OutgoingMessage;
       // Messages for other partitions already have an outcome.
-      const posted = this.#channels.post === undefined ? undefined : outcomes[i];
+      const posted = this.#channels.outboxPort === undefined ? undefined : outcomes[i];
       if (posted !== undefined) {
         if (!posted.ok) refused = posted.error;
         continue;
       }
       try {
         if (message.channel !== lastName || last === undefined || last.deleted) {
-          last = this.#channels.forArrival(message.channel, options.createMissing === true);
+          last = this.#channels.forEnqueue(message.channel, options.createMissing === true);
           lastName = message.channel;
         }
         this.#checkRoom(last, message);
-        const known = this.#core.queues.dedupIds.recall(last.family, message.dedupId, now);
+        const known = this.#core.queues.dedupIds.recall(last.groupedQueue, message.dedupId, now);
         if (known !== undefined) duplicates = true;
         outcomes[i] = known === undefined ? new Acceptance(last, message) : duplicateOf(known);
       } catch (caught) {
@@ -227,12 +227,12 @@ export class Arrivals {
   }
 
   #checkRoom(queue: Queue, message: OutgoingMessage): void {
-    const { settings, base } = queue.family;
+    const { settings, base } = queue.groupedQueue;
     if (settings.overflow === 'drop-head') return;
     const { maxLength, maxLengthBytes } = settings;
     if (maxLength === 0 && maxLengthBytes === 0) return;
     const taken = this.#taken.get(base) ?? { messages: 0, bytes: 0 };
-    const held = this.#core.queues.heldLetters.of(queue.family);
+    const held = this.#core.queues.heldDeadLetters.of(queue.groupedQueue);
     const full =
       exceeds(maxLength, base.ready + base.arriving + (held?.bySlot.size ?? 0) + taken.messages + 1) ||
       exceeds(
@@ -252,7 +252,7 @@ export class Arrivals {
   /** Writes the entry and allocates slots. Their positions are offsets until the entry is appended. */
   #write(messages: readonly OutgoingMessage[], outcomes: SendOutcome[], bytes: number, now: number): void {
     const { main } = this.#core.pipeline;
-    const { post } = this.#channels;
+    const { outboxPort } = this.#channels;
     let original: Acceptance | undefined;
     let stored: OutgoingMessage | undefined;
     for (let i = 0; i < outcomes.length; i++) {
@@ -262,46 +262,46 @@ export class Arrivals {
       const { queue } = outcome;
       if (message.dedupId !== undefined) {
         // Catches an id that occurs twice in one batch.
-        const known = this.#core.queues.dedupIds.recall(queue.family, message.dedupId, now);
+        const known = this.#core.queues.dedupIds.recall(queue.groupedQueue, message.dedupId, now);
         if (known !== undefined) {
           outcomes[i] = duplicateOf(known);
           continue;
         }
       }
-      const letter = post?.isPosted(outcome) === true ? outcome.enter(now) : undefined;
-      if (letter === undefined) fillArrival(this.#arrival, queue, message, now);
-      const arrival = letter ?? this.#arrival;
-      if (queue.family.settings.durable) {
-        if (this.#records++ === 0) main.begin(bytes + messages.length * ARRIVAL_BYTES);
+      const letter = outboxPort?.isPosted(outcome) === true ? outcome.enter(now) : undefined;
+      if (letter === undefined) fillEnqueueRecord(this.#enqueued, queue, message, now);
+      const enqueued = letter ?? this.#enqueued;
+      if (queue.groupedQueue.settings.durable) {
+        if (this.#records++ === 0) main.begin(bytes + messages.length * ENQUEUE_RECORD_BYTES);
         // Outbox messages are always synced, so that a crash cannot cause their sequence to be reused.
         if (message.transient !== true || letter !== undefined) this.#forced = true;
         if (original !== undefined && sharesContent(message, stored)) {
           outcome.original = original;
-          outcome.slot = this.#writer.refer(queue, arrival, original.slot);
+          outcome.slot = this.#writer.refer(queue, enqueued, original.slot);
         } else {
-          outcome.slot = this.#writer.store(queue, arrival, message);
+          outcome.slot = this.#writer.store(queue, enqueued, message);
           original = outcome;
           stored = message;
         }
       } else {
-        outcome.slot = this.#writer.keep(queue, arrival, message);
+        outcome.slot = this.#writer.keep(queue, enqueued, message);
       }
-      setExtras(this.#core, outcome.slot, arrival);
+      setExtras(this.#core, outcome.slot, enqueued);
       if (letter === undefined) this.#accept(outcome, message);
     }
   }
 
   #accept(outcome: Acceptance, message: OutgoingMessage): void {
-    const { sequence, enqueuedAt, expiresAt, delayedTo } = this.#arrival;
+    const { sequence, enqueuedAt, expiresAt, delayedTo } = this.#enqueued;
     outcome.sequence = sequence;
     outcome.enqueuedAt = enqueuedAt;
     outcome.expiresAt = expiresAt;
     outcome.delayedTo = delayedTo;
-    const { family } = outcome.queue;
-    if (message.dedupId === undefined || family.settings.dedupWindowMs === 0) return;
+    const { groupedQueue } = outcome.queue;
+    if (message.dedupId === undefined || groupedQueue.settings.dedupWindowMs === 0) return;
     const { id, channel } = outcome;
     const entry = { at: enqueuedAt, id, channel, sequence, enqueuedAt, expiresAt, delayedTo };
-    this.#core.queues.dedupIds.remember(family, message.dedupId, entry);
+    this.#core.queues.dedupIds.remember(groupedQueue, message.dedupId, entry);
   }
 
   /** Enqueues a message that is now durable. Returns false if its queue was deleted meanwhile. */
@@ -312,13 +312,13 @@ export class Arrivals {
       return false;
     }
     store.land(queue, slot);
-    queue.family.sent++;
+    queue.groupedQueue.sent++;
     return true;
   }
 
   /** Like `land`, for a message that was dispatched early. */
   landEarly(queue: Queue, slot: number, early: EarlyDelivery): void {
-    queue.family.sent++;
+    queue.groupedQueue.sent++;
     const deliveries = this.#core.queues.early;
     if (deliveries.isOf(slot, early)) deliveries.end(slot);
   }
@@ -327,7 +327,7 @@ export class Arrivals {
   abandon(queue: Queue, slot: number, accepted?: Pick<Acceptance, 'dedupId' | 'sequence'>): void {
     const store = this.#core.queues;
     if (accepted?.dedupId !== undefined)
-      store.dedupIds.forget(queue.family, accepted.dedupId, accepted.sequence);
+      store.dedupIds.forget(queue.groupedQueue, accepted.dedupId, accepted.sequence);
     store.abandon(queue, slot);
     store.dropIfEmpty(queue);
   }

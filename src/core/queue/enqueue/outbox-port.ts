@@ -1,7 +1,7 @@
 import type { ChannelName } from '../../channel-name.js';
 import type { AppendResult } from '../../log-types.js';
 import type { MessagePolicy, OutgoingMessage } from '../../message.js';
-import type { Arrival } from '../../records/records.js';
+import type { EnqueueRecord } from '../../records/records.js';
 import type { Queue } from '../state/grouped-queue.js';
 import type { Acceptance } from './send-operation.js';
 import type { QueueSettings, SendOutcome } from '../../queue-types.js';
@@ -35,7 +35,7 @@ export interface Handling {
 /** A message of a send that was accepted into an outbox. */
 export interface Posted extends Acceptance {
   /** Its enqueue record in the outbox, for the main entry. */
-  enter(now: number): Arrival;
+  enter(now: number): EnqueueRecord;
 }
 
 /** A batch of events, some of which are for logs in other partitions. */
@@ -49,7 +49,7 @@ export interface PartedEvents {
  * How queues and logs reach the outboxes for peer partitions. An outbox message is stored, shared and moved
  * like any other. Names may be aliases. An undefined address means that the channel is local.
  */
-export interface Post {
+export interface OutboxPort {
   /** The settings of a queue in any partition. */
   settingsOf(queue: ChannelName): QueueSettings | undefined;
   hasLog(name: ChannelName): boolean;
@@ -67,9 +67,9 @@ export interface Post {
   /** The address of a message group, in the same outbox. Throws `invalid-argument`. */
   within(address: Address, channel: ChannelName): Address;
   /** The enqueue record of an outbox message, for the main entry. `at` is its enqueue time. */
-  enter(address: Address, handling: Handling, at: number): Arrival;
+  enter(address: Address, handling: Handling, at: number): EnqueueRecord;
   /** Like `enter`, for the deferred batch. */
-  enterAside(address: Address, handling: Handling, at: number): Arrival;
+  enterDeferred(address: Address, handling: Handling, at: number): EnqueueRecord;
   /** Reports that this outbox holds a message whose write failed and is being retried. */
   doubt(outbox: Queue): void;
 }

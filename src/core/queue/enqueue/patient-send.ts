@@ -11,8 +11,8 @@ export function mayBePatient(all: readonly Acceptance[], early: readonly Accepta
   for (const { queue, dedupId } of early) {
     // The answer to a duplicate assumes that the original's entry is synced.
     if (dedupId !== undefined) patient = false;
-    if (queue.family.syncsAtOnce === 0) continue;
-    queue.family.syncsAtOnce--;
+    if (queue.groupedQueue.syncsAtOnce === 0) continue;
+    queue.groupedQueue.syncsAtOnce--;
     patient = false;
   }
   return patient;
@@ -61,9 +61,9 @@ export class PatientSend implements EarlySender {
   written(): void {
     const soon = this.#unacknowledged === 0;
     for (const { queue } of this.#messages) {
-      const { family } = queue;
-      if (!soon) family.syncsAtOnce = Math.min(2 ** family.slowAcks, SYNCS_AT_ONCE_MAX);
-      family.slowAcks = soon ? 0 : family.slowAcks + 1;
+      const { groupedQueue } = queue;
+      if (!soon) groupedQueue.syncsAtOnce = Math.min(2 ** groupedQueue.slowAcks, SYNCS_AT_ONCE_MAX);
+      groupedQueue.slowAcks = soon ? 0 : groupedQueue.slowAcks + 1;
     }
     if (soon) this.commit();
     else this.awaited();

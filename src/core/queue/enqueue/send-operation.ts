@@ -41,7 +41,7 @@ export class Acceptance implements SendResult {
 
   // Lazy, because generating an id is the most expensive step here and few senders read it.
   get id(): string {
-    return this.#ownId ?? this.original?.id ?? mintedId(this.queue.family.mintId, this.sequence);
+    return this.#ownId ?? this.original?.id ?? mintedId(this.queue.groupedQueue.mintId, this.sequence);
   }
 }
 

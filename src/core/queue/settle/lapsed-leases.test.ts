@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import type { ChannelName } from '../../channel-name.js';
 import { LiveExtents } from '../../records/live-extents.js';
-import type { Family } from '../state/grouped-queue.js';
+import type { GroupedQueue } from '../state/grouped-queue.js';
 import { LAPSED_LEASES_MAX, LapsedLeases } from './lapsed-leases.js';
 import { QueueStore } from '../state/queue-store.js';
 import { DEFAULT_QUEUE_SETTINGS } from '../../queue-types.js';
@@ -13,26 +13,26 @@ describe('leases that lapsed', () => {
     const store = new QueueStore(new LiveExtents(1 << 20));
     const lapsed = new LapsedLeases(store);
     /** Messages that go behind all others, each with a number that is higher by as many as there are. */
-    const noted = (_: unknown, n: number): Family => {
+    const noted = (_: unknown, n: number): GroupedQueue => {
       const queue = store.createQueue(n + 1, `q${String(n)}` as ChannelName, DEFAULT_QUEUE_SETTINGS);
       const slots = Array.from({ length: OF_EACH }, (_each, i) => {
-        const arrival = { sequence: i + 1, enqueuedAt: 0, priority: 0 };
-        const slot = store.allocate(queue, arrival, -1, { length: 0, bodyBytes: 0 });
+        const enqueued = { sequence: i + 1, enqueuedAt: 0, priority: 0 };
+        const slot = store.allocate(queue, enqueued, -1, { length: 0, bodyBytes: 0 });
         store.arrive(queue, slot);
         return slot;
       });
-      lapsed.note(queue.family, slots, OF_EACH + 1);
+      lapsed.note(queue.groupedQueue, slots, OF_EACH + 1);
       for (const slot of slots) {
         store.pick(queue, slot);
         store.renumber(slot, store.table.sequence(slot) + OF_EACH);
         store.putBack(queue, slot);
       }
-      return queue.family;
+      return queue.groupedQueue;
     };
     const count = LAPSED_LEASES_MAX / OF_EACH + 1;
-    const families = Array.from({ length: count }, noted);
+    const groupedQueues = Array.from({ length: count }, noted);
     const token = { channel: 'any' as ChannelName, sequence: 1, attempt: 1 };
-    const found = families.map((family) => lapsed.slotOf(family, token) >= 0);
-    expect(found).toEqual(families.map((_, n) => n > 0));
+    const found = groupedQueues.map((groupedQueue) => lapsed.slotOf(groupedQueue, token) >= 0);
+    expect(found).toEqual(groupedQueues.map((_, n) => n > 0));
   });
 });

@@ -1,11 +1,11 @@
 import { LinkedMap } from '../../../base/linked-map.js';
-import type { Family } from '../state/grouped-queue.js';
+import type { GroupedQueue } from '../state/grouped-queue.js';
 import { State } from '../state/message-table.js';
 import type { QueueStore } from '../state/queue-store.js';
 import type { LeaseToken } from '../../queue-types.js';
 
 /** Most lapsed leases to remember for one queue. The oldest are forgotten first. */
-const OF_FAMILY_MAX = 10_000;
+const PER_QUEUE_MAX = 10_000;
 /** Most to remember in total. The queues with the least recent entries are forgotten first. */
 export const LAPSED_LEASES_MAX = 100_000;
 
@@ -14,7 +14,7 @@ interface Lapsed {
   /** The message's new sequence. While the slot has it, in the same queue, it is the same message. */
   readonly sequence: number;
   /** The dead-letter queue that it is in, and its deliveries when it arrived there. */
-  readonly deadLetter?: { readonly family: Family; readonly count: number };
+  readonly deadLetter?: { readonly groupedQueue: GroupedQueue; readonly count: number };
 }
 
 /**
@@ -23,7 +23,7 @@ interface Lapsed {
  */
 export class LapsedLeases {
   readonly #store: QueueStore;
-  readonly #families = new LinkedMap<Family, LinkedMap<number, Lapsed>>();
+  readonly #groupedQueues = new LinkedMap<GroupedQueue, LinkedMap<number, Lapsed>>();
   #count = 0;
 
   constructor(store: QueueStore) {
@@ -31,44 +31,44 @@ export class LapsedLeases {
   }
 
   /** Records messages that are about to be renumbered, starting at `newSequence`. */
-  note(family: Family, slots: readonly number[], newSequence: number): void {
+  note(groupedQueue: GroupedQueue, slots: readonly number[], newSequence: number): void {
     const { table } = this.#store;
     this.#add(
-      family,
+      groupedQueue,
       slots.map((slot, i) => [table.sequence(slot), { slot, sequence: newSequence + i }]),
     );
   }
 
   /** Records a message that had `sequence` in this queue and has just been dead-lettered. */
-  noteDeadLetter(family: Family, sequence: number, slot: number): void {
+  noteDeadLetter(groupedQueue: GroupedQueue, sequence: number, slot: number): void {
     const { table } = this.#store;
-    const deadLetter = { family: this.#store.queueOf(slot).family, count: table.count(slot) };
-    this.#add(family, [[sequence, { slot, sequence: table.sequence(slot), deadLetter }]]);
+    const deadLetter = { groupedQueue: this.#store.queueOf(slot).groupedQueue, count: table.count(slot) };
+    this.#add(groupedQueue, [[sequence, { slot, sequence: table.sequence(slot), deadLetter }]]);
   }
 
-  #add(family: Family, entries: readonly (readonly [number, Lapsed])[]): void {
+  #add(groupedQueue: GroupedQueue, entries: readonly (readonly [number, Lapsed])[]): void {
     if (entries.length === 0) return;
-    const lapsed = this.#families.get(family) ?? new LinkedMap<number, Lapsed>();
-    this.forget(family);
+    const lapsed = this.#groupedQueues.get(groupedQueue) ?? new LinkedMap<number, Lapsed>();
+    this.forget(groupedQueue);
     for (const [sequence, entry] of entries) lapsed.set(sequence, entry);
-    lapsed.trim(OF_FAMILY_MAX);
+    lapsed.trim(PER_QUEUE_MAX);
     // Reinserting moves the queue to the end of the eviction order.
-    this.#families.set(family, lapsed);
+    this.#groupedQueues.set(groupedQueue, lapsed);
     this.#count += lapsed.size;
-    for (const [quietest] of this.#families) {
+    for (const [quietest] of this.#groupedQueues) {
       if (this.#count <= LAPSED_LEASES_MAX) break;
       this.forget(quietest);
     }
   }
 
-  forget(family: Family): void {
-    this.#count -= this.#families.get(family)?.size ?? 0;
-    this.#families.delete(family);
+  forget(groupedQueue: GroupedQueue): void {
+    this.#count -= this.#groupedQueues.get(groupedQueue)?.size ?? 0;
+    this.#groupedQueues.delete(groupedQueue);
   }
 
   /** The slot of the token's message, or -1 if it is gone or in flight again. */
-  slotOf(family: Family, token: LeaseToken): number {
-    const slot = this.#find(family, token);
+  slotOf(groupedQueue: GroupedQueue, token: LeaseToken): number {
+    const slot = this.#find(groupedQueue, token);
     const state = slot < 0 ? undefined : this.#store.table.state(slot);
     return state === State.ready || state === State.delayed ? slot : -1;
   }
@@ -77,14 +77,14 @@ export class LapsedLeases {
   isAnyArriving(tokens: readonly LeaseToken[]): boolean {
     if (this.#count === 0) return false;
     return tokens.some((token) => {
-      const family = this.#store.byName.get(token.channel)?.family;
-      const slot = family === undefined ? -1 : this.#find(family, token);
+      const groupedQueue = this.#store.byName.get(token.channel)?.groupedQueue;
+      const slot = groupedQueue === undefined ? -1 : this.#find(groupedQueue, token);
       return slot >= 0 && this.#store.table.state(slot) === State.pending;
     });
   }
 
-  #find(family: Family, { sequence }: LeaseToken): number {
-    const leases = this.#families.get(family);
+  #find(groupedQueue: GroupedQueue, { sequence }: LeaseToken): number {
+    const leases = this.#groupedQueues.get(groupedQueue);
     const { table, byId } = this.#store;
     // Follow the chain: each later lapsed lease gave the message a new, higher sequence.
     for (let at = leases?.get(sequence); at !== undefined; at = leases?.get(at.sequence)) {
@@ -92,7 +92,7 @@ export class LapsedLeases {
       // The slot may have been reused, and sequences are unique only within a queue.
       const isSame =
         table.sequence(slot) === at.sequence &&
-        byId.get(table.queue(slot))?.family === (deadLetter?.family ?? family);
+        byId.get(table.queue(slot))?.groupedQueue === (deadLetter?.groupedQueue ?? groupedQueue);
       // A dead letter that has been delivered from its new queue stays there.
       if (deadLetter !== undefined) return isSame && table.count(slot) === deadLetter.count ? slot : -1;
       if (isSame) return slot;

@@ -1,6 +1,6 @@
 import type { CoreContext } from '../../core-context.js';
 import { PurgeBits } from '../../records/records.js';
-import type { Family, Queue } from '../state/grouped-queue.js';
+import type { GroupedQueue, Queue } from '../state/grouped-queue.js';
 import type { SlotList } from '../state/slot-list.js';
 import type { PurgeResult } from '../../queue-types.js';
 
@@ -14,11 +14,11 @@ export interface PurgeOrder {
 /** Applies a purge record in memory. Replay uses this too. */
 export function applyPurge(
   core: Pick<CoreContext, 'queues'>,
-  family: Family,
+  groupedQueue: GroupedQueue,
   order: PurgeOrder,
 ): PurgeResult {
   const { scope } = order;
-  const members = order.only === undefined ? [...family.members] : [order.only];
+  const members = order.only === undefined ? [...groupedQueue.members] : [order.only];
   let ready = 0;
   let delayed = 0;
   let inFlight = 0;
@@ -26,13 +26,13 @@ export function applyPurge(
   if ((scope & PurgeBits.ready) !== 0) {
     for (const member of members) for (const list of member.lists) ready += take(list);
   }
-  if ((scope & PurgeBits.delayed) !== 0) delayed = take(family.delayed);
+  if ((scope & PurgeBits.delayed) !== 0) delayed = take(groupedQueue.delayed);
   if ((scope & PurgeBits.inFlight) !== 0) {
-    for (const slot of family.inFlight.values()) if (removeIf(core, slot, order)) inFlight++;
+    for (const slot of groupedQueue.inFlight.values()) if (removeIf(core, slot, order)) inFlight++;
   }
   // A full purge also clears the dedup window, so that the same ids can be sent again.
   if (order.only === undefined && scope === (PurgeBits.ready | PurgeBits.delayed | PurgeBits.inFlight))
-    core.queues.dedupIds.clear(family);
+    core.queues.dedupIds.clear(groupedQueue);
   return { ready, delayed, inFlight };
 }
 

@@ -1,15 +1,15 @@
 import type { CoreContext } from '../../core-context.js';
-import type { GiveBack } from '../../records/records.js';
+import type { Requeue } from '../../records/records.js';
 import { dropsHead } from '../state/bounds.js';
 import type { DeadLetters } from '../dead-letter/dead-letters.js';
 import type { Effects } from '../state/effects.js';
-import type { Family, Queue } from '../state/grouped-queue.js';
+import type { GroupedQueue, Queue } from '../state/grouped-queue.js';
 import type { LapsedLeases } from './lapsed-leases.js';
 import { recallBatches } from '../dispatch/ordered-batches.js';
 import type { BackoffSettings, Settlement } from '../../queue-types.js';
 
-/** Where and when requeued messages become ready; see `GiveBack`. */
-type Place = Omit<GiveBack, 'queue' | 'sequences'>;
+/** Where and when requeued messages become ready; see `Requeue`. */
+type Place = Omit<Requeue, 'queue' | 'sequences'>;
 
 /** Requeues messages that were released or whose lease expired. */
 export class Returns {
@@ -29,15 +29,15 @@ export class Returns {
   }
 
   /** Requeues leased messages. Those that expired or reached their delivery limit are dead-lettered. */
-  giveBack(
-    family: Family,
+  requeue(
+    groupedQueue: GroupedQueue,
     leases: readonly number[],
     how: Settlement & { kind: 'nack' },
     later: Promise<void>[] = [],
   ): void {
     const store = this.#core.queues;
     const now = this.#core.clock.now();
-    const slots = family.members.size > 1 ? this.#recallFollowing(family, leases, now) : leases;
+    const slots = groupedQueue.members.size > 1 ? this.#recallFollowing(groupedQueue, leases, now) : leases;
     const back: number[] = [];
     let ordered: Set<Queue> | undefined;
     // Sorted by sequence, so that dead letters reach their target in queue order.
@@ -46,33 +46,33 @@ export class Returns {
     for (const slot of inOrder) {
       const queue = this.#core.queues.queueOf(slot);
       if (this.#deadLetters.endLife(queue, slot, { now, later })) continue;
-      if (queue.buriesInOrder) {
+      if (queue.deadLettersInOrder) {
         (ordered ??= new Set()).add(queue);
         back.push(slot);
       } else if (how.uncounted !== true && this.#deadLetters.overLimit(queue, slot)) {
-        note(later, this.#deadLetters.bury(queue, slot, 'max-receives'));
+        note(later, this.#deadLetters.moveToDeadLetter(queue, slot, 'max-receives'));
       } else back.push(slot);
     }
-    this.#returnTo(family, back, { how, now });
-    if (dropsHead(family.settings) && family.paused === 0) this.#trim(back);
+    this.#returnTo(groupedQueue, back, { how, now });
+    if (dropsHead(groupedQueue.settings) && groupedQueue.paused === 0) this.#trim(back);
     for (const queue of ordered ?? [])
-      if (queue.eligible && family.paused === 0) this.#buryFront(queue, later);
+      if (queue.eligible && groupedQueue.paused === 0) this.#deadLetterFront(queue, later);
   }
 
   /** Requeues the messages that follow these in their ordered batches. Returns the leases that are to go back themselves. */
-  #recallFollowing(family: Family, slots: readonly number[], now: number): readonly number[] {
-    const { returned, following } = recallBatches(this.#core.queues, family, { slots, now });
-    this.place(family, following, { newSequence: 0, delayedTo: 0, uncounted: true });
+  #recallFollowing(groupedQueue: GroupedQueue, slots: readonly number[], now: number): readonly number[] {
+    const { returned, following } = recallBatches(this.#core.queues, groupedQueue, { slots, now });
+    this.place(groupedQueue, following, { newSequence: 0, delayedTo: 0, uncounted: true });
     return returned;
   }
 
-  #buryFront(queue: Queue, later: Promise<void>[]): void {
+  #deadLetterFront(queue: Queue, later: Promise<void>[]): void {
     while (
       queue.front >= 0 &&
       (queue.inFlight === 0 || queue.frontPrecedesLeases) &&
       this.#deadLetters.overLimit(queue, queue.front)
     )
-      note(later, this.#deadLetters.bury(queue, queue.front, 'max-receives'));
+      note(later, this.#deadLetters.moveToDeadLetter(queue, queue.front, 'max-receives'));
   }
 
   /** As in RabbitMQ, an overfull queue is trimmed before any dispatch, even of just-requeued messages. */
@@ -82,35 +82,40 @@ export class Returns {
   }
 
   #returnTo(
-    family: Family,
+    groupedQueue: GroupedQueue,
     back: readonly number[],
     { how, now }: { how: Settlement & { kind: 'nack' }; now: number },
   ): void {
-    if (family.settings.backoff !== undefined && how.delayMs === undefined && how.uncounted !== true) {
-      this.#backOff(family, back, family.settings.backoff, now);
+    if (groupedQueue.settings.backoff !== undefined && how.delayMs === undefined && how.uncounted !== true) {
+      this.#backOff(groupedQueue, back, groupedQueue.settings.backoff, now);
       return;
     }
     const delayedTo = (how.delayMs ?? 0) > 0 ? now + (how.delayMs ?? 0) : 0;
     const uncounted = how.uncounted === true;
     const place = { newSequence: 0, delayedTo, uncounted };
     // During a rewind (`paused`), messages keep their sequence, because it identifies them.
-    if (how.to === 'origin' || delayedTo > 0 || family.paused > 0) {
-      this.place(family, back, place);
+    if (how.to === 'origin' || delayedTo > 0 || groupedQueue.paused > 0) {
+      this.place(groupedQueue, back, place);
       return;
     }
     // Messages of ordered groups keep their position. The others go to the tail.
     const ordered = back.filter((slot) => this.#core.queues.queueOf(slot).isOrdered);
     const others =
       ordered.length === 0 ? back : back.filter((slot) => !this.#core.queues.queueOf(slot).isOrdered);
-    this.place(family, ordered, place);
-    const newSequence = family.nextSequence;
-    family.nextSequence += others.length;
-    this.#lapsed.note(family, others, newSequence);
-    this.place(family, others, { ...place, newSequence });
+    this.place(groupedQueue, ordered, place);
+    const newSequence = groupedQueue.nextSequence;
+    groupedQueue.nextSequence += others.length;
+    this.#lapsed.note(groupedQueue, others, newSequence);
+    this.place(groupedQueue, others, { ...place, newSequence });
   }
 
   /** Requeues messages at their old positions, each with a delay that grows with its receive count. */
-  #backOff(family: Family, slots: readonly number[], backoff: BackoffSettings, now: number): void {
+  #backOff(
+    groupedQueue: GroupedQueue,
+    slots: readonly number[],
+    backoff: BackoffSettings,
+    now: number,
+  ): void {
     const byDelay = new Map<number, number[]>();
     for (const slot of slots) {
       const delayMs = backoffMs(backoff, this.#core.queues.table.receives(slot));
@@ -120,7 +125,7 @@ export class Returns {
     }
     for (const [delayMs, together] of byDelay) {
       const delayedTo = delayMs > 0 ? now + delayMs : 0;
-      this.place(family, together, { newSequence: 0, delayedTo, uncounted: false });
+      this.place(groupedQueue, together, { newSequence: 0, delayedTo, uncounted: false });
     }
   }
 
@@ -128,25 +133,25 @@ export class Returns {
    * Requeues leases without a deadline at startup. Those that must leave their queue wait for the first
    * sweep, because dead-letter routers register after the broker has opened.
    */
-  returnEndless(family: Family, slots: readonly number[]): void {
+  returnEndless(groupedQueue: GroupedQueue, slots: readonly number[]): void {
     const now = this.#core.clock.now();
     const back: number[] = [];
     for (const slot of slots) {
       const leaves =
         this.#deadLetters.pastLife(slot, now) ||
-        this.#deadLetters.pastRetention(family, slot, now) ||
+        this.#deadLetters.pastRetention(groupedQueue, slot, now) ||
         this.#deadLetters.overLimit(this.#core.queues.queueOf(slot), slot);
       if (leaves) this.#core.queues.extend(slot, now);
       else back.push(slot);
     }
-    this.giveBack(family, back, { kind: 'nack', to: 'origin' });
+    this.requeue(groupedQueue, back, { kind: 'nack', to: 'origin' });
     this.#core.scheduler.poke();
   }
 
-  place(family: Family, slots: readonly number[], place: Place): void {
+  place(groupedQueue: GroupedQueue, slots: readonly number[], place: Place): void {
     if (slots.length === 0) return;
     const sequences = slots.map((slot) => this.#core.queues.table.sequence(slot));
-    this.#effects.giveBack(family, { sequences, ...place });
+    this.#effects.requeue(groupedQueue, { sequences, ...place });
     placeBack(this.#core, slots, place);
   }
 }

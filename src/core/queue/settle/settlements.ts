@@ -6,7 +6,7 @@ import type { PendingOperation } from '../../records/pipeline.js';
 import type { DeadLetters } from '../dead-letter/dead-letters.js';
 import type { EarlyDelivery } from '../dispatch/early-deliveries.js';
 import type { Effects } from '../state/effects.js';
-import type { Family } from '../state/grouped-queue.js';
+import type { GroupedQueue } from '../state/grouped-queue.js';
 import { GroupHold } from '../dispatch/group-holds.js';
 import type { LapsedLeases } from './lapsed-leases.js';
 import type { Mover } from '../dead-letter/mover.js';
@@ -16,7 +16,7 @@ import type { LeaseToken, SettleRequest, SettleResult } from '../../queue-types.
 
 /** The leases of one queue that a call settles. */
 interface Batch {
-  readonly family: Family;
+  readonly groupedQueue: GroupedQueue;
   readonly slots: number[];
   /** True while the sequences are strictly ascending, which rules out duplicates. */
   rising: boolean;
@@ -54,7 +54,7 @@ interface Parts {
 
 const NOTHING_REFUSED: SettleResult = { refused: [] };
 
-function hasDurableGroups({ settings, members }: Family): boolean {
+function hasDurableGroups({ settings, members }: GroupedQueue): boolean {
   return settings.durable && settings.subChannels === 'ordered' && members.size > 1;
 }
 
@@ -79,12 +79,12 @@ export class Settlements {
   /** The slot of a token's message, or -1 if the token is no longer valid. */
   slotOf(token: LeaseToken): number {
     const queue = this.#core.queues.byName.get(token.channel);
-    return queue === undefined ? -1 : this.#slotIn(queue.family, token);
+    return queue === undefined ? -1 : this.#slotIn(queue.groupedQueue, token);
   }
 
-  #slotIn(family: Family, token: LeaseToken): number {
-    if (token.sequence < family.rewoundBelow) return -1;
-    const slot = family.inFlight.get(token.sequence);
+  #slotIn(groupedQueue: GroupedQueue, token: LeaseToken): number {
+    if (token.sequence < groupedQueue.rewoundBelow) return -1;
+    const slot = groupedQueue.inFlight.get(token.sequence);
     return slot !== undefined && this.#core.queues.table.count(slot) === token.attempt ? slot : -1;
   }
 
@@ -99,29 +99,29 @@ export class Settlements {
     let durable = false;
     let batch: Batch | undefined;
     let channel: string | undefined;
-    let family: Family | undefined;
+    let groupedQueue: GroupedQueue | undefined;
     for (let i = 0; i < tokens.length; i++) {
       const token = tokens[i] as LeaseToken;
       if (token.channel !== channel) {
         channel = token.channel;
-        family = this.#core.queues.byName.get(channel)?.family;
+        groupedQueue = this.#core.queues.byName.get(channel)?.groupedQueue;
       }
-      let slot = family === undefined ? -1 : this.#slotIn(family, token);
-      let holder = family;
-      if (slot < 0 && family !== undefined && late) {
-        slot = this.#lapsed.slotOf(family, token);
+      let slot = groupedQueue === undefined ? -1 : this.#slotIn(groupedQueue, token);
+      let holder = groupedQueue;
+      if (slot < 0 && groupedQueue !== undefined && late) {
+        slot = this.#lapsed.slotOf(groupedQueue, token);
         // The message may be in the dead-letter queue by now.
-        if (slot >= 0) holder = this.#core.queues.queueOf(slot).family;
+        if (slot >= 0) holder = this.#core.queues.queueOf(slot).groupedQueue;
         if (slot >= 0 && this.#core.queues.table.sequence(slot) < (holder?.rewoundBelow ?? 0)) slot = -1;
       }
       if (holder === undefined || slot < 0) {
         refused.push(i);
         continue;
       }
-      if (batch?.family !== holder) {
+      if (batch?.groupedQueue !== holder) {
         if (batch !== undefined) this.#apply(batch, request, later);
         const hold = isDurableAck && hasDurableGroups(holder) ? new GroupHold(this.#core) : undefined;
-        batch = { family: holder, slots: [], rising: true, last: -1, hold };
+        batch = { groupedQueue: holder, slots: [], rising: true, last: -1, hold };
         durable ||= holder.settings.durable;
       }
       batch.slots.push(slot);
@@ -153,7 +153,7 @@ export class Settlements {
     const { byName, table } = this.#core.queues;
     const group = byName.get(channel);
     if (group?.isOrdered !== true) return false;
-    const { inFlight, delayed } = group.family;
+    const { inFlight, delayed } = group.groupedQueue;
     // Messages whose bodies are being read are in no list, so this one may be among them.
     if (group.picked > 0 || inFlight.get(sequence) !== undefined) return true;
     for (const list of group.lists) {
@@ -186,24 +186,26 @@ export class Settlements {
   /** `later` collects the moves that wait for a read from disk. */
   #apply(batch: Batch, { settlement, inOrder }: SettleRequest, later: Promise<void>[]): void {
     const store = this.#core.queues;
-    const { family } = batch;
+    const { groupedQueue } = batch;
     const slots = batch.rising ? batch.slots : [...new Set(batch.slots)];
-    if (inOrder !== undefined) restoreBatches(store, family, slots);
+    if (inOrder !== undefined) restoreBatches(store, groupedQueue, slots);
     switch (settlement.kind) {
       case 'ack': {
         const refuse = inOrder === 'refuse';
-        const acked = inOrder === undefined ? slots : acknowledgeInOrder(store, family, { slots, refuse });
-        this.#ack(family, acked, batch.hold);
+        const acked =
+          inOrder === undefined ? slots : acknowledgeInOrder(store, groupedQueue, { slots, refuse });
+        this.#ack(groupedQueue, acked, batch.hold);
         return;
       }
       case 'nack':
-        this.#returns.giveBack(family, slots, settlement, later);
+        this.#returns.requeue(groupedQueue, slots, settlement, later);
         return;
       case 'reject':
-        for (const slot of slots) note(later, this.#deadLetters.bury(store.queueOf(slot), slot, 'rejected'));
+        for (const slot of slots)
+          note(later, this.#deadLetters.moveToDeadLetter(store.queueOf(slot), slot, 'rejected'));
         return;
       case 'extend':
-        this.#extend(family, slots, settlement.leaseMs);
+        this.#extend(groupedQueue, slots, settlement.leaseMs);
         return;
       case 'move':
         for (const slot of slots) {
@@ -220,7 +222,7 @@ export class Settlements {
     }
   }
 
-  #ack(family: Family, slots: readonly number[], hold: GroupHold | undefined): void {
+  #ack(groupedQueue: GroupedQueue, slots: readonly number[], hold: GroupHold | undefined): void {
     const store = this.#core.queues;
     const sequences = new Array<number>(slots.length);
     for (let i = 0; i < slots.length; i++) {
@@ -231,17 +233,17 @@ export class Settlements {
       if (hold !== undefined && queue.isOrdered) hold.add(queue);
       store.remove(queue, slot);
     }
-    family.acknowledged += slots.length;
-    this.#effects.remove(family, sequences);
+    groupedQueue.acknowledged += slots.length;
+    this.#effects.remove(groupedQueue, sequences);
     hold?.releaseWhenDurable();
   }
 
-  #extend(family: Family, slots: readonly number[], leaseMs: number): void {
+  #extend(groupedQueue: GroupedQueue, slots: readonly number[], leaseMs: number): void {
     const store = this.#core.queues;
     const leaseEndsAt = leaseMs > 0 ? this.#core.clock.now() + leaseMs : 0;
     for (const slot of slots) store.extend(slot, leaseEndsAt);
     this.#effects.extend(
-      family,
+      groupedQueue,
       leaseEndsAt,
       slots.map((slot) => store.table.sequence(slot)),
     );

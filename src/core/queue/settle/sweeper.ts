@@ -1,7 +1,7 @@
 import type { CoreContext } from '../../core-context.js';
 import type { DeadLetters } from '../dead-letter/dead-letters.js';
 import { takeDue } from './due-slots.js';
-import type { Family, Queue } from '../state/grouped-queue.js';
+import type { GroupedQueue, Queue } from '../state/grouped-queue.js';
 import { State } from '../state/message-table.js';
 import type { Returns } from './returns.js';
 
@@ -24,15 +24,15 @@ export class Sweeper {
   }
 
   /** Drops the messages that are past the retention period, and schedules the next check. */
-  retire(family: Family, now: number): void {
+  retire(groupedQueue: GroupedQueue, now: number): void {
     const store = this.#core.queues;
-    const { retentionMs } = family.settings;
-    if (family.rewoundBelow > 0) {
-      store.retention.set(family.base.id, now + RETIRE_EVERY_MS);
+    const { retentionMs } = groupedQueue.settings;
+    if (groupedQueue.rewoundBelow > 0) {
+      store.retention.set(groupedQueue.base.id, now + RETIRE_EVERY_MS);
       return;
     }
     let oldest = Infinity;
-    for (const member of [...family.members]) {
+    for (const member of [...groupedQueue.members]) {
       for (const list of member.lists) {
         for (let slot = list.head; slot >= 0; slot = list.head) {
           const enqueuedAt = store.table.enqueuedAt(slot);
@@ -40,34 +40,34 @@ export class Sweeper {
             oldest = Math.min(oldest, enqueuedAt);
             break;
           }
-          family.expired++;
+          groupedQueue.expired++;
           this.#deadLetters.drop(member, slot);
         }
       }
     }
     // Rate-limited, since there may be many groups. Dispatch checks each message's age anyway.
     if (oldest !== Infinity)
-      store.retention.set(family.base.id, Math.max(oldest + retentionMs, now + RETIRE_EVERY_MS));
+      store.retention.set(groupedQueue.base.id, Math.max(oldest + retentionMs, now + RETIRE_EVERY_MS));
   }
 
   /** Ends the delays, leases and TTLs that are due. */
   sweep(now: number): void {
     const store = this.#core.queues;
     const { table, deadlines } = store;
-    const expired = new Map<Family, number[]>();
+    const expired = new Map<GroupedQueue, number[]>();
     // Loops, because handling a deadline may set another one that is already due.
     for (let due = takeDue(deadlines, table, now); due.length > 0; due = takeDue(deadlines, table, now))
       for (const slot of due) this.#end(slot, now, expired);
-    for (const [family, slots] of expired) {
-      this.#returns.giveBack(family, slots, { kind: 'nack', to: family.settings.expiredLeaseTo });
+    for (const [groupedQueue, slots] of expired) {
+      this.#returns.requeue(groupedQueue, slots, { kind: 'nack', to: groupedQueue.settings.expiredLeaseTo });
     }
   }
 
   /** Handles a message's deadline according to its state. `expired` collects the ended leases. */
-  #end(slot: number, now: number, expired: Map<Family, number[]>): void {
+  #end(slot: number, now: number, expired: Map<GroupedQueue, number[]>): void {
     const store = this.#core.queues;
     const queue = store.byId.get(store.table.queue(slot));
-    if (queue === undefined || store.table.sequence(slot) < queue.family.rewoundBelow) return;
+    if (queue === undefined || store.table.sequence(slot) < queue.groupedQueue.rewoundBelow) return;
     const state = store.table.state(slot);
     if (store.early.at(slot) !== undefined) store.deadlines.set(slot, now + NOT_DURABLE_RETRY_MS);
     else if (state === State.delayed) {
@@ -77,10 +77,10 @@ export class Sweeper {
       // It became ready in this tick. Waiting consumers get it first, and the dispatcher expires it.
       if (store.landed.has(slot)) return;
       // If it has not expired, the settings have changed since its deadline was set.
-      if (!this.#deadLetters.endLife(queue, slot, { now })) store.armLife(queue.family, slot);
+      if (!this.#deadLetters.endLife(queue, slot, { now })) store.armLife(queue.groupedQueue, slot);
     } else if (state === State.inFlight) {
-      const slots = expired.get(queue.family);
-      if (slots === undefined) expired.set(queue.family, [slot]);
+      const slots = expired.get(queue.groupedQueue);
+      if (slots === undefined) expired.set(queue.groupedQueue, [slot]);
       else slots.push(slot);
     }
   }
@@ -88,13 +88,13 @@ export class Sweeper {
   /** Ends a message's initial delay. It goes to the tail, but keeps its position in an ordered group. */
   #join(queue: Queue, slot: number): void {
     const store = this.#core.queues;
-    const { family } = queue;
+    const { groupedQueue } = queue;
     store.landed.add(slot);
     // During a rewind (`paused`), messages keep their sequence.
-    if (queue.isOrdered || family.paused > 0) store.endDelay(queue, slot);
+    if (queue.isOrdered || groupedQueue.paused > 0) store.endDelay(queue, slot);
     else
-      this.#returns.place(family, [slot], {
-        newSequence: family.nextSequence++,
+      this.#returns.place(groupedQueue, [slot], {
+        newSequence: groupedQueue.nextSequence++,
         delayedTo: 0,
         uncounted: false,
       });

@@ -41,7 +41,7 @@ export class UnansweredSettlements {
     const { timeouts, clock, scheduler } = this.#core;
     timeouts.set(clock.now() + NOT_HELD_RETRY_MS, () => {
       this.#looksAgain = false;
-      if (this.#core.tenure.held) this.#settleAll();
+      if (this.#core.leadership.held) this.#settleAll();
       else this.#lookAgain();
     });
     scheduler.poke();

@@ -18,8 +18,8 @@ export function dropsHead({ overflow, maxLength, maxLengthBytes }: QueueSettings
  * Whether a queue refuses a dead letter with a body of this size. Its own held dead letters do not count: two full queues that dead-letter
  * to each other would wait for ever.
  */
-export function refusesDeadLetter({ family }: Queue, bodyBytes: number): boolean {
-  const { settings, base, consumers } = family;
+export function refusesDeadLetter({ groupedQueue }: Queue, bodyBytes: number): boolean {
+  const { settings, base, consumers } = groupedQueue;
   if (settings.overflow === 'drop-head') return false;
   if (settings.maxLength === 0 && settings.maxLengthBytes === 0) return false;
   // Messages that expire together arrive together. Those that consumers take at once never wait in the queue.

@@ -4,25 +4,25 @@ import type { CoreContext } from '../../core-context.js';
 import { BrokerError } from '../../errors.js';
 import { ChannelKind, writeOpenChannel } from '../../records/records.js';
 import { EntryWriter } from '../../records/entry-writer.js';
-import type { Neighbours } from '../../ports/peer-partitions.js';
+import type { PeerPartitions } from '../../ports/peer-partitions.js';
 import { resolveAlias, type AliasedNames } from '../../group-names.js';
 import { AliasTable } from './alias-table.js';
-import type { Family, Queue } from './grouped-queue.js';
-import type { Post } from '../enqueue/outbox-port.js';
+import type { GroupedQueue, Queue } from './grouped-queue.js';
+import type { OutboxPort } from '../enqueue/outbox-port.js';
 import type { QueueSettings } from '../../queue-types.js';
 import { DEFAULT_QUEUE_SETTINGS } from '../../queue-types.js';
 
 /** Allocates channel ids, which queues and logs share. */
 export class ChannelIds {
   next = 1;
-  readonly #neighbours: Neighbours | undefined;
+  readonly #peerPartitions: PeerPartitions | undefined;
 
-  constructor(neighbours?: Neighbours) {
-    this.#neighbours = neighbours;
+  constructor(peerPartitions?: PeerPartitions) {
+    this.#peerPartitions = peerPartitions;
   }
 
   take(): number {
-    this.next = Math.max(this.next, this.#neighbours?.firstChannelId() ?? 1);
+    this.next = Math.max(this.next, this.#peerPartitions?.firstChannelId() ?? 1);
     return this.next++;
   }
 }
@@ -31,7 +31,7 @@ const OPENING_ARENA_BYTES = 64 * 1024;
 
 /** A queue with all its message groups, or `only` one group, named because groups come and go. */
 export interface ConsumePlace {
-  readonly family: Family;
+  readonly groupedQueue: GroupedQueue;
   readonly only: ChannelName | undefined;
 }
 
@@ -43,7 +43,7 @@ export class Channels {
   readonly #writer = new EntryWriter(OPENING_ARENA_BYTES);
   readonly aliases = new AliasTable();
   /** Set only when there are peer partitions. */
-  post: Post | undefined;
+  outboxPort: OutboxPort | undefined;
   /** The logs by their real names. The log service sets this. */
   logs: ReadonlyMap<string, unknown> | undefined;
   readonly #names: AliasedNames;
@@ -54,14 +54,14 @@ export class Channels {
     this.#names = {
       ...core.queues.directory.names,
       aliasTarget: (alias) => this.aliases.get(alias),
-      exists: (name) => core.queues.byName.get(name)?.isSubChannel === false || this.logs?.has(name) === true,
+      exists: (name) => core.queues.byName.get(name)?.isGroup === false || this.logs?.has(name) === true,
     };
   }
 
   /** The real name behind an alias. A group of an alias resolves to that group of the alias's target. */
   resolve(name: ChannelName): ChannelName {
-    const { neighbours } = this.#core;
-    if (neighbours !== undefined) return neighbours.resolve(name);
+    const { peerPartitions } = this.#core;
+    if (peerPartitions !== undefined) return peerPartitions.resolve(name);
     return this.aliases.size === 0 ? name : resolveAlias(name, this.#names);
   }
 
@@ -70,12 +70,12 @@ export class Channels {
   }
 
   /** The queue to send to. Creates message groups on demand, and queues if asked. Throws `not-found`. */
-  forArrival(name: ChannelName, createMissing: boolean): Queue {
+  forEnqueue(name: ChannelName, createMissing: boolean): Queue {
     const found = this.find(name);
     if (found !== undefined) return found;
     const real = this.resolve(name);
-    const family = this.#core.queues.directory.familyOf(real);
-    if (family !== undefined) return this.#openSubChannel(real, family);
+    const groupedQueue = this.#core.queues.directory.groupedQueueOf(real);
+    if (groupedQueue !== undefined) return this.#openGroup(real, groupedQueue);
     if (!createMissing) throw new BrokerError('not-found', `Queue '${name}' does not exist`);
     return this.open(real, DEFAULT_QUEUE_SETTINGS);
   }
@@ -84,12 +84,12 @@ export class Channels {
   forConsumer(name: ChannelName, createMissing: boolean): ConsumePlace {
     const found = this.find(name);
     if (found !== undefined)
-      return { family: found.family, only: found.isSubChannel ? found.name : undefined };
+      return { groupedQueue: found.groupedQueue, only: found.isGroup ? found.name : undefined };
     const real = this.resolve(name);
-    const family = this.#core.queues.directory.familyOf(real);
-    if (family !== undefined) return { family, only: real };
+    const groupedQueue = this.#core.queues.directory.groupedQueueOf(real);
+    if (groupedQueue !== undefined) return { groupedQueue, only: real };
     if (!createMissing) throw new BrokerError('not-found', `Queue '${name}' does not exist`);
-    return { family: this.open(real, DEFAULT_QUEUE_SETTINGS).family, only: undefined };
+    return { groupedQueue: this.open(real, DEFAULT_QUEUE_SETTINGS).groupedQueue, only: undefined };
   }
 
   /** Creates a queue at once, and journals it ahead of any record that refers to it. */
@@ -119,22 +119,22 @@ export class Channels {
     return this.#core.queues.createQueue(this.ids.take(), name, settings);
   }
 
-  #openSubChannel(name: ChannelName, family: Family): Queue {
+  #openGroup(name: ChannelName, groupedQueue: GroupedQueue): Queue {
     const { queues, limits, pipeline } = this.#core;
     const fault = channelNameFault(name);
     if (fault !== undefined) throw new BrokerError('invalid-argument', fault);
-    if (queues.byId.size - queues.directory.families >= limits.subChannelsMax) {
+    if (queues.byId.size - queues.directory.groupedQueues >= limits.subChannelsMax) {
       throw new BrokerError(
         'limit',
-        `Cannot add a message group to queue '${family.base.name}': too many groups across all queues (limit ${limits.subChannelsMax})`,
+        `Cannot add a message group to queue '${groupedQueue.base.name}': too many groups across all queues (limit ${limits.subChannelsMax})`,
       );
     }
     const free = queues.directory.freeIds.pop();
     // The removals that emptied the id's previous group must be journaled before the id is reused.
-    if (free !== undefined) pipeline.flushSide();
-    const queue = queues.directory.createSubChannel(free ?? this.ids.take(), name, family);
+    if (free !== undefined) pipeline.flushDeferred();
+    const queue = queues.directory.createGroup(free ?? this.ids.take(), name, groupedQueue);
     // A non-durable group is journaled only to record that it has taken over a used id.
-    if (family.settings.durable || free !== undefined) this.#record(queue, family.base.id, '');
+    if (groupedQueue.settings.durable || free !== undefined) this.#record(queue, groupedQueue.base.id, '');
     return queue;
   }
 

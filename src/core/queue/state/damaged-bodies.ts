@@ -16,7 +16,7 @@ const LOGGED_ID_CHARS_MAX = 256;
 
 /** Like `readStored`, but returns damage instead of rejecting with it. */
 export function readOrDamage(
-  core: Pick<CoreContext, 'journal' | 'tenure'>,
+  core: Pick<CoreContext, 'journal' | 'leadership'>,
   position: Position,
   length: number,
 ): Promise<Uint8Array | DamagedBytes> {
@@ -35,7 +35,7 @@ export function setAsidePicked(core: CoreContext, slot: number, damage: DamagedB
     return;
   }
   const sequence = queues.table.sequence(slot);
-  new Effects(core.pipeline).remove(queue.family, [sequence]);
+  new Effects(core.pipeline).remove(queue.groupedQueue, [sequence]);
   queues.remove(queue, slot);
   reportDamage(core, { queue: queue.name, sequence }, damage);
 }

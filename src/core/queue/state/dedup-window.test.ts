@@ -7,7 +7,7 @@ import type { OpenBroker } from '../../broker.js';
 import { openBroker } from '../../broker.js';
 import type { ChannelName } from '../../channel-name.js';
 import { DedupWindows, EXPIRED_PER_STEP_MAX } from './dedup-windows.js';
-import { Family } from './grouped-queue.js';
+import { GroupedQueue } from './grouped-queue.js';
 import { DEFAULT_QUEUE_SETTINGS } from '../../queue-types.js';
 
 const QUEUE = 'q' as ChannelName;
@@ -56,16 +56,16 @@ describe('the dedup window', () => {
   });
 
   it('keeps more than a million ids, and expires them in bounded steps', () => {
-    const family = new Family(1, QUEUE, { ...DEFAULT_QUEUE_SETTINGS, dedupWindowMs: 1000 });
+    const groupedQueue = new GroupedQueue(1, QUEUE, { ...DEFAULT_QUEUE_SETTINGS, dedupWindowMs: 1000 });
     const windows = new DedupWindows();
     const entry = { at: 1, id: 'm', channel: QUEUE, sequence: 1, enqueuedAt: 1, expiresAt: 0, delayedTo: 0 };
     const ids = 1_050_000;
-    for (let id = 0; id < ids; id++) windows.remember(family, String(id), entry);
-    expect(windows.recall(family, '0', 1000)).toBe(entry);
-    expect(windows.recall(family, String(ids - 1), 1000)).toBe(entry);
-    windows.remember(family, 'later', { ...entry, at: 1001 });
+    for (let id = 0; id < ids; id++) windows.remember(groupedQueue, String(id), entry);
+    expect(windows.recall(groupedQueue, '0', 1000)).toBe(entry);
+    expect(windows.recall(groupedQueue, String(ids - 1), 1000)).toBe(entry);
+    windows.remember(groupedQueue, 'later', { ...entry, at: 1001 });
     expect(windows.count).toBe(ids + 1 - EXPIRED_PER_STEP_MAX);
-    expect(windows.recall(family, String(ids - 1), 1001)).toBeUndefined();
+    expect(windows.recall(groupedQueue, String(ids - 1), 1001)).toBeUndefined();
   }, 30_000);
 
   it('knows what was sent right behind a purge, also after a restart', async () => {

@@ -3,9 +3,9 @@ import { IdTable } from '../../../base/id-table.js';
 import { LinkedMap } from '../../../base/linked-map.js';
 import { isInternal, type ChannelName } from '../../channel-name.js';
 import { mintIdOf } from '../../message-codec.js';
-import { queueOfSubChannel, TAKEN_SUFFIX, type ChannelNames } from '../../group-names.js';
+import { queueOfGroup, TAKEN_SUFFIX, type ChannelNames } from '../../group-names.js';
 import { COUNTED_EVENTS } from './counted-events.js';
-import { Family, Queue } from './grouped-queue.js';
+import { GroupedQueue, Queue } from './grouped-queue.js';
 import type { QueueSettings } from '../../queue-types.js';
 
 /** Most names of deleted queues to remember. The oldest are forgotten first. */
@@ -22,7 +22,7 @@ export class Directory {
   /** Set before the first queue is created. */
   partition = 0;
   /** Number of queues, not counting message groups. */
-  families = 0;
+  groupedQueues = 0;
   /** The counts of deleted queues, so that the broker's totals never fall. */
   readonly deletedQueueEvents = { sent: 0, delivered: 0, acknowledged: 0, expired: 0, deadLettered: 0 };
   /** The group separators in use, each with the number of queues that use it. */
@@ -31,7 +31,7 @@ export class Directory {
     marks: () => this.marks.keys(),
     hasMark: (name, mark) => {
       const queue = this.byName.get(name);
-      return queue?.isSubChannel === false && queue.family.settings.subChannelMarks.includes(mark);
+      return queue?.isGroup === false && queue.groupedQueue.settings.subChannelMarks.includes(mark);
     },
   };
   /** Groups with a second separator in their name, by the queue that would have a better claim to it. */
@@ -55,48 +55,50 @@ export class Directory {
    * an old token could settle a different message.
    */
   passOverLost(): void {
-    for (const { isSubChannel, family } of this.byId.values())
-      if (!isSubChannel) family.nextSequence = Math.max(family.nextSequence, this.#firstOfLife);
+    for (const { isGroup, groupedQueue } of this.byId.values())
+      if (!isGroup) groupedQueue.nextSequence = Math.max(groupedQueue.nextSequence, this.#firstOfLife);
   }
 
   createQueue(id: number, name: ChannelName, settings: QueueSettings): Queue {
     if (this.#lastSettings === undefined || !isDeepStrictEqual(this.#lastSettings, settings))
       this.#lastSettings = settings;
-    const family = new Family(id, name, this.#lastSettings, mintIdOf(id, this.partition));
+    const groupedQueue = new GroupedQueue(id, name, this.#lastSettings, mintIdOf(id, this.partition));
     // A non-durable queue leaves no record of its sequences, so it starts from the clock.
-    family.nextSequence = Math.max(this.retired.get(name) ?? 1, settings.durable ? 1 : this.#firstOfLife);
-    this.#adopt(family.base);
-    this.families++;
+    groupedQueue.nextSequence = Math.max(
+      this.retired.get(name) ?? 1,
+      settings.durable ? 1 : this.#firstOfLife,
+    );
+    this.#adopt(groupedQueue.base);
+    this.groupedQueues++;
     this.#countMarks(settings.subChannelMarks, 1);
     this.#claimNames(name);
-    return family.base;
+    return groupedQueue.base;
   }
 
-  createSubChannel(id: number, name: ChannelName, family: Family): Queue {
-    const member = new Queue(id, name, family);
+  createGroup(id: number, name: ChannelName, groupedQueue: GroupedQueue): Queue {
+    const member = new Queue(id, name, groupedQueue);
     this.#adopt(member);
     // An encoded group id has no dots, so the last dot normally belongs to the separator.
-    const groupAt = family.base.name.length + (family.settings.subChannelMarks[0]?.length ?? 0);
+    const groupAt = groupedQueue.base.name.length + (groupedQueue.settings.subChannelMarks[0]?.length ?? 0);
     if (!name.includes('.', groupAt)) return member;
     const claimants = this.#claimants(member);
     for (const queue of claimants)
       this.#contested.set(queue, (this.#contested.get(queue) ?? new Set<Queue>()).add(member));
-    for (const queue of claimants)
-      if (this.byName.get(queue)?.isSubChannel === false) this.#claimNames(queue);
+    for (const queue of claimants) if (this.byName.get(queue)?.isGroup === false) this.#claimNames(queue);
     return member;
   }
 
   #adopt(queue: Queue): void {
     this.byId.set(queue.id, queue);
     this.byName.set(queue.name, queue);
-    queue.family.members.add(queue);
+    queue.groupedQueue.members.add(queue);
   }
 
-  setSettings(family: Family, settings: QueueSettings): void {
-    this.#countMarks(family.settings.subChannelMarks, -1);
-    family.settings = settings;
+  setSettings(groupedQueue: GroupedQueue, settings: QueueSettings): void {
+    this.#countMarks(groupedQueue.settings.subChannelMarks, -1);
+    groupedQueue.settings = settings;
     this.#countMarks(settings.subChannelMarks, 1);
-    this.#claimNames(family.base.name);
+    this.#claimNames(groupedQueue.base.name);
   }
 
   #countMarks(marks: readonly string[], by: number): void {
@@ -108,21 +110,21 @@ export class Directory {
   }
 
   /** The queue of which `name` is, or would be, a message group. Undefined for the name of a queue. */
-  familyOf(name: string): Family | undefined {
+  groupedQueueOf(name: string): GroupedQueue | undefined {
     const known = this.byName.get(name);
-    if (known !== undefined) return known.isSubChannel ? known.family : undefined;
-    return this.#familyByName(name);
+    if (known !== undefined) return known.isGroup ? known.groupedQueue : undefined;
+    return this.#groupedQueueByName(name);
   }
 
-  #familyByName(name: string): Family | undefined {
-    const queue = queueOfSubChannel(name, this.names);
-    return queue === undefined ? undefined : this.byName.get(queue)?.family;
+  #groupedQueueByName(name: string): GroupedQueue | undefined {
+    const queue = queueOfGroup(name, this.names);
+    return queue === undefined ? undefined : this.byName.get(queue)?.groupedQueue;
   }
 
   /** The queues, existing or not, that have a better claim to this group's name than its own queue. */
-  #claimants({ name, family }: Queue): readonly string[] {
-    const { length } = family.base.name;
-    return family.settings.subChannelMarks
+  #claimants({ name, groupedQueue }: Queue): readonly string[] {
+    const { length } = groupedQueue.base.name;
+    return groupedQueue.settings.subChannelMarks
       .map((mark) => name.slice(0, Math.max(name.lastIndexOf(mark), 0)))
       .filter((queue) => queue.length > length);
   }
@@ -133,8 +135,8 @@ export class Directory {
    */
   #claimNames(queue: string): void {
     for (const member of [...(this.#contested.get(queue) ?? [])]) {
-      if (this.#familyByName(member.name) === member.family) continue;
-      const { base, settings } = member.family;
+      if (this.#groupedQueueByName(member.name) === member.groupedQueue) continue;
+      const { base, settings } = member.groupedQueue;
       const mark =
         settings.subChannelMarks.find((one) => member.name.startsWith(one, base.name.length)) ?? '';
       const groupAt = base.name.length + mark.length;
@@ -156,13 +158,13 @@ export class Directory {
   }
 
   /** Removes an emptied queue with all its message groups. */
-  forgetFamily(family: Family): void {
-    if (!family.base.deleted) this.families--;
-    if (!family.base.deleted && !isInternal(family.base.name))
-      for (const event of COUNTED_EVENTS) this.deletedQueueEvents[event] += family[event];
-    for (const member of family.members) this.forget(member);
-    this.#countMarks(family.settings.subChannelMarks, -1);
-    this.#retire(family);
+  forgetGroupedQueue(groupedQueue: GroupedQueue): void {
+    if (!groupedQueue.base.deleted) this.groupedQueues--;
+    if (!groupedQueue.base.deleted && !isInternal(groupedQueue.base.name))
+      for (const event of COUNTED_EVENTS) this.deletedQueueEvents[event] += groupedQueue[event];
+    for (const member of groupedQueue.members) this.forget(member);
+    this.#countMarks(groupedQueue.settings.subChannelMarks, -1);
+    this.#retire(groupedQueue);
   }
 
   /** Removes one message group, or the base of a grouped queue. */
@@ -170,16 +172,16 @@ export class Directory {
     queue.deleted = true;
     if (this.byId.get(queue.id) === queue) this.byId.delete(queue.id);
     // The id must not be reused while a pending or picked message still refers to it.
-    if (queue.isSubChannel && queue.arriving + queue.picked === 0) this.freeIds.push(queue.id);
+    if (queue.isGroup && queue.arriving + queue.picked === 0) this.freeIds.push(queue.id);
     this.#dropName(queue);
-    queue.family.members.delete(queue);
+    queue.groupedQueue.members.delete(queue);
   }
 
-  #retire(family: Family): void {
-    const { name } = family.base;
+  #retire(groupedQueue: GroupedQueue): void {
+    const { name } = groupedQueue.base;
     this.retired.delete(name);
-    if (family.nextSequence === 1) return;
-    this.retired.set(name, family.nextSequence);
+    if (groupedQueue.nextSequence === 1) return;
+    this.retired.set(name, groupedQueue.nextSequence);
     this.retired.trim(RETIRED_MAX);
   }
 }

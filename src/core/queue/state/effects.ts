@@ -1,7 +1,7 @@
 import type { Pipeline } from '../../records/pipeline.js';
-import type { GiveBack } from '../../records/records.js';
-import { RecordType, writeGiveBack, writeSequences } from '../../records/records.js';
-import type { Family } from './grouped-queue.js';
+import type { Requeue } from '../../records/records.js';
+import { RecordType, writeRequeue, writeSequences } from '../../records/records.js';
+import type { GroupedQueue } from './grouped-queue.js';
 
 /** Most bytes that one sequence takes in a record, used to size the deferred batch. */
 const SEQUENCE_BYTES = 20;
@@ -18,44 +18,44 @@ export class Effects {
     this.#pipeline = pipeline;
   }
 
-  deliver(family: Family, at: number, leaseEndsAt: number, sequences: readonly number[]): void {
-    if (!family.settings.durable || sequences.length === 0) return;
-    const w = this.#pipeline.side(RECORD_BYTES + sequences.length * SEQUENCE_BYTES);
+  deliver(groupedQueue: GroupedQueue, at: number, leaseEndsAt: number, sequences: readonly number[]): void {
+    if (!groupedQueue.settings.durable || sequences.length === 0) return;
+    const w = this.#pipeline.deferred(RECORD_BYTES + sequences.length * SEQUENCE_BYTES);
     w.u8(RecordType.deliver);
-    w.u32(family.base.id);
+    w.u32(groupedQueue.base.id);
     w.u64(at);
     w.u64(leaseEndsAt);
     writeSequences(w, sequences);
   }
 
-  remove(family: Family, sequences: readonly number[]): void {
-    if (!family.settings.durable || sequences.length === 0) return;
-    const w = this.#pipeline.side(RECORD_BYTES + sequences.length * SEQUENCE_BYTES);
+  remove(groupedQueue: GroupedQueue, sequences: readonly number[]): void {
+    if (!groupedQueue.settings.durable || sequences.length === 0) return;
+    const w = this.#pipeline.deferred(RECORD_BYTES + sequences.length * SEQUENCE_BYTES);
     w.u8(RecordType.remove);
-    w.u32(family.base.id);
+    w.u32(groupedQueue.base.id);
     writeSequences(w, sequences);
   }
 
-  giveBack(family: Family, back: Omit<GiveBack, 'queue'>): void {
-    if (!family.settings.durable || back.sequences.length === 0) return;
-    const w = this.#pipeline.side(RECORD_BYTES + back.sequences.length * SEQUENCE_BYTES);
-    writeGiveBack(w, { ...back, queue: family.base.id });
+  requeue(groupedQueue: GroupedQueue, back: Omit<Requeue, 'queue'>): void {
+    if (!groupedQueue.settings.durable || back.sequences.length === 0) return;
+    const w = this.#pipeline.deferred(RECORD_BYTES + back.sequences.length * SEQUENCE_BYTES);
+    writeRequeue(w, { ...back, queue: groupedQueue.base.id });
   }
 
-  extend(family: Family, leaseEndsAt: number, sequences: readonly number[]): void {
-    if (!family.settings.durable || sequences.length === 0) return;
-    const w = this.#pipeline.side(RECORD_BYTES + sequences.length * SEQUENCE_BYTES);
+  extend(groupedQueue: GroupedQueue, leaseEndsAt: number, sequences: readonly number[]): void {
+    if (!groupedQueue.settings.durable || sequences.length === 0) return;
+    const w = this.#pipeline.deferred(RECORD_BYTES + sequences.length * SEQUENCE_BYTES);
     w.u8(RecordType.extend);
-    w.u32(family.base.id);
+    w.u32(groupedQueue.base.id);
     w.u64(leaseEndsAt);
     writeSequences(w, sequences);
   }
 
-  purge(family: Family, scope: number, belowSequence: number, at: number): void {
-    if (!family.settings.durable) return;
-    const w = this.#pipeline.side(RECORD_BYTES);
+  purge(groupedQueue: GroupedQueue, scope: number, belowSequence: number, at: number): void {
+    if (!groupedQueue.settings.durable) return;
+    const w = this.#pipeline.deferred(RECORD_BYTES);
     w.u8(RecordType.purge);
-    w.u32(family.base.id);
+    w.u32(groupedQueue.base.id);
     w.u8(scope);
     w.u64(belowSequence);
     w.u64(at);

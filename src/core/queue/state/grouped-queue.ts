@@ -20,15 +20,15 @@ export interface DedupEntry {
 }
 
 /** A group is noisy when it has at least 30 messages in flight and more than 10 % of the queue's. */
-const LOUD_OUT_MIN = 30;
-const LOUD_PART = 10;
+const NOISY_IN_FLIGHT_MIN = 30;
+const NOISY_SHARE_DIVISOR = 10;
 
 /** The messages of a queue or of one message group. Kept small: there may be hundreds of thousands. */
 export class Queue {
   readonly id: number;
   /** Changes only for a message group whose name turns out to belong to another queue. */
   name: ChannelName;
-  readonly family: Family;
+  readonly groupedQueue: GroupedQueue;
   /** Ready messages of priority 0, the only priority in most queues. */
   readonly #lowest = new SlotList();
   /** Ready messages of higher priorities, at index priority - 1. */
@@ -56,10 +56,10 @@ export class Queue {
   deleted = false;
   ringNext: Queue | undefined;
 
-  constructor(id: number, name: ChannelName, family: Family) {
+  constructor(id: number, name: ChannelName, groupedQueue: GroupedQueue) {
     this.id = id;
     this.name = name;
-    this.family = family;
+    this.groupedQueue = groupedQueue;
   }
 
   /** Ready messages by priority, the lowest first. */
@@ -85,8 +85,8 @@ export class Queue {
     return this.#lowest.head;
   }
 
-  get isSubChannel(): boolean {
-    return this.family.base !== this;
+  get isGroup(): boolean {
+    return this.groupedQueue.base !== this;
   }
 
   /** True when it has no messages in any state, so that a group can be removed. */
@@ -98,17 +98,17 @@ export class Queue {
 
   /** Whether this is a message group that keeps its order. */
   get isOrdered(): boolean {
-    return this.family.base !== this && this.family.settings.subChannels !== 'fair';
+    return this.groupedQueue.base !== this && this.groupedQueue.settings.subChannels !== 'fair';
   }
 
   /** An ordered group of a queue with deduplication, which is what an SQS FIFO queue has. */
   get isFifoGroup(): boolean {
-    return this.family.settings.dedupWindowMs > 0 && this.isOrdered;
+    return this.groupedQueue.settings.dedupWindowMs > 0 && this.isOrdered;
   }
 
   /** See `DeadLetterSettings.inOrder`. */
-  get buriesInOrder(): boolean {
-    return this.isOrdered && this.family.settings.deadLetter?.inOrder === true;
+  get deadLettersInOrder(): boolean {
+    return this.isOrdered && this.groupedQueue.settings.deadLetter?.inOrder === true;
   }
 
   /** Whether it may dispatch now. An ordered group waits while an earlier message is in flight. */
@@ -121,14 +121,18 @@ export class Queue {
   }
 
   /** Whether this group has a large share of the messages in flight. The base queue is never noisy. */
-  get isLoud(): boolean {
+  get isNoisy(): boolean {
     const out = this.inFlight + this.picked;
-    return out >= LOUD_OUT_MIN && this.isSubChannel && out * LOUD_PART > this.family.inFlight.size;
+    return (
+      out >= NOISY_IN_FLIGHT_MIN &&
+      this.isGroup &&
+      out * NOISY_SHARE_DIVISOR > this.groupedQueue.inFlight.size
+    );
   }
 }
 
 /** A queue and its message groups, which are consumed together. Without groups, its only member is `base`. */
-export class Family {
+export class GroupedQueue {
   readonly base: Queue;
   /** See `mintIdOf`. */
   readonly mintId: number;
@@ -147,7 +151,7 @@ export class Family {
   /** Number of members in the ring. */
   ringSize = 0;
   /** Noisy groups taken out of the ring. They are served only when the ring is empty. */
-  #loud: Set<Queue> | undefined;
+  #noisy: Set<Queue> | undefined;
 
   readonly waiters = new LinkedList<Waiter>();
   /** Messages picked for receives whose bodies are being read. They will be in flight soon. */
@@ -204,41 +208,41 @@ export class Family {
 
   /** Takes the next member to serve, or undefined if none may dispatch. */
   nextMember(): Queue | undefined {
-    if (this.#loud !== undefined) this.#hush(this.#loud);
+    if (this.#noisy !== undefined) this.#hush(this.#noisy);
     for (;;) {
       const member = this.#ringHead;
-      if (member === undefined) return this.#loud === undefined ? undefined : this.#leastLoud(this.#loud);
+      if (member === undefined) return this.#noisy === undefined ? undefined : this.#leastNoisy(this.#noisy);
       this.#ringHead = member.ringNext;
       this.ringSize--;
       if (this.#ringHead === undefined) this.#ringTail = undefined;
       member.ringNext = undefined;
       member.inRing = false;
       if (!member.eligible) continue;
-      if (!member.isLoud) return member;
+      if (!member.isNoisy) return member;
       member.inRing = true;
-      (this.#loud ??= new Set()).add(member);
+      (this.#noisy ??= new Set()).add(member);
     }
   }
 
   /** Returns groups that are no longer noisy to the ring. At most nine can exceed 10 %, so this is cheap. */
-  #hush(loud: Set<Queue>): void {
-    for (const member of loud) {
-      if (member.eligible && member.isLoud) continue;
-      loud.delete(member);
+  #hush(noisy: Set<Queue>): void {
+    for (const member of noisy) {
+      if (member.eligible && member.isNoisy) continue;
+      noisy.delete(member);
       member.inRing = false;
       this.enroll(member);
     }
-    if (loud.size === 0) this.#loud = undefined;
+    if (noisy.size === 0) this.#noisy = undefined;
   }
 
-  #leastLoud(loud: Set<Queue>): Queue | undefined {
+  #leastNoisy(noisy: Set<Queue>): Queue | undefined {
     let least: Queue | undefined;
-    for (const member of loud) {
+    for (const member of noisy) {
       if (least === undefined || member.inFlight + member.picked < least.inFlight + least.picked)
         least = member;
     }
     if (least === undefined) return undefined;
-    loud.delete(least);
+    noisy.delete(least);
     least.inRing = false;
     return least;
   }

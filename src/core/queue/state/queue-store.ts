@@ -7,14 +7,14 @@ import { dropsHead } from './bounds.js';
 import { DedupWindows } from './dedup-windows.js';
 import { Directory } from './directory.js';
 import { EarlyDeliveries } from '../dispatch/early-deliveries.js';
-import type { Family, Queue } from './grouped-queue.js';
-import { deathOf, HeldLetters, isHeld } from '../dead-letter/held-dead-letters.js';
+import type { GroupedQueue, Queue } from './grouped-queue.js';
+import { deathOf, HeldDeadLetters, isHeld } from '../dead-letter/held-dead-letters.js';
 import { MessageTable, State } from './message-table.js';
 import type { SlotList } from './slot-list.js';
 import type { QueueSettings } from '../../queue-types.js';
 
 /** The fields that a slot copies from an enqueue record. */
-export interface SlotArrival {
+export interface SlotFields {
   readonly sequence: number;
   readonly enqueuedAt: number;
   readonly priority: number;
@@ -31,13 +31,13 @@ export class QueueStore {
   /** By queue id: when to check the queue's retention next. */
   readonly retention = new DeadlineHeap();
   readonly dedupIds = new DedupWindows();
-  readonly heldLetters = new HeldLetters();
+  readonly heldDeadLetters = new HeldDeadLetters();
   readonly directory = new Directory();
   readonly byId = this.directory.byId;
   readonly byName = this.directory.byName;
   readonly live: LiveExtents;
   /** Queues that may have something new to dispatch. */
-  dirty: Family[] = [];
+  dirty: GroupedQueue[] = [];
   /**
    * Messages that were enqueued or became due in this tick. Waiting consumers get them even if they have
    * already expired.
@@ -60,23 +60,23 @@ export class QueueStore {
     return this.directory.createQueue(id, name, settings);
   }
 
-  updateSettings(family: Family, settings: QueueSettings): void {
-    this.directory.setSettings(family, settings);
+  updateSettings(groupedQueue: GroupedQueue, settings: QueueSettings): void {
+    this.directory.setSettings(groupedQueue, settings);
     // A lowered length limit also applies to existing messages.
-    for (const member of family.members) this.#noteGrown(member);
+    for (const member of groupedQueue.members) this.#noteGrown(member);
     // Check retention soon, whatever the previous period was.
-    if (settings.retentionMs > 0 && family.ready > 0) this.retention.set(family.base.id, 0);
-    else this.retention.remove(family.base.id);
-    if (settings.retentionMs > 0) this.#armLives(family);
+    if (settings.retentionMs > 0 && groupedQueue.ready > 0) this.retention.set(groupedQueue.base.id, 0);
+    else this.retention.remove(groupedQueue.base.id);
+    if (settings.retentionMs > 0) this.#armLives(groupedQueue);
     if (settings.orderedDelayMsMax === undefined) return;
-    for (let slot = family.delayed.head, next = -1; slot >= 0; slot = next) {
+    for (let slot = groupedQueue.delayed.head, next = -1; slot >= 0; slot = next) {
       next = this.table.next(slot);
       this.#boundDelay(this.queueOf(slot), slot);
     }
   }
 
   #boundDelay(queue: Queue, slot: number): void {
-    const most = queue.family.settings.orderedDelayMsMax;
+    const most = queue.groupedQueue.settings.orderedDelayMsMax;
     if (most === undefined || !queue.isOrdered || this.wasOut(slot)) return;
     const extras = this.table.extrasOf(slot);
     extras.delayedTo = Math.min(extras.delayedTo, this.table.enqueuedAt(slot) + most);
@@ -85,35 +85,35 @@ export class QueueStore {
     else this.deadlines.set(slot, extras.delayedTo);
   }
 
-  #armLives(family: Family): void {
-    for (const member of family.members) {
+  #armLives(groupedQueue: GroupedQueue): void {
+    for (const member of groupedQueue.members) {
       for (const list of member.lists) {
-        for (let slot = list.head; slot >= 0; slot = this.table.next(slot)) this.armLife(family, slot);
+        for (let slot = list.head; slot >= 0; slot = this.table.next(slot)) this.armLife(groupedQueue, slot);
       }
     }
   }
 
   /** Removes a message group if it is empty. Returns whether it did. */
   dropIfEmpty(queue: Queue): boolean {
-    if (!queue.isSubChannel || queue.deleted || !queue.empty) return false;
+    if (!queue.isGroup || queue.deleted || !queue.empty) return false;
     this.directory.forget(queue);
     return true;
   }
 
   /** Removes a queue with all its groups and messages. */
-  dropFamily(family: Family): void {
-    for (const member of family.members) {
+  dropGroupedQueue(groupedQueue: GroupedQueue): void {
+    for (const member of groupedQueue.members) {
       for (const list of member.lists) this.#releaseList(list);
       member.ready = 0;
     }
-    this.#releaseList(family.delayed);
-    this.heldLetters.clear(family);
-    for (const slot of family.inFlight.values()) this.#release(slot);
-    family.inFlight.clear();
-    family.ready = 0;
-    this.dedupIds.clear(family);
-    this.directory.forgetFamily(family);
-    this.retention.remove(family.base.id);
+    this.#releaseList(groupedQueue.delayed);
+    this.heldDeadLetters.clear(groupedQueue);
+    for (const slot of groupedQueue.inFlight.values()) this.#release(slot);
+    groupedQueue.inFlight.clear();
+    groupedQueue.ready = 0;
+    this.dedupIds.clear(groupedQueue);
+    this.directory.forgetGroupedQueue(groupedQueue);
+    this.retention.remove(groupedQueue.base.id);
   }
 
   #releaseList(list: SlotList): void {
@@ -136,22 +136,22 @@ export class QueueStore {
   // Slots ------------------------------------------------------------------------------------------------------
 
   /** Allocates a pending slot, which `arrive` enqueues later. `position` is final, or -1. */
-  allocate(queue: Queue, arrival: SlotArrival, position: number, stored: Stored): number {
+  allocate(queue: Queue, enqueued: SlotFields, position: number, stored: Stored): number {
     this.live.add(position, stored.length);
-    return this.allocateUnplaced(queue, arrival, position, stored);
+    return this.allocateUnplaced(queue, enqueued, position, stored);
   }
 
   /** Like `allocate`, but `position` is an offset into the open entry until `place` makes it final. */
-  allocateUnplaced(queue: Queue, arrival: SlotArrival, position: number, stored: Stored): number {
+  allocateUnplaced(queue: Queue, enqueued: SlotFields, position: number, stored: Stored): number {
     queue.arriving++;
     queue.arrivingBytes += stored.bodyBytes;
-    queue.family.bytes += stored.length;
+    queue.groupedQueue.bytes += stored.length;
     const slot = this.table.allocate(queue.id, position, stored);
     const c = this.table.chunk(slot);
     const i = this.table.index(slot);
-    c.sequence[i] = arrival.sequence;
-    c.enqueuedAt[i] = arrival.enqueuedAt;
-    c.priority[i] = arrival.priority;
+    c.sequence[i] = enqueued.sequence;
+    c.enqueuedAt[i] = enqueued.enqueuedAt;
+    c.priority[i] = enqueued.priority;
     return slot;
   }
 
@@ -191,7 +191,7 @@ export class QueueStore {
     const length = table.length(slot);
     this.live.remove(table.position(slot), length);
     const queue = this.byId.get(table.queue(slot));
-    if (queue !== undefined) queue.family.bytes -= length;
+    if (queue !== undefined) queue.groupedQueue.bytes -= length;
     this.deadlines.remove(slot);
     if (this.early.size > 0) this.early.forget(slot);
     table.release(slot);
@@ -225,51 +225,55 @@ export class QueueStore {
   }
 
   #noteGrown(queue: Queue): void {
-    if (!dropsHead(queue.family.settings)) return;
-    queue.family.grown.add(queue);
-    queue.family.attended = true;
+    if (!dropsHead(queue.groupedQueue.settings)) return;
+    queue.groupedQueue.grown.add(queue);
+    queue.groupedQueue.attended = true;
   }
 
   #delay(queue: Queue, slot: number, until: number): void {
     this.table.setState(slot, State.delayed);
-    queue.family.delayed.append(this.table, slot);
+    queue.groupedQueue.delayed.append(this.table, slot);
     queue.delayedCount++;
     if (this.wasOut(slot)) queue.held++;
     this.deadlines.set(slot, until);
     if (isHeld(until))
-      this.heldLetters.add(queue.family, { ...deathOf(until), slot, bodyBytes: this.table.bodyBytes(slot) });
+      this.heldDeadLetters.add(queue.groupedQueue, {
+        ...deathOf(until),
+        slot,
+        bodyBytes: this.table.bodyBytes(slot),
+      });
   }
 
   /** Within a priority, messages are always ordered by sequence, so a restart keeps their order. */
   #makeReady(queue: Queue, slot: number): void {
     const table = this.table;
-    const family = queue.family;
+    const groupedQueue = queue.groupedQueue;
     table.setState(slot, State.ready);
     const list = queue.list(table.priority(slot));
     list.insertBySequence(table, slot);
     queue.ready++;
     queue.readyBytes += table.bodyBytes(slot);
-    family.ready++;
-    this.armLife(family, slot);
-    const { retentionMs } = family.settings;
-    if (retentionMs > 0 && this.retention.of(family.base.id) === undefined) {
-      this.retention.set(family.base.id, table.enqueuedAt(slot) + retentionMs);
+    groupedQueue.ready++;
+    this.armLife(groupedQueue, slot);
+    const { retentionMs } = groupedQueue.settings;
+    if (retentionMs > 0 && this.retention.of(groupedQueue.base.id) === undefined) {
+      this.retention.set(groupedQueue.base.id, table.enqueuedAt(slot) + retentionMs);
     }
     this.#compareFront(queue);
-    family.enroll(queue);
+    groupedQueue.enroll(queue);
     this.#noteGrown(queue);
-    this.touch(family);
+    this.touch(groupedQueue);
   }
 
   /**
    * Sets the expiry deadline of a ready message. The retention sweep checks only the heads of the lists, so a
    * requeued or delayed message, which may stand behind younger ones, gets its own retention deadline.
    */
-  armLife(family: Family, slot: number): void {
+  armLife(groupedQueue: GroupedQueue, slot: number): void {
     const { table } = this;
     const extras = table.extras.size > 0 ? table.extras.get(slot) : undefined;
     let endsAt = extras?.expiresAt ?? 0;
-    const { retentionMs } = family.settings;
+    const { retentionMs } = groupedQueue.settings;
     if (retentionMs > 0 && (this.wasOut(slot) || (extras?.delayedTo ?? 0) > 0)) {
       const keptUntil = table.enqueuedAt(slot) + retentionMs;
       if (endsAt === 0 || keptUntil < endsAt) endsAt = keptUntil;
@@ -283,38 +287,39 @@ export class QueueStore {
   }
 
   /** Schedules the retention check of a queue that was read from a checkpoint. */
-  armRetention(family: Family): void {
-    if (family.settings.retentionMs > 0 && family.ready > 0) this.retention.set(family.base.id, 0);
+  armRetention(groupedQueue: GroupedQueue): void {
+    if (groupedQueue.settings.retentionMs > 0 && groupedQueue.ready > 0)
+      this.retention.set(groupedQueue.base.id, 0);
   }
 
-  touch(family: Family): void {
-    if (family.dirty || !family.attended) return;
-    family.dirty = true;
-    this.dirty.push(family);
+  touch(groupedQueue: GroupedQueue): void {
+    if (groupedQueue.dirty || !groupedQueue.attended) return;
+    groupedQueue.dirty = true;
+    this.dirty.push(groupedQueue);
   }
 
   /** Takes a slot out of its current state. It is `picked` until one of the methods below places it. */
   pick(queue: Queue, slot: number): void {
     const table = this.table;
-    const family = queue.family;
+    const groupedQueue = queue.groupedQueue;
     const state = table.state(slot);
     if (state === State.ready) {
       queue.list(table.priority(slot)).remove(table, slot);
       queue.ready--;
       queue.readyBytes -= table.bodyBytes(slot);
-      family.ready--;
+      groupedQueue.ready--;
     } else if (state === State.delayed) {
-      family.delayed.remove(table, slot);
-      this.heldLetters.remove(family, slot);
+      groupedQueue.delayed.remove(table, slot);
+      this.heldDeadLetters.remove(groupedQueue, slot);
       queue.delayedCount--;
       if (this.wasOut(slot)) queue.held--;
     } else if (state === State.inFlight) {
-      family.inFlight.delete(table.sequence(slot));
+      groupedQueue.inFlight.delete(table.sequence(slot));
       queue.inFlight--;
       const at = queue.leased?.indexOf(table.sequence(slot)) ?? -1;
       if (at >= 0) queue.leased?.splice(at, 1);
       // Receives may be waiting for the number of leases to fall below their `inFlightMax`.
-      if (family.ready > 0 && family.waiters.size > 0) this.touch(family);
+      if (groupedQueue.ready > 0 && groupedQueue.waiters.size > 0) this.touch(groupedQueue);
     } else {
       return;
     }
@@ -327,9 +332,9 @@ export class QueueStore {
   #unpick(queue: Queue): void {
     queue.picked--;
     this.#compareFront(queue);
-    if (queue.isSubChannel && queue.eligible) {
-      queue.family.enroll(queue);
-      this.touch(queue.family);
+    if (queue.isGroup && queue.eligible) {
+      queue.groupedQueue.enroll(queue);
+      this.touch(queue.groupedQueue);
     }
   }
 
@@ -353,7 +358,7 @@ export class QueueStore {
   addInFlight(queue: Queue, slot: number): void {
     const sequence = this.table.sequence(slot);
     queue.inFlight++;
-    queue.family.inFlight.set(sequence, slot);
+    queue.groupedQueue.inFlight.set(sequence, slot);
     if (!queue.isFifoGroup) return;
     const leased = (queue.leased ??= []);
     leased.splice(leased.findLastIndex((other) => other < sequence) + 1, 0, sequence);
@@ -410,7 +415,7 @@ export class QueueStore {
   /** Removes a message from any state. */
   remove(queue: Queue, slot: number): void {
     this.pick(queue, slot);
-    queue.family.departed?.add(this.table.sequence(slot));
+    queue.groupedQueue.departed?.add(this.table.sequence(slot));
     this.#release(slot);
     this.#unpick(queue);
     if (!this.keepsEmpty) this.dropIfEmpty(queue);
@@ -421,11 +426,11 @@ export class QueueStore {
     const table = this.table;
     const c = table.chunk(slot);
     const i = table.index(slot);
-    from.family.departed?.add(c.sequence[i] as number);
+    from.groupedQueue.departed?.add(c.sequence[i] as number);
     to.arriving++;
     to.arrivingBytes += c.bodyBytes[i] as number;
-    from.family.bytes -= c.length[i] as number;
-    to.family.bytes += c.length[i] as number;
+    from.groupedQueue.bytes -= c.length[i] as number;
+    to.groupedQueue.bytes += c.length[i] as number;
     c.queue[i] = to.id;
     c.sequence[i] = sequence;
     c.count[i] = 0;

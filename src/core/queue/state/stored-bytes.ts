@@ -4,11 +4,11 @@ import { notOwner } from '../../ports/leadership.js';
 
 /** `Journal.read`, but failures after leadership is lost become `notOwner`: the data may be discarded. */
 export function readStored(
-  { journal, tenure }: Pick<CoreContext, 'journal' | 'tenure'>,
+  { journal, leadership }: Pick<CoreContext, 'journal' | 'leadership'>,
   position: Position,
   length: number,
 ): Promise<Uint8Array> {
   return journal.read(position, length).catch((caught: unknown) => {
-    throw tenure.held ? caught : notOwner();
+    throw leadership.held ? caught : notOwner();
   });
 }

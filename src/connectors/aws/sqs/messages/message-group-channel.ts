@@ -1,5 +1,5 @@
 import type { ChannelName } from '../../../../core/channel-name.js';
-import { subChannelOf, type QueueLookup } from '../../../../core/group-names.js';
+import { groupChannelOf, type QueueLookup } from '../../../../core/group-names.js';
 import { groupChannel } from '../../names.js';
 
 /**
@@ -12,5 +12,5 @@ export function groupPlace(
   groupId: string | undefined,
 ): ChannelName {
   if (groupId === undefined) return queue;
-  return subChannelOf(broker, queue, groupChannel(queue, groupId));
+  return groupChannelOf(broker, queue, groupChannel(queue, groupId));
 }
