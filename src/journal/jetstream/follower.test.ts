@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { ManualClock } from '../../base/clock.js';
 import { deferred } from '../../base/deferred.js';
 import { silentLog } from '../../base/log.js';
@@ -240,4 +240,19 @@ describe('a follower of the journal', () => {
       expect((await rig.own(3)).texts).toEqual(numbered(0, 30));
     },
   );
+});
+
+describe('a follower whose NATS server lacks the only fencing record', () => {
+  it('opens the journal without waiting for the leadership', async () => {
+    const rig = new Rig();
+    await rig.append((await rig.own(1)).journal, ['a']);
+    vi.spyOn(SimulatedConnection.prototype, 'mayDiffer', 'get').mockReturnValue(true);
+    vi.spyOn(SimulatedConnection.prototype, 'last').mockResolvedValue(undefined);
+    const opened = vi.fn();
+    const opening = rig.open(deferred<number>().promise).journal;
+    void opening.then(opened);
+    await rig.pass(5_000);
+    expect(opened).toHaveBeenCalledOnce();
+    expect((await opening).extentBytes).toBe(EXTENT_BYTES);
+  });
 });

@@ -12,6 +12,8 @@ export { journalNames, partitionCount } from './names.js';
 export { natsStreamExists, natsStreamNames, openNatsStream } from './nats-stream.js';
 
 const FIRST_MARK_LOOK_MS = 100;
+/** After this many polls, a follower suspects that the fencing record exists and is not shown. */
+const FIRST_MARK_POLLS = 20;
 const DEFAULT_GIVE_UP_MS = 10_000;
 const DEFAULT_FRESH_BYTES_MAX = 64 << 20;
 
@@ -50,8 +52,11 @@ export async function openJetStreamJournal(options: JetStreamJournalOptions): Pr
   claim.catch(() => undefined);
   let mark = await stream.last(names.mark);
   // Nodes of a new cluster start together: the one that won the claim is about to write its mark.
-  while (mark === undefined && (await isStillOpen(claim, options.clock)))
+  for (let polls = 1; mark === undefined && (await isStillOpen(claim, options.clock)); polls++) {
     mark = await stream.last(names.mark);
+    // A replica that differs may lack the only fencing record. Any other message has the journal's header too.
+    if (polls >= FIRST_MARK_POLLS && stream.mayDiffer === true) mark ??= await stream.next(1);
+  }
   const header = mark === undefined ? undefined : readGroup(mark.payload);
   // Nobody has written anything that could be followed.
   if (header === undefined) return take(options, await claim);
