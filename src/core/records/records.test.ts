@@ -22,7 +22,7 @@ const METHODS = [
     'send',
     'deliver',
     'remove',
-    'giveBack',
+    'requeue',
     'extend',
     'transfer',
   ],
@@ -137,7 +137,7 @@ const cases: fc.Arbitrary<Case>[] = [
   })),
   fc
     .record({ queue: id, newSequence: big, delayedTo: big, uncounted: fc.boolean(), sequences })
-    .map((back) => ({ write: (w) => writeRequeue(w, back), told: () => ['giveBack', back] })),
+    .map((back) => ({ write: (w) => writeRequeue(w, back), told: () => ['requeue', back] })),
   fc.tuple(id, big, sequences).map(([queue, ends, list]) => ({
     write: (w) => {
       w.u8(RecordType.extend);

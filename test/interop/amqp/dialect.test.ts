@@ -26,7 +26,8 @@ function serverWith(settings: Partial<AmqpConfig>): (name: string) => Promise<re
   });
   afterAll(async () => {
     await server.stop();
-    expect(server.logged.filter((line) => !line.includes('is accepted but has no effect'))).toEqual([]);
+    const intended = /is accepted but has no effect|^Refused a client because of the setting/;
+    expect(server.logged.filter((line) => !intended.test(line))).toEqual([]);
   });
   return (name) =>
     runProbe(name, { port: server.port, managementPort: server.ports.get('amqp-management') ?? 0 });

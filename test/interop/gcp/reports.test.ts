@@ -166,9 +166,9 @@ const REPORTS: readonly Report[] = [
     known('holds with a filter'),
   ],
   [
-    'one message of a key is out at a time, and errors are said in words',
+    'one batch of a key is out at a time, and errors are said in words',
     'cloudemu 1063',
-    known('never has two messages of a key in one Pull'),
+    known('never has two batches of a key outstanding'),
     wire('rest', 'answers errors as Google does'),
   ],
   [
