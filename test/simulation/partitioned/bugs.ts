@@ -31,7 +31,7 @@ export const BUGS = {
   'a letter is acknowledged before its target has it durably': () =>
     patch(
       OwnPartition,
-      'acceptLetters',
+      'acceptOutboxMessages',
       (real) =>
         function (this: OwnPartition, letters) {
           real.call(this, letters).catch(() => undefined);
