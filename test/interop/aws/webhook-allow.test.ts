@@ -14,7 +14,10 @@ async function start(webhookAllow?: string): Promise<{ server: AwsServer; hook: 
   const warned: string[] = [];
   const log: Log = {
     ...silentLog,
-    warn: (_, fields) => void warned.push(String(fields?.['setting'])),
+    // In a cluster, each node also warns about NATS's sync interval.
+    warn: (message, fields) => {
+      if (!message.includes('sync_interval')) warned.push(String(fields?.['setting']));
+    },
     child: () => log,
   };
   const server = await startAwsServer({ config: webhookAllow === undefined ? {} : { webhookAllow }, log });
@@ -52,7 +55,13 @@ it('refuses an address that is not listed, and says nothing of the rest at the s
       status: 400,
     });
   }
-  expect(await topics.subscribe(topic, 'http://10.1.2.3/')).toContain(topic);
+});
+
+it('calls an address in a listed network', async () => {
+  const { server, hook } = await start('public,127.0.0.0/24');
+  const topics = new Topics(server);
+  await topics.subscribe(await topics.create(), `${hook.url}/in`);
+  expect((await hook.post(1)).path).toBe('/in');
 });
 
 it('looks at where a name leads, each time it is called', async () => {
