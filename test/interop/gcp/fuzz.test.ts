@@ -12,7 +12,8 @@ import { AckIds, grpcInput, IDS, METHODS, restInput, type RestInput } from './fu
 /*
  * Whatever is asked, the answer is one of the API's: never a failure of the server, never silence, and it serves on.
  */
-const INPUTS = scaled(1000);
+// Which calls succeed depends on how they interleave. With this many, enough methods succeed in every run.
+const INPUTS = scaled(3000);
 const SEED = seedOr(20261201);
 /** Inputs that one server gets; then another one, for what they store stays in memory. */
 const ROUND = 20_000;
