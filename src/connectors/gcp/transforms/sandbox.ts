@@ -1,5 +1,5 @@
 import { Worker } from 'node:worker_threads';
-import type { Clock, Timer } from '../../../base/clock.js';
+import { SystemClock, type Clock, type Timer } from '../../../base/clock.js';
 import { BrokerError } from '../../../core/errors.js';
 import { quickJsPaths } from '../../kit/on-demand.js';
 import { TRANSFORM_LIMITS } from './limits.js';
@@ -121,7 +121,8 @@ export class Sandbox {
       return;
     }
     if (!this.#thread.ready) {
-      this.#setTimer(TRANSFORM_LIMITS.startMs, () => this.#lost('it timed out'));
+      // A thread starts in real time, however fast the broker's clock is moved.
+      this.#setTimer(TRANSFORM_LIMITS.startMs, () => this.#lost('it timed out'), new SystemClock());
       return;
     }
     this.#thread.worker.postMessage({ ...job.request, timeMs: job.timeMs });
@@ -135,9 +136,9 @@ export class Sandbox {
     );
   }
 
-  #setTimer(ms: number, action: () => void): void {
+  #setTimer(ms: number, action: () => void, clock: Clock = this.#clock): void {
     this.#timer?.cancel();
-    this.#timer = this.#clock.after(ms, action);
+    this.#timer = clock.after(ms, action);
   }
 
   #start(): Thread {

@@ -1,8 +1,9 @@
 import { runInNewContext } from 'node:vm';
 import { create } from '@bufbuild/protobuf';
 import { afterAll, describe, expect, it } from 'vitest';
-import { SystemClock } from '../../../base/clock.js';
+import { ManualClock, SystemClock } from '../../../base/clock.js';
 import { MessageTransformSchema } from '../wire/gen/google/pubsub/v1/pubsub_pb.js';
+import { TRANSFORM_LIMITS } from './limits.js';
 import { transformSteps, type TransformOutcome } from './message-transformer.js';
 import { Sandbox } from './sandbox.js';
 import { requireTransforms } from './transform-check.js';
@@ -40,6 +41,14 @@ function shown(outcome: TransformOutcome): unknown {
 
 const one = async (body: string): Promise<unknown> =>
   (await transform([`function NAME(message, metadata) { ${body} }`]))[0];
+
+it('starts the interpreter although the clock is moved ahead meanwhile', async () => {
+  const clock = new ManualClock();
+  const own = new Sandbox(clock, OPTIONS);
+  const running = own.run({ fn: { name: 'f', code: 'function f(m) { return m; }' }, input: undefined });
+  clock.advance(TRANSFORM_LIMITS.startMs);
+  await expect(running.finally(() => own.stop())).resolves.not.toHaveProperty('kind', 'failed');
+});
 
 describe('a function', () => {
   it('changes data and attributes', async () => {
