@@ -61,4 +61,19 @@ describe('triggers on a disk store', () => {
       { Body: 'c', Attributes: { ApproximateReceiveCount: '1' } },
     ]);
   });
+
+  it('count an invocation that the stop of the broker cuts off', async () => {
+    const folder = storeFolder();
+    const silent = await startHandler();
+    const { running, aws } = await start(folder, { triggers: [{ queue: 'orders', url: silent.url }] });
+    const url = await aws.queues.create({ VisibilityTimeout: '600' }, 'orders');
+    await aws.queues.send(url, 'a');
+    await silent.next();
+    await running.stop(0);
+
+    const after = await start(folder, {});
+    expect(await after.aws.queues.receive(url)).toMatchObject([
+      { Body: 'a', Attributes: { ApproximateReceiveCount: '2' } },
+    ]);
+  });
 });

@@ -40,7 +40,12 @@ describe('an SNS subscription with the protocol lambda', () => {
     );
 
     const { SubscriptionArn } = await subscribe(`${FUNCTION_ARN}:live`);
-    const MessageAttributes = { kind: { DataType: 'String', StringValue: 'order' } };
+    const MessageAttributes = {
+      kind: { DataType: 'String', StringValue: 'order' },
+      total: { DataType: 'Number', StringValue: '7' },
+      tags: { DataType: 'String.Array', StringValue: '["a"]' },
+      key: { DataType: 'Binary', BinaryValue: Uint8Array.of(0) },
+    };
     const { MessageId } = await aws.topics.publish(TopicArn, 'hello', { MessageAttributes });
     const call = await handler.next();
     expect(call.path).toBe('/2015-03-31/functions/Notify/invocations');
@@ -60,7 +65,12 @@ describe('an SNS subscription with the protocol lambda', () => {
           Signature: expect.any(String) as string,
           SigningCertUrl: expect.stringMatching(/\.pem$/) as string,
           UnsubscribeUrl: expect.stringContaining('Action=Unsubscribe') as string,
-          MessageAttributes: { kind: { Type: 'String', Value: 'order' } },
+          MessageAttributes: {
+            kind: { Type: 'String', Value: 'order' },
+            total: { Type: 'String', Value: '7' },
+            tags: { Type: 'String', Value: '["a"]' },
+            key: { Type: 'Binary', Value: 'AA==' },
+          },
         },
       },
     ]);

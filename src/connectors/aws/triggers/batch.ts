@@ -77,7 +77,7 @@ export class Batch {
     const excess: Delivery[] = [];
     for (const delivery of received) {
       const item = this.#isAtPayloadLimit ? undefined : this.#itemOf(delivery, LONGEST_LEASE_MS);
-      if (item !== undefined && filter?.(item.record) === false) filtered.push(delivery);
+      if (item !== undefined && filter !== undefined && !(await filter(item.record))) filtered.push(delivery);
       else if (item !== undefined && this.#makeRoom(item.record)) fitting.push(delivery);
       else excess.push(delivery);
     }
@@ -107,12 +107,15 @@ export class Batch {
     return items;
   }
 
-  /** Requeues messages without counting the receive. By default, those whose leases have no end. */
-  async release(deliveries: readonly Delivery[] = this.#deliveries): Promise<void> {
+  /** Requeues messages. By default, those whose leases have no end, and without counting the receive. */
+  async release(
+    deliveries: readonly Delivery[] = this.#deliveries,
+    { isCounted = false } = {},
+  ): Promise<void> {
     if (deliveries.length === 0) return;
     await this.#services.broker.settle({
       tokens: deliveries,
-      settlement: { kind: 'nack', to: 'origin', uncounted: true },
+      settlement: { kind: 'nack', to: 'origin', uncounted: !isCounted },
     });
   }
 

@@ -1,5 +1,5 @@
 import { setMaxListeners } from 'node:events';
-import { periodOf, type Clock } from '../../../base/clock.js';
+import { periodOf, realTime, type Clock } from '../../../base/clock.js';
 import { tryParseObject } from '../../../base/json.js';
 import type { Log } from '../../../base/log.js';
 import type { OutgoingHttp, PostOutcome, PostResponse } from '../../kit/outgoing/http-client.js';
@@ -14,6 +14,8 @@ export const PAYLOAD_BYTES_MAX = 6 * 1024 * 1024;
 const RETRY_MS_MIN = 250;
 const RETRY_MS_MAX = 5_000;
 const ERROR_CHARS_MAX = 300;
+/** An emulator starts a function's timeout only when its container runs, which can take this much longer. */
+const COLD_START_MS_MAX = 30_000;
 
 const INVOKE_PATH = /\/2015-03-31\/functions\/([^/]+)\/invocations\/?$/;
 /** The runtime interface emulator serves one function, under this name. It fails when two invocations overlap. */
@@ -25,7 +27,7 @@ export type Invocation =
   | { readonly kind: 'succeeded'; readonly status: number; readonly response: string }
   /** `failed`: the handler may have run. `unavailable`: it did not, so the attempt does not count. */
   | (PostResult & { readonly kind: 'failed' | 'unavailable'; readonly reason: string })
-  | { readonly kind: 'aborted' };
+  | Extract<PostOutcome, { readonly kind: 'aborted' }>;
 
 /** Plain counters of all handlers and triggers, read at scrape time. */
 export interface TriggerCounters {
@@ -80,8 +82,21 @@ export class Handler {
     return this.#outage?.cause;
   }
 
+  /**
+   * How long to wait for a response. Undefined without a timeout. An Invoke API enforces the timeout itself, so it gets time for a
+   * cold start too, as far as `availableMs` allows.
+   */
+  waitMs(availableMs = Infinity): number | undefined {
+    if (this.timeout === undefined) return undefined;
+    const timeoutMs = this.timeout * 1000;
+    if (!this.#isInvokeApi) return timeoutMs;
+    return Math.max(timeoutMs, Math.min(timeoutMs + COLD_START_MS_MAX, availableMs));
+  }
+
   /** Posts an event and waits for the response. Never rejects. */
   async invoke(event: string, timeoutMs: number, signal: AbortSignal): Promise<Invocation> {
+    const clock = realTime(this.#context.clock);
+    const startedAt = clock.now();
     const outcome = await this.#context.http.post({
       url: this.url,
       headers: INVOKE_HEADERS,
@@ -91,7 +106,7 @@ export class Handler {
       responseBytesMax: PAYLOAD_BYTES_MAX,
       reportsUnsent: true,
     });
-    const invocation = this.#read(outcome);
+    const invocation = this.#read(outcome, clock.now() - startedAt);
     this.#record(invocation);
     return invocation;
   }
@@ -110,7 +125,7 @@ export class Handler {
     }
   }
 
-  #read(outcome: PostOutcome): Invocation {
+  #read(outcome: PostOutcome, elapsedMs: number): Invocation {
     if (outcome.kind === 'aborted') return outcome;
     if (outcome.kind === 'failed')
       return {
@@ -125,10 +140,17 @@ export class Handler {
       const reason = `status ${status} ${detail}`.trim();
       return { kind: isRefused ? 'unavailable' : 'failed', status, reason, detail };
     }
-    const error = functionErrorOf(response, this.#isInvokeApi);
+    const error = functionErrorOf(response, this.#isInvokeApi) ?? this.#silentTimeout(response, elapsedMs);
     if (error === undefined) return { kind: 'succeeded', status, response: response.body };
     const reason = `function error: ${error.slice(0, ERROR_CHARS_MAX)}`;
     return { kind: 'failed', status, reason, detail: reason };
+  }
+
+  /** `sam local start-lambda` reports a timeout as 200 with an empty body and no error header. */
+  #silentTimeout({ body }: PostResponse, elapsedMs: number): string | undefined {
+    const { timeout = Infinity } = this;
+    if (!this.#isInvokeApi || elapsedMs < timeout * 1000 || body.trim() !== '') return undefined;
+    return `the response is empty and came after the function's timeout of ${timeout} seconds`;
   }
 
   #record(invocation: Invocation): void {

@@ -66,7 +66,7 @@ export class QueueTrigger {
     while (this.#running.size > 0) await Promise.all(this.#running);
   }
 
-  /** Also ends the running invocations. Their messages are requeued without counting the receive. */
+  /** Also ends the running invocations. Their messages are requeued, and the receive counts if the handler may have got them. */
   stop(): Promise<void> {
     this.#stopping.abort();
     return this.drain();
@@ -161,7 +161,7 @@ export class QueueTrigger {
     const { settings, handler, counters } = this.#plan;
     const queue = queues.find(this.#queueName);
     if (queue === undefined) return;
-    const timeoutMs = timeoutOf(settings.timeout ?? handler.timeout, queue);
+    const timeoutMs = timeoutOf(this.#plan, queue);
     // A message stays hidden for as long as its handler may run.
     const leaseMs = Math.max(queue.visibilityTimeoutMs, timeoutMs);
     const visibleAt = clock.now() + queue.visibilityTimeoutMs;
@@ -171,8 +171,13 @@ export class QueueTrigger {
     const invocation = await handler.invoke(event, timeoutMs, this.#stopping.signal);
     if (!isCurrent()) return;
     if (invocation.kind === 'unavailable') batch.report(items, invocation);
-    if (invocation.kind === 'unavailable' || invocation.kind === 'aborted')
-      return batch.release(items.map(({ delivery }) => delivery));
+    if (invocation.kind === 'unavailable' || invocation.kind === 'aborted') {
+      const isCounted = invocation.kind === 'aborted' && invocation.sent === true;
+      return batch.release(
+        items.map(({ delivery }) => delivery),
+        { isCounted },
+      );
+    }
     const reasonOf = this.#failuresOf(items, invocation);
     batch.report(items, invocation, reasonOf);
     const { succeeded, failed, blocked } = sortItems(
@@ -211,7 +216,10 @@ export class QueueTrigger {
   }
 }
 
-function timeoutOf(seconds: number | undefined, { visibilityTimeoutMs }: Queue): number {
-  if (seconds !== undefined) return seconds * 1000;
-  return Math.min(visibilityTimeoutMs || FALLBACK_TIMEOUT_MS, TIMEOUT_SECONDS_MAX * 1000);
+function timeoutOf({ settings, handler }: TriggerPlan, { visibilityTimeoutMs }: Queue): number {
+  if (settings.timeout !== undefined) return settings.timeout * 1000;
+  return (
+    handler.waitMs(visibilityTimeoutMs) ??
+    Math.min(visibilityTimeoutMs || FALLBACK_TIMEOUT_MS, TIMEOUT_SECONDS_MAX * 1000)
+  );
 }

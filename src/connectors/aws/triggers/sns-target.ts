@@ -1,11 +1,11 @@
-import { tryParseObject } from '../../../base/json.js';
+import { isObject, tryParseObject } from '../../../base/json.js';
 import type { LaneTarget } from '../webhooks/lane.js';
 import type { Handler } from './handler.js';
 import { TIMEOUT_SECONDS_MAX } from './schema.js';
 
 /** Lets an SNS delivery worker invoke a function in place of posting a notification. */
 export function snsTarget(handler: Handler): LaneTarget {
-  const timeoutMs = (handler.timeout ?? TIMEOUT_SECONDS_MAX) * 1000;
+  const timeoutMs = handler.waitMs() ?? TIMEOUT_SECONDS_MAX * 1000;
   return {
     outageCause: () => handler.outageCause,
     ready: (signal) => handler.untilAvailable(signal),
@@ -16,6 +16,7 @@ export function snsTarget(handler: Handler): LaneTarget {
         const invocation = await handler.invoke(event, timeoutMs, stopping);
         if (invocation.kind === 'succeeded') return { kind: 'answered', status: invocation.status };
         if (invocation.kind === 'failed') return { ...invocation, kind: 'failed', allowed: true };
+        if (invocation.kind === 'aborted') return invocation;
         // The function did not run, so the attempt does not use up a retry.
         return { kind: 'aborted' };
       } finally {
@@ -33,9 +34,18 @@ function snsEvent(subscriptionArn: string, notification: string): string {
     Subject: fields['Subject'] ?? null,
     SigningCertUrl: SigningCertURL,
     UnsubscribeUrl: UnsubscribeURL,
-    MessageAttributes: fields['MessageAttributes'] ?? {},
+    MessageAttributes: lambdaAttributes(fields['MessageAttributes']),
   };
   return JSON.stringify({
     Records: [{ EventSource: 'aws:sns', EventVersion: '1.0', EventSubscriptionArn: subscriptionArn, Sns }],
   });
+}
+
+/** SNS gives Lambda only the types `String` and `Binary`. `Number` and `String.Array` arrive as `String`. */
+function lambdaAttributes(attributes: unknown): object {
+  const entries = Object.entries(isObject(attributes) ? attributes : {}).map(([name, attribute]) => {
+    const { Type, Value } = isObject(attribute) ? attribute : {};
+    return [name, { Type: String(Type).startsWith('Binary') ? 'Binary' : 'String', Value }] as const;
+  });
+  return Object.fromEntries(entries);
 }

@@ -61,7 +61,7 @@ export interface LaneTarget {
   outageCause(): PostResult | undefined;
   /** Resolves when a post is worth trying, or when the signal fires. */
   ready(signal: AbortSignal): Promise<void>;
-  /** After `closing` no post may start, and `stopping` ends a running one. `aborted` does not count as an attempt. */
+  /** After `closing` no post may start, and `stopping` ends a running one. `aborted` counts as an attempt only if it was sent. */
   send(
     post: Post,
     signals: { readonly closing: AbortSignal; readonly stopping: AbortSignal },
@@ -217,7 +217,7 @@ export class Lane {
       }
       counters.posts++;
       outcome = await (target?.send(post, { closing: this.#closing.signal, stopping: signal }) ??
-        http.post({ ...post, timeoutMs: ANSWER_MS, signal }));
+        http.post({ ...post, timeoutMs: ANSWER_MS, signal, reportsUnsent: true }));
     } finally {
       slots.release();
     }
@@ -226,7 +226,7 @@ export class Lane {
 
   async #conclude(delivery: Delivery, policy: DeliveryPolicy, outcome: PostOutcome): Promise<void> {
     if (outcome.kind === 'aborted') {
-      await this.#settle(delivery, nack(0, true));
+      await this.#settle(delivery, nack(0, outcome.sent !== true));
       return;
     }
     const details = postDetails(outcome, delivery.receiveCount, policy.retry.numRetries + 1);

@@ -198,7 +198,8 @@ export class PushPump {
     const report = this.#report(info, delivery, handed, outcome);
     if (outcome.kind === 'aborted') {
       this.#window.abandoned();
-      await this.#settle(delivery, GIVE_BACK);
+      // A request that the endpoint may have seen counts as a delivery attempt.
+      await this.#settle(delivery, outcome.sent === true ? { kind: 'nack', to: 'origin' } : GIVE_BACK);
     } else if (outcome.kind === 'answered' && ACKNOWLEDGES.has(outcome.status)) {
       this.#recovered();
       this.#window.succeeded();
@@ -263,6 +264,7 @@ export class PushPump {
       timeoutMs: this.#timeoutMs(),
       signal: this.#abort.signal,
       processingAnswers: true,
+      reportsUnsent: true,
     });
   }
 

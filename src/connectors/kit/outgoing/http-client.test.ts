@@ -132,18 +132,33 @@ describe('outgoing calls', () => {
     });
   });
 
-  it('try once more when a kept connection had been closed', async () => {
+  it('never repeat a request that the server has read from a kept connection', async () => {
     let requests = 0;
     const server = createPlain((request, response) => {
-      requests++;
-      // The second request on a connection meets its end.
-      if (requests === 2) request.socket.resetAndDestroy();
+      if (++requests === 2) request.resume().on('end', () => request.socket.destroy());
       else answering(200)(request, response);
     });
-    const port = await listening(server);
+    const url = `http://127.0.0.1:${await listening(server)}/`;
     const http = client();
-    await post(http, `http://127.0.0.1:${port}/`);
-    expect(await post(http, `http://127.0.0.1:${port}/`)).toMatchObject({ kind: 'answered', status: 200 });
-    expect(requests).toBe(3);
+    await post(http, url);
+    expect(await post(http, url, { reportsUnsent: true })).toEqual({
+      kind: 'failed',
+      reason: 'ECONNRESET',
+      allowed: true,
+    });
+    expect(requests).toBe(2);
+  });
+
+  it('use a new connection when the server has just closed the kept one', async () => {
+    let requests = 0;
+    const server = createPlain(answering(200)).on('request', () => requests++);
+    const url = `http://127.0.0.1:${await listening(server)}/`;
+    const http = client();
+    await post(http, url);
+    await new Promise(setImmediate);
+    // The client has not seen the end of the connection yet when it takes it from the pool.
+    server.closeIdleConnections();
+    expect(await post(http, url)).toMatchObject({ kind: 'answered', status: 200 });
+    expect(requests).toBe(2);
   });
 });

@@ -5,6 +5,7 @@ import type { ClientRequest, IncomingHttpHeaders, IncomingMessage, RequestOption
 import { Agent as TlsAgent, request as tlsRequest } from 'node:https';
 import { connect, isIP } from 'node:net';
 import { realTime, type Clock } from '../../../base/clock.js';
+import { nextTurn } from '../../../base/turn.js';
 import type { AllowList } from './allow-list.js';
 
 export interface OutgoingHttpOptions {
@@ -32,7 +33,7 @@ export interface OutgoingPost {
   readonly processingAnswers?: boolean;
   /** Asks for the response in the outcome. A longer body fails the call. Absent: the body is discarded. */
   readonly responseBytesMax?: number;
-  /** Asks for `unsent` in a failed outcome. */
+  /** Asks for `unsent` in a failed outcome, and for `sent` in an aborted one. */
   readonly reportsUnsent?: boolean;
 }
 
@@ -49,7 +50,8 @@ export type PostOutcome =
    * server has seen nothing of the request.
    */
   | { readonly kind: 'failed'; readonly reason: string; readonly allowed: boolean; readonly unsent?: boolean }
-  | { readonly kind: 'aborted' };
+  /** `sent`: the server may have seen the request. */
+  | { readonly kind: 'aborted'; readonly sent?: boolean };
 
 type Outcome =
   | {
@@ -62,10 +64,11 @@ type Outcome =
       readonly kind: 'failed';
       readonly reason: string;
       readonly allowed: boolean;
+      /** A kept connection turned out to be closed before the request was written to it. */
       readonly stale?: boolean;
       readonly unsent?: boolean;
     }
-  | { readonly kind: 'aborted' };
+  | Extract<PostOutcome, { readonly kind: 'aborted' }>;
 
 /** An answer's body is of no use: what comes in one piece keeps the connection, more closes it. */
 const ANSWER_BYTES_MAX = 64 * 1024;
@@ -73,7 +76,11 @@ const ANSWER_HEADER_BYTES_MAX = 16 * 1024;
 /** Redirects are followed on the same scheme, host and port only. */
 const REDIRECTS_MAX = 3;
 const STATUS_PROCESSING = 102;
-const IDLE_CONNECTION_MS = 30_000;
+/**
+ * Shorter than common servers keep an idle connection (2 seconds for Gunicorn). A request that crosses the server's close counts as
+ * failed, because it cannot be told from one that the server has read.
+ */
+const IDLE_CONNECTION_MS = 1_000;
 const PROBE_MS = 5_000;
 
 /** Posts to hosts on an allow-list, with keep-alive. Every resolved address is checked, so a name cannot lead inside. */
@@ -111,8 +118,9 @@ export class OutgoingHttp {
     let { url } = post;
     for (let redirects = 0; ; redirects++) {
       let outcome = await this.#once({ ...post, url });
-      // The peer had closed a connection that was kept; nothing of the request was looked at.
-      if (outcome.kind === 'failed' && outcome.stale === true) outcome = await this.#once({ ...post, url });
+      // Each stale connection leaves the pool, so this ends with a new connection at the latest.
+      while (outcome.kind === 'failed' && outcome.stale === true)
+        outcome = await this.#once({ ...post, url });
       if (outcome.kind !== 'answered' || outcome.location === undefined) return outcome;
       const next = URL.canParse(outcome.location, url.href) ? new URL(outcome.location, url.href) : undefined;
       if (next === undefined || next.origin !== url.origin || redirects >= REDIRECTS_MAX) {
@@ -167,17 +175,25 @@ export class OutgoingHttp {
     return new Promise((done) => {
       const call = this.#begin(url, post);
       let ended = false;
-      let isUnsent = post.reportsUnsent === true;
+      let isKept = false;
+      let isSent = false;
+      const send = (): void => {
+        if (ended) return;
+        isSent = true;
+        call.end(post.body);
+      };
       call.on('socket', (socket) => {
-        if (call.reusedSocket || (!socket.connecting && !socket.destroyed)) isUnsent = false;
-        else socket.once(url.protocol === 'https:' ? 'secureConnect' : 'connect', () => (isUnsent = false));
+        isKept = call.reusedSocket || (!socket.connecting && !socket.destroyed);
+        // If the server has closed a kept connection already, the poll shows it while the request can still be repeated safely.
+        if (isKept) void afterPoll().then(() => socket.destroyed || send());
+        else socket.once(url.protocol === 'https:' ? 'secureConnect' : 'connect', send);
       });
       const end = (outcome: Outcome): void => {
         if (ended) return;
         ended = true;
         timer.cancel();
         signal.removeEventListener('abort', abort);
-        done(outcome.kind === 'failed' && isUnsent ? { ...outcome, unsent: true } : outcome);
+        done(post.reportsUnsent === true ? withProgress(outcome, isSent) : outcome);
       };
       const abort = (): void => {
         end({ kind: 'aborted' });
@@ -190,8 +206,8 @@ export class OutgoingHttp {
       signal.addEventListener('abort', abort);
       call.on('error', (error: NodeJS.ErrnoException) => {
         const allowed = error.code !== 'EBLOCKED';
-        const stale = call.reusedSocket && error.code === 'ECONNRESET';
-        end({ kind: 'failed', reason: allowed ? reasonOf(error) : notAllowed, allowed, stale });
+        const stale = isKept && !isSent && { stale: true };
+        end({ kind: 'failed', reason: allowed ? reasonOf(error) : notAllowed, allowed, ...stale });
       });
       call.on('response', (answer) => readAnswer(answer, post.responseBytesMax, end));
       if (post.processingAnswers === true) {
@@ -201,7 +217,6 @@ export class OutgoingHttp {
           call.destroy();
         });
       }
-      call.end(post.body);
     });
   }
 
@@ -247,6 +262,17 @@ export class OutgoingHttp {
       }
     });
   };
+}
+
+function withProgress(outcome: Outcome, isSent: boolean): Outcome {
+  if (outcome.kind === 'failed' && !isSent) return { ...outcome, unsent: true };
+  return outcome.kind === 'aborted' && isSent ? { ...outcome, sent: true } : outcome;
+}
+
+/** Resolves after the event loop has polled its sockets. One turn is not enough if it begins in the middle of a poll. */
+async function afterPoll(): Promise<void> {
+  await nextTurn();
+  await nextTurn();
 }
 
 function hostOf(url: URL): string {
