@@ -265,6 +265,27 @@ describe.skipIf(natsMissing !== undefined)('SQS and SNS on two nodes of a cluste
     }
   });
 
+  it('gives a FIFO dead letter its message id as deduplication id, also after a move task', async () => {
+    const fifo = { FifoQueue: 'true' };
+    const dead = await one.queues.create(fifo, 'dead');
+    const SourceArn = queueArn('dead.fifo');
+    const RedrivePolicy = JSON.stringify({ deadLetterTargetArn: SourceArn, maxReceiveCount: 1 });
+    const url = await two.queues.create({ ...fifo, RedrivePolicy }, 'redriven');
+    const { MessageId } = await one.queues.send(url, 'a', {
+      MessageGroupId: 'g',
+      MessageDeduplicationId: 'own',
+    });
+    const replaced = [{ Attributes: { MessageDeduplicationId: MessageId } }];
+    await two.queues.receive(url, { VisibilityTimeout: 0 });
+    await one.queues.receive(url);
+    expect(await two.queues.receive(dead, { VisibilityTimeout: 0, WaitTimeSeconds: 20 })).toMatchObject(
+      replaced,
+    );
+    await expect.poll(() => two.counts(dead), SOON).toEqual([1, 0]);
+    await one.sqs.send(new StartMessageMoveTaskCommand({ SourceArn }));
+    expect(await two.queues.receive(url, { WaitTimeSeconds: 20 })).toMatchObject(replaced);
+  });
+
   it('dead-letters into another partition, and moves the letters back', async () => {
     const dead = await one.queues.create({}, 'dead');
     const RedrivePolicy = JSON.stringify({ deadLetterTargetArn: queueArn('dead'), maxReceiveCount: 1 });

@@ -19,7 +19,7 @@ import { groupOfChannel } from './names.js';
 import { readMessageAttributes } from './sqs/messages/message-attributes.js';
 import { groupPlace } from './sqs/messages/message-group-channel.js';
 import { SYSTEM_TAGS } from './sqs/messages/message-tags.js';
-import { sqsViewOf } from './sqs/messages/sqs-view.js';
+import { dedupIdOf, sqsViewOf } from './sqs/messages/sqs-view.js';
 import { md5Hex } from './wire/md5.js';
 import {
   attributeSize,
@@ -49,7 +49,7 @@ export const SQS_FORMAT: MessageFormat = {
       properties: {
         SenderId: view.senderId,
         SentTimestamp: String(view.sentAt ?? browsed.enqueuedAt),
-        MessageDeduplicationId: view.dedupId,
+        MessageDeduplicationId: dedupIdOf(view, browsed),
         AWSTraceHeader: view.traceHeader,
       },
       deadLetter: deadLetterOf(browsed, queue, 'maxReceiveCount') ?? snsDeadLetterOf(message.tags),

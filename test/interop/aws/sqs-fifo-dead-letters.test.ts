@@ -224,6 +224,20 @@ describe('FIFO', () => {
     expect(bodies(await receive(url))).toEqual(['y']);
   });
 
+  it('gives a dead letter its message id as deduplication id, so that it can be sent back', async () => {
+    const dead = await create({ FifoQueue: 'true' }, 'ddead');
+    const policy = '{"deadLetterTargetArn":"arn:aws:sqs:kubemq:000000000000:ddead.fifo","maxReceiveCount":1}';
+    const url = await create({ ...fifo, VisibilityTimeout: '1', RedrivePolicy: policy }, 'dsource');
+    const { MessageId } = await send(url, 'x', { MessageGroupId: 'g', MessageDeduplicationId: 'own' });
+    expect((await receive(url))[0]?.Attributes?.MessageDeduplicationId).toBe('own');
+    await pass(clock, 1_300);
+    const [letter] = await receive(dead, { WaitTimeSeconds: 20 });
+    const MessageDeduplicationId = letter?.Attributes?.MessageDeduplicationId;
+    expect(MessageDeduplicationId).toBe(MessageId);
+    await send(url, 'x', { MessageGroupId: 'g', MessageDeduplicationId });
+    expect(bodies(await receive(url))).toEqual(['x']);
+  });
+
   it('moves dead letters to the same group', async () => {
     const dead = await create({ FifoQueue: 'true' }, 'fdead');
     const policy = '{"deadLetterTargetArn":"arn:aws:sqs:kubemq:000000000000:fdead.fifo","maxReceiveCount":1}';

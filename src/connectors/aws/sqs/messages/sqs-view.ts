@@ -48,6 +48,17 @@ export function sqsViewOf(message: StoredMessage): SqsView {
   return new OwnView(own, message);
 }
 
+/**
+ * The deduplication id that clients see. As on AWS, a dead letter has its message id instead of the sender's id, so the source queue
+ * does not take it for a duplicate when a client sends it back.
+ */
+export function dedupIdOf(
+  view: SqsView,
+  { reRoutedFrom }: { readonly reRoutedFrom: string },
+): string | undefined {
+  return reRoutedFrom === '' || view.dedupId === undefined ? view.dedupId : view.messageId;
+}
+
 /** A message sent through SQS or SNS. Its body is decoded to a string only on demand. */
 class OwnView implements SqsView {
   readonly messageId: string;

@@ -11,7 +11,7 @@ import type { AttributeSelection, SystemSelection } from './attribute-selection.
 import type { Queue } from '../queues/queue-registry.js';
 import { deadLetterQueueOf } from '../redrive/redrive-policy.js';
 import { sequenceNumber } from '../messages/sequence-number.js';
-import { sqsViewOf } from '../messages/sqs-view.js';
+import { dedupIdOf, sqsViewOf } from '../messages/sqs-view.js';
 import type { SqsView } from '../messages/sqs-view.js';
 
 /** A message in a ReceiveMessage response. */
@@ -114,7 +114,7 @@ function systemAttributes(
   put('AWSTraceHeader', seen.traceHeader);
   put('MessageGroupId', seen.groupId ?? groupOfChannel(channel, delivery.channel));
   if (queue.fifo) {
-    put('MessageDeduplicationId', seen.dedupId);
+    put('MessageDeduplicationId', dedupIdOf(seen, delivery));
     put('SequenceNumber', sequenceNumber(queue.record.createdAt, delivery.sequence));
   }
   if (delivery.reRoutedFrom !== '') {
