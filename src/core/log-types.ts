@@ -1,3 +1,4 @@
+import type { MessageRef } from './browse-types.js';
 import type { ChannelName } from './channel-name.js';
 import type { StoredMessage } from './message.js';
 
@@ -91,6 +92,8 @@ export interface CopiesLeft {
   readonly upTo: number;
   /** Runs of consecutive events, as flat pairs of first sequence and length. */
   readonly runs: readonly number[];
+  /** The queue's messages that are not copies of events, such as redriven ones, in order. Absent: there are none. */
+  readonly others?: readonly MessageRef[];
 }
 
 export interface AppendResult {

@@ -43,7 +43,13 @@ export class Rewinds {
       else if (holds) runs.push(s, 1);
       open = holds;
     }
-    return { upTo: events.committed, runs };
+    const { table, early } = this.#core.queues;
+    // A message that was dispatched before it is durable may be the copy of an event after `upTo`.
+    const others = held.others
+      .filter((slot) => early.at(slot) === undefined)
+      .map((slot) => ({ sequence: table.sequence(slot), enqueuedAt: table.enqueuedAt(slot) }))
+      .sort((a, b) => a.sequence - b.sequence);
+    return { upTo: events.committed, runs, ...(others.length > 0 && { others }) };
   }
 
   /** Rewinds of the same queue run one at a time. */

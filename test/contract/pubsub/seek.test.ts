@@ -1,5 +1,9 @@
 import { beforeEach, describe, expect, it } from 'vitest';
-import { subscriptionName, topicName, World } from './fixture.js';
+import { GCP_PROTOCOL } from '../../../src/connectors/gcp/message-mapping.js';
+import { SNAPSHOT_PART_KIND } from '../../../src/connectors/gcp/registry/records.js';
+import { subscriptionChannel } from '../../../src/connectors/gcp/resource-names.js';
+import { encodeMessageFields } from '../../../src/connectors/gcp/wire/message-fields.js';
+import { snapshotName, subscriptionName, topicName, World } from './fixture.js';
 
 const SECOND = 1000;
 const HOUR = 3600 * SECOND;
@@ -146,6 +150,64 @@ describe('snapshots', () => {
       await world.seek('sub', 'snap');
       expect(await world.drain('sub')).toEqual(['a', 'c', 'e']);
     }
+  });
+
+  describe('with redriven messages', () => {
+    /** Puts messages into the subscription `sub` without its topic, as a redrive does. */
+    async function redrive(...texts: string[]): Promise<void> {
+      const messages = texts.map((text) => {
+        const fields = { messageId: text.slice(0, 9), publishTime: 1, orderingKey: 'k' };
+        const bytes = encodeMessageFields({ ...fields, attributes: new Map([['a', 'b']]) });
+        return {
+          channel: subscriptionChannel('sub'),
+          body: Buffer.from(text),
+          origin: { protocol: GCP_PROTOCOL, bytes },
+        };
+      });
+      await world.broker.send(messages);
+    }
+
+    it('restore those that were unacknowledged, once, also after a restart', async () => {
+      await world.subscription('sub', 'top');
+      await world.publish('top', 'a');
+      await redrive('acked', 'leased');
+      await world.ack('sub', (await world.pull('sub'))[1]!);
+      await redrive('ready');
+      await world.snapshot('snap', 'sub');
+      await world.seek('sub', 'snap');
+      expect(await world.drain('sub')).toEqual(['a', 'leased', 'ready']);
+      await world.restart();
+      for (let round = 0; round < 2; round++) await world.seek('sub', 'snap');
+      const redriven = { key: 'k', attributes: { a: 'b' } };
+      expect(await world.pull('sub')).toMatchObject([
+        { data: 'a' },
+        { data: 'leased', ...redriven },
+        { data: 'ready', ...redriven },
+      ]);
+    });
+
+    it("restore them through another subscription's filter, and leave nothing behind", async () => {
+      const large = 'x'.repeat(1_500_000);
+      await world.subscription('sub', 'top');
+      await redrive(large);
+      await world.snapshot('snap', 'sub');
+      await world.subscription('with', 'top', { filter: 'attributes:a', enableMessageOrdering: true });
+      await world.subscription('without', 'top', { filter: 'attributes:x' });
+      for (const id of ['with', 'without']) await world.seek(id, 'snap');
+      expect(await world.drain('with')).toEqual([large]);
+      expect(await world.drain('without')).toEqual([]);
+      await world.call('deleteSnapshot', { snapshot: snapshotName('snap') });
+      expect(world.broker.registry.list(SNAPSHOT_PART_KIND)).toEqual([]);
+    });
+
+    it.for([
+      ['many', 5_001, 1],
+      ['large', 1, 9_000_000],
+    ] as const)('are refused when those are too %s', async ([, count, bytes]) => {
+      await world.subscription('sub', 'top');
+      for (let half = 0; half < 2; half++) await redrive(...Array<string>(count).fill('x'.repeat(bytes)));
+      await expect(world.snapshot('snap', 'sub')).rejects.toThrow(/did not come through its topic/);
+    });
   });
 
   it('serve every subscription of their topic, and no other', async () => {

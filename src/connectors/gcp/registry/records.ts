@@ -48,6 +48,8 @@ export interface SnapshotRecord {
   readonly parts: number;
   /** The unacknowledged events up to there, encoded (see `registry/unacked.ts`), or the first part of it. */
   readonly unacked: string;
+  /** Further entries of SNAPSHOT_PART_KIND, which hold the unacknowledged messages that are not in the topic's log. */
+  readonly directParts?: number;
   readonly resource: JsonValue;
 }
 

@@ -12,7 +12,7 @@ import {
   type SnapshotRecord,
   type TopicInfo,
 } from './records.js';
-import { decodeRuns, encodeRuns } from './unacked.js';
+import { decodeRuns, encodeRuns, inParts } from './unacked.js';
 
 /** How long a snapshot lives, less the age of its oldest unacknowledged message: the log keeps that one at least as long. */
 export const SNAPSHOT_LIFE_MS = 7 * 24 * 60 * 60 * 1000;
@@ -101,28 +101,44 @@ export class Snapshots {
 
   /** The sequences up to `upTo` that were unacknowledged, in runs. */
   unackedOf({ id, record }: SnapshotInfo): readonly number[] {
-    let text = record.unacked;
-    for (let part = 1; part <= record.parts; part++) {
+    return decodeRuns(record.unacked + this.#textOf(id, 1, record.parts));
+  }
+
+  /** The unacknowledged messages that are not in the topic's log, as `saveDirectMessages` encoded them. */
+  directMessagesOf({ id, record }: SnapshotInfo): string {
+    return this.#textOf(id, record.parts + 1, partCount(record));
+  }
+
+  #textOf(id: string, firstPart: number, lastPart: number): string {
+    let text = '';
+    for (let part = firstPart; part <= lastPart; part++) {
       const entry = this.#broker.registry.get<PartRecord>(SNAPSHOT_PART_KIND, partKey(id, part));
       if (entry === undefined) throw new Error(`Part ${part} of snapshot '${id}' is missing`);
       text += entry.value.text;
     }
-    return decodeRuns(text);
+    return text;
   }
 
   /** What stores a new snapshot in place of an expired one of its name. */
   creation(
     id: string,
     runs: readonly number[],
-    record: Omit<SnapshotRecord, 'unacked' | 'parts'>,
+    record: Omit<SnapshotRecord, 'unacked' | 'parts' | 'directParts'>,
+    direct = '',
   ): readonly Change[] {
     const [unacked = '', ...parts] = encodeRuns(runs);
-    const value: SnapshotRecord = { ...record, unacked, parts: parts.length };
+    const directParts = inParts(direct);
+    const value: SnapshotRecord = {
+      ...record,
+      unacked,
+      parts: parts.length,
+      ...(direct !== '' && { directParts: directParts.length }),
+    };
     const before = this.#broker.registry.get<SnapshotRecord>(SNAPSHOT_KIND, id);
     return [
-      ...(before === undefined ? [] : this.#removal(id, before.value.parts)),
+      ...(before === undefined ? [] : this.#removal(id, partCount(before.value))),
       { do: 'put', kind: SNAPSHOT_KIND, key: id, value, expected: before?.version ?? 0 },
-      ...parts.map((text, i): Change => {
+      ...[...parts, ...directParts].map((text, i): Change => {
         const part: PartRecord = { text };
         return { do: 'put', kind: SNAPSHOT_PART_KIND, key: partKey(id, i + 1), value: part };
       }),
@@ -133,7 +149,7 @@ export class Snapshots {
   deletion({ id, version, record }: SnapshotInfo): readonly Change[] {
     return [
       { do: 'remove', kind: SNAPSHOT_KIND, key: id, expected: version },
-      ...this.#removal(id, record.parts),
+      ...this.#removal(id, partCount(record)),
     ];
   }
 
@@ -152,6 +168,10 @@ export class Snapshots {
       if (expiresAt(info) <= now) await this.#broker.change(this.deletion(info));
     }
   }
+}
+
+function partCount({ parts, directParts = 0 }: SnapshotRecord): number {
+  return parts + directParts;
 }
 
 function partKey(id: string, part: number): string {

@@ -21,9 +21,13 @@ export function encodeRuns(runs: readonly number[]): readonly string[] {
     writer.varint(length);
     end = first + length;
   }
-  const text = deflateRawSync(writer.buffer.subarray(0, writer.length)).toString('base64');
+  return inParts(deflateRawSync(writer.buffer.subarray(0, writer.length)).toString('base64'));
+}
+
+/** Cuts ASCII text into parts that fit into registry values. */
+export function inParts(text: string): readonly string[] {
   const parts: string[] = [];
-  for (let from = 0; from === 0 || from < text.length; from += PART_CHARS) {
+  for (let from = 0; from < text.length; from += PART_CHARS) {
     parts.push(text.slice(from, from + PART_CHARS));
   }
   return parts;

@@ -20,6 +20,7 @@ import {
   type CreateSnapshotRequest,
   type Snapshot,
 } from '../../wire/gen/google/pubsub/v1/pubsub_pb.js';
+import { saveDirectMessages } from '../direct-messages.js';
 
 const HOUR_MS = 3600 * 1000;
 
@@ -54,7 +55,8 @@ async function storeSnapshot(services: GcpServices, request: CreateSnapshotReque
   if (snapshots.find(id) !== undefined) throw resourceExists(id);
   const log = topicChannel(topic.id);
   const now = clock.now();
-  const { upTo, runs } = catalog.broker.copiesLeft(subscriptionChannel(info.id), log);
+  const { upTo, runs, others = [] } = catalog.broker.copiesLeft(subscriptionChannel(info.id), log);
+  const direct = await saveDirectMessages(catalog.broker, info, others);
   // A message may be younger than `now`, which was read before: it makes no snapshot live longer.
   const expiresAt = Math.min(now, await oldestAt(services, log, runs[0])) + SNAPSHOT_LIFE_MS;
   if (expiresAt < now + HOUR_MS) {
@@ -75,7 +77,7 @@ async function storeSnapshot(services: GcpServices, request: CreateSnapshotReque
     upTo,
     resource: snapshotResource(snapshot),
   };
-  const created = broker.change(snapshots.creation(id, runs, record));
+  const created = broker.change(snapshots.creation(id, runs, record, direct));
   await created.catch((caught: unknown) => {
     throw creationFault(caught, id);
   });

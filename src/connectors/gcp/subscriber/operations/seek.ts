@@ -13,13 +13,14 @@ import {
   type SeekRequest,
   type SeekResponse,
 } from '../../wire/gen/google/pubsub/v1/pubsub_pb.js';
+import { restoreDirectMessages } from '../direct-messages.js';
 
 type Wanted = Pick<RewindRequest, 'wants' | 'keeps'>;
 
 /**
  * Sets a subscription to a time or a snapshot: what it holds, leases included, is replaced in one step, and nothing is handed
  * out meanwhile. What it does not hold passes its filter again. At most `maxSeekReplay` acknowledged messages come back, the
- * newest ones.
+ * newest ones. A snapshot's messages that are not in the topic's log come back in a second step.
  */
 export async function seek(
   services: GcpServices,
@@ -43,6 +44,7 @@ export async function seek(
     snapshot !== undefined
       ? wantedBySnapshot(snapshot, snapshots.unackedOf(snapshot))
       : wantedByTime(services, info, { time: time ?? now, now });
+  const direct = snapshot === undefined ? '' : snapshots.directMessagesOf(snapshot);
   const { restored, skipped } = await broker.rewind({
     queue: live.name,
     log: topic === undefined ? undefined : topicChannel(topic.id),
@@ -52,6 +54,7 @@ export async function seek(
   });
   live.held.releaseAll();
   live.used(now);
+  if (direct !== '') await restoreDirectMessages(broker, info, direct);
   if (skipped > 0) {
     log.warn(
       'A Pub/Sub seek skipped the oldest messages because it reached CONNECTORS_PUB_SUB_MAX_SEEK_REPLAY',
