@@ -1,4 +1,5 @@
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import { queueArn } from '../interop/aws/sns-rig.js';
 import { AwsClients, EVENTUALLY, startHandler } from '../interop/aws/trigger-rig.js';
 import { temporaryFolder } from '../support/folder.js';
 import { spawnBroker } from '../support/process.js';
@@ -59,6 +60,27 @@ describe('triggers on a disk store', () => {
     await after.aws.untilCounts(url, 1, 0);
     expect(await after.aws.queues.receive(url)).toMatchObject([
       { Body: 'c', Attributes: { ApproximateReceiveCount: '1' } },
+    ]);
+  });
+
+  it('get a FIFO dead letter with its message id as deduplication id after a restart', async () => {
+    const folder = storeFolder();
+    const { running, aws } = await start(folder, {});
+    const dead = await aws.queues.create({ FifoQueue: 'true' }, 'dead');
+    const RedrivePolicy = JSON.stringify({ deadLetterTargetArn: queueArn('dead.fifo'), maxReceiveCount: 1 });
+    const url = await aws.queues.create({ FifoQueue: 'true', RedrivePolicy }, 'orders');
+    const { MessageId } = await aws.queues.send(url, 'a', {
+      MessageGroupId: 'g',
+      MessageDeduplicationId: 'own',
+    });
+    await aws.queues.receive(url, { VisibilityTimeout: 0 });
+    await aws.untilCounts(dead, 1, 0);
+    await running.stop(0);
+
+    const handler = await startHandler(0, (call) => call.reply());
+    await start(folder, { triggers: [{ queue: 'dead.fifo', url: handler.url }] });
+    expect((await handler.next()).records).toMatchObject([
+      { attributes: { MessageDeduplicationId: MessageId } },
     ]);
   });
 

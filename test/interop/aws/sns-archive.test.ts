@@ -222,6 +222,18 @@ describe('a replay', () => {
     expect(bodies(await drained(dead))).toEqual(['{"n":1}', '{"n":2}', '{"n":1,"x":0}']);
   });
 
+  it('fails when a message is too costly to match against the filter', async () => {
+    const topic = await topics.create(ARCHIVE);
+    await publish(topic, JSON.stringify({ text: 'a'.repeat(100_000) }));
+    const { url, arn } = await subscribed(topic, {
+      FilterPolicyScope: 'MessageBody',
+      FilterPolicy: JSON.stringify({ text: Array(150).fill({ wildcard: '*b*' }) }),
+      ReplayPolicy: from(new Date(0).toISOString()),
+    });
+    await replayed(arn, 'Failed');
+    expect(await drained(url)).toEqual([]);
+  });
+
   it('leaves out what the period let go, and duplicates were never archived', async () => {
     const topic = await topics.create(ARCHIVE);
     await publish(topic, 'old');

@@ -1,22 +1,28 @@
 import { tryParseBoundedObject } from '../../../base/json-depth.js';
+import { nextTurn } from '../../../base/turn.js';
 import { AttributeFault } from '../sns/attribute-fault.js';
-import { checkFilterPolicy } from '../sns/filters/filter-policy-check.js';
+import { checkFilterPolicy, LAMBDA_PATTERNS } from '../sns/filters/filter-policy-check.js';
 import { compileFilter, type FilterPolicy } from '../sns/filters/filter-policy.js';
-import { FilterValues } from '../sns/filters/filter-values.js';
+import { FILTER_STEPS_PER_TURN, FilterValues } from '../sns/filters/filter-values.js';
 import { AwsFault } from '../wire/fault.js';
 import type { TriggerSettings } from './schema.js';
 import type { SqsRecord } from './sqs-event.js';
 
 /** Whether the handler is to get a record. */
-export type RecordFilter = (record: SqsRecord) => boolean;
+export type RecordFilter = (record: SqsRecord) => Promise<boolean>;
 
-/** Compiles a trigger's patterns, which have the syntax of SNS filter policies. Throws an Error that starts with `place`. */
+/** Compiles a trigger's patterns, which have the syntax of Lambda's event filters. Throws an Error that starts with `place`. */
 export function recordFilter({ filterCriteria }: TriggerSettings, place: string): RecordFilter | undefined {
   const policies = filterCriteria?.filters.map(({ pattern }, i) =>
     compile(pattern, `${place}: filterCriteria.filters[${i}].pattern`),
   );
   if (policies === undefined) return undefined;
-  return (record) => {
+  let steps = 0;
+  return async (record) => {
+    if (steps >= FILTER_STEPS_PER_TURN) {
+      steps = 0;
+      await nextTurn();
+    }
     const text = JSON.stringify({ ...record, body: tryParseBoundedObject(record.body) ?? record.body });
     const values = new FilterValues([]);
     try {
@@ -25,13 +31,15 @@ export function recordFilter({ filterCriteria }: TriggerSettings, place: string)
       // The message is too costly to match. It goes to the handler, because a message that does not match is deleted.
       if (error instanceof AwsFault) return true;
       throw error;
+    } finally {
+      steps += text.length + values.stepsSpent;
     }
   };
 }
 
 function compile(pattern: string, place: string): FilterPolicy {
   try {
-    return compileFilter(checkFilterPolicy(pattern, 'body') || '{}', 'body');
+    return compileFilter(checkFilterPolicy(pattern, 'body', LAMBDA_PATTERNS) || '{}', 'body');
   } catch (error) {
     if (!(error instanceof AttributeFault)) throw error;
     throw new Error(`${place} is invalid: ${error.message.replace(/^FilterPolicy: /, '')}`, { cause: error });

@@ -1,13 +1,15 @@
 import { StepBudget } from '../../../../base/step-budget.js';
+import { nextTurn } from '../../../../base/turn.js';
 import { within } from '../../../../base/within.js';
 import { BrokerError } from '../../../../core/errors.js';
 import { retryOnConflict } from '../../../../core/registry/conflicts.js';
 import type { OutgoingMessage } from '../../../../core/message.js';
 import type { LogEvent } from '../../../../core/log-types.js';
 import { archiveChannel, replayChannel } from '../../names.js';
+import { AwsFault } from '../../wire/fault.js';
 import { archivedContent } from './archive.js';
 import { copyOrLetter } from '../publishing/fan-out.js';
-import { FilterValues } from '../filters/filter-values.js';
+import { FilterValues, FILTER_STEPS_MAX, FILTER_STEPS_PER_TURN } from '../filters/filter-values.js';
 import { isUnderWay, replaySpan } from './replay-policy.js';
 import type { ReplayStatus } from './replay-policy.js';
 import { replayChanges } from './replay-progress.js';
@@ -142,23 +144,47 @@ export class ReplayRun {
     });
     const last = events.at(-1);
     if (last === undefined) return false;
-    const copies = this.#copies(subscription, events);
+    const copies = await this.#copies(subscription, events);
+    if (copies === undefined) {
+      await this.#settle('Failed');
+      return true;
+    }
     // The cursor goes first, so a cluster writes the entry on its partition and routes the copies as usual.
     await broker.send([this.#mark(last.sequence), ...copies], { together: true });
     this.#position = last.sequence;
     return true;
   }
 
-  #copies(subscription: Subscription, events: readonly LogEvent[]): OutgoingMessage[] {
+  /** Undefined if a message is too costly to match against the subscription's filter. */
+  async #copies(
+    subscription: Subscription,
+    events: readonly LogEvent[],
+  ): Promise<OutgoingMessage[] | undefined> {
     const { from, until = Infinity } = this.#span(subscription);
     const copies: OutgoingMessage[] = [];
+    let steps = 0;
     for (const { message } of events) {
+      if (steps >= FILTER_STEPS_PER_TURN) {
+        steps = 0;
+        await nextTurn();
+      }
       const content = archivedContent(message);
       if (content === undefined || content.timestamp < from || content.timestamp > until) continue;
       const { filter } = subscription;
-      // The message was accepted when it was published, so it cannot be refused for its cost now.
-      const values = new FilterValues(content.attributes, new StepBudget(Infinity));
-      if (filter !== undefined && !values.passes(filter, content.text)) continue;
+      // The message was accepted when it was published, so it gets the largest budget whatever its size.
+      const values = new FilterValues(content.attributes, new StepBudget(FILTER_STEPS_MAX));
+      try {
+        if (filter !== undefined && !values.passes(filter, content.text)) continue;
+      } catch (error) {
+        if (!(error instanceof AwsFault)) throw error;
+        this.#services.log.warn('An SNS archive replay failed', {
+          subscription: this.#task.key,
+          message: error.message,
+        });
+        return undefined;
+      } finally {
+        steps += values.stepsSpent;
+      }
       const copy = copyOrLetter(this.#services, subscription, content);
       if (copy !== undefined) copies.push(copy);
     }

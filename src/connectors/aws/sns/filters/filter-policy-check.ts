@@ -6,13 +6,44 @@ import { alternativesOf } from './filter-policy.js';
 import type { FilterScope } from './filter-policy.js';
 
 const POLICY_BYTES_MAX = 262_144;
-const KEYS_MAX = 5;
-/** Limit on the product, over all keys, of the number of values times the nesting depth. */
-const COMBINATIONS_MAX = 150;
-/** Keys with a single value inside `$or` do not add combinations, so they need their own limit. */
-const RULES_MAX = 1000;
 const DEPTH_MAX = 100;
-const WILDCARDS_MAX = 3;
+
+/** What a service allows in its filters. */
+export interface FilterDialect {
+  readonly keysMax: number;
+  /** Limit on the product, over all keys, of the number of values times the nesting depth. */
+  readonly combinationsMax: number;
+  /** Keys with a single value inside `$or` do not add combinations, so they need their own limit. */
+  readonly rulesMax: number;
+  /** Characters of a key together with the keys above it. */
+  readonly pathCharsMax: number;
+  readonly wildcardsMax: number;
+  /** The operators that `anything-but` can wrap. */
+  readonly negated: readonly string[];
+  /** Whether a wrapped operator takes a list, and `prefix` and `suffix` can wrap `equals-ignore-case`. */
+  readonly hasCompoundOperands: boolean;
+}
+
+const SNS_POLICIES: FilterDialect = {
+  keysMax: 5,
+  combinationsMax: 150,
+  rulesMax: 1000,
+  pathCharsMax: Infinity,
+  wildcardsMax: 3,
+  negated: ['prefix', 'wildcard'],
+  hasCompoundOperands: false,
+};
+
+/** Lambda's event filters have EventBridge's syntax. AWS limits a pattern to 4,096 characters, and all those fit these limits. */
+export const LAMBDA_PATTERNS: FilterDialect = {
+  keysMax: Infinity,
+  combinationsMax: Infinity,
+  rulesMax: 4096,
+  pathCharsMax: 4096,
+  wildcardsMax: Infinity,
+  negated: ['prefix', 'suffix', 'wildcard', 'equals-ignore-case'],
+  hasCompoundOperands: true,
+};
 
 type Json = Readonly<Record<string, unknown>>;
 
@@ -24,7 +55,7 @@ function refuse(what: string): never {
  * Validates a FilterPolicy and returns its text, or `''` if it filters nothing. Throws AttributeFault with
  * AWS's messages, without the parser position that AWS adds to some.
  */
-export function checkFilterPolicy(text: string, scope: FilterScope): string {
+export function checkFilterPolicy(text: string, scope: FilterScope, dialect = SNS_POLICIES): string {
   if (text === '') return '';
   if (Buffer.byteLength(text) > POLICY_BYTES_MAX) refuse('Filter policy is too large');
   if (isJsonTooDeep(text)) refuse('Filter policy is too complex');
@@ -33,17 +64,20 @@ export function checkFilterPolicy(text: string, scope: FilterScope): string {
   if (!isObject(policy)) refuse('Filter is not an object');
   const keys = Object.keys(policy).length;
   if (keys === 0) return '';
-  if (keys > KEYS_MAX) refuse(`Filter policy can not have more than ${KEYS_MAX} keys`);
+  if (keys > dialect.keysMax) refuse(`Filter policy can not have more than ${dialect.keysMax} keys`);
   const rules: unknown[] = [];
-  const combinations = collect(policy, { depth: 1, combinations: 1, scope, rules });
-  if (combinations > COMBINATIONS_MAX) refuse('Filter policy is too complex');
-  if (rules.length > RULES_MAX) refuse(`Filter policy can not have more than ${RULES_MAX} match values`);
-  for (const rule of rules) checkRule(rule);
+  const combinations = collect(policy, { depth: 1, pathChars: 0, combinations: 1, scope, rules, dialect });
+  if (combinations > dialect.combinationsMax) refuse('Filter policy is too complex');
+  if (rules.length > dialect.rulesMax)
+    refuse(`Filter policy can not have more than ${dialect.rulesMax} match values`);
+  for (const rule of rules) checkRule(rule, dialect);
   return text;
 }
 
 interface Walk {
+  readonly dialect: FilterDialect;
   readonly depth: number;
+  readonly pathChars: number;
   readonly combinations: number;
   readonly scope: FilterScope;
   readonly rules: unknown[];
@@ -51,9 +85,12 @@ interface Walk {
 
 /** Gathers the rules of a policy and counts its combinations: alternatives add, everything else multiplies. */
 function collect(policy: Json, walk: Walk): number {
+  const { combinationsMax, pathCharsMax } = walk.dialect;
   let { combinations } = walk;
   if (walk.depth > DEPTH_MAX) refuse('Filter policy is too complex');
   for (const [key, value] of Object.entries(policy)) {
+    const pathChars = walk.pathChars + key.length;
+    if (pathChars > pathCharsMax) refuse(`A nested key can not have more than ${pathCharsMax} characters`);
     if (isObject(value)) {
       if (walk.scope === 'attributes') {
         collect(value, { ...walk, scope: 'body', combinations: 1, rules: [] });
@@ -61,7 +98,7 @@ function collect(policy: Json, walk: Walk): number {
           'Filter policy scope MessageAttributes does not support nested filter policy',
         );
       }
-      combinations = collect(value, { ...walk, depth: walk.depth + 1, combinations });
+      combinations = collect(value, { ...walk, depth: walk.depth + 1, pathChars, combinations });
       continue;
     }
     if (!Array.isArray(value)) refuse(`"${key}" must be an object or an array`);
@@ -69,20 +106,20 @@ function collect(policy: Json, walk: Walk): number {
     if (list.length === 0) refuse('Empty arrays are not allowed');
     const alternatives = alternativesOf(key, list);
     if (alternatives === undefined) {
-      if (list.length > COMBINATIONS_MAX) refuse('Filter policy is too complex');
-      walk.rules.push(...list);
+      if (list.length > combinationsMax) refuse('Filter policy is too complex');
+      for (const rule of list) walk.rules.push(rule);
       combinations *= list.length * walk.depth;
     } else {
       const before = combinations;
       combinations = 0;
       for (const one of alternatives) combinations += collect(one, { ...walk, combinations: before });
     }
-    if (combinations > Number.MAX_SAFE_INTEGER) refuse('Filter policy is too complex');
+    combinations = Math.min(combinations, Number.MAX_SAFE_INTEGER);
   }
   return combinations;
 }
 
-function checkRule(rule: unknown): void {
+function checkRule(rule: unknown, dialect: FilterDialect): void {
   if (isScalar(rule)) return;
   if (!isObject(rule)) return refuse('Match value must be String, number, true, false, or null');
   const entries = Object.entries(rule);
@@ -90,16 +127,18 @@ function checkRule(rule: unknown): void {
   if (entry === undefined || entries.length > 1) return refuse('Only one key allowed in match expression');
   const [operator, operand] = entry;
   switch (operator) {
-    case 'equals-ignore-case':
     case 'prefix':
-    case 'suffix':
-      if (typeof operand !== 'string') refuse(`${operator} match pattern must be a string`);
+    case 'suffix': {
+      const wraps = dialect.hasCompoundOperands && isObject(operand) && Object.keys(operand).length === 1;
+      checkText(operator, wraps ? operand['equals-ignore-case'] : operand, dialect);
       return;
+    }
+    case 'equals-ignore-case':
     case 'wildcard':
-      checkWildcard(operand);
+      checkText(operator, operand, dialect);
       return;
     case 'anything-but':
-      checkAnythingBut(operand);
+      checkAnythingBut(operand, dialect);
       return;
     case 'exists':
       if (typeof operand !== 'boolean') refuse('exists match pattern must be either true or false.');
@@ -121,15 +160,16 @@ function isScalar(value: unknown): boolean {
   );
 }
 
-function checkWildcard(operand: unknown): void {
-  if (typeof operand !== 'string') return refuse('wildcard match pattern must be a string');
+function checkText(operator: string, operand: unknown, { wildcardsMax }: FilterDialect): void {
+  if (typeof operand !== 'string') return refuse(`${operator} match pattern must be a string`);
+  if (operator !== 'wildcard') return;
   if (operand.includes('**')) refuse('Consecutive wildcard characters are not allowed');
-  if (operand.split('*').length - 1 > WILDCARDS_MAX) {
-    refuse(`At most ${WILDCARDS_MAX} wildcard characters are allowed in a pattern`);
+  if (operand.split('*').length - 1 > wildcardsMax) {
+    refuse(`At most ${wildcardsMax} wildcard characters are allowed in a pattern`);
   }
 }
 
-function checkAnythingBut(operand: unknown): void {
+function checkAnythingBut(operand: unknown, dialect: FilterDialect): void {
   if (Array.isArray(operand)) {
     if (operand.length === 0) refuse('Empty arrays are not allowed');
     for (const one of operand as readonly unknown[]) {
@@ -139,10 +179,15 @@ function checkAnythingBut(operand: unknown): void {
   }
   if (isObject(operand)) {
     const entries = Object.entries(operand);
-    const other = entries.find(([name]) => name !== 'prefix');
+    const other = entries.find(([name]) => !dialect.negated.includes(name));
     if (other !== undefined) refuse(`Unsupported anything-but pattern: ${other[0]}`);
-    if (entries.length !== 1) refuse('Only one key allowed in match expression');
-    if (typeof operand['prefix'] !== 'string') refuse('prefix match pattern must be a string');
+    const [entry, second] = entries;
+    if (entry === undefined || second !== undefined) refuse('Only one key allowed in match expression');
+    const [operator, wrapped] = entry;
+    const texts: readonly unknown[] =
+      dialect.hasCompoundOperands && Array.isArray(wrapped) ? wrapped : [wrapped];
+    if (texts.length === 0) refuse('Empty arrays are not allowed');
+    for (const text of texts) checkText(operator, text, dialect);
     return;
   }
   if (!isScalar(operand)) refuse('Match value must be String, number, true, false, or null');

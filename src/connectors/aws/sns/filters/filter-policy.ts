@@ -1,9 +1,6 @@
-import { BlockList, isIP } from 'node:net';
 import { isObject } from '../../../../base/json.js';
 import type { StepBudget } from '../../../../base/step-budget.js';
-
-/** A JSON scalar that a filter can match. */
-export type Leaf = string | number | boolean | null;
+import { comparableLeaf, compileRule, type Leaf, type Test } from './filter-rules.js';
 
 /** Which part of a message a policy is about. */
 export type FilterScope = 'attributes' | 'body';
@@ -29,21 +26,11 @@ interface Condition {
   readonly rules: readonly unknown[];
   readonly exact: ReadonlySet<Leaf>;
   readonly tests: readonly Test[];
-  /** The cost of the tests in budget steps, for each value and for each 16 characters of a value. */
-  readonly stepsPerValue: number;
-  readonly stepsPerChunk: number;
   readonly whenPresent: boolean;
   readonly whenAbsent: boolean;
 }
 
-/** Never called with null. Numbers have been passed through `comparable`. */
-type Test = (value: string | number | boolean) => boolean;
-
 type Json = Readonly<Record<string, unknown>>;
-
-const ADDRESS_CHARS_MAX = 100;
-const CIDR_STEPS = 100;
-const WILDCARD_STEPS = 4;
 
 /** Names of the operators: objects with such a key are rules, not alternatives of `$or`. */
 const OPERATORS: ReadonlySet<string> = new Set([
@@ -68,27 +55,14 @@ export function alternativesOf(key: string, value: unknown): readonly Json[] | u
     : alternatives;
 }
 
-/** AWS compares numbers cut to six decimal places. Numbers of this magnitude or more are compared as is. */
-const COMPARED_BELOW = 1e9;
-const MILLIONTHS = 1e6;
-
-/** Rounds a number down to the precision at which filters compare it. */
-export function comparable(value: number): number {
-  if (Number.isInteger(value) || Math.abs(value) >= COMPARED_BELOW) return value;
-  return Math.floor(value * MILLIONTHS) / MILLIONTHS;
-}
-
-function comparableLeaf(value: Leaf): Leaf {
-  return typeof value === 'number' ? comparable(value) : value;
-}
-
 /** Compiles the text of a policy that was checked before (`checkFilterPolicy`). */
 export function compileFilter(text: string, scope: FilterScope): FilterPolicy {
-  const paths: string[] = [];
-  return { scope, paths, root: compileGroup(JSON.parse(text) as Json, '', paths) };
+  const paths = new Map<string, number>();
+  const root = compileGroup(JSON.parse(text) as Json, '', paths);
+  return { scope, paths: [...paths.keys()], root };
 }
 
-function compileGroup(policy: Json, above: string, paths: string[]): Group {
+function compileGroup(policy: Json, above: string, paths: Map<string, number>): Group {
   const conditions: Condition[] = [];
   const choices: (readonly Group[])[] = [];
   for (const [key, value] of Object.entries(policy)) {
@@ -109,9 +83,10 @@ function compileGroup(policy: Json, above: string, paths: string[]): Group {
   return { conditions, choices };
 }
 
-function indexOf(paths: string[], path: string): number {
-  const known = paths.indexOf(path);
-  return known >= 0 ? known : paths.push(path) - 1;
+function indexOf(paths: Map<string, number>, path: string): number {
+  const index = paths.get(path) ?? paths.size;
+  paths.set(path, index);
+  return index;
 }
 
 function compileCondition(rules: readonly unknown[], path: number): Condition {
@@ -128,110 +103,7 @@ function compileCondition(rules: readonly unknown[], path: number): Condition {
       tests.push(compileRule(rule));
     }
   }
-  const count = (operator: string): number =>
-    rules.filter((rule) => isObject(rule) && operator in rule).length;
-  const stepsPerValue = 1 + tests.length + count('cidr') * CIDR_STEPS;
-  const stepsPerChunk = count('wildcard') * WILDCARD_STEPS + count('equals-ignore-case');
-  return { path, rules, exact, tests, stepsPerValue, stepsPerChunk, whenPresent, whenAbsent };
-}
-
-function compileRule(rule: Json): Test {
-  const [operator = '', operand] = Object.entries(rule)[0] ?? [];
-  switch (operator) {
-    case 'anything-but':
-      return anythingBut(operand);
-    case 'prefix':
-      return textTest(operand, (value, wanted) => value.startsWith(wanted));
-    case 'suffix':
-      return textTest(operand, (value, wanted) => value.endsWith(wanted));
-    case 'equals-ignore-case': {
-      const wanted = String(operand).toLowerCase();
-      return (value) =>
-        typeof value === 'string' && value.length <= wanted.length && value.toLowerCase() === wanted;
-    }
-    case 'wildcard':
-      return wildcard(String(operand));
-    case 'numeric':
-      return numericRange(operand as readonly unknown[]);
-    case 'cidr':
-      return inNetwork(String(operand));
-    default:
-      return () => false;
-  }
-}
-
-function textTest(operand: unknown, holds: (value: string, wanted: string) => boolean): Test {
-  const wanted = String(operand);
-  return (value) => typeof value === 'string' && holds(value, wanted);
-}
-
-function anythingBut(operand: unknown): Test {
-  if (isObject(operand)) {
-    const prefix = String(operand['prefix']);
-    return (value) => typeof value !== 'string' || !value.startsWith(prefix);
-  }
-  const list = (Array.isArray(operand) ? operand : [operand]) as readonly Leaf[];
-  const unwanted = new Set(list.map(comparableLeaf));
-  return (value) => !unwanted.has(value);
-}
-
-function numericRange(terms: readonly unknown[]): Test {
-  const bounds: ((value: number) => boolean)[] = [];
-  for (let i = 0; i + 1 < terms.length; i += 2)
-    bounds.push(comparison(String(terms[i]), comparable(Number(terms[i + 1]))));
-  return (value) => typeof value === 'number' && bounds.every((holds) => holds(value));
-}
-
-function comparison(operator: string, bound: number): (value: number) => boolean {
-  switch (operator) {
-    case '<':
-      return (value) => value < bound;
-    case '<=':
-      return (value) => value <= bound;
-    case '>':
-      return (value) => value > bound;
-    case '>=':
-      return (value) => value >= bound;
-    default:
-      return (value) => value === bound;
-  }
-}
-
-function inNetwork(cidr: string): Test {
-  const [address = '', bits = ''] = cidr.split('/');
-  const version = isIP(address) === 6 ? 'ipv6' : 'ipv4';
-  const network = new BlockList();
-  network.addSubnet(address, Number(bits), version);
-  return (value) =>
-    typeof value === 'string' &&
-    value.length <= ADDRESS_CHARS_MAX &&
-    isIP(value) > 0 &&
-    network.check(value, versionOf(value));
-}
-
-function versionOf(address: string): 'ipv4' | 'ipv6' {
-  return isIP(address) === 6 ? 'ipv6' : 'ipv4';
-}
-
-/** `*` matches any text. The parts are searched from left to right, so matching never backtracks. */
-function wildcard(pattern: string): Test {
-  const [first = '', ...rest] = pattern.split('*');
-  const last = rest.pop();
-  return (value) => {
-    if (typeof value !== 'string') return false;
-    if (last === undefined) return value === first;
-    if (!value.startsWith(first) || value.length < first.length + last.length || !value.endsWith(last)) {
-      return false;
-    }
-    const end = value.length - last.length;
-    let at = first.length;
-    for (const part of rest) {
-      const found = value.indexOf(part, at);
-      if (found < 0 || found + part.length > end) return false;
-      at = found + part.length;
-    }
-    return true;
-  };
+  return { path, rules, exact, tests, whenPresent, whenAbsent };
 }
 
 /**
@@ -285,14 +157,11 @@ function conditionHolds(
 ): boolean {
   if (values === undefined || values.length === 0) return condition.whenAbsent && anyKey;
   for (const value of values) {
-    budget.spend(
-      condition.stepsPerValue +
-        (typeof value === 'string' ? (value.length >> 4) * condition.stepsPerChunk : 0),
-    );
+    budget.spend(1 + condition.tests.length);
     if (condition.exact.has(value)) return true;
     if (value === null) continue;
     if (condition.whenPresent && value !== '') return true;
-    for (const test of condition.tests) if (test(value)) return true;
+    for (const test of condition.tests) if (test(value, budget)) return true;
   }
   return false;
 }

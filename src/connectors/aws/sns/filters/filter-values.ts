@@ -2,16 +2,23 @@ import { isObject, tryParseJson } from '../../../../base/json.js';
 import { StepBudget, StepLimitError } from '../../../../base/step-budget.js';
 import { invalidSnsParameter } from '../../errors.js';
 import type { MessageAttribute } from '../../wire/message-attributes.js';
-import { comparable, failedConditions, satisfies } from './filter-policy.js';
-import type { FilterPolicy, Leaf } from './filter-policy.js';
+import { failedConditions, satisfies } from './filter-policy.js';
+import type { FilterPolicy } from './filter-policy.js';
+import { comparable, type Leaf } from './filter-rules.js';
 
 /** Steps for all filter policies of a topic on one message: a base, and an allowance for each character of the message. */
 const STEPS_BASE = 300_000;
 const STEPS_PER_CHAR = 10;
+/** However large the message is, so that matching holds the event loop for at most about 0.2 seconds. */
+export const FILTER_STEPS_MAX = 3_000_000;
+/** A loop that filters many messages lets other work run after this many steps. */
+export const FILTER_STEPS_PER_TURN = 500_000;
 /** Steps to visit one array element, or one key of an object. */
 const VISIT_STEPS = 3;
 /** Most characters of a rule or a value in an explanation. */
 const SHOWN_CHARS_MAX = 200;
+/** Most conditions in an explanation. */
+const SHOWN_CONDITIONS_MAX = 20;
 
 /** The values of one message that filters match against, parsed lazily and shared by all subscriptions. */
 export class FilterValues {
@@ -30,12 +37,14 @@ export class FilterValues {
     this.#attributes = attributes;
   }
 
+  /** The steps that matching has taken so far. */
+  get stepsSpent(): number {
+    return this.#budget?.spent ?? 0;
+  }
+
   /** Whether the message with body `text` matches. Throws InvalidParameter if the step budget runs out. */
   passes(filter: FilterPolicy, text: string): boolean {
-    this.#budget ??= new StepBudget(
-      STEPS_BASE +
-        STEPS_PER_CHAR * this.#attributes.reduce((sum, { value }) => sum + value.length, text.length),
-    );
+    this.#budget ??= budgetFor(this.#attributes, text);
     try {
       return this.#passes(filter, text, this.#budget);
     } catch (caught) {
@@ -51,17 +60,19 @@ export class FilterValues {
     const budget = new StepBudget(Infinity);
     const values = this.#valuesFor(filter, text, budget);
     if (values === undefined) return 'filter on the body did not match: the message is not a JSON object';
-    const failed = failedConditions(filter.root, values, this.#hasKeys(filter), budget);
+    const failed = failedConditions(filter.root, values, this.#hasKeys(filter), budget).slice(
+      0,
+      SHOWN_CONDITIONS_MAX,
+    );
     const wanted = failed.map(({ path, rules }) => {
       const [first] = rules;
-      const shown =
-        rules.length === 1 && !isObject(first) ? `= ${JSON.stringify(first)}` : JSON.stringify(rules);
-      return `${filter.scope}.${filter.paths[path] ?? ''} ${shortened(shown)}`;
+      const shown = rules.length === 1 && !isObject(first) ? `= ${startOfJson(first)}` : startOfJson(rules);
+      return `${filter.scope}.${shortened(filter.paths[path] ?? '')} ${shortened(shown)}`;
     });
     const found = [...new Set(failed.map(({ path }) => path))].map((path) => {
-      const [name = '', leaves = []] = [filter.paths[path], values[path]];
+      const [name, leaves = []] = [shortened(filter.paths[path] ?? ''), values[path]];
       if (leaves.length > 0)
-        return `${name} = ${shortened(JSON.stringify(leaves.length === 1 ? leaves[0] : leaves.toReversed()))}`;
+        return `${name} = ${shortened(startOfJson(leaves.length === 1 ? leaves[0] : leaves.slice(-SHOWN_CHARS_MAX).reverse()))}`;
       return filter.scope === 'attributes' ? `no attribute ${name}` : `no property ${name}`;
     });
     return `filter ${wanted.join(' or ')} did not match: the message has ${found.join(' and ')}`;
@@ -107,6 +118,18 @@ export class FilterValues {
     }
     return this.#body;
   }
+}
+
+function budgetFor(attributes: readonly MessageAttribute[], text: string): StepBudget {
+  const chars = attributes.reduce((sum, { value }) => sum + value.length, text.length);
+  return new StepBudget(Math.min(STEPS_BASE + STEPS_PER_CHAR * chars, FILTER_STEPS_MAX));
+}
+
+/** JSON text that is right in its first `SHOWN_CHARS_MAX` characters, and cheap for a value of any size. */
+function startOfJson(value: unknown): string {
+  return JSON.stringify(value, (_, part: unknown) =>
+    typeof part === 'string' || Array.isArray(part) ? part.slice(0, SHOWN_CHARS_MAX) : part,
+  );
 }
 
 function shortened(text: string): string {

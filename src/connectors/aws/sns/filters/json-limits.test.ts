@@ -30,3 +30,20 @@ it('refuses a message whose values exceed the step limit of the filters', () => 
   expect(passes(['192.0.2.1', '10.149.0.1'])).toBe(true);
   expect(() => passes(Array<string>(1000).fill('192.0.2.1'))).toThrow(/more than \d+ steps/);
 });
+
+const long = 'a'.repeat(1_000);
+
+it.each([
+  ['prefix', `${long}b`],
+  ['suffix', `b${long}`],
+  ['equals-ignore-case', `${long}b`],
+  ['wildcard', '*ab*'],
+  ['anything-but', { wildcard: `*${long}*` }],
+])('counts the characters that %s compares as steps', (operator, operand) => {
+  const filter = compileFilter(JSON.stringify({ k: Array(150).fill({ [operator]: operand }) }), 'body');
+  const text = JSON.stringify({ k: Array(250).fill(`${long}a`) });
+  const values = new FilterValues([]);
+  expect(() => {
+    for (let subscription = 0; subscription < 5; subscription++) values.passes(filter, text);
+  }).toThrow(/more than \d+ steps/);
+});

@@ -1,0 +1,167 @@
+import { BlockList, isIP } from 'node:net';
+import { isObject } from '../../../../base/json.js';
+import type { StepBudget } from '../../../../base/step-budget.js';
+import { textFinder } from '../../../../base/text-search.js';
+
+/** A JSON scalar that a filter can match. */
+export type Leaf = string | number | boolean | null;
+
+/** Numbers have been passed through `comparable`. A test spends steps for the work that grows with its input. */
+export type Test = (value: Exclude<Leaf, null>, budget: StepBudget) => boolean;
+
+type TextTest = (value: string, budget: StepBudget) => boolean;
+
+const ADDRESS_CHARS_MAX = 100;
+const CIDR_STEPS = 100;
+/** Characters that one step compares, and that one step searches or converts to lower case. */
+const COMPARED_CHARS_PER_STEP = 16;
+const SCANNED_CHARS_PER_STEP = 2;
+
+/** AWS compares numbers cut to six decimal places. Numbers of this magnitude or more are compared as is. */
+const COMPARED_BELOW = 1e9;
+const MILLIONTHS = 1e6;
+
+/** Rounds a number down to the precision at which filters compare it. */
+export function comparable(value: number): number {
+  if (Number.isInteger(value) || Math.abs(value) >= COMPARED_BELOW) return value;
+  return Math.floor(value * MILLIONTHS) / MILLIONTHS;
+}
+
+export function comparableLeaf(value: Leaf): Leaf {
+  return typeof value === 'number' ? comparable(value) : value;
+}
+
+/** Compiles a checked rule with one operator other than `exists`, such as `{ "prefix": "a" }`. */
+export function compileRule(rule: Readonly<Record<string, unknown>>): Test {
+  const [operator = '', operand] = Object.entries(rule)[0] ?? [];
+  if (operator === 'anything-but') return anythingBut(operand);
+  if (operator === 'numeric') return numericRange(operand as readonly unknown[]);
+  const holds = textTest(operator, operand);
+  return (value, budget) => typeof value === 'string' && holds(value, budget);
+}
+
+function textTest(operator: string, operand: unknown): TextTest {
+  const ignoresCase = isObject(operand);
+  const wanted = String(ignoresCase ? operand['equals-ignore-case'] : operand);
+  switch (operator) {
+    case 'prefix':
+    case 'suffix': {
+      const equals = ignoresCase ? equalsIgnoringCase(wanted) : equalsExactly(wanted);
+      return operator === 'prefix' ? atStart(wanted.length, equals) : atEnd(wanted.length, equals);
+    }
+    case 'equals-ignore-case':
+      return equalsIgnoringCase(wanted);
+    case 'wildcard':
+      return wildcard(wanted);
+    case 'cidr':
+      return inNetwork(wanted);
+    default:
+      return () => false;
+  }
+}
+
+function atStart(length: number, equals: TextTest): TextTest {
+  return (value, budget) => value.length >= length && equals(value.slice(0, length), budget);
+}
+
+function atEnd(length: number, equals: TextTest): TextTest {
+  return (value, budget) => value.length >= length && equals(value.slice(value.length - length), budget);
+}
+
+function equalsExactly(wanted: string): TextTest {
+  return (value, budget) => {
+    if (value.length !== wanted.length) return false;
+    budget.spend(Math.ceil(value.length / COMPARED_CHARS_PER_STEP));
+    return value === wanted;
+  };
+}
+
+function equalsIgnoringCase(text: string): TextTest {
+  const wanted = text.toLowerCase();
+  return (value, budget) => {
+    if (value.length > wanted.length) return false;
+    budget.spend(Math.ceil(value.length / SCANNED_CHARS_PER_STEP));
+    return value.toLowerCase() === wanted;
+  };
+}
+
+function anythingBut(operand: unknown): Test {
+  if (!isObject(operand)) {
+    const unwanted = new Set((listOf(operand) as readonly Leaf[]).map(comparableLeaf));
+    return (value, budget) => {
+      if (!unwanted.has(value)) return true;
+      if (typeof value === 'string') budget.spend(Math.ceil(value.length / COMPARED_CHARS_PER_STEP));
+      return false;
+    };
+  }
+  const [operator = '', texts] = Object.entries(operand)[0] ?? [];
+  const tests = listOf(texts).map((text) => textTest(operator, text));
+  return (value, budget) => {
+    budget.spend(tests.length);
+    return typeof value !== 'string' || !tests.some((holds) => holds(value, budget));
+  };
+}
+
+function listOf(value: unknown): readonly unknown[] {
+  return Array.isArray(value) ? value : [value];
+}
+
+function numericRange(terms: readonly unknown[]): Test {
+  const bounds: ((value: number) => boolean)[] = [];
+  for (let i = 0; i + 1 < terms.length; i += 2)
+    bounds.push(comparison(String(terms[i]), comparable(Number(terms[i + 1]))));
+  return (value) => typeof value === 'number' && bounds.every((holds) => holds(value));
+}
+
+function comparison(operator: string, bound: number): (value: number) => boolean {
+  switch (operator) {
+    case '<':
+      return (value) => value < bound;
+    case '<=':
+      return (value) => value <= bound;
+    case '>':
+      return (value) => value > bound;
+    case '>=':
+      return (value) => value >= bound;
+    default:
+      return (value) => value === bound;
+  }
+}
+
+function inNetwork(cidr: string): TextTest {
+  const [address = '', bits = ''] = cidr.split('/');
+  const network = new BlockList();
+  network.addSubnet(address, Number(bits), versionOf(address));
+  return (value, budget) => {
+    budget.spend(CIDR_STEPS);
+    return value.length <= ADDRESS_CHARS_MAX && isIP(value) > 0 && network.check(value, versionOf(value));
+  };
+}
+
+function versionOf(address: string): 'ipv4' | 'ipv6' {
+  return isIP(address) === 6 ? 'ipv6' : 'ipv4';
+}
+
+/** `*` matches any text. The parts are searched from left to right, so matching never backtracks. */
+function wildcard(pattern: string): TextTest {
+  const [first = '', ...rest] = pattern.split('*');
+  const last = rest.pop();
+  if (last === undefined) return equalsExactly(first);
+  const starts = atStart(first.length, equalsExactly(first));
+  const ends = atEnd(last.length, equalsExactly(last));
+  const parts = rest.map((part) => ({ length: part.length, find: textFinder(part) }));
+  return (value, budget) => {
+    if (value.length < first.length + last.length || !starts(value, budget) || !ends(value, budget))
+      return false;
+    const end = value.length - last.length;
+    let at = first.length;
+    for (const { length, find } of parts) {
+      const found = find(value, at);
+      const reached = found < 0 ? value.length : found + length;
+      budget.spend(1 + Math.ceil((reached - at) / SCANNED_CHARS_PER_STEP));
+      if (found < 0 || reached > end) return false;
+      at = reached;
+    }
+    return true;
+  };
+}
