@@ -6,6 +6,8 @@ import type { ImportedFile, ImportOptions } from '../../connectors/kit/importer.
 import { ConfigError } from '../../ops/config/load.js';
 import { DESCRIPTORS } from '../serving/connectors.js';
 
+/** Values that YAML aliases may add. It is lower than for other files, because each value can become a resource to check and print. */
+const ALIASED_VALUES_MAX = 100_000;
 const KNOWN_FORMATS =
   'an ElasticMQ or GoAws configuration, RabbitMQ definitions, a CloudFormation, SAM or CDK template, or a serverless.yml';
 
@@ -24,7 +26,7 @@ async function convertText(path: string, text: string, options: ImportOptions): 
   let data: unknown;
   let syntaxError: ContentError | undefined;
   try {
-    data = parseYaml(text, { keepTags: true }).value;
+    data = parseYaml(text, { keepTags: true, aliasedValuesMax: ALIASED_VALUES_MAX }).value;
   } catch (error) {
     if (!(error instanceof ContentError)) throw error;
     // It counts only if the file is in no other syntax either.

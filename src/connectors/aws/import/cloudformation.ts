@@ -3,6 +3,8 @@ import { asBoolean, asNumber, asText } from '../../kit/files/scalars.js';
 import { closestName, didYouMean } from '../../kit/files/suggest.js';
 import type { ImportOptions } from '../../kit/importer.js';
 import { isTable, type Table } from '../../kit/shapes/read.js';
+import { filterCriteriaOf, isFilterKey, lostFilterKey, unfiltered } from './filters.js';
+import { LAMBDA_FUNCTION, readFunction, SAM_FUNCTION } from './functions.js';
 import {
   defaultRegion,
   Intrinsics,
@@ -16,13 +18,15 @@ import {
 } from './intrinsics.js';
 import { nameInArn, type Plan } from './plan.js';
 
-export const SAM_FUNCTION = 'AWS::Serverless::Function';
 const SUBSCRIPTION = 'AWS::SNS::Subscription';
 const EVENT_SOURCE = 'AWS::Lambda::EventSourceMapping';
 /** In the order in which they are imported. */
 const TYPES: readonly string[] = [QUEUE, TOPIC, SUBSCRIPTION, EVENT_SOURCE, SAM_FUNCTION];
 const RESOURCE_KEYS =
   /^(Type|Properties|Condition|DependsOn|Metadata|Description|Connectors|IgnoreGlobals|(Deletion|Creation|Update|UpdateReplace)Policy)$/;
+
+const MISPLACED = 'it is not under Properties';
+const NO_OPTION = 'triggers have no such option';
 
 export function isTemplate(data: unknown): data is Table {
   const { AWSTemplateFormatVersion, Resources } = tableOf(data);
@@ -47,9 +51,15 @@ export function importResources(template: Table, stack: Stack, plan: Plan): void
   for (const [id, resource] of Object.entries(tableOf(template['Resources']))) {
     const type = asText(tableOf(resource)['Type']);
     if (type === undefined) plan.skip(id, 'it has no Type. Loops and macros are not expanded');
-    else byType.set(type, [...(byType.get(type) ?? []), [id, tableOf(resource)]]);
+    else if (byType.has(type)) byType.get(type)?.push([id, tableOf(resource)]);
+    else byType.set(type, [[id, tableOf(resource)]]);
   }
-  const importer = new Resources(new Intrinsics(template, stack), plan);
+  const intrinsics = new Intrinsics(template, stack);
+  for (const [id, resource] of [SAM_FUNCTION, LAMBDA_FUNCTION].flatMap((type) => byType.get(type) ?? [])) {
+    const definition = readFunction(id, resource, template, intrinsics);
+    for (const name of intrinsics.functionNames(id)) plan.functions.define(name, definition);
+  }
+  const importer = new Resources(intrinsics, plan);
   for (const type of TYPES)
     for (const [id, resource] of byType.get(type) ?? []) importer.add(id, type, resource);
   for (const [type, resources] of byType) {
@@ -77,9 +87,9 @@ class Resources {
   }
 
   add(id: string, type: string, resource: Table): void {
-    for (const key of Object.keys(resource).filter((one) => !RESOURCE_KEYS.test(one)))
-      this.#plan.skip(`${id}.${key}`, 'it is not under Properties');
     this.#attempt(id, () => {
+      const strays = Object.fromEntries(Object.entries(resource).filter(([key]) => !RESOURCE_KEYS.test(key)));
+      this.#skipAll(id, strays, MISPLACED, { mayHaveFilter: type === SUBSCRIPTION || type === EVENT_SOURCE });
       const { Condition, Properties } = resource;
       if (Condition !== undefined && Condition !== null && !this.#intrinsics.condition(Condition))
         unresolved(`its condition ${asText(Condition)} is false`);
@@ -109,6 +119,21 @@ class Resources {
         .filter(([key]) => !except.includes(key))
         .map(([key, value]) => [key, this.#attempt(`${place}.${key}`, () => this.#intrinsics.value(value))]),
     );
+  }
+
+  /** Like `#values`, but throws Unresolved if a filter cannot be computed. */
+  #valuesWithFilter(place: string, properties: Table, ...except: readonly string[]): Table {
+    for (const key of Object.keys(properties).filter(isFilterKey))
+      if (this.#attempt(`${place}.${key}`, () => [this.#intrinsics.value(properties[key])]) === undefined)
+        unresolved(unfiltered(key));
+    return this.#values(place, properties, ...except);
+  }
+
+  /** Notes that these properties are skipped. Throws Unresolved if one of them is a filter. */
+  #skipAll(place: string, properties: Table, reason: string, { mayHaveFilter = true } = {}): void {
+    for (const key of Object.keys(properties)) this.#plan.skip(`${place}.${key}`, reason);
+    const lost = mayHaveFilter ? lostFilterKey(properties) : undefined;
+    if (lost !== undefined) unresolved(unfiltered(lost));
   }
 
   #name(id: string): string {
@@ -175,7 +200,7 @@ class Resources {
       protocol,
       endpoint:
         protocol === 'sqs' ? queueIn(endpoint) : protocol === 'lambda' ? functionIn(endpoint) : endpoint,
-      attributes: this.#values(place, properties, 'Protocol', 'Endpoint', 'TopicArn', 'Region'),
+      attributes: this.#valuesWithFilter(place, properties, 'Protocol', 'Endpoint', 'TopicArn', 'Region'),
     });
   }
 
@@ -192,13 +217,11 @@ class Resources {
       FilterCriteria,
       Enabled,
       ...others
-    } = this.#values(place, properties, 'EventSourceArn', 'FunctionName');
-    const filters = listOf(tableOf(FilterCriteria)['Filters']).map((filter) => {
-      const { Pattern } = tableOf(filter);
-      return { pattern: asText(Pattern) ?? JSON.stringify(Pattern) };
-    });
+    } = this.#valuesWithFilter(place, properties, 'EventSourceArn', 'FunctionName');
+    const { MaximumConcurrency, ...otherScaling } = tableOf(ScalingConfig);
     const number = (value: unknown): unknown => asNumber(value) ?? asText(value);
-    for (const key of Object.keys(others)) this.#plan.skip(`${place}.${key}`, 'triggers have no such option');
+    this.#skipAll(place, others, NO_OPTION);
+    this.#skipAll(`${place}.ScalingConfig`, otherScaling, NO_OPTION);
     this.#plan.trigger(
       place,
       queueIn(source),
@@ -206,9 +229,9 @@ class Resources {
       {
         batchSize: number(BatchSize),
         maximumBatchingWindowInSeconds: number(MaximumBatchingWindowInSeconds),
-        maximumConcurrency: number(tableOf(ScalingConfig)['MaximumConcurrency']),
+        maximumConcurrency: number(MaximumConcurrency),
         functionResponseTypes: listOf(FunctionResponseTypes).map(asText),
-        filterCriteria: filters.length === 0 ? undefined : { filters },
+        filterCriteria: filterCriteriaOf(FilterCriteria),
         enabled: asBoolean(Enabled) ?? asText(Enabled),
       },
     );
@@ -216,28 +239,38 @@ class Resources {
 
   /** The SQS and SNS events of a SAM function. */
   #events(id: string, { Events }: Table): void {
+    for (const [name, event] of Object.entries(tableOf(this.#intrinsics.branch(Events))))
+      this.#attempt(`${id}.Events.${name}`, () =>
+        this.#event(id, name, tableOf(this.#intrinsics.branch(event))),
+      );
+  }
+
+  #event(id: string, name: string, { Type, Properties, ...strays }: Table): void {
+    const place = `${id}.Events.${name}`;
     const FunctionName = { Ref: id };
-    for (const [name, event] of Object.entries(tableOf(Events))) {
-      const place = `${id}.Events.${name}`;
-      const type = asText(tableOf(event)['Type']);
-      const { Queue, Topic, SqsSubscription, ...rest } = tableOf(tableOf(event)['Properties']);
-      this.#attempt(place, () => {
-        if (type === 'SQS') {
-          this.#trigger(place, { ...rest, EventSourceArn: Queue, FunctionName });
-          return;
-        }
-        if (type !== 'SNS') return;
-        const subscription = { ...rest, TopicArn: Topic };
-        if (!isTable(SqsSubscription) && asBoolean(SqsSubscription) !== true) {
-          this.#subscription(place, { ...subscription, Protocol: 'lambda', Endpoint: FunctionName });
-          return;
-        }
-        const { QueueArn = `${id}${name}Queue`, BatchSize, Enabled } = tableOf(SqsSubscription);
-        if (!isTable(SqsSubscription)) this.#plan.queue({ place, name: `${id}${name}Queue` });
-        this.#subscription(place, { ...subscription, Protocol: 'sqs', Endpoint: QueueArn });
-        this.#trigger(place, { BatchSize, Enabled, EventSourceArn: QueueArn, FunctionName });
-      });
+    const type = asText(Type) ?? '';
+    if (!/^S[QN]S$/i.test(type)) return;
+    if (type !== type.toUpperCase()) unresolved(`its Type must be written ${type.toUpperCase()}`);
+    this.#skipAll(place, strays, MISPLACED);
+    const { Queue, Topic, SqsSubscription: written, ...rest } = tableOf(this.#intrinsics.branch(Properties));
+    if (type === 'SQS') {
+      this.#trigger(place, { ...rest, EventSourceArn: Queue, FunctionName });
+      return;
     }
+    const subscription = { ...rest, TopicArn: Topic };
+    const SqsSubscription = this.#intrinsics.branch(written);
+    if (!isTable(SqsSubscription) && asBoolean(SqsSubscription) !== true) {
+      this.#subscription(place, { ...subscription, Protocol: 'lambda', Endpoint: FunctionName });
+      return;
+    }
+    const { QueueArn = `${id}${name}Queue`, ...options } = tableOf(SqsSubscription);
+    if (!isTable(SqsSubscription)) this.#plan.queue({ place, name: `${id}${name}Queue` });
+    this.#subscription(place, { ...subscription, Protocol: 'sqs', Endpoint: QueueArn });
+    // These two only serve the queue's IAM policy.
+    const used = Object.entries(options).filter(
+      ([key]) => key !== 'QueueUrl' && key !== 'QueuePolicyLogicalId',
+    );
+    this.#trigger(place, { ...Object.fromEntries(used), EventSourceArn: QueueArn, FunctionName });
   }
 }
 

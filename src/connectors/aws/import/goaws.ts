@@ -4,6 +4,7 @@ import { didYouMean, likelyName } from '../../kit/files/suggest.js';
 import type { ImportOptions } from '../../kit/importer.js';
 import { isTable, type Table } from '../../kit/shapes/read.js';
 import { typedAttributes } from './attributes.js';
+import { lostFilterKey, unfiltered } from './filters.js';
 import { nameInArn, redrivePolicy, type Plan } from './plan.js';
 
 const DEFAULT_ENVIRONMENT = 'Local';
@@ -19,7 +20,15 @@ const ENVIRONMENT_KEYS = [
   ...['Host', 'Port', 'SqsPort', 'SnsPort', 'Region', 'AccountId', 'Queues', 'Topics'],
   ...['QueueAttributeDefaults', 'LogToFile', 'LogMessages', 'LogFile', 'EnableDuplicates', 'RandomLatency'],
 ];
-const SUBSCRIPTION_KEYS = ['Protocol', 'EndPoint', 'TopicArn', 'QueueName', 'Raw', 'FilterPolicy'];
+const SUBSCRIPTION_KEYS = [
+  'Protocol',
+  'EndPoint',
+  'TopicArn',
+  'QueueName',
+  'Raw',
+  'FilterPolicy',
+  'FilterPolicyScope',
+];
 
 export function isGoAws(data: unknown): data is Table {
   return isTable(data) && Object.values(data).some(isEnvironment);
@@ -62,12 +71,7 @@ export function importGoAws(data: Table, { stage }: ImportOptions, plan: Plan): 
     const topic = asText(Name) ?? '';
     plan.topic({ place: at, name: topic });
     for (const [place, subscription] of entriesOf(`${at}.Subscriptions`, Subscriptions, plan))
-      importSubscription(
-        { place, topic },
-        fieldsOf(place, subscription, SUBSCRIPTION_KEYS, plan),
-        defaults,
-        plan,
-      );
+      importSubscription({ place, topic }, subscription, defaults, plan);
   }
 }
 
@@ -90,10 +94,24 @@ function importSettings(place: string, environment: Table, plan: Plan): void {
 
 function importSubscription(
   { place, topic }: { readonly place: string; readonly topic: string },
-  { Protocol, EndPoint, QueueName, Raw, FilterPolicy }: Table,
+  written: unknown,
   defaults: Table,
   plan: Plan,
 ): void {
+  const { Protocol, EndPoint, QueueName, Raw, FilterPolicy, FilterPolicyScope } = fieldsOf(
+    place,
+    written,
+    SUBSCRIPTION_KEYS,
+    plan,
+  );
+  const unknown = Object.entries(isTable(written) ? written : {}).filter(
+    ([key]) => !/^FilterPolicy(Scope)?$/i.test(key),
+  );
+  const lost = lostFilterKey(Object.fromEntries(unknown));
+  if (lost !== undefined) {
+    plan.skip(place, unfiltered(lost));
+    return;
+  }
   const isHttp = asText(Protocol)?.includes('http') === true;
   const endpoint = asText(isHttp ? EndPoint : QueueName) ?? '';
   if (endpoint === '') {
@@ -102,7 +120,7 @@ function importSubscription(
   }
   if (isHttp) plan.note(place, 'the endpoint must confirm the subscription, as on AWS');
   else if (!plan.has('queue', endpoint)) plan.queue({ place, name: endpoint, attributes: defaults });
-  const attributes = { RawMessageDelivery: Raw, FilterPolicy };
+  const attributes = { RawMessageDelivery: Raw, FilterPolicy, FilterPolicyScope };
   plan.subscription({ place, topic, protocol: isHttp ? 'http' : 'sqs', endpoint, attributes });
 }
 

@@ -1,10 +1,12 @@
 import { existsSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { dirname, extname, resolve } from 'node:path';
+import { ExpansionBudget } from '../../kit/files/expansion.js';
 import { ContentError, pastingError } from '../../kit/files/problem.js';
 import { readTextFile } from '../../kit/files/read-file.js';
 import type { Environment } from '../../kit/files/variables.js';
 import type { ForeignFile } from '../../kit/importer.js';
+import { boundHoconNodes } from './hocon-limits.js';
 
 const INCLUDES_MAX = 32;
 
@@ -31,9 +33,12 @@ export async function parseHocon(
   const { Context } = require('@pushcorn/hocon-parser') as {
     readonly Context: new (parent: LibraryContext | null, options: object) => LibraryContext;
   };
+  boundHoconNodes();
+  const budget = new ExpansionBudget('substitutions');
   let includes = 0;
 
   class LocalContext extends Context {
+    readonly budget = budget;
     readonly #path: string;
 
     constructor(parent: LocalContext | null, { path, text }: typeof file, owner?: unknown) {

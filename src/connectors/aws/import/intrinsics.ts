@@ -1,3 +1,4 @@
+import { ExpansionBudget } from '../../kit/files/expansion.js';
 import { ContentError } from '../../kit/files/problem.js';
 import { asBoolean, asNumber, asText } from '../../kit/files/scalars.js';
 import type { ImportOptions } from '../../kit/importer.js';
@@ -12,6 +13,8 @@ export const UNRESOLVED = '!Unresolved';
 
 /** Levels of nested functions and references. */
 const DEPTH_MAX = 100;
+/** The cost of one function call, apart from its arguments and its result. */
+const CALL_STEPS = 10;
 const GENERATED_NAME_CHARS_MAX = 75;
 
 /** A value cannot be computed without AWS. The message says why. */
@@ -52,6 +55,7 @@ export class Intrinsics {
   readonly #stack: Stack;
   readonly #pseudo: ReadonlyMap<string, string>;
   readonly #conditions = new Map<string, boolean>();
+  readonly #budget = new ExpansionBudget('functions');
   #depth = 0;
 
   constructor(template: Table, stack: Stack) {
@@ -72,9 +76,17 @@ export class Intrinsics {
   value(written: unknown): unknown {
     try {
       if (++this.#depth > DEPTH_MAX)
-        throw new ContentError('names or conditions refer to each other in a cycle');
+        throw new ContentError(
+          `names or conditions refer to each other in a cycle, or values are nested more than ${DEPTH_MAX} levels deep`,
+        );
       const call = callOf(written);
-      if (call !== undefined) return this.#call(...call);
+      if (call !== undefined) {
+        this.#budget.spend(CALL_STEPS);
+        const result = this.#call(...call);
+        this.#budget.spendOn(result);
+        return result;
+      }
+      this.#budget.spendOn(asText(written));
       if (Array.isArray(written))
         return written.map((item) => this.value(item)).filter((item) => item !== undefined);
       if (asText(written)?.includes('{{resolve:') === true)
@@ -129,6 +141,17 @@ export class Intrinsics {
       : name;
   }
 
+  /** The names by which the template can refer to a function: its logical id, and its FunctionName if that can be computed. */
+  functionNames(id: string): readonly string[] {
+    const { Properties } = tableOf(this.#entry('Resources', id));
+    try {
+      return [id, this.text(tableOf(Properties)['FunctionName'] ?? id)];
+    } catch (error) {
+      if (error instanceof Unresolved) return [id];
+      throw error;
+    }
+  }
+
   #entry(section: string, name: string): unknown {
     const entries = tableOf(this.#template[section]);
     if (Object.hasOwn(entries, name)) return entries[name];
@@ -154,9 +177,7 @@ export class Intrinsics {
       case 'Sub':
         return this.#substitute(this.text(first), tableOf(second));
       case 'Join':
-        return listOf(this.value(second))
-          .map((part) => this.text(part))
-          .join(this.text(first));
+        return this.#join(this.text(first), listOf(this.value(second)));
       case 'Split':
         return this.text(second).split(this.text(first));
       case 'Select':
@@ -191,6 +212,11 @@ export class Intrinsics {
       default:
         return unresolved(`!${name}` === UNRESOLVED ? String(argument) : `Fn::${name} is not supported`);
     }
+  }
+
+  #join(separator: string, parts: readonly unknown[]): string {
+    this.#budget.spendChars(separator.length * parts.length);
+    return parts.map((part) => this.text(part)).join(separator);
   }
 
   #given(name: string, problem: string): string {
@@ -239,6 +265,7 @@ export class Intrinsics {
   #substitute(text: string, variables: Table): string {
     return text.replace(/\$\{([^{}]*)\}/g, (_, written: string) => {
       const name = written.trim();
+      this.#budget.spend(CALL_STEPS);
       if (name.startsWith('!')) return `\${${name.slice(1)}}`;
       if (Object.hasOwn(variables, name)) return this.text(variables[name]);
       return this.text(name.includes('.') ? this.#attribute(name) : this.#ref(name));

@@ -11,8 +11,10 @@ import { readName } from '../sqs/queues/queue-name.js';
 import { checkAttributes, mergeAttributes } from '../sqs/queues/queue-attributes.js';
 import { checkTags } from '../sqs/queues/queue-tags.js';
 import { recordFilter } from '../triggers/filter-criteria.js';
-import { functionEntry, triggerEntry } from '../triggers/schema.js';
+import { triggerEntry } from '../triggers/schema.js';
 import { accepted, refusalOf, typedAttributes } from './attributes.js';
+import { lostFilterKey, unfiltered } from './filters.js';
+import { PlannedFunctions } from './planned-functions.js';
 
 /** A queue or a topic of a file. `place` is how the file refers to it. */
 export interface Definition {
@@ -51,17 +53,16 @@ const ENDPOINT_FIELDS: ReadonlyMap<string, string> = new Map([
  * before the subscriptions and triggers that name them.
  */
 export class Plan {
-  readonly #lambdaEndpoint: string | undefined;
+  readonly functions: PlannedFunctions;
   readonly #notes = new Set<string>();
   readonly #settings = new Map<string, unknown>([['connectors.aws.enable', true]]);
   readonly #queues = new Map<string, Entry>();
   readonly #topics = new Map<string, Entry>();
   readonly #subscriptions = new Map<string, Map<string, Table>>();
-  readonly #functions = new Map<string, Table>();
   readonly #triggers: Table[] = [];
 
   constructor(lambdaEndpoint: string | undefined) {
-    this.#lambdaEndpoint = lambdaEndpoint;
+    this.functions = new PlannedFunctions(lambdaEndpoint, this);
   }
 
   note(place: string, text: string): void {
@@ -142,7 +143,7 @@ export class Plan {
     }
     if (!this.#require(place, 'topic', topic)) return;
     if (field === 'queue' && !this.#require(place, 'queue', endpoint)) return;
-    if (field === 'function' && !this.#requireFunction(place, endpoint)) return;
+    if (field === 'function' && !this.functions.requireForTopic(place, endpoint)) return;
     const ofTopic = this.#subscriptions.get(topic) ?? new Map<string, Table>();
     if (ofTopic.has(`${field} ${endpoint}`)) {
       this.skip(place, `the topic '${topic}' already has a subscription with this endpoint`);
@@ -152,6 +153,11 @@ export class Plan {
     const kept = this.#accepted(place, typedAttributes(attributes), (all) =>
       readSubscriptionAttributes(all, { topicFifo, protocol, endpoint, archived, now: 0 }),
     );
+    const lost = lostFilterKey(attributes, kept);
+    if (lost !== undefined) {
+      this.skip(place, unfiltered(lost));
+      return;
+    }
     if (isTable(kept['RedrivePolicy']))
       this.#require(place, 'queue', nameInArn(kept['RedrivePolicy']['deadLetterTargetArn']));
     ofTopic.set(`${field} ${endpoint}`, withoutEmpty({ [field]: endpoint, attributes: kept }));
@@ -160,8 +166,14 @@ export class Plan {
 
   /** `options` are fields of an entry of `triggers`. */
   trigger(place: string, queue: string, functionName: string, options: Table): void {
-    if (!this.#require(place, 'queue', queue) || !this.#requireFunction(place, functionName)) return;
-    const trigger = withoutEmpty({ queue, function: functionName, ...options });
+    if (!this.#require(place, 'queue', queue)) return;
+    const isOff = this.functions.isSwitchedOff(functionName);
+    const trigger = withoutEmpty({
+      queue,
+      function: functionName,
+      ...options,
+      ...(isOff && { enabled: false }),
+    });
     const read = readShape(triggerEntry, trigger);
     if ('faults' in read) {
       this.skip(place, `${read.faults[0].path.join('.')} ${read.faults[0].text}`.trim());
@@ -169,10 +181,14 @@ export class Plan {
     }
     try {
       recordFilter(read.value, place);
-      this.#triggers.push(trigger);
     } catch (error) {
       this.skip(place, (error as Error).message.slice(place.length + 2));
+      return;
     }
+    if (!this.functions.require(place, functionName)) return;
+    if (isOff)
+      this.note(place, 'the trigger is disabled, because its function has a reserved concurrency of 0');
+    this.#triggers.push(trigger);
   }
 
   finish(): ImportedFile {
@@ -185,7 +201,7 @@ export class Plan {
         const subscriptions = [...(this.#subscriptions.get(topic.name)?.values() ?? [])];
         return withoutEmpty({ ...written(topic), subscriptions });
       }),
-      functions: [...this.#functions.values()],
+      functions: this.functions.entries().map(withoutEmpty),
       triggers: this.#triggers,
     };
     if (this.#queues.size + this.#topics.size === 0) this.#notes.add('no queue or topic was found');
@@ -206,18 +222,6 @@ export class Plan {
     if (!this.has(kind, name)) return false;
     this.note(place, `the ${kind} '${name}' is not defined in this file, so it gets the default attributes`);
     return true;
-  }
-
-  /** Without an endpoint there is no trigger: it would take messages from the queue and have nowhere to send them. */
-  #requireFunction(place: string, name: string): boolean {
-    const definition = { name, endpoint: this.#lambdaEndpoint };
-    if (this.#lambdaEndpoint === undefined) {
-      const how = '--lambda-endpoint, for example http://localhost:3001';
-      this.skip(place, `to call the function ${name}, give the address of its Lambda emulator with ${how}`);
-    } else if ('faults' in readShape(functionEntry, definition))
-      this.skip(place, `'${name}' is not a valid function name`);
-    else this.#functions.set(name, definition);
-    return this.#functions.has(name);
   }
 
   /** Replaces a RedrivePolicy, whose ARN has a region and an account, with the dead-letter queue's name. */

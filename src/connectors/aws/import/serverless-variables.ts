@@ -1,5 +1,6 @@
 import { existsSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
+import { checkNesting, ExpansionBudget } from '../../kit/files/expansion.js';
 import { ContentError } from '../../kit/files/problem.js';
 import { readTextFile } from '../../kit/files/read-file.js';
 import { asText } from '../../kit/files/scalars.js';
@@ -8,7 +9,10 @@ import type { ImportOptions } from '../../kit/importer.js';
 import { isTable, type Table } from '../../kit/shapes/read.js';
 import { DEFAULT_ACCOUNT, defaultRegion, tableOf, UNRESOLVED, Unresolved, unresolved } from './intrinsics.js';
 
+/** Levels of variables that refer to variables. */
 const DEPTH_MAX = 100;
+/** The cost of looking up one source, apart from its value. */
+const SOURCE_STEPS = 30;
 /** The start of a variable. `${AWS::Region}` and `${Queue.Arn}` belong to CloudFormation. */
 const VARIABLE_START = /\$\{\s*(?=\w+:(?!:)|\w+\(|\$\{)/;
 /** One source of a variable, or its default: quoted text, or everything up to the next comma. */
@@ -22,7 +26,9 @@ export class Variables {
   readonly #files = new Map<string, unknown>();
   /** The addresses of `self` that are being resolved. */
   readonly #open = new Set<string>();
+  readonly #budget = new ExpansionBudget('variables');
   #depth = 0;
+  #nesting = 0;
 
   constructor(path: string, root: Table, options: ImportOptions) {
     this.#path = path;
@@ -40,19 +46,25 @@ export class Variables {
 
   /** A copy with its variables resolved. One without a value becomes an UNRESOLVED marker, which matters only if it is used. */
   resolved(written: unknown): unknown {
-    if (Array.isArray(written)) return written.map((item) => this.resolved(item));
-    if (isTable(written))
-      return Object.fromEntries(Object.entries(written).map(([key, item]) => [key, this.resolved(item)]));
     try {
-      return this.#scalar(written);
+      checkNesting(++this.#nesting);
+      this.#budget.spend(1);
+      if (Array.isArray(written)) return written.map((item) => this.resolved(item));
+      if (!isTable(written)) return this.#scalar(written);
+      const entries = Object.entries(written);
+      for (const [key] of entries) this.#budget.spendChars(key.length);
+      return Object.fromEntries(entries.map(([key, item]) => [key, this.resolved(item)]));
     } catch (error) {
       if (!(error instanceof Unresolved)) throw error;
       return { [UNRESOLVED]: error.message };
+    } finally {
+      this.#nesting--;
     }
   }
 
-  /** Text that is nothing but a variable takes the variable's type. */
-  #scalar(written: unknown): unknown {
+  /** Text that is nothing but a variable takes the variable's type. With `isShallow`, the variables inside a map or a list stay. */
+  #scalar(written: unknown, isShallow = false): unknown {
+    this.#budget.spendChars(asText(written)?.length ?? 0);
     // The serverless-pseudo-parameters plug-in writes #{AWS::Region}.
     const text = asText(written)
       ?.replaceAll('#{AWS::Region}', '${aws:region}')
@@ -62,25 +74,28 @@ export class Variables {
     try {
       if (++this.#depth > DEPTH_MAX) unresolved('its variables refer to each other in a cycle');
       const end = closingBrace(text, found.index);
-      const value = this.#variable(text.slice(found.index + found[0].length, end));
+      const value = this.#variable(text.slice(found.index + found[0].length, end), isShallow);
       if (found.index === 0 && end === text.length - 1) return value;
-      return text.slice(0, found.index) + textOf(value) + textOf(this.#scalar(text.slice(end + 1)));
+      const inserted = textOf(value);
+      this.#budget.spendChars(inserted.length);
+      return text.slice(0, found.index) + inserted + textOf(this.#scalar(text.slice(end + 1)));
     } finally {
       this.#depth--;
     }
   }
 
   /** The value of the first alternative that has one. */
-  #variable(body: string): unknown {
+  #variable(body: string, isShallow: boolean): unknown {
     let reason: string | undefined;
     // Nested variables are hidden while the alternatives are split, because they have commas of their own.
     for (const match of masked(body).matchAll(ALTERNATIVE)) {
       const written = body.slice(match.index, match.index + match[0].length).trim();
       if (written === '') continue;
+      this.#budget.spend(SOURCE_STEPS);
       try {
         if (match[3] === undefined) return this.#scalar(written.slice(1, -1));
-        const inner = this.#scalar(written);
-        const value = written.startsWith('${') ? inner : this.#source(textOf(inner));
+        const inner = this.#scalar(written, isShallow);
+        const value = written.startsWith('${') ? inner : this.#source(textOf(inner), isShallow);
         if (value !== undefined && value !== null) return value;
       } catch (error) {
         if (!(error instanceof Unresolved)) throw error;
@@ -90,12 +105,13 @@ export class Variables {
     return unresolved(reason ?? `\${${body}} has no value`);
   }
 
-  #source(reference: string): unknown {
+  #source(reference: string, isShallow: boolean): unknown {
     const [, source, file, address = ''] = /^(\w+)(?:\((.*?)\))?(?::(.*))?$/s.exec(reference) ?? [];
     if (/^(true|false|-?\d+(\.\d+)?)$/.test(reference)) return JSON.parse(reference);
     const name = address.trim();
-    if (source === 'self') return this.#self(name);
-    if (source === 'file') return this.#at(this.#file(file?.trim().replace(/^['"]|['"]$/g, '') ?? ''), name);
+    if (source === 'self') return this.#self(name, isShallow);
+    if (source === 'file')
+      return this.#at(this.#file(file?.trim().replace(/^['"]|['"]$/g, '') ?? ''), name, isShallow);
     if (source === 'env') return this.#options.environment[name];
     if (source === 'opt')
       return name === 'stage' ? (this.#options.stage ?? this.#option(name)) : this.#option(name);
@@ -135,7 +151,7 @@ export class Variables {
     }
   }
 
-  #self(address: string): unknown {
+  #self(address: string, isShallow = false): unknown {
     if (address === 'provider.stage') return this.#providerText('stage') ?? this.stage;
     if (address === 'provider.region') return this.#providerText('region') ?? this.region;
     if (address === 'service' || address === 'service.name')
@@ -143,20 +159,21 @@ export class Variables {
     if (this.#open.has(address)) unresolved(`\${self:${address}} refers to itself`);
     this.#open.add(address);
     try {
-      return this.#at(this.#root, address);
+      return this.#at(this.#root, address, isShallow);
     } finally {
       this.#open.delete(address);
     }
   }
 
-  #at(root: unknown, address: string): unknown {
+  #at(root: unknown, address: string, isShallow = false): unknown {
     let at = root;
     for (const key of address.split('.').filter((step) => step !== '')) {
-      const holder = this.#scalar(at);
-      const entries = Array.isArray(holder) ? Object.fromEntries(holder.entries()) : tableOf(holder);
-      at = Object.hasOwn(entries, key) ? entries[key] : undefined;
+      // Only the entry is resolved, because its siblings may refer to it, as in `custom: ${file(custom.yml)}`.
+      const holder = this.#scalar(at, true);
+      const entries: object = Array.isArray(holder) ? holder : tableOf(holder);
+      at = Object.prototype.propertyIsEnumerable.call(entries, key) ? (entries as Table)[key] : undefined;
     }
-    return asText(at) === undefined ? this.resolved(at) : this.#scalar(at);
+    return asText(at) === undefined && !isShallow ? this.resolved(at) : this.#scalar(at, isShallow);
   }
 
   #file(name: string): unknown {
@@ -191,8 +208,8 @@ function closingBrace(text: string, start: number): number {
 
 /** The text with its nested variables overwritten, at the same length. */
 function masked(text: string): string {
-  const start = text.indexOf('${');
-  if (start < 0) return text;
-  const end = closingBrace(text, start) + 1;
-  return text.slice(0, start) + '_'.repeat(end - start) + masked(text.slice(end));
+  let result = '';
+  for (let start = text.indexOf('${'); start >= 0; start = text.indexOf('${', result.length))
+    result += text.slice(result.length, start) + '_'.repeat(closingBrace(text, start) + 1 - start);
+  return result + text.slice(result.length);
 }

@@ -1,12 +1,17 @@
 import { asText } from '../../kit/files/scalars.js';
 import type { ImportOptions } from '../../kit/importer.js';
 import { isTable, type Table } from '../../kit/shapes/read.js';
-import { importResources, SAM_FUNCTION } from './cloudformation.js';
+import { importResources } from './cloudformation.js';
+import { lostFilterKey, unfiltered } from './filters.js';
+import { SAM_FUNCTION } from './functions.js';
 import { listOf, tableOf, TOPIC, UNRESOLVED } from './intrinsics.js';
 import type { Plan } from './plan.js';
 import { Variables } from './serverless-variables.js';
 
 type Template = Record<string, Record<string, unknown>>;
+
+/** The timeout of a function for which neither it nor the provider names one. */
+const DEFAULT_TIMEOUT_SECONDS = 6;
 
 export function isServerless(data: unknown): data is Table {
   const { service, provider, functions, resources } = tableOf(data);
@@ -29,14 +34,29 @@ export function importServerless(path: string, file: Table, options: ImportOptio
       plan.skip('resources.extensions', 'move these properties into their resources');
     else Object.assign((template[section] ??= {}), known(`resources.${section}`, entries, plan));
   }
+  // The provider's other settings are not resolved, because they may name files that do not matter here.
+  const { timeout, reservedConcurrency } = tableOf(file['provider']);
+  const defaults = isTable(file['provider']) ? { timeout, reservedConcurrency } : file['provider'];
+  const provider = known('provider', variables.resolved(defaults), plan);
   for (const [key, written] of partsOf('functions').flatMap((part) => Object.entries(part))) {
-    const { name = `${service}-${stage}-${key}`, events } = known(`functions.${key}`, written, plan);
+    const own = known(`functions.${key}`, written, plan);
+    const { name = `${service}-${stage}-${key}`, events, condition } = own;
+    const place = `functions.${key}.events`;
     const Events = listOf(events).map((event) =>
-      samEvent(known(`functions.${key}.events`, event, plan), resources),
+      samEvent(withoutStrays(place, known(place, event, plan), plan), resources),
     );
-    resources[`${capitalized(key.replaceAll('-', 'Dash').replaceAll('_', 'Underscore'))}LambdaFunction`] = {
+    const id = `${capitalized(key.replaceAll('-', 'Dash').replaceAll('_', 'Underscore'))}LambdaFunction`;
+    // A resource with the function's logical id overrides what the framework generates.
+    const { Properties: overrides, Condition = condition } = tableOf(resources[id]);
+    resources[id] = {
       Type: SAM_FUNCTION,
-      Properties: { FunctionName: name, Events: Object.fromEntries(Events.entries()) },
+      Condition,
+      Properties: {
+        FunctionName: name,
+        ...samProperties(own, provider),
+        ...tableOf(overrides),
+        Events: Object.fromEntries(Events.entries()),
+      },
     };
   }
   if (file['constructs'] !== undefined) plan.skip('constructs', 'plug-ins are not run');
@@ -44,6 +64,29 @@ export function importServerless(path: string, file: Table, options: ImportOptio
     plan.skip('provider.stackTags', "only a resource's own Tags are imported");
   const stack = { name: `${service}-${stage}`, region, parameters: options.parameters, invokesByName: true };
   importResources(template, stack, plan);
+}
+
+/** The settings of a function that affect deliveries, as SAM's properties. */
+function samProperties(own: Table, provider: Table): Table {
+  const { timeout, reservedConcurrency, onError, destinations, maximumRetryAttempts, maximumEventAge } = own;
+  return {
+    Timeout: timeout ?? provider['timeout'] ?? DEFAULT_TIMEOUT_SECONDS,
+    ReservedConcurrentExecutions: reservedConcurrency ?? provider['reservedConcurrency'],
+    DeadLetterQueue: onError,
+    EventInvokeConfig: destinations ?? maximumRetryAttempts ?? maximumEventAge,
+  };
+}
+
+/** The event, or none if a filter stands beside its `sqs` or `sns` key and not inside it. */
+function withoutStrays(place: string, event: Table, plan: Plan): Table {
+  const { sqs, sns, ...strays } = event;
+  if (sqs === undefined && sns === undefined) return event;
+  for (const key of Object.keys(strays))
+    plan.skip(`${place}.${key}`, `indent it under ${sqs === undefined ? 'sns' : 'sqs'}`);
+  const lost = lostFilterKey(strays);
+  if (lost === undefined) return event;
+  plan.skip(place, unfiltered(lost));
+  return {};
 }
 
 /** The map, or an empty one and a note if it comes from a variable without a value. */

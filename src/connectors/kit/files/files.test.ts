@@ -6,7 +6,7 @@ import { conform } from './conform.js';
 import { decodeText } from './encoding.js';
 import { parseJson } from './json.js';
 import { ContentError } from './problem.js';
-import { pemIn, readCredentialFile, readPemFile, readSharedSecretFile } from './read-file.js';
+import { pemIn, readCredentialFile, readPemFile, readSharedSecretFile, readTextFile } from './read-file.js';
 import { escapeVariables, expandVariables } from './variables.js';
 import { parseYaml } from './yaml.js';
 
@@ -185,5 +185,15 @@ describe('parseJson', () => {
     const error = errorOf(() => parseJson(text));
     expect(error).toMatch(message);
     expect(error).not.toContain('hunter2');
+  });
+});
+
+describe('limits on files', () => {
+  it('refuse deep JSON', () => {
+    expect(() => parseJson('['.repeat(257) + ']'.repeat(257))).toThrow(/nested more than 256 levels/);
+  });
+
+  it.skipIf(process.platform === 'win32')('refuse a file that never ends', () => {
+    expect(() => readTextFile('--config', '/dev/zero')).toThrow(/is larger than \d+ bytes/);
   });
 });

@@ -1,3 +1,5 @@
+import { isJsonTooDeep } from '../../../base/json-depth.js';
+import { nestingError } from './expansion.js';
 import { ContentError, lineAt, pastingError } from './problem.js';
 
 const STRING = String.raw`"[^"\\\n]*(?:\\.[^"\\\n]*)*"`;
@@ -14,14 +16,16 @@ export function parseJson(text: string): unknown {
   const plain = withoutJsonComments(text);
   const lenient = tryJson(plain);
   if (lenient !== undefined) return lenient;
+  if (isJsonTooDeep(plain)) throw nestingError();
   // The messages of JSON.parse quote the text, which may hold passwords, and often give no position.
   const { offset, cause } = firstMistake(plain);
   const line = lineAt(plain, offset);
   throw pastingError(text, line) ?? new ContentError(`not valid JSON: ${cause}`, line);
 }
 
-/** Undefined: the text is not JSON. */
+/** Undefined: the text is not JSON, or is nested too deeply. */
 export function tryJson(text: string): unknown {
+  if (isJsonTooDeep(text)) return undefined;
   try {
     return JSON.parse(text);
   } catch {

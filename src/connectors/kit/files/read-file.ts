@@ -1,10 +1,12 @@
 import { isUtf8 } from 'node:buffer';
-import { readFileSync } from 'node:fs';
+import { closeSync, openSync, readSync } from 'node:fs';
 import { reasonOf } from '../../../base/file-fault.js';
 import { decodeText } from './encoding.js';
 import { ContentError } from './problem.js';
 
 const PEM_START = '-----BEGIN';
+const FILE_BYTES_MAX = 256 * 1024 * 1024;
+const CHUNK_BYTES = 64 * 1024;
 
 /** A file that a setting or a flag names cannot be used. The message names the setting, the file and the cause. */
 export class FileError extends Error {
@@ -15,10 +17,33 @@ export class FileError extends Error {
 }
 
 function readBytes(setting: string, path: string): Buffer {
+  let bytes: Buffer | undefined;
   try {
-    return readFileSync(path);
+    bytes = readBounded(path);
   } catch (error) {
     throw new FileError(`${setting}: ${path} cannot be read: ${reasonOf(error)}`, { cause: error });
+  }
+  if (bytes !== undefined) return bytes;
+  throw new FileError(
+    `${setting}: ${path} is larger than ${FILE_BYTES_MAX} bytes. Check that it is the right file`,
+  );
+}
+
+/** Undefined if the file is too large. It is read in chunks, because a pipe or a device has no size and may never end. */
+function readBounded(path: string): Buffer | undefined {
+  const file = openSync(path, 'r');
+  try {
+    const chunk = Buffer.allocUnsafe(CHUNK_BYTES);
+    const chunks: Buffer[] = [];
+    for (let total = 0; total <= FILE_BYTES_MAX;) {
+      const count = readSync(file, chunk);
+      if (count === 0) return Buffer.concat(chunks);
+      chunks.push(Buffer.from(chunk.subarray(0, count)));
+      total += count;
+    }
+    return undefined;
+  } finally {
+    closeSync(file);
   }
 }
 

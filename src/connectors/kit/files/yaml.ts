@@ -6,17 +6,30 @@ import {
   isScalar,
   isSeq,
   parseAllDocuments,
+  type Document,
   type ErrorCode,
   type Scalar,
   type YAMLMap,
 } from 'yaml';
+import { isJsonTooDeep } from '../../../base/json-depth.js';
 import { isTable, type Table } from '../shapes/read.js';
+import { checkNesting, nestingError } from './expansion.js';
 import { tryJson, withoutJsonComments } from './json.js';
 import { ContentError, lineAt, pastingError, type Path } from './problem.js';
 import { Unquoted } from './scalars.js';
 
 /** Values of one document, with every alias counted as a copy. */
 const VALUES_MAX = 2_000_000;
+/** Characters that aliases may add to a document. */
+const ALIASED_CHARS_MAX = 32 * 1024 * 1024;
+
+/** The extent of a value with its aliases expanded. */
+interface Extent {
+  readonly size: number;
+  readonly chars: number;
+  /** Levels of maps and lists. */
+  readonly height: number;
+}
 
 /** A YAML or JSON file with its aliases and merge keys resolved. */
 export interface YamlDocument {
@@ -58,18 +71,19 @@ const REFERENCE = /\$\{([A-Za-z_]\w*(?::[-?][^{}\n"']*)?)\}/g;
  * Parses YAML, or JSON with or without comments. With `keepTags`, `!Ref x` is no error, and gives `{ '!Ref': x }`. Throws
  * ContentError with the line.
  */
-export function parseYaml(text: string, { keepTags = false } = {}): YamlDocument {
+export function parseYaml(
+  text: string,
+  { keepTags = false, aliasedValuesMax = VALUES_MAX } = {},
+): YamlDocument {
   const lineCounter = new LineCounter();
-  const documents = parseAllDocuments(prepared(text), {
-    lineCounter,
-    uniqueKeys: false,
-    prettyErrors: false,
-  });
+  const documents = documentsOf(prepared(text), lineCounter);
   const lineOfOffset = (offset: number): number => lineCounter.linePos(offset).line;
   for (const { errors, warnings } of documents) {
     const error = errors[0] ?? warnings.find(({ code }) => code === 'TAG_RESOLVE_FAILED' && !keepTags);
     if (error === undefined) continue;
     const line = lineOfOffset(Math.min(error.pos[0], text.trimEnd().length));
+    // The parser reports a stack overflow with this code.
+    if (errors.some(({ code }) => code === 'RESOURCE_EXHAUSTION')) throw nestingError(line);
     throw (
       pastingError(text, line) ??
       tabError(text, line) ??
@@ -86,13 +100,23 @@ export function parseYaml(text: string, { keepTags = false } = {}): YamlDocument
       line,
     );
   }
-  const converter = new Converter(lineOfOffset);
+  const converter = new Converter(lineOfOffset, aliasedValuesMax);
   const value = document === undefined ? undefined : converter.convert(document.contents, 0);
   return { value, lineOf: (path) => converter.lineOf(value, path), anchorHolders: converter.anchorHolders };
 }
 
+function documentsOf(text: string, lineCounter: LineCounter): readonly Document.Parsed[] {
+  try {
+    return parseAllDocuments(text, { lineCounter, uniqueKeys: false, prettyErrors: false });
+  } catch (error) {
+    // The parser's stack has overflowed.
+    throw error instanceof RangeError ? nestingError() : error;
+  }
+}
+
 function prepared(text: string): string {
   const json = /^\s*[[{/]/.test(text) ? withoutJsonComments(text) : '';
+  if (isJsonTooDeep(json)) throw nestingError();
   if (tryJson(json) !== undefined) return json.replaceAll('\t', ' ');
   const mask = (part: string): string =>
     part.replace(REFERENCE, (_, inner: string) => `$${OPEN}${inner}${CLOSE}`);
@@ -111,13 +135,20 @@ function tabError(text: string, near: number): ContentError | undefined {
 class Converter {
   readonly anchorHolders = new Set<string>();
   readonly #lineOfOffset: (offset: number) => number;
-  readonly #anchors = new Map<string, { readonly value: unknown; readonly size: number }>();
+  readonly #aliasedValuesMax: number;
+  readonly #anchors = new Map<string, Extent & { readonly value: unknown }>();
   readonly #lines = new WeakMap<object, ReadonlyMap<string | number, number | undefined>>();
   #anchorCount = 0;
   #size = 0;
+  #chars = 0;
+  #aliasedValues = 0;
+  #aliasedChars = 0;
+  /** The greatest depth inside the node that is being converted. */
+  #deepest = 0;
 
-  constructor(lineOfOffset: (offset: number) => number) {
+  constructor(lineOfOffset: (offset: number) => number, aliasedValuesMax: number) {
     this.#lineOfOffset = lineOfOffset;
+    this.#aliasedValuesMax = aliasedValuesMax;
   }
 
   lineOf(root: unknown, path: Path): number | undefined {
@@ -136,28 +167,37 @@ class Converter {
     if (isAlias(node)) {
       const anchor = this.#anchors.get(node.source);
       if (anchor === undefined) throw new ContentError(`unknown alias. ${ALIAS_HINT}`, this.#line(node));
-      this.#count(anchor.size, node);
+      this.#aliasedValues += anchor.size;
+      this.#aliasedChars += anchor.chars;
+      this.#count(anchor, depth, node);
       return anchor.value;
     }
-    const before = this.#size;
-    this.#count(1, node);
+    const [size, chars, deepest] = [this.#size, this.#chars, this.#deepest];
+    this.#deepest = depth;
+    this.#count({ size: 1, chars: isScalar(node) ? (node.source?.length ?? 0) : 0, height: 0 }, depth, node);
     const content = this.#valueOf(node, depth);
+    const height = this.#deepest - depth;
+    this.#deepest = Math.max(this.#deepest, deepest);
     const tag = isNode(node) ? (node.tag ?? '') : '';
     const value = /^!\w/.test(tag) ? { [tag]: content } : content;
     if (isNode(node) && node.anchor !== undefined) {
-      this.#anchors.set(node.anchor, { value, size: this.#size - before });
+      this.#anchors.set(node.anchor, { value, size: this.#size - size, chars: this.#chars - chars, height });
       this.#anchorCount++;
     }
     return value;
   }
 
-  #count(values: number, node: unknown): void {
-    this.#size += values;
-    if (this.#size <= VALUES_MAX) return;
-    throw new ContentError(
-      `the file expands to more than ${VALUES_MAX} values. Use fewer aliases`,
-      this.#line(node),
-    );
+  #count({ size, chars, height }: Extent, depth: number, node: unknown): void {
+    checkNesting(depth + height, () => this.#line(node));
+    this.#deepest = Math.max(this.#deepest, depth + height);
+    this.#size += size;
+    this.#chars += chars;
+    const refuse = (limit: string): never => {
+      throw new ContentError(`the file expands to more than ${limit}. Use fewer aliases`, this.#line(node));
+    };
+    if (this.#size > VALUES_MAX) refuse(`${VALUES_MAX} values`);
+    if (this.#aliasedValues > this.#aliasedValuesMax) refuse(`${this.#aliasedValuesMax} values`);
+    if (this.#aliasedChars > ALIASED_CHARS_MAX) refuse(`${ALIASED_CHARS_MAX} characters`);
   }
 
   #line(node: unknown): number | undefined {
