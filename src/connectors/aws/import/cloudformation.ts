@@ -39,7 +39,7 @@ export function isTemplate(data: unknown): data is Table {
 export function importTemplate(path: string, template: Table, options: ImportOptions, plan: Plan): void {
   const { parameters } = options;
   // The CDK names a template after its stack.
-  const name = parameters.get('AWS::StackName') ?? /^([\w-]+)\.template\.json$/.exec(basename(path))?.[1];
+  const name = parameters.get('AWS::StackName') ?? /^([\w-]+)\.template\.json$/i.exec(basename(path))?.[1];
   if (name === undefined && /(Queue|Topic)Name":[^:]*:[^:]*AWS::StackName/.test(JSON.stringify(template)))
     plan.note('AWS::StackName', 'the stack is called local. Rename it with --parameter AWS::StackName=NAME');
   const stack = { name: name ?? 'local', region: defaultRegion(options), parameters, invokesByName: false };
