@@ -1,3 +1,5 @@
+import { fitReplyText } from './reply-text.js';
+
 /** Reply codes with the names RabbitMQ puts before its texts (AMQP 0-9-1 §1.2 and its errata). */
 export const REPLY_NAMES = {
   200: 'REPLY_SUCCESS',
@@ -23,9 +25,6 @@ export const REPLY_NAMES = {
 
 export type ReplyCode = keyof typeof REPLY_NAMES;
 
-/** Longest text of a short string, in bytes. */
-const SHORT_STRING_BYTES_MAX = 255;
-
 /** Codes that close one channel; all others close the connection. */
 const SOFT: ReadonlySet<ReplyCode> = new Set<ReplyCode>([311, 312, 313, 403, 404, 405, 406]);
 
@@ -40,7 +39,7 @@ export interface ReplyErrorOptions extends ErrorOptions {
   readonly hard?: boolean;
   /** Given when the refused frame itself says it; else whoever carries out the method knows. */
   readonly culprit?: Culprit;
-  /** The setting that caused the refusal. It is logged, because the reply keeps RabbitMQ's text and is cut at 255 bytes. */
+  /** The setting that caused the refusal. It is logged, because the reply keeps RabbitMQ's text. */
   readonly setting?: string | undefined;
 }
 
@@ -61,18 +60,8 @@ export class ReplyError extends Error {
     this.setting = options.setting;
   }
 
-  /** `NAME - explanation`, cut to what a short string holds. */
+  /** `NAME - explanation`, with its names cut so that it fits into a short string. */
   get replyText(): string {
-    return shortText(`${REPLY_NAMES[this.code]} - ${this.message}`);
+    return fitReplyText(`${REPLY_NAMES[this.code]} - ${this.message}`);
   }
-}
-
-/** `text` cut to 255 bytes of UTF-8, with `...` at the end when something was cut. */
-export function shortText(text: string): string {
-  if (Buffer.byteLength(text) <= SHORT_STRING_BYTES_MAX) return text;
-  let cut = text.slice(0, SHORT_STRING_BYTES_MAX - 3);
-  while (Buffer.byteLength(cut) > SHORT_STRING_BYTES_MAX - 3) cut = cut.slice(0, -1);
-  // Never end in half of a surrogate pair.
-  if (/[\ud800-\udbff]$/.test(cut)) cut = cut.slice(0, -1);
-  return `${cut}...`;
 }
