@@ -7,6 +7,8 @@ import { Readable } from 'node:stream';
 import { text } from 'node:stream/consumers';
 import { Command } from 'commander';
 import { SystemClock } from '../base/clock.js';
+import { decryptKey, passphraseAt } from '../connectors/kit/files/private-key.js';
+import { readPemFile } from '../connectors/kit/files/read-file.js';
 import { isGiven } from '../ops/security/secret-text.js';
 import { hasTls } from '../ops/security/tls-settings.js';
 import { addSettings, configOf } from './cli/options.js';
@@ -67,7 +69,7 @@ async function probe({ host, api, security }: Config, environment: Environment):
   const request = { ...target, path: PROBE_PATH, agent: false };
   if (!hasTls(security) || security.allowPlain) return resultOf(httpGet(request));
 
-  const identity = await clientCertificate(environment);
+  const identity = clientCertificate(environment);
   const hasAuthority = isGiven({ data: security.caData, file: security.caFilename });
   if (identity === undefined && hasAuthority && security.clientCert === 'required') {
     const socket = connect(target);
@@ -80,13 +82,16 @@ async function probe({ host, api, security }: Config, environment: Environment):
 }
 
 /** The client certificate that the `polymq` command uses too. */
-async function clientCertificate(
-  environment: Environment,
-): Promise<{ cert: Buffer; key: Buffer } | undefined> {
+function clientCertificate(environment: Environment): { cert: string; key: string } | undefined {
   const { POLYMQ_CERT: cert = '', POLYMQ_KEY: key = '' } = environment;
   if (cert === '' && key === '') return undefined;
   if (cert === '' || key === '') throw new Error('POLYMQ_CERT and POLYMQ_KEY must be set together');
-  return { cert: await readFile(cert), key: await readFile(key) };
+  const { POLYMQ_KEY_PASSPHRASE: text = '', POLYMQ_KEY_PASSPHRASE_FILENAME: file = '' } = environment;
+  const passphrase = passphraseAt('POLYMQ_KEY_PASSPHRASE', text, file);
+  return {
+    cert: readPemFile('POLYMQ_CERT', cert),
+    key: decryptKey('POLYMQ_KEY', readPemFile('POLYMQ_KEY', key), passphrase),
+  };
 }
 
 async function resultOf(request: ReturnType<typeof httpGet>): Promise<HealthResult> {

@@ -5,9 +5,13 @@ import { createSecureContext } from 'node:tls';
 import { Option, type Command } from 'commander';
 import * as v from 'valibot';
 import { tryParseJson } from '../../base/json.js';
+import { decryptKey } from '../../connectors/kit/files/private-key.js';
 import { FileError, readPemFile } from '../../connectors/kit/files/read-file.js';
 import { connectionHint, plainReason, type ConnectionFault } from './connection-hints.js';
 import { CommandFailure, EXIT, type Terminal } from './output.js';
+
+/** The help does not show their values. */
+const SECRET_VARIABLES = ['POLYMQ_TOKEN', 'POLYMQ_KEY_PASSPHRASE'];
 
 const errorAnswer = v.object({ message: v.string() });
 
@@ -21,6 +25,8 @@ interface ApiOptions {
   readonly ca?: string;
   readonly cert?: string;
   readonly key?: string;
+  readonly keyPassphrase?: string;
+  readonly keyPassphraseFile?: string;
 }
 
 interface Call {
@@ -47,7 +53,9 @@ export function addApi(command: Command, { environment }: Terminal): Command {
     const value = environment[variable];
     const made = new Option(flags, `${text} [${variable}]`).helpGroup('Connection:');
     const preset = value === undefined || value === '' ? fallback : value;
-    return preset === undefined ? made : made.default(preset, variable === 'POLYMQ_TOKEN' ? 'set' : preset);
+    return preset === undefined
+      ? made
+      : made.default(preset, SECRET_VARIABLES.includes(variable) ? 'set' : preset);
   };
   return command
     .addOption(option('--api <url>', "URL of the broker's API port", 'POLYMQ_API', 'http://127.0.0.1:8080'))
@@ -61,7 +69,11 @@ export function addApi(command: Command, { environment }: Terminal): Command {
     )
     .addOption(option('--ca <file>', 'CA certificate (PEM) for verifying an https broker', 'POLYMQ_CA'))
     .addOption(option('--cert <file>', 'client certificate (PEM)', 'POLYMQ_CERT'))
-    .addOption(option('--key <file>', 'private key (PEM) of the client certificate', 'POLYMQ_KEY'));
+    .addOption(option('--key <file>', 'private key (PEM) of the client certificate', 'POLYMQ_KEY'))
+    .addOption(option('--key-passphrase <text>', 'passphrase of an encrypted key', 'POLYMQ_KEY_PASSPHRASE'))
+    .addOption(
+      option('--key-passphrase-file <file>', 'file with that passphrase', 'POLYMQ_KEY_PASSPHRASE_FILENAME'),
+    );
 }
 
 /** The admin API of a running broker. */
@@ -77,7 +89,7 @@ export class ApiClient {
     this.#tls = {
       ...(ca === undefined ? {} : { ca: pemOf('--ca', ca) }),
       ...(cert === undefined ? {} : { cert: pemOf('--cert', cert) }),
-      ...(key === undefined ? {} : { key: pemOf('--key', key) }),
+      ...(key === undefined ? {} : { key: pemOf('--key', key, this.#options) }),
     };
     try {
       createSecureContext(this.#tls);
@@ -226,9 +238,16 @@ export function withQuery(path: string, parameters: Readonly<Record<string, stri
   return `${path}?${new URLSearchParams(given).toString()}`;
 }
 
-function pemOf(option: string, path: string): string {
+function pemOf(option: string, path: string, passphrase?: ApiOptions): string {
   try {
-    return readPemFile(option, path);
+    const pem = readPemFile(option, path);
+    if (passphrase === undefined) return pem;
+    return decryptKey(option, pem, {
+      textSetting: 'POLYMQ_KEY_PASSPHRASE',
+      text: passphrase.keyPassphrase ?? '',
+      fileSetting: '--key-passphrase-file',
+      file: passphrase.keyPassphraseFile ?? '',
+    });
   } catch (error) {
     throw error instanceof FileError ? new CommandFailure(EXIT.usage, [error.message]) : error;
   }

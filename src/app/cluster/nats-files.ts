@@ -1,4 +1,5 @@
 import type { NatsFiles } from '../../cluster/nats/connection.js';
+import { decryptKey, passphraseAt } from '../../connectors/kit/files/private-key.js';
 import { FileError, readCredentialFile, readPemFile } from '../../connectors/kit/files/read-file.js';
 import { BrokerError } from '../../core/errors.js';
 import type { Config } from '../settings.js';
@@ -11,7 +12,9 @@ export function natsFiles(nats: Config['nats']): NatsFiles {
     path === '' ? undefined : () => read(setting, path);
   const ca = reader(readPemFile, 'NATS_CA_FILENAME', nats.caFilename);
   const cert = reader(readPemFile, 'NATS_CERT_FILENAME', nats.certFilename);
-  const key = reader(readPemFile, 'NATS_KEY_FILENAME', nats.keyFilename);
+  const passphrase = passphraseAt('NATS_KEY_PASSPHRASE', nats.keyPassphrase, nats.keyPassphraseFilename);
+  const readKey: Read = (setting, path) => decryptKey(setting, readPemFile(setting, path), passphrase);
+  const key = reader(readKey, 'NATS_KEY_FILENAME', nats.keyFilename);
   return {
     credentials: reader(readCreds, 'NATS_CREDENTIALS_FILENAME', nats.credentialsFilename),
     nkeySeed: reader(readSeed, 'NATS_NKEY_FILENAME', nats.nkeyFilename),

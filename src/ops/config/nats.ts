@@ -82,6 +82,13 @@ export const natsSettings = v.object({
   ),
   certFilename: textSetting('', 'PEM file with the client certificate, for NATS servers that require one.'),
   keyFilename: textSetting('', 'PEM file with the private key of `NATS_CERT_FILENAME`.'),
+  keyPassphrase: textSetting('', 'Passphrase of `NATS_KEY_FILENAME`, if that key is encrypted.', {
+    secret: true,
+  }),
+  keyPassphraseFilename: textSetting(
+    '',
+    'File whose first line is the passphrase, instead of `NATS_KEY_PASSPHRASE`.',
+  ),
 });
 
 export type NatsConfig = v.InferOutput<typeof natsSettings>;

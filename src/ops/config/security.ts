@@ -23,11 +23,16 @@ export const securitySettings = v.object({
     '',
     'The server certificate as PEM text or base64-encoded PEM, instead of `SECURITY_CERT_FILENAME`.',
   ),
-  keyFilename: textSetting('', 'PEM file with the unencrypted private key of the server certificate.'),
+  keyFilename: textSetting('', 'PEM file with the private key of the server certificate.'),
   keyData: textSetting(
     '',
     'The private key as PEM text or base64-encoded PEM, instead of `SECURITY_KEY_FILENAME`.',
     { secret: true },
+  ),
+  keyPassphrase: textSetting('', 'Passphrase of the private key, if it is encrypted.', { secret: true }),
+  keyPassphraseFilename: textSetting(
+    '',
+    'File whose first line is the passphrase, instead of `SECURITY_KEY_PASSPHRASE`.',
   ),
   caFilename: textSetting(
     '',

@@ -1,5 +1,6 @@
 import { X509Certificate } from 'node:crypto';
 import { createSecureContext } from 'node:tls';
+import { decryptKey, passphraseAt } from '../../connectors/kit/files/private-key.js';
 import type { TlsCredentials, TlsSource } from '../../connectors/kit/tls-gate.js';
 import type { SecurityConfig } from '../config/security.js';
 import { isGiven, pemOf, settingOf, type PemPlace } from './secret-text.js';
@@ -56,9 +57,14 @@ function readCredentials(config: SecurityConfig): TlsCredentials {
   const certificate = placeOf('CERT', config.certData, config.certFilename);
   const key = placeOf('KEY', config.keyData, config.keyFilename);
   const authority = placeOf('CA', config.caData, config.caFilename);
+  const passphrase = passphraseAt(
+    'SECURITY_KEY_PASSPHRASE',
+    config.keyPassphrase,
+    config.keyPassphraseFilename,
+  );
   const credentials: TlsCredentials = {
     certificate: pemOf(certificate),
-    key: pemOf(key),
+    key: decryptKey(settingOf(key), pemOf(key), passphrase),
     authority: isGiven(authority) ? pemOf(authority) : undefined,
   };
   try {
@@ -66,8 +72,7 @@ function readCredentials(config: SecurityConfig): TlsCredentials {
   } catch (error) {
     const why = error instanceof Error ? error.message : String(error);
     const settings = [certificate, key, authority].filter(isGiven).map(settingOf).join(', ');
-    const advice =
-      'Check that the key belongs to the certificate and is not encrypted, and that the two are not swapped';
+    const advice = 'Check that the key belongs to the certificate, and that the two are not swapped';
     throw new Error(`${settings}: cannot be used for TLS (${why}). ${advice}`, { cause: error });
   }
   return credentials;
