@@ -2,7 +2,7 @@ import { clusterQuery } from '../../src/ops/api/admin.js';
 import { readRequest } from '../../src/ops/api/backups.js';
 import { listQuery } from '../../src/ops/api/connections.js';
 import { BACKUP_IDLE_MS, BACKUP_READ_BYTES_MAX } from '../../src/ops/api/limits.js';
-import { EVENT_COUNTS, MESSAGE_COUNTS } from './channels.js';
+import { EVENT_COUNTS, MESSAGE_COUNTS, WARNINGS } from './channels.js';
 import {
   anyObject,
   boolean,
@@ -154,6 +154,7 @@ export const CONNECTIONS: Topic = {
             connections: list(named('Connection', CONNECTION)),
             total: integer(),
             unreachableNodes: integer('Nodes whose connections are missing.'),
+            ...WARNINGS,
           }),
         ],
       },

@@ -24,6 +24,11 @@ interface ConnectionPage {
   readonly total: number;
 }
 
+interface ConnectionList extends ConnectionPage {
+  readonly unreachableNodes: number;
+  readonly warnings?: readonly string[];
+}
+
 type Question = { readonly list: ConnectionQuery } | { readonly close: string; readonly reason: string };
 
 /** The client connections of all connectors on all nodes. An id is `PROTOCOL-NUMBER`, followed in a cluster by `@NODE`. */
@@ -43,17 +48,19 @@ export class Connections {
   }
 
   /** The oldest first. */
-  async list(query: ConnectionQuery): Promise<ConnectionPage & { readonly unreachableNodes: number }> {
+  async list(query: ConnectionQuery): Promise<ConnectionList> {
     const [own, others] = await Promise.all([
       this.#listOwn(query),
       this.#peers?.askAll(SERVICE, { list: query }),
     ]);
     const pages = [own, ...((others?.answers ?? []) as ConnectionPage[])];
     const all = pages.flatMap(({ connections }) => connections).sort(byAge);
+    const warnings = others?.warnings ?? [];
     return {
       connections: all.slice(query.offset, query.offset + query.max),
       total: pages.reduce((sum, { total }) => sum + total, 0),
       unreachableNodes: others?.unreachable ?? 0,
+      ...(warnings.length > 0 && { warnings }),
     };
   }
 

@@ -4,7 +4,7 @@ export interface Peers {
   readonly self: string;
   /** The ids of all nodes, this one included. */
   nodes(): readonly string[];
-  /** Asks one node, and rejects with its error. */
+  /** Asks one node, and rejects with its error. If the node is too old to know the service, the error names it. */
   ask(node: string, service: string, question: unknown): Promise<unknown>;
   /** Answers the other nodes' questions to a service. */
   serve(service: string, answer: (question: unknown) => unknown): void;
@@ -15,4 +15,6 @@ export interface Peers {
 export interface PeerAnswers {
   readonly answers: readonly unknown[];
   readonly unreachable: number;
+  /** One sentence for each node that is too old to know the service. It names the node to upgrade. */
+  readonly warnings?: readonly string[];
 }

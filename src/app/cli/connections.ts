@@ -3,6 +3,7 @@ import * as v from 'valibot';
 import { addApi, ApiClient, inPath, withQuery } from './api-client.js';
 import type { Terminal } from './output.js';
 import { duration, printRows } from './resource-output.js';
+import { Warnings, warningsField } from './warnings.js';
 
 const connection = v.looseObject({
   id: v.string(),
@@ -16,6 +17,7 @@ const listAnswer = v.object({
   connections: v.array(connection),
   total: v.number(),
   unreachableNodes: v.number(),
+  ...warningsField,
 });
 
 /** `polymq connections list|close`, for administrators. */
@@ -31,7 +33,10 @@ export function connectionsCommand(program: Command, terminal: Terminal): void {
     .action(async (search?: string) => {
       const { protocol, offset } = list.opts<Record<string, string | undefined>>();
       const path = withQuery('connections', { search, protocol, offset, max: '1000' });
-      const { connections, total, unreachableNodes } = await new ApiClient(list).get(listAnswer, path);
+      const { connections, total, unreachableNodes, warnings } = await new ApiClient(list).get(
+        listAnswer,
+        path,
+      );
       printRows(terminal, list, connections, [
         { heading: 'ID', value: (row) => row.id },
         { heading: 'PEER', value: (row) => row.peer },
@@ -47,6 +52,7 @@ export function connectionsCommand(program: Command, terminal: Terminal): void {
         );
       if (unreachableNodes > 0)
         terminal.error(`polymq: warning: ${unreachableNodes} of the nodes did not answer.\n`);
+      new Warnings(terminal).print(warnings);
     });
   const close = addApi(group.command('close <id>'), terminal)
     .description('close a connection; its client may connect again')

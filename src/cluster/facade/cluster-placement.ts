@@ -7,6 +7,7 @@ import type { NodeStream, Placement, RoutingTarget, TargetHandlers } from '../..
 import { fromAnotherNode, type CatalogAccess } from '../catalog/catalog-access.js';
 import type { Bus, Member } from '../contract.js';
 import { HOLD_MS, pause } from '../held-calls.js';
+import { isOlder, upgradeAdvice } from '../older-nodes.js';
 import { NotHere } from '../partitions/partition.js';
 import type { Links } from '../remote/links.js';
 import type { ClusterBroker, OwnPartitions } from './cluster-broker.js';
@@ -132,8 +133,7 @@ export class ClusterPlacement implements Placement {
       } catch (error) {
         if (!(error instanceof NotHere)) throw fromAnotherNode(error);
       }
-      if (clock.now() >= until)
-        throw new BrokerError('unavailable', 'No node is serving this resource at the moment. Try again');
+      if (clock.now() >= until) throw notServed(owner);
       await pause(clock, AGAIN_MS);
     }
   }
@@ -163,6 +163,12 @@ export class ClusterPlacement implements Placement {
       handlers?.stream?.(stream),
     ]);
   }
+}
+
+/** A leader refuses a service that it does not know in the same way as a target that it no longer leads. */
+function notServed(leader: Member | undefined): BrokerError {
+  const advice = leader !== undefined && isOlder(leader) ? `. ${upgradeAdvice(leader)} if this persists` : '';
+  return new BrokerError('unavailable', `No node is serving this resource at the moment. Try again${advice}`);
 }
 
 function encode(service: string, target: RoutingTarget, body: Uint8Array): Uint8Array {

@@ -163,13 +163,12 @@ class Route {
   /** Of the other members that say they have it, the latest. Whether it still does, it will say. */
   #owner(): Member | undefined {
     const { coordinator } = this.#p;
-    let found: { readonly id: string; readonly epoch: number } | undefined;
+    let found: { readonly member: Member; readonly epoch: number } | undefined;
     for (const member of coordinator.members()) {
       const owned = reportOf(member).owns.find(({ partition }) => partition === this.#number);
-      if (owned !== undefined && owned.epoch > (found?.epoch ?? 0))
-        found = { id: member.id, epoch: owned.epoch };
+      if (owned !== undefined && owned.epoch > (found?.epoch ?? 0)) found = { member, epoch: owned.epoch };
     }
-    return found === undefined || found.id === coordinator.self.id ? undefined : { id: found.id };
+    return found?.member.id === coordinator.self.id ? undefined : found?.member;
   }
 }
 

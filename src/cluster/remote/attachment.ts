@@ -39,6 +39,7 @@ export interface AttachParts {
 export class Attachment implements SessionListener, Reading {
   readonly names = new NamesIn();
   readonly translators: Translators;
+  readonly member: Member;
   readonly out: Outlet;
   readonly consumers = new Map<number, ConsumerEar>();
   readonly attached = deferred<undefined>();
@@ -50,6 +51,7 @@ export class Attachment implements SessionListener, Reading {
 
   constructor({ links, member, partition, translators }: AttachParts) {
     this.translators = translators;
+    this.member = member;
     this.#log = links.log;
     this.out = new Outlet(links.open(member, PARTITION_SERVICE, (w) => w.varint(partition), this));
   }

@@ -49,5 +49,7 @@ it('says that the leader must be upgraded when it answers as to a peek', async (
     return Promise.resolve(read(new ByteReader(answer.buffer)));
   };
   const request = { channel: named('q'), orders: [], reason: '', client: '' };
-  await expect(askTake({ call } as unknown as Attachment, request)).rejects.toThrow('runs an older version');
+  await expect(
+    askTake({ call, member: { id: 'n1', about: { host: 'db-2' } } } as unknown as Attachment, request),
+  ).rejects.toThrow('Node n1 on db-2 runs an older version');
 });

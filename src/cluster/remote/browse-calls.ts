@@ -10,6 +10,7 @@ import type {
 } from '../../core/browse-types.js';
 import type { ChannelName } from '../../core/channel-name.js';
 import { BrokerError } from '../../core/errors.js';
+import { upgradeAdvice } from '../older-nodes.js';
 import type { Partition } from '../partitions/partition.js';
 import { readPeeked, writePeeked } from './answer-codec.js';
 import type { AnswerReader, Attachment } from './attachment.js';
@@ -103,7 +104,7 @@ async function ask<T>(
   if (answer !== undefined) return answer;
   throw new BrokerError(
     'precondition',
-    `Cannot browse or redrive the messages of '${channel}': the node that leads its partition runs an older version. Upgrade that node.`,
+    `Cannot browse or redrive the messages of '${channel}' on the leader of its partition. ${upgradeAdvice(attachment.member)}.`,
   );
 }
 

@@ -98,8 +98,10 @@ export class Backups {
     const led = prepared.map((result) => (result.status === 'fulfilled' ? result.value : []));
     for (let partition = 0; partition < count; partition++) {
       if (led.flat().filter((one) => one === partition).length === 1) continue;
-      const failure = prepared.find((result) => result.status === 'rejected');
-      const reason = failure ? BrokerError.from(failure.reason).message : 'Its leader is changing. Try again';
+      const failures = prepared.flatMap((result) =>
+        result.status === 'rejected' ? [BrokerError.from(result.reason).message] : [],
+      );
+      const reason = [...new Set(failures)].join('. ') || 'Its leader is changing. Try again';
       throw new BrokerError('unavailable', `Cannot back up partition ${partition}. ${reason}`);
     }
     const leaders = nodes.filter((_, index) => (led[index]?.length ?? 0) > 0);
