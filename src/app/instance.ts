@@ -42,8 +42,10 @@ export interface InstanceParts {
   readonly log: Log;
   readonly journal?: Journal | undefined;
   readonly limits?: Partial<CoreLimits> | undefined;
-  /** Keep waiting for an unreachable NATS. By default that is an error, since the address may be wrong. */
+  /** The node has run before in this process, so its settings are right: it retries joining after any error. */
   readonly isPatient?: boolean;
+  /** Wait for NATS at the first start too. By default an unreachable NATS is an error, because a library's caller sees no log. */
+  readonly waitsForNats?: boolean;
   /** Called when a cluster node starts to forward connections to the leader. */
   readonly onStandby?: () => void;
   /** Called when a client asks the broker to stop. By default the instance stops itself. */

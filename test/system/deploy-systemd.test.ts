@@ -34,6 +34,10 @@ describe('the systemd unit', () => {
     });
   });
 
+  it('never stops restarting a broker that fails for another reason', () => {
+    expect(directives).toMatchObject({ Restart: 'always', StartLimitIntervalSec: '0' });
+  });
+
   it('does not restart a broker whose configuration is invalid', () => {
     expect(Number(directives['RestartPreventExitStatus'])).toBe(EXIT.usage);
   });

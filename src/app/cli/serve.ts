@@ -60,6 +60,7 @@ async function serve(command: Command, terminal: Terminal): Promise<void> {
       ids: new SystemIds(),
       log,
       isPatient,
+      waitsForNats: true,
       onStandby: growWithUse,
       onStopRequest: () => stopped.ask(),
     });

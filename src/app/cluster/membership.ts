@@ -1,6 +1,6 @@
 import { deferred } from '../../base/deferred.js';
 import type { MemberAbout } from '../../cluster/contract.js';
-import { joinWithRetries } from '../../cluster/join.js';
+import { CALLS_VERSION } from '../../cluster/older-nodes.js';
 import { claimOf } from '../../cluster/partitions/claims.js';
 import type { ControllerElection } from '../../cluster/partitions/controller-election.js';
 import type { JournalRequest } from '../../cluster/partitions/replica.js';
@@ -23,6 +23,7 @@ import { peersOn } from './peers.js';
 import type { StandbyListeners } from './standby/listeners.js';
 import type { Admit } from './standby/options.js';
 import type { Streams } from './streams.js';
+import { waitToJoin } from './wait-to-join.js';
 
 type MembershipParts = InstanceParts & {
   readonly serving: Serving;
@@ -66,19 +67,12 @@ export class Membership {
   }
 
   stage(): Stage {
-    const { config, serving, election, isPatient = false, clock, log } = this.#p;
+    const { serving, election } = this.#p;
     return {
       name: 'membership',
       start: async () => {
-        // With `isPatient`, the wait for NATS can be long, so probes are answered meanwhile.
-        const options = { config, tls: serving.security.tls, version: VERSION, clock, log };
-        const probes = isPatient ? (await import('./standby/api.js')).joiningApi(options) : undefined;
-        await probes?.start();
-        const retries = { isPatient, isCancelled: () => election.isCancelled, clock, log };
-        this.#cluster = await joinWithRetries((isRetry) => this.#join(isRetry), retries).finally(() =>
-          probes?.stop(),
-        );
-        serving.join(peersOn(this.#cluster.bus, this.#cluster.coordinator));
+        this.#cluster = await waitToJoin(this.#p, (isRetry) => this.#join(isRetry));
+        serving.join(peersOn(this.#cluster.bus, this.#cluster.coordinator, this.#p.log));
       },
       drain: async (graceMs) => {
         if (election.claim === undefined) await this.#standby?.drain(graceMs);
@@ -162,7 +156,8 @@ export class Membership {
 
   async #join(isRetry: boolean): Promise<Cluster> {
     const { config, isPatient = false } = this.#p;
-    const cluster = await joinCluster({ ...this.#p, id: this.#id, isRetry });
+    const about = (): MemberAbout => ({ ...this.#p.about(), callsVersion: CALLS_VERSION });
+    const cluster = await joinCluster({ ...this.#p, about, id: this.#id, isRetry });
     try {
       requirePartitions(config, await cluster.partitionCount());
       // Now, so that a node never reports ready and then finds that a partition's streams cannot be created.

@@ -19,7 +19,7 @@ export class StoreLost extends Error {
 }
 
 export interface RunParts {
-  /** Creates an instance. With `isPatient`, it keeps waiting for an unreachable NATS. */
+  /** Creates an instance. With `isPatient`, it retries joining its cluster after any error. */
   readonly make: (isPatient: boolean) => Instance;
   readonly stopAsked: () => boolean;
   /** Resolves when a requested stop of the latest instance has finished. */

@@ -1,5 +1,6 @@
 import type { ConnectionOptions } from '@nats-io/transport-node';
 import { NodeTransport } from '@nats-io/transport-node/lib/node_transport.js';
+import { isNetworkFault } from './connect-faults.js';
 import type { KnownServer } from './server-pool.js';
 import { NO_TLS, offersTls, type TlsPolicy } from './tls.js';
 
@@ -17,8 +18,19 @@ export interface Handshake {
   readonly tls: TlsPolicy;
   /** Combines the writes of one tick into one system call. The client alone writes after every 32 KiB and after every microtask. */
   readonly batchesWrites: boolean;
-  /** Filled in by the connection attempts: the reason that a server gave for its refusal, and how to close the latest socket. */
-  readonly outcome: { refusal?: string; discard?: () => void };
+  readonly outcome: HandshakeOutcome;
+}
+
+/** Filled in by the connection attempts, because the client reports only the last server's error. */
+export interface HandshakeOutcome {
+  /** The reason that a server gave for its refusal. */
+  refusal?: string;
+  /** An error that is not the network's, such as an invalid certificate. */
+  fault?: unknown;
+  /** A server that accepted the connection and has sent no greeting. */
+  silent?: KnownServer | undefined;
+  /** Closes the latest socket. */
+  discard?: () => void;
 }
 
 interface Options extends ConnectionOptions {
@@ -43,24 +55,40 @@ NodeTransport.prototype.connect = async function (server: KnownServer, options: 
     ...plain,
     tls: { ...handshake.tls.optionsFor(server), handshakeFirst },
   } as ConnectionOptions;
-  if (!handshakeFirst) checkGreeting(this, handshake.tls, secure);
+  if (!handshakeFirst) checkGreeting(this, handshake, server, secure);
   const findRefusal = (bytes: Uint8Array): void => {
     const reason = /^-ERR '(.*)'/m.exec(Buffer.from(bytes).toString('latin1'))?.[1];
     if (reason !== undefined) handshake.outcome.refusal = reason;
   };
+  const noteFault = (error: unknown): void => {
+    if (!isNetworkFault(error)) handshake.outcome.fault = error;
+  };
   // A refusal comes instead of the greeting, with it, or as the first answer.
   await connect
     .call(this, server, handshakeFirst ? secure : plain)
+    .catch((error: unknown) => {
+      noteFault(error);
+      throw error;
+    })
     .finally(() => this.yields.forEach(findRefusal));
+  // With TLS 1.3, a server refuses the client's certificate after the handshake.
+  this.socket.once('error', noteFault);
   this.socket.once('data', findRefusal);
   if (handshake.batchesWrites) batchWrites(this);
 };
 
 /** Decides on TLS when the server's greeting has been read, which is before the client sends anything. */
-function checkGreeting(transport: NodeTransport, policy: TlsPolicy, secure: ConnectionOptions): void {
+function checkGreeting(
+  transport: NodeTransport,
+  { tls: policy, outcome }: Handshake,
+  server: KnownServer,
+  secure: ConnectionOptions,
+): void {
   const peekInfo = transport.peekInfo.bind(transport);
   transport.peekInfo = async () => {
+    outcome.silent = server;
     const info = await peekInfo();
+    outcome.silent = undefined;
     if (offersTls(info)) {
       // The client starts TLS next, with these options.
       transport.options = secure;

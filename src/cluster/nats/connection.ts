@@ -8,7 +8,9 @@ import {
 } from '@nats-io/transport-node';
 import type { Log } from '../../base/log.js';
 import { BrokerError } from '../../core/errors.js';
-import { handshakeOptions, type Handshake } from './client-transport.js';
+import { NatsUnreachable } from '../join.js';
+import { handshakeOptions, type Handshake, type HandshakeOutcome } from './client-transport.js';
+import { expectsTlsFirst, isNetworkFault } from './connect-faults.js';
 import { reconnectToLeastRecent, type KnownServer } from './server-pool.js';
 import { tlsPolicyOf, type TlsSettings } from './tls.js';
 
@@ -53,13 +55,14 @@ export interface NatsConnectionOptions extends NatsIdentity {
 
 /**
  * Connects to NATS and stays connected: after a loss it tries every server for as long as it takes. Rejects with
- * `precondition` when the first attempt fails, naming why.
+ * `precondition` when the first attempt fails, naming why. The error is a `NatsUnreachable` if no server answered.
  */
 export async function connectNats(options: NatsConnectionOptions): Promise<NatsConnection> {
   const { servers, log } = options;
+  const outcome: HandshakeOutcome = {};
   const nc = await open(
     options,
-    { tls: tlsPolicyOf(options), batchesWrites: false, outcome: {} },
+    { tls: tlsPolicyOf(options), batchesWrites: false, outcome },
     {
       servers: [...servers],
       noRandomize: options.inOrder === true,
@@ -67,9 +70,8 @@ export async function connectNats(options: NatsConnectionOptions): Promise<NatsC
       maxReconnectAttempts: -1,
       ignoreAuthErrorAbort: true,
     },
-  ).catch((error: unknown) => {
-    const why = `no NATS server of ${servers.join(', ')} can be used: ${BrokerError.from(error).message}`;
-    throw new BrokerError('precondition', why, { cause: error });
+  ).catch(async (error: unknown) => {
+    throw await firstAttemptFailure(servers, error, outcome);
   });
   reconnectToLeastRecent(nc);
   // The account's own max_payload arrives in a second INFO, after the handshake.
@@ -83,6 +85,22 @@ export async function connectNats(options: NatsConnectionOptions): Promise<NatsC
   log.info('connected to NATS', { server: nc.getServer(), serverVersion: nc.info?.version });
   void report(nc, log);
   return nc;
+}
+
+async function firstAttemptFailure(
+  servers: readonly string[],
+  cause: unknown,
+  { refusal, fault, silent }: HandshakeOutcome,
+): Promise<BrokerError> {
+  const why = (reason = BrokerError.from(cause).message): string =>
+    `no NATS server of ${servers.join(', ')} can be used: ${reason}`;
+  if (refusal !== undefined || fault !== undefined || !isNetworkFault(cause))
+    return new BrokerError('precondition', why(), { cause });
+  if (silent && (await expectsTlsFirst(silent.hostname, silent.port, NATS_CONNECTION_LIMITS.timeoutMs))) {
+    const reason = `${silent.listen} expects TLS before its greeting. For servers with handshake_first, set NATS_TLS_HANDSHAKE_FIRST=true`;
+    return new BrokerError('precondition', why(reason), { cause });
+  }
+  return new NatsUnreachable(why(), { cause });
 }
 
 /** Connects to one server that another connection knows. The connection closes when it is lost. Rejects with `unavailable`. */
@@ -120,9 +138,9 @@ async function open(
       ...handshakeOptions(handshake),
     });
   } catch (error) {
-    const { refusal, discard } = handshake.outcome;
+    const { refusal, fault = error, discard } = handshake.outcome;
     discard?.();
-    const why = withAdvice(refusal ?? (error instanceof Error ? error.message : String(error)));
+    const why = withAdvice(refusal ?? (fault instanceof Error ? fault.message : String(fault)));
     throw new BrokerError('unavailable', why, { cause: error });
   }
 }

@@ -17,8 +17,8 @@ import { knownServers } from './server-pool.js';
 const DEFAULT_TIMES: CoordinatorTimes = { leaseMs: 2_000, beatMs: 400 };
 const FORGET_AFTER_MS = 60_000;
 const REQUEST_TIMEOUT_MS = 1_000;
-/** JetStream's codes for: the account has too many streams, and there is not enough storage. Waiting does not help with these. */
-const NO_STORAGE: ReadonlySet<number> = new Set([10027, 10047]);
+/** JetStream's codes for: too many streams, not enough storage, and replicas on a single server. Waiting does not help with these. */
+const FINAL_REFUSALS: ReadonlySet<number> = new Set([10027, 10047, 10074]);
 
 export interface CoordinatorOptions {
   /** Unique in the cluster; letters, digits, `-` and `_`. */
@@ -93,7 +93,9 @@ async function openBucket({ nc, bucket, replicas, bytesMax }: NatsCoordinatorOpt
   } catch (error) {
     if (!(error instanceof JetStreamApiError)) throw error;
     const why = `Cannot open the NATS stream KV_${bucket} with ${replicas} replicas: ${error.message}. Check NATS_REPLICAS and the JetStream limits`;
-    throw new BrokerError(NO_STORAGE.has(error.code) ? 'precondition' : 'unavailable', why, { cause: error });
+    throw new BrokerError(FINAL_REFUSALS.has(error.code) ? 'precondition' : 'unavailable', why, {
+      cause: error,
+    });
   }
 }
 

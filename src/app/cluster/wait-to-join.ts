@@ -1,0 +1,61 @@
+import { within } from '../../base/within.js';
+import { joinWithRetries } from '../../cluster/join.js';
+import type { ControllerElection } from '../../cluster/partitions/controller-election.js';
+import type { ApiListener } from '../../connectors/kit/api/listener.js';
+import { BrokerError } from '../../core/errors.js';
+import type { InstanceParts } from '../instance.js';
+import type { Serving } from '../serving/serving.js';
+import { VERSION } from '../version.js';
+import type { Cluster } from './join.js';
+
+/** How long a stop waits for an attempt that is under way. */
+const LEAVE_MS = 200;
+
+type Parts = InstanceParts & { readonly serving: Serving; readonly election: ControllerElection };
+
+/** Calls `join` until NATS lets this node in, and answers the probes on the API port meanwhile. A stop ends the wait at once. */
+export async function waitToJoin(
+  parts: Parts,
+  join: (isRetry: boolean) => Promise<Cluster>,
+): Promise<Cluster> {
+  const { config, serving, election, isPatient = false, waitsForNats = false, clock, log } = parts;
+  let probes: Promise<ApiListener> | undefined;
+  const startProbes = async (): Promise<ApiListener> => {
+    const { joiningApi } = await import('./standby/api.js');
+    const listener = joiningApi({ config, tls: serving.security.tls, version: VERSION, clock, log });
+    await listener.start();
+    return listener;
+  };
+  const attempt = async (isRetry: boolean): Promise<Cluster> => {
+    // Most starts succeed at once, and need not load the probes' code.
+    if (isRetry && waitsForNats) await (probes ??= startProbes()).catch(asWrongSetting);
+    return join(isRetry);
+  };
+  if (isPatient) await (probes = startProbes());
+  const joining = joinWithRetries(attempt, {
+    isPatient,
+    waitsForNats,
+    isCancelled: () => election.isCancelled,
+    clock,
+    log,
+  });
+  try {
+    // Before the node has joined, `leading` can only reject, which it does when the node is stopped.
+    return await Promise.race([joining, election.leading.then(() => joining)]);
+  } catch (error) {
+    // An attempt that is still running may succeed. The node then leaves again, so that the others need not wait for its lease.
+    const left = joining.then((cluster) => cluster.close()).catch(() => undefined);
+    await within(clock, LEAVE_MS, left);
+    throw error;
+  } finally {
+    await probes?.then(
+      (listener) => listener.stop(),
+      () => undefined,
+    );
+  }
+}
+
+/** A port that is taken does not become free by waiting for NATS. */
+function asWrongSetting(cause: unknown): never {
+  throw new BrokerError('precondition', cause instanceof Error ? cause.message : String(cause), { cause });
+}
