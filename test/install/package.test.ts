@@ -10,6 +10,11 @@ import { dashboardScript, demo, freshClone, installInto, launch, root, run } fro
 /** A git install fetches the development dependencies and compiles. */
 const INSTALL_MS_MAX = 600_000;
 
+/** The flags of the manual's command. */
+const GIT_FLAGS = /^npm install (.*) git\+/m
+  .exec(readFileSync(join(root, 'docs/install.md'), 'utf8'))![1]!
+  .split(' ');
+
 const folder = temporaryFolder();
 const clone = join(folder.path, 'clone');
 /** The space and the `#` break every path that is used as a URL without being converted. */
@@ -26,13 +31,13 @@ beforeAll(async () => {
 afterAll(() => folder.remove());
 
 describe.each([
-  { way: 'a tarball', source: () => tarball },
-  { way: 'a git URL', source: () => `git+${pathToFileURL(clone).href}` },
+  { way: 'a tarball', source: () => [tarball] },
+  { way: 'a git URL', source: () => [...GIT_FLAGS, `git+${pathToFileURL(clone).href}`] },
 ])('the package installed from $way', ({ way, source }) => {
   const project = projectOf(way);
   let printed = '';
   beforeAll(async () => {
-    printed = await installInto(project, source());
+    printed = await installInto(project, ...source());
   }, INSTALL_MS_MAX);
 
   it('installs without an engine warning', async () => {

@@ -14,6 +14,8 @@ export const userEnvironment: NodeJS.ProcessEnv = {
     ),
   ),
   npm_config_offline: 'true',
+  // The default of npm 12, so that older versions that know the setting need the same flag.
+  npm_config_allow_git: 'none',
   npm_config_audit: 'false',
   npm_config_fund: 'false',
   npm_config_update_notifier: 'false',
@@ -55,10 +57,10 @@ export function freshClone(folder: string): void {
 }
 
 /** Installs the package into a new, empty project and returns what npm printed. */
-export async function installInto(project: string, source: string): Promise<string> {
+export async function installInto(project: string, ...source: readonly string[]): Promise<string> {
   mkdirSync(project, { recursive: true });
   writeFileSync(join(project, 'package.json'), JSON.stringify({ private: true, type: 'module' }));
-  const { out, error } = await run(project, ['npm', 'install', source]);
+  const { out, error } = await run(project, ['npm', 'install', ...source]);
   return out + error;
 }
 
