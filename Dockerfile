@@ -51,12 +51,16 @@ CMD ["serve", "--all"]
 FROM server AS dev
 # As in those images. Compose files mount folders that only root can write to.
 USER 0:0
-RUN apt-get update && apt-get install -y --no-install-recommends awscli curl jq python3-boto3 && apt-get clean
+# Debian 12's own awscli and boto3 ignore AWS_ENDPOINT_URL, so an init script would call the real AWS with them.
+RUN apt-get update && apt-get install -y --no-install-recommends curl jq python3-pip && apt-get clean \
+  && pip install --break-system-packages --no-cache-dir awscli==1.46.3 boto3==1.45.8 botocore==1.45.8
+# The `aws` script replaces the one that pip has installed.
 COPY --from=build /build/deploy/dev/bin /build/deploy/dev/image /usr/local/bin/
 COPY --from=build /build/deploy/dev/image/rabbitmq-diagnostics /usr/local/bin/rabbitmqctl
 # PERSISTENCE=1 stores in ./data, inside the volume that LocalStack's users mount.
 WORKDIR /var/lib/localstack
-ENV POLYMQ_PROFILE=dev STORE_PATH= CONNECTORS_PUB_SUB_EXTRA_PORTS=8681,8682
+# AWS_ENDPOINT_URL keeps health checks and `docker exec` away from the real AWS too.
+ENV POLYMQ_PROFILE=dev STORE_PATH= CONNECTORS_PUB_SUB_EXTRA_PORTS=8681,8682 AWS_ENDPOINT_URL=http://localhost:4566
 EXPOSE 15672 8681 8682
 ENTRYPOINT ["docker-entrypoint.sh"]
 CMD []

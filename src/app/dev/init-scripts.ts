@@ -5,9 +5,12 @@ import type { InitProgress, InitScript } from '../../connectors/kit/lifetime.js'
 import type { RunningBroker } from '../instance.js';
 import { clientSetup } from './client-setup.js';
 import { runScript, type ScriptOptions } from './run-script.js';
+import { isInstalled } from './script-command.js';
 
 /** The commands that Polymq gives to scripts. The path is the same from src/ and from dist/. */
 const COMMANDS = join(import.meta.dirname, '../../../deploy/dev/bin');
+/** Has an `aws` that passes Polymq's endpoint to the installed CLI. The images lack this folder: the dev image's `aws` does that itself. */
+const WRAPPERS = join(COMMANDS, '../wrappers');
 
 /**
  * Runs the init scripts one after the other and reports their states in `progress`. A script that fails is logged, and the next one
@@ -72,11 +75,13 @@ function scriptEnvironment(running: RunningBroker): Environment {
   // eslint-disable-next-line no-restricted-syntax -- no setting is read: a child process inherits the environment
   const inherited = process.env;
   const { variables, secrets } = clientSetup(running, inherited);
+  const path = inherited['PATH'] ?? '';
   return {
     ...inherited,
     ...variables,
     ...secrets,
-    PATH: [COMMANDS, inherited['PATH'] ?? ''].join(delimiter),
+    PATH: [COMMANDS, ...(isInstalled('aws', path) ? [WRAPPERS] : []), path].join(delimiter),
+    AWS_CLI_SEARCH_PATH: path,
     // Python holds back its output when it goes to a pipe.
     PYTHONUNBUFFERED: '1',
   };

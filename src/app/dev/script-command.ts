@@ -8,15 +8,17 @@ import { basename, delimiter, join } from 'node:path';
 export function scriptCommand(path: string, searchPath: string): readonly [string, ...string[]] {
   const source = readFileSync(path, 'utf8');
   const text = source.replace(/^\uFEFF/, '').replaceAll('\r\n', '\n');
-  const installed = (name: string): boolean =>
-    searchPath
-      .split(delimiter)
-      .some((folder) => ['', '.exe'].some((end) => existsSync(join(folder, name + end))));
   const [preferred, other] = path.endsWith('.py') ? ['python3', 'python'] : ['bash', 'sh'];
-  const [program = installed(preferred) ? preferred : other, ...options] = shebangOf(text);
+  const [program = isInstalled(preferred, searchPath) ? preferred : other, ...options] = shebangOf(text);
   // Shells reject Windows line endings. With -c, the script still finds its own path in $0.
   const needsConversion = text !== source && program.endsWith('sh');
   return [program, ...options, ...(needsConversion ? ['-c', text, path] : [path])];
+}
+
+export function isInstalled(name: string, searchPath: string): boolean {
+  return searchPath
+    .split(delimiter)
+    .some((folder) => ['', '.exe'].some((end) => existsSync(join(folder, name + end))));
 }
 
 function shebangOf(text: string): readonly string[] {

@@ -1,3 +1,4 @@
+import { chmodSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { folderWith, spawnDev, startDev, type DevBroker } from '../../support/dev.js';
@@ -55,6 +56,20 @@ describe.skipIf(process.platform === 'win32')('init scripts', () => {
     );
     expect((await fetch(url('api', '/api/v1/test/reset'), { method: 'POST' })).ok).toBe(true);
     expect(await (await fetch(url('aws', '/?Action=ListQueues'))).text()).toContain('/orders');
+  });
+
+  it("get an aws that passes the broker's endpoint to the installed CLI", async () => {
+    const installed = folderWith({ aws: '#!/bin/sh\necho "called with $*"\n' });
+    chmodSync(join(installed, 'aws'), 0o755);
+    const dev = await spawnDev({
+      INIT_SCRIPTS_PATH: folderWith({ 'plain.sh': 'aws sqs list-queues\naws s3 ls' }),
+      PATH: `${installed}:${process.env['PATH']}`,
+      AWS_ENDPOINT_URL_S3: 'http://localhost:9000',
+    });
+    expect(dev.output()).toContain(
+      `called with --endpoint-url http://localhost:${dev.port('aws')} sqs list-queues\n`,
+    );
+    expect(dev.output()).toContain('called with --endpoint-url http://localhost:9000 s3 ls\n');
   });
 
   it("get awslocal with the broker's endpoint, and never the user's AWS credentials", async () => {
