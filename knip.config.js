@@ -9,7 +9,7 @@ export default {
     'examples/**/*.ts',
     'test/**/*.test.ts',
     'test/**/*.contract.ts',
-    'test/{fault,cross,fuzz,interop,upgrade}/**/*.ts',
+    'test/{fault,cross,fuzz,image,interop,upgrade}/**/*.ts',
     'web/src/main.tsx',
     'web/vite.config.ts',
   ],

@@ -1,8 +1,8 @@
-// `npm run test:setup`: installs the clients, servers and tools that `npm run test:system` uses. It is the only script that changes the
-// machine, and the only one that downloads anything.
+// `npm run test:setup`: installs the clients, servers and tools that `npm run test:system` uses. The tests themselves change
+// nothing on the machine and download nothing.
 import { spawn, spawnSync, type SpawnSyncOptions } from 'node:child_process';
 import { once } from 'node:events';
-import { cpSync, existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { cpSync, existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { devNull } from 'node:os';
 import { dirname, join } from 'node:path';
 import {
@@ -22,6 +22,7 @@ import {
   MAVEN_TEST,
   TESTING_EXAMPLES,
 } from '../test/support/testing-examples.js';
+import { installDebianPackages } from './debian-packages.js';
 
 const root = join(import.meta.dirname, '..');
 const STEP_MS_MAX = 600_000;
@@ -30,37 +31,12 @@ const WINDOWS_NODE_VERSION = '20.20.2';
 const H2SPEC_VERSION = '2.2.1+incompatible';
 /** Packages of conda-forge, with the command that each brings. */
 const CONDA_PACKAGES = { 'kubernetes-helm': 'helm', 'docker-compose': 'docker-compose' };
-/** Debian asks this script before a package starts its service. */
-const SERVICE_POLICY = '/usr/sbin/policy-rc.d';
 
 function run(command: string, args: readonly string[], options: SpawnSyncOptions = {}): boolean {
   const stdio: SpawnSyncOptions['stdio'] = ['ignore', 'ignore', 'inherit'];
   // On Windows npm is a batch file, which only a shell can start.
   const shell = process.platform === 'win32';
   return spawnSync(command, args, { stdio, shell, timeout: STEP_MS_MAX, ...options }).status === 0;
-}
-
-function installDebianPackages(): void {
-  const wanted = missingDebianPackages();
-  if (wanted.length === 0) return;
-  if (process.getuid?.() !== 0 || program('apt-get') === undefined) {
-    console.log(`Not root on Debian or Ubuntu, so install these packages yourself: ${wanted.join(' ')}`);
-    return;
-  }
-  console.log(`Installing with apt-get: ${wanted.join(' ')}`);
-  const env = { ...process.env, DEBIAN_FRONTEND: 'noninteractive' };
-  const install = (packages: readonly string[]): boolean =>
-    run('apt-get', ['install', '-y', '--no-install-recommends', ...packages], { env });
-  // The tests start their own servers on loopback, so the packages must not start their services.
-  const hasPolicy = existsSync(SERVICE_POLICY);
-  if (!hasPolicy) writeFileSync(SERVICE_POLICY, '#!/bin/sh\nexit 101\n', { mode: 0o755 });
-  try {
-    run('apt-get', ['update']);
-    // A package that this release of the system lacks must not keep the others from being installed.
-    if (!install(wanted)) for (const one of wanted) install([one]);
-  } finally {
-    if (!hasPolicy) rmSync(SERVICE_POLICY, { force: true });
-  }
 }
 
 function installCondaPackages(): void {
@@ -147,7 +123,7 @@ const examples = Promise.all([
   // Maven downloads its JUnit runner only when it looks for tests, so it looks for a tag that no test has.
   prepareExample('junit', 'mvn', [...MAVEN_TEST, '--quiet', '-Dgroups=no-such-tag']),
 ]);
-installDebianPackages();
+installDebianPackages(missingDebianPackages());
 installCondaPackages();
 buildCurrentNats();
 buildH2spec();

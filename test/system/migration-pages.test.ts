@@ -6,20 +6,11 @@ import { promisify } from 'node:util';
 import { PubSub } from '@google-cloud/pubsub';
 import { connect } from 'amqplib';
 import { describe, expect, it } from 'vitest';
-import { parse } from 'yaml';
 import { folderWith, spawnDev, type DevProcess } from '../support/dev.js';
 import { parseStages } from '../support/dockerfile.js';
 import { program } from '../support/foreign.js';
+import { checksOf, filesOf, serviceUnder, type Service } from '../support/migration-pages.js';
 import { programArguments } from '../support/process.js';
-
-interface Service {
-  readonly image: string;
-  readonly command?: string;
-  readonly ports: readonly string[];
-  readonly environment?: Readonly<Record<string, string>>;
-  readonly volumes?: readonly string[];
-  readonly healthcheck: { readonly test: string };
-}
 
 const project = join(import.meta.dirname, '../..');
 const read = (path: string): string => readFileSync(join(project, path), 'utf8');
@@ -33,19 +24,15 @@ const LISTENERS: Readonly<Record<string, string>> = {
 };
 const IMAGE_PATHS = /(?<![\w/])\/(?=etc\/(rabbitmq|localstack)|opt\/elasticmq|docker-entrypoint-initaws)/g;
 
-const blockUnder = (page: string, heading: string): string =>
-  new RegExp(`^## ${heading}\n[^]*?\`\`\`\\w+\n([^]*?)\`\`\``, 'm').exec(page)![1]!;
-const serviceUnder = (page: string, heading: string): Service =>
-  Object.values((parse(blockUnder(page, heading)) as { services: Record<string, Service> }).services)[0]!;
-
 /** The image's programs, and the page's files where its volumes put them. */
 function containerFiles(page: string, { volumes = [] }: Service): Record<string, string> {
   const files: Record<string, string> = {
     'bin/polymq': `#!/bin/sh\nexec ${[process.execPath, ...programArguments()].map((word) => `'${word}'`).join(' ')} "$@"\n`,
   };
-  for (const name of readdirSync(join(project, 'deploy/dev/image')))
+  // This machine's own AWS CLI stands in for the image's.
+  for (const name of readdirSync(join(project, 'deploy/dev/image')).filter((one) => one !== 'aws'))
     files[`bin/${name}`] = read(`deploy/dev/image/${name}`);
-  for (const [, path = '', text = ''] of page.matchAll(/^`(\S+)`:\n\n```\w+\n([^]*?)```/gm)) {
+  for (const [path, text] of Object.entries(filesOf(page))) {
     const [from = '', to = ''] = volumes
       .map((volume) => volume.slice(2).split(':'))
       .find(([source = '']) => path.startsWith(source))!;
@@ -91,12 +78,8 @@ async function follow(name: string): Promise<DevProcess> {
     return (await promisify(execFile)('sh', ['-ec', local], { env })).stdout;
   };
   await run(service.healthcheck.test);
-  const commands = blockUnder(page, 'Check it');
-  const comments = [...commands.matchAll(/ # (.+)$/gm)].map(
-    ([, text]) => expect.stringContaining(text!) as unknown,
-  );
-  const outputs = await run(commands.replace(/ # .+$/gm, '\necho END-OF-OUTPUT'));
-  expect(outputs.split('END-OF-OUTPUT').slice(0, -1)).toEqual(comments);
+  const { script, verify } = checksOf(page);
+  verify(await run(script));
   return dev;
 }
 

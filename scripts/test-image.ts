@@ -1,0 +1,104 @@
+// `npm run test:image [filters]`: builds both targets of the Dockerfile with Podman, and runs test/image against real containers.
+// Each step has its own process and mount namespaces, so its processes and mounts end with it, also after Ctrl-C.
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { CLIENTS, outputOf, PROJECT, run, WORKSPACE } from '../test/image/workspace.js';
+import type { Counts } from './count-reporter.js';
+import { installDebianPackages } from './debian-packages.js';
+
+/** Debian's packages, each with a program that shows it is installed. */
+const PACKAGES = {
+  podman: 'podman',
+  runc: 'runc',
+  netavark: 'netavark',
+  iptables: 'iptables',
+  iproute2: 'ip',
+  debootstrap: 'debootstrap',
+  curl: 'curl',
+  'util-linux': 'unshare',
+};
+const PODMAN_HELPERS = ['/usr/lib/podman', '/usr/libexec/podman'];
+/** Version 12 needs Node.js 22. */
+const TESTCONTAINERS_VERSION = '11.14.0';
+const TESTCONTAINERS = [
+  'testcontainers',
+  ...['localstack', 'rabbitmq', 'gcloud'].map((name) => `@testcontainers/${name}`),
+];
+const CGROUPS = '/sys/fs/cgroup';
+
+function missingPackages(): string[] {
+  const folders = [...(process.env['PATH'] ?? '').split(':'), ...PODMAN_HELPERS];
+  return Object.entries(PACKAGES).flatMap(([name, command]) =>
+    folders.some((folder) => existsSync(join(folder, command))) ? [] : [name],
+  );
+}
+
+function installTools(): void {
+  if (process.platform !== 'linux' || process.getuid?.() !== 0)
+    throw new Error('The image tests make namespaces and containers, so they need root on Linux.');
+  installDebianPackages(missingPackages());
+  if (missingPackages().length > 0)
+    throw new Error(`These packages are missing: ${missingPackages().join(' ')}`);
+
+  mkdirSync(CLIENTS, { recursive: true });
+  const dependencies = Object.fromEntries(TESTCONTAINERS.map((name) => [name, TESTCONTAINERS_VERSION]));
+  writeFileSync(join(CLIENTS, 'package.json'), JSON.stringify({ private: true, dependencies }));
+  run('npm', ['install', '--no-audit', '--no-fund', '--ignore-scripts', '--loglevel=error'], {
+    cwd: CLIENTS,
+  });
+}
+
+/** Runs a script of test/image in new namespaces, and tells whether it succeeded. */
+async function step(
+  script: string,
+  namespaces: readonly string[],
+  args: readonly string[] = [],
+): Promise<boolean> {
+  const unshare = ['--mount', '--pid', '--mount-proc', '--kill-child', ...namespaces];
+  // The shell is process 1 of the namespace, and collects the exit codes of Podman's orphans, which Node.js would not.
+  const node = ['sh', '-c', '"$@"; exit $?', 'sh', process.execPath, '--import', 'tsx'];
+  // Two runs in one clone would share the storage, so the second one waits.
+  const lock = ['--no-fork', join(WORKSPACE, 'lock')];
+  const child = spawn('flock', [...lock, 'unshare', ...unshare, ...node, `test/image/${script}`, ...args], {
+    cwd: PROJECT,
+    stdio: ['ignore', 'inherit', 'inherit'],
+  });
+  const stop = (): boolean => child.kill('SIGKILL');
+  process.on('SIGINT', stop).on('SIGTERM', stop);
+  const [code] = (await once(child, 'close')) as [number | null];
+  process.off('SIGINT', stop).off('SIGTERM', stop);
+  return code === 0;
+}
+
+/** The control groups in which Podman puts containers. No namespace hides them from the machine. */
+function podmanGroups(): string[] {
+  const hierarchies = existsSync(CGROUPS) ? ['', ...readdirSync(CGROUPS)] : [];
+  return hierarchies.map((name) => join(CGROUPS, name, 'libpod_parent')).filter((path) => existsSync(path));
+}
+
+async function buildAndTest(): Promise<Counts> {
+  if (!(await step('build.ts', []))) throw new Error('The images could not be built.');
+  const file = join(WORKSPACE, `counts-${process.pid}.json`);
+  process.env['POLYMQ_TEST_COUNTS'] = file;
+  const reporters = ['--reporter=verbose', '--reporter=./scripts/count-reporter.ts'];
+  const isPassed = await step('run.ts', ['--net'], [...reporters, ...process.argv.slice(2)]);
+  if (!existsSync(file)) throw new Error('The tests did not finish.');
+  const counts = JSON.parse(readFileSync(file, 'utf8')) as Counts;
+  rmSync(file);
+  return isPassed ? counts : { ...counts, failed: Math.max(counts.failed, 1) };
+}
+
+const groupsBefore = podmanGroups();
+let counts: Counts = { passed: 0, failed: 1, skipped: 0 };
+try {
+  installTools();
+  counts = await buildAndTest();
+} catch (error) {
+  console.error(error instanceof Error ? error.message : error);
+}
+for (const group of podmanGroups().filter((path) => !groupsBefore.includes(path)))
+  outputOf('find', [group, '-depth', '-type', 'd', '-delete']);
+console.log(`${counts.passed} passed, ${counts.failed} failed`);
+process.exitCode = counts.failed > 0 ? 1 : 0;

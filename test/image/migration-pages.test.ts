@@ -1,0 +1,39 @@
+// Starts each page's compose service as a container, and runs the page's commands against its published ports.
+import { execFile } from 'node:child_process';
+import { readdirSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { promisify } from 'node:util';
+import { describe, it } from 'vitest';
+import { checksOf, filesOf, serviceUnder } from '../support/migration-pages.js';
+import { folderWith, startHealthy } from './podman.js';
+import { DEV_IMAGE, PROJECT } from './workspace.js';
+
+const PAGES = join(PROJECT, 'docs/migrate');
+/** The image's AWS CLI, so that this machine needs none. */
+const AWS_FUNCTION = `aws() { podman run --rm --network=host --env='AWS_*' --entrypoint=aws ${DEV_IMAGE} "$@"; }`;
+
+describe('the migration pages', () => {
+  it.each(readdirSync(PAGES))('%s: the service becomes healthy and the commands work', async (name) => {
+    const page = readFileSync(join(PAGES, name), 'utf8');
+    const {
+      image,
+      command,
+      ports,
+      environment = {},
+      volumes = [],
+      healthcheck,
+    } = serviceUnder(page, 'After');
+    const folder = folderWith(filesOf(page));
+    await startHealthy(
+      ...ports.map((mapping) => `--publish=${mapping}`),
+      ...Object.entries(environment).map(([variable, value]) => `--env=${variable}=${value}`),
+      ...volumes.map((mapping) => `--volume=${join(folder, mapping)}`),
+      `--health-cmd=${JSON.stringify(['CMD-SHELL', healthcheck.test])}`,
+      image,
+      ...(command?.split(' ') ?? []),
+    );
+    const { script, verify } = checksOf(page);
+    const env = Object.fromEntries(Object.entries(process.env).filter(([key]) => !key.startsWith('AWS_')));
+    verify((await promisify(execFile)('sh', ['-ec', `${AWS_FUNCTION}\n${script}`], { env })).stdout);
+  });
+});
