@@ -38,7 +38,11 @@ export function usePrivatePodman(): void {
   // systemd-resolved keeps the resolver's configuration below /run.
   const resolver = realpathSync('/etc/resolv.conf');
   const nameServers = readFileSync(resolver);
-  for (const folder of ['/run', '/dev/shm']) run('mount', ['-t', 'tmpfs', 'tmpfs', folder]);
+  // No setting moves Podman's locks or its cache of layer digests.
+  for (const folder of ['/run', '/dev/shm', '/var/lib/containers']) {
+    mkdirSync(folder, { recursive: true });
+    run('mount', ['-t', 'tmpfs', 'tmpfs', folder]);
+  }
   if (resolver.startsWith('/run/')) {
     mkdirSync(dirname(resolver), { recursive: true });
     writeFileSync(resolver, nameServers);
