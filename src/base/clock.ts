@@ -8,7 +8,7 @@ export interface Clock {
   readonly real?: Clock;
   /** While such a clock jumps: the time at which the jump ends. See `afterJump`. */
   readonly jumpEnd?: number | undefined;
-  /** Tells such a clock about work that leaves the broker, such as an HTTP push. A jump waits for it before it goes on. */
+  /** Tells such a clock about work that takes several steps or leaves the broker, such as an HTTP push. A jump waits for it before it goes on. */
   track?(work: Promise<unknown>): void;
 }
 

@@ -25,7 +25,7 @@ import { subscriptionOperations, topicOperations } from './declared/topics.js';
 import { AwsEndpoint } from './endpoint.js';
 import { brokerErrorOf } from './in-process-call.js';
 import { LocalStack } from './localstack/localstack.js';
-import { queueChannel, SNS_PREFIX, SQS_PREFIX } from './names.js';
+import { FIFO_SUFFIX, queueChannel, SNS_PREFIX, SQS_PREFIX } from './names.js';
 import { configFor, defaultRegion } from './namespaces.js';
 import type { AwsCounters, AwsServices } from './operation.js';
 import { awsResources } from './resources.js';
@@ -61,6 +61,7 @@ export class AwsConnector implements Connector {
   readonly #adminPublisher: AdminPublisher;
   #address: Address | undefined;
   #keyTimer: Timer | undefined;
+  #unwatchQueues: (() => void) | undefined;
   #ending = false;
 
   constructor(context: ConnectorContext, config: AwsConfig, triggers?: Triggers) {
@@ -137,6 +138,7 @@ export class AwsConnector implements Connector {
     if (this.#address === undefined) {
       const { placement, topics } = this.#services;
       topics.start();
+      this.#unwatchQueues ??= this.#forgetDeletedQueues();
       this.#adminPublisher.start();
       await (placement === undefined ? this.#declare() : this.#join(placement));
       const { host, port } = await this.#listener.start();
@@ -149,6 +151,16 @@ export class AwsConnector implements Connector {
   async lead(): Promise<void> {
     await this.#declare();
     if (!this.#ending) await this.#beginWork();
+  }
+
+  /** A queue may be deleted through any node or API. Returns the function that stops watching. */
+  #forgetDeletedQueues(): () => void {
+    const { broker, queues, attempts } = this.#services;
+    return broker.registry.watch(QUEUE_KIND, (name, entry) => {
+      if (entry !== undefined) return;
+      queues.forget(name);
+      if (name.endsWith(FIFO_SUFFIX)) attempts.keepOnly((other) => other !== name);
+    });
   }
 
   async #join(placement: Placement): Promise<void> {
@@ -203,6 +215,7 @@ export class AwsConnector implements Connector {
     this.#endpoint.routing?.stop();
     this.#adminPublisher.stop();
     this.#keyTimer?.cancel();
+    this.#unwatchQueues?.();
     await this.#listener.stop();
     const { moveTasks, webhooks, replays, topics } = this.#services;
     await Promise.all([

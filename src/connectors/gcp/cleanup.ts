@@ -1,5 +1,6 @@
 import { periodOf, type Timer } from '../../base/clock.js';
 import { GCP_LIMITS } from './config.js';
+import { deleteAbandonedLogs } from './publisher/abandoned-logs.js';
 import { dropAckedMessages } from './publisher/acked-messages.js';
 import type { GcpServices } from './services.js';
 import { Expiration } from './subscriber/expiration.js';
@@ -23,10 +24,11 @@ export class Cleanup {
     const { clock } = this.#services;
     this.#timer = clock.after(periodOf(clock, GCP_LIMITS.tidyMs), () => {
       this.#tidying = this.#tidyUp().finally(() => this.start());
+      clock.track?.(this.#tidying);
     });
   }
 
-  /** This node sweeps the snapshots, too. */
+  /** This node also sweeps the snapshots and the logs of deleted topics. */
   lead(): void {
     this.#leads = true;
   }
@@ -53,10 +55,11 @@ export class Cleanup {
       if (placement !== undefined) await placement.current();
       if (this.#leads) await snapshots.sweep();
       await this.#expiration.sweep();
+      if (this.#leads) await deleteAbandonedLogs(this.#services);
       if (!config.keepAcked) await dropAckedMessages(this.#services);
     } catch (caught) {
       // Tried again the next time.
-      log.warn('Failed to remove expired Pub/Sub subscriptions, snapshots or messages', {
+      log.warn('Failed to remove expired Pub/Sub subscriptions, snapshots, logs or messages', {
         error: String(caught),
       });
     }

@@ -78,6 +78,7 @@ export class Features {
 
   /** Ends everything at once. Idempotent. */
   async stop(): Promise<void> {
+    this.#schemas.close();
     // Both at once, because pushes wait for their transforms.
     await Promise.all([this.#push.stop(), this.#sandbox.stop()]);
   }

@@ -109,6 +109,11 @@ export function topicChannel(id: string): ChannelName {
   return channelName(`gcp.${id}`);
 }
 
+/** The id of the topic that would have this log. Undefined for a log of another protocol. */
+export function topicIdOfChannel(channel: ChannelName): string | undefined {
+  return channel.startsWith('gcp.') ? channel.slice('gcp.'.length) : undefined;
+}
+
 export function subscriptionChannel(id: string): ChannelName {
   return channelName(`gcp.${SUBSCRIPTION_PREFIX}${id}`);
 }

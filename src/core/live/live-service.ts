@@ -109,6 +109,7 @@ export class LiveService implements LiveTraffic {
 
   forget(kind: LiveKind, name: ChannelName): void {
     const channel = this.#options.resolve(name);
+    if (kind === 'queries') this.#requests.forgetReplies(channel);
     if (this.#router.isListenedTo(kind, channel)) return;
     this.#router.activities.forget(kind, channel);
     this.#link.forget(kind, channel);

@@ -53,6 +53,12 @@ export class QueryCache {
     }
   }
 
+  /** Drops the replies of one channel. */
+  forget(channel: string): void {
+    const prefix = nameOf(channel, '');
+    for (const [name, kept] of this.#kept) if (name.startsWith(prefix)) this.#remove(name, kept);
+  }
+
   #add(name: string, kept: Kept): void {
     this.#kept.set(name, kept);
     this.#bytes += kept.bytes;

@@ -90,6 +90,11 @@ export class Requests {
     resolve(undefined);
   }
 
+  /** Drops the cached replies of a channel that is deleted. */
+  forgetReplies(channel: string): void {
+    this.#cache.forget(channel);
+  }
+
   #cached({ kind, channel, cache }: NewRequest): LiveReply | undefined {
     if (kind !== 'queries' || cache === undefined) return undefined;
     const reply = this.#cache.get(channel, cache.key);

@@ -143,12 +143,14 @@ export class Handshake {
 
   #onOpen(args: MethodArgs<'connection.open'>): Session {
     const { access, limits, topology, writer } = this.#context;
-    const vhost = topology.openVhost(args.virtualHost);
+    const { virtualHost: name } = args;
     const { user } = this.#identity;
-    if (!access.mayOpen(this.#identity, vhost.name)) {
-      throw new ReplyError(530, `access to vhost '${vhost.name}' refused for user '${user}'`);
+    if (!access.mayOpen(this.#identity, name)) {
+      throw new ReplyError(530, `access to vhost '${name}' refused for user '${user}'`);
     }
-    limits.requireConnection(vhost.name, user);
+    limits.requireConnection(name, user);
+    // This creates the virtual host, so it comes after the checks.
+    const vhost = topology.openVhost(name);
     writer.method(0, 'connection.open-ok', { reserved1: '' });
     return {
       vhost,

@@ -30,6 +30,7 @@ export function followVhosts(registry: RegistryView, vhost: (name: string) => Vh
 export interface ResourceTargets {
   readonly vhost: (name: string) => Vhost;
   readonly putQueue: (vhost: Vhost, definition: QueueDefinition) => Queue;
+  readonly removeQueue: (vhost: Vhost, name: string) => void;
 }
 
 /** Reads exchanges, queues and bindings of the registry into the virtual hosts and follows them from then on. */
@@ -46,7 +47,7 @@ export function followResources(registry: RegistryView, targets: ResourceTargets
       const record = value as QueueRecord;
       const vhost = targets.vhost(record.vhost);
       const queue = targets.putQueue(vhost, queueOfRecord(record));
-      return () => vhost.removeQueue(queue.name);
+      return () => targets.removeQueue(vhost, queue.name);
     }),
     follow(registry, BINDING_KIND, (value) => {
       const record = value as BindingRecord;

@@ -42,16 +42,20 @@ export class IdleQueues {
 
   /** Looks after a queue that is new, or whose life was changed; of no consequence without `x-expires`. */
   add(queue: Queue): void {
-    const look = this.#looks.get(queue);
-    if (look !== undefined) {
-      this.#timeouts.cancel(look);
-      this.#looks.delete(queue);
-    }
+    this.remove(queue);
     const field = queue.effective.get('x-expires');
     const expiresMs = field === undefined ? undefined : integerOf(field);
     if (expiresMs === undefined) return;
     this.touch(queue);
     this.#look(queue, expiresMs, queue.usedAt + expiresMs);
+  }
+
+  /** Cancels the queue's timer, which would keep a deleted queue in memory until it fires. */
+  remove(queue: Queue): void {
+    const look = this.#looks.get(queue);
+    if (look === undefined) return;
+    this.#timeouts.cancel(look);
+    this.#looks.delete(queue);
   }
 
   touch(queue: Queue): void {

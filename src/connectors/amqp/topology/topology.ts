@@ -92,6 +92,7 @@ export class Topology {
       ...followResources(registry, {
         vhost: (name) => this.#vhost(name),
         putQueue: (vhost, definition) => this.#putQueue(vhost, definition),
+        removeQueue: (vhost, name) => this.#removeQueue(vhost, name),
       }),
     );
   }
@@ -267,7 +268,7 @@ export class Topology {
           changes.push({ do: 'remove', kind: QUEUE_KIND, key: resourceKey(vhost.name, name) });
         await this.#broker.change([...changes, ...gone.changes]);
         gone.apply();
-        for (const { name } of queues) vhost.removeQueue(name);
+        for (const { name } of queues) this.#removeQueue(vhost, name);
       },
     );
   }
@@ -350,6 +351,12 @@ export class Topology {
       else retry = this.#remove(vhost, own, removal, remove);
     });
     await retry;
+  }
+
+  #removeQueue(vhost: Vhost, name: string): void {
+    const queue = vhost.queues.get(name);
+    if (queue !== undefined) this.#idle.remove(queue);
+    vhost.removeQueue(name);
   }
 
   #putQueue(vhost: Vhost, definition: QueueDefinition): Queue {

@@ -7,7 +7,6 @@ import type { Service } from '../errors.js';
 import { queueChannel } from '../names.js';
 import type { AwsServices, Call } from '../operation.js';
 import type { Exchange } from '../request-call.js';
-import { QUEUE_KIND } from '../sqs/queues/queue-registry.js';
 import { routeOf, type Route } from './routes.js';
 
 /** A request that has been authenticated, parsed and authorized. */
@@ -22,11 +21,10 @@ interface AdmittedRequest {
 export class AwsRouting {
   readonly forwarder: Forwarder;
   readonly #services: AwsServices;
-  readonly #unwatch: () => void;
 
   /** `handle` must reply to the exchange, even when the request fails. */
   constructor(placement: Placement, services: AwsServices, handle: (exchange: Exchange) => Promise<void>) {
-    const { broker, queues, attempts } = services;
+    const { attempts } = services;
     this.#services = services;
     this.forwarder = new Forwarder(placement, 'aws', {
       call: async (request, signal) => {
@@ -37,10 +35,6 @@ export class AwsRouting {
       // Another leader may invalidate a queue's receive attempts before the queue returns to this node.
       leadershipChanged: () => attempts.keepOnly((name) => placement.owns({ queue: queueChannel(name) })),
     });
-    // Queues are deleted and recreated on the controller, so this node would otherwise keep the state of the old queue.
-    this.#unwatch = broker.registry.watch(QUEUE_KIND, (name, entry) => {
-      if (entry === undefined) queues.forget(name);
-    });
   }
 
   drain(graceMs: number): Promise<void> {
@@ -49,7 +43,6 @@ export class AwsRouting {
 
   stop(): void {
     this.forwarder.stop();
-    this.#unwatch();
   }
 
   /** Resolves with true when the leader's answer has been sent to the client. On false or undefined, the request runs locally. */

@@ -4,7 +4,7 @@ import { checkLabels } from '../labels.js';
 import type { Subscription, Topic } from '../wire/gen/google/pubsub/v1/pubsub_pb.js';
 
 /** How long the log of a topic keeps what was published, when nobody asks for more: snapshots live that long. */
-const LOG_RETENTION_MS = 7 * 24 * 3600 * 1000;
+export const LOG_RETENTION_MS = 7 * 24 * 3600 * 1000;
 
 /** Checks a topic that is about to be stored; throws `invalid-argument`. */
 export function checkTopic(topic: Topic): void {

@@ -22,9 +22,14 @@ export class SchemaStore {
   readonly #broker: Broker;
   /** By definition key, the one used last at the end. A definition never changes under its key. */
   readonly #compiled = new Map<string, CompiledSchema>();
+  /** Stops following the registry. */
+  readonly close: () => void;
 
   constructor(broker: Broker) {
     this.#broker = broker;
+    this.close = broker.registry.watch(DEFINITION_KIND, (key, entry) => {
+      if (entry === undefined) this.#compiled.delete(key);
+    });
   }
 
   get count(): number {

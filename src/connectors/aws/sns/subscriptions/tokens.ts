@@ -87,6 +87,7 @@ export class TokenSweeper {
         if (!this.#stopped)
           this.#timer = this.#clock.after(periodOf(this.#clock, SWEEP_MS), () => this.#sweep());
       });
+    this.#clock.track?.(this.#sweeping);
   }
 
   async #removeOld(): Promise<void> {

@@ -177,6 +177,7 @@ export class TopicRegistry {
     const names = this.#namesOf(name.endsWith(FIFO_SUFFIX));
     if (isThere) names.add(name);
     else names.delete(name);
+    this.#read.delete(name);
   }
 
   #seen(key: string, entry: RegistryEntry | undefined): void {

@@ -19,6 +19,7 @@ import {
   type DeleteTopicRequest,
   type Subscription,
 } from '../../wire/gen/google/pubsub/v1/pubsub_pb.js';
+import { deleteLogIfAbandoned } from '../abandoned-logs.js';
 
 /** Groups by the topic's id, without its project. */
 const BY_DEAD_LETTER_TOPIC: RegistryIndex = {
@@ -28,9 +29,11 @@ const BY_DEAD_LETTER_TOPIC: RegistryIndex = {
 
 /**
  * Deletes a topic. Its subscriptions stay, with their backlog, and belong to no topic any more, not even to a new one of
- * the same name; those that sent it their dead letters keep them. Its log stays for its readers until its retention empties it.
+ * the same name; those that sent it their dead letters keep them. Its log stays for its readers until its retention empties it,
+ * and is then deleted too.
  */
-export async function deleteTopic({ catalog }: GcpServices, request: DeleteTopicRequest): Promise<Empty> {
+export async function deleteTopic(services: GcpServices, request: DeleteTopicRequest): Promise<Empty> {
+  const { catalog, log } = services;
   const { broker } = catalog;
   const { id, version } = catalog.requireTopic(request.topic);
   const changes: Change[] = [{ do: 'remove', kind: TOPIC_KIND, key: id, expected: version }];
@@ -49,6 +52,10 @@ export async function deleteTopic({ catalog }: GcpServices, request: DeleteTopic
   }
   changes.push(...forgetPolicy(broker, 'topics', id));
   await broker.change(changes);
+  // The topic is gone whatever happens here, and the periodic clean-up tries again.
+  await deleteLogIfAbandoned(services, id).catch((error: unknown) =>
+    log.warn('Failed to delete the log of a deleted Pub/Sub topic', { topic: id, error }),
+  );
   return create(EmptySchema);
 
   function changesOf(

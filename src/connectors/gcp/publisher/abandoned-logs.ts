@@ -1,0 +1,47 @@
+import { inSlices } from '../../../base/slices.js';
+import type { Broker } from '../../../core/broker-api.js';
+import type { ChannelName } from '../../../core/channel-name.js';
+import { BrokerError } from '../../../core/errors.js';
+import { TOPIC_KIND } from '../registry/records.js';
+import { LOG_RETENTION_MS } from '../registry/topic-rules.js';
+import { topicChannel, topicIdOfChannel } from '../resource-names.js';
+import type { GcpServices } from '../services.js';
+
+type Services = Pick<GcpServices, 'catalog' | 'config'>;
+
+/** Deletes the logs of deleted topics, once other protocols can read nothing more from them. */
+export async function deleteAbandonedLogs(services: Services): Promise<void> {
+  const { catalog } = services;
+  const ids: string[] = [];
+  await inSlices(catalog.broker.channelNames('log'), (name) => {
+    const id = topicIdOfChannel(name);
+    if (id !== undefined && catalog.topic(id) === undefined) ids.push(id);
+  });
+  for (const id of ids) await deleteLogIfAbandoned(services, id);
+}
+
+/** Does nothing if the topic has been created again. */
+export async function deleteLogIfAbandoned({ catalog, config }: Services, topicId: string): Promise<void> {
+  const { broker } = catalog;
+  const channel = topicChannel(topicId);
+  await broker.refresh([channel]);
+  if (!isAbandoned(broker, channel, config.keepAcked)) return;
+  try {
+    await broker.change([
+      { do: 'remove', kind: TOPIC_KIND, key: topicId, expected: 0 },
+      { do: 'delete-log', channel },
+    ]);
+  } catch (caught) {
+    if (!(caught instanceof BrokerError && caught.kind === 'already-exists')) throw caught;
+  }
+}
+
+function isAbandoned(broker: Broker, channel: ChannelName, keepsAcked: boolean): boolean {
+  const stats = broker.logStats(channel);
+  if (stats?.channel !== channel) return false;
+  // A log without a topic's retention was created through another protocol.
+  if (stats.settings.inherited === true || stats.settings.retentionMs < LOG_RETENTION_MS) return false;
+  return (
+    (stats.events === 0 || !keepsAcked) && stats.subscriptions === 0 && broker.aliases(channel).length === 0
+  );
+}
