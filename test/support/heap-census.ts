@@ -17,6 +17,7 @@ interface Snapshot {
 }
 
 const EDGE_FIELDS = 3;
+const V8_INTERNALS = ['code', 'object shape'];
 const RETAINERS_SHOWN = 7;
 
 /** What is reachable in a broker's heap at one moment. */
@@ -85,6 +86,8 @@ export class HeapCensus {
         const type = snapshot.meta.edge_types[0][edges[edge]!];
         const to = edges[edge + 2]!;
         if (type === 'weak' || this.#parents.has(to)) continue;
+        // What V8 keeps to run code fast grows with use, but not with resources.
+        if (V8_INTERNALS.includes(snapshot.meta.node_types[0][nodes[to]!]!)) continue;
         this.#parents.set(to, [
           node,
           type === 'element' || type === 'hidden' ? 'N' : strings[edges[edge + 1]!]!,

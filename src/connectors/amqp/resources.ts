@@ -10,6 +10,7 @@ import {
   type Publish,
   type Resource,
   type ResourceCollection,
+  type ResourceLink,
   type ResourceRouting,
 } from '../kit/resources.js';
 import { channelOf } from './access/connector-access.js';
@@ -31,21 +32,25 @@ type QueueView = Pick<
 >;
 
 /** What is read of a virtual host. */
-export interface VhostView extends Pick<Vhost, 'name' | 'exchanges' | 'bindingsFrom'> {
+export interface VhostView extends Pick<Vhost, 'name' | 'exchanges' | 'bindingsFrom' | 'bindingsTo'> {
   readonly queues: ReadonlyMap<string, QueueView>;
 }
 
 /** The exchanges, queues and bindings of the virtual hosts. An id is the percent-encoded virtual host and name: `%2F/orders`. */
 export function amqpResources(config: AmqpConfig, vhosts: () => readonly VhostView[]): ConnectorResources {
   const mapping = new QueueChannelMapping({ defaultVhost: config.defaultVhost, strict: config.strictNames });
-  /** `resourcesIn` gives the resources of a virtual host, or only those that the second part of an id names. */
+  /**
+   * `resourcesIn` gives the resources of a virtual host, or only those that the further parts of an id name. `linkedIn` gives those that
+   * may link to a queue or exchange of that virtual host.
+   */
   const collection = (
     kind: string,
     description: KindDescription,
-    resourcesIn: (vhost: VhostView, name?: string) => Iterable<Resource>,
+    resourcesIn: (vhost: VhostView, parts: readonly string[]) => Iterable<Resource>,
+    linkedIn: (vhost: VhostView, relation: ResourceLink['relation'], target: Resource) => Iterable<Resource>,
   ): ResourceCollection => {
     function* each(): Iterable<Resource> {
-      for (const vhost of vhosts()) yield* resourcesIn(vhost);
+      for (const vhost of vhosts()) yield* resourcesIn(vhost, []);
     }
     return {
       kind,
@@ -53,31 +58,75 @@ export function amqpResources(config: AmqpConfig, vhosts: () => readonly VhostVi
       each,
       list: () => [...each()].sort((a, b) => (a.id < b.id ? -1 : 1)),
       get(id) {
-        const [vhostName, name = ''] = id.split('/', 2).map((part) => percentDecode(part));
+        const [vhostName, name = '', ...more] = id.split('/', 4).map((part) => percentDecode(part) ?? '');
         for (const vhost of vhosts().filter((one) => one.name === vhostName))
-          for (const resource of resourcesIn(vhost, name)) if (resource.id === id) return resource;
+          for (const resource of resourcesIn(vhost, [name, ...more])) if (resource.id === id) return resource;
         return undefined;
+      },
+      linkedTo(relation, target) {
+        const vhostName = percentDecode(target.id.slice(0, target.id.indexOf('/')));
+        const vhost = vhosts().find(({ name }) => name === vhostName);
+        return vhost === undefined ? [] : linkedIn(vhost, relation, target);
       },
     };
   };
   return {
     collections: [
-      collection('amqp-exchange', AMQP_EXCHANGE, function* exchanges(vhost, name) {
-        for (const one of valuesOf(vhost.exchanges, name)) yield exchange(mapping, vhost, one);
-      }),
+      collection(
+        'amqp-exchange',
+        AMQP_EXCHANGE,
+        function* exchanges(vhost, [name]) {
+          for (const one of valuesOf(vhost.exchanges, name)) yield exchange(mapping, vhost, one);
+        },
+        function* alternating(vhost, relation, { name }) {
+          if (relation !== 'alternate') return;
+          for (const one of vhost.exchanges.values())
+            if (one.alternate === name) yield exchange(mapping, vhost, one);
+        },
+      ),
       {
         format: AMQP_FORMAT,
-        ...collection('amqp-queue', AMQP_QUEUE, function* queues(vhost, name) {
-          for (const one of valuesOf(vhost.queues, name)) yield queue(vhost, one);
-        }),
+        ...collection(
+          'amqp-queue',
+          AMQP_QUEUE,
+          function* queues(vhost, [name]) {
+            for (const one of valuesOf(vhost.queues, name)) yield queue(vhost, one);
+          },
+          function* deadLettering(vhost, relation, { name }) {
+            if (relation !== 'dead-letter') return;
+            for (const one of vhost.queues.values())
+              if (deadLetterTargetOf(one)?.name === name) yield queue(vhost, one);
+          },
+        ),
       },
-      collection('amqp-binding', AMQP_BINDING, function* bindings(vhost, name) {
-        for (const source of valuesOf(vhost.exchanges, name))
-          for (const one of vhost.bindingsFrom(source.name)) yield binding(mapping, vhost, one);
-      }),
+      collection(
+        'amqp-binding',
+        AMQP_BINDING,
+        function* bindings(vhost, parts) {
+          for (const one of bindingsOf(vhost, parts)) yield binding(mapping, vhost, one);
+        },
+        function* bound(vhost, relation, { kind, name }) {
+          if (relation === 'source' && kind === 'amqp-exchange')
+            for (const one of vhost.bindingsFrom(name)) yield binding(mapping, vhost, one);
+          if (relation === 'target')
+            for (const one of vhost.bindingsTo({ kind: kind === 'amqp-queue' ? 'queue' : 'exchange', name }))
+              yield binding(mapping, vhost, one);
+        },
+      ),
     ],
     find: (channel) => (channel.startsWith(PREFIX) ? findQueue(vhosts(), channel) : undefined),
   };
+}
+
+/** All bindings, or those of the end with fewer bindings, if the parts of an id name a source and a destination. */
+function* bindingsOf(vhost: VhostView, [source, kind, name = '']: readonly string[]): Iterable<Binding> {
+  if (source === undefined) {
+    for (const exchange of vhost.exchanges.keys()) yield* vhost.bindingsFrom(exchange);
+    return;
+  }
+  const from = vhost.bindingsFrom(source);
+  const to = vhost.bindingsTo({ kind: kind === 'queue' ? 'queue' : 'exchange', name });
+  yield* from.size < to.size ? from : to;
 }
 
 /** All values, or only the one of that name. */
@@ -107,16 +156,23 @@ function findQueue(vhosts: readonly VhostView[], channel: ChannelName): Resource
   return undefined;
 }
 
+function deadLetterTargetOf({
+  effective,
+}: QueueView): { readonly kind: string; readonly name: string } | undefined {
+  const exchange = effective.get('x-dead-letter-exchange');
+  if (exchange === undefined) return undefined;
+  const name = String(fieldToJson(exchange));
+  if (name !== '') return { kind: 'amqp-exchange', name };
+  // The default exchange delivers to the queue that the routing key names.
+  const key = effective.get('x-dead-letter-routing-key');
+  return key && { kind: 'amqp-queue', name: String(fieldToJson(key)) };
+}
+
 function queue({ name: vhost }: VhostView, one: QueueView): Resource {
   const { name, channel, durable, autoDelete } = one;
   const routing = (): ResourceRouting => {
-    const [exchange, routingKey] = ['x-dead-letter-exchange', 'x-dead-letter-routing-key'].map((argument) => {
-      const field = one.effective.get(argument);
-      return field && String(fieldToJson(field));
-    });
-    // The default exchange delivers to the queue that the routing key names.
-    const [kind, target] = exchange === '' ? ['amqp-queue', routingKey] : ['amqp-exchange', exchange];
-    return { links: linkTo('dead-letter', kind, target && resourceKey(vhost, target)) };
+    const target = deadLetterTargetOf(one);
+    return { links: target ? linkTo('dead-letter', target.kind, resourceKey(vhost, target.name)) : [] };
   };
   const describe: Resource['describe'] = () => ({
     definition: { name, vhost, durable, autoDelete, arguments: tableToJson(one.arguments) },

@@ -87,6 +87,7 @@ function storedVhosts(broker: Broker, { defaultVhost }: AmqpConfig): readonly Vh
         queues: new Map([[name, queue]]),
         exchanges: new Map(),
         bindingsFrom: () => new Set(),
+        bindingsTo: () => new Set(),
       };
     });
   return [...topologyOf(broker).vhosts, ...transient];

@@ -1,12 +1,14 @@
 import type { ChannelName } from '../../core/channel-name.js';
 import type { RegistryView } from '../../core/registry/types.js';
 import {
+  linkIndex,
   linkTo,
   registryCollection,
   shownUrl,
   type ConnectorResources,
   type Definition,
   type Endpoint,
+  type LinkIndexes,
   type Resource,
   type ResourceRouting,
 } from '../kit/resources.js';
@@ -41,6 +43,21 @@ import { functionNameOfArn, LAMBDA } from './triggers/function-arn.js';
 const SUBSCRIPTION_QUEUE = /^(.+)\.[sr]\.([^.]+)$/;
 const HANDSHAKES_STAY = 'It holds pending SNS subscription confirmations and cannot be deleted.';
 
+const QUEUE_LINKS: LinkIndexes = {
+  'dead-letter': linkIndex<QueueRecord>(QUEUE_KIND, (record, name) => deadLetterQueueOf({ name, record })),
+};
+const SUBSCRIPTION_LINKS: LinkIndexes = {
+  source: linkIndex<SubscriptionRecord>(SUBSCRIPTION_KIND, ({ topic }) => topic),
+  target: linkIndex<SubscriptionRecord>(
+    SUBSCRIPTION_KIND,
+    (record, key) => withoutFilter(key, record).queueName,
+  ),
+  'dead-letter': linkIndex<SubscriptionRecord>(
+    SUBSCRIPTION_KIND,
+    (record, key) => withoutFilter(key, record).deadLetterQueue,
+  ),
+};
+
 /** What only a running connector knows. */
 interface Running {
   /** The start of queue URLs. */
@@ -54,14 +71,20 @@ export function awsResources(
   config: AwsConfig,
   running?: Running,
 ): ConnectorResources {
-  const queues = registryCollection<QueueRecord>(registry, QUEUE_KIND, (name, record) =>
-    queue(config, name, record, running),
+  const queues = registryCollection<QueueRecord>(
+    registry,
+    QUEUE_KIND,
+    (name, record) => queue(config, name, record, running),
+    QUEUE_LINKS,
   );
   const topics = registryCollection<TopicRecord>(registry, TOPIC_KIND, (name, record) =>
     topic(config, name, record),
   );
-  const subscriptions = registryCollection<SubscriptionRecord>(registry, SUBSCRIPTION_KIND, (key, record) =>
-    subscription(config, key, record),
+  const subscriptions = registryCollection<SubscriptionRecord>(
+    registry,
+    SUBSCRIPTION_KIND,
+    (key, record) => subscription(config, key, record),
+    SUBSCRIPTION_LINKS,
   );
   const internalQueue = (channel: ChannelName, name: string): Resource | undefined => {
     if (channel === HANDSHAKE_CHANNEL) {
@@ -150,17 +173,16 @@ function topic(config: AwsConfig, name: string, { attributes, tags }: TopicRecor
   };
 }
 
+/** Reads a subscription without its filter policy, which is costly to compile. */
+function withoutFilter(key: string, record: SubscriptionRecord): Subscription {
+  const attributes = { RedrivePolicy: record.attributes['RedrivePolicy'] ?? '' };
+  return readSubscription(key, { ...record, attributes }, 0);
+}
+
 function subscription(config: AwsConfig, key: string, record: SubscriptionRecord): Resource {
   const endpoint = shownUrl(record.endpoint);
-  // Without the filter policy, which is costly to compile.
-  const read = (): Subscription =>
-    readSubscription(
-      key,
-      { ...record, attributes: { RedrivePolicy: record.attributes['RedrivePolicy'] ?? '' } },
-      0,
-    );
   const routing = (): ResourceRouting => {
-    const { queueName, deadLetterQueue } = read();
+    const { queueName, deadLetterQueue } = withoutFilter(key, record);
     const name = record.protocol === LAMBDA ? functionNameOfArn(endpoint) : undefined;
     return {
       links: [
@@ -185,7 +207,7 @@ function subscription(config: AwsConfig, key: string, record: SubscriptionRecord
     usesLog: false,
     routing,
     describe() {
-      const { queueName, captured } = read();
+      const { queueName, captured } = withoutFilter(key, record);
       const target =
         queueName === undefined
           ? captured

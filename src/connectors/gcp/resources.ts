@@ -1,10 +1,12 @@
 import type { RegistryView } from '../../core/registry/types.js';
 import {
+  linkIndex,
   linkTo,
   registryCollection,
   shownUrl,
   type ConnectorResources,
   type Definition,
+  type LinkIndexes,
   type Resource,
   type ResourceRouting,
 } from '../kit/resources.js';
@@ -19,11 +21,28 @@ import {
 } from './registry/records.js';
 import { DELETED_TOPIC, subscriptionChannel, topicChannel } from './resource-names.js';
 
+/** The fields of a stored subscription that say where its messages go. */
+interface Delivery {
+  readonly filter?: string;
+  readonly pushConfig?: { readonly pushEndpoint?: string };
+  readonly deadLetterPolicy?: { readonly deadLetterTopic?: string };
+}
+
+const SUBSCRIPTION_LINKS: LinkIndexes = {
+  source: linkIndex<SubscriptionRecord>(SUBSCRIPTION_KIND, ({ topicId }) => topicId),
+  'dead-letter': linkIndex<SubscriptionRecord>(SUBSCRIPTION_KIND, ({ resource }) =>
+    (resource as Delivery).deadLetterPolicy?.deadLetterTopic?.split('/').pop(),
+  ),
+};
+
 /** The Pub/Sub topics and subscriptions in the registry. Their definitions are the resources of the REST API. */
 export function gcpResources(registry: RegistryView, projects: Projects): ConnectorResources {
   const topics = registryCollection(registry, TOPIC_KIND, topic);
-  const subscriptions = registryCollection<SubscriptionRecord>(registry, SUBSCRIPTION_KIND, (id, record) =>
-    subscription(projects, id, record),
+  const subscriptions = registryCollection<SubscriptionRecord>(
+    registry,
+    SUBSCRIPTION_KIND,
+    (id, record) => subscription(projects, id, record),
+    SUBSCRIPTION_LINKS,
   );
   return {
     collections: [
@@ -56,11 +75,7 @@ function topic(id: string, { resource }: TopicRecord): Resource {
 }
 
 function subscription(projects: Projects, id: string, { resource, topicId }: SubscriptionRecord): Resource {
-  const definition = resource as {
-    readonly filter?: string;
-    readonly pushConfig?: { readonly pushEndpoint?: string };
-    readonly deadLetterPolicy?: { readonly deadLetterTopic?: string };
-  };
+  const definition = resource as Delivery & Definition;
   const routing = (): ResourceRouting => {
     const deadLetterTopic = definition.deadLetterPolicy?.deadLetterTopic ?? DELETED_TOPIC;
     const url = definition.pushConfig?.pushEndpoint ?? '';

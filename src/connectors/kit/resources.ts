@@ -4,8 +4,9 @@ import type { ChannelName } from '../../core/channel-name.js';
 import { BrokerError } from '../../core/errors.js';
 import type { Tags } from '../../core/message.js';
 import type { MessageFormat } from './message-format.js';
-import type { RegistryEntry, RegistryView } from '../../core/registry/types.js';
+import type { RegistryEntry, RegistryIndex, RegistryView } from '../../core/registry/types.js';
 import { readPage } from './listing.js';
+import { nameOfKey } from './namespaces.js';
 import type { KindDescription } from './resource-kinds.js';
 
 /** How many registry entries `each` reads at a time. */
@@ -32,6 +33,11 @@ export interface ResourceCollection {
    */
   readonly each?: () => Iterable<Resource | undefined>;
   get(id: string): Resource | undefined;
+  /**
+   * Its resources that may have a link of this relation to `target`, found without reading all of them. It may return more than
+   * those. Absent: all are read.
+   */
+  readonly linkedTo?: (relation: ResourceLink['relation'], target: Resource) => Iterable<Resource>;
   readonly description?: KindDescription;
   /** Absent while the connector is not running on this node. */
   readonly operations?: ResourceOperations | undefined;
@@ -218,13 +224,32 @@ export function rejectGroups(what: string, { groupId, deduplicationId }: TopicMe
   throw new BrokerError('invalid-argument', reason);
 }
 
+/** For each relation that a kind of resource has: an index that groups them by the linked resource's id, without its namespace. */
+export type LinkIndexes = Readonly<Partial<Record<ResourceLink['relation'], RegistryIndex>>>;
+
+/** Defines one of `LinkIndexes`. `idOf` must depend on nothing but the entry. */
+// eslint-disable-next-line @typescript-eslint/no-unnecessary-type-parameters -- as in `RegistryView`, the caller names the type of its records
+export function linkIndex<T>(
+  kind: string,
+  idOf: (record: T, key: string) => string | undefined,
+): RegistryIndex {
+  return {
+    kind,
+    groupOf({ key, value }) {
+      const id = idOf(value as T, key);
+      return id === undefined ? undefined : nameOfKey(id);
+    },
+  };
+}
+
 /** The reading half of a collection whose resources are the registry's entries of one kind, with their keys as ids. */
 // eslint-disable-next-line @typescript-eslint/no-unnecessary-type-parameters -- as in `RegistryView`, the caller names the type of its records
 export function registryCollection<T>(
   registry: RegistryView,
   registryKind: string,
   resourceOf: (id: string, record: T) => Resource,
-): Pick<ResourceCollection, 'list' | 'each' | 'get'> {
+  links?: LinkIndexes,
+): Pick<ResourceCollection, 'list' | 'each' | 'get' | 'linkedTo'> {
   const entries = {
     from: (key: string) => registry.scan<T>(registryKind, key),
     keyOf: ({ key }: { readonly key: string }) => key,
@@ -245,6 +270,14 @@ export function registryCollection<T>(
       const entry = registry.get<T>(registryKind, id);
       return entry && resourceOf(id, entry.value);
     },
+    ...(links !== undefined && {
+      *linkedTo(relation, { id }) {
+        const index = links[relation];
+        // The entries are read at once, because the caller may pause between resources.
+        const found = index === undefined ? [] : [...registry.scanGroup<T>(index, nameOfKey(id))];
+        for (const { key, value } of found) yield resourceOf(key, value);
+      },
+    }),
   };
 }
 

@@ -74,6 +74,7 @@ export function aliasResources(broker: Broker, manager: ResourceManager): Connec
             .aliases(id as ChannelName)
             .filter(({ alias }) => alias === id)
             .map(resourceOf)[0],
+        linkedTo: (_relation, { channel }) => broker.aliases(channel).map(resourceOf),
         operations,
       },
     ],

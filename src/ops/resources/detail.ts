@@ -9,12 +9,11 @@ const RELATED_MAX = 1_000;
 
 /** A resource with the links in both directions, its consumers and its problems. */
 export async function detailOf(view: ResourceView, resource: Resource): Promise<unknown> {
-  const { kind, id, role, channel } = resource;
+  const { kind, role, channel } = resource;
   const subscriberKinds = view.subscriberKindsOf(kind);
   const incoming: unknown[] = [];
   const counts = { incoming: 0, subscriptions: 0 };
-  const graph = await Graph.of(view, (owner, link) => {
-    if (link.id !== id || link.kind !== kind) return;
+  const graph = await Graph.around(view, resource, (owner, link) => {
     if (link.relation === 'source' && subscriberKinds.includes(owner.kind)) counts.subscriptions++;
     if (++counts.incoming > RELATED_MAX) return;
     const { filter } = routingOf(owner);

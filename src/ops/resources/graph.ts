@@ -30,6 +30,9 @@ export interface Edge {
   readonly resource?: ResourceKey | undefined;
 }
 
+/** The relations of links along which messages flow into the linked resource. */
+const INCOMING = ['target', 'dead-letter', 'alternate'] as const;
+
 export function nodeIdOf({ kind, id }: ResourceKey): string {
   return `${kind}:${id}`;
 }
@@ -44,11 +47,41 @@ export class Graph {
     this.#view = view;
   }
 
-  /** `seen` is called for each link. */
-  static async of(view: ResourceView, seen?: (owner: Resource, link: ResourceLink) => void): Promise<Graph> {
+  static async of(view: ResourceView): Promise<Graph> {
     const graph = new Graph(view);
     const kinds = view.manager.kinds.filter((kind) => view.descriptionOf(kind).linksTo.length > 0);
-    for await (const batch of view.batches(kinds)) for (const resource of batch) graph.#add(resource, seen);
+    for await (const batch of view.batches(kinds)) for (const resource of batch) graph.#add(resource);
+    return graph;
+  }
+
+  /**
+   * The part of the graph that explains one resource: its own edges, and the paths on which dead letters can reach it. `seen` is
+   * called for each link to the resource.
+   */
+  static async around(
+    view: ResourceView,
+    resource: Resource,
+    seen: (owner: Resource, link: ResourceLink) => void,
+  ): Promise<Graph> {
+    const graph = new Graph(view);
+    const added = new Set<string>();
+    const add = (one: Resource): void => {
+      if (added.has(nodeIdOf(one))) return;
+      added.add(nodeIdOf(one));
+      graph.#add(one);
+    };
+    add(resource);
+    await view.linksTo(resource, ['source', ...INCOMING], (owner, link) => {
+      add(owner);
+      seen(owner, link);
+    });
+    if (resource.role !== 'queue') return graph;
+    const start = graph.nodeOf(resource);
+    const upstream = new Set([start]);
+    for (const node of upstream) {
+      if (node !== start && node.resource !== undefined) await view.linksTo(node.resource, INCOMING, add);
+      for (const { from, to } of node.edges) if (to === node && from.role !== 'queue') upstream.add(from);
+    }
     return graph;
   }
 
@@ -74,10 +107,9 @@ export class Graph {
     return { id: nodeIdOf(key), kind: key.kind, type, name, role, isMissing: true, edges: [] };
   }
 
-  #add(resource: Resource, seen: ((owner: Resource, link: ResourceLink) => void) | undefined): void {
+  #add(resource: Resource): void {
     const { links, filter, endpoints = [] } = routingOf(resource);
     if (links.length + endpoints.length === 0) return;
-    for (const link of links) seen?.(resource, link);
     const { edge } = this.#view.descriptionOf(resource.kind);
     const flow = resource.kind === ALIAS ? 'alias' : (edge ?? 'subscription');
     const label = filter === '' ? undefined : filter;

@@ -1,7 +1,8 @@
+import { inSlices } from '../../base/slices.js';
 import { nextTurn } from '../../base/turn.js';
 import type { KindDescription } from '../../connectors/kit/resource-kinds.js';
 import { isVisible, type ResourceManager } from '../../connectors/kit/resource-manager.js';
-import type { Resource, ResourceRouting } from '../../connectors/kit/resources.js';
+import type { Resource, ResourceLink, ResourceRouting } from '../../connectors/kit/resources.js';
 import type { Client } from '../../core/access/gatekeeper.js';
 import type { Rates } from '../history/series.js';
 import { aliasResources } from './aliases.js';
@@ -109,6 +110,27 @@ export class ResourceView {
       }
       yield batch;
       await nextTurn();
+    }
+  }
+
+  /** Calls `each` for every link of these relations from a visible resource to `target`. */
+  async linksTo(
+    target: Resource,
+    relations: readonly ResourceLink['relation'][],
+    each: (owner: Resource, link: ResourceLink) => void,
+  ): Promise<void> {
+    for (const kind of this.manager.kinds) {
+      if (!this.descriptionOf(kind).linksTo.includes(target.kind)) continue;
+      const collection = this.manager.collection(kind);
+      for (const relation of relations) {
+        const owners = collection.linkedTo?.(relation, target) ?? collection.each?.() ?? collection.list('');
+        await inSlices(owners, (owner) => {
+          if (owner === undefined || !isVisible(owner, this.client)) return;
+          for (const link of routingOf(owner).links)
+            if (link.relation === relation && link.id === target.id && link.kind === target.kind)
+              each(owner, link);
+        });
+      }
     }
   }
 

@@ -28,8 +28,8 @@ const KEPT_ON_PURPOSE = [
   'Object.counters > Object.published',
   // The last sample of 20,000 things that RabbitMQ's management API has shown.
   'Rates.#samples',
-  // V8's hidden classes.
-  'shape.',
+  // V8's feedback for its compiler.
+  'feedback_cell',
   // The journal's cache of recent bytes.
   'RecentBytes.',
   // Google's client leaves a connection open, whose header table has 4 KiB.
