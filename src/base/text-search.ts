@@ -29,6 +29,13 @@ export function textFinder(needle: string): TextFinder {
   };
 }
 
+/** Prepares a test for whether a text contains `needle`, whatever the case of their letters. */
+export function containsIgnoringCase(needle: string): (text: string) => boolean {
+  if (needle === '') return () => true;
+  const find = textFinder(needle.toLowerCase());
+  return (text) => find(text.toLowerCase()) >= 0;
+}
+
 /** For each prefix of the needle, the length of its longest proper prefix that is also its suffix. */
 function bordersOf(codes: Uint16Array): Int32Array {
   const borders = new Int32Array(codes.length);

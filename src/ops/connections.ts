@@ -1,3 +1,4 @@
+import { containsIgnoringCase } from '../base/text-search.js';
 import { inSlices } from '../base/slices.js';
 import type { ClientConnection } from '../connectors/kit/client-connection.js';
 import type { Connector } from '../connectors/kit/connector.js';
@@ -75,13 +76,13 @@ export class Connections {
   }
 
   async #listOwn({ search, protocol, offset, max }: ConnectionQuery): Promise<ConnectionPage> {
-    const text = search.toLowerCase();
+    const hasText = containsIgnoringCase(search);
     const node = this.#peers && { node: this.#peers.self };
     const found: ConnectionJson[] = [];
     await inSlices(this.#all(), (connection) => {
       const { close: _, ...json } = connection;
-      const words = [json.peer, json.user, json.name, ...json.consumes].join(' ').toLowerCase();
-      if ((protocol ?? json.protocol) === json.protocol && words.includes(text))
+      const words = [json.peer, json.user, json.name, ...json.consumes].join(' ');
+      if ((protocol ?? json.protocol) === json.protocol && hasText(words))
         found.push({ ...json, id: this.#idOf(connection), ...node });
     });
     return { connections: found.sort(byAge).slice(0, offset + max), total: found.length };

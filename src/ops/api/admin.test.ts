@@ -43,9 +43,9 @@ describe('the admin API', () => {
     for (const app of opened.splice(0)) await app.close();
   });
 
-  function build() {
+  async function build() {
     const { broker, changes } = fakeBroker();
-    const { app } = buildAdmin({
+    const { app } = await buildAdmin({
       gate: new OpenGate(broker),
       identity: NO_IDENTITY,
       tls: undefined,
@@ -59,7 +59,7 @@ describe('the admin API', () => {
   }
 
   it('adds, lists and removes an alias', async () => {
-    const { app } = build();
+    const { app } = await build();
     const payload = { alias: 'amqp.default.orders', channel: 'sqs.orders' };
     expect((await app.inject({ method: 'POST', url: '/api/v1/aliases', payload })).statusCode).toBe(201);
     expect((await app.inject('/api/v1/aliases')).json()).toEqual({ aliases: [payload] });
@@ -69,7 +69,7 @@ describe('the admin API', () => {
   });
 
   it('takes the same alias twice but not to another channel', async () => {
-    const { app, changes } = build();
+    const { app, changes } = await build();
     const add = (channel: string) =>
       app.inject({ method: 'POST', url: '/api/v1/aliases', payload: { alias: 'x', channel } });
     expect((await add('sqs.orders')).statusCode).toBe(201);
@@ -85,7 +85,9 @@ describe('the admin API', () => {
     ['not json', 400],
     [{ alias: 'sqs.a', channel: 'b' }, 409],
   ])('refuses %j with %j', async (payload, status) => {
-    const answer = await build().app.inject({
+    const answer = await (
+      await build()
+    ).app.inject({
       method: 'POST',
       url: '/api/v1/aliases',
       payload: typeof payload === 'string' ? payload : JSON.stringify(payload),
@@ -126,13 +128,13 @@ describe('the admin API', () => {
     ['GET', '/channels?kind=topic', undefined, 'kind: must be one of queue, log, events, commands, queries'],
   ] as const)('%s %s with %j is refused by the place: %s', async (method, path, body, message) => {
     const request = { method, url: `/api/v1${path}`, ...(body !== undefined && { payload: body }) };
-    const answer = await build().app.inject(request);
+    const answer = await (await build()).app.inject(request);
     expect(answer.statusCode).toBe(400);
     expect(answer.json()).toEqual({ error: 'invalid-argument', message });
   });
 
   it('lists queues by prefix', async () => {
-    const answer = await build().app.inject('/api/v1/queues?prefix=sqs.');
+    const answer = await (await build()).app.inject('/api/v1/queues?prefix=sqs.');
     expect(answer.json()).toEqual({
       queues: [
         { channel: 'sqs.a', ready: 3 },
@@ -143,7 +145,7 @@ describe('the admin API', () => {
   });
 
   it('reads names as long as names may be', async () => {
-    const { app } = build();
+    const { app } = await build();
     // The longest one, each of its bytes escaped.
     const url = `/api/v1/aliases/${encodeURIComponent('é'.repeat(512))}`;
     const answer = await app.inject({ method: 'DELETE', url });
@@ -151,7 +153,7 @@ describe('the admin API', () => {
   });
 
   it('says what it does not know', async () => {
-    const answer = await build().app.inject('/nowhere?token=1');
+    const answer = await (await build()).app.inject('/nowhere?token=1');
     expect(answer.statusCode).toBe(404);
     expect(answer.json().message).toBe('The admin API has no route GET /nowhere.');
   });

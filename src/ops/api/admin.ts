@@ -1,6 +1,8 @@
 import { fastify, type FastifyError, type FastifyInstance } from 'fastify';
 import * as v from 'valibot';
 import type { BodyBudget } from '../../base/body-budget.js';
+import { FASTIFY_OPTIONS } from '../../connectors/kit/api/fastify.js';
+import { nextTurn } from '../../base/turn.js';
 import type { Connector } from '../../connectors/kit/connector.js';
 import { CHANNEL_NAME_BYTES_MAX } from '../../core/channel-name.js';
 import { channelName } from '../../core/channel-name.js';
@@ -75,12 +77,12 @@ export interface AdminApi {
   readonly streams: EventStreams;
 }
 
-/** The admin API without a listener. */
-export function buildAdmin(options: AdminOptions): AdminApi {
+/** The admin API without a listener. Adding routes is slow, so messages get a turn of the event loop in between. */
+export async function buildAdmin(options: AdminOptions): Promise<AdminApi> {
   const app = fastify({
     bodyLimit: BODY_BYTES_MAX,
     routerOptions: { maxParamLength: PATH_PART_MAX },
-    logger: false,
+    ...FASTIFY_OPTIONS,
   });
   app.setErrorHandler((error: FastifyError | BrokerError | Error, _request, reply) => {
     const status = statusOf(error);
@@ -98,6 +100,7 @@ export function buildAdmin(options: AdminOptions): AdminApi {
     }),
   );
 
+  await nextTurn();
   const clients = new ApiClients(app, options);
   limitRequestBodies(app, options.bodies);
 
@@ -118,13 +121,16 @@ export function buildAdmin(options: AdminOptions): AdminApi {
   openApiRoute(app);
   aliasRoutes(app, clients);
   queueRoutes(app, clients, options.resources);
+  await nextTurn();
   messageRoutes(app, { clients, source: options.resources, ids: options.ids });
   publishRoutes(app, clients, options.resources, options.resourceAdmin?.service);
   logRoutes(app, clients, options.clock, options.resources);
+  await nextTurn();
   resourceRoutes(app, clients, options.resources, options.resourceAdmin);
   if (options.connections !== undefined) connectionRoutes(app, clients, options.connections);
   channelRoutes(app, clients, options.ids);
   captureRoutes(app, clients, options.connectors);
+  await nextTurn();
   if (options.traces !== undefined) traceRoutes(app, clients, options.traces, options.clock);
   if (options.backups !== undefined) backupRoutes(app, clients, options.backups);
   if (options.testApi !== undefined) addTestApi(app, clients, options.testApi);

@@ -31,7 +31,7 @@ export function createApiServer(options: ApiOptions): ApiServer {
   let admin: AdminApi | undefined;
   const serveAdmin = lazyApp(
     options.log,
-    async () => (admin = (await import('./admin.js')).buildAdmin(options)),
+    async () => (admin = await (await import('./admin.js')).buildAdmin(options)),
   );
   // Probes and pages are answered without Fastify, so that a broker that nobody administers never loads it.
   const serve: RequestListener = (request, response) => {

@@ -26,7 +26,7 @@ const EVERYTHING = [{ clientId: 'me', channel: '.*', kinds: RESOURCE_KINDS, acce
 let clock: ManualClock;
 let broker: OpenBroker;
 let gate: PolicyGate;
-let api: ReturnType<typeof buildAdmin>;
+let api: Awaited<ReturnType<typeof buildAdmin>>;
 beforeEach(async () => {
   clock = new ManualClock();
   broker = await openBroker({ journal: new MemoryJournal(), clock, log: silentLog });
@@ -36,7 +36,7 @@ beforeEach(async () => {
   ]);
   const { jwtConfig } = v.parse(authenticationSettings, { enable: true, jwtConfig: { key: SECRET } });
   gate = new PolicyGate(broker, new AccessPolicy(EVERYTHING));
-  api = buildAdmin({
+  api = await buildAdmin({
     gate,
     identity: new TokenVerifier(jwtConfig, clock),
     tls: undefined,

@@ -1,3 +1,4 @@
+import { containsIgnoringCase } from '../../base/text-search.js';
 import { inSlices } from '../../base/slices.js';
 import type { Resource } from '../../connectors/kit/resources.js';
 import { BrokerError } from '../../core/errors.js';
@@ -11,7 +12,7 @@ export async function listResources(view: ResourceView, query: ListQuery): Promi
   const { search, sort, offset, max } = query;
   const { manager } = view;
   const wanted = wantedKinds(view, query);
-  const text = search.toLowerCase();
+  const hasText = containsIgnoringCase(search);
   const direction = query.order === 'asc' ? 1 : -1;
   const ranking = new Ranking(offset + max, direction, sort === 'name' ? direction : 1);
   const counts = Object.fromEntries(manager.kinds.map((kind) => [kind, 0]));
@@ -28,7 +29,7 @@ export async function listResources(view: ResourceView, query: ListQuery): Promi
     return stats[sort === 'age' ? 'oldestAgeMs' : sort] ?? direction * Number.MAX_SAFE_INTEGER;
   };
   for await (const batch of view.batches(manager.kinds)) {
-    const found = batch.filter((resource) => matches(resource, text));
+    const found = batch.filter((resource) => matches(resource, hasText));
     for (const { kind } of found) counts[kind] = (counts[kind] ?? 0) + 1;
     const listed = found.filter(({ kind, role }) => wanted.has(kind) && query.role?.includes(role) !== false);
     total += listed.length;

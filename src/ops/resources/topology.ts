@@ -1,3 +1,4 @@
+import { containsIgnoringCase } from '../../base/text-search.js';
 import { inSlices } from '../../base/slices.js';
 import { BrokerError } from '../../core/errors.js';
 import { Graph, type Edge, type GraphNode } from './graph.js';
@@ -60,7 +61,7 @@ async function select(
   const { focus, search = '', depth, max } = query;
   if (focus !== undefined) return neighbourhood([nodeNamed(view, graph, focus)], depth ?? DEPTHS.focus);
   const { nodes: seeds, total } = await mostImportant(view, graph, problems, {
-    text: search.toLowerCase(),
+    hasText: containsIgnoringCase(search),
     max,
   });
   if (search !== '') {
@@ -83,7 +84,7 @@ async function mostImportant(
   view: ResourceView,
   graph: Graph,
   problems: Problems,
-  { text, max }: { readonly text: string; readonly max: number },
+  { hasText, max }: { readonly hasText: (text: string) => boolean; readonly max: number },
 ): Promise<Selection> {
   const ranking = new Ranking(max, 1, 1);
   const rankOf = (node: GraphNode, stats: ResourceStats): number =>
@@ -94,7 +95,7 @@ async function mostImportant(
   )) {
     const found = batch.filter(
       (one) =>
-        matches(one, text) && (graph.nodeOf(one).edges.length > 0 || routingOf(one).isBuiltIn !== true),
+        matches(one, hasText) && (graph.nodeOf(one).edges.length > 0 || routingOf(one).isBuiltIn !== true),
     );
     await view.refresh(found);
     total += found.length;
@@ -114,7 +115,7 @@ async function mostImportant(
     if (node?.resource !== undefined) nodes.push(node);
   });
   await inSlices(graph.nodes.values(), (node) => {
-    if (node.resource !== undefined || !node.name.toLowerCase().includes(text)) return;
+    if (node.resource !== undefined || !hasText(node.name)) return;
     total++;
     if (nodes.length < max) nodes.push(node);
   });

@@ -209,9 +209,8 @@ export function routingOf(resource: Resource): ResourceRouting {
   return resource.routing?.() ?? resource.describe();
 }
 
-/** `text` is in lower case. */
-export function matches({ name, id, channel }: Resource, text: string): boolean {
-  return text === '' || [name, channel, id].some((one) => one.toLowerCase().includes(text));
+export function matches({ name, id, channel }: Resource, hasText: (text: string) => boolean): boolean {
+  return hasText(name) || hasText(channel) || hasText(id);
 }
 
 function hasChannel({ role, usesLog }: Resource): boolean {

@@ -8,6 +8,7 @@ import {
 import type { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
 import type { FastifyInstance, FastifyReply } from 'fastify';
+import { FASTIFY_OPTIONS } from '../../../connectors/kit/api/fastify.js';
 import { ApiListener, lazyApp } from '../../../connectors/kit/api/listener.js';
 import { ForwardedSocket } from '../../../connectors/kit/forwarded-socket.js';
 import { isSecure, peerNameOf } from '../../../connectors/kit/tls-gate.js';
@@ -148,6 +149,7 @@ function apiListener(
   const serve = lazyApp(options.log, async () => {
     const { fastify } = await import('fastify');
     const app = fastify({
+      ...FASTIFY_OPTIONS,
       routerOptions: { defaultRoute: otherwise, onBadUrl: (_, ...rest) => otherwise(...rest) },
     });
     app.get('/health', () => ({ status: 'healthy', version: options.version }));

@@ -7,6 +7,7 @@ import {
 } from 'fastify';
 import { BrokerError } from '../../../core/errors.js';
 import { countRequestBodies } from '../../kit/api/body-budget.js';
+import { FASTIFY_OPTIONS } from '../../kit/api/fastify.js';
 import { allRoutes } from './all-routes.js';
 import type { Api } from './api.js';
 import { badRequest, HttpError, httpErrorOf, notAuthorised, notFound } from './http-error.js';
@@ -33,6 +34,7 @@ export function managementApp(api: Api): FastifyInstance {
     send(reply, { status, body: { error: word, reason: message }, headers: status === 401 ? CHALLENGE : {} });
   };
   const app = fastify({
+    ...FASTIFY_OPTIONS,
     bodyLimit: BODY_BYTES_MAX,
     routerOptions: { maxParamLength: PATH_PART_MAX },
     rewriteUrl: ({ url = '' }) =>

@@ -1,12 +1,12 @@
 import { createServer, type RequestListener, type Server, type ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
-import { createRequire } from 'node:module';
 import type { FastifyInstance } from 'fastify';
 import { nextTurn } from '../../../base/turn.js';
 import type { Clock } from '../../../base/clock.js';
 import type { Log } from '../../../base/log.js';
 import { browserGuard, type BrowserSettings, type GetKind } from '../browser-guard.js';
 import { headRequestOf } from '../browser-guard/node-request.js';
+import { loadFastifyInSteps } from './fastify.js';
 import { TcpListener } from '../tcp-listener.js';
 import type { TlsSource } from '../tls-gate.js';
 
@@ -61,15 +61,6 @@ export class ApiListener extends TcpListener {
   override async stop(): Promise<void> {
     await super.stop();
     this.#http.close();
-  }
-}
-
-/** Loading Fastify in one step would stop all messages for over 100 ms, so its largest dependencies are loaded in turns of their own. */
-async function loadFastifyInSteps(): Promise<void> {
-  const require = createRequire(createRequire(import.meta.url).resolve('fastify'));
-  for (const name of ['semver', 'find-my-way', 'avvio', 'fastify']) {
-    require(name);
-    await nextTurn();
   }
 }
 
