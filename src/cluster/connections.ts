@@ -51,17 +51,17 @@ const OWNER_FRESH_MS = 500;
  * `ConnectionHead` as JSON, and the rest are the client's bytes.
  */
 export class ForwardedConnections {
-  readonly #o: ConnectionsOptions;
+  readonly #options: ConnectionsOptions;
   #owner: { readonly member: Promise<Member | undefined>; readonly until: number } | undefined;
 
   constructor(options: ConnectionsOptions) {
-    this.#o = options;
+    this.#options = options;
   }
 
   /** Starts serving connections that other nodes forward. Returns a function that stops it. */
   serve(server: ConnectionServer): () => void {
     const accepters = new Map<AbortController, string>();
-    return this.#o.bus.serve(SERVICE, {
+    return this.#options.bus.serve(SERVICE, {
       request: (from) => {
         for (const [leaving, accepter] of accepters) if (accepter === from.id) leaving.abort();
         return Promise.resolve(NOTHING);
@@ -71,7 +71,10 @@ export class ForwardedConnections {
         const head = first === undefined ? undefined : decodeHead(first);
         if (head === undefined)
           throw new BrokerError('invalid-argument', 'A forwarded connection has no valid header');
-        this.#o.log.debug('Accepted a forwarded connection', { from: from.id, listener: head.listener });
+        this.#options.log.debug('Accepted a forwarded connection', {
+          from: from.id,
+          listener: head.listener,
+        });
         const leaving = new AbortController();
         accepters.set(leaving, from.id);
         await server(head, stream, leaving.signal).finally(() => accepters.delete(leaving));
@@ -83,7 +86,7 @@ export class ForwardedConnections {
   async leave(): Promise<void> {
     const owner = await this.#ownerOf();
     if (owner === undefined) throw new BrokerError('unavailable', 'The cluster has no leader at the moment');
-    await this.#o.bus.request(owner, SERVICE, NOTHING, LEAVE_TIMEOUT_MS);
+    await this.#options.bus.request(owner, SERVICE, NOTHING, LEAVE_TIMEOUT_MS);
   }
 
   /**
@@ -91,7 +94,7 @@ export class ForwardedConnections {
    * it does not answer, and rejects with `unavailable` at the first failure after `waitMs`.
    */
   async open(head: ConnectionHead, waitMs: number): Promise<BusStream | 'here'> {
-    const { coordinator, bus, clock, log } = this.#o;
+    const { coordinator, bus, clock, log } = this.#options;
     const until = clock.now() + waitMs;
     for (let tries = 1; ; tries++) {
       try {
@@ -112,7 +115,7 @@ export class ForwardedConnections {
   }
 
   #ownerOf(): Promise<Member | undefined> {
-    const { coordinator, claim, clock } = this.#o;
+    const { coordinator, claim, clock } = this.#options;
     const now = clock.now();
     if (this.#owner === undefined || now >= this.#owner.until)
       this.#owner = { member: coordinator.owner(claim), until: now + OWNER_FRESH_MS };

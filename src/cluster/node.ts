@@ -63,7 +63,7 @@ export class ClusterNode {
   readonly placement: ClusterPlacement;
   readonly own: OwnPartitions;
   readonly access: CatalogAccess;
-  readonly #p: NodeParts;
+  readonly #parts: NodeParts;
   readonly #links: Links;
   readonly #routes: Routes;
   readonly #balancer: Balancer;
@@ -80,7 +80,7 @@ export class ClusterNode {
   #controller: OwnPartition | undefined;
 
   constructor(parts: NodeParts) {
-    this.#p = parts;
+    this.#parts = parts;
     const { coordinator, bus, leaseMs, log } = parts;
     const shared = { ...parts, clock: parts.clusterClock };
     const links = new Links(shared);
@@ -147,12 +147,12 @@ export class ClusterNode {
   }
 
   get partitionCount(): number {
-    return this.#p.partitions;
+    return this.#parts.partitions;
   }
 
   /** See `ReplicaParts.openBroker`. */
   async open(request: BrokerRequest): Promise<OpenBroker> {
-    const { clock, ids, events, log, limitsOf, openBroker: open = openBroker } = this.#p;
+    const { clock, ids, events, log, limitsOf, openBroker: open = openBroker } = this.#parts;
     const { partition, ...options } = request;
     const peerPartitions = this.#peerPartitionsOf(partition);
     const own = log.child({ partition });
@@ -192,7 +192,7 @@ export class ClusterNode {
 
   /** Resolves when each partition answers; rejects when one does not within a few seconds. */
   async reachAll(): Promise<void> {
-    const all = Array.from({ length: this.#p.partitions }, (_, partition) => partition);
+    const all = Array.from({ length: this.#parts.partitions }, (_, partition) => partition);
     await Promise.all(all.map((partition) => this.#routes.run(partition, () => Promise.resolve())));
   }
 
@@ -208,7 +208,7 @@ export class ClusterNode {
 
   /** See `Balancer.leave`. */
   async leave(graceMs: number): Promise<void> {
-    const { coordinator, clusterClock: clock, monotonicMs } = this.#p;
+    const { coordinator, clusterClock: clock, monotonicMs } = this.#parts;
     const endsAt = monotonicMs() + graceMs;
     // A fresh checkpoint saves the successors from fetching every commit since the last one. Large partitions have followers already.
     if (graceMs > 0 && coordinator.members().length > 1) {
@@ -248,7 +248,7 @@ export class ClusterNode {
   }
 
   #serve(opened: Opened): OwnPartition {
-    const { clusterClock: clock, log } = this.#p;
+    const { clusterClock: clock, log } = this.#parts;
     const changed = (): void => this.placement.changed();
     return new OwnPartition(opened, {
       access: this.access,
@@ -260,12 +260,12 @@ export class ClusterNode {
   }
 
   #changed(): void {
-    this.#p.coordinator.announce();
+    this.#parts.coordinator.announce();
     this.placement.changed();
   }
 
   #reportOf({ number, claim, broker }: OwnPartition): LeaderReport {
-    const { largeBytes = LARGE_BYTES } = this.#p;
+    const { largeBytes = LARGE_BYTES } = this.#parts;
     // Two thresholds, so that a size near the limit does not make followers start and stop repeatedly.
     if (broker.memoryBytes > largeBytes) this.#large.add(broker);
     else if (broker.memoryBytes < largeBytes / 2) this.#large.delete(broker);
@@ -300,7 +300,7 @@ export class ClusterNode {
 
   #memoryBytesBut(partition: number): number {
     let bytes = 0;
-    for (let other = CONTROLLER; other < this.#p.partitions; other++)
+    for (let other = CONTROLLER; other < this.#parts.partitions; other++)
       if (other !== partition) bytes += this.own.get(other)?.broker.memoryBytes ?? 0;
     return bytes;
   }

@@ -43,7 +43,7 @@ export class MemoryCluster {
   readonly nodes: MemoryNode[] = [];
   /** The newest of each partition. */
   readonly journals: Map<number, WatchedJournal>;
-  readonly #o: MemoryClusterOptions;
+  readonly #options: MemoryClusterOptions;
   readonly #clock: Clock = new SystemClock();
   readonly #net = new Map<string, MemoryBus>();
   readonly #claims = new Map<string, { epoch: number; owner: string | undefined }>();
@@ -51,7 +51,7 @@ export class MemoryCluster {
   #joined = 0;
 
   constructor(options: MemoryClusterOptions) {
-    this.#o = options;
+    this.#options = options;
     this.journals = new Map(options.journals);
   }
 
@@ -67,7 +67,7 @@ export class MemoryCluster {
       controllerPrefixes: [],
       limitsOf: () => ({}),
       clock: this.#clock,
-      ...this.#o,
+      ...this.#options,
       coordinator,
       bus,
       leaseMs: LEASE_MS,
@@ -156,7 +156,7 @@ export class MemoryCluster {
       .map(({ node }) => node.own.all().filter(({ number }) => number !== CONTROLLER).length);
     if (shares.length === 0) return true;
     const isEven = Math.max(...shares) - Math.min(...shares) <= 1;
-    return isEven && shares.reduce((sum, share) => sum + share, 0) === this.#o.partitions - 1;
+    return isEven && shares.reduce((sum, share) => sum + share, 0) === this.#options.partitions - 1;
   }
 
   #tell(): void {
@@ -200,7 +200,7 @@ export class MemoryCluster {
       get held() {
         return state.owner !== undefined;
       },
-      leaseLeftMs: this.#o.grantMs ?? GRANT_MS,
+      leaseLeftMs: this.#options.grantMs ?? GRANT_MS,
       leaseAgeMs: 0,
       lost: lost.promise,
       release: async () => {

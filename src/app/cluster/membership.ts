@@ -35,7 +35,7 @@ type MembershipParts = InstanceParts & {
 export class Membership {
   /** The ports that this node forwards. Undefined if it has led the controller partition from the start. */
   standbyAddresses: readonly Address[] | undefined;
-  readonly #p: MembershipParts;
+  readonly #parts: MembershipParts;
   readonly #id: string;
   readonly #streams = new Map<number, Streams>();
   readonly #ownConnectors = deferred<Admit>();
@@ -44,7 +44,7 @@ export class Membership {
   #unserve: (() => void) | undefined;
 
   constructor(parts: MembershipParts) {
-    this.#p = parts;
+    this.#parts = parts;
     this.#id = parts.ids.uuid();
   }
 
@@ -58,7 +58,7 @@ export class Membership {
   }
 
   status(): ClusterStatus {
-    const { claim } = this.#p.election;
+    const { claim } = this.#parts.election;
     return {
       node: this.#id,
       ...(claim && { leaseLeftMs: Math.round(claim.leaseLeftMs) }),
@@ -67,12 +67,12 @@ export class Membership {
   }
 
   stage(): Stage {
-    const { serving, election } = this.#p;
+    const { serving, election } = this.#parts;
     return {
       name: 'membership',
       start: async () => {
-        this.#cluster = await waitToJoin(this.#p, (isRetry) => this.#join(isRetry));
-        serving.join(peersOn(this.#cluster.bus, this.#cluster.coordinator, this.#p.log));
+        this.#cluster = await waitToJoin(this.#parts, (isRetry) => this.#join(isRetry));
+        serving.join(peersOn(this.#cluster.bus, this.#cluster.coordinator, this.#parts.log));
       },
       drain: async (graceMs) => {
         if (election.claim === undefined) await this.#standby?.drain(graceMs);
@@ -89,7 +89,7 @@ export class Membership {
     partition,
     ...options
   }: JournalRequest & Partial<JetStreamJournalOptions>): Promise<Journal> {
-    const { config, clock, log } = this.#p;
+    const { config, clock, log } = this.#parts;
     const streams = this.#streams.get(partition) ?? (await this.cluster.openStreams(partition));
     this.#streams.set(partition, streams);
     const minFreeBytes = Math.min(config.store.minFreeBytes, config.nats.maxBytes / 10);
@@ -105,7 +105,7 @@ export class Membership {
 
   /** Opens the ports of what runs only on the controller's leader, and forwards their connections there. */
   async standBy(): Promise<void> {
-    const { config, serving, election, onStandby, clock, log } = this.#p;
+    const { config, serving, election, onStandby, clock, log } = this.#parts;
     const { coordinator, connections } = this.cluster;
     const { StandbyListeners } = await import('./standby/listeners.js');
     this.#standby = new StandbyListeners({
@@ -134,7 +134,7 @@ export class Membership {
 
   /** Passes waiting connections, and those that other nodes forward, to this node's connectors. */
   acceptForwarded(): void {
-    const { admit } = this.#p.serving;
+    const { admit } = this.#parts.serving;
     this.#ownConnectors.resolve(admit);
     this.#unserve = this.cluster.connections.serve(
       (head, stream, leaving) =>
@@ -155,9 +155,9 @@ export class Membership {
   }
 
   async #join(isRetry: boolean): Promise<Cluster> {
-    const { config, isPatient = false } = this.#p;
-    const about = (): MemberAbout => ({ ...this.#p.about(), callsVersion: CALLS_VERSION });
-    const cluster = await joinCluster({ ...this.#p, about, id: this.#id, isRetry });
+    const { config, isPatient = false } = this.#parts;
+    const about = (): MemberAbout => ({ ...this.#parts.about(), callsVersion: CALLS_VERSION });
+    const cluster = await joinCluster({ ...this.#parts, about, id: this.#id, isRetry });
     try {
       requirePartitions(config, await cluster.partitionCount());
       // Now, so that a node never reports ready and then finds that a partition's streams cannot be created.

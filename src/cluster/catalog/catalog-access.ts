@@ -27,7 +27,7 @@ export interface CatalogAccessParts extends Omit<CatalogFollowerParts, 'granted'
 /** A node's access to the catalog: as a catalog follower, or as catalog leader once it leads partition 0. */
 export class CatalogAccess {
   readonly catalog: Catalog;
-  readonly #p: CatalogAccessParts;
+  readonly #parts: CatalogAccessParts;
   readonly #follower: CatalogFollower;
   readonly #following: Promise<void>;
   readonly #held: HeldCalls;
@@ -40,7 +40,7 @@ export class CatalogAccess {
   #isClosed = false;
 
   constructor(parts: CatalogAccessParts) {
-    this.#p = parts;
+    this.#parts = parts;
     this.catalog = parts.catalog;
     this.#held = new HeldCalls(parts.clock, NO_CONTROLLER);
     this.#follower = new CatalogFollower({ ...parts, granted: () => this.#look() });
@@ -56,7 +56,7 @@ export class CatalogAccess {
     if (this.#isCurrent()) return true;
     this.#wasMissed = true;
     if (this.#controller !== undefined && !this.#isClosed)
-      this.#timer ??= this.#p.clock.after(LOOK_MS, () => {
+      this.#timer ??= this.#parts.clock.after(LOOK_MS, () => {
         this.#timer = undefined;
         this.#look();
       });
@@ -99,7 +99,7 @@ export class CatalogAccess {
       if (controller === undefined) throw new BrokerError('unavailable', NO_CONTROLLER);
       try {
         return jsonOf(
-          await this.#p.links.call(controller, CHANGE_SERVICE, encodeChanges(changes)),
+          await this.#parts.links.call(controller, CHANGE_SERVICE, encodeChanges(changes)),
         ) as number[];
       } catch (error) {
         throw fromAnotherNode(error);
@@ -113,8 +113,8 @@ export class CatalogAccess {
   /** Makes this node the catalog leader. Call it when the node starts to lead the controller partition. */
   keep(broker: OpenBroker, claim: Claim): void {
     this.#follower.stop();
-    const catalogLeader = new CatalogLeader({ ...this.#p, broker, claim });
-    const unserve = this.#p.links.serve(CHANGE_SERVICE, async (body) =>
+    const catalogLeader = new CatalogLeader({ ...this.#parts, broker, claim });
+    const unserve = this.#parts.links.serve(CHANGE_SERVICE, async (body) =>
       Buffer.from(JSON.stringify(await catalogLeader.change(decodeChanges(body)))),
     );
     this.#controller = { catalogLeader, claim, unserve };
@@ -144,7 +144,7 @@ export class CatalogAccess {
     this.#held.release();
     if (!this.#wasMissed) return;
     this.#wasMissed = false;
-    this.#p.becameCurrent();
+    this.#parts.becameCurrent();
   }
 }
 

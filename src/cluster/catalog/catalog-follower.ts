@@ -39,7 +39,7 @@ interface Ask {
  * lease. Like a node lease, it counts from before the request, on this node's own clocks.
  */
 export class CatalogFollower {
-  readonly #p: CatalogFollowerParts;
+  readonly #parts: CatalogFollowerParts;
   #line: { readonly controller: Member; readonly stream: BusStream; readonly asks: Ask[] } | undefined;
   #until = { monotonicMs: -Infinity, wallMs: -Infinity };
   /** How far the wall clock was ahead of the monotonic clock at the last check. */
@@ -51,11 +51,11 @@ export class CatalogFollower {
   #isStopped = false;
 
   constructor(parts: CatalogFollowerParts) {
-    this.#p = parts;
+    this.#parts = parts;
   }
 
   get isCurrent(): boolean {
-    const [monotonicMs, wallMs] = [this.#p.monotonicMs(), this.#p.clock.now()];
+    const [monotonicMs, wallMs] = [this.#parts.monotonicMs(), this.#parts.clock.now()];
     const wasMs = this.#offsetMs;
     this.#offsetMs = wallMs - monotonicMs;
     // A wall clock that was set back cannot reveal a suspend, so only leases requested from now on count.
@@ -77,7 +77,7 @@ export class CatalogFollower {
 
   /** Follows until `stop`. Never rejects. */
   async run(): Promise<void> {
-    const { coordinator, clock, log } = this.#p;
+    const { coordinator, clock, log } = this.#parts;
     for (let tries = 0; !this.#stopped(); tries++) {
       try {
         const controller = await coordinator.owner(claimOf(CONTROLLER));
@@ -112,7 +112,7 @@ export class CatalogFollower {
 
   /** Resolves when the stream ends, with true if it delivered a complete catalog. */
   async #follow(controller: Member): Promise<boolean> {
-    const stream = await this.#p.bus.open(controller, CATALOG_SERVICE);
+    const stream = await this.#parts.bus.open(controller, CATALOG_SERVICE);
     const line = { controller, stream, asks: [] };
     this.#line = line;
     let parts: (readonly Fact[])[] = [];
@@ -125,8 +125,8 @@ export class CatalogFollower {
         if (chunk[0] === Frame.grant) this.#granted(line.asks, jsonOf(chunk, 1) as number);
         else parts.push(jsonOf(chunk, 1) as Fact[]);
         if (chunk[0] !== Frame.lastFacts) continue;
-        if (isWhole) this.#p.catalog.apply(parts.flat());
-        else this.#p.catalog.replace(parts.flat());
+        if (isWhole) this.#parts.catalog.apply(parts.flat());
+        else this.#parts.catalog.replace(parts.flat());
         [parts, isWhole] = [[], true];
         this.#say(Frame.applied);
       }
@@ -150,7 +150,7 @@ export class CatalogFollower {
   #askAgainAndAgain(): void {
     // An unanswered request is not repeated: the stream either delivers the answer or breaks.
     if (this.#line?.asks.length === 0) this.#ask();
-    this.#timer = this.#p.clock.after(this.#p.askMs, () => this.#askAgainAndAgain());
+    this.#timer = this.#parts.clock.after(this.#parts.askMs, () => this.#askAgainAndAgain());
   }
 
   #ask(): void {
@@ -160,8 +160,8 @@ export class CatalogFollower {
       for (const done of waiting) done();
     };
     this.#line.asks.push({
-      monotonicMs: this.#p.monotonicMs(),
-      wallMs: this.#p.clock.now(),
+      monotonicMs: this.#parts.monotonicMs(),
+      wallMs: this.#parts.clock.now(),
       answered: waiting.length === 0 ? undefined : answered,
     });
     this.#say(Frame.ask);
@@ -178,7 +178,7 @@ export class CatalogFollower {
     const usedMs = ms * (1 - SAFETY_SHARE);
     this.#until = { monotonicMs: ask.monotonicMs + usedMs, wallMs: ask.wallMs + usedMs };
     ask.answered?.();
-    this.#p.granted();
+    this.#parts.granted();
   }
 
   /** Write errors are ignored, because a broken stream also fails its reader. */

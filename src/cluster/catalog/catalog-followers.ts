@@ -17,12 +17,12 @@ export interface MirrorsParts {
 
 /** The catalog leader's connections to its followers. */
 export class CatalogFollowers {
-  readonly #p: MirrorsParts;
+  readonly #parts: MirrorsParts;
   readonly #all = new Set<Served>();
   readonly #unserve: () => void;
 
   constructor(parts: MirrorsParts) {
-    this.#p = parts;
+    this.#parts = parts;
     this.#unserve = parts.bus.serve(CATALOG_SERVICE, { stream: (_from, stream) => this.#serve(stream) });
   }
 
@@ -45,9 +45,9 @@ export class CatalogFollowers {
   }
 
   async #serve(stream: BusStream): Promise<void> {
-    const served = new Served(stream, this.#p);
+    const served = new Served(stream, this.#parts);
     this.#all.add(served);
-    served.publish(factFrames(this.#p.catalog.facts()));
+    served.publish(factFrames(this.#parts.catalog.facts()));
     await served.run();
     this.#all.delete(served);
   }
@@ -56,7 +56,7 @@ export class CatalogFollowers {
 /** The connection to one catalog follower. */
 class Served {
   readonly #stream: BusStream;
-  readonly #p: MirrorsParts;
+  readonly #parts: MirrorsParts;
   /** Unapplied batches, oldest first. Each resolves when applied, or when the leases before it expire. */
   readonly #unapplied: { readonly done: Deferred<void>; isOpen: boolean }[] = [];
   readonly #gone: Deferred<void> = deferred();
@@ -66,7 +66,7 @@ class Served {
 
   constructor(stream: BusStream, parts: MirrorsParts) {
     this.#stream = stream;
-    this.#p = parts;
+    this.#parts = parts;
   }
 
   /** Resolves when the follower has disconnected and its catalog lease has ended. */
@@ -89,7 +89,7 @@ class Served {
   publish(frames: readonly Uint8Array[]): void {
     if (this.#unapplied.length >= BEHIND_MAX) this.#stream.abort();
     const done: Deferred<void> = deferred();
-    const one = { done, isOpen: this.#p.monotonicMs() < this.#grantedUntilMs };
+    const one = { done, isOpen: this.#parts.monotonicMs() < this.#grantedUntilMs };
     this.#unapplied.push(one);
     // Only leases granted so far matter: later ones reach the follower after these frames.
     const cancel = this.#whenGrantIsOver(() => {
@@ -118,7 +118,7 @@ class Served {
 
   #grant(): void {
     if (this.#isEnding) return;
-    const { claim, monotonicMs } = this.#p;
+    const { claim, monotonicMs } = this.#parts;
     const ms = claim.held ? Math.floor(claim.leaseLeftMs) : 0;
     this.#grantedUntilMs = Math.max(this.#grantedUntilMs, monotonicMs() + ms);
     this.#write(frame(Frame.grant, String(ms)));
@@ -126,8 +126,8 @@ class Served {
 
   /** Calls `over` when all leases granted so far have expired. Returns a cancel function. */
   #whenGrantIsOver(over: () => void): () => void {
-    const timer = this.#p.clock.after(
-      Math.ceil(Math.max(0, this.#grantedUntilMs - this.#p.monotonicMs())),
+    const timer = this.#parts.clock.after(
+      Math.ceil(Math.max(0, this.#grantedUntilMs - this.#parts.monotonicMs())),
       over,
     );
     return () => timer.cancel();

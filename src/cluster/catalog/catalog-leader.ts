@@ -30,7 +30,7 @@ interface Waiting {
 
 /** The catalog leader: writes each batch as one journal entry, and confirms it once all nodes have it. */
 export class CatalogLeader {
-  readonly #p: CatalogLeaderParts;
+  readonly #parts: CatalogLeaderParts;
   readonly #catalog: Catalog;
   readonly #followers: CatalogFollowers;
   readonly #placing: Placing;
@@ -39,7 +39,7 @@ export class CatalogLeader {
   readonly #busy = new Set<string>();
 
   constructor(parts: CatalogLeaderParts) {
-    this.#p = parts;
+    this.#parts = parts;
     this.#catalog = parts.catalog;
     this.#catalog.replace([...this.#stored()]);
     const placing = new Placing(this.#catalog, parts.partitions);
@@ -100,8 +100,8 @@ export class CatalogLeader {
   }
 
   async #write(changes: readonly Change[]): Promise<readonly number[]> {
-    const { broker } = this.#p;
-    const translation = new Translation({ ...this.#p, placing: this.#placing });
+    const { broker } = this.#parts;
+    const translation = new Translation({ ...this.#parts, placing: this.#placing });
     try {
       const translated = changes.map((change) => translation.of(change));
       const written = translated.filter((change) => change !== undefined);
@@ -148,7 +148,7 @@ export class CatalogLeader {
 
   /** The current state of the controller partition's channel with this resolved name. */
   #ownChannel(of: ChannelKind, key: ChannelName): Fact {
-    const { broker } = this.#p;
+    const { broker } = this.#parts;
     const isGroup = of === 'queue' && broker.baseOf(key) !== key;
     const stats = of === 'queue' ? broker.queueStats(key) : broker.logStats(key);
     if (stats === undefined || isGroup) return { of, key };
@@ -157,7 +157,7 @@ export class CatalogLeader {
   }
 
   *#stored(): Generator<Fact> {
-    const { broker } = this.#p;
+    const { broker } = this.#parts;
     // The broker resolves names through the catalog's aliases, which may be stale from following.
     this.#catalog.aliases.clear();
     for (const name of broker.queues('')) yield this.#ownChannel('queue', name);

@@ -34,12 +34,12 @@ export interface TranslationParts {
  * becomes a write of its record. As in the core, each change is checked against the state before the batch.
  */
 export class Translation {
-  readonly #p: TranslationParts;
+  readonly #parts: TranslationParts;
   /** The partitions of the channels that this batch creates. */
   readonly #made = { queue: new Map<ChannelName, number>(), log: new Map<ChannelName, number>() };
 
   constructor(parts: TranslationParts) {
-    this.#p = parts;
+    this.#parts = parts;
   }
 
   /** Translates one change, or returns undefined if it needs no write. Throws as `Broker.change` does. */
@@ -47,8 +47,8 @@ export class Translation {
     if (change.do === 'set-alias') this.#checkAlias(change.alias);
     if (!isChannelChange(change)) return change;
     const kind = kindOf(change);
-    const name = this.#p.catalog.resolve(change.channel);
-    const known = this.#p.catalog.channels[kind].get(name);
+    const name = this.#parts.catalog.resolve(change.channel);
+    const known = this.#parts.catalog.channels[kind].get(name);
     if (change.do === 'create-queue' || change.do === 'create-log') {
       if (known === undefined) return this.#create(change, kind, name);
       if (change.ifMissing === true) return undefined;
@@ -69,12 +69,12 @@ export class Translation {
   /** Releases the batch's provisional channel counts once it is written or rejected. */
   end(): void {
     for (const partition of [...this.#made.queue.values(), ...this.#made.log.values()])
-      this.#p.placing.count(partition, -1);
+      this.#parts.placing.count(partition, -1);
   }
 
   #create(change: Creation, kind: ChannelKind, name: ChannelName): Change | undefined {
     if (this.#made[kind].has(name)) return undefined;
-    const { placing, controllerPrefixes, ids } = this.#p;
+    const { placing, controllerPrefixes, ids } = this.#parts;
     const settings = settingsOf(change);
     // A non-durable queue stays on the controller: it would be lost whenever its partition moved.
     const isInMemory = 'durable' in settings && !settings.durable;
@@ -90,7 +90,7 @@ export class Translation {
 
   #partitionOf(target: RoutingTarget): number {
     if (target === 'home') return CONTROLLER;
-    const { catalog } = this.#p;
+    const { catalog } = this.#parts;
     const made =
       'queue' in target
         ? this.#made.queue.get(catalog.resolve(target.queue))
@@ -100,7 +100,7 @@ export class Translation {
 
   /** Checks for a name clash here, because the core knows only the controller's own channels. */
   #checkAlias(alias: ChannelName): void {
-    const { catalog } = this.#p;
+    const { catalog } = this.#parts;
     if (catalog.baseOf(alias) !== undefined || catalog.channels.log.has(alias))
       throw new BrokerError(
         'precondition',

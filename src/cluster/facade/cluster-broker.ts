@@ -44,7 +44,7 @@ export interface ClusterBrokerParts {
 export class ClusterBroker implements Broker {
   readonly live: LiveTraffic;
   readonly registry: RegistryView;
-  readonly #p: ClusterBrokerParts;
+  readonly #parts: ClusterBrokerParts;
   readonly #access: CatalogAccess;
   readonly #catalog: Catalog;
   readonly #dispatcher: Dispatcher;
@@ -52,7 +52,7 @@ export class ClusterBroker implements Broker {
   #isDraining = false;
 
   constructor(parts: ClusterBrokerParts) {
-    this.#p = parts;
+    this.#parts = parts;
     this.live = parts.live;
     this.#access = parts.access;
     this.#catalog = parts.access.catalog;
@@ -74,7 +74,7 @@ export class ClusterBroker implements Broker {
   /** The partition, when this node has the channel as the catalog says. */
   ownerOf(kind: ChannelKind, channel: ChannelName): OwnPartition | undefined {
     const record = this.#catalog.find(kind, channel);
-    const own = record === undefined ? undefined : this.#p.own.get(record.partition);
+    const own = record === undefined ? undefined : this.#parts.own.get(record.partition);
     if (own === undefined || own.number === CONTROLLER) return own;
     return own.has(kind, kind === 'queue' ? this.baseOf(channel) : this.resolve(channel)) ? own : undefined;
   }
@@ -91,7 +91,7 @@ export class ClusterBroker implements Broker {
 
   /** Home's: it is asked by what keeps its channels there. */
   shortages(): readonly queues.ResourceAlarm[] {
-    return this.#p.own.get(CONTROLLER)?.broker.shortages() ?? [];
+    return this.#parts.own.get(CONTROLLER)?.broker.shortages() ?? [];
   }
 
   receive({ createMissing, ...request }: queues.ReceiveRequest): Promise<readonly queues.Delivery[]> {
@@ -103,14 +103,15 @@ export class ClusterBroker implements Broker {
     const { channel } = request;
     const record = this.#catalog.find('queue', channel);
     if (record === undefined) throw new BrokerError('not-found', `Queue '${channel}' does not exist`);
-    const controller = record.partition === CONTROLLER ? this.#p.own.get(CONTROLLER) : undefined;
+    const controller = record.partition === CONTROLLER ? this.#parts.own.get(CONTROLLER) : undefined;
     if (controller !== undefined) return controller.broker.consume(request);
     let last: BrokerError | undefined;
     let refusal = undefined as BrokerError | undefined;
     const consumer = new LateConsumer(
       request,
       async (begin) => {
-        if (last !== undefined && !(last instanceof NotHere)) await pause(this.#p.clock, CONSUME_AGAIN_MS);
+        if (last !== undefined && !(last instanceof NotHere))
+          await pause(this.#parts.clock, CONSUME_AGAIN_MS);
         return this.#at(QUEUES, channel, async (partition) => {
           // One of its name that was made meanwhile is another queue.
           if (this.#catalog.find('queue', channel)?.incarnation !== record.incarnation)
@@ -224,8 +225,8 @@ export class ClusterBroker implements Broker {
     const real = this.resolve(channel);
     const record = this.#catalog.channels.log.get(real);
     if (record === undefined) throw new BrokerError('not-found', `Log '${channel}' does not exist`);
-    this.#p.extensions.fanOuts.set(real, targets);
-    this.#p.own.get(record.partition)?.setFanOut(real);
+    this.#parts.extensions.fanOuts.set(real, targets);
+    this.#parts.own.get(record.partition)?.setFanOut(real);
   }
 
   copiesLeft(queue: ChannelName, log: ChannelName): logs.CopiesLeft {
@@ -267,13 +268,13 @@ export class ClusterBroker implements Broker {
   // What connectors bring -------------------------------------------------------------------------------------
 
   registerTranslator(protocol: string, translator: Translator): void {
-    this.#p.extensions.translators.set(protocol, translator);
-    for (const { broker } of this.#p.own.all()) broker.registerTranslator(protocol, translator);
+    this.#parts.extensions.translators.set(protocol, translator);
+    for (const { broker } of this.#parts.own.all()) broker.registerTranslator(protocol, translator);
   }
 
   registerRouter(scheme: string, router: queues.DeadLetterRouter): void {
-    this.#p.extensions.routers.set(scheme, router);
-    for (const { broker } of this.#p.own.all()) broker.registerRouter(scheme, router);
+    this.#parts.extensions.routers.set(scheme, router);
+    for (const { broker } of this.#parts.own.all()) broker.registerRouter(scheme, router);
   }
 
   #at<T>(scope: Scope, channel: ChannelName, call: Call<T>): Promise<T> {
@@ -283,7 +284,7 @@ export class ClusterBroker implements Broker {
   /** For what only a channel's owner can say. Of one that does not exist, any partition says the same. */
   #owning(kind: ChannelKind, channel: ChannelName): Broker {
     const exists = this.#catalog.find(kind, channel) !== undefined;
-    const own = exists ? this.ownerOf(kind, channel) : this.#p.own.all()[0];
+    const own = exists ? this.ownerOf(kind, channel) : this.#parts.own.all()[0];
     if (own === undefined)
       throw new BrokerError('unavailable', `This node does not lead the partition of channel '${channel}'`);
     return own.broker;

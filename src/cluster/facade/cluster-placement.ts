@@ -34,13 +34,13 @@ export interface ClusterPlacementParts {
 export class ClusterPlacement implements Placement {
   /** Home's connectors have begun the work that one node does for all. */
   leads = false;
-  readonly #p: ClusterPlacementParts;
+  readonly #parts: ClusterPlacementParts;
   readonly #services = new Map<string, TargetHandlers>();
   readonly #watchers = new Set<() => void>();
   readonly #unserve: readonly (() => void)[];
 
   constructor(parts: ClusterPlacementParts) {
-    this.#p = parts;
+    this.#parts = parts;
     this.#unserve = [
       parts.links.serve(SERVICE, (body, signal) => this.#answer(body, signal)),
       parts.bus.serve(SERVICE, { stream: (_from, stream) => this.#accept(stream) }),
@@ -48,7 +48,7 @@ export class ClusterPlacement implements Placement {
   }
 
   isHere(target: RoutingTarget): boolean {
-    const { access, broker, own } = this.#p;
+    const { access, broker, own } = this.#parts;
     const number = access.catalog.partitionOf(target);
     if (number === CONTROLLER) return this.leads && own.get(CONTROLLER) !== undefined && access.isCurrent;
     if (target === 'home' || !access.isCurrent) return false;
@@ -58,7 +58,7 @@ export class ClusterPlacement implements Placement {
   }
 
   owns(target: RoutingTarget): boolean {
-    return this.#p.own.get(this.#p.access.catalog.partitionOf(target)) !== undefined;
+    return this.#parts.own.get(this.#parts.access.catalog.partitionOf(target)) !== undefined;
   }
 
   watch(seen: () => void): () => void {
@@ -72,13 +72,13 @@ export class ClusterPlacement implements Placement {
       try {
         seen();
       } catch (error) {
-        this.#p.log.error('Internal error in a watcher of partition placement', { error });
+        this.#parts.log.error('Internal error in a watcher of partition placement', { error });
       }
     }
   }
 
   current(): Promise<void> | undefined {
-    return this.#p.access.current();
+    return this.#parts.access.current();
   }
 
   serve(service: string, handlers: TargetHandlers): () => void {
@@ -95,7 +95,7 @@ export class ClusterPlacement implements Placement {
     signal?: AbortSignal,
   ): Promise<Uint8Array | 'here'> {
     return this.#reach(target, (owner) =>
-      this.#p.links.call(owner, SERVICE, encode(service, target, body), signal),
+      this.#parts.links.call(owner, SERVICE, encode(service, target, body), signal),
     );
   }
 
@@ -103,11 +103,11 @@ export class ClusterPlacement implements Placement {
     return this.#reach(target, async (owner) => {
       let stream: NodeStream | undefined;
       try {
-        stream = await this.#p.bus.open(owner, SERVICE);
+        stream = await this.#parts.bus.open(owner, SERVICE);
         await stream.write(encode(service, target, new Uint8Array(0)));
         if ((await stream.read())?.[0] === TAKEN[0]) return stream;
       } catch (error) {
-        this.#p.log.debug('Failed to open a stream to a routing target', { error: String(error) });
+        this.#parts.log.debug('Failed to open a stream to a routing target', { error: String(error) });
       }
       // Nothing of the caller's was said on it.
       stream?.abort();
@@ -120,7 +120,7 @@ export class ClusterPlacement implements Placement {
   }
 
   async #reach<T>(target: RoutingTarget, ask: (owner: Member) => Promise<T>): Promise<T | 'here'> {
-    const { access, routes, clock } = this.#p;
+    const { access, routes, clock } = this.#parts;
     const until = clock.now() + HOLD_MS;
     for (;;) {
       await this.#settled(target);
@@ -140,13 +140,13 @@ export class ClusterPlacement implements Placement {
 
   /** What home says of the registry, its client may ask any other node next. */
   #settled(target: RoutingTarget): Promise<unknown> | undefined {
-    const { access } = this.#p;
+    const { access } = this.#parts;
     return access.current() ?? (target === 'home' ? access.confirmed() : undefined);
   }
 
   async #answer(bytes: Uint8Array, signal: AbortSignal): Promise<Uint8Array> {
     const { service, target, body } = decode(bytes);
-    if (target === 'home') await this.#p.access.confirmed();
+    if (target === 'home') await this.#parts.access.confirmed();
     const answer = this.isHere(target) ? this.#services.get(service)?.call?.(body, signal) : undefined;
     if (answer === undefined) throw new NotHere();
     return answer;

@@ -37,21 +37,21 @@ export interface CountsParts {
 
 /** Figures of all channels: exact of this node's own, of the others what their owners said when they were last asked. */
 export class Counts {
-  readonly #p: CountsParts;
+  readonly #parts: CountsParts;
   readonly #said = { queue: new Map<ChannelName, QueueStats>(), log: new Map<ChannelName, LogStats>() };
   readonly #subChannels = new LinkedMap<ChannelName, QueueStats>();
 
   constructor(parts: CountsParts) {
-    this.#p = parts;
+    this.#parts = parts;
     parts.access.catalog.watchChannels(({ kind, name, was, is }) => {
       if (is?.incarnation !== was?.incarnation) this.#said[kind].delete(name);
     });
   }
 
   queueStats(name: ChannelName, withActivity?: boolean): QueueStats | undefined {
-    const own = this.#p.ownerOf('queue', name);
+    const own = this.#parts.ownerOf('queue', name);
     if (own !== undefined) return own.broker.queueStats(name, withActivity);
-    const { catalog } = this.#p.access;
+    const { catalog } = this.#parts.access;
     const channel = catalog.resolve(name);
     const settings = catalog.queueAt(channel)?.settings;
     if (settings === undefined) return undefined;
@@ -62,9 +62,9 @@ export class Counts {
   }
 
   logStats(name: ChannelName): LogStats | undefined {
-    const own = this.#p.ownerOf('log', name);
+    const own = this.#parts.ownerOf('log', name);
     if (own !== undefined) return own.broker.logStats(name);
-    const { catalog } = this.#p.access;
+    const { catalog } = this.#parts.access;
     const channel = catalog.resolve(name);
     const settings = catalog.channels.log.get(channel)?.settings;
     if (settings === undefined) return undefined;
@@ -76,7 +76,7 @@ export class Counts {
 
   /** See `Broker.refresh`. */
   refresh(names: readonly ChannelName[]): Promise<void> | undefined {
-    const { access } = this.#p;
+    const { access } = this.#parts;
     if (access.isCurrent && this.#elsewhere(names).size === 0) return undefined;
     return access.pass(async () => {
       const asked = new Set<number>();
@@ -92,7 +92,7 @@ export class Counts {
 
   /** The real names of those that this node cannot count itself, by partition. */
   #elsewhere(names: readonly ChannelName[]): ReadonlyMap<number, ReadonlySet<ChannelName>> {
-    const { access, ownerOf } = this.#p;
+    const { access, ownerOf } = this.#parts;
     const found = new Map<number, Set<ChannelName>>();
     for (const name of names) {
       for (const kind of CHANNEL_KINDS) {
@@ -106,8 +106,8 @@ export class Counts {
   }
 
   async #ask(partition: number, names: readonly ChannelName[]): Promise<void> {
-    const { queues, logs } = await this.#p.routes.run(partition, (one) => one.stats(names));
-    const { catalog } = this.#p.access;
+    const { queues, logs } = await this.#parts.routes.run(partition, (one) => one.stats(names));
+    const { catalog } = this.#parts.access;
     for (const name of names)
       if (catalog.queueAt(name)?.partition === partition) this.#subChannels.delete(name);
     for (const stats of queues) {

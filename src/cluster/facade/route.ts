@@ -37,12 +37,12 @@ export type Call<T> = (partition: Partition, owner: Member | undefined) => Promi
 
 /** The routes to all partitions. */
 export class Routes {
-  readonly #p: RouteParts;
+  readonly #parts: RouteParts;
   readonly #routes: Route[] = [];
   #isClosed = false;
 
   constructor(parts: RouteParts) {
-    this.#p = parts;
+    this.#parts = parts;
   }
 
   /**
@@ -51,7 +51,7 @@ export class Routes {
    */
   run<T>(partition: number, call: Call<T>): Promise<T> {
     if (this.#isClosed) return Promise.reject(closed());
-    return (this.#routes[partition] ??= new Route(partition, this.#p)).run(call);
+    return (this.#routes[partition] ??= new Route(partition, this.#parts)).run(call);
   }
 
   close(): void {
@@ -62,7 +62,7 @@ export class Routes {
 
 class Route {
   readonly #number: number;
-  readonly #p: RouteParts;
+  readonly #parts: RouteParts;
   /** Ranked by their number: an owner that is leaving does not refuse them in their order. */
   readonly #held: HeldCalls;
   #calls = 0;
@@ -73,7 +73,7 @@ class Route {
 
   constructor(number: number, parts: RouteParts) {
     this.#number = number;
-    this.#p = parts;
+    this.#parts = parts;
     this.#held = new HeldCalls(
       parts.clock,
       `No node is serving partition ${number} at the moment. Try again`,
@@ -108,7 +108,7 @@ class Route {
 
   /** Who owns a partition is served in the same turn. */
   #takeOwn(): Way | undefined {
-    const partition = this.#p.own(this.#number);
+    const partition = this.#parts.own(this.#number);
     if (partition === undefined || (this.#former?.open ?? 0) > 0) return undefined;
     return this.#take({ partition, owner: undefined, open: 0 });
   }
@@ -140,13 +140,13 @@ class Route {
     while (this.#held.size > 0) {
       // What is still to come back from the former owner goes in front.
       if ((this.#former?.open ?? 0) === 0 && this.#takeOwn() === undefined) await this.#attach();
-      if (this.#way === undefined) await pause(this.#p.clock, LOOK_MS);
+      if (this.#way === undefined) await pause(this.#parts.clock, LOOK_MS);
     }
     this.#isLooking = false;
   }
 
   async #attach(): Promise<void> {
-    const { links, translators, log } = this.#p;
+    const { links, translators, log } = this.#parts;
     const owner = this.#owner();
     if (owner === undefined) return;
     try {
@@ -162,7 +162,7 @@ class Route {
 
   /** Of the other members that say they have it, the latest. Whether it still does, it will say. */
   #owner(): Member | undefined {
-    const { coordinator } = this.#p;
+    const { coordinator } = this.#parts;
     let found: { readonly member: Member; readonly epoch: number } | undefined;
     for (const member of coordinator.members()) {
       const owned = reportOf(member).owns.find(({ partition }) => partition === this.#number);

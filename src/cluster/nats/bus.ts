@@ -41,7 +41,7 @@ export async function openNatsBus(options: NatsBusOptions): Promise<Bus> {
  * and loses what was under way when one breaks; a call then ends by its timeout, a stream by the break itself, or by being asked (`bus-lines.ts`).
  */
 class NatsBus implements Bus {
-  readonly #o: NatsBusOptions;
+  readonly #options: NatsBusOptions;
   readonly #sender: FrameSender;
   readonly #calls: BusCalls;
   readonly #lines: BusLines;
@@ -50,7 +50,7 @@ class NatsBus implements Bus {
   #lastCall = 0;
 
   constructor(options: NatsBusOptions) {
-    this.#o = options;
+    this.#options = options;
     const { subjects, coordinator, prefix, clock } = options;
     const { id } = coordinator.self;
     this.#sender = new FrameSender(subjects, id, prefix);
@@ -96,7 +96,7 @@ class NatsBus implements Bus {
     this.#lines.failAll(closed);
     this.#lines.close();
     this.#services.clear();
-    await this.#o.subjects.close();
+    await this.#options.subjects.close();
   }
 
   /** Calls and streams share the numbers. Throws when the bus is closed. */
@@ -124,7 +124,7 @@ class NatsBus implements Bus {
     if (this.#sender.closed) return;
     const frame = decodeFrame(bytes);
     if (frame === undefined) {
-      this.#o.log.warn('Ignored a malformed message on the cluster bus', { bytes: bytes.length });
+      this.#options.log.warn('Ignored a malformed message on the cluster bus', { bytes: bytes.length });
       return;
     }
     switch (frame.kind) {

@@ -38,14 +38,14 @@ interface Held {
 export class Claims {
   /** See `Coordinator.watchClaims`. */
   readonly watchers = new Set<() => void>();
-  readonly #p: ClaimsParts;
+  readonly #parts: ClaimsParts;
   readonly #held = new Map<string, Held>();
   readonly #asking = new Set<string>();
   /** What the bucket says that this member has. */
   readonly #listed = new Map<string, Stored>();
 
   constructor(parts: ClaimsParts) {
-    this.#p = parts;
+    this.#parts = parts;
   }
 
   /** `Coordinator.claim`. */
@@ -64,7 +64,7 @@ export class Claims {
 
   /** `Coordinator.owner`. */
   async ownerOf(name: string): Promise<string | undefined> {
-    const { self, members } = this.#p;
+    const { self, members } = this.#parts;
     const { owner, term, revision } = await this.#read(name);
     if (owner === undefined || owner === self) return owner;
     return (await members.lasts({ id: owner, term, revision })) ? owner : undefined;
@@ -74,12 +74,12 @@ export class Claims {
   hear(entry: KvEntry): void {
     const name = claimNameOf(entry.key);
     const stored = { ...claimRecordOf(entry), revision: entry.revision };
-    if (stored.owner === this.#p.self) this.#listed.set(name, stored);
+    if (stored.owner === this.#parts.self) this.#listed.set(name, stored);
     else this.#listed.delete(name);
     // NATS 2.9 may let in a renewal beside the write that ends the lease.
     const held = this.#held.get(name);
     // Its own is known by what it says: the replica that tells of it may count revisions differently (docs/adr/0024).
-    const isOwn = stored.owner === this.#p.self && stored.epoch === held?.claim.epoch;
+    const isOwn = stored.owner === this.#parts.self && stored.epoch === held?.claim.epoch;
     if (held !== undefined && !isOwn && stored.revision > held.revision)
       held.lose(
         `leadership now belongs to ${stored.owner === undefined ? 'no node' : `node ${stored.owner}`}`,
@@ -114,12 +114,12 @@ export class Claims {
   }
 
   #isStray(name: string, { owner, term }: Stored): boolean {
-    const { self, lease } = this.#p;
+    const { self, lease } = this.#parts;
     return owner === self && term === lease.term && !this.#held.has(name) && !this.#asking.has(name);
   }
 
   async #take(name: string): Promise<Claim | undefined> {
-    const { self, kv, lease, members } = this.#p;
+    const { self, kv, lease, members } = this.#parts;
     const { owner, revision, ...before } = await this.#read(name);
     if (!lease.held)
       throw new BrokerError(
@@ -136,13 +136,13 @@ export class Claims {
   }
 
   async #read(name: string): Promise<Stored> {
-    const entry = await this.#p.kv.get(claimKey(name));
-    this.#p.members.sight();
+    const entry = await this.#parts.kv.get(claimKey(name));
+    this.#parts.members.sight();
     return { ...claimRecordOf(entry), revision: entry?.revision ?? 0 };
   }
 
   #hold(name: string, stored: Stored): Claim {
-    const { lease, log } = this.#p;
+    const { lease, log } = this.#parts;
     const lost = deferred<string>();
     const state: { isOver: boolean; releasing?: Promise<void> } = { isOver: false };
     const lose = (reason: string): void => {
@@ -179,7 +179,7 @@ export class Claims {
   }
 
   async #free(name: string, { epoch, revision }: Stored): Promise<void> {
-    await writeAt(this.#p.kv, { key: claimKey(name), revision }, { term: 0, epoch });
+    await writeAt(this.#parts.kv, { key: claimKey(name), revision }, { term: 0, epoch });
     if (this.#listed.get(name)?.revision === revision) this.#listed.delete(name);
   }
 }

@@ -120,7 +120,7 @@ export async function startCoordinator(
 
 class NatsCoordinator implements Coordinator {
   readonly self: Member;
-  readonly #o: CoordinatorOptions;
+  readonly #options: CoordinatorOptions;
   readonly #times: CoordinatorTimes;
   readonly #kv: LeaseBucket;
   readonly #lease: OwnLease;
@@ -134,7 +134,7 @@ class NatsCoordinator implements Coordinator {
   #closing: Promise<void> | undefined;
 
   constructor(access: BucketAccess, options: CoordinatorOptions) {
-    this.#o = options;
+    this.#options = options;
     this.#kv = access.kv;
     this.#times = options.times ?? DEFAULT_TIMES;
     this.self = { id: options.id };
@@ -157,7 +157,7 @@ class NatsCoordinator implements Coordinator {
   }
 
   members(): readonly Member[] {
-    const about = this.#o.about?.();
+    const about = this.#options.about?.();
     const self = about === undefined ? this.self : { ...this.self, about };
     return this.#members.list().map((member) => (member.id === self.id ? self : member));
   }
@@ -205,7 +205,7 @@ class NatsCoordinator implements Coordinator {
   }
 
   #arm(): void {
-    this.#timer = this.#o.clock.after(this.#times.beatMs, () => {
+    this.#timer = this.#options.clock.after(this.#times.beatMs, () => {
       this.#ticking = this.#tick().finally(() => {
         if (this.#closing === undefined) this.#arm();
       });
@@ -213,7 +213,7 @@ class NatsCoordinator implements Coordinator {
   }
 
   async #tick(): Promise<void> {
-    const now = this.#o.monotonicMs();
+    const now = this.#options.monotonicMs();
     // Nothing came for long, not even this node's own signs: the subscription is of no use any more.
     if (now - this.#newsAt > this.#times.beatMs * BLIND_AFTER_BEATS) {
       this.#newsAt = now;
@@ -233,10 +233,10 @@ class NatsCoordinator implements Coordinator {
         if (this.#stopping()) return;
         for await (const entry of news) this.#hear(entry);
       } catch (error) {
-        this.#o.log.debug('Failed to watch the cluster membership; retrying', { error: String(error) });
+        this.#options.log.debug('Failed to watch the cluster membership; retrying', { error: String(error) });
       }
       if (this.#stopping()) return;
-      await new Promise<void>((resolve) => this.#o.clock.after(this.#times.beatMs, resolve));
+      await new Promise<void>((resolve) => this.#options.clock.after(this.#times.beatMs, resolve));
     }
   }
 
@@ -246,7 +246,7 @@ class NatsCoordinator implements Coordinator {
   }
 
   #hear(entry: KvWatchEntry): void {
-    this.#newsAt = this.#o.monotonicMs();
+    this.#newsAt = this.#options.monotonicMs();
     this.#members.sight();
     if (entry.key.startsWith(MEMBERS)) this.#members.hear(entry);
     else if (entry.key.startsWith(CLAIMS)) this.#claims.hear(entry);

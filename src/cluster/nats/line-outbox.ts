@@ -11,14 +11,14 @@ export interface LineOutboxParts {
 
 /** What one end of a stream says in order, one after the other: data, its end, and probes. The stream's credit bounds what waits here. */
 export class LineOutbox {
-  readonly #p: LineOutboxParts;
+  readonly #parts: LineOutboxParts;
   #part = 0;
   #waiting = 0;
   #last = Promise.resolve();
   #dropped = false;
 
   constructor(parts: LineOutboxParts) {
-    this.#p = parts;
+    this.#parts = parts;
   }
 
   /** Resolves when all that waits now is sent or given up. */
@@ -28,7 +28,7 @@ export class LineOutbox {
 
   /** Resolves when the chunk is the writer's again. Other streams do not hold a writer up: it could not tell that from a peer who does not read. */
   data(chunk: Uint8Array): Promise<void> {
-    if (this.#waiting === 0 && this.#p.window.hasRoom) return this.#follow(this.#sendData(chunk));
+    if (this.#waiting === 0 && this.#parts.window.hasRoom) return this.#follow(this.#sendData(chunk));
     const copy = Buffer.from(chunk);
     this.#behind(() => this.#sendData(copy));
     return Promise.resolve();
@@ -37,14 +37,14 @@ export class LineOutbox {
   /** Counted with the data: a loss in front of it shows, and its own. */
   end(): void {
     this.#behind(async () => {
-      this.#part = await this.#p.send(FrameKind.end, undefined, this.#part);
+      this.#part = await this.#parts.send(FrameKind.end, undefined, this.#part);
     });
   }
 
   /** `body` is asked for when it is the probe's turn. */
   probe(body: () => Uint8Array): void {
     this.#behind(async () => {
-      await this.#p.send(FrameKind.probe, body(), this.#part);
+      await this.#parts.send(FrameKind.probe, body(), this.#part);
     });
   }
 
@@ -54,7 +54,7 @@ export class LineOutbox {
   }
 
   async #sendData(chunk: Uint8Array): Promise<void> {
-    const { window, send } = this.#p;
+    const { window, send } = this.#parts;
     this.#part = await window.pass(chunk.byteLength, () => send(FrameKind.data, chunk, this.#part));
   }
 
@@ -65,7 +65,7 @@ export class LineOutbox {
   #follow(step: Promise<void>): Promise<void> {
     this.#waiting++;
     const done = step.finally(() => this.#waiting--);
-    this.#last = done.catch((error: unknown) => this.#p.failed(BrokerError.from(error)));
+    this.#last = done.catch((error: unknown) => this.#parts.failed(BrokerError.from(error)));
     return done;
   }
 }

@@ -26,13 +26,13 @@ export interface Holder {
 /** The other members and their leases, as this one sees them. */
 export class Members {
   readonly watchers = new Set<(members: readonly Member[]) => void>();
-  readonly #p: MembersParts;
+  readonly #parts: MembersParts;
   readonly #watch: LeaseWatch;
   readonly #signs = new Map<string, Sign & { readonly revision: number }>();
   #ids: readonly string[];
 
   constructor(parts: MembersParts) {
-    this.#p = parts;
+    this.#parts = parts;
     this.#watch = new LeaseWatch(parts.times.leaseMs, parts.times.beatMs * BLIND_AFTER_BEATS);
     this.#ids = [parts.self];
   }
@@ -47,19 +47,19 @@ export class Members {
 
   /** Something came from the bucket: news, or an answer. Should that be old, a write that goes by it fails. */
   sight(): void {
-    this.#watch.sight(this.#p.monotonicMs());
+    this.#watch.sight(this.#parts.monotonicMs());
   }
 
   /** News of a key of a member. */
   hear(entry: KvEntry): void {
     const id = entry.key.slice(MEMBERS.length);
-    if (id === this.#p.self) return;
+    if (id === this.#parts.self) return;
     const sign = signOf(entry);
     if (sign === undefined) {
       this.#forget(id);
       return;
     }
-    this.#watch.see(id, entry.revision, this.#p.monotonicMs());
+    this.#watch.see(id, entry.revision, this.#parts.monotonicMs());
     this.#signs.set(id, { ...sign, revision: entry.revision });
     this.#tell();
   }
@@ -67,7 +67,7 @@ export class Members {
   /** Ends the leases that have run out. A member that lives after all comes back with a new term. Never rejects. */
   async buryTheSilent(): Promise<void> {
     for (const [id, { revision }] of [...this.#signs]) {
-      if (!this.#watch.ended(id, revision, this.#p.monotonicMs())) continue;
+      if (!this.#watch.ended(id, revision, this.#parts.monotonicMs())) continue;
       try {
         if (await this.#bury(id, revision)) continue;
         // No news will come of one that left, and was forgotten, while this member saw nothing; nor of the revision
@@ -99,31 +99,31 @@ export class Members {
       return this.#ranOut(entry) && (await this.#bury(id, entry.revision));
     // That it is not there may be old news of a server that is behind: only a write proves it.
     const place = { key: memberKey(id), revision: entry?.revision ?? 0 };
-    return this.#bury(id, await writeAt(this.#p.kv, place, { term: 0 }));
+    return this.#bury(id, await writeAt(this.#parts.kv, place, { term: 0 }));
   }
 
   #isFresh({ id, term }: Holder): boolean {
-    const { times, monotonicMs } = this.#p;
+    const { times, monotonicMs } = this.#parts;
     return (
       this.#signs.get(id)?.term === term && this.#watch.isFresh(id, times.beatMs * FRESH_BEATS, monotonicMs())
     );
   }
 
   async #read(id: string): Promise<KvEntry | null> {
-    const entry = await this.#p.kv.get(memberKey(id));
+    const entry = await this.#parts.kv.get(memberKey(id));
     this.sight();
-    if (entry?.operation === 'PUT') this.#watch.see(id, entry.revision, this.#p.monotonicMs());
+    if (entry?.operation === 'PUT') this.#watch.see(id, entry.revision, this.#parts.monotonicMs());
     return entry;
   }
 
   #ranOut({ key, revision }: KvEntry): boolean {
-    return this.#watch.ended(key.slice(MEMBERS.length), revision, this.#p.monotonicMs());
+    return this.#watch.ended(key.slice(MEMBERS.length), revision, this.#parts.monotonicMs());
   }
 
   /** False: it has renewed its lease, or another was quicker. */
   async #bury(id: string, revision: number): Promise<boolean> {
     try {
-      await this.#p.kv.delete(memberKey(id), { previousSeq: revision });
+      await this.#parts.kv.delete(memberKey(id), { previousSeq: revision });
     } catch (error) {
       if (isConflict(error)) return false;
       throw error;
@@ -140,9 +140,12 @@ export class Members {
 
   #tell(): void {
     const ids = this.#ids;
-    if (ids.length === this.#signs.size + 1 && ids.every((id) => id === this.#p.self || this.#signs.has(id)))
+    if (
+      ids.length === this.#signs.size + 1 &&
+      ids.every((id) => id === this.#parts.self || this.#signs.has(id))
+    )
       return;
-    this.#ids = [...this.#signs.keys(), this.#p.self].sort();
+    this.#ids = [...this.#signs.keys(), this.#parts.self].sort();
     const members = this.#ids.map((id) => ({ id }));
     for (const seen of [...this.watchers]) seen(members);
   }

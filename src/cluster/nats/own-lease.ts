@@ -62,7 +62,7 @@ export interface OwnLeaseParts {
  */
 export class OwnLease {
   term = 1;
-  readonly #p: OwnLeaseParts;
+  readonly #parts: OwnLeaseParts;
   #revision = 0;
   /** When the last renewal that was granted was asked for. */
   #renewed = NEVER;
@@ -83,7 +83,7 @@ export class OwnLease {
   #isStopped = false;
 
   constructor(parts: OwnLeaseParts) {
-    this.#p = parts;
+    this.#parts = parts;
     this.#answeredAt = this.#termBeganAt = parts.monotonicMs();
     this.#offsetMs = parts.clock.now() - this.#answeredAt;
   }
@@ -94,7 +94,7 @@ export class OwnLease {
   }
 
   get leftMs(): number {
-    const { clock, monotonicMs } = this.#p;
+    const { clock, monotonicMs } = this.#parts;
     const sinceMs = Math.max(monotonicMs() - this.#renewed.monotonicMs, clock.now() - this.#renewed.wallMs);
     return Math.max(0, this.#usedMs - sinceMs);
   }
@@ -104,13 +104,13 @@ export class OwnLease {
   }
 
   get #usedMs(): number {
-    return this.#p.times.leaseMs * (1 - SAFETY_SHARE);
+    return this.#parts.times.leaseMs * (1 - SAFETY_SHARE);
   }
 
   /** Rejects when the first sign cannot be written. */
   async start(): Promise<void> {
     await this.#renew();
-    this.#arm(this.#p.times.beatMs);
+    this.#arm(this.#parts.times.beatMs);
   }
 
   /** The next sign goes out now, or behind the one that is under way. */
@@ -127,8 +127,8 @@ export class OwnLease {
   }
 
   #look(): void {
-    const now = this.#p.monotonicMs();
-    const wallMs = this.#p.clock.now();
+    const now = this.#parts.monotonicMs();
+    const wallMs = this.#parts.clock.now();
     const wasMs = this.#offsetMs;
     this.#offsetMs = wallMs - now;
     const sinceMs = Math.max(now - this.#renewed.monotonicMs, wallMs - this.#renewed.wallMs);
@@ -138,12 +138,12 @@ export class OwnLease {
   }
 
   #arm(delayMs: number): void {
-    if (!this.#isStopped) this.#timer = this.#p.clock.after(delayMs, () => this.renewSoon());
+    if (!this.#isStopped) this.#timer = this.#parts.clock.after(delayMs, () => this.renewSoon());
   }
 
   /** Never rejects. */
   async #beat(): Promise<void> {
-    const { times, monotonicMs } = this.#p;
+    const { times, monotonicMs } = this.#parts;
     this.#timer?.cancel();
     // What changes in one turn goes together.
     await Promise.resolve();
@@ -167,7 +167,7 @@ export class OwnLease {
   }
 
   async #renew(): Promise<void> {
-    const { kv, id, about, times, monotonicMs, clock, heldAgain } = this.#p;
+    const { kv, id, about, times, monotonicMs, clock, heldAgain } = this.#parts;
     this.#look();
     const askedAt = { monotonicMs: monotonicMs(), wallMs: clock.now() };
     const setBacks = this.#setBacks;
@@ -187,7 +187,7 @@ export class OwnLease {
 
   /** The revision is another one: somebody ended the lease, or an earlier renewal arrived whose answer did not. */
   async #findOut(): Promise<void> {
-    const { kv, id } = this.#p;
+    const { kv, id } = this.#parts;
     try {
       const entry = await kv.get(memberKey(id));
       // Renewed again before its end is moved: when that write was made is not known.
@@ -201,7 +201,7 @@ export class OwnLease {
 
   /** Gives the term up when there is no hope, or else finds out whether the server is there. */
   #afterFailure(): void {
-    const { server, times, monotonicMs } = this.#p;
+    const { server, times, monotonicMs } = this.#parts;
     const now = monotonicMs();
     const unrenewedMs = now - Math.max(this.#renewed.monotonicMs, this.#termBeganAt);
     const isAlone = now - this.#answeredAt > times.leaseMs * UNANSWERED_LEASES_MAX;
@@ -216,7 +216,7 @@ export class OwnLease {
 
   /** The client takes seconds to give up a server whose machine has died, and the lease would not last that long. Never rejects. */
   async #ping(): Promise<void> {
-    const { server, times, clock, monotonicMs } = this.#p;
+    const { server, times, clock, monotonicMs } = this.#parts;
     const silent = deferred<'silent'>();
     // A second timer, so that an answer is read that came while this process was busy.
     const timer = clock.after(times.beatMs, () => clock.after(1, () => silent.resolve('silent')));
@@ -232,7 +232,7 @@ export class OwnLease {
   }
 
   #endTerm(reason: string): void {
-    const { times, monotonicMs, termEnded } = this.#p;
+    const { times, monotonicMs, termEnded } = this.#parts;
     this.term += 1;
     this.#quietUntil = Math.max(this.#quietUntil, this.#renewed.monotonicMs + times.leaseMs);
     this.#renewed = NEVER;

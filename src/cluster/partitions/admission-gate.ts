@@ -39,18 +39,18 @@ export interface AdmissionGateParts {
 
 /** The admission gate: admits calls in order, once the catalog is current and their channels match it. */
 export class AdmissionGate {
-  readonly #p: AdmissionGateParts;
+  readonly #parts: AdmissionGateParts;
   readonly #waiting = new Set<Waiting>();
   #isCatchingUp = false;
   #isClosed = false;
 
   constructor(parts: AdmissionGateParts) {
-    this.#p = parts;
+    this.#parts = parts;
   }
 
   /** Whether a call with this need would run without waiting. */
   isOpen(need: Need): boolean {
-    if (this.#isClosed || this.#waiting.size > 0 || !this.#p.access.isCurrent) return false;
+    if (this.#isClosed || this.#waiting.size > 0 || !this.#parts.access.isCurrent) return false;
     return this.#knows(need) && this.#isAligned(need);
   }
 
@@ -59,7 +59,7 @@ export class AdmissionGate {
     if (this.#isClosed) return Promise.reject(new NotHere());
     if (this.#waiting.size >= WAITING_MAX) return Promise.reject(notNow());
     return new Promise((resolve, reject) => {
-      const timer = this.#p.clock.after(HOLD_MS, () => {
+      const timer = this.#parts.clock.after(HOLD_MS, () => {
         this.#waiting.delete(waiting);
         reject(notNow());
         this.look();
@@ -73,14 +73,14 @@ export class AdmissionGate {
   /** Admits the waiting calls that can run now. Call it when the catalog or the reconciler progresses. */
   look(): void {
     for (const waiting of this.#waiting) {
-      if (!this.#p.access.isCurrent) return;
+      if (!this.#parts.access.isCurrent) return;
       // The caller's node may have learned of a new channel before this one.
       if (!waiting.isCaughtUp && !this.#knows(waiting.need)) {
         this.#catchUp();
         return;
       }
       const isAligned = this.#isAligned(waiting.need);
-      if (!isAligned && this.#p.reconciler?.isStuck !== true) return;
+      if (!isAligned && this.#parts.reconciler?.isStuck !== true) return;
       this.#waiting.delete(waiting);
       waiting.timer.cancel();
       try {
@@ -106,7 +106,7 @@ export class AdmissionGate {
     if (this.#isCatchingUp) return;
     this.#isCatchingUp = true;
     const before = [...this.#waiting];
-    void this.#p.access.caughtUp().then(() => {
+    void this.#parts.access.caughtUp().then(() => {
       this.#isCatchingUp = false;
       for (const waiting of before) waiting.isCaughtUp = true;
       this.look();
@@ -114,7 +114,7 @@ export class AdmissionGate {
   }
 
   #knows({ kind, of, anywhere = false }: Need): boolean {
-    const { partition, access } = this.#p;
+    const { partition, access } = this.#parts;
     if (access.isController) return true;
     let last: ChannelName | undefined;
     for (const { channel } of of) {
@@ -127,7 +127,7 @@ export class AdmissionGate {
   }
 
   #isAligned({ kind, of, all = false }: Need): boolean {
-    const { reconciler, access } = this.#p;
+    const { reconciler, access } = this.#parts;
     if (reconciler === undefined || reconciler.isDone) return true;
     const { catalog } = access;
     return (

@@ -33,7 +33,7 @@ interface Plan {
  * the member list, and the coordinator settles any brief disagreement. A running leader hands over only to a follower that is caught up.
  */
 export class Balancer {
-  readonly #p: BalancerParts;
+  readonly #parts: BalancerParts;
   readonly #replicas = new Map<number, Replica>();
   readonly #unwatch: (() => void)[] = [];
   #plan: Plan | undefined;
@@ -45,12 +45,12 @@ export class Balancer {
   #timer: Timer | undefined;
 
   constructor(parts: BalancerParts) {
-    this.#p = parts;
+    this.#parts = parts;
   }
 
   /** From now on this node leads its share of the partitions. */
   start(): void {
-    const { coordinator } = this.#p;
+    const { coordinator } = this.#parts;
     this.#isWilling = true;
     const updated = (): void => {
       this.#updates++;
@@ -71,12 +71,12 @@ export class Balancer {
 
   /** See `Report.takes`. */
   get takes(): number {
-    return this.#isWilling && this.#pollsWithoutCatalog < CUT_OFF_POLLS ? this.#p.partitions : 0;
+    return this.#isWilling && this.#pollsWithoutCatalog < CUT_OFF_POLLS ? this.#parts.partitions : 0;
   }
 
   /** Hands over all partitions while serving them. Resolves when that is done, no other node wants any, or `graceMs` has passed. */
   async leave(graceMs: number): Promise<void> {
-    const { coordinator, clock, pollMs } = this.#p;
+    const { coordinator, clock, pollMs } = this.#parts;
     this.#isWilling = false;
     coordinator.announce();
     for (let leftMs = graceMs; leftMs > 0 && !this.#isClosed; leftMs -= pollMs) {
@@ -99,7 +99,7 @@ export class Balancer {
   }
 
   #poll(): void {
-    const { coordinator, hasCatalog, clock, pollMs } = this.#p;
+    const { coordinator, hasCatalog, clock, pollMs } = this.#parts;
     // Two NATS servers may be unable to reach each other while both reach the one that holds the leases.
     const isCutOff =
       !hasCatalog() &&
@@ -119,7 +119,7 @@ export class Balancer {
 
   #rebalance(): void {
     if (this.#isClosed) return;
-    const { coordinator, partitions } = this.#p;
+    const { coordinator, partitions } = this.#parts;
     const self = coordinator.self.id;
     const reports = new Map(coordinator.members().map((member) => [member.id, reportOf(member)]));
     const plan = this.#planFor(reports);
@@ -147,7 +147,7 @@ export class Balancer {
 
   /** The large partitions that this node would get if their leader crashed. */
   #largeToInherit(plan: Plan, reports: ReadonlyMap<string, Report>): ReadonlySet<number> {
-    const self = this.#p.coordinator.self.id;
+    const self = this.#parts.coordinator.self.id;
     const inherited = new Set<number>();
     for (const [id, { owns }] of reports) {
       for (const { partition, isLarge } of owns) {
@@ -168,7 +168,7 @@ export class Balancer {
   }
 
   #startReplica(partition: number, acquireFirst: boolean): Replica {
-    const replica = new PartitionReplica(partition, this.#p, { acquireFirst });
+    const replica = new PartitionReplica(partition, this.#parts, { acquireFirst });
     this.#replicas.set(partition, replica);
     void replica.done.then(() => this.#replicas.delete(partition));
     return replica;

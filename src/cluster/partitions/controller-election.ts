@@ -49,7 +49,7 @@ export class ControllerElection {
   readonly #resigned: Deferred<void> = deferred();
   readonly #closed: Deferred<void> = deferred();
   #wake: Deferred<void> = deferred();
-  #p: ElectionParts | undefined;
+  #parts: ElectionParts | undefined;
   #replica: PartitionReplica<Service> | undefined;
   #running = Promise.resolve();
   #hasCaughtUp = false;
@@ -106,7 +106,7 @@ export class ControllerElection {
   }
 
   start(parts: ElectionParts): void {
-    this.#p = parts;
+    this.#parts = parts;
     this.#running = this.#run(parts).catch((error: unknown) => this.#failed.reject(error as Error));
   }
 
@@ -122,7 +122,7 @@ export class ControllerElection {
 
   /** Goes on serving, for `graceMs` at most, until a follower is caught up and no checkpoint is running. Call `close` next. */
   async handOver(graceMs: number): Promise<void> {
-    const [parts, replica] = [this.#p, this.#replica];
+    const [parts, replica] = [this.#parts, this.#replica];
     if (parts === undefined || replica?.service === undefined) return;
     const { clock, monotonicMs } = parts;
     const endsAt = monotonicMs() + graceMs;
@@ -218,7 +218,7 @@ export class ControllerElection {
   }
 
   #others(): ControllerReport[] {
-    const { coordinator } = this.#p ?? {};
+    const { coordinator } = this.#parts ?? {};
     const members = coordinator?.members().filter(({ id }) => id !== coordinator.self.id) ?? [];
     return members.map(controllerReportOf);
   }

@@ -37,7 +37,7 @@ export class OwnPartition implements Partition, Opened {
   readonly broker: OpenBroker;
   readonly journal: Journal;
   readonly claim: Claim;
-  readonly #p: OwnPartitionParts;
+  readonly #parts: OwnPartitionParts;
   readonly #reconciler: Reconciler | undefined;
   readonly #gate: AdmissionGate;
   /** Callbacks that tell each consumer that this node has stopped serving the partition. */
@@ -51,7 +51,7 @@ export class OwnPartition implements Partition, Opened {
     this.broker = broker;
     this.journal = opened.journal;
     this.claim = opened.claim;
-    this.#p = parts;
+    this.#parts = parts;
     for (const name of broker.logs('')) this.setFanOut(name);
     const logMade = (name: ChannelName): void => this.setFanOut(name);
     const aligned = (): void => {
@@ -82,7 +82,7 @@ export class OwnPartition implements Partition, Opened {
   /** Applies the fan-out targets that the connectors registered for a log. */
   setFanOut(log: ChannelName): void {
     if (this.broker.logStats(log)?.channel === log)
-      this.broker.setFanOut(log, this.#p.extensions.fanOuts.get(log) ?? []);
+      this.broker.setFanOut(log, this.#parts.extensions.fanOuts.get(log) ?? []);
   }
 
   /** Stops accepting calls. The code that opened the broker closes it. */
@@ -213,7 +213,7 @@ export class OwnPartition implements Partition, Opened {
 
   acceptOutboxMessages(letters: Uint8Array): Promise<void> {
     // Catch up first: the sender may know a newer queue, and a message for an unknown queue is dropped.
-    return this.#p.access
+    return this.#parts.access
       .caughtUp()
       .then(() => this.#gate.pass(EVERYTHING, () => this.broker.acceptOutboxMessages(letters)));
   }

@@ -33,7 +33,7 @@ export interface ReconcilerParts {
  * instead of replaying events, so it does not matter how far an earlier leader got.
  */
 export class Reconciler {
-  readonly #p: ReconcilerParts;
+  readonly #parts: ReconcilerParts;
   /** Channels that may differ from their record. */
   readonly #unaligned = { queue: new Set<ChannelName>(), log: new Set<ChannelName>() };
   readonly #unwatch: () => void;
@@ -43,7 +43,7 @@ export class Reconciler {
 
   /** The catalog must have caught up since leadership was acquired: channels that it lacks are deleted. */
   constructor(parts: ReconcilerParts) {
-    this.#p = parts;
+    this.#parts = parts;
     const { partition, broker, access } = parts;
     for (const kind of CHANNEL_KINDS) {
       const own = kind === 'queue' ? broker.queues('') : broker.logs('');
@@ -98,14 +98,14 @@ export class Reconciler {
     const failure: unknown = results.find((result) => result.status === 'rejected')?.reason;
     if (failure === undefined) this.#begin();
     else {
-      this.#p.log.debug('Failed to reconcile a channel with the catalog; retrying', { error: failure });
-      this.#timer = this.#p.clock.after(RETRY_MS, () => this.#begin());
+      this.#parts.log.debug('Failed to reconcile a channel with the catalog; retrying', { error: failure });
+      this.#timer = this.#parts.clock.after(RETRY_MS, () => this.#begin());
     }
-    this.#p.aligned(failure);
+    this.#parts.aligned(failure);
   }
 
   async #align(kind: ChannelKind, name: ChannelName): Promise<void> {
-    const { broker, logMade } = this.#p;
+    const { broker, logMade } = this.#parts;
     for (let step = this.#nextStep(kind, name); step !== undefined; step = this.#nextStep(kind, name))
       await broker.change(step);
     this.#unaligned[kind].delete(name);
@@ -114,7 +114,7 @@ export class Reconciler {
 
   /** The next changes that bring the channel closer to the catalog, or undefined if it matches. */
   #nextStep(kind: ChannelKind, channel: ChannelName): readonly Change[] | undefined {
-    const { partition, broker, access } = this.#p;
+    const { partition, broker, access } = this.#parts;
     const record = access.catalog.channels[kind].get(channel);
     const wanted = record?.partition === partition ? record : undefined;
     const place = { kind: RECORD_KINDS[kind], key: channel };

@@ -79,7 +79,7 @@ export class PartitionReplica<S extends Service> {
   isStopping = false;
   /** Resolves when the journal is closed, the leadership is released, and a new replica may be started. Never rejects. */
   readonly done: Promise<void>;
-  readonly #p: ReplicaParts<S>;
+  readonly #parts: ReplicaParts<S>;
   readonly #epoch = deferred<number>();
   readonly #handOverAsked: Deferred<void> = deferred();
   readonly #stopAsked: Deferred<void> = deferred();
@@ -91,7 +91,7 @@ export class PartitionReplica<S extends Service> {
   /** With `acquireFirst`, a partition that has no leader is opened as its leader at once, without following. */
   constructor(partition: number, parts: ReplicaParts<S>, { acquireFirst }: { acquireFirst: boolean }) {
     this.partition = partition;
-    this.#p = parts;
+    this.#parts = parts;
     // Only a journal that is following listens to this promise.
     this.#epoch.promise.catch(() => undefined);
     this.done = this.#run(acquireFirst);
@@ -99,7 +99,7 @@ export class PartitionReplica<S extends Service> {
 
   async #run(acquireFirst: boolean): Promise<void> {
     const { partition } = this;
-    const { beforeServing, serve, changed, failedAsLeader, clock, log } = this.#p;
+    const { beforeServing, serve, changed, failedAsLeader, clock, log } = this.#parts;
     let opened: Pick<Opened, 'broker' | 'journal'> | undefined;
     let hasFailed = false;
     try {
@@ -157,7 +157,7 @@ export class PartitionReplica<S extends Service> {
 
   async #acquire(): Promise<void> {
     const { partition } = this;
-    const { coordinator, log } = this.#p;
+    const { coordinator, log } = this.#parts;
     if (this.claim !== undefined || this.isStopping) return;
     const claim = await coordinator.claim(claimOf(partition)).catch((error: unknown) => {
       log.debug('Failed to request leadership of a partition', { partition, error: String(error) });
@@ -173,7 +173,7 @@ export class PartitionReplica<S extends Service> {
   /** Resolves when this node is the leader and has replayed the whole journal. */
   async #replay(): Promise<Pick<Opened, 'broker' | 'journal'>> {
     const { partition } = this;
-    const { openJournal, openBroker, log } = this.#p;
+    const { openJournal, openBroker, log } = this.#parts;
     const beganAsFollower = this.claim === undefined;
     const isHeld = (): boolean => this.claim?.held === true;
     const leadership = {
@@ -207,12 +207,12 @@ export class PartitionReplica<S extends Service> {
     const isCaughtUp = lag < CAUGHT_UP_LAG_MAX && isCloseEnough;
     if (isCaughtUp === this.isCaughtUp) return;
     this.isCaughtUp = isCaughtUp;
-    this.#p.changed();
+    this.#parts.changed();
   }
 
   #lose(reason: string): void {
     if (this.isStopping) return;
-    this.#p.log.warn('Lost leadership of a partition', { partition: this.partition, reason });
+    this.#parts.log.warn('Lost leadership of a partition', { partition: this.partition, reason });
     this.#hasSuccessor = true;
     this.#end(reason);
     this.stop();
@@ -225,6 +225,6 @@ export class PartitionReplica<S extends Service> {
     const { service } = this;
     this.service = undefined;
     this.#serviceEnded = service?.end(lostBecause);
-    this.#p.changed();
+    this.#parts.changed();
   }
 }

@@ -84,7 +84,7 @@ interface LinkParts {
 export class Link {
   readonly wire: Wire;
   readonly limits: LinkLimits;
-  readonly #p: LinkParts;
+  readonly #parts: LinkParts;
   readonly #sessions = new NumberMap<SessionListener>();
   #lastSession = 0;
   /** The last session that the other node may have seen. */
@@ -92,7 +92,7 @@ export class Link {
   #isLeaving = false;
 
   constructor(parts: LinkParts) {
-    this.#p = parts;
+    this.#parts = parts;
     this.limits = parts.limits;
     this.wire = new Wire({ frame: (r) => this.#frame(r), over: (cause) => this.#over(cause) }, parts.limits);
   }
@@ -131,7 +131,7 @@ export class Link {
 
   /** Resolves when all is written and the link is ended. */
   async leave(): Promise<void> {
-    if (this.#p.handlerOf !== undefined) {
+    if (this.#parts.handlerOf !== undefined) {
       this.#isLeaving = true;
       for (const listener of this.#sessions.values()) listener.leaving?.();
       this.begin(Frame.farewell, this.#lastSession);
@@ -166,20 +166,20 @@ export class Link {
     this.#lastSession = id;
     const service = r.text();
     try {
-      const handler = this.#p.handlerOf?.(service);
+      const handler = this.#parts.handlerOf?.(service);
       if (handler === undefined) throw new NotHere(`The target node does not provide service ${service}`);
       this.#sessions.set(id, handler(new Session(this, id), r));
     } catch (caught) {
-      this.#writeClose(id, forCaller(caught, this.#p.log));
+      this.#writeClose(id, forCaller(caught, this.#parts.log));
     }
   }
 
   #over(cause: unknown): void {
     if (cause instanceof BrokerError)
-      this.#p.log.debug('Lost the link to another node', { reason: cause.message });
+      this.#parts.log.debug('Lost the link to another node', { reason: cause.message });
     else if (cause !== undefined)
-      this.#p.log.error('Internal error on the link to another node', { error: textOf(cause) });
-    this.#p.gone();
+      this.#parts.log.error('Internal error on the link to another node', { error: textOf(cause) });
+    this.#parts.gone();
     const broken = new BrokerError('unavailable', 'The link to another node was lost', { cause });
     const unseen = new NotHere('Cannot reach the other node');
     const sessions = [...this.#sessions];

@@ -57,7 +57,7 @@ export class DiskJournal implements Journal {
   readonly extentBytes: number;
   readonly givesCheckpointAway = true;
   readonly detectsDamage = true;
-  readonly #o: DiskJournalParts;
+  readonly #options: DiskJournalParts;
   readonly #segments: SegmentStore;
   readonly #recent: RecentBytes;
   readonly #arenas = new Arenas();
@@ -85,7 +85,7 @@ export class DiskJournal implements Journal {
   #closing: Promise<void> | undefined;
 
   constructor(parts: DiskJournalParts) {
-    this.#o = parts;
+    this.#options = parts;
     const { directory, files, extentBytes, epoch, log, clock, minFreeBytes } = parts;
     this.extentBytes = extentBytes;
     this.#segments = new SegmentStore({ directory, files, extentBytes, epoch, sparesMax: SPARES_MAX, log });
@@ -120,7 +120,7 @@ export class DiskJournal implements Journal {
   }
 
   async replay(from: Position, visit: (position: Position, payload: Uint8Array) => void): Promise<void> {
-    const { files, directory, found, log, clock, extentBytes, epoch } = this.#o;
+    const { files, directory, found, log, clock, extentBytes, epoch } = this.#options;
     const began = clock.now();
     const scan = await scanLog(files, found, from, visit);
     if (scan.damage !== undefined) throw damageError(directory, scan.damage);
@@ -152,9 +152,9 @@ export class DiskJournal implements Journal {
       epoch,
       nextExtent,
       logEnd: scan.logEnd,
-      sync: this.#o.sync,
-      syncIntervalMs: this.#o.syncIntervalMs,
-      clock: this.#o.clock,
+      sync: this.#options.sync,
+      syncIntervalMs: this.#options.syncIntervalMs,
+      clock: this.#options.clock,
       log,
       onFailed: () => {
         this.#commitFailed = true;
@@ -218,7 +218,7 @@ export class DiskJournal implements Journal {
       // Only now: until a checkpoint covers them, consumed messages still need their part of the reserve.
       await this.#reserve.shrink(2 * this.#reserveBytes());
       // A start on a full disk may have used up the startup reserve.
-      await keepReserve(this.#o.files, this.#o.directory);
+      await keepReserve(this.#options.files, this.#options.directory);
     });
     this.#checkpointing = write.catch((error: unknown) => {
       if (!isFull(error)) return;
@@ -309,12 +309,12 @@ export class DiskJournal implements Journal {
     await this.#space.stop();
     await this.#reserve.idle();
     await this.#segments.close();
-    await this.#o.lock.release();
+    await this.#options.lock.release();
   }
 
   #tick(): void {
     if (this.#listener === undefined || this.#closing !== undefined || this.broken) return;
-    const now = this.#o.clock.now();
+    const now = this.#options.clock.now();
     const bytes = this.#writer?.bytes ?? 0;
     if (bytes - this.#busy.bytes >= this.extentBytes / 2) this.#busy = { at: now, bytes };
     if (now - this.#busy.at >= REST_MS) this.#segments.trimSpares(SPARES_AT_REST);
@@ -347,7 +347,7 @@ export class DiskJournal implements Journal {
     this.#reserveDueAt = this.position + 2 * margin;
     if (this.#usesReserve || this.#closing !== undefined) return;
     this.#reserve.grow(this.#reserveBytes(), this.#space.freeBytes - margin).catch((error: unknown) => {
-      this.#o.log.warn('Failed to reserve disk space for recovering from a full disk', {
+      this.#options.log.warn('Failed to reserve disk space for recovering from a full disk', {
         error: String(error),
       });
     });

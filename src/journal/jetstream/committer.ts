@@ -27,7 +27,7 @@ const WINDOW_BYTES_MAX = 4 << 20;
  * answer; and reports in order. docs/adr/0011 says why nothing here can confirm a batch that a later reader does not find.
  */
 export class Committer {
-  readonly #p: CommitterParts;
+  readonly #parts: CommitterParts;
   #epoch: number;
   /** Newest message known to be stored; those of this writer up to it are reported. */
   #storedSeq: number;
@@ -49,7 +49,7 @@ export class Committer {
   };
 
   constructor(parts: CommitterParts) {
-    this.#p = parts;
+    this.#parts = parts;
     this.#epoch = parts.epoch;
     this.#storedSeq = parts.epoch;
     this.#nextSeq = parts.epoch + 1;
@@ -83,12 +83,12 @@ export class Committer {
 
   get overdue(): boolean {
     const oldest = this.#inFlight[0];
-    return oldest !== undefined && this.#p.monotonicMs() - oldest.sentAt > OVERDUE_MS;
+    return oldest !== undefined && this.#parts.monotonicMs() - oldest.sentAt > OVERDUE_MS;
   }
 
   /** Publishes the next batch of the log. */
   send(batch: Batch): void {
-    batch.sentAt = this.#p.monotonicMs();
+    batch.sentAt = this.#parts.monotonicMs();
     this.#inFlight.push(batch);
     this.#publish(batch, this.#nextSeq);
     this.#nextSeq += 1;
@@ -102,12 +102,12 @@ export class Committer {
     this.#attempt(batch, seq).then(
       () => this.#look(),
       (error: unknown) =>
-        this.#p.log.error('Internal error while committing a batch to the journal', { error }),
+        this.#parts.log.error('Internal error while committing a batch to the journal', { error }),
     );
   }
 
   async #attempt(batch: Batch, seq: number): Promise<void> {
-    const { stream, names, extentBytes } = this.#p;
+    const { stream, names, extentBytes } = this.#parts;
     batch.seq = seq;
     batch.state = 'sent';
     const message = batch.message();
@@ -146,10 +146,10 @@ export class Committer {
     this.#settle().then(
       () => {
         this.#settling = false;
-        if (this.#state === 'running') this.#p.committed(this.#committed);
+        if (this.#state === 'running') this.#parts.committed(this.#committed);
       },
       (error: unknown) =>
-        this.#p.log.error('Internal error while resolving unconfirmed journal commits', { error }),
+        this.#parts.log.error('Internal error while resolving unconfirmed journal commits', { error }),
     );
   }
 
@@ -162,12 +162,12 @@ export class Committer {
       this.#report(first);
       first = this.#inFlight[0];
     }
-    if (this.#committed > before) this.#p.committed(this.#committed);
-    else this.#p.roomCame();
+    if (this.#committed > before) this.#parts.committed(this.#committed);
+    else this.#parts.roomCame();
   }
 
   #report(batch: Batch): void {
-    const tookMs = this.#p.monotonicMs() - batch.sentAt;
+    const tookMs = this.#parts.monotonicMs() - batch.sentAt;
     this.#window.answered(tookMs, this.#inFlightBytes + batch.bytes, batch.bytes);
     this.stats.groups += 1;
     this.stats.syncs += 1;
@@ -175,7 +175,7 @@ export class Committer {
     this.stats.commitDurations.observe(tookMs);
     this.stats.commitMsMax = Math.max(this.stats.commitMsMax, tookMs);
     this.#storedSeq = batch.seq;
-    this.#p.stored(batch);
+    this.#parts.stored(batch);
     if (batch.whole) this.#committed = batch.end;
   }
 
@@ -185,7 +185,7 @@ export class Committer {
    */
   async #settle(): Promise<void> {
     const patience = { isOver: false };
-    const timer = this.#p.clock.after(this.#p.giveUpMs, () => (patience.isOver = true));
+    const timer = this.#parts.clock.after(this.#parts.giveUpMs, () => (patience.isOver = true));
     try {
       await this.#settleWhile(patience);
     } finally {
@@ -242,7 +242,7 @@ export class Committer {
     }
     this.#inFlight.shift();
     this.#report(first);
-    this.#p.committed(this.#committed);
+    this.#parts.committed(this.#committed);
     return true;
   }
 
@@ -253,7 +253,7 @@ export class Committer {
 
   /** Looks at what the stream has behind what is known, as far as it is shown; how far the stream goes at least. */
   async #catchUp(): Promise<number> {
-    const { stream, names } = this.#p;
+    const { stream, names } = this.#parts;
     const last = await this.#asked(() => stream.lastSeq());
     const lastSeq = Math.max(last?.answer ?? 0, this.#unshownSeq);
     while (this.#storedSeq < lastSeq) {
@@ -277,8 +277,8 @@ export class Committer {
   }
 
   async #shownNext(): Promise<StoredMessage | undefined> {
-    const shown = await this.#p.stream.next(this.#storedSeq + 1);
-    return shown === undefined ? undefined : byVote(this.#p, shown);
+    const shown = await this.#parts.stream.next(this.#storedSeq + 1);
+    return shown === undefined ? undefined : byVote(this.#parts, shown);
   }
 
   /** The first one under way is stored when this message is it. */
@@ -304,7 +304,7 @@ export class Committer {
   }
 
   #pause(): Promise<void> {
-    return new Promise((resolve) => this.#p.clock.after(RETRY_MS, resolve));
+    return new Promise((resolve) => this.#parts.clock.after(RETRY_MS, resolve));
   }
 
   #depose(reason: string): void {
@@ -313,11 +313,11 @@ export class Committer {
     this.#inFlight = [];
     try {
       // What was found in front of the other's mark is in the log: nobody else tells those who wait for it.
-      this.#p.committed(this.#committed);
+      this.#parts.committed(this.#committed);
     } finally {
       // Whatever comes of that, this node has to stop.
-      this.#p.deposed(reason);
-      this.#p.failed(new BrokerError('unavailable', 'this node is no longer the leader'));
+      this.#parts.deposed(reason);
+      this.#parts.failed(new BrokerError('unavailable', 'this node is no longer the leader'));
     }
   }
 
@@ -325,17 +325,17 @@ export class Committer {
   #giveUp(error: BrokerError): void {
     this.#state = 'stalled';
     this.#inFlight = [];
-    this.#p.committed(this.#committed);
-    this.#p.failed(error);
+    this.#parts.committed(this.#committed);
+    this.#parts.failed(error);
     this.#markAgain().then(
       () => undefined,
       (caught: unknown) =>
-        this.#p.log.error("Internal error while writing the journal's fencing record", { error: caught }),
+        this.#parts.log.error("Internal error while writing the journal's fencing record", { error: caught }),
     );
   }
 
   async #markAgain(): Promise<void> {
-    const { extentBytes, claim } = this.#p;
+    const { extentBytes, claim } = this.#parts;
     for (let unseen = 0; !this.#gone();) {
       await this.#pause();
       if (this.#gone()) return;
@@ -346,7 +346,7 @@ export class Committer {
         before: this.#epoch,
         storedSeq: this.#storedSeq,
       };
-      const renewed = await renewMark(this.#p, mark);
+      const renewed = await renewMark(this.#parts, mark);
       if (renewed === undefined || this.#gone()) continue;
       if (renewed === 'unseen') {
         // An owner that begins gets in, whatever the leader has.
@@ -363,7 +363,7 @@ export class Committer {
       this.#nextSeq = renewed.seq + 1;
       this.#state = 'running';
       this.#settling = false;
-      this.#p.resumed();
+      this.#parts.resumed();
       return;
     }
   }

@@ -57,7 +57,7 @@ export interface JetStreamJournalParts {
 /** The journal in a JetStream stream; docs/adr/0011 says why it is as it is. */
 export class JetStreamJournal implements Journal {
   readonly extentBytes: number;
-  readonly #p: JetStreamJournalParts;
+  readonly #parts: JetStreamJournalParts;
   readonly #checkpoints: Checkpoints;
   readonly #arenas = new Arenas(SPARE_ARENAS_MAX);
   readonly #recent: RecentBytes;
@@ -81,7 +81,7 @@ export class JetStreamJournal implements Journal {
   #closing: Promise<void> | undefined;
 
   constructor(parts: JetStreamJournalParts) {
-    this.#p = parts;
+    this.#parts = parts;
     this.extentBytes = parts.extentBytes;
     this.#checkpoints = new Checkpoints({ ...parts, stream: parts.checkpoints });
     this.#recent = new RecentBytes(parts.freshBytesMax, this.#arenas);
@@ -104,7 +104,7 @@ export class JetStreamJournal implements Journal {
   }
 
   async replay(from: Position, visit: (position: Position, payload: Uint8Array) => void): Promise<void> {
-    const { stream, names, clock, log } = this.#p;
+    const { stream, names, clock, log } = this.#parts;
     const { state } = this.#replayFrom;
     if (this.#loaded !== undefined) this.#index.decode(this.#loaded.index, state.seq);
     this.#loaded = undefined;
@@ -116,7 +116,7 @@ export class JetStreamJournal implements Journal {
       visitEntries(groups, from, visit);
     });
     const oldestCheckpoint = (): ReturnType<Checkpoints['readOldest']> => this.#checkpoints.readOldest();
-    this.#mark = await new Replay({ ...this.#p, oldestCheckpoint }, reader, state.seq).run();
+    this.#mark = await new Replay({ ...this.#parts, oldestCheckpoint }, reader, state.seq).run();
     const { epoch } = this.#mark;
     if (reader.passedOver > 0)
       log.info('Skipped stream messages that were never committed to the journal', {
@@ -156,7 +156,7 @@ export class JetStreamJournal implements Journal {
     const mark = this.#mark;
     if (writer === undefined || mark === undefined)
       throw new BrokerError('internal', 'The journal must be replayed before it starts');
-    const { stream, names, giveUpMs, clock, monotonicMs, log, onDeposed } = this.#p;
+    const { stream, names, giveUpMs, clock, monotonicMs, log, onDeposed } = this.#parts;
     const committer = new Committer({
       stream,
       names,
@@ -277,9 +277,9 @@ export class JetStreamJournal implements Journal {
 
   async #close(): Promise<void> {
     this.#space.stop();
-    this.#p.onClose();
+    this.#parts.onClose();
     this.#writer?.closing();
-    const { clock } = this.#p;
+    const { clock } = this.#parts;
     const late = new Promise<void>((resolve) => clock.after(CLOSE_MS, resolve));
     await Promise.race([this.flush().catch(() => undefined), late]);
     this.#committer?.close();
@@ -296,7 +296,8 @@ export class JetStreamJournal implements Journal {
   async #stateAt(position: Position): Promise<ReadState> {
     if (position === this.#replayFrom.position) return this.#replayFrom.state;
     const place = this.#index.find(position - 1);
-    const found = place === undefined ? undefined : await readPlace(this.#p, place).catch(() => undefined);
+    const found =
+      place === undefined ? undefined : await readPlace(this.#parts, place).catch(() => undefined);
     if (place === undefined || found === undefined)
       throw new BrokerError('unavailable', 'Cannot read the stream message at which the checkpoint begins');
     const { header } = found;
@@ -306,7 +307,7 @@ export class JetStreamJournal implements Journal {
   }
 
   async #tidy(): Promise<void> {
-    const { stream, names } = this.#p;
+    const { stream, names } = this.#parts;
     await this.#checkpoints.tidy();
     // A replay needs the marks of who wrote what it reads; each keeps a whole block of the server's file from going.
     await stream.purge(names.mark, this.#checkpoints.oldestEpoch).catch(() => undefined);
@@ -328,7 +329,7 @@ export class JetStreamJournal implements Journal {
 
   /** Safe however late it happens: that nothing refers to the extent is in the log, and nothing will. */
   #purge(extent: number, seqs: readonly number[]): void {
-    const { stream, names, log } = this.#p;
+    const { stream, names, log } = this.#parts;
     this.#purging = this.#purging.then(async () => {
       try {
         await stream.purge(names.extent(extent), undefined, seqs);

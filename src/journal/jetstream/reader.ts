@@ -28,7 +28,7 @@ interface Block {
 
 /** Reads the log by position: what is in memory at once, everything else by fetching its message. */
 export class Reader {
-  readonly #p: ReaderParts;
+  readonly #parts: ReaderParts;
   readonly #recent: RecentBytes;
   readonly #index: ExtentIndex;
   /** By sequence, the one used longest ago first. */
@@ -38,7 +38,7 @@ export class Reader {
   #last: Block | undefined;
 
   constructor(parts: ReaderParts, recent: RecentBytes, index: ExtentIndex) {
-    this.#p = parts;
+    this.#parts = parts;
     this.#recent = recent;
     this.#index = index;
   }
@@ -113,7 +113,7 @@ export class Reader {
   }
 
   async #fetch(place: Place): Promise<Block> {
-    const { payload } = await readPlace(this.#p, place, TRIES);
+    const { payload } = await readPlace(this.#parts, place, TRIES);
     const block = { place, bytes: payload.subarray(GROUP_HEADER_BYTES) };
     this.#keep(block);
     return block;
@@ -123,7 +123,7 @@ export class Reader {
     this.#blocks.set(block.place.seq, block);
     this.#bytes += block.bytes.byteLength;
     for (const seq of this.#blocks.keys()) {
-      if (this.#bytes <= (this.#p.cacheBytesMax ?? CACHE_BYTES_MAX)) return;
+      if (this.#bytes <= (this.#parts.cacheBytesMax ?? CACHE_BYTES_MAX)) return;
       this.#remove(seq);
     }
   }

@@ -37,7 +37,7 @@ export interface ReplayParts {
 
 /** Reads the log up to this owner's mark: until that is there, what the owner of the time writes. */
 export class Replay {
-  readonly #p: ReplayParts;
+  readonly #parts: ReplayParts;
   readonly #reader: LogReader;
   readonly #from: number;
   #next: number;
@@ -45,7 +45,7 @@ export class Replay {
 
   /** `from`: the sequence it begins with. */
   constructor(parts: ReplayParts, reader: LogReader, from: number) {
-    this.#p = parts;
+    this.#parts = parts;
     this.#reader = reader;
     this.#from = from;
     this.#next = from;
@@ -54,16 +54,16 @@ export class Replay {
   async run(): Promise<Mark> {
     try {
       await this.#follow();
-      const mark = await this.#p.takenOver;
+      const mark = await this.#parts.takenOver;
       this.#own = mark;
       // Its own mark is there, so everything in front of it can be shown.
-      await readRange(this.#p, { from: this.#next, to: mark.epoch }, (message) => this.#take(message));
+      await readRange(this.#parts, { from: this.#next, to: mark.epoch }, (message) => this.#take(message));
       await this.#checkEnd(mark);
       this.#reader.finish();
       return mark;
     } catch (error) {
       // Other replicas answer the next time.
-      if (isInternal(error) && this.#p.stream.mayDiffer === true)
+      if (isInternal(error) && this.#parts.stream.mayDiffer === true)
         throw new BrokerError(
           'unavailable',
           `The NATS servers returned an inconsistent journal: ${error.message}`,
@@ -78,7 +78,7 @@ export class Replay {
   }
 
   async #follow(): Promise<void> {
-    const { stream, takenOver, clock, onFollow } = this.#p;
+    const { stream, takenOver, clock, onFollow } = this.#parts;
     // Not a race in each round: a promise keeps all races that it is in, and a node may follow for months.
     const state = { isOver: false, wake: (): void => undefined };
     const end = (): void => {
@@ -93,7 +93,7 @@ export class Replay {
         const last = await stream.lastSeq();
         rests = last < this.#next ? rests + 1 : 0;
         onFollow?.(Math.max(0, last + 1 - this.#next));
-        this.#next = await readShown(this.#p, { from: this.#next, to: last }, (message) =>
+        this.#next = await readShown(this.#parts, { from: this.#next, to: last }, (message) =>
           this.#take(message),
         );
         if (this.#reader.strays > 0 && (await this.#isBehind())) throw lostWay();
@@ -112,7 +112,7 @@ export class Replay {
   /** What a replica shows in the place of a message seldom continues the log; if it does, what follows does not fit. */
   async #take(message: StoredMessage): Promise<void> {
     if (message.seq === this.#own?.epoch) this.#reader.take({ ...message, payload: this.#own.payload });
-    else if (!this.#reader.takeIfNext(message)) this.#reader.take(await byVote(this.#p, message));
+    else if (!this.#reader.takeIfNext(message)) this.#reader.take(await byVote(this.#parts, message));
     this.#next = message.seq + 1;
   }
 
@@ -120,7 +120,7 @@ export class Replay {
   async #checkEnd({ epoch }: Mark): Promise<void> {
     if (this.#reader.epoch < epoch) throw notAsStored(epoch);
     for (const group of this.#reader.unconfirmed) {
-      const stored = await byVote(this.#p, group);
+      const stored = await byVote(this.#parts, group);
       const header = stored === group ? group.header : readGroup(stored.payload);
       if (header?.start !== group.header.start || header.epoch !== group.header.epoch)
         throw notAsStored(group.seq);
@@ -129,19 +129,19 @@ export class Replay {
   }
 
   async #isBehind(): Promise<boolean> {
-    return this.#reader.end < (await this.#p.oldestCheckpoint()).position;
+    return this.#reader.end < (await this.#parts.oldestCheckpoint()).position;
   }
 
   /** Or the checkpoint that this one began with is not the oldest any more: who begins anew begins behind what was purged. */
   async #couldBegin(): Promise<boolean> {
-    const { position, seq } = await this.#p.oldestCheckpoint();
+    const { position, seq } = await this.#parts.oldestCheckpoint();
     return this.#reader.end < position || this.#from < seq;
   }
 
   async #isBehindByNow(): Promise<boolean> {
     for (let looks = 1; !(await this.#couldBegin().catch(() => false)); looks++) {
       if (looks >= LOOKS) return false;
-      await new Promise<void>((resolve) => this.#p.clock.after(LOOK_MS, resolve));
+      await new Promise<void>((resolve) => this.#parts.clock.after(LOOK_MS, resolve));
     }
     return true;
   }

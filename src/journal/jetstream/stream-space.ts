@@ -18,14 +18,14 @@ interface Written {
 
 /** Watches what the stream may still take. Between two answers what was written since counts: much goes out in that time. */
 export class StreamSpace {
-  readonly #p: StreamSpaceParts;
+  readonly #parts: StreamSpaceParts;
   #written: Written = { bytes: 0, pendingBytes: 0 };
   #answer = { freeBytes: Number.MAX_SAFE_INTEGER, writtenBytes: 0 };
   #timer: Timer | undefined;
   #isStopped = false;
 
   constructor(parts: StreamSpaceParts) {
-    this.#p = parts;
+    this.#parts = parts;
   }
 
   get freeBytes(): number {
@@ -34,7 +34,7 @@ export class StreamSpace {
   }
 
   get isLow(): boolean {
-    return this.freeBytes < this.#p.minFreeBytes;
+    return this.freeBytes < this.#parts.minFreeBytes;
   }
 
   /** `lacksSpace` is told each time it is found low. */
@@ -51,13 +51,13 @@ export class StreamSpace {
   async #ask(lacksSpace: () => void): Promise<void> {
     const writtenBytes = this.#written.bytes - this.#written.pendingBytes;
     try {
-      const freeBytes = (await this.#p.stream.freeBytes()) ?? Number.MAX_SAFE_INTEGER;
+      const freeBytes = (await this.#parts.stream.freeBytes()) ?? Number.MAX_SAFE_INTEGER;
       this.#answer = { freeBytes, writtenBytes };
     } catch {
       // Asked again with the next poll.
     }
     if (this.#isStopped) return;
-    this.#timer = this.#p.clock.after(POLL_MS, () => void this.#ask(lacksSpace));
+    this.#timer = this.#parts.clock.after(POLL_MS, () => void this.#ask(lacksSpace));
     if (this.isLow) lacksSpace();
   }
 }

@@ -31,7 +31,7 @@ export interface WriterParts {
 export class Writer {
   entries = 0;
   bytes = 0;
-  readonly #p: WriterParts;
+  readonly #parts: WriterParts;
   readonly #batchBytes: number;
   #committer: Committer | undefined;
   #listener: JournalListener | undefined;
@@ -54,7 +54,7 @@ export class Writer {
   #waiters: { below: Position; resolve: () => void; reject: (error: Error) => void }[] = [];
 
   constructor(parts: WriterParts) {
-    this.#p = parts;
+    this.#parts = parts;
     this.#batchBytes = Math.min(BATCH_BYTES_MAX, parts.payloadBytesMax - GROUP_HEADER_BYTES - WIRE_BYTES);
     this.#nextExtent = parts.nextExtent;
     this.#next = parts.nextExtent * parts.extentBytes;
@@ -94,7 +94,7 @@ export class Writer {
     if (this.#next + length > this.#limit) this.#roll(length);
     const position = this.#next;
     stampEntry(entry);
-    this.#p.recent.add(position, entry);
+    this.#parts.recent.add(position, entry);
     if (length > this.#batchBytes) this.#addLarge(length);
     else this.#add(length);
     this.entries += 1;
@@ -121,7 +121,7 @@ export class Writer {
 
   committed(below: Position): void {
     this.#pendingBytes = Math.max(0, this.#logEnd - below);
-    this.#p.recent.trim(below);
+    this.#parts.recent.trim(below);
     this.#listener?.committed(below);
     const due = this.#waiters;
     if (due.length > 0) {
@@ -148,7 +148,7 @@ export class Writer {
     this.#due = false;
     this.#limit = 0;
     this.#logEnd = end;
-    this.#p.recent.drop(end);
+    this.#parts.recent.drop(end);
     for (const waiter of this.#waiters.splice(0)) waiter.reject(error);
     if (isLost) this.#listener?.lost(end, error);
   }
@@ -182,7 +182,7 @@ export class Writer {
       this.#closeBatch();
       batch = undefined;
     }
-    batch ??= this.#begin(GroupKind.entries, Math.floor(this.#next / this.#p.extentBytes));
+    batch ??= this.#begin(GroupKind.entries, Math.floor(this.#next / this.#parts.extentBytes));
     batch.end += length;
     batch.entries += 1;
     this.#next = batch.end;
@@ -191,7 +191,7 @@ export class Writer {
   /** An entry that no message takes goes in parts. */
   #addLarge(length: number): void {
     this.#closeBatch();
-    const subject = Math.floor(this.#next / this.#p.extentBytes);
+    const subject = Math.floor(this.#next / this.#parts.extentBytes);
     for (let at = 0; at < length; at += this.#batchBytes) {
       const isLast = at + this.#batchBytes >= length;
       const batch = this.#begin(
@@ -207,14 +207,14 @@ export class Writer {
   }
 
   #begin(kind: GroupKind, subject: number): Batch {
-    const batch = new Batch({ start: this.#next, prev: this.#logEnd, subject, kind }, this.#p.recent);
+    const batch = new Batch({ start: this.#next, prev: this.#logEnd, subject, kind }, this.#parts.recent);
     this.#open = batch;
     return batch;
   }
 
   #roll(length: number): void {
     this.#closeBatch();
-    const { extentBytes } = this.#p;
+    const { extentBytes } = this.#parts;
     const extents = Math.max(1, Math.ceil(length / extentBytes));
     this.#next = this.#nextExtent * extentBytes;
     this.#nextExtent += extents;
@@ -259,7 +259,7 @@ export class Writer {
   }
 
   #armUnforced(): void {
-    this.#timer ??= this.#p.clock.after(UNFORCED_DELAY_MS, () => {
+    this.#timer ??= this.#parts.clock.after(UNFORCED_DELAY_MS, () => {
       this.#timer = undefined;
       this.#due = this.#open !== undefined;
       this.#pump();
@@ -270,7 +270,7 @@ export class Writer {
   #refuse(entry: Uint8Array): Position {
     const length = entry.byteLength;
     // Never released: whoever hears that it is lost may want to read it once more.
-    this.#p.arenas.hold(entry.buffer);
+    this.#parts.arenas.hold(entry.buffer);
     if (this.#next + length > this.#limit) this.#roll(length);
     const position = this.#next;
     this.#next += length;

@@ -35,12 +35,12 @@ const RETRY_AFTER = { 'retry-after': '1' };
 
 /** The API of a standby: it answers probes, metrics and cluster status itself, and forwards every other request to the leader. */
 export class StandbyApi {
-  readonly #o: StandbyOptions;
+  readonly #options: StandbyOptions;
   readonly #listener: ApiListener;
   readonly #metrics: Metrics;
 
   constructor(options: StandbyOptions, forwarded: StandbyMetricsSources['forwarded']) {
-    this.#o = options;
+    this.#options = options;
     const { status, version } = options;
     this.#metrics = createStandbyMetrics({ cluster: status, forwarded, version });
     this.#listener = apiListener(
@@ -60,12 +60,13 @@ export class StandbyApi {
   }
 
   #addRoutes(app: FastifyInstance): void {
-    const { config, status } = this.#o;
+    const { config, status } = this.#options;
     for (const path of READY_PATHS)
       app.get(path, async (_, reply) => {
-        const phase = this.#o.phase();
+        const phase = this.#options.phase();
         const reasons = phase === 'standby' ? [] : [`this node is ${phase}`];
-        if (!(await this.#o.hasOwner().catch(() => false))) reasons.push('no node serves at the moment');
+        if (!(await this.#options.hasOwner().catch(() => false)))
+          reasons.push('no node serves at the moment');
         return sendReadiness(reply, phase, reasons);
       });
     app.get('/metrics', async (_, reply) =>
@@ -81,7 +82,7 @@ export class StandbyApi {
 
   #forward(request: IncomingMessage, response: ServerResponse): void {
     this.#passOn(request, response).catch((error: unknown) => {
-      this.#o.log.debug('Failed to forward an API request to the leader', { error: String(error) });
+      this.#options.log.debug('Failed to forward an API request to the leader', { error: String(error) });
       refuse(response);
     });
   }
@@ -119,9 +120,9 @@ export class StandbyApi {
       localAddress: socket.localAddress ?? '',
       localPort: socket.localPort ?? 0,
       secure: isSecure(socket),
-      certificateName: peerNameOf(socket, this.#o.tls),
+      certificateName: peerNameOf(socket, this.#options.tls),
     };
-    const way = await this.#o.connections.open(head, STANDBY_LIMITS.holdMs);
+    const way = await this.#options.connections.open(head, STANDBY_LIMITS.holdMs);
     // A retry will reach this node's own API.
     if (way === 'here') throw new Error('This node is becoming the leader and has not started its API yet');
     return new ForwardedSocket(way, head);

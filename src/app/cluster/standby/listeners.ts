@@ -16,7 +16,7 @@ import { Refusals } from './refusals.js';
  * briefly for one. If this node becomes the leader, its own connectors take the connection over.
  */
 export class StandbyListeners {
-  readonly #o: StandbyOptions;
+  readonly #options: StandbyOptions;
   readonly #refusals: Refusals;
   readonly #listeners: TcpListener[] = [];
   readonly #api: StandbyApi | undefined;
@@ -25,7 +25,7 @@ export class StandbyListeners {
   #refused = 0;
 
   constructor(options: StandbyOptions) {
-    this.#o = options;
+    this.#options = options;
     this.#refusals = new Refusals(options.clock, options.log);
     if (options.onlyControllerPorts === true) return;
     this.#api = new StandbyApi(options, () => ({
@@ -36,11 +36,11 @@ export class StandbyListeners {
   }
 
   async start(): Promise<readonly Address[]> {
-    const { config, tls, clock, log } = this.#o;
+    const { config, tls, clock, log } = this.#options;
     const { host } = config;
     const addresses: Address[] = [];
     for (const plan of plannedListeners(config, tls)) {
-      if (this.#o.onlyControllerPorts === true && plan.runsOn !== 'controller') continue;
+      if (this.#options.onlyControllerPorts === true && plan.runsOn !== 'controller') continue;
       const listener = new TcpListener({
         host,
         port: plan.port,
@@ -66,7 +66,7 @@ export class StandbyListeners {
   /** Stops accepting and waits up to `graceMs` for running calls. Rejects at once if there is no leader. */
   async drain(graceMs: number): Promise<void> {
     const gone = this.#listeners.map((listener) => listener.drain(graceMs));
-    if (this.#open > 0) await this.#o.connections.leave();
+    if (this.#open > 0) await this.#options.connections.leave();
     await Promise.all(gone);
   }
 
@@ -85,7 +85,7 @@ export class StandbyListeners {
 
   /** Takes over the socket, also when forwarding fails. */
   async #forward(plan: ListenerPlan, socket: Socket): Promise<void> {
-    const { connections, clock, log } = this.#o;
+    const { connections, clock, log } = this.#options;
     const head = this.#headOf(plan, socket);
     try {
       const way = await connections.open(head, STANDBY_LIMITS.holdMs);
@@ -115,7 +115,7 @@ export class StandbyListeners {
 
   /** Waits for this node's own connectors. Replaying the journal can take long, so the wait has the same limit as waiting for a leader. */
   #opened(): Promise<Admit> {
-    const { ownConnectors, clock } = this.#o;
+    const { ownConnectors, clock } = this.#options;
     return new Promise((resolve, reject) => {
       const timer = clock.after(STANDBY_LIMITS.holdMs, () =>
         reject(
@@ -140,7 +140,7 @@ export class StandbyListeners {
       localAddress: socket.localAddress ?? '',
       localPort: socket.localPort ?? 0,
       secure: isSecure(socket),
-      certificateName: peerNameOf(socket, this.#o.tls),
+      certificateName: peerNameOf(socket, this.#options.tls),
     };
   }
 }

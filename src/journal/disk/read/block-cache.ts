@@ -40,7 +40,7 @@ export interface Block {
  */
 export class BlockCache {
   readonly #source: BlockSource;
-  readonly #o: BlockCacheOptions;
+  readonly #options: BlockCacheOptions;
   /** By block number, oldest first. */
   readonly #blocks = new Map<number, Block>();
   readonly #loading = new Map<number, Promise<Block>>();
@@ -48,11 +48,11 @@ export class BlockCache {
 
   constructor(source: BlockSource, options: BlockCacheOptions) {
     this.#source = source;
-    this.#o = options;
+    this.#options = options;
   }
 
   numberOf(position: Position): number {
-    return Math.floor(position / this.#o.blockBytes);
+    return Math.floor(position / this.#options.blockBytes);
   }
 
   /** Whether a block is cached or being loaded. */
@@ -72,7 +72,7 @@ export class BlockCache {
   canProvide(position: Position, length: number): boolean {
     const number = this.numberOf(position);
     const end = position + length;
-    if (end > (number + 1) * this.#o.blockBytes + this.#o.overlapBytes) return false;
+    if (end > (number + 1) * this.#options.blockBytes + this.#options.overlapBytes) return false;
     const block = this.#blocks.get(number);
     return block === undefined || position < block.start || end > block.readTo;
   }
@@ -89,8 +89,8 @@ export class BlockCache {
   /** Reads a block ahead of time, if it is completely written. */
   prefetch(number: number): void {
     if (this.has(number)) return;
-    const segment = this.#source.at(number * this.#o.blockBytes);
-    if (segment === undefined || segment.end < (number + 1) * this.#o.blockBytes) return;
+    const segment = this.#source.at(number * this.#options.blockBytes);
+    if (segment === undefined || segment.end < (number + 1) * this.#options.blockBytes) return;
     // A reader that needs the block loads it again and sees the error then.
     this.load(number, segment).catch(() => undefined);
   }
@@ -114,7 +114,7 @@ export class BlockCache {
   }
 
   async #read(number: number, segment: Segment): Promise<Block> {
-    const { blockBytes, overlapBytes, blocksMax } = this.#o;
+    const { blockBytes, overlapBytes, blocksMax } = this.#options;
     const start = Math.max(number * blockBytes, segment.start);
     const end = Math.min((number + 1) * blockBytes + overlapBytes, segment.end);
     const lead = Math.min(overlapBytes, start - segment.start);
@@ -156,7 +156,7 @@ export class BlockCache {
   #giveUp(block: Block): void {
     this.#blocks.delete(block.number);
     block.bytes = NO_BYTES;
-    if (!block.shared && this.#spares.length < this.#o.blocksMax * SPARE_SHARE)
+    if (!block.shared && this.#spares.length < this.#options.blocksMax * SPARE_SHARE)
       this.#spares.push(block.memory);
   }
 }

@@ -30,17 +30,17 @@ export interface VerifiedReadsOptions {
 
 /** Every read of message bytes from a segment file goes through here and is verified against the entries' checksums. */
 export class VerifiedReads {
-  readonly #o: VerifiedReadsOptions;
+  readonly #options: VerifiedReadsOptions;
   /** Least recently used first. */
   readonly #verifiers = new Map<Segment, SegmentVerifier>();
   readonly #faults: Fault[] = [];
 
   constructor(options: VerifiedReadsOptions) {
-    this.#o = options;
+    this.#options = options;
   }
 
   at(position: Position): Segment | undefined {
-    return this.#o.segments.at(position);
+    return this.#options.segments.at(position);
   }
 
   /**
@@ -48,7 +48,7 @@ export class VerifiedReads {
    * `previous` is the read of the bytes in front, if under way: it finds the entry in which this window begins.
    */
   async fill(segment: Segment, window: Window, wanted: Span, previous?: Promise<unknown>): Promise<Span> {
-    await this.#o.segments.read(segment, window.bytes, window.start - segment.start);
+    await this.#options.segments.read(segment, window.bytes, window.start - segment.start);
     await previous?.catch(() => undefined);
     return this.#verifierOf(segment).verify(window, wanted);
   }
@@ -67,7 +67,7 @@ export class VerifiedReads {
     if (again !== undefined) return again;
     throw new BrokerError(
       'internal',
-      `Reads of ${this.#o.segments.path(segment)} at offset ${position - segment.start} return different data each time. Check the disk`,
+      `Reads of ${this.#options.segments.path(segment)} at offset ${position - segment.start} return different data each time. Check the disk`,
     );
   }
 
@@ -78,7 +78,7 @@ export class VerifiedReads {
   async #readIntact(segment: Segment, wanted: Span, first?: Position): Promise<Uint8Array | undefined> {
     const start = Math.max(segment.start, wanted.start - PAGE_BYTES);
     const bytes = Buffer.allocUnsafeSlow(Math.min(segment.end, wanted.end + PAGE_BYTES) - start);
-    await this.#o.segments.read(segment, bytes, start - segment.start);
+    await this.#options.segments.read(segment, bytes, start - segment.start);
     const verified = await this.#verifierOf(segment).verify({ bytes, start }, wanted, first);
     if (verified.end < wanted.end) return undefined;
     const [at, length] = [wanted.start - start, wanted.end - wanted.start];
@@ -115,7 +115,7 @@ export class VerifiedReads {
 
   /** Copies a damaged entry to a file of its own, because its segment is deleted once nothing refers to it. */
   async #keep(segment: Segment, { start, end, state }: Diagnosis): Promise<string> {
-    const { files, directory } = this.#o;
+    const { files, directory } = this.#options;
     if (state === 'dropped') return join(directory, tornName(start));
     const bytes = await this.#bytesOf(segment).read(start, end - start);
     await writeWhole(files, directory, damagedName(start), [bytes]);
@@ -142,7 +142,7 @@ export class VerifiedReads {
       },
       read: async (position, length) => {
         const bytes = Buffer.allocUnsafeSlow(length);
-        if (length > 0) await this.#o.segments.read(segment, bytes, position - segment.start);
+        if (length > 0) await this.#options.segments.read(segment, bytes, position - segment.start);
         return bytes;
       },
     };

@@ -37,7 +37,7 @@ export class BatchQueue {
   open: Batch | undefined;
   /** Bytes appended but not yet committed. */
   pendingBytes = 0;
-  readonly #o: BatchQueueOptions;
+  readonly #options: BatchQueueOptions;
   readonly #committer: Committer;
   #full: Batch[] = [];
   #turnEnds = false;
@@ -51,7 +51,7 @@ export class BatchQueue {
   #timer: Timer | undefined;
 
   constructor(options: BatchQueueOptions) {
-    this.#o = options;
+    this.#options = options;
     this.#committer = options.committer;
   }
 
@@ -134,7 +134,7 @@ export class BatchQueue {
   }
 
   readonly #turnEnded = (): void => {
-    this.#o.onTurnEnded();
+    this.#options.onTurnEnded();
     if (this.open?.forced === true && this.open.bytes >= WORTH_BYTES && this.#committer.hasRoom)
       this.#sendOpen();
     const pending = this.open?.entries ?? 0;
@@ -156,7 +156,7 @@ export class BatchQueue {
   }
 
   #armUnforced(): void {
-    this.#timer = this.#o.clock.after(UNFORCED_DELAY_MS, () => {
+    this.#timer = this.#options.clock.after(UNFORCED_DELAY_MS, () => {
       this.#timer = undefined;
       this.#unforcedDue = this.open !== undefined;
       this.#committer.pump();

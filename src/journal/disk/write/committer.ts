@@ -64,7 +64,7 @@ export class Committer {
     commitMsTotal: 0,
     commitDurations: new DurationHistogram(),
   };
-  readonly #o: CommitterOptions;
+  readonly #options: CommitterOptions;
   readonly #source: BatchSource;
   readonly #preallocator: Preallocator;
   #inFlight: Batch[] = [];
@@ -82,7 +82,7 @@ export class Committer {
 
   /** `logEnd` is the end of the existing log, all of which is durable. */
   constructor(options: CommitterOptions, source: BatchSource, logEnd: Position) {
-    this.#o = options;
+    this.#options = options;
     this.#source = source;
     this.#preallocator = new Preallocator({
       extentBytes: options.extentBytes,
@@ -162,7 +162,7 @@ export class Committer {
   }
 
   #mustSync(batch: Batch): boolean {
-    return this.#waiters.length > 0 || (batch.forced && this.#o.syncForced);
+    return this.#waiters.length > 0 || (batch.forced && this.#options.syncForced);
   }
 
   /**
@@ -171,7 +171,7 @@ export class Committer {
    */
   #sparesSync(batch: Batch): boolean {
     return (
-      this.#o.syncForced &&
+      this.#options.syncForced &&
       this.#forcedBefore &&
       this.#inFlight.length === 0 &&
       this.#dirty.length === 0 &&
@@ -189,14 +189,14 @@ export class Committer {
     batch.startedAt = performance.now();
     const { first } = batch;
     if (first !== undefined && first.byteLength <= RESTAMP_BYTES_MAX) {
-      restampEntry(first, batch.start, this.#o.epoch, this.#synced);
+      restampEntry(first, batch.start, this.#options.epoch, this.#synced);
     }
     const ownBytesOnly = batch.durable && this.#dirty.length === 0;
     if (!ownBytesOnly) this.#markDirty(batch.segment);
     this.#syncing = batch.durable && !ownBytesOnly;
     if (ownBytesOnly) this.#preallocator.follow(batch);
     file.write(batch.buffers(), batch.start - batch.segment.start, ownBytesOnly, (error) => {
-      if (error !== null) this.#failed(batch, error, !this.#o.harmless.has(error.code ?? ''));
+      if (error !== null) this.#failed(batch, error, !this.#options.harmless.has(error.code ?? ''));
       else if (ownBytesOnly || !batch.durable) this.#done(batch);
       else
         this.#syncDirty((failed) =>
@@ -238,7 +238,7 @@ export class Committer {
       this.stats.commitMsTotal += tookMs;
       this.stats.commitDurations.observe(tookMs);
       if (tookMs > this.stats.commitMsMax) this.stats.commitMsMax = tookMs;
-      if (batch.last) this.#o.segments.finish(batch.segment);
+      if (batch.last) this.#options.segments.finish(batch.segment);
     }
     if (below !== undefined) this.#committed = below;
     return below;
@@ -270,7 +270,7 @@ export class Committer {
       }
       segment.dirty = false;
       this.#dirty.shift();
-      if (segment.finished) this.#o.segments.finish(segment);
+      if (segment.finished) this.#options.segments.finish(segment);
       this.#syncDirty(done);
     });
   }

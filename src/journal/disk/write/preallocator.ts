@@ -26,13 +26,13 @@ export interface PreallocatorOptions {
  * of one that extends the file, which must also store the metadata of the new blocks.
  */
 export class Preallocator {
-  readonly #o: PreallocatorOptions;
+  readonly #options: PreallocatorOptions;
   readonly #zeros: Buffer;
   /** The moving average of recent batch sizes. */
   #batchBytes = 0;
 
   constructor(options: PreallocatorOptions) {
-    this.#o = options;
+    this.#options = options;
     this.#zeros = Buffer.alloc(Math.ceil(options.extentBytes * FILL_SHARE));
   }
 
@@ -49,7 +49,7 @@ export class Preallocator {
     this.#batchBytes += (batch.bytes - this.#batchBytes) * BATCH_WEIGHT;
     if (this.#batchBytes > BATCH_BYTES_MAX || segment.allocating !== undefined || segment.unallocatable)
       return;
-    const { extentBytes } = this.#o;
+    const { extentBytes } = this.#options;
     if (segment.allocatedBytes - end > extentBytes * AHEAD_SHARE_MIN) return;
     const from = Math.max(segment.allocatedBytes, end + Math.ceil(extentBytes * MARGIN_SHARE));
     const length = Math.min(this.#zeros.length, extentBytes - from);
@@ -64,7 +64,7 @@ export class Preallocator {
     const ended = (): void => {
       segment.allocating = undefined;
       over.resolve(undefined);
-      this.#o.onAllocated();
+      this.#options.onAllocated();
     };
     file.write([this.#zeros.subarray(0, length)], from, false, (error) => {
       if (error !== null) {
@@ -75,7 +75,7 @@ export class Preallocator {
       }
       file.sync((failed) => {
         if (failed === null) segment.allocatedBytes = from + length;
-        else this.#o.onSyncFailed(failed);
+        else this.#options.onSyncFailed(failed);
         ended();
       });
     });

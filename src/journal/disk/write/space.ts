@@ -22,7 +22,7 @@ export interface SpaceWatchOptions {
 
 /** Watches the free space of the store's file system. */
 export class SpaceWatch {
-  readonly #o: SpaceWatchOptions;
+  readonly #options: SpaceWatchOptions;
   #timer: Timer | undefined;
   #running: Promise<void> | undefined;
   #stopped = false;
@@ -30,7 +30,7 @@ export class SpaceWatch {
   low = false;
 
   constructor(options: SpaceWatchOptions) {
-    this.#o = options;
+    this.#options = options;
   }
 
   async start(): Promise<void> {
@@ -57,34 +57,34 @@ export class SpaceWatch {
 
   async #ask(): Promise<void> {
     try {
-      const { freeBytes } = await this.#o.files.space(this.#o.directory);
+      const { freeBytes } = await this.#options.files.space(this.#options.directory);
       this.freeBytes = freeBytes;
-      this.#set(freeBytes < this.#o.minFreeBytes);
-      if (this.low && !this.#stopped) this.#o.onLow();
+      this.#set(freeBytes < this.#options.minFreeBytes);
+      if (this.low && !this.#stopped) this.#options.onLow();
     } catch (error) {
-      this.#o.log.warn("Failed to check the store's free disk space", { error: String(error) });
+      this.#options.log.warn("Failed to check the store's free disk space", { error: String(error) });
     }
   }
 
   #set(low: boolean): void {
     if (this.low === low || this.#stopped) return;
     this.low = low;
-    const fields = { freeBytes: this.freeBytes, minFreeBytes: this.#o.minFreeBytes };
+    const fields = { freeBytes: this.freeBytes, minFreeBytes: this.#options.minFreeBytes };
     if (low)
-      this.#o.log.warn(
+      this.#options.log.warn(
         'The store is low on disk space; sends are refused until free space reaches STORE_MIN_FREE_BYTES',
         fields,
       );
-    else this.#o.log.info('The store has enough disk space again', fields);
-    this.#o.onChange(low);
+    else this.#options.log.info('The store has enough disk space again', fields);
+    this.#options.onChange(low);
   }
 
   #arm(): void {
     if (this.#stopped) return;
-    this.#timer = this.#o.clock.after(POLL_MS, () => {
+    this.#timer = this.#options.clock.after(POLL_MS, () => {
       void this.check().then(() => {
         this.#arm();
-        if (!this.#stopped) this.#o.onPolled();
+        if (!this.#stopped) this.#options.onPolled();
       });
     });
   }

@@ -43,7 +43,7 @@ export interface WriterOptions {
 export class Writer implements BatchSource {
   entries = 0;
   bytes = 0;
-  readonly #o: WriterOptions;
+  readonly #options: WriterOptions;
   readonly #committer: Committer;
   readonly #batches: BatchQueue;
   #listener: JournalListener | undefined;
@@ -69,7 +69,7 @@ export class Writer implements BatchSource {
   #refusedFrom: Position | undefined;
 
   constructor(options: WriterOptions) {
-    this.#o = options;
+    this.#options = options;
     this.#nextExtent = options.nextExtent;
     this.#next = options.nextExtent * options.extentBytes;
     this.#logEnd = options.logEnd;
@@ -118,7 +118,7 @@ export class Writer implements BatchSource {
     if (this.#state !== 'idle') return;
     this.#listener = listener;
     this.#state = 'running';
-    if (this.#o.sync === 'interval') this.#armSync();
+    if (this.#options.sync === 'interval') this.#armSync();
   }
 
   append(entry: Uint8Array, forced: boolean): Position {
@@ -130,7 +130,7 @@ export class Writer implements BatchSource {
     const length = entry.length;
     if (this.#segment === undefined || this.#next + length > this.#limit) this.#roll(length);
     const position = this.#next;
-    stampEntry(entry, position, this.#o.epoch, this.#committer.synced);
+    stampEntry(entry, position, this.#options.epoch, this.#committer.synced);
     this.#add(entry, forced);
     return position + ENTRY_HEADER_BYTES;
   }
@@ -160,7 +160,7 @@ export class Writer implements BatchSource {
           await this.flush();
         }
       } catch (error) {
-        this.#o.log.error('Failed to write the last journal entries while closing the store', {
+        this.#options.log.error('Failed to write the last journal entries while closing the store', {
           error: String(error),
         });
       }
@@ -191,7 +191,7 @@ export class Writer implements BatchSource {
   }
 
   committed(below: Position): void {
-    this.#o.recent.trim(below);
+    this.#options.recent.trim(below);
     this.#batches.committed(() => this.#listener?.committed(below));
   }
 
@@ -201,33 +201,33 @@ export class Writer implements BatchSource {
     const segments = new Set(lost.map((batch) => batch.segment));
     if (this.#segment !== undefined) segments.add(this.#segment);
     for (const segment of segments) {
-      if (segment.end === segment.start) this.#o.segments.free(segment);
-      else this.#o.segments.finish(segment);
+      if (segment.end === segment.start) this.#options.segments.free(segment);
+      else this.#options.segments.finish(segment);
     }
     this.#newest = undefined;
     this.#segment = undefined;
     this.#limit = 0;
     this.#logEnd = this.#committer.committed;
-    if (from !== undefined) this.#o.recent.drop(from);
+    if (from !== undefined) this.#options.recent.drop(from);
 
     const stall = asUnavailable(error);
     this.#stall = stall;
     this.#refusal = stall;
-    this.#o.onFailed();
+    this.#options.onFailed();
     if (fatal) {
       this.#state = 'failed';
-      this.#o.log.error(
+      this.#options.log.error(
         'The store has failed and accepts no more writes. Check the disk, then restart the broker',
         {
           error: String(error),
         },
       );
     } else {
-      this.#o.log.warn('Failed to write to the store; retrying', {
+      this.#options.log.warn('Failed to write to the store; retrying', {
         error: String(error),
         afterMs: RETRY_DELAY_MS,
       });
-      this.#o.clock.after(RETRY_DELAY_MS, () => this.#endStall());
+      this.#options.clock.after(RETRY_DELAY_MS, () => this.#endStall());
     }
     if (from !== undefined) this.#listener?.lost(from, stall);
   }
@@ -235,7 +235,7 @@ export class Writer implements BatchSource {
   #add(entry: Uint8Array, forced: boolean): void {
     let batch = this.#batches.open;
     if (batch === undefined) {
-      batch = new Batch(this.#segment as Segment, this.#next, this.#o.recent);
+      batch = new Batch(this.#segment as Segment, this.#next, this.#options.recent);
       this.#begin(batch);
     }
     batch.add(entry);
@@ -245,14 +245,14 @@ export class Writer implements BatchSource {
     this.bytes += entry.length;
     if (this.#next > this.#prepareAt) {
       this.#prepareAt = Number.POSITIVE_INFINITY;
-      this.#o.segments.prepare(this.#nextExtent);
+      this.#options.segments.prepare(this.#nextExtent);
     }
     this.#batches.added(batch, entry.length, forced);
   }
 
   /** Begins the next segment, for an entry of `length` bytes. */
   #roll(length: number): void {
-    const { extentBytes, segments, epoch, recent } = this.#o;
+    const { extentBytes, segments, epoch, recent } = this.#options;
     this.#endSegment();
     const extents = Math.max(1, Math.ceil((BEGIN_BYTES + length) / extentBytes));
     const segment = segments.create(this.#nextExtent, extents, (error) => {
@@ -285,19 +285,19 @@ export class Writer implements BatchSource {
     if (newest === undefined) return;
     newest.last = true;
     // Committed, not just written: an earlier batch may still need the file.
-    if (newest.end <= this.#committer.committed) this.#o.segments.finish(newest.segment);
+    if (newest.end <= this.#committer.committed) this.#options.segments.finish(newest.segment);
   }
 
   #appendEnd(): void {
     if (this.#next + END_BYTES > this.#limit) this.#roll(END_BYTES);
     const entry = new Uint8Array(END_BYTES);
     const { synced } = this.#committer;
-    stampKind(entry, { position: this.#next, epoch: this.#o.epoch, syncedBelow: synced, kind: END });
+    stampKind(entry, { position: this.#next, epoch: this.#options.epoch, syncedBelow: synced, kind: END });
     this.#add(entry, true);
   }
 
   #armSync(): void {
-    this.#syncTimer = this.#o.clock.after(this.#o.syncIntervalMs, () => {
+    this.#syncTimer = this.#options.clock.after(this.#options.syncIntervalMs, () => {
       this.#committer.syncSoon();
       this.#armSync();
     });
@@ -305,7 +305,7 @@ export class Writer implements BatchSource {
 
   /** Refuses an entry. It still gets a unique position, and is reported as lost at the end of the tick. */
   #refuse(entry: Uint8Array): Position {
-    const { extentBytes, arenas } = this.#o;
+    const { extentBytes, arenas } = this.#options;
     const length = entry.length;
     // Never released, because the listener may read the entry again when it learns of the loss.
     arenas.hold(entry.buffer);
