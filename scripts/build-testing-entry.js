@@ -16,9 +16,12 @@ buildSync({
 });
 
 // A CommonJS declaration cannot import the types of an ES module in every version of TypeScript, so it has a copy of them.
-const types = join(dist, 'app/testing/types.d.ts');
-if (existsSync(types))
+const declarations = ['gen/config-types', 'types'].map((name) => join(dist, `app/testing/${name}.d.ts`));
+if (declarations.every((file) => existsSync(file))) {
+  const joined = declarations.map((file) => readFileSync(file, 'utf8')).join('');
+  const types = joined.replace(/^(import|export) (type )?\{.*\n/gm, '');
   writeFileSync(
     join(dist, 'app/testing/index.d.cts'),
-    `${readFileSync(types, 'utf8')}export declare const startTestBroker: StartTestBroker;\n`,
+    `${types}export declare const startTestBroker: StartTestBroker;\nexport {};\n`,
   );
+}

@@ -1,10 +1,12 @@
-// `npm run docs:configuration`: writes docs/settings.md from the schema. A test says when it is out of date.
+// `npm run docs:configuration`: writes docs/settings.md and the test kit's types from the schema. Tests say when they are out of date.
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { format, resolveConfig } from 'prettier';
 import { SETTINGS } from '../src/app/settings.js';
 import { configurationPage } from '../src/ops/config/page.js';
+import { CONFIG_TYPES_FILE, configTypes } from './config-types.js';
 
 const file = join(import.meta.dirname, '../docs/settings.md');
 const style = await resolveConfig(file);
 writeFileSync(file, await format(configurationPage(SETTINGS), { ...style, parser: 'markdown' }));
+writeFileSync(CONFIG_TYPES_FILE, await configTypes());

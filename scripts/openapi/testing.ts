@@ -29,7 +29,8 @@ import { EVENT, EVENT_FIELDS } from './traces.js';
 const CHANNEL = { channel: 'A channel name or an alias, in which `*` stands for any text.' };
 const CONDITIONS = {
   ...CHANNEL,
-  event: 'Without it, `published`, `enqueued` and `delivered` match, once for each message and channel.',
+  event:
+    'Without it, a message matches once it has reached the queue, or has gone from the topic or exchange to a queue or a subscriber.',
   messageId: 'The id of the message, or of the message that it is a copy of.',
   body: 'JSON that the body must contain. Objects match partially, and a string must equal the whole body.',
   text: 'Text that the body must contain.',
@@ -127,6 +128,8 @@ export const TESTING: Topic = {
     'POST /api/v1/test/expect-no-message': {
       id: 'expectNoMessage',
       summary: 'Check that no past event matches, nor any within the timeout',
+      description:
+        'It answers 412 if the trace lacks events or content that could have matched, and 400 for a channel that lacks its prefix.',
       access: 'administrator',
       body: fromShape(noMessageRequest, CONDITIONS),
       responses: {
@@ -138,6 +141,7 @@ export const TESTING: Topic = {
     'POST /api/v1/test/idle': {
       id: 'waitUntilIdle',
       summary: 'Wait until no message is ready or in flight',
+      description: 'A topic or exchange includes the queues that it feeds.',
       access: 'administrator',
       body: fromShape(idleRequest, CHANNEL),
       responses: {

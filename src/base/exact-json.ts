@@ -7,12 +7,17 @@ const TOKEN = /"[^"\\]*(?:\\.[^"\\]*)*"|-?\d+(?:\.\d+)?(?:[eE][+-]?\d+)?/g;
 const MARK = `integer-${new SystemIds().uuid()}:`;
 const MARKED = new RegExp(`"${MARK}(-?\\d+)"`, 'g');
 
+/** A longer integer stays a number, because the time to make a bigint grows with the square of its length. */
+const INTEGER_LENGTH_MAX = 1000;
+
 /** Like `JSON.parse`, but an integer that a number cannot hold exactly becomes a bigint. */
 export function parseExactJson(text: string): unknown {
   const plain: unknown = JSON.parse(text);
   if (!/\d{16}/.test(text)) return plain;
   const marked = text.replace(TOKEN, (token) =>
-    /^-?\d+$/.test(token) && !Number.isSafeInteger(Number(token)) ? `"${MARK}${token}"` : token,
+    token.length <= INTEGER_LENGTH_MAX && /^-?\d+$/.test(token) && !Number.isSafeInteger(Number(token))
+      ? `"${MARK}${token}"`
+      : token,
   );
   return JSON.parse(marked, (_key, value: unknown) =>
     typeof value === 'string' && value.startsWith(MARK) ? BigInt(value.slice(MARK.length)) : value,

@@ -58,6 +58,8 @@ export interface Provenance {
   readonly parentId?: string | undefined;
   /** The endpoint that the copy is for, where its queue is not a resource of its own. */
   readonly consumer?: string | undefined;
+  /** See `MessageEvent.publication`. */
+  readonly publication?: number | undefined;
   /** See `MessageEvent.traceContext`. */
   readonly traceContext?: string | undefined;
 }

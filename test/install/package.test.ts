@@ -101,9 +101,19 @@ describe('the installed library', () => {
       // @ts-expect-error there is no such engine
       await startPolymq({ config: { store: { engine: 'tape' } } });`,
     );
+    const testing = `import { startTestBroker } from 'polymq/testing';
+      export async function test(): Promise<string> {
+        const queues = ['plain', { name: 'slow', attributes: { DelaySeconds: '5', VisibilityTimeout: 30 } }];
+        await using mq = await startTestBroker({ config: { connectors: { aws: { queues } } } });
+        // @ts-expect-error there is no such setting
+        await startTestBroker({ config: { connectors: { aws: { queus: [] } } } });
+        return mq.env.AMQP_URL;
+      }`;
+    const kits = ['kit.mts', 'kit.cts'];
+    for (const file of kits) writeFileSync(join(project, file), testing);
     symlinkSync(join(root, 'node_modules/@types'), join(project, 'node_modules/@types'));
     const tsc = [process.execPath, join(root, 'node_modules/typescript/bin/tsc'), '--noEmit', '--strict'];
-    expect((await run(project, [...tsc, '--module', 'nodenext', 'typed.ts'])).out).toBe('');
+    expect((await run(project, [...tsc, '--module', 'nodenext', 'typed.ts', ...kits])).out).toBe('');
   });
 
   it('still runs as dist/app/main.js', async () => {

@@ -79,6 +79,15 @@ describe('polymq/testing, with fake timers on, works under', () => {
   });
 });
 
+it('stops where a port has no close event, as on Bun', async () => {
+  const source = `import { MessagePort } from 'node:worker_threads'; import { startTestBroker } from 'polymq/testing';
+    Object.defineProperty(process.versions, 'bun', { value: '1.3.0' });
+    MessagePort.prototype.once = function () { return this; };
+    await (await startTestBroker()).stop();
+    console.log('stopped');`;
+  expect(await node('bun.mjs', source, [])).toBe('stopped\n');
+});
+
 it('test brokers run side by side, ignore the environment, print nothing and leave no handle open', async () => {
   const source = `import assert from 'node:assert'; import { startTestBroker } from 'polymq/testing';
     await assert.rejects(startTestBroker({ config: { stor: {} } }), /stor is not a setting/);
@@ -90,7 +99,8 @@ it('test brokers run side by side, ignore the environment, print nothing and lea
     await first.clock.advance(86_400_000);
     assert((await first.clock.now()) > (await second.clock.now()));
     await assert.rejects(first.waitForMessage({ body: { id: /x/ } }), /plain JSON/);
-    await Promise.all([first.stop(), first.stop(), second.stop()]);
+    await assert.rejects(first.waitForMessage({ body: { id: undefined } }), /body.id: is undefined/);
+    await Promise.all([first.stop(), first.stop(), second[Symbol.asyncDispose]()]);
     await assert.rejects(first.reset(), /has been stopped/);
     assert.deepEqual(process.getActiveResourcesInfo().filter((kind) => /TCP|Timeout|MessagePort|Worker/.test(kind)), []);`;
   expect(await node('plain.mjs', source, [], { API_PORT: 'nonsense', STORE_ENGINE: 'nonsense' })).toBe('');

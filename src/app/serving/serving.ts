@@ -153,6 +153,7 @@ export class Serving {
           clock,
           connectors,
           tracer: this.traces.tracer,
+          openResources: () => openResources(this.#serves(), this.#parts.config, this.#running),
           setAliases: () => this.setAliases(),
         });
       },

@@ -2,6 +2,7 @@ import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { MessageChannel, Worker } from 'node:worker_threads';
 import { parseExactJson, stringifyExactJson } from '../../base/exact-json.js';
+import { plainDataFault, queryFault } from '../../ops/test-api/plain-data.js';
 import type { Answer, Call } from './thread.js';
 
 const THREAD_FILE = join(dirname(fileURLToPath(import.meta.url)), 'thread.js');
@@ -45,14 +46,22 @@ export class Connection {
       this.#waiting.get(answer.id)?.(answer);
       this.#waiting.delete(answer.id);
     });
-    this.#closed = new Promise<void>((resolve) => port1.once('close', () => resolve()));
+    // Bun has no `close` event for a port that was closed on this side.
+    this.#closed =
+      'bun' in process.versions
+        ? Promise.resolve()
+        : new Promise<void>((resolve) => port1.once('close', () => resolve()));
+    // Node does this for a port with a listener, but Bun does not.
+    port1.ref();
     this.#forgetThread = () => thread.off('error', onCrash);
     thread.postMessage(port2, [port2]);
   }
 
   async call<Result>(method: Call['method'], input?: unknown): Promise<Result> {
     if (this.#ended !== undefined) throw new Error(this.#ended);
-    requirePlainData(input);
+    const isQuery = method === 'waitForMessage' || method === 'expectNoMessage';
+    const fault = isQuery ? queryFault(input) : plainDataFault(input);
+    if (fault !== undefined) throw new TypeError(fault);
     const id = ++this.#lastId;
     this.#channel.port1.postMessage(stringifyExactJson({ id, method, input } satisfies Call));
     const { result, error } = await new Promise<Answer>((resolve) => this.#waiting.set(id, resolve));
@@ -72,18 +81,4 @@ export class Connection {
     for (const [id, answer] of this.#waiting) answer({ id, error: { message } });
     this.#waiting.clear();
   }
-}
-
-/** JSON would drop a function, and turn a regular expression or a Map into `{}`. Such a condition would match every message. */
-function requirePlainData(value: unknown): void {
-  const type = Object.prototype.toString.call(value).slice('[object '.length, -1);
-  const isMatcher = type === 'Object' && 'asymmetricMatch' in (value as object);
-  if (
-    isMatcher ||
-    !['Object', 'Array', 'String', 'Number', 'BigInt', 'Boolean', 'Date', 'Null', 'Undefined'].includes(type)
-  )
-    throw new TypeError(
-      `The test broker takes plain JSON data only, but got a ${isMatcher ? 'matcher' : type}.`,
-    );
-  if (type === 'Object' || type === 'Array') Object.values(value as object).forEach(requirePlainData);
 }

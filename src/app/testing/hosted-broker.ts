@@ -9,6 +9,7 @@ import { isTable, readShape } from '../../connectors/kit/shapes/read.js';
 import { structure } from '../../connectors/kit/shapes/shapes.js';
 import { valuesSource } from '../../ops/config/source.js';
 import { yamlSource } from '../../ops/config/yaml-source.js';
+import { warningsOf } from '../../ops/trace/warnings.js';
 import { clientSetup } from '../dev/client-setup.js';
 import { started } from '../instance.js';
 import { configOfSources } from '../read-config.js';
@@ -21,6 +22,8 @@ const STOP_GRACE_MS = 1_000;
 
 /** Cloud SDKs look for credentials at their metadata servers, which costs seconds outside a cloud. */
 const NO_METADATA = { AWS_EC2_METADATA_DISABLED: 'true', METADATA_SERVER_DETECTION: 'none' };
+
+const TRUNCATED = 'The message has more events or copies than one trace can hold, so some are left out.';
 
 const optionsShape = structure({
   config: v.optional(
@@ -50,8 +53,13 @@ export async function startHostedBroker(options: unknown) {
       trace: async (messageId: unknown) => {
         if (typeof messageId !== 'string')
           throw new TypeError('trace needs the id of a message, as a string.');
-        const { events } = await root.traces.journey(messageId);
-        return { events: events.map(({ sequence: _sequence, resourceKind: _kind, ...event }) => event) };
+        const trace = await root.traces.journey(messageId);
+        const warnings = [
+          ...warningsOf(trace, root.traces.tracer.rule),
+          ...(trace.truncated ? [TRUNCATED] : []),
+        ];
+        const events = trace.events.map(({ sequence: _sequence, resourceKind: _kind, ...event }) => event);
+        return { events, ...(warnings.length > 0 && { warnings }) };
       },
       advance: (input: unknown) => api.advance(input).then(() => undefined),
       now: () => api.now().now,

@@ -3,6 +3,10 @@ import type { StartTestBroker, TestBroker } from './types.js';
 
 export type * from './types.js';
 
+/** Node 20 adds the symbol to its main realm only, so Jest's sandbox may lack it. Compilers then use this registered symbol. */
+const ASYNC_DISPOSE: typeof Symbol.asyncDispose = ((Symbol as { asyncDispose?: symbol }).asyncDispose ??
+  Symbol.for('Symbol.asyncDispose')) as typeof Symbol.asyncDispose;
+
 /** Starts a broker for tests: dev profile, in memory, on free loopback ports. See docs/testing.md. */
 export const startTestBroker: StartTestBroker = async (options = {}) => {
   const connection = new Connection();
@@ -13,6 +17,8 @@ export const startTestBroker: StartTestBroker = async (options = {}) => {
       throw error;
     });
   let stopping: Promise<void> | undefined;
+  const stop = (): Promise<void> =>
+    (stopping ??= connection.call<undefined>('stop').finally(() => connection.close()));
   return {
     ...started,
     waitForMessage: (query) => connection.call('waitForMessage', query),
@@ -30,6 +36,7 @@ export const startTestBroker: StartTestBroker = async (options = {}) => {
       clear: () => connection.call('clearFaults'),
     },
     reset: (how) => connection.call('reset', how),
-    stop: () => (stopping ??= connection.call<undefined>('stop').finally(() => connection.close())),
+    stop,
+    [ASYNC_DISPOSE]: stop,
   };
 };

@@ -1,6 +1,6 @@
 import { parentPort, type MessagePort } from 'node:worker_threads';
 import { parseExactJson, stringifyExactJson } from '../../base/exact-json.js';
-import { ExpectationFailed } from '../../ops/test-api/waits.js';
+import { ExpectationFailed } from '../../ops/test-api/expectation-failed.js';
 import { startHostedBroker, type HostedBroker } from './hosted-broker.js';
 
 export interface Call {

@@ -1,8 +1,18 @@
-// This file imports nothing, because its declarations serve both the ES module and the CommonJS entry.
+// This file imports only the generated settings, because the CommonJS entry gets a copy of the declarations of both.
+import type { TestBrokerConfig } from './gen/config-types.js';
+
+export type { TestBrokerConfig };
+
+declare global {
+  // For projects whose `lib` does not have it yet. The declaration merges with TypeScript's own.
+  interface SymbolConstructor {
+    readonly asyncDispose: unique symbol;
+  }
+}
 
 export interface TestBrokerOptions {
   /** Settings in the shape of polymq.yaml, or the path of such a file. An unknown key is an error. */
-  readonly config?: object | string | undefined;
+  readonly config?: TestBrokerConfig | string | undefined;
 }
 
 export type MessageEventKind =
@@ -20,11 +30,11 @@ export type MessageEventKind =
   | 'moved'
   | 'fault';
 
-/** All given conditions must hold. A message inside an SNS notification matches too. */
+/** All given conditions must hold, and none may be undefined. A message inside an SNS notification matches too. */
 export interface MessageQuery {
   /** Such as `sqs.orders`. `*` matches any text. */
   readonly channel?: string | undefined;
-  /** Default: the message has reached the channel (`published`, `enqueued` or `delivered`). */
+  /** Default: the message has reached the queue, or has gone from the topic or exchange to a queue or a subscriber. */
   readonly event?: MessageEventKind | undefined;
   /** Copies of the message match too. */
   readonly messageId?: string | undefined;
@@ -108,12 +118,14 @@ export interface TestBroker {
   readonly ports: Readonly<Record<string, number>>;
   /** Resolves with the first matching event since the start or the last reset, or waits for one. It consumes nothing. */
   waitForMessage<Json = unknown>(query?: MessageQuery): Promise<FoundMessage<Json>>;
-  /** Rejects if an event has matched since the start or the last reset, or matches within `timeoutMs`. */
+  /** Rejects if an event has matched since the start or the last reset, or matches within `timeoutMs`. Also rejects if the trace cannot tell. */
   expectNoMessage(query?: MessageQuery): Promise<void>;
-  /** Resolves when no message is ready or in flight. Delayed messages, and dead letters that nobody consumes, do not count. */
+  /** Resolves when no message is ready or in flight. A topic or exchange includes what it feeds. Delayed messages, and dead letters that nobody consumes, do not count. */
   waitUntilIdle(options?: Pick<MessageQuery, 'channel' | 'timeoutMs'>): Promise<void>;
-  /** What happened to a message and to all its copies, oldest first. */
-  trace(messageId: string): Promise<{ readonly events: readonly MessageEvent[] }>;
+  /** What happened to a message and to all its copies, oldest first. `warnings` says why events may be missing. */
+  trace(
+    messageId: string,
+  ): Promise<{ readonly events: readonly MessageEvent[]; readonly warnings?: readonly string[] }>;
   readonly clock: {
     /** Moves message time forward, and resolves when everything that fell due has happened. */
     advance(ms: number): Promise<void>;
@@ -130,6 +142,8 @@ export interface TestBroker {
   reset(options?: { readonly keepResources?: boolean | undefined }): Promise<void>;
   /** Closes the broker's ports and connections. Calling it again does nothing. */
   stop(): Promise<void>;
+  /** Calls `stop`, for `await using`. */
+  [Symbol.asyncDispose](): Promise<void>;
 }
 
 /** Starts a broker with the dev profile, in memory and on free loopback ports. It reads no environment variables and logs nothing. */

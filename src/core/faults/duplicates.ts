@@ -11,6 +11,9 @@ import type { FaultSubject } from './fault-reports.js';
 /** Most extra deliveries to remember for one queue. Settling a forgotten one fails like settling an expired lease. */
 const EXTRA_DELIVERIES_MAX = 10_000;
 
+/** An extra delivery remembers a body up to this size, because it may be settled after its message has left the queue. */
+const REMEMBERED_BODY_BYTES_MAX = 16 * 1024;
+
 const SETTLED = 'this delivery was an injected duplicate, so settling it changes nothing';
 
 const UNTIL_SETTLED = { kind: 'lease', leaseMs: 0 } as const;
@@ -52,7 +55,8 @@ export class Duplicates {
         isAutomatic ? { ...one, request: { ...request, handOut: UNTIL_SETTLED } } : one,
       );
       const subject = reports.subjectOf(slot);
-      for (const delivery of granted) extra.set(keyOf(delivery), subject);
+      for (const delivery of granted)
+        extra.set(keyOf(delivery), { ...subject, content: this.#contentOf(groupedQueue, delivery) });
       reports.report(subject, reason);
       if (isAutomatic) reports.report(subject, SETTLED, { event: 'acked', consumer: request.consumer });
       return granted;
@@ -78,6 +82,13 @@ export class Duplicates {
     if (subject === undefined || kind === 'extend') return subject !== undefined;
     this.#parts.reports.report(subject, SETTLED, { event: kind === 'ack' ? 'acked' : 'nacked' });
     return true;
+  }
+
+  #contentOf({ base }: GroupedQueue, { message }: Delivery): FaultSubject['content'] {
+    const content = placeOf(this.#parts.core, base)?.view.contentOf(message);
+    if (content === undefined || content.body.length > REMEMBERED_BODY_BYTES_MAX) return undefined;
+    const copy = { body: new Uint8Array(content.body), attributes: content.attributes };
+    return () => copy;
   }
 
   /** The slots to deliver again, each with its reason. */

@@ -9,6 +9,8 @@ export interface FaultSubject {
   /** Absent: there is no message, or it has no id yet. */
   readonly messageId?: string | undefined;
   readonly resourceKind?: MessageEvent['resourceKind'];
+  readonly queueSlot?: number | undefined;
+  readonly content?: MessageEvent['content'];
 }
 
 /** Puts faults into the trace. */
@@ -23,16 +25,16 @@ export class FaultReports {
   subjectOf(slot: number): FaultSubject {
     const queue = this.#core.queues.queueOf(slot);
     const place = placeOf(this.#core, queue);
-    return { resource: queue.name, messageId: place && idIn(this.#core, place, slot) };
+    return { resource: queue.name, messageId: place && idIn(this.#core, place, slot), queueSlot: slot };
   }
 
   report(
-    { resource, messageId = '', resourceKind }: FaultSubject,
+    { resource, messageId = '', resourceKind, queueSlot, content }: FaultSubject,
     reason: string,
     details?: Partial<MessageEvent>,
   ): void {
     const core = this.#core;
-    const subject = { resource: resourceNamed(core, resource), messageId, resourceKind };
+    const subject = { resource: resourceNamed(core, resource), messageId, resourceKind, queueSlot, content };
     core.events.report({ event: 'fault', at: core.clock.now(), ...subject, reason, ...details });
   }
 }

@@ -14,6 +14,7 @@ type Reported = NewEvent | NewRequest;
 export class LiveReports {
   readonly #events: MessageEvents;
   readonly #clock: Clock;
+  readonly #publications = new WeakMap<Reported, number>();
 
   constructor(clock: Clock, events = new MessageEvents()) {
     this.#events = events;
@@ -22,6 +23,7 @@ export class LiveReports {
 
   published(message: Reported): void {
     if (!this.#events.isObserved) return;
+    this.#publications.set(message, this.#events.nextPublication());
     const event = this.#event('published', message);
     event.client = message.clientId;
     event.content = () => ({ body: message.body, attributes: message.tags });
@@ -44,6 +46,7 @@ export class LiveReports {
   #event(kind: MessageEventKind, message: Reported): EventDraft {
     const event = newEvent(kind, this.#clock.now(), message.channel, message.id);
     event.resourceKind = 'kind' in message ? message.kind : 'events';
+    event.publication = this.#publications.get(message);
     return event;
   }
 }

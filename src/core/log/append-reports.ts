@@ -86,7 +86,7 @@ export class AppendReport {
     const isSameView = place.view === parent.place.view;
     const id = isSameView ? parent.id : sent.idAt(place);
     const content = isSameView ? parent.content : sent.contentAt(place);
-    const arrival = { at: parent.at, place, id, provenance, content };
+    const arrival = { at: parent.at, place, id, provenance, content, publication: parent.publication };
     if ('queue' in routed) reportEnqueued(core, arrival, routed.queue, routed.slot);
     else if (routed.base === undefined)
       reportNotEnqueued(core, arrival, "the subscription's queue does not exist");

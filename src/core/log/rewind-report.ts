@@ -1,11 +1,11 @@
 import type { CoreContext } from '../core-context.js';
 import { expectCopy, reportArrived } from '../queue/reports/arrivals.js';
 import { reportLeaving } from '../queue/reports/departures.js';
-import { BULK_EVENTS_MAX } from '../queue/reports/reporting.js';
+import { BULK_EVENTS_MAX, placeOf } from '../queue/reports/reporting.js';
 import type { Queue } from '../queue/state/grouped-queue.js';
 import type { EventLog } from './event-log.js';
 
-/** Reports the messages that a rewind restores and removes, up to `BULK_EVENTS_MAX` of each. */
+/** Reports the messages that a rewind restores and removes, up to `BULK_EVENTS_MAX` of each. One event without an id stands for the rest. */
 export class RewindReport {
   readonly #core: CoreContext;
   readonly #log: EventLog | undefined;
@@ -13,6 +13,7 @@ export class RewindReport {
   readonly #kept = new Set<number>();
   #restored = 0;
   #removed = 0;
+  #hasReportedRest = false;
 
   constructor(core: CoreContext, log: EventLog | undefined) {
     this.#core = core;
@@ -27,11 +28,30 @@ export class RewindReport {
   }
 
   removing(queue: Queue, slot: number): void {
-    if (this.#kept.has(this.#core.queues.table.sequence(slot)) || this.#removed++ >= BULK_EVENTS_MAX) return;
-    reportLeaving(this.#core, { queue, slot }, 'purged', { reason: 'a seek marked it as acknowledged' });
+    if (this.#kept.has(this.#core.queues.table.sequence(slot))) return;
+    if (++this.#removed <= BULK_EVENTS_MAX)
+      reportLeaving(this.#core, { queue, slot }, 'purged', { reason: 'a seek marked it as acknowledged' });
+    else if (this.#removed === BULK_EVENTS_MAX + 1)
+      this.#reportRest(queue, 'purged', 'a seek marked more messages as acknowledged');
   }
 
   arriving(queue: Queue, slot: number): void {
     reportArrived(this.#core, queue, slot, 'a seek restored it');
+    if (this.#restored <= BULK_EVENTS_MAX || this.#hasReportedRest) return;
+    this.#hasReportedRest = true;
+    this.#reportRest(queue, 'enqueued', 'a seek restored more messages');
+  }
+
+  #reportRest(queue: Queue, event: 'purged' | 'enqueued', what: string): void {
+    const { events, clock } = this.#core;
+    const resource = placeOf(this.#core, queue)?.resource;
+    if (resource === undefined) return;
+    events.report({
+      event,
+      at: clock.now(),
+      resource,
+      messageId: '',
+      reason: `${what} than are listed singly`,
+    });
   }
 }

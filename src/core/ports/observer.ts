@@ -30,7 +30,7 @@ export interface MessageEvent {
   readonly resourceKind?: 'queue' | 'log' | 'events' | 'commands' | 'queries' | undefined;
   /**
    * The id that the clients of `resource` see. On `published`, the id that the publisher got. Empty on the one event that stands for
-   * the rest of a large purge.
+   * the rest of a large purge, and for a message that is neither tracked nor in memory.
    */
   readonly messageId: string;
   /** The id of the message that this one is a copy of, where the two differ. A copy's first event carries it. */
@@ -54,6 +54,13 @@ export interface MessageEvent {
   readonly heldMs?: number | undefined;
   /** The producer's W3C `traceparent` or X-Ray header, where the protocol carries it outside the attributes. */
   readonly traceContext?: string | undefined;
+  /**
+   * Tells apart publishes that have the same id. It is on `published` and on the events that say where that publish went. It may be
+   * absent where the broker makes the ids.
+   */
+  readonly publication?: number | undefined;
+  /** Tells apart the messages in queues, whatever their ids. Another message may get the slot once this one has left. */
+  readonly queueSlot?: number | undefined;
   /**
    * Reads the message. Present on `published`, `enqueued` and `delivered`. It may be called only during `observe`, and an observer
    * must copy what it keeps.
@@ -98,6 +105,8 @@ export function newEvent(
     delayMs: undefined,
     heldMs: undefined,
     traceContext: undefined,
+    publication: undefined,
+    queueSlot: undefined,
     content: undefined,
   };
 }
@@ -143,6 +152,7 @@ export class MessageEvents {
   readonly #onError: (error: unknown) => void;
   readonly #views = new Map<string, ProtocolView>();
   #places = new WeakMap<object, EventPlace | null>();
+  #publications = 0;
 
   /** `onError` gets what an observer throws, which must not reach the message's path. */
   constructor(onError: (error: unknown) => void = () => undefined) {
@@ -153,6 +163,11 @@ export class MessageEvents {
   attach(observer: MessageObserver): () => void {
     this.#set([...this.#observers, observer]);
     return () => this.#set(this.#observers.filter((other) => other !== observer));
+  }
+
+  /** A new value for `MessageEvent.publication`. */
+  nextPublication(): number {
+    return ++this.#publications;
   }
 
   emit(event: MessageEvent): void {

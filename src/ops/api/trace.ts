@@ -10,6 +10,7 @@ import { sampleRate } from '../config/trace.js';
 import type { TraceRule } from '../trace/selection.js';
 import type { TracedEvent } from '../trace/store.js';
 import { TRACE_EVENTS_MAX, type Trace, type TraceCursor, type Traces } from '../trace/traces.js';
+import { warningsOf } from '../trace/warnings.js';
 import { requireAdministrator } from './administrator.js';
 import type { ApiClients } from './clients.js';
 import { readBody, wholeInQuery } from './message-json.js';
@@ -107,27 +108,6 @@ function traceJson(trace: Trace, client: Client, rule: TraceRule): object {
     target: visible(event.target),
   }));
   return withWarnings({ events, truncated, forgotten }, warningsOf(trace, rule));
-}
-
-/** Says why events may be missing. */
-function warningsOf({ events, forgotten, unreachableNodes }: Trace, rule: TraceRule): readonly string[] {
-  const warnings: string[] = [];
-  if (!rule.enable)
-    warnings.push(
-      'Tracing is off. Turn it on with `polymq trace --enable`, or start with TRACE_ENABLE=true.',
-    );
-  else if (events.length === 0 && (rule.sampleRate < 1 || !rule.channels.includes('*')))
-    warnings.push(
-      `Only ${rule.sampleRate * 100} % of the messages on ${rule.channels.join(', ')} are traced.`,
-    );
-  if (forgotten !== undefined && forgotten.until >= (events[0]?.at ?? 0))
-    warnings.push(
-      `Events up to ${new Date(forgotten.until).toISOString()} have been forgotten. ` +
-        'To keep more, raise TRACE_EVENTS_MAX and TRACE_MEMORY_MAX_BYTES.',
-    );
-  if (unreachableNodes > 0)
-    warnings.push(`${unreachableNodes} of the cluster's nodes did not answer, so their events are missing.`);
-  return warnings;
 }
 
 function ruleJson({ enable, channels, sampleRate: rate }: TraceRule): TraceRule {

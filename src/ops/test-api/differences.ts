@@ -1,42 +1,116 @@
 import { stringifyExactJson } from '../../base/exact-json.js';
+import { textFinder, type TextFinder } from '../../base/text-search.js';
 import { isTable } from '../../connectors/kit/shapes/read.js';
-import type { MessageView } from './message-view.js';
-import type { MessageQuery } from './requests.js';
+import type { MessageContent } from '../../core/ports/observer.js';
+import { boundedJsonOf, readingsOf, TOO_COMPLEX, type Reading } from './message-view.js';
+import { TEST_API_LIMITS, type MessageQuery } from './requests.js';
 
 /** Longer values are cut in an error. */
-const SHOWN_LENGTH_MAX = 200;
+export const SHOWN_LENGTH_MAX = 200;
+/** Differences that are listed for one message. */
+const DIFFERENCES_MAX = 20;
 
-/** Where a message differs from the body, text and attributes of a query, in words. Empty when it matches. */
-export function contentDifferences({ body, text, attributes }: MessageQuery, view: MessageView): string[] {
-  const differences =
-    attributes === undefined ? [] : partialDifferences(attributes, view.attributes, 'attributes');
-  if (text !== undefined && !view.body.includes(text))
-    differences.push(`the body does not contain ${shown(text)}`);
-  if (body === undefined || body === view.body) return differences;
-  if (view.json !== undefined) return [...partialDifferences(body, view.json, 'body'), ...differences];
-  return [
-    typeof body === 'string' ? `the body is not ${shown(body)}` : 'the body is not JSON',
-    ...differences,
-  ];
+const NOT_KEPT =
+  'the trace store does not have its content, because it was forgotten or is larger than an eighth of TRACE_MEMORY_MAX_BYTES';
+const NOT_PARSED = `its JSON has more than ${TEST_API_LIMITS.jsonValuesMax} values or is nested too deeply to be compared with \`body\`; use \`text\``;
+
+/** Whether a message matches, or why that cannot be known. */
+export type Verdict = boolean | { readonly unknown: string };
+
+/** A difference in words. Most are only counted, so the words are made on demand. */
+type Difference = () => string;
+
+const UNPARSED: Difference = () => NOT_PARSED;
+/** Only an exact reading can tell whether this is a difference. */
+const ROUNDED: Difference = () => 'a large integer is not written with all its digits';
+
+/** The conditions of a query on body, text and attributes. */
+export class ContentConditions {
+  readonly isEmpty: boolean;
+  readonly #query: MessageQuery;
+  readonly #findText: TextFinder | undefined;
+
+  constructor(query: MessageQuery) {
+    const { body, text, attributes = {} } = query;
+    this.isEmpty = body === undefined && text === undefined && Object.keys(attributes).length === 0;
+    this.#query = query;
+    this.#findText = text === undefined ? undefined : textFinder(text);
+  }
+
+  verdictOn(content: MessageContent | undefined): Verdict {
+    if (this.isEmpty) return true;
+    if (content === undefined) return { unknown: NOT_KEPT };
+    const firsts = this.#compare(content, 1).map(([first]) => first);
+    if (firsts.includes(undefined)) return true;
+    return firsts.includes(UNPARSED) && { unknown: NOT_PARSED };
+  }
+
+  /** Where a message differs, in words. Empty when it matches. */
+  differencesOf(content: MessageContent | undefined): readonly string[] {
+    if (this.isEmpty) return [];
+    if (content === undefined) return [NOT_KEPT];
+    const all = this.#compare(content, DIFFERENCES_MAX);
+    return all.some((differences) => differences.length === 0)
+      ? []
+      : (all[0] ?? []).map((inWords) => inWords());
+  }
+
+  /** The first `max` differences of each reading. */
+  #compare(content: MessageContent, max: number): readonly (readonly Difference[])[] {
+    const firstOf = (reading: Reading): Difference[] => {
+      const differences: Difference[] = [];
+      for (const difference of this.#differences(reading)) if (differences.push(difference) === max) break;
+      return differences;
+    };
+    const rounded = readingsOf(content).map(firstOf);
+    return rounded.flat().includes(ROUNDED) ? readingsOf(content, boundedJsonOf).map(firstOf) : rounded;
+  }
+
+  /** The cheapest conditions come first, so that most bodies are never parsed. */
+  *#differences(reading: Reading): Generator<Difference> {
+    const { body, text, attributes } = this.#query;
+    if (attributes !== undefined) yield* partialDifferences(attributes, reading.attributes, 'attributes');
+    if (this.#findText?.(reading.body) === -1) yield () => `the body does not contain ${shown(text)}`;
+    if (body === undefined || body === reading.body) return;
+    const { json } = reading;
+    if (json !== undefined && json !== TOO_COMPLEX) yield* partialDifferences(body, json, 'body');
+    else if (typeof body === 'string') yield () => `the body is not ${shown(body)}`;
+    else yield json === undefined ? () => 'the body is not JSON' : UNPARSED;
+  }
 }
 
 /** An object may have more fields than the wanted one. A list must have the same length. */
-function partialDifferences(wanted: unknown, found: unknown, path: string): string[] {
-  if (isTable(wanted) && isTable(found))
-    return Object.entries(wanted).flatMap(([name, value]) =>
-      Object.hasOwn(found, name)
-        ? partialDifferences(value, found[name], `${path}.${name}`)
-        : [`${path}.${name} is missing`],
-    );
-  if (Array.isArray(wanted) && Array.isArray(found) && wanted.length === found.length)
-    return wanted.flatMap((value, index) => partialDifferences(value, found[index], `${path}[${index}]`));
-  return wanted === found ? [] : [`${path} is ${shown(found)}, not ${shown(wanted)}`];
+function* partialDifferences(wanted: unknown, found: unknown, path: string): Generator<Difference> {
+  if (isTable(wanted) && isTable(found)) {
+    for (const name of Object.keys(wanted))
+      if (Object.hasOwn(found, name)) yield* partialDifferences(wanted[name], found[name], `${path}.${name}`);
+      else yield () => `${path}.${name} is missing`;
+  } else if (Array.isArray(wanted) && Array.isArray(found) && wanted.length === found.length) {
+    for (const [index, value] of wanted.entries())
+      yield* partialDifferences(value, found[index], `${path}[${index}]`);
+  } else if (typeof wanted === 'bigint' && Number(wanted) === found) yield ROUNDED;
+  else if (wanted !== found) yield () => `${path} is ${shown(found)}, not ${shown(wanted)}`;
 }
 
 export function shown(value: unknown): string {
-  return shortened(stringifyExactJson(value));
+  return shortened(stringifyExactJson(beginningOf(value, { left: SHOWN_LENGTH_MAX })));
+}
+
+/** As much of a value as an error can show, given that each of its parts takes at least one character. */
+function beginningOf(value: unknown, parts: { left: number }): unknown {
+  if (typeof value === 'string') return value.slice(0, SHOWN_LENGTH_MAX);
+  if (!isTable(value) && !Array.isArray(value)) return value;
+  const entries: [string, unknown][] = [];
+  for (const key of Array.isArray(value) ? value.keys() : Object.keys(value)) {
+    if (parts.left-- <= 0) break;
+    entries.push([String(key), beginningOf((value as Record<string, unknown>)[key], parts)]);
+  }
+  return Array.isArray(value) ? entries.map(([, item]) => item) : Object.fromEntries(entries);
 }
 
 export function shortened(text: string): string {
-  return text.length > SHOWN_LENGTH_MAX ? `${text.slice(0, SHOWN_LENGTH_MAX)}…` : text;
+  // A slice would keep the whole body alive, so the text is copied.
+  return text.length > SHOWN_LENGTH_MAX
+    ? `${Buffer.from(text.slice(0, SHOWN_LENGTH_MAX)).toString()}…`
+    : text;
 }

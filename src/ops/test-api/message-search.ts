@@ -1,151 +1,151 @@
 import { globMatcher } from '../../base/glob.js';
-import type { MessageContent, MessageEventKind } from '../../core/ports/observer.js';
-import type { EventWithContent, TracedEvent } from '../trace/store.js';
-import { contentDifferences, shortened } from './differences.js';
+import type { MessageEventKind } from '../../core/ports/observer.js';
+import { eventOf, NO_EVENT } from '../trace/slot.js';
+import type { TraceEntry, TracedEvent, TraceStore } from '../trace/store.js';
+import { ContentConditions, type Verdict } from './differences.js';
 import { viewsOf, type MessageView } from './message-view.js';
 import type { MessageQuery } from './requests.js';
 
-/** What a query without an event matches: the events that show that a message has reached a channel. */
-const ARRIVALS: readonly MessageEventKind[] = ['published', 'enqueued', 'delivered'];
-/** How many near messages are reported, and how many events of each. */
-const NEAREST_MAX = 5;
-const NEAREST_EVENTS_MAX = 10;
-/** Messages that one search remembers. It forgets the oldest first. */
-const REMEMBERED_MAX = 50_000;
+/** The events that a query without an event needs. */
+export const ARRIVALS: readonly MessageEventKind[] = ['published', 'enqueued', 'delivered'];
+/** Events that are read in one step, unless one of them needs its content compared. */
+const EVENTS_PER_STEP = 500;
 
-type ReportedEvent = Omit<TracedEvent, 'sequence' | 'resourceKind'>;
+const FORGOTTEN =
+  'the trace store has forgotten events that may have matched. Reset the broker between tests, or raise TRACE_EVENTS_MAX and TRACE_MEMORY_MAX_BYTES';
 
-/** The event that matched, with its message. The content is absent when the trace store no longer has it. */
+export type ReportedEvent = Omit<TracedEvent, 'sequence' | 'resourceKind'>;
+
+/** The event that matched, with its message. The content is absent when the trace store does not have it. */
 export type FoundMessage = ReportedEvent & Partial<MessageView> & { readonly channel: string };
 
-/** A message that did not match. */
-export interface NearMessage {
-  readonly channel: string;
-  readonly messageId: string;
-  /** Its beginning. */
-  readonly body: string | undefined;
-  readonly differences: readonly string[];
-  /** The newest events of the message and its copies. */
-  readonly events: readonly ReportedEvent[];
-}
-
-/** One message in one channel. */
-interface Seen {
-  readonly first: TracedEvent;
-  readonly views: ReturnType<typeof viewsOf> | undefined;
-  /** How its id and content differ from the query. */
-  readonly differences: readonly string[];
-  matches: number;
-}
-
-/** Looks for a message in a sequence of events. */
+/** Reads the trace store from its oldest event on, and looks for a message. It keeps no bodies. */
 export class MessageSearch {
-  readonly #query: MessageQuery;
-  readonly #isChannel: (name: string) => boolean;
-  readonly #seen = new Map<string, Seen>();
-  /** By message id, for events such as `filtered`, which happen where the message never arrives. */
-  readonly #contents = new Map<string, MessageContent>();
+  readonly query: MessageQuery;
+  readonly conditions: ContentConditions;
+  readonly isChannel: (name: string) => boolean;
+  /** The match that the query counts up to. */
+  found: FoundMessage | undefined;
+  matches = 0;
+  readonly #store: TraceStore;
   /** The wanted id and the ids of its copies. */
   readonly #ids: Set<string> | undefined;
-  /** Matches so far. */
-  matches = 0;
+  /** The publishes that have been counted, by sequence, and the messages, by channel and id. */
+  readonly #counted = new Set<number | string>();
+  #next: number;
+  #hasMissedEvents = false;
+  /** Events that may match. One without an id stands for any number. */
+  #undecided = 0;
+  #whyUndecided: string | undefined;
+  #compared: { readonly contentAt: number; readonly verdict: Verdict } | undefined;
 
-  constructor(query: MessageQuery) {
-    this.#query = query;
-    this.#isChannel = globMatcher(query.channel ?? '*');
+  constructor(query: MessageQuery, store: TraceStore) {
+    this.query = query;
+    this.conditions = new ContentConditions(query);
+    this.isChannel = globMatcher(query.channel ?? '*');
+    this.#store = store;
     this.#ids = query.messageId === undefined ? undefined : new Set([query.messageId]);
+    this.#next = store.first;
+    this.#noteForgotten();
   }
 
-  /** Takes the next event. Returns the message when this is the match that the query counts up to. */
-  add({ event, content }: EventWithContent): FoundMessage | undefined {
-    const { messageId, parentId = messageId } = event;
-    if (this.#ids?.has(parentId) === true) this.#ids.add(messageId);
-    const known = content ?? this.#contents.get(messageId) ?? this.#contents.get(parentId);
-    if (known !== undefined) remember(this.#contents, messageId, known);
-    const seen = this.#see(event, known);
-    const isEvent =
-      this.#query.event === undefined ? ARRIVALS.includes(event.event) : this.#query.event === event.event;
-    if (!isEvent || !this.#isAt(event) || seen.differences.length > 0) return undefined;
-    // Without an event, a message counts once for all the events of its arrival.
-    if (seen.matches++ > 0 && this.#query.event === undefined) return undefined;
-    if (++this.matches !== this.#query.count) return undefined;
-    return { channel: event.resource, ...reported(event), ...seen.views?.[0] };
+  /** Why messages may have matched that were not counted. Empty when the count is certain. */
+  get doubts(): readonly string[] {
+    const isOpen = this.matches + this.#undecided >= this.query.count;
+    return [...(this.#hasMissedEvents ? [FORGOTTEN] : []), ...(isOpen ? [this.#whyUndecided ?? ''] : [])];
   }
 
-  /** The messages with the fewest differences, newest first among equals. `events` are all events, oldest first. */
-  nearest(events: readonly TracedEvent[]): readonly NearMessage[] {
-    const ranked = [...this.#seen.values()]
-      .reverse()
-      .map((seen) => ({ seen, isElsewhere: !this.#isChannel(seen.first.resource) }))
-      .map((one) => ({ ...one, distance: one.seen.differences.length + Number(one.isElsewhere) }))
-      .sort((a, b) => a.distance - b.distance);
-    const nearest: NearMessage[] = [];
-    const listed = new Set<string>();
-    for (const { seen, isElsewhere } of ranked) {
-      const { resource: channel, messageId } = seen.first;
-      if (nearest.length === NEAREST_MAX) break;
-      if (listed.has(messageId)) continue;
-      const journey = journeyOf(seen.first, events);
-      for (const event of journey) listed.add(event.messageId);
-      const differences = [...(isElsewhere ? ['it is in another channel'] : []), ...seen.differences];
-      if (differences.length === 0 && seen.matches === 0)
-        differences.push(`it has not been ${this.#query.event ?? 'enqueued'} here`);
-      const body = seen.views && shortened(seen.views[0].body);
-      nearest.push({
-        channel,
-        messageId,
-        body,
-        differences,
-        events: journey.slice(-NEAREST_EVENTS_MAX).map(reported),
-      });
+  /** Reads a few of the events before the sequence `end`. Returns whether it has to read more. */
+  step(end: number): boolean {
+    if (this.#next < this.#store.first) {
+      this.#next = this.#store.first;
+      this.#noteForgotten();
     }
-    return nearest;
+    const compared = this.#compared;
+    const stepEnd = Math.min(end, this.#next + EVENTS_PER_STEP);
+    while (this.#next < stepEnd && this.found === undefined && this.#compared === compared)
+      this.#read(this.#store.at(this.#next++) as TraceEntry);
+    return this.#next < end && this.found === undefined;
   }
 
-  /** A message that is dead-lettered or moved is at both ends of its way. */
-  #isAt({ event, resource, target }: TracedEvent): boolean {
-    const isMove = event === 'dead-lettered' || event === 'moved';
-    return this.#isChannel(resource) || (isMove && target !== undefined && this.#isChannel(target));
+  hasId(messageId: string): boolean {
+    return this.#ids?.has(messageId) ?? true;
   }
 
-  #see(event: TracedEvent, content: MessageContent | undefined): Seen {
-    const key = `${event.resource} ${event.messageId}`;
-    const known = this.#seen.get(key);
-    if (known !== undefined && (known.views !== undefined || content === undefined)) return known;
-    const views = content && viewsOf(content);
-    const otherId = this.#ids?.has(event.messageId) === false ? ['it has another id'] : [];
-    const seen = { first: event, views, differences: [...otherId, ...this.#differences(views)], matches: 0 };
-    remember(this.#seen, key, seen);
-    return seen;
+  /** An event with a target, such as a move or an SNS subscription's filter, is at both ends of its way. */
+  isAt({ resource, target }: TracedEvent): boolean {
+    return this.isChannel(resource) || (target !== undefined && this.isChannel(target));
   }
 
-  #differences(views: readonly MessageView[] | undefined): readonly string[] {
-    const { body, text, attributes } = this.#query;
-    if (body === undefined && text === undefined && attributes === undefined) return [];
-    if (views === undefined) return ['the trace store does not have its content'];
-    const all = views.map((view) => contentDifferences(this.#query, view));
-    return all.some((differences) => differences.length === 0) ? [] : (all[0] ?? []);
+  #noteForgotten(): void {
+    const { event } = this.query;
+    const index = this.#store.forgottenIndex;
+    this.#hasMissedEvents ||=
+      index.includes(this.isChannel, event === undefined ? ARRIVALS : [event]) ||
+      (this.#ids !== undefined && index.hasIdChanges);
+  }
+
+  #read(entry: TraceEntry): void {
+    if (entry.parentId !== undefined && this.#ids?.has(entry.parentId) === true)
+      this.#ids.add(entry.messageId);
+    if (this.query.event !== undefined) {
+      if (entry.event === this.query.event && this.isAt(entry)) this.#offer(entry);
+    } else if (entry.event === 'enqueued' || entry.event === 'delivered') this.#readArrival(entry);
+  }
+
+  /** A publish counts only when an event shows that its message has arrived somewhere, and then once for all its copies. */
+  #readArrival(entry: TraceEntry): void {
+    const published = this.#store.at(entry.publishedAt);
+    if (
+      published !== undefined &&
+      this.isChannel(published.resource) &&
+      !this.#counted.has(published.sequence)
+    )
+      if (this.#offer(published)) this.#counted.add(published.sequence).add(keyOf(published));
+    if (this.found !== undefined || !this.isChannel(entry.resource)) return;
+    const isCountedAsPublish =
+      published?.resource === entry.resource && this.#counted.has(published.sequence);
+    // The deliveries of an SNS topic wait in queues that are reported as the topic.
+    const isNew = entry.event === 'enqueued' && entry.source !== entry.resource;
+    if (isCountedAsPublish || (!isNew && this.#counted.has(keyOf(entry)))) return;
+    if (this.#offer(entry)) this.#counted.add(keyOf(entry));
+  }
+
+  /** Counts the event if its message meets the conditions. */
+  #offer(entry: TraceEntry): boolean {
+    const verdict = this.#verdictOn(entry);
+    if (typeof verdict === 'object') {
+      this.#undecided += entry.messageId === '' ? Infinity : 1;
+      this.#whyUndecided ??= `the message ${entry.messageId || 'without a known id'} was ${entry.event} at ${entry.resource}, but ${verdict.unknown}`;
+    }
+    if (verdict !== true) return false;
+    if (entry.messageId === '' && entry.event !== 'fault') {
+      this.#undecided = Infinity;
+      this.#whyUndecided ??= `one ${entry.event} event at ${entry.resource} may stand for many messages`;
+    }
+    if (++this.matches < this.query.count) return true;
+    const content = this.#store.contentOf(entry);
+    this.found = { channel: entry.resource, ...reported(entry), ...(content && viewsOf(content)[0]) };
+    return true;
+  }
+
+  #verdictOn(entry: TraceEntry): Verdict {
+    if (entry.messageId === '' && this.#ids !== undefined && entry.event !== 'fault')
+      return { unknown: 'the trace does not list such messages singly' };
+    if (!this.hasId(entry.messageId)) return false;
+    if (this.conditions.isEmpty) return true;
+    const { contentAt } = entry;
+    if (contentAt === NO_EVENT || this.#compared?.contentAt !== contentAt)
+      this.#compared = { contentAt, verdict: this.conditions.verdictOn(this.#store.contentOf(entry)) };
+    return this.#compared.verdict;
   }
 }
 
-function remember<T>(map: Map<string, T>, key: string, value: T): void {
-  map.set(key, value);
-  if (map.size <= REMEMBERED_MAX) return;
-  const [oldest = ''] = map.keys();
-  map.delete(oldest);
+function keyOf({ resource, messageId }: TraceEntry): string {
+  return `${resource} ${messageId}`;
 }
 
-function journeyOf(
-  { messageId, parentId = messageId }: TracedEvent,
-  events: readonly TracedEvent[],
-): TracedEvent[] {
-  const ids = new Set([messageId, parentId]);
-  return events.filter((event) => {
-    if (event.parentId !== undefined && ids.has(event.parentId)) ids.add(event.messageId);
-    return ids.has(event.messageId);
-  });
-}
-
-function reported({ sequence: _sequence, resourceKind: _kind, ...event }: TracedEvent): ReportedEvent {
+export function reported(entry: TraceEntry): ReportedEvent {
+  const { sequence: _sequence, resourceKind: _kind, ...event } = eventOf(entry);
   return event;
 }

@@ -1,8 +1,10 @@
 import { isUtf8 } from 'node:buffer';
 import { parseExactJson } from '../../base/exact-json.js';
 import { isJsonTooDeep } from '../../base/json-depth.js';
+import { jsonLimitFault } from '../../base/json-limits.js';
 import { isTable, type Table } from '../../connectors/kit/shapes/read.js';
 import type { MessageContent } from '../../core/ports/observer.js';
+import { TEST_API_LIMITS } from './requests.js';
 
 /** A message's content as a test reads it. */
 export interface MessageView {
@@ -17,13 +19,55 @@ export interface MessageView {
   readonly envelope?: Table | undefined;
 }
 
+/** Stands for JSON that would hold the event loop too long. */
+export const TOO_COMPLEX = Symbol('too complex');
+
+const JSON_LIMITS = {
+  valuesMax: TEST_API_LIMITS.jsonValuesMax,
+  containersMax: TEST_API_LIMITS.jsonValuesMax,
+};
+/** A text up to this length is cheap to parse, whatever it holds. */
+const EXACT_LENGTH_MAX = 128 * 1024;
+/** A body without this text need not be decoded to rule out that it is a notification. */
+const NOTIFICATION_MARK = Buffer.from('"Notification"');
+
+/** One way to read a message. The body is decoded and parsed only when it is asked for. */
+export class Reading {
+  readonly attributes: Readonly<Record<string, string>>;
+  readonly envelope: Table | undefined;
+  #body: Buffer | string;
+  readonly #parse: (text: string) => unknown;
+  #parsed: { readonly json: unknown } | undefined;
+
+  constructor(
+    body: Buffer | string,
+    attributes: Reading['attributes'],
+    parse: (text: string) => unknown,
+    envelope?: Table,
+  ) {
+    this.#parse = parse;
+    this.#body = body;
+    this.attributes = attributes;
+    this.envelope = envelope;
+  }
+
+  get body(): string {
+    return (this.#body = this.#body.toString());
+  }
+
+  /** Undefined when the body is not JSON. It may be `TOO_COMPLEX`. */
+  get json(): unknown {
+    return (this.#parsed ??= { json: this.#parse(this.body) }).json;
+  }
+}
+
 /** The ways to read a message: first the message inside an SNS notification, if it is one, then the message as it is stored. */
-export function viewsOf(content: MessageContent): readonly [MessageView, ...MessageView[]] {
-  const bytes = Buffer.from(content.body);
-  const body = bytes.toString();
+export function readingsOf(content: MessageContent, parse = roundedJsonOf): readonly [Reading, ...Reading[]] {
+  const bytes = bytesOf(content);
   const attributes = Object.fromEntries(content.attributes);
-  const json = jsonOf(body);
-  const stored = { body, bodyBase64: isUtf8(bytes) ? undefined : bytes.toString('base64'), json, attributes };
+  const stored = new Reading(bytes, attributes, parse);
+  if (!bytes.includes(NOTIFICATION_MARK)) return [stored];
+  const { json } = stored;
   if (!isTable(json) || json['Type'] !== 'Notification' || typeof json['TopicArn'] !== 'string')
     return [stored];
   const { Message: message, MessageAttributes: published } = json;
@@ -31,14 +75,48 @@ export function viewsOf(content: MessageContent): readonly [MessageView, ...Mess
   const values = Object.entries(isTable(published) ? published : {}).flatMap(([name, attribute]) =>
     isTable(attribute) && typeof attribute['Value'] === 'string' ? [[name, attribute['Value']] as const] : [],
   );
-  const inner = { body: message, json: jsonOf(message), envelope: json };
-  return [{ ...inner, attributes: { ...attributes, ...Object.fromEntries(values) } }, stored];
+  return [new Reading(message, { ...attributes, ...Object.fromEntries(values) }, parse, json), stored];
 }
 
-function jsonOf(text: string): unknown {
+/** The readings of a message in full, however large its JSON is. They share no memory with `content`. */
+export function viewsOf(content: MessageContent): readonly MessageView[] {
+  return readingsOf(content, wholeJsonOf).map(({ body, json, attributes, envelope }) => ({
+    body,
+    bodyBase64:
+      envelope !== undefined || isUtf8(content.body) ? undefined : bytesOf(content).toString('base64'),
+    json: json === TOO_COMPLEX ? undefined : json,
+    attributes,
+    envelope,
+  }));
+}
+
+function bytesOf({ body }: MessageContent): Buffer {
+  return Buffer.from(body.buffer, body.byteOffset, body.length);
+}
+
+/** For comparing. Keeping large integers exact is several times slower, so a long text has them rounded. */
+function roundedJsonOf(text: string): unknown {
+  return boundedJsonOf(text, text.length > EXACT_LENGTH_MAX ? JSON.parse : parseExactJson);
+}
+
+export function boundedJsonOf(text: string, parse: (text: string) => unknown = parseExactJson): unknown {
+  const isLong = text.length > EXACT_LENGTH_MAX;
+  return parsed(text, parse, () =>
+    isLong ? jsonLimitFault(text, JSON_LIMITS) !== undefined : isJsonTooDeep(text),
+  );
+}
+
+function wholeJsonOf(text: string): unknown {
+  return parsed(text, parseExactJson, () => isJsonTooDeep(text));
+}
+
+function parsed(text: string, parse: (text: string) => unknown, isTooComplex: () => boolean): unknown {
+  const first = text.trimStart().charAt(0);
+  // An exception costs more than parsing a small body.
+  if (!/[[{"\dtfn-]/.test(first)) return undefined;
   try {
-    return isJsonTooDeep(text) ? undefined : parseExactJson(text);
-  } catch {
-    return undefined;
+    return '[{'.includes(first) && isTooComplex() ? TOO_COMPLEX : parse(text);
+  } catch (error) {
+    return error instanceof SyntaxError ? undefined : TOO_COMPLEX;
   }
 }

@@ -1,7 +1,9 @@
 import * as v from 'valibot';
 import { filledText, oneOf, structure, tableOf, whole } from '../../connectors/kit/shapes/shapes.js';
+import { BrokerError } from '../../core/errors.js';
 import { MESSAGE_EVENT_KINDS } from '../../core/ports/observer.js';
 import { readBody } from '../api/message-json.js';
+import { queryFault } from './plain-data.js';
 
 export const TEST_API_LIMITS = {
   /** The longest single jump: a year. */
@@ -10,6 +12,8 @@ export const TEST_API_LIMITS = {
   timeoutMsMax: 10 * 60 * 1000,
   /** Waits at the same time. */
   waitsMax: 500,
+  /** A JSON body is compared with `body` only if it has at most this many values. Parsing it cannot be interrupted. */
+  jsonValuesMax: 100_000,
   /** How long a jump waits for an endpoint to answer a push. After that it waits for no more pushes. */
   pushPatienceMs: 5_000,
   /** After this many stops with pushes, a jump goes straight to its end. An endpoint that keeps failing may be tried for ever. */
@@ -46,6 +50,13 @@ export const resetRequest = structure({ keepResources: v.optional(v.boolean(), f
 /** Checks a call's input. Errors name it "the request", because `body` is one of a wait's conditions. */
 export function readRequest<S extends v.GenericSchema>(shape: S, input: unknown): v.InferOutput<S> {
   return readBody(shape, input, 'the request');
+}
+
+/** Like `readRequest`, for the conditions of a wait, in which no value may be undefined. */
+export function readQuery(shape: typeof waitRequest, input: unknown): MessageQuery {
+  const fault = queryFault(input);
+  if (fault !== undefined) throw new BrokerError('invalid-argument', fault);
+  return readRequest(shape, input);
 }
 
 export type MessageQuery = v.InferOutput<typeof waitRequest>;

@@ -6,7 +6,7 @@ import { requireAdministrator } from '../api/administrator.js';
 import type { ApiClients } from '../api/clients.js';
 import { whileConnected } from '../api/connected.js';
 import type { TestApi } from './test-api.js';
-import { ExpectationFailed } from './waits.js';
+import { ExpectationFailed } from './expectation-failed.js';
 import { faultRoutes } from './fault-routes.js';
 
 const FAILURE_STATUS = { timeout: 408, 'unexpected-message': 409 } as const;
@@ -33,7 +33,7 @@ export function addTestApi(app: FastifyInstance, clients: ApiClients, testApi: T
  * - `POST /reset` with `{ keepResources }` → `{}`
  * - `GET /clock`, and `POST /clock` with `{ advanceMs }` → `{ now }`
  * - `POST /wait` with conditions and `timeoutMs` → the message; 408 with `nearest`
- * - `POST /expect-no-message` with the same → `{}`; 409 with `found`
+ * - `POST /expect-no-message` with the same → `{}`; 409 with `found`; 412 if the trace cannot tell
  * - `POST /idle` with `{ channel, timeoutMs }` → `{}`; 408 with `busy`
  */
 function testRoutes(scope: FastifyInstance, testApi: TestApi): void {
@@ -57,6 +57,12 @@ function testRoutes(scope: FastifyInstance, testApi: TestApi): void {
 /** The handler of a wait, which ends when its client goes away. */
 function waiting(wait: (body: unknown, signal: AbortSignal) => Promise<unknown>) {
   return async (request: FastifyRequest, reply: FastifyReply): Promise<unknown> => {
+    // Conditions in the address would be ignored, and a wait without conditions matches every message.
+    if (Object.keys(request.query as object).length > 0)
+      throw new BrokerError(
+        'invalid-argument',
+        'A wait takes no query parameters. Send its fields as a JSON body.',
+      );
     const gone = new AbortController();
     try {
       return (

@@ -2,6 +2,7 @@ import type { MovableClock } from '../../base/movable-clock.js';
 import { nextTurn } from '../../base/turn.js';
 import { within } from '../../base/within.js';
 import type { Connector } from '../../connectors/kit/connector.js';
+import type { ResourceManager } from '../../connectors/kit/resource-manager.js';
 import type { OpenBroker } from '../../core/broker-types.js';
 import type { Faults } from '../../core/faults/faults.js';
 import type { Tracer } from '../trace/tracer.js';
@@ -11,6 +12,7 @@ import {
   clockRequest,
   idleRequest,
   noMessageRequest,
+  readQuery,
   readRequest,
   resetRequest,
   TEST_API_LIMITS,
@@ -31,6 +33,8 @@ export interface TestApiParts {
   readonly connectors: readonly Connector[];
   /** Whether the store was in use before this start. */
   readonly hasStoredData: boolean;
+  /** Works once the connectors have started. */
+  readonly openResources: () => Promise<ResourceManager>;
   /** Applies the configured aliases. */
   readonly setAliases: () => Promise<void>;
 }
@@ -52,7 +56,7 @@ export class TestApi {
     this.faults = new FaultApi(parts.faults);
     this.onReset(() => this.faults.clear());
     this.#hasLeftovers = parts.hasStoredData;
-    this.#waits = new Waits(parts.broker, parts.tracer, parts.clock);
+    this.#waits = new Waits(parts);
   }
 
   /** Call it when the connectors have created the declared resources. */
@@ -74,7 +78,7 @@ export class TestApi {
   /** The clock stays where it is, because message ids and logs rely on time never going back. */
   async reset(input: unknown): Promise<void> {
     const { keepResources } = readRequest(resetRequest, input);
-    const { broker, connectors, tracer } = this.#parts;
+    const { broker, connectors } = this.#parts;
     await this.#inTurn(async () => {
       for (const clear of this.#resetHooks) clear();
       // Emptied first, so that restoring a queue's limits cannot dead-letter anything.
@@ -82,7 +86,7 @@ export class TestApi {
       if (!keepResources) await this.#restore();
       await Promise.all(connectors.map(async (connector) => connector.clear?.()));
       if (broker.figures().messages > 0) await this.#empty();
-      tracer.store.clear();
+      this.#waits.clear();
     });
   }
 
@@ -118,11 +122,11 @@ export class TestApi {
   }
 
   async waitForMessage(input: unknown, signal?: AbortSignal): Promise<FoundMessage> {
-    return this.#waits.forMessage(readRequest(waitRequest, input), signal);
+    return this.#waits.forMessage(readQuery(waitRequest, input), signal);
   }
 
   async expectNoMessage(input: unknown, signal?: AbortSignal): Promise<void> {
-    await this.#waits.forNoMessage(readRequest(noMessageRequest, input), signal);
+    await this.#waits.forNoMessage(readQuery(noMessageRequest, input), signal);
   }
 
   async waitUntilIdle(input: unknown, signal?: AbortSignal): Promise<void> {

@@ -11,6 +11,12 @@ export interface TraceRule {
   readonly sampleRate: number;
 }
 
+/** Whether the rule selects every event of the channels that match a pattern. */
+export function tracesAll({ enable, channels, sampleRate }: TraceRule, pattern: string): boolean {
+  // Only a `*` of the rule can match a `*` of the pattern, and it matches whatever that stands for.
+  return enable && sampleRate === 1 && channels.some((traced) => globMatcher(traced)(pattern));
+}
+
 /**
  * Returns the test for whether an event belongs to a traced message. A message is traced with all its copies, wherever they go.
  * Sampling goes by a hash of the publisher's id, so that all nodes of a cluster choose the same messages.

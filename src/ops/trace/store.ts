@@ -1,19 +1,11 @@
-import type { ChannelName } from '../../core/channel-name.js';
-import { NO_TAGS, type Tags } from '../../core/message.js';
+import { NO_TAGS } from '../../core/message.js';
 import type { MessageContent, MessageEvent } from '../../core/ports/observer.js';
-import { BodyChunks, type Chunk } from './body-chunks.js';
+import { BodyChunks } from './body-chunks.js';
+import { EventLinks } from './event-links.js';
+import { ForgottenIndex } from './forgotten-index.js';
+import { bytesOf, eventOf, fill, newSlot, type Slot, type TraceEntry, type TracedEvent } from './slot.js';
 
-/** An event as the store keeps it. */
-export type TracedEvent = Omit<MessageEvent, 'content'> & {
-  /** Rises by one with each event of this store. */
-  readonly sequence: number;
-};
-
-export interface EventWithContent {
-  readonly event: TracedEvent;
-  /** The message at the event's resource. Undefined if the store keeps no content, or has forgotten it. */
-  readonly content: MessageContent | undefined;
-}
+export type { TraceEntry, TracedEvent };
 
 export interface TraceStoreOptions {
   readonly eventsMax: number;
@@ -29,26 +21,8 @@ export interface Forgotten {
   readonly until: number;
 }
 
-/** What an event counts as, without its texts and content. */
-const EVENT_BYTES = 256;
-/** What an attribute counts as, without its texts. */
-const ATTRIBUTE_BYTES = 80;
-/** Longer reasons, client ids and consumer names are cut. */
-const TEXT_LENGTH_MAX = 1000;
 /** A body is kept only if it takes at most this share of the store's memory. */
 const BODY_SHARE_MAX = 1 / 8;
-
-type Slot = { -readonly [Field in keyof TracedEvent]-?: TracedEvent[Field] } & {
-  /** Holds the body. Undefined for an event without content. */
-  chunk: Chunk | undefined;
-  bodyStart: number;
-  bodyEnd: number;
-  attributes: Tags;
-  /** What the content counts as. It is 0 if the next slot shares the content, and so has to release it. */
-  contentBytes: number;
-  /** What the rest of the event counts as. */
-  bytes: number;
-};
 
 /**
  * The newest message events, in a ring. Recording is frequent and queries are rare, so the slots are reused and there is no index:
@@ -56,7 +30,9 @@ type Slot = { -readonly [Field in keyof TracedEvent]-?: TracedEvent[Field] } & {
  */
 export class TraceStore {
   readonly #options: TraceStoreOptions;
-  readonly #followers = new Set<(traced: EventWithContent) => void>();
+  readonly #followers = new Set<() => void>();
+  #links = this.#newLinks();
+  #forgottenIndex = new ForgottenIndex();
   #slots: Slot[] = [];
   #chunks = new BodyChunks();
   /** The store has the events with sequences from `#first` up to, but not including, `#next`. */
@@ -89,6 +65,11 @@ export class TraceStore {
     return events === 0 ? undefined : { events, until: this.#forgottenUntil };
   }
 
+  /** Where the forgotten events happened. It is filled only by a store that keeps content. */
+  get forgottenIndex(): ForgottenIndex {
+    return this.#forgottenIndex;
+  }
+
   add(event: MessageEvent): void {
     const { eventsMax, memoryMaxBytes, keepsContent } = this.#options;
     const content = keepsContent ? event.content?.() : undefined;
@@ -98,16 +79,33 @@ export class TraceStore {
     this.#bytes += slot.bytes;
     if (content !== undefined && content.body.length <= memoryMaxBytes * BODY_SHARE_MAX)
       this.#keep(slot, content);
+    if (keepsContent) this.#links.link(slot, content !== undefined);
     while (this.#bytes > memoryMaxBytes && this.#first < slot.sequence) this.#forgetOldest();
-    if (this.#followers.size === 0) return;
-    const traced = { event: eventOf(slot), content: this.#newestContent(slot) };
-    for (const follower of [...this.#followers]) follower(traced);
+    if (this.#followers.size > 0) for (const follower of this.#followers) follower();
   }
 
-  /** Calls `follower` with each event from now on. Returns the function that stops it. */
-  follow(follower: (traced: EventWithContent) => void): () => void {
+  /** Calls `follower` after each event from now on. Returns the function that stops it. */
+  follow(follower: () => void): () => void {
     this.#followers.add(follower);
     return () => void this.#followers.delete(follower);
+  }
+
+  /** Undefined if the store does not have the event. The entry is valid only until the next event is added. */
+  at(sequence: number): TraceEntry | undefined {
+    return sequence >= this.#first && sequence < this.#next ? this.#slot(sequence) : undefined;
+  }
+
+  /** The message of an event, if the store has it. The body is not copied, so it is valid only until the next event is added. */
+  contentOf({ sequence, contentAt }: TraceEntry): (MessageContent & { readonly body: Buffer }) | undefined {
+    const own = this.#slot(sequence);
+    const holder = own.chunk === undefined && contentAt >= this.#first ? this.#slot(contentAt) : own;
+    const { chunk, bodyStart, bodyEnd, attributes } = holder;
+    return chunk && { body: chunk.bytes.subarray(bodyStart, bodyEnd), attributes };
+  }
+
+  /** Call it when events may have been missed, so that no later event is taken for one of an earlier message. */
+  breakLinks(): void {
+    this.#links = this.#newLinks();
   }
 
   /** The newest `max` events that match and have a sequence of at least `from`, oldest first. `matches` must not keep its argument. */
@@ -121,25 +119,19 @@ export class TraceStore {
     return found.reverse();
   }
 
-  /** All events, oldest first, each with its message. */
-  withContent(): EventWithContent[] {
-    const contents = new Map<string, MessageContent>();
-    return Array.from({ length: this.#next - this.#first }, (_, index) => {
-      const slot = this.#slot(this.#first + index);
-      const key = `${slot.resource} ${slot.messageId}`;
-      const content = contentIn(slot);
-      if (content !== undefined) contents.set(key, content);
-      return { event: eventOf(slot), content: contents.get(key) };
-    });
-  }
-
   /** Empties the store. Followers stay. */
   clear(): void {
     this.#slots = [];
     this.#chunks = new BodyChunks();
+    this.#forgottenIndex = new ForgottenIndex();
+    this.breakLinks();
     this.#lastContent = undefined;
     this.#base = this.#first = this.#next;
     this.#bytes = 0;
+  }
+
+  #newLinks(): EventLinks {
+    return new EventLinks((sequence) => this.at(sequence));
   }
 
   #slot(sequence: number): Slot {
@@ -151,6 +143,7 @@ export class TraceStore {
     this.#bytes -= slot.bytes + slot.contentBytes;
     if (slot.chunk !== undefined && slot.contentBytes > 0) this.#chunks.release(slot.chunk);
     this.#forgottenUntil = slot.at;
+    if (this.#options.keepsContent) this.#forgottenIndex.add(slot);
     // The slot may not be reused for a long time, so it must not hold on to anything large.
     slot.chunk = slot.parentId = slot.reason = slot.client = slot.consumer = slot.traceContext = undefined;
     slot.messageId = '';
@@ -168,111 +161,16 @@ export class TraceStore {
       slot.bodyEnd = previous.bodyEnd;
       slot.attributes = previous.attributes;
       slot.contentBytes = previous.contentBytes;
+      slot.contentAt = previous.contentAt;
       previous.contentBytes = 0;
     } else {
       slot.chunk = this.#chunks.add(content.body);
       slot.bodyEnd = slot.chunk.end;
+      slot.contentAt = slot.sequence;
       if (content.attributes.size > 0) slot.attributes = new Map(content.attributes);
       slot.contentBytes = bytesOf(content);
       this.#bytes += slot.contentBytes;
     }
     slot.bodyStart = slot.bodyEnd - content.body.length;
   }
-
-  /** The content of this event, or else of the latest one about the same message and resource. */
-  #newestContent({ sequence, resource, messageId }: Slot): MessageContent | undefined {
-    for (let earlier = sequence; earlier >= this.#first; earlier--) {
-      const slot = this.#slot(earlier);
-      if (slot.chunk !== undefined && slot.messageId === messageId && slot.resource === resource)
-        return contentIn(slot);
-    }
-    return undefined;
-  }
-}
-
-/** One literal with every field keeps them all inside the object, in one shape. */
-function newSlot(): Slot {
-  return {
-    event: 'published',
-    at: 0,
-    resource: '' as ChannelName,
-    resourceKind: undefined,
-    messageId: '',
-    parentId: undefined,
-    source: undefined,
-    target: undefined,
-    reason: undefined,
-    client: undefined,
-    consumer: undefined,
-    attempt: undefined,
-    status: undefined,
-    delayMs: undefined,
-    heldMs: undefined,
-    traceContext: undefined,
-    sequence: 0,
-    chunk: undefined,
-    bodyStart: 0,
-    bodyEnd: 0,
-    attributes: NO_TAGS,
-    contentBytes: 0,
-    bytes: 0,
-  };
-}
-
-function fill(slot: Slot, event: MessageEvent, sequence: number): void {
-  slot.event = event.event;
-  slot.at = event.at;
-  slot.resource = event.resource;
-  slot.resourceKind = event.resourceKind;
-  slot.messageId = event.messageId;
-  slot.parentId = event.parentId;
-  slot.source = event.source;
-  slot.target = event.target;
-  slot.reason = shortened(event.reason);
-  slot.client = shortened(event.client);
-  slot.consumer = shortened(event.consumer);
-  slot.attempt = event.attempt;
-  slot.status = event.status;
-  slot.delayMs = event.delayMs;
-  slot.heldMs = event.heldMs;
-  slot.traceContext = shortened(event.traceContext);
-  slot.sequence = sequence;
-  const texts = slot.messageId.length + lengthOf(slot.parentId) + lengthOf(slot.reason);
-  const names = lengthOf(slot.client) + lengthOf(slot.consumer) + lengthOf(slot.traceContext);
-  slot.bytes = EVENT_BYTES + texts + names;
-}
-
-function eventOf(slot: Slot): TracedEvent {
-  const {
-    chunk: _chunk,
-    bodyStart: _start,
-    bodyEnd: _end,
-    attributes: _tags,
-    contentBytes: _content,
-    bytes: _bytes,
-    ...event
-  } = slot;
-  return event;
-}
-
-/** The body is copied, because its chunk will be reused. */
-function contentIn({ chunk, bodyStart, bodyEnd, attributes }: Slot): MessageContent | undefined {
-  return chunk && { body: Buffer.from(chunk.bytes.subarray(bodyStart, bodyEnd)), attributes };
-}
-
-function shortened(text: string | undefined): string | undefined {
-  if (text === undefined || text.length <= TEXT_LENGTH_MAX) return text;
-  // A slice would keep the whole string alive, so the text is copied.
-  return `${Buffer.from(text.slice(0, TEXT_LENGTH_MAX)).toString()}…`;
-}
-
-function lengthOf(text: string | undefined): number {
-  return text?.length ?? 0;
-}
-
-function bytesOf({ body, attributes }: MessageContent): number {
-  let bytes = EVENT_BYTES + body.length;
-  if (attributes.size === 0) return bytes;
-  for (const [name, value] of attributes) bytes += ATTRIBUTE_BYTES + name.length + value.length;
-  return bytes;
 }

@@ -1,8 +1,8 @@
 import { globMatcher } from '../../base/glob.js';
 import type { ChannelName } from '../../core/channel-name.js';
-import type { MessageEvents } from '../../core/ports/observer.js';
+import type { MessageEvents, MessageObserver } from '../../core/ports/observer.js';
 import type { TraceSettings } from '../config/trace.js';
-import { selectionOf, type TraceRule } from './selection.js';
+import { selectionOf, tracesAll, type TraceRule } from './selection.js';
 import { TraceStore, type Forgotten, type TracedEvent } from './store.js';
 
 /** A rule, and when it was set at run time. The configured rule has the time 0. */
@@ -31,13 +31,19 @@ export interface TraceAnswer {
   readonly forgotten?: Forgotten | undefined;
 }
 
+/** Rules that are remembered. A longer history counts as one in which tracing was off. */
+const PAST_RULES_MAX = 100;
+const OFF: TraceRule = { enable: false, channels: [], sampleRate: 0 };
+
 /** Records the events of one node in its trace store, as far as the current rule selects them. */
 export class Tracer {
   readonly store: TraceStore;
   readonly #events: MessageEvents;
   readonly #node: string;
   #rule: DatedRule;
+  #pastRules: readonly TraceRule[] = [];
   #detach: (() => void) | undefined;
+  #observer: MessageObserver | undefined;
 
   /** `node` must differ for each start, because sequences begin again. */
   constructor(
@@ -58,15 +64,32 @@ export class Tracer {
     return this.#rule;
   }
 
-  /** The resource under which the events of a queue are reported, such as the topic of an SNS delivery queue. */
-  resourceOf(queue: ChannelName): ChannelName {
-    return this.#events.placeNamed(queue)?.resource ?? queue;
+  /** The rules that have been in force since the start, or since `clear`. */
+  get rules(): readonly TraceRule[] {
+    return [...this.#pastRules, this.#rule];
+  }
+
+  /** The resource under which the events of a queue are reported, such as the topic of an SNS delivery queue. Undefined: it has none. */
+  resourceOf(queue: ChannelName): ChannelName | undefined {
+    return this.#events.placeNamed(queue)?.resource;
+  }
+
+  /** Sets an observer that gets every event while tracing is on, also those that the rule does not select. */
+  tap(observer: MessageObserver): void {
+    this.#observer = observer;
+  }
+
+  clear(): void {
+    this.store.clear();
+    this.#pastRules = [];
   }
 
   /** Takes a rule unless the current one is as new. Recorded events stay. */
   adopt(rule: DatedRule): void {
     if (rule.changedAt <= this.#rule.changedAt) return;
+    this.#pastRules = this.#pastRules.length < PAST_RULES_MAX ? this.rules : [OFF];
     this.#rule = rule;
+    if (this.#pastRules.some((past) => !tracesAll(past, '*'))) this.store.breakLinks();
     this.#attach();
   }
 
@@ -85,6 +108,7 @@ export class Tracer {
     const { store } = this;
     const isSelected = selectionOf(this.#rule);
     this.#detach = this.#events.attach((event) => {
+      this.#observer?.(event);
       if (isSelected(event)) store.add(event);
     });
   }

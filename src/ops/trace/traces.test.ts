@@ -2,6 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { channelName } from '../../core/channel-name.js';
 import { MessageEvents, type MessageEvent } from '../../core/ports/observer.js';
 import type { Peers } from '../peers.js';
+import type { TraceStore } from './store.js';
 import { Tracer } from './tracer.js';
 import { Traces } from './traces.js';
 
@@ -32,6 +33,15 @@ function network(unreachable = 0): (traces: Traces) => Promise<void> {
     };
     return traces.join(peers);
   };
+}
+
+/** All events, oldest first, each with a copy of its message. */
+function withContent(store: TraceStore) {
+  return Array.from({ length: store.next - store.first }, (_, index) => {
+    const event = store.at(store.first + index)!;
+    const content = store.contentOf(event);
+    return { event: { ...event }, content: content && { ...content, body: Buffer.from(content.body) } };
+  });
 }
 
 const steps = ({ events }: { events: readonly { event: string; resource: string }[] }) =>
@@ -89,25 +99,22 @@ describe('the store', () => {
     const { store, emit } = node({ memoryMaxBytes: 100_000 }, 'a', true);
     const content = () => ({ body: Buffer.alloc(10_000), attributes: new Map() });
     for (let i = 0; i < 50; i++) emit('enqueued', 'q', `m${i}`, { content, reason: 'x'.repeat(1_000_000) });
-    expect(store.withContent()).toHaveLength(8);
-    expect(store.withContent()[0]?.event.reason).toHaveLength(1001);
+    expect(withContent(store)).toHaveLength(8);
+    expect(withContent(store)[0]?.event.reason).toHaveLength(1001);
   });
 
   it("gives a later event its message's content, copied, and keeps none unless asked to", () => {
     const body = Buffer.from('one');
     const [keeping, plain] = [node({}, 'a', true), node()];
     const followed: unknown[] = [];
-    keeping.store.follow(({ content }) => followed.push(content?.body.toString()));
+    keeping.store.follow(() => followed.push(withContent(keeping.store).at(-1)?.content?.body.toString()));
     for (const { emit } of [keeping, plain])
-      emit('enqueued', 'q', 'm', { content: () => ({ body, attributes: new Map() }) });
+      emit('enqueued', 'q', 'm', { queueSlot: 3, content: () => ({ body, attributes: new Map() }) });
     body.fill(0);
-    keeping.emit('acked', 'q', 'm');
+    keeping.emit('acked', 'q', 'm', { queueSlot: 3 });
     expect(followed).toEqual(['one', 'one']);
-    expect(keeping.store.withContent().map(({ content }) => content?.body.toString())).toEqual([
-      'one',
-      'one',
-    ]);
-    expect(plain.store.withContent()[0]?.content).toBeUndefined();
+    expect(withContent(keeping.store).map(({ content }) => content?.body.toString())).toEqual(['one', 'one']);
+    expect(withContent(plain.store)[0]?.content).toBeUndefined();
   });
 
   it('keeps every body intact while it reuses the memory of forgotten ones', () => {
@@ -119,7 +126,7 @@ describe('the store', () => {
       const message = { body: bodyOf(i), attributes: new Map(i % 2 === 0 ? [['n', String(i)]] : []) };
       emit('published', 'q', String(i), { content: () => message });
       if (i % 5 > 0) emit('enqueued', 'q', String(i), { content: () => message });
-      if (i % 200 === 199) snapshots.push(...store.withContent());
+      if (i % 200 === 199) snapshots.push(...withContent(store));
     }
     const damaged = snapshots.filter(({ event: { messageId }, content }) => {
       const attribute = Number(messageId) % 2 === 0 ? messageId : undefined;
@@ -140,7 +147,7 @@ describe('the store', () => {
       for (const kind of ['published', 'enqueued'] as const)
         emit(kind, 'q', `m${i}`, { content: () => message });
     }
-    expect(store.withContent().filter(({ event }) => event.event === 'enqueued')).toHaveLength(9);
+    expect(withContent(store).filter(({ event }) => event.event === 'enqueued')).toHaveLength(9);
   });
 
   it('has forgotten nothing after it is cleared', async () => {

@@ -69,7 +69,10 @@ export class PublishEvents {
       const { topology, vhost } = this.#host;
       this.#last = { name, source: channelOf(topology.mapping, vhost.name, name) };
     }
-    return { id, provenance: { source: this.#last.source } };
+    return {
+      id,
+      provenance: { source: this.#last.source, publication: this.#host.events.nextPublication() },
+    };
   }
 
   /** `reached` is what took the message: queues, the consumer of a direct reply, or nothing. */
@@ -80,10 +83,11 @@ export class PublishEvents {
     const { events, clock, identity } = this.#host;
     const event = newEvent('published', clock.now(), resource, observed.id);
     event.client = identity.user;
+    event.publication = observed.provenance?.publication;
     event.content = () => ({ body, attributes: headersOf(read.bytes) });
     events.emit(event);
     if (reached === 'queues') return;
-    const shared = { at: event.at, resource, messageId: observed.id };
+    const shared = { at: event.at, resource, messageId: observed.id, publication: event.publication };
     if (reached === 'requester')
       events.report({ ...shared, event: 'delivered', attempt: 1, content: event.content });
     else {
@@ -99,7 +103,8 @@ export class PublishEvents {
       const resource = provenance?.source;
       if (messageId === undefined || resource === undefined) continue;
       const target = events.placeNamed(channel)?.resource;
-      events.report({ event: 'dropped', at: clock.now(), resource, messageId, target, reason });
+      const publication = provenance?.publication;
+      events.report({ event: 'dropped', at: clock.now(), resource, messageId, target, reason, publication });
     }
   }
 

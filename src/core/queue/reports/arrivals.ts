@@ -14,17 +14,26 @@ export interface Arrival {
   readonly provenance: Provenance | undefined;
   readonly content: (() => MessageContent) | undefined;
   readonly reason?: string | undefined;
+  /** Set by `reportPublished`, for the events that follow. */
+  publication?: number | undefined;
 }
 
 export function arrivalOf(sent: Sent, place: EventPlace, at: number): Arrival {
   const { provenance } = sent.message;
-  return { at, place, id: sent.idAt(place), provenance, content: sent.contentAt(place) };
+  return {
+    at,
+    place,
+    id: sent.idAt(place),
+    provenance,
+    content: sent.contentAt(place),
+    publication: undefined,
+  };
 }
 
 /** The first event of a message in a place, which links it to what it is a copy of. */
 export function firstEvent(
   kind: EventDraft['event'],
-  { at, place, id, provenance, content }: Arrival,
+  { at, place, id, provenance, content, publication }: Arrival,
 ): EventDraft {
   const event = newEvent(kind, at, place.resource, id);
   event.resourceKind = place.resourceKind;
@@ -34,11 +43,13 @@ export function firstEvent(
     event.consumer = provenance.consumer;
     event.traceContext = provenance.traceContext;
   }
+  event.publication = publication ?? provenance?.publication;
   event.content = content;
   return event;
 }
 
 export function reportPublished(core: CoreContext, arrival: Arrival, client: string | undefined): void {
+  arrival.publication = core.events.nextPublication();
   const event = firstEvent('published', arrival);
   if (client !== '') event.client = client;
   core.events.emit(event);
@@ -61,6 +72,7 @@ export function reportEnqueued(core: CoreContext, arrival: Arrival, queue: Queue
   const event = firstEvent('enqueued', arrival);
   const delayedTo = table.extras.size > 0 ? (table.extras.get(slot)?.delayedTo ?? 0) : 0;
   event.reason = arrival.reason;
+  event.queueSlot = slot;
   if (delayedTo > 0) event.delayMs = delayedTo - table.enqueuedAt(slot);
   core.events.emit(event);
 }
@@ -124,7 +136,7 @@ export function reportArrived(core: CoreContext, queue: Queue, slot: number, rea
     message === undefined
       ? { at: core.clock.now(), place, id: tracked.id, provenance, content: undefined }
       : storedArrival(core, message, place, provenance);
-  if (arrival.id !== '') reportEnqueued(core, { ...arrival, reason }, queue, slot);
+  reportEnqueued(core, { ...arrival, reason }, queue, slot);
 }
 
 export function storedArrival(

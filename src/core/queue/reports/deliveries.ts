@@ -25,6 +25,7 @@ export function reportDelivered(
   const event = newEvent('delivered', at, resource, tracked.id);
   event.consumer = receiver.consumer;
   event.attempt = delivery.receiveCount;
+  event.queueSlot = slot;
   event.content = () => view.contentOf(delivery.message);
   core.events.emit(event);
   if (delivery.leaseEndsAt !== undefined) return;
@@ -32,6 +33,7 @@ export function reportDelivered(
   acked.consumer = receiver.consumer;
   acked.attempt = delivery.receiveCount;
   acked.heldMs = 0;
+  acked.queueSlot = slot;
   acked.reason = 'the consumer takes messages without acknowledging them';
   core.events.emit(acked);
 }
@@ -62,11 +64,11 @@ export function reportLeasesEnded(
   for (const slot of slots) {
     const lease = leaseOf(core, slot);
     if (end.onlyDelivered === true && lease?.isIntermediary === true) continue;
-    const id = lease?.id ?? idIn(core, place, slot);
-    if (id === undefined) continue;
+    const id = lease?.id ?? idIn(core, place, slot) ?? '';
     const event = newEvent(end.event, at, place.resource, id);
     event.attempt = core.queues.table.receives(slot);
     event.delayMs = end.delayMs;
+    event.queueSlot = slot;
     if (lease !== undefined) {
       event.consumer = lease.consumer;
       event.heldMs = at - lease.deliveredAt;
@@ -84,6 +86,7 @@ export function reportLeasesEnded(
       parentId: id,
       source: place.resource,
       resourceKind: report?.targetKind,
+      queueSlot: slot,
     };
     core.events.report({ event: 'moved', at, resource: event.target, client: event.client, ...link });
   }

@@ -21,9 +21,9 @@ export function reportLeaving(
   details: EventDetails,
 ): void {
   const place = placeOf(core, queue);
-  const messageId = place && idIn(core, place, slot);
-  if (place === undefined || messageId === undefined) return;
-  core.events.report({ event, at: core.clock.now(), resource: place.resource, messageId, ...details });
+  if (place === undefined) return;
+  const subject = { resource: place.resource, messageId: idIn(core, place, slot) ?? '', queueSlot: slot };
+  core.events.report({ event, at: core.clock.now(), ...subject, ...details });
 }
 
 /** The provenance of the copies of a message that leaves a queue. `held` is its slot or the message itself. */
@@ -127,11 +127,15 @@ export function reportRefused(
 export function reportSendRefused(...[core, queue, sent, targets]: Parameters<typeof reportRefused>): void {
   const { message, provenance } = sent;
   const place = placeOf(core, queue);
-  if (place !== undefined && provenance?.source === undefined) {
-    if (!message.hasOwnId) return;
-    reportPublished(core, storedArrival(core, message, place, provenance), message.clientId);
+  if (place === undefined || provenance?.source !== undefined) {
+    reportRefused(core, queue, sent, targets);
+    return;
   }
-  reportRefused(core, queue, sent, targets);
+  if (!message.hasOwnId) return;
+  const arrival = storedArrival(core, message, place, provenance);
+  reportPublished(core, arrival, message.clientId);
+  const { publication } = arrival;
+  reportRefused(core, queue, { message, provenance: { ...provenance, publication } }, targets);
 }
 
 /**
@@ -149,10 +153,11 @@ export function reportRemoval(
   remove: () => void,
 ): void {
   const { tracked, table } = core.queues;
-  const ids: string[] = [];
+  const listed: { readonly messageId: string; readonly queueSlot: number }[] = [];
   const before = table.used;
-  tracked.onRelease = ({ id }) => {
-    if (id !== '' && ids.push(id) === BULK_EVENTS_MAX) tracked.onRelease = undefined;
+  tracked.onRelease = ({ id }, queueSlot) => {
+    if (id !== '' && listed.push({ messageId: id, queueSlot }) === BULK_EVENTS_MAX)
+      tracked.onRelease = undefined;
   };
   try {
     remove();
@@ -162,8 +167,8 @@ export function reportRemoval(
   const resource = placeOf(core, groupedQueue.base)?.resource;
   if (resource === undefined) return;
   const shared = { event, at: core.clock.now(), resource, client };
-  for (const messageId of ids) core.events.report({ ...shared, messageId, reason });
-  const rest = before - table.used - ids.length;
+  for (const message of listed) core.events.report({ ...shared, ...message, reason });
+  const rest = before - table.used - listed.length;
   if (rest > 0)
     core.events.report({
       ...shared,

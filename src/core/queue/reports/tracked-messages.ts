@@ -28,7 +28,7 @@ export class TrackedMessages {
   /** A message that only waits has just its id here, so that a backlog gives the garbage collector less to do. */
   readonly #bySlot = new NumberMap<Tracked | string>();
   /** Told of each tracked message that is removed, during a purge or the deletion of a queue. */
-  onRelease: ((tracked: Tracked) => void) | undefined;
+  onRelease: ((tracked: Tracked, slot: number) => void) | undefined;
 
   get size(): number {
     return this.#bySlot.size;
@@ -53,7 +53,7 @@ export class TrackedMessages {
 
   release(slot: number): void {
     const tracked = this.onRelease === undefined ? undefined : this.at(slot);
-    if (tracked !== undefined) this.onRelease?.(tracked);
+    if (tracked !== undefined) this.onRelease?.(tracked, slot);
     this.#bySlot.delete(slot);
   }
 }

@@ -16,7 +16,13 @@ import { contentBytes } from './content-bytes.js';
 import { LEDGER_SETTINGS } from './deduplication-queue.js';
 import { textFor } from './publication.js';
 import type { Content, Publication } from './publication.js';
-import { provenanceOf, reportMissed, reportPublished, reportTopicDrop } from './publish-events.js';
+import {
+  provenanceOf,
+  reportDuplicate,
+  reportMissed,
+  reportPublished,
+  reportTopicDrop,
+} from './publish-events.js';
 import { deliveredBytes, queueCopy, signatureFor } from './queue-copy.js';
 import type { QueueDraft } from './queue-copy.js';
 import type { Subscription } from '../subscriptions/subscription.js';
@@ -134,12 +140,8 @@ async function deliverInOrder(
     const outcome = outcomes[i];
     if (outcome?.ok !== true)
       throw outcome?.error ?? new BrokerError('internal', 'The broker returned no result for a sent message');
-    if (outcome.duplicate && services.events.isObserved) {
-      const publication = publications[i] as Publication;
-      const reason = `duplicate of message ${outcome.id}, which had the same deduplication id "${publication.dedupId ?? ''}"`;
-      reportPublished(services, topic.name, publication, outcome.id);
-      reportTopicDrop(services, topic.name, outcome.id, reason);
-    }
+    if (outcome.duplicate && services.events.isObserved)
+      reportDuplicate(services, topic.name, publications[i] as Publication, outcome.id);
     return { MessageId: outcome.id, SequenceNumber: sequenceNumber(createdAt, outcome.sequence) };
   });
 }

@@ -1,5 +1,5 @@
 import type { Provenance } from '../../../../core/message.js';
-import { newEvent, type EventDetails } from '../../../../core/ports/observer.js';
+import { newEvent, type EventDetails, type EventDraft } from '../../../../core/ports/observer.js';
 import { endpointName } from '../../../kit/outgoing/post-events.js';
 import { topicResource } from '../../access.js';
 import { attributeTexts } from '../../event-views.js';
@@ -12,21 +12,36 @@ import type { Content, Publication } from './publication.js';
 
 type Services = Pick<AwsServices, 'events' | 'clock'>;
 
-/** `messageId` is the id that the publisher gets. */
-export function reportPublished(
-  { events, clock }: Services,
+export function reportPublished(services: Services, topic: string, publication: Publication): void {
+  services.events.emit(publishedEvent(services, topic, publication));
+}
+
+/** The publisher of a duplicate gets the id of the first message, so only its number tells the two apart. */
+export function reportDuplicate(
+  services: Services,
   topic: string,
-  publication: Publication,
-  messageId = publication.messageId,
+  duplicate: Publication,
+  firstId: string,
 ): void {
-  const event = newEvent('published', clock.now(), topicResource(topic), messageId);
+  const { events } = services;
+  const published = publishedEvent(services, topic, duplicate);
+  published.messageId = firstId;
+  published.publication = events.nextPublication();
+  events.emit(published);
+  const { at, resource, publication } = published;
+  const reason = `duplicate of message ${firstId}, which had the same deduplication id "${duplicate.dedupId ?? ''}"`;
+  events.report({ event: 'dropped', at, resource, messageId: firstId, publication, reason });
+}
+
+function publishedEvent({ clock }: Services, topic: string, publication: Publication): EventDraft {
+  const event = newEvent('published', clock.now(), topicResource(topic), publication.messageId);
   event.client = publication.senderId;
   event.traceContext = publication.traceHeader;
   event.content = () => ({
     body: Buffer.from(publication.message),
     attributes: attributeTexts(publication.attributes),
   });
-  events.emit(event);
+  return event;
 }
 
 export function reportTopicDrop(

@@ -1,0 +1,104 @@
+import type { Broker } from '../../core/broker-api.js';
+import type { MessageEvent, MessageEventKind } from '../../core/ports/observer.js';
+import { RecentIds } from '../trace/recent-ids.js';
+import type { Tracer } from '../trace/tracer.js';
+
+/** Dead-letter queues that are remembered. The messages of further ones count as work. */
+const DEAD_LETTER_QUEUES_MAX = 10_000;
+
+const DEPARTURES: readonly MessageEventKind[] = [
+  'acked',
+  'dropped',
+  'filtered',
+  'dead-lettered',
+  'expired',
+  'purged',
+  'moved',
+];
+
+export interface BusyQueue {
+  readonly channel: string;
+  readonly ready: number;
+  readonly inFlight: number;
+}
+
+/** Knows which queues have work. It follows events by itself, because the trace store forgets them and may not get them all. */
+export class Backlog {
+  readonly #broker: Broker;
+  readonly #tracer: Tracer;
+  /** The queues and logs that had messages at the start, which no event has reported. */
+  #untraced: ReadonlySet<string>;
+  /** The ways that dead letters have taken, as source and target. */
+  #deadLetterWays = new RecentIds<true>();
+  /** The numbers of the publishes with which dead letters reached a topic. */
+  #deadLetterPublications = new RecentIds<true>();
+  readonly #deadLetterQueues = new Set<string>();
+  /** By slot: the queue of each message that is not a dead letter. */
+  #workAt: (string | undefined)[] = [];
+
+  constructor(broker: Broker, tracer: Tracer) {
+    this.#broker = broker;
+    this.#tracer = tracer;
+    const queues = broker.queues('').filter((name) => {
+      const { ready = 0, delayed = 0, inFlight = 0 } = broker.queueStats(name) ?? {};
+      return ready + delayed + inFlight > 0;
+    });
+    const logs = broker.logs('').filter((name) => (broker.logStats(name)?.events ?? 0) > 0);
+    this.#untraced = new Set([...queues, ...logs]);
+  }
+
+  /** The channels that had messages before the broker started, and have not been reset since. */
+  get untraced(): readonly string[] {
+    return [...this.#untraced];
+  }
+
+  observe({ event, resource, source, target, queueSlot, publication, messageId }: MessageEvent): void {
+    if (event === 'dead-lettered' && target !== undefined)
+      this.#deadLetterWays.set(`${resource} ${target}`, true);
+    const isDeadLetter =
+      source !== undefined &&
+      (this.#deadLetterWays.get(`${source} ${resource}`) ??
+        this.#deadLetterPublications.get(String(publication))) === true;
+    if (event === 'published' && isDeadLetter) this.#deadLetterPublications.set(String(publication), true);
+    if (queueSlot === undefined) {
+      const isBulkRemoval = messageId === '' && (event === 'purged' || event === 'dropped');
+      if (isBulkRemoval) this.#workAt = this.#workAt.map((queue) => (queue === resource ? undefined : queue));
+    } else if (event === 'enqueued') {
+      this.#workAt[queueSlot] = isDeadLetter ? undefined : resource;
+      if (isDeadLetter && this.#deadLetterQueues.size < DEAD_LETTER_QUEUES_MAX)
+        this.#deadLetterQueues.add(resource);
+    } else if (DEPARTURES.includes(event)) this.#workAt[queueSlot] = undefined;
+  }
+
+  /** Call it when the broker has been emptied. */
+  clear(): void {
+    this.#untraced = new Set();
+    this.#deadLetterWays = new RecentIds();
+    this.#deadLetterPublications = new RecentIds();
+    this.#deadLetterQueues.clear();
+    this.#workAt = [];
+  }
+
+  /** Ready messages count unless nobody reads their queue and they are known to be dead letters, or a connector's own state. */
+  busyQueues(isChannel: (name: string) => boolean): readonly BusyQueue[] {
+    return this.#broker.queues('').flatMap((queue) => {
+      const resource = this.#tracer.resourceOf(queue);
+      const channel = resource ?? queue;
+      const stats = isChannel(channel) || isChannel(queue) ? this.#broker.queueStats(queue) : undefined;
+      if (stats === undefined || stats.ready + stats.inFlight === 0) return [];
+      const { ready, inFlight, consumers, waiters } = stats;
+      const isBusy =
+        inFlight + consumers + waiters > 0 || (resource !== undefined && !this.#hasOnlyDeadLetters(resource));
+      return isBusy ? [{ channel, ready, inFlight }] : [];
+    });
+  }
+
+  #hasOnlyDeadLetters(queue: string): boolean {
+    return (
+      this.#deadLetterQueues.has(queue) &&
+      !this.#untraced.has(queue) &&
+      this.#tracer.rules.every(({ enable }) => enable) &&
+      !this.#workAt.includes(queue)
+    );
+  }
+}

@@ -1,0 +1,71 @@
+import { afterEach, describe, expect, it, vi } from 'vitest';
+import { nextTurn } from '../../base/turn.js';
+import { channelName } from '../../core/channel-name.js';
+import { TraceStore } from '../trace/store.js';
+import { MessageSearch } from './message-search.js';
+import { readQuery, waitRequest } from './requests.js';
+import { SharedSlices } from './shared-slices.js';
+
+afterEach(() => void vi.restoreAllMocks());
+
+function traced() {
+  const store = new TraceStore({ eventsMax: 100, memoryMaxBytes: 10_000_000, keepsContent: true });
+  const enqueue = (channel: string, count: number) => {
+    const content = () => ({ body: Buffer.from('body'), attributes: new Map() });
+    for (let i = 0; i < count; i++)
+      store.add({ event: 'enqueued', at: 1, resource: channelName(channel), messageId: `m${i}`, content });
+  };
+  const search = (query: object) => new MessageSearch(readQuery(waitRequest, query), store);
+  return { store, enqueue, search };
+}
+
+describe('a search', () => {
+  it('reads no body in another channel, and only that of the match when no condition needs one', () => {
+    const { store, enqueue, search } = traced();
+    enqueue('a', 50);
+    const contentOf = vi.spyOn(store, 'contentOf');
+    search({ channel: 'b', text: 'body' }).step(store.next);
+    expect(contentOf).toHaveBeenCalledTimes(0);
+    search({ channel: 'a', count: 50 }).step(store.next);
+    expect(contentOf).toHaveBeenCalledTimes(1);
+  });
+
+  it('compares one body in a step', () => {
+    const { store, enqueue, search } = traced();
+    enqueue('a', 50);
+    const slow = search({ text: 'other' });
+    let steps = 1;
+    while (slow.step(store.next)) steps++;
+    expect(steps).toBe(50);
+  });
+
+  it('has doubts about events that were forgotten before it read them, and none about those that it had read', () => {
+    const { store, enqueue, search } = traced();
+    const [prompt, late] = [search({ channel: 'a', text: 'x' }), search({ channel: 'a', text: 'x' })];
+    store.follow(() => prompt.step(store.next));
+    enqueue('a', 1);
+    enqueue('b', 100);
+    late.step(store.next);
+    expect([prompt.doubts, late.doubts]).toEqual([[], [expect.stringContaining('forgotten')]]);
+  });
+});
+
+it('all jobs share one slice of time, take turns in it, and finish in later turns', async () => {
+  let now = 0;
+  vi.spyOn(performance, 'now').mockImplementation(() => now);
+  const slices = new SharedSlices();
+  const steps: string[] = [];
+  function* job(name: string): Generator<void> {
+    for (let i = 0; i < 3; i++) {
+      now += 6;
+      steps.push(name);
+      yield;
+    }
+  }
+  const done = ['a', 'b', 'c'].map((name) => slices.run(job(name)));
+  expect(steps.join('')).toBe('aa');
+  await nextTurn();
+  expect(steps.join('')).toBe('aaab');
+  await Promise.all(done);
+  expect(steps.join('')).toBe('aaabcbcbc');
+});

@@ -1,0 +1,163 @@
+import type { MessageContent } from '../../core/ports/observer.js';
+import type { TraceEntry, TraceStore } from '../trace/store.js';
+import { shortened, SHOWN_LENGTH_MAX } from './differences.js';
+import { reported, type MessageSearch, type ReportedEvent } from './message-search.js';
+import { readingsOf } from './message-view.js';
+
+/** How many near messages are reported, and how many events of each. */
+const NEAREST_MAX = 5;
+const NEAREST_EVENTS_MAX = 10;
+/** How many of the newest messages are considered: those that missed the channel, those in it, and those elsewhere. */
+const CANDIDATES_MAX = 200;
+/** Bytes of bodies that are compared in other channels than the wanted one. */
+const ELSEWHERE_BYTES_MAX = 256 * 1024;
+/** Of a longer body, only the beginning is decoded. An SNS notification is then shown as it is stored. */
+const DECODED_BYTES_MAX = 16 * 1024;
+const EVENTS_PER_STEP = 1000;
+
+const NOT_COMPARED = 'its content was not compared';
+
+/** A message that did not match. */
+export interface NearMessage {
+  readonly channel: string;
+  readonly messageId: string;
+  /** Its beginning. */
+  readonly body: string | undefined;
+  readonly differences: readonly string[];
+  /** The newest events of the message and its copies. */
+  readonly events: readonly ReportedEvent[];
+}
+
+interface Candidate {
+  readonly sequence: number;
+  readonly differences: readonly string[];
+  readonly distance: number;
+}
+
+/** The messages with the fewest differences from a search. Among equals, lost messages come first, and then the newest. */
+export function* nearestTo(search: MessageSearch, store: TraceStore): Generator<void, NearMessage[]> {
+  const ranked = yield* rank(search, store, yield* candidatesOf(search, store));
+  const nearest: NearMessage[] = [];
+  const listed = new Set<number>();
+  for (const { sequence, differences } of ranked) {
+    if (nearest.length === NEAREST_MAX) break;
+    const entry = store.at(sequence);
+    if (entry === undefined || listed.has(sequence)) continue;
+    const { resource: channel, messageId } = entry;
+    const body = beginningOf(store.contentOf(entry));
+    const events = yield* journeyOf(store.at(entry.publishedAt) ?? entry, store, listed);
+    const wanted = search.query.event;
+    const hasIt = events.some(
+      (one) => one.event === (wanted ?? 'enqueued') && search.isAt({ ...one, sequence }),
+    );
+    const lacking = wanted === undefined ? 'it has not arrived' : `it has not been ${wanted} here`;
+    const all = differences.length > 0 || hasIt ? differences : [lacking];
+    nearest.push({ channel, messageId, body, differences: all, events });
+  }
+  return nearest;
+}
+
+export function nearLines({ channel, messageId, body = '', differences, events }: NearMessage): string[] {
+  return [
+    `- ${messageId} at ${channel}: ${body}`,
+    ...differences.map((difference) => `    differs: ${difference}`),
+    ...events.map(({ event, resource, target, reason }) =>
+      [`    ${event} at ${resource}`, target && ` to ${target}`, reason && `: ${reason}`].join(''),
+    ),
+  ];
+}
+
+/** The sequences of one event for each message and channel. */
+function* candidatesOf(search: MessageSearch, store: TraceStore): Generator<void, number[]> {
+  const lost: number[] = [];
+  const here: number[] = [];
+  const elsewhere: number[] = [];
+  const wanted: number[] = [];
+  for (let sequence = store.next - 1; ; sequence--) {
+    if (sequence % EVENTS_PER_STEP === 0) yield;
+    const entry = store.at(sequence);
+    if (entry === undefined) return [...lost, ...wanted, ...here, ...elsewhere];
+    const { event, queueSlot, resource, source = resource } = entry;
+    const isLost =
+      event === 'dropped' || event === 'filtered' || (event === 'fault' && queueSlot === undefined);
+    const isArrival =
+      event === 'enqueued' && (source !== resource || store.at(entry.publishedAt) === undefined);
+    if (!isLost && !isArrival && event !== 'published') continue;
+    const isWanted = search.query.messageId !== undefined && search.hasId(entry.messageId);
+    const list = !search.isAt(entry) ? elsewhere : isLost ? lost : here;
+    const into = isWanted ? wanted : list;
+    if (into.length < CANDIDATES_MAX) into.push(sequence);
+  }
+}
+
+function* rank(
+  search: MessageSearch,
+  store: TraceStore,
+  sequences: readonly number[],
+): Generator<void, Candidate[]> {
+  const { conditions } = search;
+  const candidates: Candidate[] = [];
+  let bytesLeft = ELSEWHERE_BYTES_MAX;
+  for (const sequence of sequences) {
+    yield;
+    const entry = store.at(sequence);
+    if (entry === undefined) continue;
+    const content = store.contentOf(entry);
+    const isHere = search.isAt(entry);
+    const bytes = isHere || conditions.isEmpty ? 0 : (content?.body.length ?? 0);
+    const isCompared = bytes <= bytesLeft;
+    if (isCompared) bytesLeft -= bytes;
+    const differences = [
+      ...(isHere ? [] : ['it is in another channel']),
+      ...(search.hasId(entry.messageId) ? [] : ['it has another id']),
+      ...(isCompared ? conditions.differencesOf(content) : [NOT_COMPARED]),
+    ];
+    candidates.push({ sequence, differences, distance: differences.length });
+  }
+  return candidates.sort((a, b) => a.distance - b.distance);
+}
+
+function beginningOf(content: (MessageContent & { readonly body: Buffer }) | undefined): string | undefined {
+  if (content === undefined) return undefined;
+  const { body } = content;
+  const isLong = body.length > DECODED_BYTES_MAX;
+  return shortened(isLong ? body.toString('utf8', 0, 4 * SHOWN_LENGTH_MAX + 4) : readingsOf(content)[0].body);
+}
+
+/** The newest events that follow from one, leaving out other publishes with the same id. Adds the sequences of all to `listed`. */
+function* journeyOf(
+  start: TraceEntry,
+  store: TraceStore,
+  listed: Set<number>,
+): Generator<void, ReportedEvent[]> {
+  const first = start.sequence;
+  const end = store.next;
+  const ids = new Set([start.messageId]);
+  const sequences = new Set<number>();
+  const queueSlots = new Set<number>();
+  const follows = (entry: TraceEntry): boolean => {
+    const { event, messageId, parentId = messageId, publishedAt, queueSlot, source } = entry;
+    if (messageId === '' || !ids.has(parentId)) return false;
+    if (publishedAt >= 0) return sequences.has(publishedAt);
+    if (source !== undefined) return true;
+    if (event === 'published' || event === 'enqueued') return false;
+    return queueSlot === undefined || queueSlots.has(queueSlot);
+  };
+  const events: ReportedEvent[] = [];
+  for (let sequence = first; sequence < end; sequence++) {
+    if (sequence > first && sequence % EVENTS_PER_STEP === 0) yield;
+    const entry = store.at(sequence);
+    if (entry === undefined) continue;
+    const { queueSlot } = entry;
+    if (sequence > first && !follows(entry)) {
+      if (entry.event === 'enqueued' && queueSlot !== undefined) queueSlots.delete(queueSlot);
+      continue;
+    }
+    ids.add(entry.messageId);
+    sequences.add(sequence);
+    listed.add(sequence);
+    if (queueSlot !== undefined) queueSlots.add(queueSlot);
+    if (events.push(reported(entry)) > NEAREST_EVENTS_MAX) events.shift();
+  }
+  return events;
+}

@@ -1,0 +1,142 @@
+import type { ChannelName } from '../../core/channel-name.js';
+import { NO_TAGS, type Tags } from '../../core/message.js';
+import type { MessageContent, MessageEvent } from '../../core/ports/observer.js';
+import type { Chunk } from './body-chunks.js';
+
+/** An event as the store gives it out. */
+export type TracedEvent = Omit<MessageEvent, 'content' | 'publication' | 'queueSlot'> & {
+  /** Rises by one with each event of this store. */
+  readonly sequence: number;
+};
+
+/** An event inside the store, with the sequences of related events. A store that keeps no content leaves those at `NO_EVENT`. */
+export type TraceEntry = Omit<MessageEvent, 'content'> & {
+  readonly sequence: number;
+  /** The `published` event whose outcome this event is. */
+  readonly publishedAt: number;
+  /** The event that brought the message's content. */
+  readonly contentAt: number;
+};
+
+export const NO_EVENT = -1;
+
+/** What an event counts as, without its texts and content. */
+const EVENT_BYTES = 256;
+/** What an attribute counts as, without its texts. */
+const ATTRIBUTE_BYTES = 80;
+/** Longer reasons, client ids and consumer names are cut. */
+const TEXT_LENGTH_MAX = 1000;
+
+/** A place in the store's ring. */
+export type Slot = { -readonly [Field in keyof TraceEntry]-?: TraceEntry[Field] } & {
+  /** Holds the body. Undefined for an event without content. */
+  chunk: Chunk | undefined;
+  bodyStart: number;
+  bodyEnd: number;
+  attributes: Tags;
+  /** What the content counts as. It is 0 if the next slot shares the content, and so has to release it. */
+  contentBytes: number;
+  /** What the rest of the event counts as. */
+  bytes: number;
+};
+
+/** One literal with every field keeps them all inside the object, in one shape. */
+export function newSlot(): Slot {
+  return {
+    event: 'published',
+    at: 0,
+    resource: '' as ChannelName,
+    resourceKind: undefined,
+    messageId: '',
+    parentId: undefined,
+    source: undefined,
+    target: undefined,
+    reason: undefined,
+    client: undefined,
+    consumer: undefined,
+    attempt: undefined,
+    status: undefined,
+    delayMs: undefined,
+    heldMs: undefined,
+    traceContext: undefined,
+    publication: undefined,
+    queueSlot: undefined,
+    sequence: 0,
+    publishedAt: NO_EVENT,
+    contentAt: NO_EVENT,
+    chunk: undefined,
+    bodyStart: 0,
+    bodyEnd: 0,
+    attributes: NO_TAGS,
+    contentBytes: 0,
+    bytes: 0,
+  };
+}
+
+export function fill(slot: Slot, event: MessageEvent, sequence: number): void {
+  slot.event = event.event;
+  slot.at = event.at;
+  slot.resource = event.resource;
+  slot.resourceKind = event.resourceKind;
+  slot.messageId = event.messageId;
+  slot.parentId = event.parentId;
+  slot.source = event.source;
+  slot.target = event.target;
+  slot.reason = shortened(event.reason);
+  slot.client = shortened(event.client);
+  slot.consumer = shortened(event.consumer);
+  slot.attempt = event.attempt;
+  slot.status = event.status;
+  slot.delayMs = event.delayMs;
+  slot.heldMs = event.heldMs;
+  slot.traceContext = shortened(event.traceContext);
+  slot.publication = event.publication;
+  slot.queueSlot = event.queueSlot;
+  slot.sequence = sequence;
+  slot.publishedAt = slot.contentAt = NO_EVENT;
+  const texts = slot.messageId.length + lengthOf(slot.parentId) + lengthOf(slot.reason);
+  const names = lengthOf(slot.client) + lengthOf(slot.consumer) + lengthOf(slot.traceContext);
+  slot.bytes = EVENT_BYTES + texts + names;
+}
+
+/** A copy of the event, without what only the store and its readers need. */
+export function eventOf(entry: TraceEntry): TracedEvent {
+  const { event, at, resource, resourceKind, messageId, parentId, source, target, reason, client } = entry;
+  const { consumer, attempt, status, delayMs, heldMs, traceContext, sequence } = entry;
+  return {
+    event,
+    at,
+    resource,
+    resourceKind,
+    messageId,
+    parentId,
+    source,
+    target,
+    reason,
+    client,
+    consumer,
+    attempt,
+    status,
+    delayMs,
+    heldMs,
+    traceContext,
+    sequence,
+  };
+}
+
+function shortened(text: string | undefined): string | undefined {
+  if (text === undefined || text.length <= TEXT_LENGTH_MAX) return text;
+  // A slice would keep the whole string alive, so the text is copied.
+  return `${Buffer.from(text.slice(0, TEXT_LENGTH_MAX)).toString()}…`;
+}
+
+function lengthOf(text: string | undefined): number {
+  return text?.length ?? 0;
+}
+
+export function bytesOf({ body, attributes }: MessageContent): number {
+  let bytes = EVENT_BYTES + body.length;
+  if (attributes.size === 0) return bytes;
+  for (const [name, value] of attributes) bytes += ATTRIBUTE_BYTES + name.length + value.length;
+  return bytes;
+}
