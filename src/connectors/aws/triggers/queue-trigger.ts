@@ -158,7 +158,7 @@ export class QueueTrigger {
 
   async #invoke(batch: Batch, isCurrent: () => boolean): Promise<void> {
     const { clock, queues } = this.#services;
-    const { settings, handler, counters } = this.#plan;
+    const { handler, counters } = this.#plan;
     const queue = queues.find(this.#queueName);
     if (queue === undefined) return;
     const timeoutMs = timeoutOf(this.#plan, queue);
