@@ -3,17 +3,7 @@ import { join } from 'node:path';
 import { format, resolveConfig } from 'prettier';
 import { describeChart, drawChart, type Bar } from './chart.js';
 import { REPOSITORY } from './paths.js';
-import {
-  advantage,
-  BASELINE,
-  formatNumber,
-  formatTarget,
-  markdownTable,
-  ratio,
-  verdict,
-  type Results,
-  type Row,
-} from './report.js';
+import { advantage, BASELINE, formatNumber, markdownTable, ratio, type Results, type Row } from './report.js';
 
 /** The runs that the page shows, kept so that a later run can replace some of their rows. */
 const PUBLISHED = join(REPOSITORY, 'bench', 'published.json');
@@ -28,11 +18,9 @@ const PEER_TITLES: Readonly<Record<string, string>> = {
   nats: 'NATS',
   'nats-sync': 'NATS with sync',
   'fauxqs-sqlite': 'fauxqs with SQLite',
-  [BASELINE]: 'Baseline build',
 };
-const VERDICT_TEXTS = { met: ', met', 'NOT MET': ', **missed**', 'not measured': '', '': '' };
 
-/** Merges results files into the table and the chart of the performance page. */
+/** Merges results files into the tables and the chart of the performance page. */
 export async function publish(files: readonly string[]): Promise<void> {
   const earlier = existsSync(PUBLISHED) ? (JSON.parse(readFileSync(PUBLISHED, 'utf8')) as Results[]) : [];
   const runs = files.map(readResults).reduce(merge, earlier);
@@ -47,21 +35,41 @@ export async function publish(files: readonly string[]): Promise<void> {
 
 /** Adds a run. Its rows replace all earlier rows with the same ids. */
 export function merge(earlier: readonly Results[], run: Results): Results[] {
-  // The 90 % check against another build guards against regressions, and tells readers nothing.
-  const table = run.table.filter(({ id, against }) => against !== BASELINE || id === 'start');
-  const ids = new Set(table.map(({ id }) => id));
+  const added = withoutBaseline(run);
+  const ids = new Set(added.table.map(({ id }) => id));
   const kept = earlier.map((one) => ({ ...one, table: one.table.filter(({ id }) => !ids.has(id)) }));
-  return [...kept, { ...run, table }].filter((one) => one.table.length > 0);
+  return [...kept, added].filter((one) => one.table.length > 0);
 }
 
 /** The Markdown between the markers. */
 export function section(runs: readonly Results[]): string {
-  const head = ['Workload', 'Polymq', 'Peer', 'Its figure', 'Ratio', 'Target', 'Ahead', 'Id'];
+  const head = ['Workload', 'Polymq', 'Peer', 'Its figure', 'Ratio', 'Ahead', 'Id'];
   return [
-    `![${describeChart(barsOf(runs))} The table below has the figures.](${CHART})`,
-    markdownTable(head, runs.flatMap(({ table }) => table).map(cellsOf)),
+    `![${describeChart(barsOf(runs))} The tables below have the figures.](${CHART})`,
+    ...groupsOf(runs).flatMap(({ title, rows }) => [`### ${title}`, markdownTable(head, rows.map(cellsOf))]),
+    '### Commands, hardware and versions',
     runs.map((run) => describeRun(run, runs.length > 1)).join('\n'),
   ].join('\n\n');
+}
+
+/** A comparison with another build guards against regressions, and tells readers nothing about this one. */
+function withoutBaseline(run: Results): Results {
+  return {
+    ...run,
+    command: run.command.replace(/ --baseline \S+/, ''),
+    versions: Object.fromEntries(Object.entries(run.versions).filter(([name]) => name !== BASELINE)),
+    table: run.table.filter(({ against }) => against !== BASELINE),
+  };
+}
+
+/** Real clients come first, because their figures are the ones that an application sees. */
+function groupsOf(runs: readonly Results[]): { title: string; rows: Row[] }[] {
+  const rows = runs.flatMap(({ table }) => table);
+  const isReal = ({ id }: Row): boolean => id.startsWith('real-');
+  return [
+    { title: 'With real clients', rows: rows.filter(isReal) },
+    { title: 'With minimal clients', rows: rows.filter((row) => !isReal(row)) },
+  ].filter((group) => group.rows.length > 0);
 }
 
 function readResults(file: string): Results {
@@ -88,7 +96,6 @@ function cellsOf(row: Row): string[] {
     row.measure,
     figure(row.ours),
     ...(row.against === '' ? ['–', '–', '–'] : comparison),
-    formatTarget(row) + VERDICT_TEXTS[verdict(row)],
     ahead,
     `\`${row.id}\``,
   ];
@@ -99,8 +106,8 @@ function peerOf({ against }: Row): string {
 }
 
 function barsOf(runs: readonly Results[]): Bar[] {
-  return runs
-    .flatMap(({ table }) => table)
+  return groupsOf(runs)
+    .flatMap(({ rows }) => rows)
     .flatMap((row) => {
       const lead = advantage(row);
       const label = row.measure.replaceAll('`', '');

@@ -112,7 +112,7 @@ export function writeResults(
   return path;
 }
 
-export function formatTarget({ target }: Row): string {
+function formatTarget({ target }: Row): string {
   return target === undefined ? '–' : `${target.kind === 'at-least' ? '≥' : '≤'} ${String(target.value)}`;
 }
 

@@ -68,12 +68,32 @@ describe('the published results', () => {
     expect([advantage(rate), advantage(time)]).toEqual([0.25, 4]);
   });
 
-  it('name the peer that is ahead and the missed target', () => {
+  it('name the peer that is ahead, and no target', () => {
     const text = section([run('bench', { ...rate, target: { kind: 'at-least', value: 1.2 } })]);
     expect(text.replaceAll(/ +/g, ' ')).toContain(
-      '| Send | 500 msg/s | fauxqs | 2,000 msg/s | 0.25 | ≥ 1.2, **missed** | **fauxqs** | `sqs` |',
+      '| Send | 500 msg/s | fauxqs | 2,000 msg/s | 0.25 | **fauxqs** | `sqs` |',
     );
     expect(text).toContain('ahead in 0 and behind in 1');
+  });
+
+  it('separate real clients from minimal ones', () => {
+    const headingsAndIds = (...rows: Row[]) =>
+      section([run('bench', ...rows)]).match(/^### With.*|`[\w-]+`(?= +\|)/gm);
+    expect(headingsAndIds(rate, { ...rate, id: 'real-sdk' })).toEqual([
+      '### With real clients',
+      '`real-sdk`',
+      '### With minimal clients',
+      '`sqs`',
+    ]);
+    expect(headingsAndIds(rate)).toEqual(['### With minimal clients', '`sqs`']);
+  });
+
+  it('leave out the comparison with another build', () => {
+    const compared = {
+      ...run('bench --baseline ../baseline', time, { ...time, against: 'baseline' }),
+      versions: { fauxqs: '2.8.0', baseline: '0.1.0' },
+    };
+    expect(merge([], compared)).toEqual([run('bench', time)]);
   });
 
   it('take the rows of a later run by id, and keep the command of each run', () => {
