@@ -26,6 +26,14 @@ describe('the repository', () => {
     expect(broken).toEqual([]);
   });
 
+  it("lists every page of the manual in the manual's index", () => {
+    const index = read('docs/README.md');
+    const missing = pages
+      .filter((page) => /^docs\/(?!adr\/|README)/.test(page))
+      .filter((page) => !index.includes(`](${page.slice('docs/'.length)})`));
+    expect(missing).toEqual([]);
+  });
+
   it('holds no path of one machine and nothing left to do', () => {
     const self = relative(root, import.meta.filename);
     const texts = files.filter((file) => /\.(ts|js|cjs|md|json|ya?ml|py|sh)$/.test(file) && file !== self);
