@@ -13,7 +13,7 @@ const BUNDLED_LIBRARIES = /^(@bufbuild\/protobuf|commander|fastest-levenshtein|p
 
 /** What a start imports, step by step. The parts of one step can be loaded without each other. */
 const START = [
-  { main: ['base/clock', 'app/process/v8-settings'] },
+  { main: ['base/clock', 'app/cli/standard-output', 'app/process/v8-settings'] },
   { program: ['app/cli/program'], settings: ['app/read-config'] },
   { serve: ['app/cli/serve', 'app/start', 'app/process/run'], broker: ['app/single-node-root'] },
   Object.fromEntries(['amqp', 'aws', 'gcp', 'native'].map((name) => [name, [`connectors/${name}/index`]])),

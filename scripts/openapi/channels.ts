@@ -3,6 +3,7 @@ import { listQuery } from '../../src/ops/api/channels.js';
 import { streamQuery } from '../../src/ops/api/event-streams.js';
 import { eventsQuery } from '../../src/ops/api/logs.js';
 import { newMessages, prefixQuery } from '../../src/ops/api/message-json.js';
+import { settleBody } from '../../src/ops/api/leases.js';
 import { deleteQuery, moveBody, peekQuery, purgeBody, receiveBody } from '../../src/ops/api/queues.js';
 import {
   anyObject,
@@ -47,7 +48,15 @@ const STORED = { id: text(), clientId: text('The sender.'), metadata: text(), ta
 const QUEUED_MESSAGES = named(
   'QueuedMessages',
   object({
-    messages: list(object({ ...STORED, sequence: integer(), enqueuedAt: time(), receiveCount: integer() })),
+    messages: list(
+      object({
+        ...STORED,
+        sequence: integer(),
+        enqueuedAt: time(),
+        receiveCount: integer(),
+        'receipt?': text('Settles a leased message.'),
+      }),
+    ),
   }),
 );
 
@@ -134,10 +143,22 @@ export const QUEUES: Topic = {
     'POST /api/v1/queues/{channel}/receive': {
       id: 'receiveMessages',
       summary: 'Take messages out of a queue',
-      description: 'They are acknowledged at once, so they are lost if the response is.',
-      body: fromShape(receiveBody, WAIT),
+      description: 'Without `leaseMs` they are acknowledged at once, so they are lost if the response is.',
+      body: fromShape(receiveBody, {
+        ...WAIT,
+        leaseMs: 'Lease the messages for this long, to settle them later.',
+      }),
       responses: { 200: ['The messages.', QUEUED_MESSAGES] },
       errors: [404],
+    },
+    'POST /api/v1/queues/{channel}/settle': {
+      id: 'settleMessages',
+      summary: 'Acknowledge or release leased messages, or extend their leases',
+      body: fromShape(settleBody, {
+        action: '`release` returns the messages to their places and does not count the delivery.',
+        leaseMs: 'For `extend`: the new lease, from now.',
+      }),
+      responses: { 200: ['Settled.', object({ refused: list(text('A receipt whose lease had ended.')) })] },
     },
     'POST /api/v1/queues/{channel}/purge': {
       id: 'purgeQueue',
@@ -195,6 +216,21 @@ export const LOGS: Topic = {
       query: query(listQuery, PREFIX),
       responses: {
         200: ['The channels.', object({ channels: list(named('Channel', CHANNEL)), more: MORE })],
+      },
+    },
+    'GET /api/v1/channels/{channel}': {
+      id: 'describeChannel',
+      summary: 'Find the resources that a channel name stands for',
+      responses: {
+        200: [
+          'A name that stands for nothing has no resources.',
+          object({
+            isQueue: boolean(),
+            isLog: boolean(),
+            resources: list(object({ kind: text(), id: text(), type: text(), name: text(), role: text() })),
+            'warnings?': list(text("A native channel has the name of another protocol's resource.")),
+          }),
+        ],
       },
     },
     'GET /api/v1/logs': {

@@ -28,6 +28,11 @@ const MESSAGE = named(
     'truncated?': boolean('`body` is only the beginning.'),
     attributes: map(text(), 'Attributes, headers or tags.'),
     properties: map(text(), "Other fields, under the protocol's names."),
+    'protocol?': text(
+      'In a whole message: the format of the queue, which is `aws`, `gcp`, `amqp` or `native`.',
+    ),
+    'attributeTypes?': map(text(), 'In a whole SQS message: the data type of each attribute.'),
+    'encodedProperties?': text('In a whole AMQP message: its property list as on the wire, in base64.'),
     'groupId?': text('The message group or ordering key.'),
     'routingKey?': text(),
     'priority?': integer(),
@@ -51,7 +56,9 @@ const CURSOR = { cursor: 'The `cursor` of the previous response.' };
 const FILTER = {
   ...CURSOR,
   filter: 'All given parts must match. An empty filter matches every message.',
-  'filter.text': 'Text in the body, an attribute value or the message id, in any case.',
+  'filter.text': 'Text in the body, an attribute value, a text property or the message id, in any case.',
+  'filter.attributes':
+    'Values by the names of attributes or, where there is no such attribute, of properties.',
   'filter.fields': 'Values as text, by paths in a JSON body such as `order.items.0.id`.',
 };
 const SELECTION = { ...FILTER, refs: 'The `ref` of each message. Give either `refs` or `filter`.' };
@@ -95,6 +102,7 @@ const PUBLISHING: Omit<Operation, 'id' | 'summary'> = {
       groupId: 'The message group or ordering key.',
       routingKey: 'For exchanges only.',
       delayMs: 'For SQS queues and native queues only.',
+      saved: 'Restores a message: its fields of the same names, as a search with `whole` returned them.',
       dryRun: 'Store nothing, and tell where the message would go.',
     }),
   ),
@@ -103,7 +111,7 @@ const PUBLISHING: Omit<Operation, 'id' | 'summary'> = {
       'The result of a dry run.',
       named('Destinations', object({ destinations: list(DESTINATION), 'truncated?': boolean() })),
     ],
-    201: ['Published.', object({ messageId: text() })],
+    201: ['Published.', object({ messageId: text(), 'warnings?': list(text()) })],
   },
   errors: [404],
 };
@@ -149,6 +157,8 @@ export const MESSAGES: Topic = {
         to: "The channel of the target. The default is each message's own source.",
         edit: 'Changes to the message. It needs exactly one ref.',
         'edit.attributes': 'They replace all attributes.',
+        'edit.setAttributes': 'Attributes to add or change. The others stay exactly as they are.',
+        'edit.removeAttributes': 'The names of attributes to remove.',
       }),
       responses: { 200: ['What happened to each message.', TAKEN] },
       errors: [404],

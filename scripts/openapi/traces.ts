@@ -20,6 +20,10 @@ export const EVENT_FIELDS = {
   event: choice(MESSAGE_EVENT_KINDS),
   at: time(),
   resource: text('The channel where it happened.'),
+  'resourceKind?': choice(
+    ['queue', 'log', 'events', 'commands', 'queries'],
+    'The kind of that channel. Absent: a queue, an SNS topic or an exchange.',
+  ),
   messageId: text("The id that the resource's clients see. Empty when the event is not about one message."),
   'parentId?': text('The id of the message that this one is a copy of, if they differ.'),
   'source?': text("On a copy's first event: where it came from."),

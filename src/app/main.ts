@@ -1,24 +1,32 @@
 #!/usr/bin/env node
 import { SystemClock } from '../base/clock.js';
+import { StandardOutput } from './cli/standard-output.js';
 import './process/node-modules.js';
 import './process/v8-settings.js';
 
 // Imported dynamically, so that the V8 flags are set before it loads.
 const { runProgram } = await import('./cli/program.js');
+const output = new StandardOutput();
+// There is nowhere to report that standard error cannot be written.
+process.stderr.on('error', () => undefined);
 const code = await runProgram(process.argv.slice(2), {
   environment: process.env,
-  out: (text) => process.stdout.write(text),
+  out: (text) => output.write(text),
+  flush: () => output.flush(),
   error: (text) => process.stderr.write(text),
   interactive: process.stderr.isTTY,
   outIsTerminal: process.stdout.isTTY,
+  outIsPipe: output.isPipe,
   input: () => process.stdin,
   typed: process.stdin.isTTY,
   clock: new SystemClock(),
   interruption: () => {
     const interrupted = new AbortController();
-    for (const signal of ['SIGINT', 'SIGTERM'] as const) process.once(signal, () => interrupted.abort());
-    // The reader of stdout, such as `head`, has exited.
-    process.stdout.once('error', () => interrupted.abort());
+    const interrupt = (): void => {
+      interrupted.abort();
+      output.abandon();
+    };
+    for (const signal of ['SIGINT', 'SIGTERM'] as const) process.once(signal, interrupt);
     return interrupted.signal;
   },
 });

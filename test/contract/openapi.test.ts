@@ -124,6 +124,11 @@ async function queues(api: Api): Promise<void> {
   await api('GET /queues/{channel}', 400, { path: ['not a name'] });
   await api('GET /queues/{channel}/messages', 200, { ...ORDERS, query: { max: 5 } });
   await api('POST /queues/{channel}/receive', 200, { ...ORDERS, body: { max: 1 } });
+  await api('POST /queues/{channel}/settle', 200, {
+    ...ORDERS,
+    body: { action: 'ack', receipts: ['999-1-sqs.orders'] },
+  });
+  await api('GET /channels/{channel}', 200, ORDERS);
   await api('POST /queues/{channel}/move', 200, { ...ORDERS, body: { to: 'plain' } });
   await api('DELETE /queues/{channel}', 412, { path: ['plain'] });
   await api('POST /queues/{channel}/purge', 200, { path: ['plain'], body: { inFlight: true } });

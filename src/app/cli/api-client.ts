@@ -37,6 +37,13 @@ interface Call {
   readonly signal?: AbortSignal | undefined;
 }
 
+interface Waiting {
+  /** The broker may wait this long before it answers. */
+  readonly waitMs?: number;
+  /** Breaks the request off, with a failure. */
+  readonly signal?: AbortSignal | undefined;
+}
+
 /** The broker answered a request with an error status. */
 export class ApiRefusal extends CommandFailure {
   readonly status: number;
@@ -101,11 +108,10 @@ export class ApiClient {
     }
   }
 
-  /** `waitMs`: the broker may wait that long; `signal` breaks it off, with a failure. */
   get<S extends v.GenericSchema>(
     schema: S,
     path: string,
-    { waitMs = 0, signal }: { readonly waitMs?: number; readonly signal?: AbortSignal | undefined } = {},
+    { waitMs = 0, signal }: Waiting = {},
   ): Promise<v.InferOutput<S>> {
     return this.#call(schema, { method: 'GET', path, waitMs, signal });
   }
@@ -114,9 +120,9 @@ export class ApiClient {
     schema: S,
     path: string,
     body: unknown,
-    waitMs = 0,
+    { waitMs = 0, signal }: Waiting = {},
   ): Promise<v.InferOutput<S>> {
-    return this.#call(schema, { method: 'POST', path, body, waitMs });
+    return this.#call(schema, { method: 'POST', path, body, waitMs, signal });
   }
 
   /** The lines of an answer that goes on until one side ends it. Empty ones show that the broker is there. */
@@ -126,7 +132,8 @@ export class ApiClient {
       const answer = await this.#send({ method: 'GET', path, waitMs: 0, signal });
       if ((answer.statusCode ?? 0) >= 300) throw this.#refusal(answer, await readText(answer));
       for await (const text of answer.setEncoding('utf8')) {
-        const lines = (rest + String(text)).split('\n');
+        const lines = String(text).split('\n');
+        lines[0] = rest + (lines[0] ?? '');
         rest = lines.pop() ?? '';
         yield* lines.filter((line) => line !== '');
       }

@@ -1,10 +1,10 @@
 import { InvalidArgumentError, type Command } from 'commander';
 import * as v from 'valibot';
 import { addApi, ApiClient, inPath } from './api-client.js';
-import { CommandFailure, EXIT, printBody, type Terminal } from './output.js';
+import { CommandFailure, EXIT, type Terminal } from './output.js';
 import { Progress } from './progress.js';
 import { countOf, oneLine, table } from './table.js';
-import { Warnings, warningsField } from './warnings.js';
+import { Warnings, warningsField, warnOfNamesakes } from './warnings.js';
 
 export const message = v.looseObject({
   id: v.string(),
@@ -40,41 +40,11 @@ interface Json {
   readonly json?: boolean;
 }
 
-/** `polymq receive|peek|purge|move`. */
+/** `polymq peek|purge|move`. */
 export function messageCommands(program: Command, terminal: Terminal): void {
-  receiveCommand(program, terminal);
   peekCommand(program, terminal);
   purgeCommand(program, terminal);
   moveCommand(program, terminal);
-}
-
-function receiveCommand(program: Command, terminal: Terminal): void {
-  const command = addApi(program.command('receive <queue>'), terminal)
-    .description(
-      `remove messages from a queue and print their bodies (exit code ${EXIT.empty} if there are none)`,
-    )
-    .option('-n, --max <count>', 'maximum number of messages', whole, 1)
-    .option('-w, --wait <seconds>', 'how long to wait for the first message', seconds, 0)
-    .option('--json', 'print each message with all its fields, as one JSON object per line')
-    .action(async (queue: string) => {
-      const { max, wait, json } = command.opts<Json & { max: number; wait: number }>();
-      const api = new ApiClient(command);
-      let got = 0;
-      let waitLeftMs = wait * 1000;
-      while (got < max) {
-        const waitMs = got > 0 ? 0 : Math.min(waitLeftMs, CALL_WAIT_MS);
-        waitLeftMs -= waitMs;
-        const asked = { max: Math.min(max - got, CALL_MESSAGES_MAX), waitMs };
-        const { messages } = await api.post(queueMessages, `queues/${inPath(queue)}/receive`, asked, waitMs);
-        for (const one of messages) {
-          if (json === true) terminal.out(`${JSON.stringify(one)}\n`);
-          else printBody(terminal, one.body);
-        }
-        got += messages.length;
-        if (messages.length === 0 && (got > 0 || waitLeftMs <= 0)) break;
-      }
-      if (got === 0) throw new CommandFailure(EXIT.empty, []);
-    });
 }
 
 function peekCommand(program: Command, terminal: Terminal): void {
@@ -87,7 +57,9 @@ function peekCommand(program: Command, terminal: Terminal): void {
     .action(async (queue: string) => {
       const { max, json } = command.opts<Json & { max: number }>();
       const path = `queues/${inPath(queue)}/messages?max=${Math.min(max, CALL_MESSAGES_MAX)}`;
-      const { messages } = await new ApiClient(command).get(queueMessages, path);
+      const api = new ApiClient(command);
+      await warnOfNamesakes(api, terminal, queue);
+      const { messages } = await api.get(queueMessages, path);
       if (messages.length === 0) throw new CommandFailure(EXIT.empty, []);
       if (json === true) {
         for (const one of messages) terminal.out(`${JSON.stringify(one)}\n`);
@@ -114,6 +86,7 @@ function purgeCommand(program: Command, terminal: Terminal): void {
     .action(async (queue: string) => {
       const { inFlight = false, yes, json } = command.opts<Json & { inFlight?: boolean; yes?: boolean }>();
       const api = new ApiClient(command);
+      await warnOfNamesakes(api, terminal, queue);
       if (yes !== true) {
         const found = await api.get(stats, `queues/${inPath(queue)}`);
         const count = found.ready + found.delayed + (inFlight ? found.inFlight : 0);
@@ -137,6 +110,7 @@ function moveCommand(program: Command, terminal: Terminal): void {
     .action(async (from: string, to: string) => {
       const { max, json } = command.opts<Json & { max?: number }>();
       const api = new ApiClient(command);
+      await warnOfNamesakes(api, terminal, from);
       // Messages that arrive during the move stay. Otherwise a move to a topic that feeds this queue would never end.
       const { ready } = await api.get(stats, `queues/${inPath(from)}`);
       const total = Math.min(max ?? Infinity, ready);

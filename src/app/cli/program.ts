@@ -1,6 +1,6 @@
 import { Command, CommanderError } from 'commander';
 import { VERSION } from '../version.js';
-import { CommandFailure, escaping, EXIT, type Terminal } from './output.js';
+import { CommandFailure, escaping, EXIT, written, type Terminal } from './output.js';
 
 type Define = (program: Command, terminal: Terminal) => void;
 
@@ -26,8 +26,9 @@ const MODULES: readonly CommandModule[] = [
   { names: ['topology'], load: async () => (await import('./topology.js')).topologyCommand },
   { names: ['connections'], load: async () => (await import('./connections.js')).connectionsCommand },
   { names: ['send'], load: async () => (await import('./send.js')).sendCommand },
+  { names: ['receive'], load: async () => (await import('./receive.js')).receiveCommand },
   {
-    names: ['receive', 'peek', 'purge', 'move'],
+    names: ['peek', 'purge', 'move'],
     load: async () => (await import('./message-commands.js')).messageCommands,
   },
   {
@@ -58,13 +59,21 @@ export async function runProgram(argv: readonly string[], outputs: Terminal): Pr
     .configureOutput({ writeOut: terminal.out, writeErr: terminal.error })
     .showHelpAfterError('(Add --help to see the available commands and options.)');
   for (const { load } of modulesFor(argv)) (await load())(program, terminal);
+  const ending = await failureOf(program.parseAsync([...argv], { from: 'user' }));
+  const output = await failureOf(written(terminal));
+  // A command that stopped because of its output has the same lines twice.
+  for (const line of new Set([...ending.lines, ...output.lines])) terminal.error(`polymq: ${line}\n`);
+  return ending.code === EXIT.ok ? output.code : ending.code;
+}
+
+async function failureOf(work: Promise<unknown>): Promise<Pick<CommandFailure, 'code' | 'lines'>> {
   try {
-    await program.parseAsync([...argv], { from: 'user' });
-    return EXIT.ok;
+    await work;
+    return { code: EXIT.ok, lines: [] };
   } catch (error) {
-    if (error instanceof CommanderError) return error.exitCode === 0 ? EXIT.ok : EXIT.usage;
-    if (!(error instanceof CommandFailure)) throw error;
-    for (const line of error.lines) terminal.error(`polymq: ${line}\n`);
-    return error.code;
+    if (error instanceof CommanderError)
+      return { code: error.exitCode === 0 ? EXIT.ok : EXIT.usage, lines: [] };
+    if (error instanceof CommandFailure) return error;
+    throw error;
   }
 }

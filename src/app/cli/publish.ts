@@ -1,13 +1,18 @@
 import * as v from 'valibot';
-import { tryParseJson } from '../../base/json.js';
+import { SystemIds } from '../../base/ids.js';
 import { percentEncode } from '../../base/percent.js';
 import { inPath, type ApiClient } from './api-client.js';
 import { CommandFailure, EXIT, type Terminal } from './output.js';
 import { Progress } from './progress.js';
-import { bodies, type Outgoing, type SendOptions } from './send-input.js';
+import { readSavedMessage, type SavedMessage } from './saved-message.js';
+import { bodies, type SendOptions } from './send-input.js';
 import { countOf, table } from './table.js';
+import { Warnings, warningsField } from './warnings.js';
 
-const published = v.object({ messageId: v.string() });
+/** A longer text is sent as base64, because JSON may need six bytes for a character and exceed the size of a request. */
+const TEXT_LENGTH_MAX = 1024 * 1024;
+
+const published = v.object({ messageId: v.string(), ...warningsField });
 const routed = v.looseObject({
   destinations: v.array(
     v.object({
@@ -18,18 +23,6 @@ const routed = v.looseObject({
     }),
   ),
 });
-/** A line of `polymq search --json`, or of the console's download. */
-const savedMessage = v.object({
-  messageId: v.optional(v.string()),
-  body: v.string(),
-  bodyEncoding: v.optional(v.picklist(['text', 'base64']), 'text'),
-  truncated: v.optional(v.literal(false)),
-  attributes: v.optional(v.record(v.string(), v.string())),
-  groupId: v.optional(v.string()),
-  routingKey: v.optional(v.string()),
-});
-
-type Saved = v.InferOutput<typeof savedMessage>;
 
 /** Whether a send has an option that only the resource's own protocol can carry out. */
 export function needsProtocol(
@@ -48,17 +41,18 @@ export async function publish(
 ): Promise<void> {
   const path = pathOf(channel, options);
   const progress = new Progress(terminal, 'sent');
+  const warnings = new Warnings(terminal);
   const ids: string[] = [];
   try {
-    for await (const one of bodies(terminal, message, {
-      ...options,
-      lines: options.jsonl ?? options.lines ?? false,
-    })) {
-      const request = requestOf(options.jsonl === true ? savedOf(one) : one, channel, options);
-      if (options.dryRun === true)
+    for await (const given of messagesOf(terminal, message, options, warnings)) {
+      const request = requestOf(given, channel, options);
+      if (options.dryRun === true) {
         printRoutes(terminal, await api.post(routed, path, { ...request, dryRun: true }), options);
-      else
-        progress.show(ids.push((await api.post(published, path, request)).messageId), terminal.clock.now());
+        continue;
+      }
+      const answer = await api.post(published, path, request);
+      warnings.print(answer.warnings);
+      progress.show(ids.push(answer.messageId), terminal.clock.now());
     }
   } catch (error) {
     if (!(error instanceof CommandFailure) || ids.length === 0) throw error;
@@ -68,8 +62,26 @@ export async function publish(
   }
   if (options.dryRun === true) return;
   terminal.out(
-    `${options.json === true ? JSON.stringify({ sent: ids.length, ids }) : `${countOf(ids.length)} sent to ${channel}`}\n`,
+    `${options.json === true ? JSON.stringify({ sent: ids.length, ids, ...warnings.json }) : `${countOf(ids.length)} sent to ${channel}`}\n`,
   );
+}
+
+async function* messagesOf(
+  terminal: Terminal,
+  message: string | undefined,
+  options: SendOptions,
+  warnings: Warnings,
+): AsyncGenerator<SavedMessage> {
+  if (options.jsonl !== true) {
+    yield* bodies(terminal, message, options);
+    return;
+  }
+  let number = 0;
+  for await (const { body } of bodies(terminal, message, { ...options, lines: true })) {
+    // A JSON string cannot hold a bare carriage return, so one ends a line.
+    for (const line of body.split('\r').filter((one) => one.trim() !== ''))
+      yield readSavedMessage(line, ++number, (text) => warnings.print([text]));
+  }
 }
 
 function pathOf(channel: string, { to, vhost, metadata, expire }: SendOptions): string {
@@ -81,28 +93,24 @@ function pathOf(channel: string, { to, vhost, metadata, expire }: SendOptions): 
   return `resources/amqp-exchange/${inPath(`${percentEncode(vhost)}/${percentEncode(channel)}`)}/publish`;
 }
 
-function savedOf({ body }: Outgoing): Saved {
-  const read = v.safeParse(savedMessage, tryParseJson(body));
-  if (read.success) return read.output;
-  throw new CommandFailure(EXIT.failed, [
-    '--jsonl needs one whole message per line, as `polymq search --json` prints them.',
-  ]);
-}
-
 /** Options take precedence over what was saved with a message. */
 function requestOf(
-  saved: Saved,
+  { body, bodyEncoding, saved, ...given }: SavedMessage,
   channel: string,
   { to, tag, group, dedupId, routingKey, delay }: SendOptions,
 ): object {
+  const isLong = bodyEncoding === 'text' && body.length > TEXT_LENGTH_MAX;
   return {
-    body: saved.body,
-    bodyEncoding: saved.bodyEncoding,
-    attributes: { ...saved.attributes, ...tag },
-    groupId: group ?? saved.groupId,
-    // The original deduplication id would get the message dropped as a duplicate of itself.
-    deduplicationId: dedupId ?? (channel.endsWith('.fifo') ? saved.messageId : undefined),
-    routingKey: routingKey ?? (to === 'exchange' ? saved.routingKey : undefined),
+    ...(isLong
+      ? { body: Buffer.from(body).toString('base64'), bodyEncoding: 'base64' }
+      : { body, bodyEncoding }),
+    attributes: tag,
+    saved,
+    groupId: group ?? given.groupId,
+    // For a saved message whose own deduplication id could get it dropped as a duplicate of itself.
+    deduplicationId:
+      dedupId ?? (saved && /^s[qn]s\..*\.fifo$/.test(channel) ? new SystemIds().uuid() : undefined),
+    routingKey: routingKey ?? (to === 'exchange' ? given.routingKey : undefined),
     delayMs: delay === undefined ? undefined : Math.round(delay * 1000),
   };
 }

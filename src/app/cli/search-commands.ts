@@ -2,10 +2,11 @@ import { Option, type Command } from 'commander';
 import * as v from 'valibot';
 import { addApi, ApiClient, inPath } from './api-client.js';
 import { CALL_MESSAGES_MAX, whole } from './message-commands.js';
-import { CommandFailure, EXIT, type Terminal } from './output.js';
+import { CommandFailure, EXIT, written, type Terminal } from './output.js';
 import { Progress } from './progress.js';
 import { pairs, readBody } from './send-input.js';
 import { countOf, oneLine, table } from './table.js';
+import { warnOfNamesakes } from './warnings.js';
 
 /** Most rows of a table. JSON lines are printed as they arrive, and have no limit. */
 const ROWS_DEFAULT = 100;
@@ -14,7 +15,6 @@ const shown = v.looseObject({
   ref: v.string(),
   messageId: v.string(),
   body: v.string(),
-  attributes: v.record(v.string(), v.string()),
   deliveryCount: v.number(),
   deadLetter: v.optional(
     v.looseObject({
@@ -88,7 +88,8 @@ export function searchCommands(program: Command, terminal: Terminal): void {
       const options = redrive.opts<Options>();
       const api = new ApiClient(redrive);
       const selection = selectionOf(refs, options);
-      const edit = await editOf(api, queue, refs, options);
+      const edit = editOf(refs, options);
+      await warnOfNamesakes(api, terminal, queue, options.to);
       await take(api, terminal, {
         path: `queues/${inPath(queue)}/redrive`,
         body: { ...selection, to: options.to, edit },
@@ -107,7 +108,9 @@ export function searchCommands(program: Command, terminal: Terminal): void {
         throw new CommandFailure(EXIT.usage, [
           `This would delete every matching message from ${queue}. List them with \`polymq search\`, and add --yes to confirm.`,
         ]);
-      await take(new ApiClient(discard), terminal, {
+      const api = new ApiClient(discard);
+      await warnOfNamesakes(api, terminal, queue);
+      await take(api, terminal, {
         path: `queues/${inPath(queue)}/delete-messages`,
         body,
         verb: 'deleted',
@@ -118,13 +121,17 @@ export function searchCommands(program: Command, terminal: Terminal): void {
 
 function addFilter(command: Command, states: readonly string[]): Command {
   return command
-    .option('--text <text>', 'the body, an attribute value or the id contains this text, in any case')
+    .option('--text <text>', 'the body, an attribute, a property or the id contains this text, in any case')
     .option(
       '--field <path=value>',
       'the JSON body has this value, such as order.items.0.sku=A7 (repeatable)',
       pairs,
     )
-    .option('--attribute <name=value>', 'the message has this attribute or header (repeatable)', pairs)
+    .option(
+      '--attribute <name=value>',
+      'the message has this attribute, header or property (repeatable)',
+      pairs,
+    )
     .addOption(new Option('--state <state>', 'which messages to look at').choices(states).default('ready'));
 }
 
@@ -148,25 +155,23 @@ function selectionOf(refs: readonly string[], options: Options): object {
   ]);
 }
 
-async function editOf(
-  api: ApiClient,
-  queue: string,
+function editOf(
   [ref, ...more]: readonly string[],
   { body, bodyFile, set, unset }: Options,
-): Promise<object | undefined> {
+): object | undefined {
   if ((body ?? bodyFile ?? set ?? unset) === undefined) return undefined;
   if (ref === undefined || more.length > 0)
     throw new CommandFailure(EXIT.usage, ['An edit applies to one message. Give exactly one reference.']);
   const bytes = bodyFile === undefined ? undefined : readBody(bodyFile, '--body-file');
   const content = bytes === undefined ? { body } : { body: bytes.toString('base64'), bodyEncoding: 'base64' };
   if ((set ?? unset) === undefined) return content;
-  const { attributes } = await api.get(shown, `queues/${inPath(queue)}/messages/${inPath(ref)}`);
-  const kept = Object.entries(attributes).filter(([name]) => unset?.includes(name) !== true);
-  return { ...content, attributes: { ...Object.fromEntries(kept), ...set } };
+  const setAttributes = Object.entries(set ?? {}).map(([name, value]) => ({ name, value }));
+  return { ...content, setAttributes, removeAttributes: unset };
 }
 
 async function list(api: ApiClient, terminal: Terminal, queue: string, options: Options): Promise<void> {
   const { json = false, max = json ? Infinity : ROWS_DEFAULT, state } = options;
+  await warnOfNamesakes(api, terminal, queue);
   const progress = new Progress(terminal, 'examined');
   const rows: v.InferOutput<typeof shown>[] = [];
   let [found, examined] = [0, 0];
@@ -182,6 +187,7 @@ async function list(api: ApiClient, terminal: Terminal, queue: string, options: 
     const step = await api.post(searchStep, `queues/${inPath(queue)}/search`, asked);
     if (json) for (const one of step.messages) terminal.out(`${JSON.stringify(one)}\n`);
     else rows.push(...step.messages);
+    await written(terminal);
     found += step.messages.length;
     cursor = step.cursor;
     if (!json || terminal.outIsTerminal !== true)

@@ -40,7 +40,7 @@ export function pairs(
 export async function* bodies(
   terminal: Terminal,
   message: string | undefined,
-  { file, lines }: SendOptions,
+  { file, lines, jsonl }: SendOptions,
 ): AsyncGenerator<Outgoing> {
   if (message !== undefined) {
     if (file !== undefined)
@@ -54,7 +54,9 @@ export async function* bodies(
       for await (const body of linesOf(input)) yield { body, bodyEncoding: 'text' };
     } catch (error) {
       if (!(error instanceof ContentError)) throw error;
-      throw new CommandFailure(EXIT.failed, [`--lines needs text: ${error.message}`]);
+      throw new CommandFailure(EXIT.failed, [
+        `${jsonl === true ? '--jsonl' : '--lines'} needs text: ${error.message}`,
+      ]);
     }
     return;
   }

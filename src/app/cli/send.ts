@@ -73,7 +73,7 @@ export function sendCommand(program: Command, terminal: Terminal): void {
         throw new CommandFailure(EXIT.usage, ['--delay and --expire can be used only with queues.']);
       if (options.dedupId !== undefined && (options.lines ?? options.jsonl) === true)
         throw new CommandFailure(EXIT.usage, [
-          '--dedup-id cannot be used with --lines: every line after the first would be dropped as a duplicate.',
+          '--dedup-id cannot be used with --lines or --jsonl: every line after the first would be dropped as a duplicate.',
         ]);
       await (needsProtocol(channel, options) ? publish : send)(new ApiClient(command), terminal, {
         channel,

@@ -3,8 +3,9 @@ import * as v from 'valibot';
 import { tryParseJson } from '../../base/json.js';
 import { addApi, ApiClient, ApiRefusal, inPath } from './api-client.js';
 import { CALL_MESSAGES_MAX, CALL_WAIT_MS, message, whole } from './message-commands.js';
-import { CommandFailure, EXIT, type Terminal } from './output.js';
+import { CommandFailure, EXIT, written, type Terminal } from './output.js';
 import { oneLine } from './table.js';
+import { warnOfNamesakes } from './warnings.js';
 
 const logEvents = v.object({
   events: v.array(v.looseObject({ ...message.entries, storedAt: v.number() })),
@@ -52,6 +53,7 @@ export function tailCommand(program: Command, terminal: Terminal): void {
       const fault = faultOf(channel, options);
       if (fault !== undefined) throw new CommandFailure(EXIT.usage, [fault]);
       const api = new ApiClient(command);
+      if (options.events !== true) await warnOfNamesakes(api, terminal, channel);
       if (options.events === true) await tailEvents(api, terminal, { channel, options });
       else await tailLog(api, terminal, { log: channel, options });
     });
@@ -88,6 +90,7 @@ async function tailLog(
         json === true ? `${JSON.stringify(event)}\n` : lineOf(event.storedAt, event.sequence, event.body),
       );
     }
+    await written(terminal);
     next = answer.next;
     if (!follow && answer.events.length === 0) return;
   }
@@ -115,6 +118,7 @@ async function tailEvents(
     if (!event.success) throw api.strange();
     const { sentAt, channel: name, body } = event.output;
     terminal.out(json === true ? `${line}\n` : lineOf(sentAt, name, body));
+    await written(terminal);
   }
   if (interrupted?.aborted !== true)
     throw new CommandFailure(EXIT.failed, ['The broker closed the event stream.']);

@@ -1,4 +1,5 @@
 import * as v from 'valibot';
+import { ApiRefusal, inPath, type ApiClient } from './api-client.js';
 import type { Terminal } from './output.js';
 
 /** The optional `warnings` field of an API response. */
@@ -23,5 +24,22 @@ export class Warnings {
   /** The `warnings` field for `--json`; absent when there were none. */
   get json(): { readonly warnings?: readonly string[] } {
     return this.#printed.size === 0 ? {} : { warnings: [...this.#printed] };
+  }
+}
+
+/** Warns of each native channel that has the name of another protocol's resource, such as `billing` beside `sqs.billing`. */
+export async function warnOfNamesakes(
+  api: ApiClient,
+  terminal: Terminal,
+  ...channels: readonly (string | undefined)[]
+): Promise<void> {
+  const warnings = new Warnings(terminal);
+  for (const channel of channels.filter((one) => one !== undefined)) {
+    try {
+      warnings.print((await api.get(v.object(warningsField), `channels/${inPath(channel)}`)).warnings);
+    } catch (error) {
+      // The command's own request reports a bad name or a missing permission.
+      if (!(error instanceof ApiRefusal)) throw error;
+    }
   }
 }

@@ -56,6 +56,7 @@ export function amqpResources(config: AmqpConfig, vhosts: () => readonly VhostVi
       kind,
       description,
       each,
+      named: (name) => vhosts().flatMap((vhost) => [...resourcesIn(vhost, [name])]),
       list: () => [...each()].sort((a, b) => (a.id < b.id ? -1 : 1)),
       get(id) {
         const [vhostName, name = '', ...more] = id.split('/', 4).map((part) => percentDecode(part) ?? '');

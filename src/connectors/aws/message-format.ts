@@ -5,21 +5,23 @@ import type { ChannelName } from '../../core/channel-name.js';
 import { BrokerError } from '../../core/errors.js';
 import type { Tags } from '../../core/message.js';
 import {
+  changesOf,
   deadLetterOf,
   editTags,
+  formerName,
   keptFields,
   type DeadLetterOrigin,
   type MessageFormat,
   type Redrive,
 } from '../kit/message-format.js';
 import { isTable } from '../kit/shapes/read.js';
-import { SQS_VIEW } from './event-views.js';
+import { attributeTexts, SQS_VIEW } from './event-views.js';
 import { brokerErrorOf } from './in-process-call.js';
 import { groupOfChannel } from './names.js';
 import { readMessageAttributes } from './sqs/messages/message-attributes.js';
 import { groupPlace } from './sqs/messages/message-group-channel.js';
-import { SYSTEM_TAGS } from './sqs/messages/message-tags.js';
-import { dedupIdOf, sqsViewOf } from './sqs/messages/sqs-view.js';
+import { ATTRIBUTE_TAG, SYSTEM_TAGS } from './sqs/messages/message-tags.js';
+import { dedupIdOf, ENCODING_ATTRIBUTE, sqsViewOf } from './sqs/messages/sqs-view.js';
 import { md5Hex } from './wire/md5.js';
 import {
   attributeSize,
@@ -28,7 +30,7 @@ import {
   type MessageAttribute,
 } from './wire/message-attributes.js';
 import { decodeOrigin, encodeOrigin, type SqsOrigin } from './wire/origin.js';
-import { isLegalText } from './wire/text.js';
+import { fromBase64, isLegalText } from './wire/text.js';
 
 /** A message that SQS or SNS sent, decoded. */
 interface Draft {
@@ -39,11 +41,17 @@ interface Draft {
 
 /** The messages of SQS queues. An edited message gets a new MessageId. */
 export const SQS_FORMAT: MessageFormat = {
+  protocol: 'aws',
   show(browsed, queue) {
     const { message } = browsed;
     const view = sqsViewOf(message);
+    const attributes = view.attributes?.() ?? [];
     return {
-      ...SQS_VIEW.contentOf(message),
+      // The body of another protocol's message may reach SQS clients in base64.
+      body: view.hasPlainId ? message.body : Buffer.from(view.body),
+      attributes: attributeTexts(attributes),
+      attributeTypes: new Map(attributes.map(({ name, dataType }) => [name, dataType])),
+      searchTexts: [view.dedupId, view.traceHeader],
       messageId: SQS_VIEW.idOf(message),
       groupId: view.groupId ?? groupOfChannel(queue.channel, browsed.channel),
       properties: {
@@ -58,7 +66,7 @@ export const SQS_FORMAT: MessageFormat = {
   rewrite(browsed, redrive) {
     const { origin: stored, body, tags } = browsed.message;
     const origin = stored?.protocol === 'aws' ? decodeOrigin(stored.bytes) : undefined;
-    if (origin === undefined) return editTags(browsed, redrive);
+    if (origin === undefined) return editForeign(browsed, redrive);
     if (redrive.edit === undefined && !tags.has(SYSTEM_TAGS.deadLetterReason)) return undefined;
     const attributes = origin.attributes === undefined ? [] : decodeAttributes(origin.attributes);
     const draft = edited({ origin, body, attributes }, redrive);
@@ -67,6 +75,24 @@ export const SQS_FORMAT: MessageFormat = {
   },
   placeOf: ({ broker, channel }, groupId) => groupPlace(broker, channel, groupId),
 };
+
+/** Edits another protocol's message. The edit is in the terms of SQS, where tags have types and a binary body is base64. */
+function editForeign(browsed: BrowsedMessage, redrive: Redrive): Replacement | undefined {
+  const { shown, edit } = redrive;
+  if (edit === undefined) return undefined;
+  const { tags, body: stored } = browsed.message;
+  const changes = new Map<string, string | undefined>();
+  for (const [name, text] of changesOf(shown.attributes, edit.attributes)) {
+    const tag = ATTRIBUTE_TAG + name;
+    if (text === undefined || !tags.has(tag)) changes.set(name, text);
+    if (tags.has(tag)) changes.set(tag, text && `${shown.attributeTypes?.get(name) ?? 'String'}|${text}`);
+  }
+  const isEncoded =
+    shown.body.length !== stored.length && (edit.attributes ?? shown.attributes).has(ENCODING_ATTRIBUTE.name);
+  const text = isEncoded && edit.body !== undefined ? Buffer.from(edit.body).toString() : undefined;
+  const body = (text === undefined ? undefined : fromBase64(text)) ?? edit.body;
+  return editTags(browsed, { ...redrive, edit: { body } }, changes);
+}
 
 function snsDeadLetterOf(tags: Tags): DeadLetterOrigin | undefined {
   const reason = tags.get(SYSTEM_TAGS.deadLetterReason);
@@ -78,7 +104,10 @@ function snsDeadLetterOf(tags: Tags): DeadLetterOrigin | undefined {
 function edited(draft: Draft, { edit, newId, target }: Redrive): Draft {
   if (edit === undefined) return draft;
   const { body = draft.body } = edit;
-  if (body.length === 0 || !isUtf8(body) || !isLegalText(Buffer.from(body).toString()))
+  if (
+    edit.body !== undefined &&
+    (body.length === 0 || !isUtf8(body) || !isLegalText(Buffer.from(body).toString()))
+  )
     throw new BrokerError(
       'invalid-argument',
       'The body of an SQS message must be UTF-8 text that is not empty and has no control characters.',
@@ -98,8 +127,10 @@ function edited(draft: Draft, { edit, newId, target }: Redrive): Draft {
 
 /** Validates attributes as SendMessage does. One that the message already had keeps its data type. */
 function typed(texts: Tags, before: readonly MessageAttribute[]): readonly MessageAttribute[] {
+  const textsBefore = attributeTexts(before);
   const entries = [...texts].map(([name, text]) => {
-    const DataType = before.find((attribute) => attribute.name === name)?.dataType ?? 'String';
+    const former = formerName(name, textsBefore, texts);
+    const DataType = before.find((attribute) => attribute.name === former)?.dataType ?? 'String';
     return [
       name,
       { DataType, [DataType.startsWith('Binary') ? 'BinaryValue' : 'StringValue']: text },

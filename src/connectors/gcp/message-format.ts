@@ -20,6 +20,7 @@ const MARKER = 'CloudPubSubDeadLetterSource';
 /** The messages of Pub/Sub subscriptions. A redriven message keeps its id and loses its dead-letter attributes. */
 export function pubsubFormat(projects: Projects): MessageFormat {
   return {
+    protocol: GCP_PROTOCOL,
     show(browsed, queue) {
       const fields = decodeMessageFields(deliveredFields(queue.resource?.id ?? '', browsed));
       const { messageId, attributes, orderingKey, publishTime } = fields;

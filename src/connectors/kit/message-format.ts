@@ -26,6 +26,12 @@ export interface ShownMessage extends MessageContent {
   readonly messageId: string;
   /** Further fields, under the protocol's names. */
   readonly properties: Readonly<Record<string, string | undefined>>;
+  /** What a text search reads of the properties: texts that the sender chose. Times and counts would match by accident. */
+  readonly searchTexts?: readonly (string | undefined)[];
+  /** The data type of each attribute, where the protocol names them. */
+  readonly attributeTypes?: Tags;
+  /** The attributes and properties as the protocol encodes them, where their texts do not say everything. */
+  readonly encodedProperties?: Uint8Array | undefined;
   /** The message group or ordering key. */
   readonly groupId?: string | undefined;
   readonly routingKey?: string | undefined;
@@ -47,6 +53,8 @@ export interface Redrive {
 
 /** How one protocol's queues show their messages to operators, and redrive them. It needs no running connector. */
 export interface MessageFormat {
+  /** The protocol's name, as in the `Origin` of its messages. */
+  readonly protocol: string;
   show(message: BrowsedMessage, queue: QueuePlace): ShownMessage;
   /** The content of a message that leaves a queue of this protocol. Undefined: unchanged. Throws `invalid-argument` for a bad edit. */
   rewrite(message: BrowsedMessage, redrive: Redrive): Replacement | undefined;
@@ -56,11 +64,18 @@ export interface MessageFormat {
 
 /** The format of native queues, and of queues that no connector claims. */
 export const PLAIN_FORMAT: MessageFormat = {
+  protocol: 'native',
   show: (browsed, queue) => {
-    const { id, body, tags, metadata, clientId } = browsed.message;
-    const properties = { clientId: clientId || undefined, metadata: metadata || undefined };
+    const { id, body, tags, metadata, clientId, policy } = browsed.message;
+    const properties = {
+      clientId: clientId || undefined,
+      metadata: metadata || undefined,
+      expirationMs: browsed.expiresAt > 0 ? policy.expirationMs?.toString() : undefined,
+      maxReceiveCount: policy.maxReceiveCount?.toString(),
+      maxReceiveQueue: policy.maxReceiveQueue,
+    };
     const deadLetter = deadLetterOf(browsed, queue, 'its maximum receive count');
-    return { messageId: id, body, attributes: tags, properties, deadLetter };
+    return { messageId: id, body, attributes: tags, properties, searchTexts: [metadata], deadLetter };
   },
   rewrite: editTags,
 };
@@ -94,15 +109,38 @@ export function keptFields({ message }: BrowsedMessage): Replacement {
   return { body, id, clientId, policy, priority };
 }
 
-/** Edits a message that the queue's protocol reads from its tags. The copy has no origin, which would describe the old content. */
-export function editTags(browsed: BrowsedMessage, { shown, edit }: Redrive): Replacement | undefined {
+/** The attributes that an edit adds or changes, with their new text, and those that it removes, with undefined. */
+export function changesOf(before: Tags, after: Tags = before): ReadonlyMap<string, string | undefined> {
+  const names = [...new Set([...before.keys(), ...after.keys()])];
+  return new Map(
+    names.filter((name) => before.get(name) !== after.get(name)).map((name) => [name, after.get(name)]),
+  );
+}
+
+export function withChanges(tags: Tags, changes: ReadonlyMap<string, string | undefined>): Tags {
+  return new Map(
+    [...new Map([...tags, ...changes])].filter((entry): entry is [string, string] => entry[1] !== undefined),
+  );
+}
+
+/** The name that an attribute had before an edit. A new attribute with the text of a removed one was renamed, and keeps its type. */
+export function formerName(name: string, before: Tags, after: Tags): string {
+  if (before.has(name)) return name;
+  const text = after.get(name);
+  for (const [former, formerText] of before) if (formerText === text && !after.has(former)) return former;
+  return name;
+}
+
+/**
+ * Edits a message that the queue's protocol reads from its tags. The copy has no origin, which would describe the old content.
+ * `changes` are those of the tags, where they differ from those of the attributes.
+ */
+export function editTags(
+  browsed: BrowsedMessage,
+  { shown, edit }: Redrive,
+  changes = changesOf(shown.attributes, edit?.attributes),
+): Replacement | undefined {
   if (edit === undefined) return undefined;
   const { body, tags, metadata } = browsed.message;
-  const kept = [...tags].filter(([name]) => edit.attributes === undefined || !shown.attributes.has(name));
-  return {
-    ...keptFields(browsed),
-    body: edit.body ?? body,
-    metadata,
-    tags: new Map([...kept, ...(edit.attributes ?? [])]),
-  };
+  return { ...keptFields(browsed), body: edit.body ?? body, metadata, tags: withChanges(tags, changes) };
 }

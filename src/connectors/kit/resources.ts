@@ -45,6 +45,8 @@ export interface ResourceCollection {
   readonly publish?: Publish | undefined;
   /** Absent: a published message goes to the resource itself. */
   readonly preview?: Preview | undefined;
+  /** The resources that their clients know by this name. Absent: at most the one whose channel is its prefix and the name. */
+  readonly named?: (name: string) => Iterable<Resource>;
   /** Whether `publish` reads `delayMs`. */
   readonly takesDelay?: boolean;
   /** How its queues show and redrive messages. Absent: as native queues do. */
@@ -168,6 +170,19 @@ export interface TopicMessage {
    * the message's original id, which would get the message dropped as a duplicate of itself.
    */
   readonly moveId?: string | undefined;
+  /** Set for a message that was saved from a queue and is being restored. Its attributes are in `tags`. */
+  readonly saved?: SavedFields | undefined;
+}
+
+/** What `ShownMessage` had besides the body and the attributes' texts. A protocol reads the properties that it knows. */
+export interface SavedFields {
+  /** The `protocol` of the queue's `MessageFormat`. Absent in files of older versions, and in those written by hand. */
+  readonly protocol?: string | undefined;
+  readonly messageId?: string | undefined;
+  readonly attributeTypes: Tags;
+  readonly properties: Readonly<Record<string, string>>;
+  readonly encodedProperties?: string | undefined;
+  readonly routingKey?: string | undefined;
 }
 
 export interface PublishRequest extends Actor {

@@ -16,6 +16,7 @@ import {
 } from '../kit/resources.js';
 import { filledText, structure } from '../kit/shapes/shapes.js';
 import { createChannel, deleteChannel, ManagementFault } from './channels/manage-channels.js';
+import { outgoingOf } from './restore.js';
 import type { NativeService } from './service.js';
 
 const definition = structure({ name: filledText });
@@ -58,17 +59,11 @@ export function nativeResources(broker: Broker, prefixes: readonly string[]): Co
         fields: [field('name', 'text', 'A channel name, without white space, *, > or ;.', KEY_FIELD)],
       },
       takesDelay: !usesLog,
-      publish: ({ resource: { channel }, client, senderId, messages }) =>
-        publishEach(messages, async (message) => {
+      publish: (request) =>
+        publishEach(request.messages, async (message) => {
           rejectGroups(`Native ${noun}s`, message);
-          const outgoing = {
-            channel,
-            clientId: senderId,
-            body: message.body,
-            tags: message.tags,
-            metadata: message.metadata,
-            policy: message.delayMs === undefined ? undefined : { delayMs: message.delayMs },
-          };
+          const { client } = request;
+          const outgoing = outgoingOf(request, message);
           const [outcome] = await (usesLog
             ? client.broker.append([outgoing])
             : client.broker.send([outgoing]));

@@ -120,7 +120,7 @@ describe('the admin API', () => {
       'messages.0.tags: must be a structure, not a list',
     ],
     ['POST', '/queues/sqs.a/receive', { max: 1001 }, 'max: must be at most 1000, not 1001'],
-    ['POST', '/queues/sqs.a/receive', { mx: 1 }, 'the body: "mx" is not among max, waitMs'],
+    ['POST', '/queues/sqs.a/receive', { mx: 1 }, 'the body: "mx" is not among max, waitMs, leaseMs'],
     ['POST', '/queues/sqs.a/purge', { inFlight: 1 }, 'inFlight: must be true or false, not a number'],
     ['GET', '/queues/sqs.a/messages?max=0', undefined, 'max: must be at least 1, not 0'],
     ['GET', '/queues/sqs.a/messages?max=x', undefined, 'max: must be a whole number'],

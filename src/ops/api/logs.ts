@@ -78,7 +78,8 @@ export function logRoutes(
     const { from, last, max, waitMs } = readBody(eventsQuery, request.query);
     await broker.refresh([channel]);
     const stats = broker.logStats(channel);
-    if (stats === undefined) throw new BrokerError('not-found', `Log '${channel}' does not exist.`);
+    if (stats === undefined)
+      throw (await Resources.open(source, clients.clientOf(request))).logNotFound(channel);
     const first = from ?? Math.max(1, stats.lastSequence + 1 - (last ?? max));
     let events: readonly LogEvent[] = [];
     const read = { channel, fromSequence: first, max, maxBytes: ANSWER_BYTES_MAX };

@@ -41,7 +41,10 @@ export const bodyEncoding = v.optional(oneOf(['text', 'base64']), 'text');
 /** Throws `invalid-argument` for base64 that is not valid. */
 export function decodeBody(body: string, encoding: 'text' | 'base64'): Buffer {
   if (encoding === 'text') return Buffer.from(body);
-  if (/[^\w+/=\s-]/.test(body)) throw new BrokerError('invalid-argument', 'body: is not valid base64');
+  // Node's decoder skips other characters, and ignores a single last one and all that follows the padding.
+  const digits = body.replace(/\s+/g, '').replace(/==?$/, '');
+  if (/[^\w+/-]/.test(digits) || digits.length % 4 === 1)
+    throw new BrokerError('invalid-argument', 'body: is not valid base64');
   return Buffer.from(body, 'base64');
 }
 
@@ -65,7 +68,7 @@ export function outgoing(channel: ChannelName, clientId: string, message: NewMes
   return {
     channel,
     clientId,
-    body: Buffer.from(body, message.bodyEncoding === 'text' ? 'utf8' : 'base64'),
+    body: decodeBody(body, message.bodyEncoding),
     metadata,
     tags: tags === undefined ? undefined : new Map(Object.entries(tags)),
     policy: {

@@ -44,7 +44,13 @@ export const redriveBody = structure({
   ...selection,
   to: v.optional(v.string()),
   edit: v.optional(
-    structure({ body: v.optional(v.string()), bodyEncoding, attributes: v.optional(tableOf(v.string())) }),
+    structure({
+      body: v.optional(v.string()),
+      bodyEncoding,
+      attributes: v.optional(tableOf(v.string())),
+      setAttributes: v.optional(v.array(structure({ name: v.string(), value: v.string() })), []),
+      removeAttributes: v.optional(v.array(v.string()), []),
+    }),
   ),
 });
 
@@ -130,6 +136,10 @@ function takeRoutes(app: FastifyInstance, context: Context): void {
         edit: edit && {
           body: edit.body === undefined ? undefined : decodeBody(edit.body, edit.bodyEncoding),
           attributes: edit.attributes && new Map(Object.entries(edit.attributes)),
+          changes: new Map([
+            ...edit.removeAttributes.map((one) => [one, undefined] as const),
+            ...edit.setAttributes.map((one) => [one.name, one.value] as const),
+          ]),
         },
         newId: () => ids.uuid(),
         senderId: clients.senderOf(request),

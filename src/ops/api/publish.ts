@@ -10,6 +10,18 @@ import { MESSAGES_BYTES_MAX } from './limits.js';
 import { bodyEncoding, readBody } from './message-json.js';
 import type { ResourceSource } from './resources.js';
 
+const savedFields = structure({
+  protocol: v.optional(v.string()),
+  messageId: v.optional(v.string()),
+  attributes: v.optional(
+    v.array(structure({ name: v.string(), value: v.string(), type: v.optional(v.string()) })),
+    [],
+  ),
+  properties: v.optional(tableOf(v.string()), {}),
+  encodedProperties: v.optional(v.pipe(v.string(), v.regex(/^[\w+/]*={0,2}$/, 'must be base64'))),
+  routingKey: v.optional(v.string()),
+});
+
 export const publishBody = structure({
   body: v.string(),
   bodyEncoding,
@@ -18,6 +30,7 @@ export const publishBody = structure({
   deduplicationId: v.optional(v.string()),
   routingKey: v.optional(v.string()),
   delayMs: v.optional(whole(0)),
+  saved: v.optional(savedFields),
   dryRun: v.optional(v.boolean(), false),
 });
 

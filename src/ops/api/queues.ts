@@ -4,9 +4,10 @@ import { labelOf } from '../../connectors/kit/resource-manager.js';
 import { oneOf, structure, whole } from '../../connectors/kit/shapes/shapes.js';
 import { channelName, type ChannelName } from '../../core/channel-name.js';
 import { BrokerError } from '../../core/errors.js';
-import type { Delivery } from '../../core/queue-types.js';
+import type { Delivery, HandOut } from '../../core/queue-types.js';
 import type { ApiClients } from './clients.js';
 import { deleteQueue } from './delete-queue.js';
+import { leaseMs, receiptOf, settleRoute } from './leases.js';
 import { ANSWER_BYTES_MAX, MESSAGES_BYTES_MAX, WAIT_MS_MAX } from './limits.js';
 import {
   messageJson,
@@ -29,6 +30,7 @@ export const peekQuery = v.object({ max: v.optional(wholeInQuery(1, MESSAGES_PER
 export const receiveBody = structure({
   max: v.optional(count, 1),
   waitMs: v.optional(whole(0, WAIT_MS_MAX), 0),
+  leaseMs,
 });
 export const purgeBody = structure({
   delayed: v.optional(v.boolean(), true),
@@ -48,12 +50,13 @@ interface OfChannel {
 
 /**
  * - `GET /api/v1/queues?prefix=` → `{ queues: [stats], more }`: exact figures, by name; `more` when the list was cut
+ * - `GET /api/v1/channels/{channel}` → `{ isQueue, isLog, resources, warnings }`: what the name stands for
  * - `GET /api/v1/queues/{channel}` → stats of that one, by any of its names
  * - `POST /api/v1/queues/{channel}/messages` with `{ messages: [{ body, … }] }` → 201 with `{ results: [{ id, sequence } | { error }] }`.
  *   A topic's name publishes to the topic and adds `topic`; a name that its connector does not know adds `warnings`
  * - `DELETE /api/v1/queues/{channel}?force=` → `{ ready, delayed, inFlight }`: the messages that were deleted with the queue
  * - `GET /api/v1/queues/{channel}/messages?max=` → `{ messages }`: the front of the queue, untouched
- * - `POST /api/v1/queues/{channel}/receive` with `{ max, waitMs }` → `{ messages }`: taken out of the queue
+ * - `POST /api/v1/queues/{channel}/receive` with `{ max, waitMs, leaseMs }` → `{ messages }`: taken out of the queue, or leased
  * - `POST /api/v1/queues/{channel}/purge` with `{ delayed, inFlight }` → `{ ready, delayed, inFlight }`
  * - `POST /api/v1/queues/{channel}/move` with `{ to, max }` → `{ moved }`: to a queue or a topic; 0 when no message is ready
  */
@@ -66,6 +69,7 @@ export function queueRoutes(
   inspectionRoutes(app, context);
   sendRoute(app, context);
   removalRoutes(app, context);
+  settleRoute(app, clients);
   moveRoute(app, context);
 }
 
@@ -81,6 +85,20 @@ function inspectionRoutes(app: FastifyInstance, context: Context): void {
       queues: page.map((name) => broker.queueStats(name)).filter((stats) => stats !== undefined),
       more: names.length > QUEUES_PER_ANSWER_MAX,
     };
+  });
+
+  app.get<OfChannel>('/api/v1/channels/:channel', async (request) => {
+    const client = clients.clientOf(request);
+    const channel = channelName(request.params.channel);
+    await client.broker.refresh([channel]);
+    const resources = await resourcesOf(context, request);
+    const isQueue = client.sees('queue', channel) && client.broker.queueStats(channel) !== undefined;
+    const isLog = client.sees('log', channel) && client.broker.logStats(channel) !== undefined;
+    const behind = resources
+      .behind(channel)
+      .map(({ kind, id, type, name, role }) => ({ kind, id, type, name, role }));
+    const warnings = isQueue || isLog ? resources.namesakeWarnings(channel) : [];
+    return withWarnings({ isQueue, isLog, resources: behind }, warnings);
   });
 
   app.get<OfChannel>('/api/v1/queues/:channel', async (request) => {
@@ -135,7 +153,8 @@ function sendRoute(app: FastifyInstance, context: Context): void {
 function removalRoutes(app: FastifyInstance, context: Context): void {
   const { clients } = context;
   app.post<OfChannel>('/api/v1/queues/:channel/receive', async (request) => {
-    const { max, waitMs } = readBody(receiveBody, request.body);
+    const { max, waitMs, leaseMs: ms } = readBody(receiveBody, request.body);
+    const handOut: HandOut = ms === undefined ? { kind: 'auto' } : { kind: 'lease', leaseMs: ms };
     const channel = await existing(context, request, request.params.channel);
     const gone = new AbortController();
     const wanted = {
@@ -149,7 +168,7 @@ function removalRoutes(app: FastifyInstance, context: Context): void {
     const deliveries = await clients.wait(
       request,
       () => gone.abort(),
-      () => clients.brokerOf(request).receive({ ...wanted, handOut: { kind: 'auto' } }),
+      () => clients.brokerOf(request).receive({ ...wanted, handOut }),
     );
     return { messages: deliveries.map(deliveryJson) };
   });
@@ -210,5 +229,6 @@ async function existing(context: Context, request: FastifyRequest, name: string)
 
 function deliveryJson(delivery: Delivery) {
   const { message, sequence, enqueuedAt, receiveCount } = delivery;
-  return { ...messageJson(message), sequence, enqueuedAt, receiveCount };
+  const receipt = delivery.leaseEndsAt === undefined ? undefined : receiptOf(delivery);
+  return { ...messageJson(message), sequence, enqueuedAt, receiveCount, receipt };
 }

@@ -9,6 +9,8 @@ import { BrokerError } from '../../core/errors.js';
 
 /** A name is suggested when it is at most this many edits away, and the edits change at most half of what follows the prefix. */
 const SUGGESTION_EDITS_MAX = 3;
+/** Most resources of one name that a warning lists. */
+const NAMESAKES_MAX = 5;
 
 export interface ResourceSource {
   /** The broker without access checks. It is only used to look up names. */
@@ -61,6 +63,20 @@ export class Resources {
     return this.#resourcesOf(channel).find(({ queueDeletion }) => queueDeletion !== undefined);
   }
 
+  /** All resources that the client may see under this channel name. An exchange can share its name with a queue, and a queue with a log. */
+  behind(channel: ChannelName): readonly Resource[] {
+    const { manager } = this;
+    const real = this.#broker.baseOf(channel);
+    const others = manager.kinds.flatMap((kind) => {
+      const collection = manager.collection(kind);
+      if (kind.startsWith('native-')) return collection.get(real) ?? [];
+      return kind === 'amqp-exchange'
+        ? [...collection.list('')].filter((one) => one.channel === channel)
+        : [];
+    });
+    return [...this.#resourcesOf(channel), ...others].filter((one) => isVisible(one, this.#client));
+  }
+
   /** Warnings for a message that was stored in the queue or log of this name although no connector will deliver it. */
   warningsFor(channel: ChannelName, kind: 'queue' | 'log'): readonly string[] {
     const resources = this.#resourcesOf(channel);
@@ -72,8 +88,17 @@ export class Resources {
       return [`'${real}' is used internally by ${labelOf(other)}. Do not send messages to it.`];
     if (other !== undefined) return [`'${real}' is not the ${kind} of ${labelOf(other)}. ${stored}.`];
     const namespace = this.#namespaceOf(real);
-    if (namespace === undefined) return [];
+    if (namespace === undefined) return this.namesakeWarnings(channel);
     return [`No ${namespace.type} exists for this name. ${stored}.${this.#suggestion(real)}`];
+  }
+
+  /** Warns if the name is that of a native channel, and also the name that another protocol's clients use for a resource. */
+  namesakeWarnings(channel: ChannelName): readonly string[] {
+    const advice = this.#namesakeAdvice(channel);
+    // An alias leads where its owner wants it to.
+    const isNative =
+      advice !== '' && this.#broker.resolve(channel) === channel && this.#resourcesOf(channel).length === 0;
+    return isNative ? [`'${channel}' is a channel of the native API.${advice}`] : [];
   }
 
   /** The error for a queue that does not exist, with what the user may have meant. */
@@ -84,6 +109,10 @@ export class Resources {
         ? `'${channel}' is ${labelOf(topic)}, not a queue.`
         : `Queue '${channel}' does not exist.${this.#suggestion(channel)}`;
     return new BrokerError('not-found', text);
+  }
+
+  logNotFound(channel: ChannelName): BrokerError {
+    return new BrokerError('not-found', `Log '${channel}' does not exist.${this.#suggestion(channel)}`);
   }
 
   #topic(channel: ChannelName): Resource | undefined {
@@ -106,10 +135,29 @@ export class Resources {
     return this.manager.prefixes.find(({ prefix }) => channel.startsWith(prefix));
   }
 
+  /** Sentences that say how to reach the resources of this name, each with a leading space. Empty if the client sees none. */
+  #namesakeAdvice(name: string): string {
+    const { manager } = this;
+    const namesakes = manager.kinds.flatMap((kind) => {
+      const { named } = manager.collection(kind);
+      if (named !== undefined) return [...named(name)];
+      const prefix = manager.prefixes.find((one) => one.kind === kind)?.prefix;
+      return (prefix === undefined ? undefined : manager.find((prefix + name) as ChannelName)) ?? [];
+    });
+    const sentences = namesakes
+      .filter((one) => one.name === name && one.channel !== name && isVisible(one, this.#client))
+      .map((one) =>
+        one.role === 'route'
+          ? ` To publish to ${labelOf(one)}, add --to exchange.`
+          : ` Did you mean '${one.channel}', the ${one.type}?`,
+      );
+    return [...new Set(sentences)].slice(0, NAMESAKES_MAX).join('');
+  }
+
   /** A sentence that names the nearest resource which the client may see, with a leading space. Empty if none is near. */
   #suggestion(channel: ChannelName): string {
     const namespace = this.#namespaceOf(channel);
-    if (namespace === undefined) return '';
+    if (namespace === undefined) return this.#namesakeAdvice(channel);
     const bareName = channel.slice(namespace.prefix.length);
     let edits = Math.min(SUGGESTION_EDITS_MAX, Math.ceil(bareName.length / 2)) + 1;
     let nearest: ChannelName | undefined;

@@ -102,7 +102,7 @@ function traceJson(trace: Trace, client: Client, rule: TraceRule): object {
   const { truncated, forgotten } = trace;
   const visible = (name: ChannelName | undefined): ChannelName | undefined =>
     name !== undefined && (client.sees('queue', name) || client.sees('log', name)) ? name : undefined;
-  const events = trace.events.map(({ sequence: _sequence, resourceKind: _kind, ...event }) => ({
+  const events = trace.events.map(({ sequence: _sequence, ...event }) => ({
     ...event,
     source: visible(event.source),
     target: visible(event.target),

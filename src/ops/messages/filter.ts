@@ -1,56 +1,172 @@
+import { StringDecoder } from 'node:string_decoder';
 import * as v from 'valibot';
-import { stringifyExactJson } from '../../base/exact-json.js';
+import { parseExactJson, stringifyExactJson } from '../../base/exact-json.js';
+import { textFinder } from '../../base/text-search.js';
 import type { ShownMessage } from '../../connectors/kit/message-format.js';
+import { isTable } from '../../connectors/kit/shapes/read.js';
 import { structure, tableOf } from '../../connectors/kit/shapes/shapes.js';
-import { viewsOf, type MessageView } from '../test-api/message-view.js';
+import { BrokerError } from '../../core/errors.js';
+import type { Tags } from '../../core/message.js';
+import { findJsonValue, isJsonString, type Pausable } from './json-scan.js';
+
+/** Longest search text, field path or value. */
+const TEXT_LENGTH_MAX = 1024 * 1024;
+/** Most field conditions, each of which reads the body once. */
+const FIELDS_MAX = 100;
+/** A body is decoded and searched in pieces of at least this size. */
+const PIECE_BYTES = 256 * 1024;
+/** An object or an array is compared with a field's value only up to this size, because it has to be parsed in one go. */
+const COMPARED_BYTES_MAX = 128 * 1024;
+/** SNS makes no larger envelope, even if it has to escape every character. */
+const ENVELOPE_BYTES_MAX = 8 * 1024 * 1024;
+const ENVELOPE_ATTRIBUTES_BYTES_MAX = 1024 * 1024;
+
+const boundedText = v.pipe(v.string(), v.maxLength(TEXT_LENGTH_MAX));
 
 export const filterShape = structure({
-  text: v.optional(v.string()),
-  fields: v.optional(tableOf(v.string()), {}),
+  text: v.optional(boundedText),
+  fields: v.optional(tableOf(boundedText), {}),
   attributes: v.optional(tableOf(v.string()), {}),
 });
 
 export type Filter = v.InferOutput<typeof filterShape>;
 
-/** A message matches when all parts of the filter do. Each part may match the stored message or the one inside its SNS envelope. */
-export function matcherOf({ text = '', fields, attributes }: Filter): (message: ShownMessage) => boolean {
-  const lowerText = text.toLowerCase();
-  const hasText = (one: string): boolean => one.toLowerCase().includes(lowerText);
-  const tests: ((view: MessageView, message: ShownMessage) => boolean)[] = [];
-  if (text !== '')
-    tests.push((view, { messageId }) =>
-      [view.body, messageId, ...Object.values(view.attributes)].some(hasText),
+/** A message as it is stored, or the one inside its SNS envelope. */
+interface View {
+  readonly body: Buffer;
+  readonly attributes: Tags;
+}
+
+type Test = (view: View, message: ShownMessage) => Pausable<boolean>;
+
+/**
+ * A message matches when all parts of the filter do. Each part may match the stored message or the one inside its SNS envelope.
+ * A part takes linear time, and can be paused every few milliseconds.
+ */
+export function matcherOf({
+  text = '',
+  fields,
+  attributes,
+}: Filter): (message: ShownMessage) => Pausable<boolean> {
+  const paths = Object.keys(fields);
+  if (paths.length > FIELDS_MAX || paths.join('').length > TEXT_LENGTH_MAX)
+    throw new BrokerError(
+      'invalid-argument',
+      `filter.fields: may have ${FIELDS_MAX} paths with ${TEXT_LENGTH_MAX} characters in all`,
     );
-  for (const [name, value] of Object.entries(attributes))
-    tests.push((view) => view.attributes[name] === value);
-  for (const [path, value] of Object.entries(fields)) {
-    const steps = path
-      .replace(/^\$\.?/, '')
-      .replaceAll(/\[(\d+)\]/g, '.$1')
-      .split('.')
-      .filter(Boolean);
-    tests.push((view) => isValue(fieldAt(view.json, steps), value));
-  }
-  if (tests.length === 0) return () => true;
-  return (message) => {
-    const views = viewsOf(message);
-    return tests.every((test) => views.some((view) => test(view, message)));
+  const tests = [
+    ...(Object.keys(attributes).length === 0 ? [] : [attributesTest(Object.entries(attributes))]),
+    ...(text === '' ? [] : [textTest(text)]),
+    ...Object.entries(fields).map(([path, value]) => fieldTest(path, value)),
+  ];
+  return function* matches(message) {
+    const stored = { body: bufferOf(message.body), attributes: message.attributes };
+    let inner: { readonly view: View | undefined } | undefined;
+    for (const test of tests) {
+      if (yield* test(stored, message)) continue;
+      inner ??= { view: yield* innerView(stored) };
+      if (inner.view === undefined || !(yield* test(inner.view, message))) return false;
+    }
+    return true;
   };
 }
 
-function fieldAt(json: unknown, steps: readonly string[]): unknown {
-  return steps.reduce(
-    (value, step) =>
-      typeof value === 'object' && value !== null && Object.hasOwn(value, step)
-        ? (Reflect.get(value, step) as unknown)
-        : undefined,
-    json,
-  );
+/** A name that no attribute has stands for the property of that name. */
+function attributesTest(wanted: readonly (readonly [string, string])[]): Test {
+  return function* hasAttributes({ attributes }, { properties, groupId, routingKey }) {
+    yield;
+    const others = new Map(Object.entries({ ...properties, groupId, routingKey }));
+    return wanted.every(([name, value]) => (attributes.get(name) ?? others.get(name)) === value);
+  };
 }
 
-function isValue(found: unknown, wanted: string): boolean {
-  if (found === undefined) return false;
+function textTest(text: string): Test {
+  const needle = foldCase(text);
+  const find = textFinder(needle);
+  // Pieces overlap by the needle's length. They are at least as long, so that the overlap at most doubles the work.
+  const pieceBytes = Math.max(PIECE_BYTES, needle.length);
+  function* isIn(bytes: Buffer): Pausable<boolean> {
+    const decoder = new StringDecoder();
+    let overlap = '';
+    for (let at = 0; at < bytes.length; at += pieceBytes) {
+      yield;
+      const piece = bytes.subarray(at, at + pieceBytes);
+      const window =
+        overlap + foldCase(at + pieceBytes < bytes.length ? decoder.write(piece) : decoder.end(piece));
+      if (find(window) >= 0) return true;
+      overlap = window.slice(-needle.length);
+    }
+    return false;
+  }
+  return function* hasText({ body, attributes }, { messageId, groupId, searchTexts = [] }) {
+    for (const one of [messageId, groupId, ...searchTexts, ...attributes.values()]) {
+      if (one === undefined) continue;
+      yield;
+      if (one.length > PIECE_BYTES ? yield* isIn(Buffer.from(one)) : find(foldCase(one)) >= 0) return true;
+    }
+    return yield* isIn(body);
+  };
+}
+
+/** `toLowerCase` picks the final sigma by its context, which a piece or a search text may lack. */
+function foldCase(text: string): string {
+  return text.toLowerCase().replaceAll('ς', 'σ');
+}
+
+function fieldTest(path: string, wanted: string): Test {
+  const steps = path
+    .replace(/^\$\.?/, '')
+    .replaceAll(/\[(\d+)\]/g, '.$1')
+    .split('.')
+    .filter(Boolean);
+  const number = wanted.trim() === '' ? NaN : Number(wanted);
+  const arraySteps = steps.at(-1) === 'length' ? steps.slice(0, -1) : undefined;
+  return function* hasField({ body }) {
+    yield;
+    const value = yield* valueAt(body, steps);
+    if (value !== undefined) return isValue(value, wanted, number);
+    const array = arraySteps && (yield* findJsonValue(body, arraySteps));
+    return (
+      array !== undefined &&
+      body.toString('latin1', array.start, array.start + 1) === '[' &&
+      array.items === number
+    );
+  };
+}
+
+function isValue(value: Buffer, wanted: string, number: number): boolean {
+  if (value.toString('latin1', 0, 1) === '"') return isJsonString(value, wanted);
+  if (value.length > COMPARED_BYTES_MAX) return false;
+  const found = parseExactJson(value.toString());
   // `19.90` in a body has become 19.9.
-  if (typeof found === 'number') return wanted.trim() !== '' && found === Number(wanted);
-  return (typeof found === 'string' ? found : stringifyExactJson(found)) === wanted;
+  return typeof found === 'number' ? found === number : stringifyExactJson(found) === wanted;
+}
+
+function* valueAt(json: Buffer, steps: readonly string[]): Pausable<Buffer | undefined> {
+  const span = yield* findJsonValue(json, steps);
+  return span && json.subarray(span.start, span.end);
+}
+
+/** The message inside an SNS notification, if the body is one. */
+function* innerView({ body, attributes }: View): Pausable<View | undefined> {
+  if (body.length > ENVELOPE_BYTES_MAX || !body.includes('"TopicArn"')) return undefined;
+  const type = yield* valueAt(body, ['Type']);
+  if (type === undefined || !isJsonString(type, 'Notification')) return undefined;
+  const message = yield* valueAt(body, ['Message']);
+  if (message?.toString('latin1', 0, 1) !== '"') return undefined;
+  const inner = {
+    body: Buffer.from(JSON.parse(message.toString()) as string),
+    attributes: new Map(attributes),
+  };
+  const table = yield* valueAt(body, ['MessageAttributes']);
+  if (table === undefined || table.length > ENVELOPE_ATTRIBUTES_BYTES_MAX) return inner;
+  const published: unknown = JSON.parse(table.toString());
+  yield;
+  for (const [name, one] of Object.entries(isTable(published) ? published : {}))
+    if (isTable(one) && typeof one['Value'] === 'string') inner.attributes.set(name, one['Value']);
+  return inner;
+}
+
+function bufferOf(bytes: Uint8Array): Buffer {
+  return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength);
 }

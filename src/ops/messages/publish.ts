@@ -1,20 +1,35 @@
-import { cannotPublish, type ResourceManager } from '../../connectors/kit/resource-manager.js';
+import { cannotPublish, labelOf, type ResourceManager } from '../../connectors/kit/resource-manager.js';
 import type {
   Actor,
   Destination,
   PublishRequest,
   Resource,
+  SavedFields,
   TopicMessage,
 } from '../../connectors/kit/resources.js';
 import type { Client } from '../../core/access/gatekeeper.js';
 import type { ChannelName } from '../../core/channel-name.js';
 import { BrokerError } from '../../core/errors.js';
+import type { Tags } from '../../core/message.js';
 import { decodeBody } from '../api/message-json.js';
-import { Resources, type ResourceSource } from '../api/resources.js';
+import { Resources, withWarnings, type ResourceSource } from '../api/resources.js';
 import type { ResourceKey } from '../resources/types.js';
+import { protocolOf } from '../resources/view.js';
 
 /** Most destinations in the answer to a dry run. Those that get the message come first. */
 const DESTINATIONS_MAX = 1000;
+
+/** The names that `MessageFormat` has for the protocols of resources, where the two differ. */
+const PROTOCOLS: Readonly<Record<string, string>> = { sqs: 'aws', sns: 'aws', pubsub: 'gcp' };
+
+interface SavedJson extends Omit<SavedFields, 'attributeTypes'> {
+  /** A list, because JSON parsers refuse or drop some member names, such as `__proto__`. */
+  readonly attributes: readonly {
+    readonly name: string;
+    readonly value: string;
+    readonly type?: string | undefined;
+  }[];
+}
 
 /** Plain JSON, because it may be forwarded to another node. */
 export interface PublishCall {
@@ -24,6 +39,7 @@ export interface PublishCall {
     readonly body: string;
     readonly bodyEncoding: 'text' | 'base64';
     readonly attributes: Readonly<Record<string, string>>;
+    readonly saved?: SavedJson | undefined;
     readonly dryRun: boolean;
   };
 }
@@ -45,7 +61,7 @@ export async function canPublishHere(
 export async function runPublish(
   source: ResourceSource | undefined,
   { client, senderId }: Actor & { readonly client: Client },
-  { to, message: { body, bodyEncoding, attributes, dryRun, ...rest } }: PublishCall,
+  { to, message: { body, bodyEncoding, attributes, saved, dryRun, ...rest } }: PublishCall,
 ): Promise<object> {
   const resources = await Resources.open(source, client);
   const { manager } = resources;
@@ -60,13 +76,34 @@ export async function runPublish(
   const message = {
     ...rest,
     body: decodeBody(body, bodyEncoding),
-    tags: new Map(Object.entries(attributes)),
+    tags: new Map([
+      ...(saved?.attributes ?? []).map(({ name, value }) => [name, value] as const),
+      ...Object.entries(attributes),
+    ]),
+    saved: saved && { ...saved, attributeTypes: typesOf(saved) },
   };
   const request = { client, senderId, resource, messages: [message] };
   if (dryRun) return preview(manager, request);
   const { ids, error } = await manager.publish(request);
   if (error !== undefined) throw error;
-  return { messageId: ids[0] };
+  const warnings = [
+    ...(typeof to === 'string' ? resources.namesakeWarnings(to) : []),
+    ...lossWarnings(resource, saved),
+  ];
+  return withWarnings({ messageId: ids[0] }, warnings);
+}
+
+function typesOf({ attributes }: SavedJson): Tags {
+  return new Map(attributes.flatMap(({ name, type }) => (type === undefined ? [] : [[name, type] as const])));
+}
+
+function lossWarnings(resource: Resource, saved: SavedJson | undefined): readonly string[] {
+  const protocol = protocolOf(resource.kind);
+  if (saved?.protocol === undefined || saved.protocol === (PROTOCOLS[protocol] ?? protocol)) return [];
+  return [
+    `The messages were not saved in the format of ${labelOf(resource)}, so properties and attribute types may be lost. ` +
+      '`polymq search --json` keeps everything within one protocol.',
+  ];
 }
 
 function existing(resources: Resources, client: Client, channel: ChannelName): Resource {

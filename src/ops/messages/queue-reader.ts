@@ -1,4 +1,4 @@
-import { inSlices } from '../../base/slices.js';
+import { nextTurn } from '../../base/turn.js';
 import {
   PLAIN_FORMAT,
   type MessageFormat,
@@ -17,11 +17,14 @@ import type {
 import type { ChannelName } from '../../core/channel-name.js';
 import type { Resources } from '../api/resources.js';
 import { matcherOf, type Filter } from './filter.js';
+import type { Pausable } from './json-scan.js';
 import { cursorText, type Cursor } from './refs.js';
 
 /** Most messages and bytes that one step reads. A step reads at least one message, whatever its size. */
 const STEP_MESSAGES_MAX = 2000;
 const STEP_BYTES_MAX = 2 * 1024 * 1024;
+/** A search lets other work run after this time. */
+const SLICE_MS = 4;
 
 /** A message as it is stored and as clients see it. */
 export interface ReadMessage {
@@ -83,6 +86,14 @@ export class QueueReader {
     return queue;
   }
 
+  /** The format of the protocol that sent a message. Undefined for a native message. */
+  formatOf({ message }: BrowsedMessage): MessageFormat | undefined {
+    const { manager } = this.#resources;
+    return manager.kinds
+      .map((kind) => manager.collection(kind).format)
+      .find((format) => format !== undefined && format.protocol === message.origin?.protocol);
+  }
+
   /** The next page. It includes messages that have arrived since the first one. */
   async browse({ state, cursor, max }: StepRequest): Promise<Step> {
     const page = await this.#read({ state, after: cursor?.after ?? 0 }, max);
@@ -101,12 +112,18 @@ export class QueueReader {
     const matches = matcherOf(filter);
     const messages: ReadMessage[] = [];
     let examined = 0;
-    await inSlices(page.messages, (browsed) => {
-      if (messages.length >= max) return;
-      examined++;
-      const message = this.#shown(browsed);
-      if (matches(message.shown)) messages.push(message);
-    });
+    const show = (browsed: BrowsedMessage): ReadMessage => this.#shown(browsed);
+    function* examine(): Pausable<void> {
+      for (const browsed of page.messages) {
+        if (messages.length >= max) return;
+        examined++;
+        yield;
+        const message = show(browsed);
+        yield;
+        if (yield* matches(message.shown)) messages.push(message);
+      }
+    }
+    await withPauses(examine());
     const last = examined < page.messages.length ? page.messages[examined - 1]?.sequence : page.last;
     return {
       messages,
@@ -135,5 +152,15 @@ export class QueueReader {
 
   #total(state: MessageState): number {
     return this.#broker.queueStats(this.#name)?.[state === 'in-flight' ? 'inFlight' : state] ?? 0;
+  }
+}
+
+/** Unlike `inSlices`, it reads the time after every step, because one step can take milliseconds. */
+async function withPauses(work: Pausable<void>): Promise<void> {
+  let pauseAt = performance.now() + SLICE_MS;
+  while (work.next().done !== true) {
+    if (performance.now() < pauseAt) continue;
+    await nextTurn();
+    pauseAt = performance.now() + SLICE_MS;
   }
 }

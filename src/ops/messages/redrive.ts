@@ -1,8 +1,14 @@
-import type { MessageEdit } from '../../connectors/kit/message-format.js';
-import type { TakeOrder, TakeOutcome } from '../../core/browse-types.js';
+import {
+  changesOf,
+  withChanges,
+  type MessageEdit,
+  type MessageFormat,
+  type ShownMessage,
+} from '../../connectors/kit/message-format.js';
+import type { Replacement, TakeOrder, TakeOutcome } from '../../core/browse-types.js';
 import type { ChannelName } from '../../core/channel-name.js';
 import { BrokerError } from '../../core/errors.js';
-import type { QueueReader, ReadMessage } from './queue-reader.js';
+import type { Queue, QueueReader, ReadMessage } from './queue-reader.js';
 import { refText } from './refs.js';
 
 export interface TakeResult {
@@ -14,10 +20,15 @@ export interface TakeResult {
   readonly error?: string | undefined;
 }
 
+export interface Edit extends MessageEdit {
+  /** Attributes to set, and with undefined to remove. All others stay as they are. */
+  readonly changes: ReadonlyMap<string, string | undefined>;
+}
+
 export interface RedriveOptions {
   /** Absent: each message's own source. */
   readonly to: ChannelName | undefined;
-  readonly edit: MessageEdit | undefined;
+  readonly edit: Edit | undefined;
   readonly newId: () => string;
   readonly senderId: string;
 }
@@ -77,7 +88,7 @@ function planOf(
       'not-found',
       `Its source queue '${to}' no longer exists. Choose another queue (--to).`,
     );
-  const replacement = reader.queue.format.rewrite(browsed, { shown, target, edit, newId });
+  const replacement = rewritten(reader, message, target, { edit, newId });
   const { sequence, enqueuedAt, message: stored } = browsed;
   const { maxReceiveCount = 0, maxReceiveQueue } = stored.policy;
   const isToSource = target.channel === shown.deadLetter?.source;
@@ -98,6 +109,33 @@ function planOf(
   const newMessageId =
     replacement?.id === stored.id || replacement?.id === shown.messageId ? undefined : replacement?.id;
   return { order, result: { ...namesOf(message), status: 'redriven', to, newMessageId } };
+}
+
+/**
+ * A message that is parked in another protocol's queue is edited by its own protocol, so that it keeps what only that protocol can
+ * express. That is possible unless the edit needs the queue's view of the message, or the target could not show the result.
+ */
+function rewritten(
+  reader: QueueReader,
+  { browsed, shown }: ReadMessage,
+  target: Queue,
+  { edit, newId }: Pick<RedriveOptions, 'edit' | 'newId'>,
+): Replacement | undefined {
+  const { queue } = reader;
+  if (edit === undefined) return queue.format.rewrite(browsed, { shown, target, edit, newId });
+  const changes = changesOf(shown.attributes, withChanges(edit.attributes ?? shown.attributes, edit.changes));
+  const rewrite = (format: MessageFormat, view: ShownMessage): Replacement | undefined => {
+    const attributes = changes.size === 0 ? undefined : withChanges(view.attributes, changes);
+    return format.rewrite(browsed, { shown: view, target, edit: { body: edit.body, attributes }, newId });
+  };
+  const own = reader.formatOf(browsed);
+  if (own === undefined || own === queue.format) return rewrite(queue.format, shown);
+  const view = own.show(browsed, queue);
+  const isSameInBoth = (name: string): boolean => view.attributes.get(name) === shown.attributes.get(name);
+  const canEdit =
+    (edit.body === undefined || view.body.length === shown.body.length) &&
+    (changes.size === 0 || (target.format === own && [...changes.keys()].every(isSameInBoth)));
+  return canEdit ? rewrite(own, view) : rewrite(queue.format, shown);
 }
 
 async function carryOut(

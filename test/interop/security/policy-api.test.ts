@@ -152,6 +152,11 @@ const ROWS: readonly PolicyCase[] = [
   },
   row('GET /api/v1/queues/:channel/messages', [queue('q', 'Read')], '/api/v1/queues/q/messages'),
   row('POST /api/v1/queues/:channel/receive', [queue('q', 'Read')], '/api/v1/queues/q/receive', {}),
+  row('POST /api/v1/queues/:channel/settle', [queue('q', 'Read')], '/api/v1/queues/q/settle', {
+    action: 'ack',
+    receipts: ['999-1-q'],
+  }),
+  row('GET /api/v1/channels/:channel', [], '/api/v1/channels/q'),
   row('DELETE /api/v1/queues/:channel', [queue('q', 'Write')], '/api/v1/queues/q?force=true'),
   row('POST /api/v1/queues/:channel/purge', [queue('q', 'Read')], '/api/v1/queues/q/purge', {}),
   row(

@@ -18,6 +18,7 @@ import { FREE_ACCESS, type AccessPolicy } from '../access/access-policy.js';
 import type { AmqpConfig } from '../config.js';
 import type { ConnectionContext } from '../connection/context.js';
 import { InProcessClient } from '../management/in-process-client.js';
+import { readable } from '../mapping/edited-properties.js';
 import { METADATA_HEADER } from '../mapping/foreign-message.js';
 import { tableFromJson } from '../mapping/json-headers.js';
 import { amqpResources, appendToStream } from '../resources.js';
@@ -26,6 +27,7 @@ import type { Binding } from '../topology/types.js';
 import type { FieldTable } from '../wire/field-table.js';
 import { ReplyError } from '../wire/reply.js';
 import { previewPublish } from './preview.js';
+import { restoreToQueue, savedProperties } from './restore.js';
 import { bindingDefinition, exchangeDefinition, queueDefinition } from './schema.js';
 
 type Declared<List extends 'exchanges' | 'queues' | 'bindings'> = AmqpConfig[List][number];
@@ -146,19 +148,19 @@ function bindingOperations(context: ConnectionContext): ResourceOperations<Decla
 function publisherOf(context: ConnectionContext): Publish {
   return async (request) => {
     const { resource, messages } = request;
-    if (resource.usesLog) return appendToStream(request);
+    if (resource.usesLog && messages.every(({ saved }) => saved === undefined))
+      return appendToStream(request);
     const client = await clientOf(context, request, vhostOf(resource));
     return publishEach(
       messages,
       async (message) => {
         const { exchange, key, headers } = checked(context, resource, message);
-        const messageId = context.ids.uuid();
-        const { stored } = await client.publish(
-          exchange,
-          key,
-          { messageId, deliveryMode: 2, headers },
-          Buffer.from(message.body),
-        );
+        const { saved } = message;
+        if (saved !== undefined && resource.role !== 'route') return restoreToQueue(request, message, saved);
+        const bytes = saved && savedProperties(message, saved);
+        const messageId = bytes === undefined ? context.ids.uuid() : (readable(bytes).messageId ?? '');
+        const properties = bytes ?? { messageId, deliveryMode: 2, headers };
+        const { stored } = await client.publish(exchange, key, properties, Buffer.from(message.body));
         if (!stored)
           throw new BrokerError('limit', 'A queue refused the message, probably because it is full.');
         return messageId;
@@ -173,7 +175,9 @@ function previewerOf(context: ConnectionContext): Preview {
     const { resource } = request;
     try {
       const { exchange, key, headers } = checked(context, resource, message);
-      return previewPublish(await clientOf(context, request, vhostOf(resource)), exchange, key, { headers });
+      const properties = message.saved ? readable(savedProperties(message, message.saved)) : { headers };
+      if (message.saved !== undefined && resource.role !== 'route') return [{ channel: resource.channel }];
+      return previewPublish(await clientOf(context, request, vhostOf(resource)), exchange, key, properties);
     } catch (caught) {
       throw brokerErrorOf(caught);
     }

@@ -101,7 +101,7 @@ export class InProcessClient implements ChannelHost, PublisherHost {
   async publish(
     exchange: string,
     routingKey: string,
-    properties: Properties,
+    properties: Properties | Buffer,
     body: Buffer,
   ): Promise<PublishOutcome> {
     const { returned } = this.#publisher;
@@ -110,7 +110,8 @@ export class InProcessClient implements ChannelHost, PublisherHost {
     });
     const args = { ticket: 0, exchange, routingKey, mandatory: true, immediate: false };
     const publish = { args, route: encodeRoute(exchange, routingKey) };
-    this.#publisher.publish(this.#channel, publish, encodeProperties(properties), body);
+    const bytes = Buffer.isBuffer(properties) ? properties : encodeProperties(properties);
+    this.#publisher.publish(this.#channel, publish, bytes, body);
     this.#publisher.flush();
     const outcome = { stored: await stored, routed: this.#publisher.returned === returned };
     this.writer.take();

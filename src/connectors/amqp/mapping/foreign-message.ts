@@ -21,7 +21,11 @@ const SHORT_STRING_BYTES_MAX = 255;
  * header `x-kubemq-metadata` (or headers, when it is an envelope of them), the id message-id. A content header cannot be
  * split, so headers that would not fit in `frameMax` are left out.
  */
-export function foreignParts(message: StoredMessage, queue: string, frameMax: number): MessageParts {
+export function foreignParts(
+  message: Pick<StoredMessage, 'id' | 'tags' | 'metadata'>,
+  queue: string,
+  frameMax: number,
+): MessageParts {
   const properties: Partial<Record<keyof Properties, unknown>> = { messageId: shortString(message.id) };
   const enveloped = headersFromMetadata(message.metadata);
   const headers = new Map<string, FieldValue>(enveloped);

@@ -1,26 +1,28 @@
 import type { BrowsedMessage, Replacement } from '../../../core/browse-types.js';
 import type { ChannelName } from '../../../core/channel-name.js';
-import { BrokerError } from '../../../core/errors.js';
-import type { StoredMessage, Tags } from '../../../core/message.js';
+import type { StoredMessage } from '../../../core/message.js';
 import {
+  changesOf,
   deadLetterOf,
   editTags,
   keptFields,
+  withChanges,
   type DeadLetterOrigin,
   type MessageFormat,
   type QueuePlace,
+  type Redrive,
 } from '../../kit/message-format.js';
-import { EMPTY_TABLE, stringField, type FieldTable } from '../wire/field-table.js';
-import { decodeProperties, encodeProperties, type Properties } from '../wire/properties.js';
+import { EMPTY_TABLE } from '../wire/field-table.js';
 import { countOf, DEATH_REASONS, deathsOf, textOf, type DeathEntry } from './death-headers.js';
-import { AMQP_VIEW } from './event-view.js';
-import { decodeRoute, encodeOrigin, encodeRoute, partsOf } from './message-origin.js';
-import { EXCHANGE_TAG, neutralView, PROPERTY_TAGS, ROUTING_KEY_TAG } from './neutral-view.js';
+import { editedProperties, propertyTexts, readable } from './edited-properties.js';
+import { AMQP_VIEW, headersOf } from './event-view.js';
+import { foreignParts, METADATA_HEADER } from './foreign-message.js';
+import { headersFromMetadata } from './json-headers.js';
+import { decodeRoute, encodeOrigin, encodeRoute, ORIGIN_PROTOCOL, partsOf } from './message-origin.js';
+import { EXCHANGE_TAG, neutralView, ROUTING_KEY_TAG } from './neutral-view.js';
 
-/** Longest name of a header. */
-const HEADER_NAME_BYTES_MAX = 255;
-/** Edited properties must fit in one frame of the size that clients use by default. */
-const PROPERTIES_BYTES_MAX = 128_000;
+/** The frame size for which the headers of another protocol's message are shown. */
+const FRAME_BYTES = 131_072;
 const TAG_PREFIX = 'amqp.';
 
 /**
@@ -28,45 +30,77 @@ const TAG_PREFIX = 'amqp.';
  * its original exchange and routing key again.
  */
 export const AMQP_FORMAT: MessageFormat = {
+  protocol: ORIGIN_PROTOCOL,
   show(browsed, queue) {
     const { message } = browsed;
-    const tags = [EXCHANGE_TAG, ...PROPERTY_TAGS.map(([tag]) => tag)];
+    const bytes = (partsOf(message) ?? foreignParts(message, '', FRAME_BYTES)).properties;
+    const properties = readable(bytes);
+    const [exchange, routingKey] = [EXCHANGE_TAG, ROUTING_KEY_TAG].map((tag) => message.tags.get(tag));
+    const { expiration: _expiration, ...others } = properties;
     return {
-      ...AMQP_VIEW.contentOf(message),
+      body: message.body,
+      attributes: headersOf(bytes),
       messageId: AMQP_VIEW.idOf(message),
-      routingKey: message.tags.get(ROUTING_KEY_TAG),
-      properties: Object.fromEntries(
-        tags.map((tag) => [tag.slice(TAG_PREFIX.length), message.tags.get(tag)]),
-      ),
+      routingKey,
+      properties: { exchange, ...propertyTexts(properties) },
+      encodedProperties: bytes,
+      // With the default exchange, the routing key is the queue's name, which all its messages have.
+      searchTexts: [
+        ...Object.values(others).filter((one) => typeof one === 'string'),
+        exchange && routingKey,
+      ],
       deadLetter: originOf(browsed, queue) ?? deadLetterOf(browsed, queue, 'its delivery limit'),
     };
   },
   rewrite(browsed, redrive) {
     const { edit, shown, target } = redrive;
     const parts = partsOf(browsed.message);
-    if (parts === undefined) return editTags(browsed, redrive);
+    if (parts === undefined) return editForeign(browsed, redrive);
     const death = shown.deadLetter?.source === target.channel ? lastDeath(browsed) : undefined;
     if (edit === undefined && death === undefined) return undefined;
     const properties =
-      edit?.attributes === undefined
-        ? parts.properties
-        : withHeaders(readable(parts.properties), edit.attributes, shown.attributes);
+      edit?.attributes === undefined ? parts.properties : editedProperties(parts.properties, edit.attributes);
     const route = (death && originalRoute(death)) ?? parts.route;
     return {
       ...keptFields(browsed),
-      ...(edit?.attributes === undefined && foreignFields(browsed.message)),
+      ...foreignFields(browsed.message, changesOf(shown.attributes, edit?.attributes)),
       body: edit?.body ?? shown.body,
       origin: encodeOrigin(route, properties, parts.bcc),
     };
   },
 };
 
-/** The tags and metadata that another protocol's message kept when it was dead-lettered, as opposed to those derived from its origin. */
-function foreignFields({ origin, tags, metadata }: StoredMessage): Pick<Replacement, 'tags' | 'metadata'> {
-  const derived = origin && neutralView(origin.bytes).metadata;
+/** Edits another protocol's message. Its headers are its tags, unless they come from its metadata. */
+function editForeign(browsed: BrowsedMessage, redrive: Redrive): Replacement | undefined {
+  const { message } = browsed;
+  const { shown, edit } = redrive;
+  const changes = changesOf(shown.attributes, edit?.attributes);
+  if (
+    edit?.attributes === undefined ||
+    [...changes.keys()].every((name) => message.tags.has(name) || !shown.attributes.has(name))
+  )
+    return editTags(browsed, redrive);
+  const { route, properties } = foreignParts(message, redrive.target.resource?.name ?? '', FRAME_BYTES);
   return {
-    tags: new Map([...tags].filter(([name]) => !name.startsWith(TAG_PREFIX))),
-    metadata: metadata === derived ? undefined : metadata,
+    ...keptFields(browsed),
+    ...foreignFields(message, changes),
+    body: edit.body ?? shown.body,
+    origin: encodeOrigin(route, editedProperties(properties, edit.attributes)),
+  };
+}
+
+/** The tags and metadata that another protocol's message kept when it was dead-lettered, as opposed to those derived from its origin. */
+function foreignFields(
+  { origin, tags, metadata }: StoredMessage,
+  changes: ReadonlyMap<string, string | undefined>,
+): Pick<Replacement, 'tags' | 'metadata'> {
+  const derived = origin?.protocol === ORIGIN_PROTOCOL ? neutralView(origin.bytes).metadata : undefined;
+  const own = new Map([...tags].filter(([name]) => !name.startsWith(TAG_PREFIX)));
+  // Metadata that holds the headers would describe the old ones.
+  const isStale = metadata === derived || (changes.size > 0 && headersFromMetadata(metadata) !== undefined);
+  return {
+    tags: withChanges(own, new Map([...changes].filter(([name]) => own.has(name)))),
+    metadata: isStale ? undefined : changes.has(METADATA_HEADER) ? changes.get(METADATA_HEADER) : metadata,
   };
 }
 
@@ -102,34 +136,4 @@ function originalRoute(death: DeathEntry): Uint8Array | undefined {
   const route = encodeRoute(exchange, routingKey);
   // A client may have written an entry whose names are too long for a frame.
   return decodeRoute(route).routingKey === routingKey ? route : undefined;
-}
-
-/** A header whose text is unchanged keeps its type. Others become strings. */
-function withHeaders(properties: Properties, texts: Tags, before: Tags): Uint8Array {
-  if ([...texts.keys()].some((name) => Buffer.byteLength(name) > HEADER_NAME_BYTES_MAX))
-    throw new BrokerError(
-      'invalid-argument',
-      `The name of an AMQP header may have ${HEADER_NAME_BYTES_MAX} bytes.`,
-    );
-  const headers: FieldTable = new Map(
-    [...texts].map(([name, text]) => [
-      name,
-      (before.get(name) === text ? properties.headers?.get(name) : undefined) ?? stringField(text),
-    ]),
-  );
-  const bytes = encodeProperties({ ...properties, headers });
-  if (bytes.length <= PROPERTIES_BYTES_MAX) return bytes;
-  throw new BrokerError(
-    'invalid-argument',
-    `The headers and properties of an edited AMQP message may have ${PROPERTIES_BYTES_MAX} bytes.`,
-  );
-}
-
-function readable(bytes: Uint8Array): Properties {
-  try {
-    return decodeProperties(bytes);
-  } catch {
-    // A publish does not look into nested header values, so a malformed one can be stored.
-    return {};
-  }
 }

@@ -7,6 +7,7 @@ import {
   type TopicMessage,
 } from '../../kit/resources.js';
 import { queueDoesNotExist } from '../errors.js';
+import { SYSTEM_TAGS } from '../sqs/messages/message-tags.js';
 import { checkMessage } from '../sqs/messages/outgoing-message.js';
 import { brokerErrorOf, inProcessCall, runnerOf, servicesOfKey, type Run } from '../in-process-call.js';
 import type { Input } from '../input.js';
@@ -64,7 +65,7 @@ export function queueOperations(
       try {
         const queue = services.queues.find(id);
         if (queue === undefined) throw queueDoesNotExist();
-        const input = sendInput(message);
+        const input = inputFor(services, { id, senderId }, message);
         const { dedupId } = checkMessage(inProcessCall(services, senderId, input), queue, input).place;
         // In a cluster, only the queue's leader knows the deduplication ids.
         const isKnown = dedupId !== undefined && services.placement?.isHere({ queue: channel }) !== false;
@@ -78,7 +79,10 @@ export function queueOperations(
       publishEach(
         messages,
         async (message) => {
-          const input = { QueueUrl: nameOfKey(resource.id), ...sendInput(message) };
+          const input = {
+            QueueUrl: nameOfKey(resource.id),
+            ...inputFor(services, { id: resource.id, senderId: actor.senderId }, message),
+          };
           const sent = await runIn(resource.id)(actor, sendMessage, input);
           return (sent as { readonly MessageId: string }).MessageId;
         },
@@ -103,13 +107,37 @@ function attributesOf(
   return all;
 }
 
-function sendInput({ body, tags, metadata = '', groupId, deduplicationId, delayMs }: TopicMessage): Input {
+/** A saved message keeps its deduplication id, unless the queue could then drop it as a duplicate of itself. */
+function inputFor(
+  services: AwsServices,
+  { id, senderId }: { readonly id: string; readonly senderId: string },
+  message: TopicMessage,
+): Input {
+  const input = sendInput(message);
+  const queue = services.queues.find(id);
+  if (message.saved === undefined || queue?.fifo !== true) return input;
+  const fresh = { ...input, MessageDeduplicationId: message.deduplicationId ?? services.ids.uuid() };
+  const savedId = message.saved.properties['MessageDeduplicationId'];
+  // In a cluster, only the queue's leader knows the deduplication ids.
+  if (savedId === undefined || services.placement?.isHere({ queue: queue.channel }) === false) return fresh;
+  const kept = { ...input, MessageDeduplicationId: savedId };
+  const { dedupId = savedId } = checkMessage(inProcessCall(services, senderId, kept), queue, kept).place;
+  return services.broker.remembers(queue.channel, dedupId) ? fresh : kept;
+}
+
+function sendInput(message: TopicMessage): Input {
+  const { body, tags, metadata = '', groupId, deduplicationId, delayMs, saved } = message;
+  const traceHeader = saved && (saved.properties['AWSTraceHeader'] ?? tags.get(SYSTEM_TAGS.traceHeader));
   if (!isUtf8(body) || metadata !== '')
     throw new BrokerError('invalid-argument', 'An SQS message has a body of UTF-8 text, and no metadata.');
   return {
     MessageBody: Buffer.from(body).toString('utf8'),
-    MessageAttributes: messageAttributesOf(tags),
-    MessageGroupId: groupId,
+    MessageAttributes: messageAttributesOf(message),
+    MessageSystemAttributes:
+      traceHeader === undefined
+        ? undefined
+        : { AWSTraceHeader: { DataType: 'String', StringValue: traceHeader } },
+    MessageGroupId: groupId ?? (saved && tags.get(SYSTEM_TAGS.groupId)),
     MessageDeduplicationId: deduplicationId,
     DelaySeconds: delayMs === undefined ? undefined : Math.ceil(delayMs / 1000),
   };

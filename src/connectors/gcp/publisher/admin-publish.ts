@@ -12,7 +12,7 @@ import { publish } from './operations/publish.js';
 
 /** Most body bytes that are put into one Publish request. A larger message goes alone. */
 const BATCH_BYTES_MAX = 1024 * 1024;
-/** Attributes that the server adds on a topic with a schema. Those of a moved message describe its old topic. */
+/** Attributes that the server adds on a topic with a schema. Those of a moved or saved message describe its old topic. */
 const SCHEMA_ATTRIBUTE_PREFIX = 'googclient_schema';
 
 /** Publishes the admin API's messages through the Publish operation. `services` are those of the request's client. */
@@ -79,7 +79,7 @@ function pubsubMessageOf(message: TopicMessage): {
   orderingKey: string;
 } {
   const { body, tags, metadata = '', deduplicationId, moveId } = message;
-  const isMoved = moveId !== undefined;
+  const isMoved = (moveId ?? message.saved) !== undefined;
   if (metadata !== '' && !isMoved)
     throw invalidArgument('Pub/Sub messages have no metadata (--metadata). Use a tag instead.');
   if (deduplicationId !== undefined)

@@ -1,6 +1,5 @@
 import { isUtf8 } from 'node:buffer';
 import { BrokerError } from '../../../../core/errors.js';
-import type { Tags } from '../../../../core/message.js';
 import type { TopicMessage } from '../../../kit/resources.js';
 import type { Input } from '../../input.js';
 import { ATTRIBUTE_TAG, attributeOfTag, isSystemTag, SYSTEM_TAGS } from '../../sqs/messages/message-tags.js';
@@ -16,7 +15,7 @@ export function publishInput(topic: Topic, message: TopicMessage): Input {
   return {
     Message: Buffer.from(body).toString('utf8'),
     Subject: tags.get(SYSTEM_TAGS.subject),
-    MessageAttributes: attributesOf(tags),
+    MessageAttributes: attributesOf(message),
     MessageGroupId: groupIdOf(topic, message),
     MessageDeduplicationId: deduplicationIdOf(topic, message),
   };
@@ -43,11 +42,17 @@ function deduplicationIdOf(
   );
 }
 
-/** A tag `sqs_attr_{name}` of the form `{type}|{value}` keeps its type. Any other tag becomes a String attribute. */
-export function attributesOf(tags: Tags): Input {
+/** A saved attribute has its saved type. A tag `sqs_attr_{name}` of the form `{type}|{value}` keeps its type. Any other tag becomes a String attribute. */
+export function attributesOf({ tags, saved }: TopicMessage): Input {
   const attributes = new Map<string, Input>();
   for (const [tag, text] of tags) {
-    if (isSystemTag(tag)) continue;
+    const DataType = saved?.attributeTypes.get(tag);
+    if (DataType !== undefined)
+      attributes.set(tag, {
+        DataType,
+        [DataType.startsWith('Binary') ? 'BinaryValue' : 'StringValue']: text,
+      });
+    if (DataType !== undefined || isSystemTag(tag)) continue;
     const typed = tag.startsWith(ATTRIBUTE_TAG)
       ? attributeOfTag(tag.slice(ATTRIBUTE_TAG.length), text)
       : undefined;

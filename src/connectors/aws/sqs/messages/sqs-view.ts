@@ -121,7 +121,10 @@ function foreignView(message: StoredMessage): SqsView {
     body,
     hasPlainId: false,
     jsonBody: () => (legal ? escapeJson(message.body) : Buffer.from(body, 'latin1')),
-    bodyMd5: md5Hex(body),
+    // A search reads many messages and needs no checksum.
+    get bodyMd5() {
+      return md5Hex(body);
+    },
     sentAt: undefined,
     senderId: tags.get(SYSTEM_TAGS.senderId),
     groupId: tags.get(SYSTEM_TAGS.groupId),

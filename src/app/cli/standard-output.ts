@@ -1,0 +1,63 @@
+import { fstatSync, writeSync } from 'node:fs';
+
+const STDOUT = 1;
+
+/** Standard output that remembers its first failure. What is written after a failure is discarded. */
+export class StandardOutput {
+  /** Another program reads the output, and may stop at any time. */
+  readonly isPipe: boolean;
+  readonly #isFile: boolean;
+  #failure: NodeJS.ErrnoException | undefined;
+  #pendingWrites = 0;
+  readonly #flushes: (() => void)[] = [];
+
+  constructor() {
+    const stats = fstatSync(STDOUT);
+    this.isPipe = stats.isFIFO() || stats.isSocket();
+    this.#isFile = stats.isFile();
+    process.stdout.on('error', (error: Error) => this.#fail(error));
+  }
+
+  write(text: string): void {
+    if (this.#failure !== undefined) return;
+    if (this.#isFile) {
+      this.#writeToFile(Buffer.from(text));
+      return;
+    }
+    this.#pendingWrites++;
+    process.stdout.write(text, (error) => {
+      if (error) this.#fail(error);
+      if (--this.#pendingWrites === 0) this.#endFlushes();
+    });
+  }
+
+  /** Waits until the operating system has taken everything so far. Returns the error if it has not. */
+  async flush(): Promise<NodeJS.ErrnoException | undefined> {
+    if (this.#pendingWrites > 0 && this.#failure === undefined)
+      await new Promise<void>((resolve) => this.#flushes.push(resolve));
+    return this.#failure;
+  }
+
+  /** Fails the writes that a reader is blocking, with the code `EINTR`. */
+  abandon(): void {
+    if (this.#pendingWrites > 0) this.#fail(Object.assign(new Error('interrupted'), { code: 'EINTR' }));
+  }
+
+  /** `process.stdout` reports success for a write of which only a part fitted on the disk. */
+  #writeToFile(bytes: Buffer): void {
+    try {
+      for (let at = 0; at < bytes.length;) at += writeSync(STDOUT, bytes, at);
+    } catch (error) {
+      this.#fail(error as Error);
+    }
+  }
+
+  #fail(error: Error): void {
+    this.#failure ??= error;
+    this.#endFlushes();
+  }
+
+  #endFlushes(): void {
+    for (const resolve of this.#flushes.splice(0)) resolve();
+  }
+}

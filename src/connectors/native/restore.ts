@@ -1,0 +1,37 @@
+import { channelName } from '../../core/channel-name.js';
+import { BrokerError } from '../../core/errors.js';
+import type { OutgoingMessage } from '../../core/message.js';
+import { ANONYMOUS } from '../kit/identity.js';
+import type { PublishRequest, TopicMessage } from '../kit/resources.js';
+
+/** The fields of a message that is sent through the admin API. A saved one gets its id, metadata and policy back. */
+export function outgoingOf(
+  { resource: { channel, usesLog }, client, senderId }: PublishRequest,
+  { body, tags, metadata, delayMs, saved }: TopicMessage,
+): OutgoingMessage {
+  const properties = saved?.properties ?? {};
+  const { maxReceiveQueue } = properties;
+  const [expirationMs, maxReceiveCount] = ['expirationMs', 'maxReceiveCount'].map((name) => {
+    const text = properties[name];
+    if (text === undefined || /^\d{1,12}$/.test(text)) return text === undefined ? undefined : Number(text);
+    throw new BrokerError('invalid-argument', `The property ${name} must be a whole number.`);
+  });
+  // A dead letter that returns to its dead-letter queue has no limit there.
+  const hasLimit = maxReceiveCount !== undefined && maxReceiveQueue !== channel;
+  const policy = {
+    ...(delayMs !== undefined && { delayMs }),
+    ...(expirationMs !== undefined && { expirationMs }),
+    ...(hasLimit && { maxReceiveCount }),
+    ...(hasLimit && maxReceiveQueue !== undefined && { maxReceiveQueue: channelName(maxReceiveQueue) }),
+  };
+  return {
+    channel,
+    id: saved?.protocol === 'native' ? saved.messageId : undefined,
+    // A client that has identified itself cannot send under another's name.
+    clientId: (client.clientId === ANONYMOUS ? properties['clientId'] : undefined) ?? senderId,
+    body,
+    tags,
+    metadata: metadata ?? properties['metadata'],
+    policy: usesLog ? undefined : policy,
+  };
+}
