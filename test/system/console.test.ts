@@ -307,6 +307,83 @@ describe.skipIf(found === undefined)('the console in a browser', () => {
     expect(stats('sqs.jobs-dlq')?.ready).toBe(0);
   });
 
+  it.each([
+    ['protobuf', '\n\rtpyo\u0010\u0000\\'],
+    ['crlf', 'one\r\ntpyo\r\n'],
+    ['mixed', '\ufeffone\r\ntpyo\n\r'],
+  ])('edits a %s body and an attribute, and changes nothing else', async (name, text) => {
+    const tags = new Map([
+      ['note', 'a\r\ntpyo'],
+      ['__proto__', 'x\ny'],
+      ['', 'unnamed'],
+    ]);
+    const channel = channelName(`edit-${name}`);
+    await server().broker.send([{ channel, body: Buffer.from(text), tags, metadata: 'm' }], {
+      createMissing: true,
+    });
+    await fill(`${channel}-fixed`, ['first']);
+    await go(`#/queues/${channel}?tab=messages`);
+    await page.locator('button.preview').click();
+    await press('Edit and redrive');
+    for (const label of ['Body', 'Value 1'])
+      await field(label).fill((await field(label).inputValue()).replace('tpyo', 'typo'));
+    await field('Target queue').fill(`${channel}-fixed`);
+    await confirm('Redrive');
+    const [, fixed] = await server().broker.peek(channelName(`${channel}-fixed`), 2);
+    expect(Buffer.from(fixed?.message.body ?? []).toString()).toBe(text.replace('tpyo', 'typo'));
+    expect(fixed?.message.tags).toEqual(new Map([...tags, ['note', 'a\r\ntypo']]));
+    expect(fixed?.message.metadata).toBe('m');
+  });
+
+  it('previews a large body in a queue and in a log, and downloads all of it', async () => {
+    const body = Buffer.alloc(14 * 1024 * 1024, 'large\xff', 'latin1');
+    const message = { channel: channelName('large'), body, tags: new Map([['big', 'v'.repeat(100_000)]]) };
+    await server().broker.append([message], { createMissing: true });
+    await server().broker.send([message], { createMissing: true });
+    for (const hash of ['#/logs/large', '#/queues/large?tab=messages']) {
+      await go(hash);
+      await page.locator('button.preview').click();
+      const [download] = await Promise.all([page.waitForEvent('download'), press('Download the body')]);
+      expect(readFileSync(await download.path()).equals(body)).toBe(true);
+      expect((await dialog().innerText()).length).toBeLessThan(10_000);
+    }
+    await press('Edit and redrive');
+    await see('too large to edit here');
+  });
+
+  it('links each kind of resource in a trace to its page', async () => {
+    await shop.admin('resources/amqp-exchange', { name: 'linked-x', type: 'fanout' });
+    await shop.admin('resources/amqp-exchange', { name: 'twin', type: 'fanout' });
+    await shop.admin('resources/amqp-queue', { name: 'twin' });
+    await shop.admin('resources/sns-topic', { name: 'linked' });
+    await shop.admin('resources/pubsub-topic', { name: 'linked-t' });
+    await shop.admin('resources/pubsub-subscription', { name: 'linked-s', topic: 'linked-t' });
+    await shop.admin('resources/native-log', { name: 'linked-both' });
+    await shop.admin('resources/native-queue', { name: 'linked-both' });
+    const exchange = (name: string): string => `amqp-exchange/${encodeURIComponent(`%2F/${name}`)}`;
+    for (const [published, channel, opened = published] of [
+      [exchange('linked-x'), 'amqp.default.linked-x'],
+      ['sns-topic/linked', 'sns.linked'],
+      ['pubsub-topic/linked-t', 'gcp.linked-t'],
+      ['pubsub-topic/linked-t', 'gcp.sub.linked-s', 'pubsub-subscription/linked-s'],
+      ['native-queue/linked-both', 'linked-both'],
+      ['native-log/linked-both', 'linked-both'],
+    ] as const) {
+      await shop.publish(published, 'hi');
+      await go(`#/trace?search=${channel}`, 'td');
+      await follow(channel);
+      await expect.poll(() => page.url(), PATIENCE).toContain(`#/${opened}`);
+    }
+    await shop.publish(exchange('twin'), 'hi');
+    await go('#/trace?search=twin', 'td');
+    await follow('amqp.default.twin');
+    await see('Several');
+    await follow('AMQP exchange twin');
+    await expect.poll(() => page.url(), PATIENCE).toContain(exchange('twin'));
+    await go('#/channels/amqp.default.deleted');
+    await see('Nothing has this name');
+  });
+
   it('moves messages once to a topic that feeds their queue', async () => {
     await shop.admin('resources/pubsub-topic', { name: 'loop' });
     await shop.admin('resources/pubsub-subscription', { name: 'loop', topic: 'loop' });

@@ -59,7 +59,7 @@ function Page(props: {
 }) {
   const { route, overview } = props;
   const { page, name, params } = route;
-  if (name !== '' && (page === 'queues' || page === 'logs')) return <ChannelPage route={route} />;
+  if (name !== '' && ['queues', 'logs', 'channels'].includes(page)) return <ChannelPage route={route} />;
   const list = LISTS.find((known) => known.page === (page === 'logs' ? 'topics' : page));
   if (list !== undefined || listOf(page) !== undefined) {
     const kinds = props.kinds.data?.kinds;
@@ -85,7 +85,7 @@ function Page(props: {
     case 'captures':
       return <CapturesPage params={params} />;
     case 'live':
-      return <LivePage />;
+      return <LivePage channel={params['channel']} />;
     case 'connections':
       return <ConnectionsPage params={params} />;
     case 'cluster':

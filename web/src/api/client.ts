@@ -66,7 +66,9 @@ export async function* liveEvents(pattern: string, signal: AbortSignal): AsyncGe
   if (body === null) return;
   let rest = '';
   for await (const text of body.pipeThrough(new TextDecoderStream())) {
-    const lines = (rest + text).split('\n');
+    // Splitting the whole line again for each piece of a large event would take quadratic time.
+    const lines = text.split('\n');
+    lines[0] = rest + (lines[0] ?? '');
     rest = lines.pop() ?? '';
     for (const line of lines) {
       if (line === '') continue;

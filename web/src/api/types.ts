@@ -193,6 +193,7 @@ export interface TraceEvent {
   readonly event: string;
   readonly at: number;
   readonly resource: string;
+  readonly resourceKind?: string;
   readonly messageId: string;
   readonly parentId?: string;
   readonly source?: string;

@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { editableLines } from './editable-text.js';
 import { bytes, count, duration, rate, shellWord } from './format.js';
 import { jsonTokens } from './json.js';
 import { linkTo, routeOf } from './route.js';
@@ -59,5 +60,20 @@ describe('links', () => {
 
   it('tolerate a broken escape', () => {
     expect(routeOf('#/logs/%E0%A4%A')).toEqual({ page: 'logs', name: '%E0%A4%A', params: {} });
+  });
+});
+
+describe('editing a text', () => {
+  it.each(['a\nb\\n', 'a\r\nb\r\n', 'a\rb', 'a\r\nb\nc\r', '\ufeffa', '\n\r\u0000a\\r\u0085\\u0041'])(
+    'changes only what was edited in %j',
+    (text) => {
+      const { shown, read } = editableLines(text);
+      expect(shown).not.toMatch(/(?!\n)[\p{Cc}\ufeff]/u);
+      expect(read(shown.replace('a', 'z'))).toBe(text.replace('a', 'z'));
+    },
+  );
+
+  it('refuses an unknown escape', () => {
+    expect(() => editableLines('\r').read('C:\\data')).toThrow('\\d is not an escape');
   });
 });

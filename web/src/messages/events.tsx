@@ -4,7 +4,7 @@ import { bytes, moment, shorten } from '../lib/format.js';
 import { linkTo } from '../lib/route.js';
 import { useApi } from '../lib/use-api.js';
 import { SendCommand } from '../pages/endpoints.js';
-import { CodeBlock } from '../ui/code.js';
+import { BodyBlock, ShortValue } from '../ui/code.js';
 import { Dialog } from '../ui/dialog.js';
 import { Card, Facts } from '../ui/layout.js';
 import { Await, Empty } from '../ui/states.js';
@@ -32,7 +32,7 @@ export function Body({ message }: { readonly message: Pick<LogEvent, 'body' | 'b
           {message.bodyEncoding === 'base64' && ', binary, shown as base64'}
         </small>
       </h3>
-      <CodeBlock text={message.body} what="the body" />
+      <BodyBlock text={message.body} isBase64={message.bodyEncoding === 'base64'} />
     </section>
   );
 }
@@ -43,7 +43,7 @@ export function PairsSection({ title, pairs }: { readonly title: string; readonl
   return (
     <section>
       <h3>{title}</h3>
-      <Facts entries={entries.map(([name, value]) => [name, <code>{value}</code>])} />
+      <Facts entries={entries.map(([name, value]) => [name, <ShortValue text={value} />])} />
     </section>
   );
 }
@@ -79,7 +79,7 @@ export function EventTable({ events }: { readonly events: readonly LogEvent[] })
               entries={[
                 ['Message id', <a href={linkTo('trace', opened.id)}>{opened.id}</a>],
                 ['Sender', opened.clientId],
-                ['Metadata', opened.metadata],
+                ['Metadata', opened.metadata && <ShortValue text={opened.metadata} />],
               ]}
             />
             <PairsSection title="Attributes" pairs={opened.tags} />

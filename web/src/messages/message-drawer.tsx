@@ -5,14 +5,13 @@ import { linkTo, setParams } from '../lib/route.js';
 import { useApi } from '../lib/use-api.js';
 import { ChannelLink } from '../ui/channel-link.js';
 import { Copyable } from '../ui/code.js';
-import { Dialog, FormDialog } from '../ui/dialog.js';
+import { Dialog } from '../ui/dialog.js';
 import { Icon } from '../ui/icon.js';
-import { PairsField, pairsToObject, TextField, type PairList } from '../ui/inputs.js';
 import { Facts } from '../ui/layout.js';
-import { Await, notify } from '../ui/states.js';
+import { Await } from '../ui/states.js';
+import { EditAndRedrive } from './edit-dialog.js';
 import { Body, PairsSection } from './events.js';
-import { TargetField } from './selection-bar.js';
-import { changeMessages, messagePath } from './selection.js';
+import { messagePath } from './selection.js';
 import type { Scope } from './use-scan.js';
 
 function close(): void {
@@ -32,7 +31,8 @@ export function MessageDrawer({
   const loaded = useApi<Message>(messagePath(scope.channel, messageRef), 0);
   const [isEditing, setEditing] = useState(false);
   const message = loaded.data;
-  if (isEditing && message) return <EditAndRedrive scope={scope} message={message} reload={reload} />;
+  if (isEditing && message)
+    return <EditAndRedrive scope={scope} message={message} reload={reload} close={close} />;
   return (
     <Dialog title="Message" isDrawer close={close}>
       <div class="dialog-body">
@@ -88,47 +88,5 @@ function Content({ message }: { readonly message: Message }) {
       </section>
       <PairsSection title="Properties" pairs={message.properties} />
     </>
-  );
-}
-
-function EditAndRedrive({
-  scope,
-  message,
-  reload,
-}: {
-  readonly scope: Scope;
-  readonly message: Message;
-  readonly reload: () => void;
-}) {
-  const [body, setBody] = useState(message.body);
-  const [attributes, setAttributes] = useState<PairList>();
-  const [to, setTo] = useState('');
-  const { bodyEncoding } = message;
-  const submit = async (signal: AbortSignal): Promise<void> => {
-    // What the user did not touch is not sent, so it keeps its exact bytes and types.
-    const edit = {
-      ...(body !== message.body && { body, bodyEncoding }),
-      ...(attributes && { attributes: pairsToObject(attributes) }),
-    };
-    const options = { ...(Object.keys(edit).length > 0 && { edit }), ...(to !== '' && { to }) };
-    notify(await changeMessages({ scope, selection: [message.ref], route: 'redrive', options }, signal));
-    reload();
-  };
-  return (
-    <FormDialog title="Edit and redrive" isDrawer button="Redrive" submit={submit} close={close}>
-      <TextField
-        label="Body"
-        help={bodyEncoding === 'base64' ? 'Binary, as base64.' : undefined}
-        rows={12}
-        value={body}
-        set={setBody}
-      />
-      <PairsField
-        label="Attributes"
-        pairs={attributes ?? Object.entries(message.attributes)}
-        set={setAttributes}
-      />
-      <TargetField value={to} set={setTo} required={message.deadLetter?.source === undefined} />
-    </FormDialog>
   );
 }

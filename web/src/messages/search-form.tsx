@@ -24,7 +24,7 @@ export function SearchForm({ params, repeat }: { readonly params: Pairs; readonl
       <select aria-label="Search in" value={by} onInput={(event) => setBy(event.currentTarget.value)}>
         <option value="">Text</option>
         <option value="field">JSON field</option>
-        <option value="attribute">Attribute</option>
+        <option value="attribute">Attribute or property</option>
       </select>
       {by !== '' && (
         <input

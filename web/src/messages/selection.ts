@@ -1,5 +1,6 @@
 import { api, hasStatus, queuePath } from '../api/client.js';
 import type { Message, MessageStep } from '../api/types.js';
+import { download } from '../lib/download.js';
 import { count, plural } from '../lib/format.js';
 import type { Scope } from './use-scan.js';
 
@@ -109,8 +110,6 @@ export async function downloadMessages(
       throw new Error('The selection is too large for a download. Narrow the search.');
     lines.push(line);
   }
-  const href = URL.createObjectURL(new Blob(lines, { type: 'application/x-ndjson' }));
-  Object.assign(document.createElement('a'), { href, download: `${scope.channel}.jsonl` }).click();
-  URL.revokeObjectURL(href);
+  download(`${scope.channel}.jsonl`, lines, 'application/x-ndjson');
   return lines.length;
 }

@@ -5,7 +5,7 @@ import { moment, plural } from '../lib/format.js';
 import { linkTo, linkWith, query } from '../lib/route.js';
 import { useApi } from '../lib/use-api.js';
 import { BodyButton } from '../messages/events.js';
-import { CodeBlock } from '../ui/code.js';
+import { BodyBlock } from '../ui/code.js';
 import { Dialog, FormDialog } from '../ui/dialog.js';
 import { SearchBox } from '../ui/inputs.js';
 import { Card, Facts, PageHeader, Tabs } from '../ui/layout.js';
@@ -133,7 +133,7 @@ function CaptureTable({
                 ['Trace', <a href={linkTo('trace', opened.messageId)}>{opened.messageId}</a>],
               ]}
             />
-            <CodeBlock text={opened.body} what="the body" />
+            <BodyBlock text={opened.body} />
           </div>
         </Dialog>
       )}

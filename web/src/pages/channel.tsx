@@ -1,30 +1,41 @@
 import { useEffect } from 'preact/hooks';
-import type { ResourceList } from '../api/types.js';
-import { linkTo, query, type Route } from '../lib/route.js';
+import { nameOf, typeOf } from '../lib/format.js';
+import { linkTo, type Route } from '../lib/route.js';
 import { useApi } from '../lib/use-api.js';
 import { MessageBrowser } from '../messages/browser.js';
 import { StoredEvents } from '../messages/events.js';
-import { PageHeader } from '../ui/layout.js';
-import { Loading } from '../ui/states.js';
+import { Card, PageHeader } from '../ui/layout.js';
+import { Empty, Failure, Loading } from '../ui/states.js';
 
-const MATCHES_MAX = 1000;
+interface Channel {
+  readonly isQueue: boolean;
+  readonly isLog: boolean;
+  readonly resources: readonly {
+    readonly kind: string;
+    readonly id: string;
+    readonly type: string;
+    readonly name: string;
+    readonly role: string;
+  }[];
+}
+
+/** The roles of the resources that each kind of link prefers. A message can be published to any of them. */
+const ROLES: Readonly<Record<string, readonly string[]>> = {
+  queues: ['queue'],
+  logs: ['topic'],
+  channels: ['queue', 'route'],
+};
 
 /**
- * `#/queues/{channel}` and `#/logs/{channel}` lead to the resource that has this channel name. A channel without a resource,
- * such as a topic's archive, shows only its messages.
+ * `#/queues/{channel}`, `#/logs/{channel}` and `#/channels/{channel}` lead to the resource that has this channel name. A channel
+ * without a resource, such as a topic's archive, shows only its messages.
  */
 export function ChannelPage({ route: { page, name, params } }: { readonly route: Route }) {
-  const { data, error } = useApi<ResourceList>(
-    `resources${query({ search: name, sort: 'name', max: MATCHES_MAX })}`,
-    0,
-  );
-  const matches = data?.resources ?? [];
-  const named = matches.filter(({ channel }) => channel === name);
-  // A native queue and a native log may share a name.
-  const resource =
-    named.find(({ role }) => (role === 'queue') === (page === 'queues')) ??
-    named[0] ??
-    matches.find(({ kind, id }) => kind === 'alias' && id === name);
+  const { data, error } = useApi<Channel>(`channels/${encodeURIComponent(name)}`, 0);
+  const all = data?.resources ?? [];
+  const preferred = all.filter(({ role }) => ROLES[page]?.includes(role));
+  const matches = preferred.length > 0 ? preferred : all;
+  const resource = matches.length === 1 ? matches[0] : undefined;
   useEffect(() => {
     const tab = page === 'logs' ? 'messages' : '';
     if (resource) location.replace(linkTo(resource.kind, resource.id, { tab, ...params }));
@@ -33,7 +44,40 @@ export function ChannelPage({ route: { page, name, params } }: { readonly route:
   return (
     <>
       <PageHeader title={name} above="Channel" />
-      {page === 'logs' ? <StoredEvents channel={name} /> : <MessageBrowser channel={name} params={params} />}
+      {data === undefined ? (
+        <Failure error={error} />
+      ) : matches.length > 1 ? (
+        <Choice resources={matches} />
+      ) : data.isLog && (page === 'logs' || !data.isQueue) ? (
+        <StoredEvents channel={name} />
+      ) : data.isQueue ? (
+        <MessageBrowser channel={name} params={params} />
+      ) : (
+        <Card>
+          <Empty icon="search" title="Nothing has this name">
+            <p>
+              No queue, topic, log or exchange has this channel name. It was deleted, or it never existed.
+            </p>
+          </Empty>
+        </Card>
+      )}
     </>
+  );
+}
+
+/** An AMQP exchange and a queue with the same name have the same channel name. */
+function Choice({ resources }: Pick<Channel, 'resources'>) {
+  return (
+    <Card>
+      <Empty icon="search" title="Several resources have this name">
+        {resources.map((one) => (
+          <p key={one.kind + one.id}>
+            <a href={linkTo(one.kind, one.id)}>
+              {typeOf(one)} {nameOf(one)}
+            </a>
+          </p>
+        ))}
+      </Empty>
+    </Card>
   );
 }

@@ -8,8 +8,8 @@ import { SendCommand } from './endpoints.js';
 
 const SHOWN_MAX = 200;
 
-export function LivePage() {
-  const [pattern, setPattern] = useState('>');
+export function LivePage({ channel = '>' }: { readonly channel: string | undefined }) {
+  const [pattern, setPattern] = useState(channel);
   const [isListening, setListening] = useState(false);
   const [events, setEvents] = useState<readonly LogEvent[]>([]);
   const [error, setError] = useState<unknown>();

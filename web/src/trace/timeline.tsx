@@ -1,8 +1,8 @@
 import type { TraceEvent } from '../api/types.js';
 import { duration, moment, plural } from '../lib/format.js';
-import { ChannelLink } from '../ui/channel-link.js';
 import { Card, Mark } from '../ui/layout.js';
 import { detailsOf, lanesOf, toneOf, type Lane } from './journey.js';
+import { ResourceLink } from './resource-link.js';
 
 const INDENT_LEVELS_MAX = 4;
 
@@ -42,7 +42,7 @@ function LaneView({
     <li>
       <div class="lane" style={{ '--depth': String(Math.min(lane.depth, INDENT_LEVELS_MAX)) }}>
         <Mark kind={lane.resource}>
-          <ChannelLink channel={lane.resource} />
+          <ResourceLink events={lane.events} />
         </Mark>
         <small>{lane.messageId}</small>
       </div>

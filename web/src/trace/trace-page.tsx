@@ -4,13 +4,13 @@ import type { Pairs, TraceEvent } from '../api/types.js';
 import { moment, shorten } from '../lib/format.js';
 import { linkTo, query } from '../lib/route.js';
 import { useApi } from '../lib/use-api.js';
-import { ChannelLink } from '../ui/channel-link.js';
 import { FormDialog } from '../ui/dialog.js';
 import { SearchBox, TextField } from '../ui/inputs.js';
 import { Card, PageHeader, Mark } from '../ui/layout.js';
 import { Alert, Await, Empty, notify } from '../ui/states.js';
 import { Table, type Column } from '../ui/table.js';
 import { detailsOf, toneOf } from './journey.js';
+import { ResourceLink } from './resource-link.js';
 import { Timeline } from './timeline.js';
 
 const ID_CHARACTERS = 14;
@@ -33,9 +33,9 @@ const COLUMNS: readonly Column<TraceEvent>[] = [
   {
     title: 'Resource',
     look: 'text',
-    show: ({ resource }) => (
-      <Mark kind={resource}>
-        <ChannelLink channel={resource} />
+    show: (event) => (
+      <Mark kind={event.resource}>
+        <ResourceLink events={[event]} />
       </Mark>
     ),
   },

@@ -1,9 +1,14 @@
 import { useEffect, useMemo, useRef, useState } from 'preact/hooks';
+import { download, fromBase64 } from '../lib/download.js';
+import { count } from '../lib/format.js';
 import { jsonTokens } from '../lib/json.js';
 import { Icon } from './icon.js';
 import { notify } from './states.js';
 
 const COPIED_MS = 1_500;
+/** A longer text is cut to a preview, because a browser needs about a second to lay out each megabyte. */
+const WHOLE_CHARACTERS_MAX = 256 * 1024;
+const PREVIEW_CHARACTERS = 4096;
 
 export function CopyButton({ text, what }: { readonly text: string; readonly what: string }) {
   const [isCopied, setCopied] = useState(false);
@@ -66,4 +71,45 @@ export function CodeBlock({ text, what }: { readonly text: string; readonly what
       <CopyButton text={text} what={what} />
     </div>
   );
+}
+
+/** A value of a message, such as an attribute. A long one is cut. */
+export function ShortValue({ text }: { readonly text: string }) {
+  if (text.length <= PREVIEW_CHARACTERS) return <code>{text}</code>;
+  return (
+    <>
+      <code>{previewOf(text)}</code> <small>{count(text.length)} characters</small>
+      <CopyButton text={text} what="the whole value" />
+    </>
+  );
+}
+
+/** A message body. Of a large one, only the beginning is shown, and the whole can be downloaded. */
+export function BodyBlock({
+  text,
+  isBase64 = false,
+}: {
+  readonly text: string;
+  readonly isBase64?: boolean;
+}) {
+  if (text.length <= WHOLE_CHARACTERS_MAX) return <CodeBlock text={text} what="the body" />;
+  const save = (): void => download(isBase64 ? 'body.bin' : 'body.txt', [isBase64 ? fromBase64(text) : text]);
+  return (
+    <>
+      <p class="row muted preview-note">
+        Only the first {count(PREVIEW_CHARACTERS)} characters are shown.
+        <button type="button" class="small" onClick={save}>
+          Download the body
+        </button>
+      </p>
+      <div class="code-block">
+        <pre>{previewOf(text)}</pre>
+      </div>
+    </>
+  );
+}
+
+function previewOf(text: string): string {
+  // The cut must not split a surrogate pair.
+  return `${text.slice(0, PREVIEW_CHARACTERS).replace(/\p{Surrogate}$/u, '')}…`;
 }

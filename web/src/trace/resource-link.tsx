@@ -1,0 +1,16 @@
+import type { TraceEvent } from '../api/types.js';
+import { linkTo } from '../lib/route.js';
+
+/** The events that an exchange can have too. All others happen in a queue. */
+const AT_EXCHANGES = ['published', 'dropped', 'fault'];
+
+/** Links to the resource at which these events happened. */
+export function ResourceLink({ events }: { readonly events: readonly TraceEvent[] }) {
+  const { resource = '', resourceKind = 'queue' } = events.find((one) => one.resourceKind) ?? events[0] ?? {};
+  // Commands and queries are never stored, and have no page.
+  if (resourceKind === 'commands' || resourceKind === 'queries') return <>{resource}</>;
+  if (resourceKind === 'events') return <a href={linkTo('live', '', { channel: resource })}>{resource}</a>;
+  const mayBeExchange = events.every(({ event }) => AT_EXCHANGES.includes(event));
+  const page = resourceKind === 'log' ? 'logs' : mayBeExchange ? 'channels' : 'queues';
+  return <a href={linkTo(page, resource)}>{resource}</a>;
+}
