@@ -34,6 +34,15 @@ describe('the repository', () => {
     expect(missing).toEqual([]);
   });
 
+  it("lists exactly the OpenAPI document's routes on the admin API's page", () => {
+    const { paths } = JSON.parse(read('docs/openapi.json')) as { paths: Record<string, object> };
+    const routes = Object.entries(paths).flatMap(([path, methods]) =>
+      Object.keys(methods).map((method) => `${method.toUpperCase()} ${path.replace('/api/v1', '')}`),
+    );
+    const listed = [...read('docs/admin-api.md').matchAll(/^\| `([A-Z]+ \/.*?)`/gm)].map((match) => match[1]);
+    expect(listed.sort()).toEqual(routes.sort());
+  });
+
   it('holds no path of one machine and nothing left to do', () => {
     const self = relative(root, import.meta.filename);
     const texts = files.filter((file) => /\.(ts|js|cjs|md|json|ya?ml|py|sh)$/.test(file) && file !== self);
