@@ -9,7 +9,7 @@ const POLICY_BYTES_MAX = 262_144;
 const DEPTH_MAX = 100;
 
 /** What a service allows in its filters. */
-export interface FilterDialect {
+interface FilterDialect {
   readonly keysMax: number;
   /** Limit on the product, over all keys, of the number of values times the nesting depth. */
   readonly combinationsMax: number;
