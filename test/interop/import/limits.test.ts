@@ -49,11 +49,6 @@ describe('polymq import', () => {
     ['deep HOCON lists', hocon(`a = ${nested('[', '', ']')}`), NESTING],
     ['deep HOCON paths', hocon(nested('a.', 'a = 1', '')), NESTING],
     ['deep HOCON substitutions', hocon(`a = ${nested('${', 'b', '}')}`), NESTING],
-    [
-      'a HOCON key that the parser would evaluate',
-      hocon('a = 1\nb = ${a."[1 + 1]"}'),
-      /a key begins with "\["/,
-    ],
     ['Fn::Sub that doubles', queues((below) => `!Sub "\${${below}}\${${below}}"`), STEPS],
     ['Fn::Join that doubles', queues((below) => `!Join ["", [!GetAtt ${below}, !GetAtt ${below}]]`), STEPS],
     [
@@ -81,6 +76,16 @@ describe('polymq import', () => {
     expect({ code, out }).toEqual({ code: 2, out: '' });
     expect(error).toMatch(message);
   });
+
+  it.for(['KEY = 1', 'a { KEY += 1 }', 'a = 1\nb = ${a.KEY}', '"*"KEY = 1', 'k = KEY\n${k} = 1'])(
+    'does not run a HOCON key as code: %j',
+    async (line) => {
+      const text = hocon(line.replace('KEY', '"{hoconRan = true}"'));
+      const { error } = await polymq(['import', written({ 'a.conf': text })]);
+      expect(globalThis).not.toHaveProperty('hoconRan');
+      expect(error).toContain('a key begins with "{"');
+    },
+  );
 
   it('charges an included HOCON file to the same limit', async () => {
     const file = written({

@@ -59,9 +59,9 @@ function bounded(Base: NodeClass): NodeClass {
     override async resolveKey(tokens: unknown, scope: unknown): Promise<readonly string[] | undefined> {
       const keys = await super.resolveKey(tokens, scope);
       checkNesting(this.nesting + (keys?.length ?? 0));
-      // The library evaluates such a key as an expression when it looks the key up.
-      if (keys?.some((key) => /^\*?\[/.test(key)) === true)
-        throw new ContentError('a key begins with "[". Rename it');
+      // The library runs such a key as JavaScript when it looks the key up.
+      if (keys?.some((key) => /^\*?\{/.test(key)) === true)
+        throw new ContentError('a key begins with "{". Rename it');
       return keys;
     }
   };
