@@ -166,7 +166,7 @@ describe('messages with the same id keep their own content', () => {
       [{ event: 'dropped' }, 'one'],
       [{ event: 'purged' }, 'three'],
     ] as const)
-      expect(await mq.waitForMessage({ channel: Q, ...query, ...NOW })).toMatchObject({
+      expect(await mq.waitForMessage({ channel: Q, ...query, ...PATIENT })).toMatchObject({
         body,
         attributes: { start: body },
       });
