@@ -11,7 +11,7 @@ import { journalNames } from './names.js';
 const MIB = 1 << 20;
 const GIVE_UP_MS = 500;
 
-/** A journal that keeps one MiB for reading, and entries that are laid into its arenas as the core does it. */
+/** A journal that keeps 1 MiB of recent entries in memory. Entries are encoded into its arenas, as the core does it. */
 class Scene {
   readonly clock = new ManualClock();
   readonly stream = this.#connect();
@@ -48,12 +48,12 @@ class Scene {
     this.memory.add(entry.buffer);
     return {
       payload,
-      handedIn: entry.subarray(ENTRY_HEADER_BYTES),
+      appended: entry.subarray(ENTRY_HEADER_BYTES),
       position: this.journal.append(entry, true),
     };
   }
 
-  /** Commits so many MiB, one after the other. */
+  /** Commits this many MiB, one at a time. */
   async fill(mebibytes: number): Promise<void> {
     for (let i = 0; i < mebibytes; i++) {
       for (let j = 0; j < 16; j++) this.append(65_000);
@@ -79,8 +79,8 @@ class Scene {
 const same = (found: Uint8Array | undefined, expected: Buffer): boolean =>
   found !== undefined && expected.equals(found);
 
-describe('arenas of the journal in JetStream', () => {
-  it('are a few however much is written, and what was read of them stays as it was', async () => {
+describe('the arenas of the JetStream journal', () => {
+  it('are reused, without changing the bytes that earlier reads returned', async () => {
     const scene = await Scene.open();
     await scene.fill(2);
     const early = [100, 100_000].map((bytes) => scene.append(bytes));
@@ -94,7 +94,7 @@ describe('arenas of the journal in JetStream', () => {
     }
   });
 
-  it('keep what NATS has not taken yet, however much comes behind it', async () => {
+  it('keep uncommitted entries intact, however much is appended after them', async () => {
     const scene = await Scene.open();
     await scene.fill(3);
     const waiting = Array.from({ length: 100 }, () => scene.append(90_000));
@@ -104,7 +104,7 @@ describe('arenas of the journal in JetStream', () => {
       expect(same(await scene.finish(scene.journal.read(position, payload.length)), payload)).toBe(true);
   });
 
-  it('keep what was lost or refused: its sender may write it anew', async () => {
+  it('keep lost and refused entries intact, because the caller may append them again', async () => {
     const scene = await Scene.open();
     await scene.fill(3);
     scene.stream.isSevered = true;
@@ -114,6 +114,6 @@ describe('arenas of the journal in JetStream', () => {
     scene.stream.isSevered = false;
     await scene.until(() => scene.journal.shortage === undefined);
     await scene.fill(8);
-    for (const { handedIn, payload } of [...lost, ...refused]) expect(same(handedIn, payload)).toBe(true);
+    for (const { appended, payload } of [...lost, ...refused]) expect(same(appended, payload)).toBe(true);
   });
 });

@@ -3,18 +3,21 @@ import type { RecentBytes } from '../recent/recent-bytes.js';
 import { GROUP_HEADER_BYTES, GroupKind } from './group.js';
 import type { ExtentIndex } from './extent-index.js';
 
-/** Entries that become one message. Their bytes lie among the recent ones until they are committed. */
+/**
+ * The entries that are published as one stream message. Their bytes stay in `RecentBytes` at least until they are
+ * committed.
+ */
 export class Batch {
   readonly start: Position;
-  /** Where the log ends before it. */
+  /** The position at which the log ends before this batch. */
   readonly prev: Position;
-  /** The extent in whose subject it lies. */
+  /** The number of the extent whose subject the batch is published to. */
   readonly subject: number;
   readonly kind: GroupKind;
   end: Position;
   entries = 0;
-  forced = false;
-  /** Its sequence, once it is published: what is expected first, what it is in the end. */
+  synced = false;
+  /** The stream sequence: the expected one while the batch is in flight, then the one at which it was stored. */
   seq = 0;
   state: 'gathering' | 'sent' | 'stored' | 'conflict' | 'full' | 'unknown' = 'gathering';
   sentAt = 0;
@@ -36,12 +39,14 @@ export class Batch {
     return this.end - this.start;
   }
 
-  /** Whether the log has a whole entry more once this is stored. */
+  /** Whether this batch ends with a complete entry. The first and middle parts of a large entry do not. */
   get whole(): boolean {
     return this.kind === GroupKind.entries || this.kind === GroupKind.last;
   }
 
-  /** The message with room for its header: a copy, which nobody keeps once it is published. */
+  /**
+   * Copies the entries into a new buffer that begins with room for the header. The buffer is not kept after publishing.
+   */
   message(): Buffer {
     const message = Buffer.allocUnsafeSlow(GROUP_HEADER_BYTES + this.bytes);
     let at = GROUP_HEADER_BYTES;

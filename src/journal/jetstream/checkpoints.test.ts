@@ -11,7 +11,7 @@ import { journalNames } from './names.js';
 const names = journalNames('sim', 0);
 const START = { seq: 1, epoch: 0, end: 0 };
 
-/** Owners of one stream. */
+/** Opens successive leaders on one stream. */
 class Rig {
   readonly clock = new ManualClock();
   readonly stream = new SimulatedStream();
@@ -29,7 +29,7 @@ class Rig {
     return new Checkpoints({ stream, names, clock: this.clock, log: silentLog });
   }
 
-  async owner(epoch: number, connection = this.connect()): Promise<Checkpoints> {
+  async leader(epoch: number, connection = this.connect()): Promise<Checkpoints> {
     const checkpoints = this.open(connection);
     await this.finish(checkpoints.load());
     await this.finish(checkpoints.takeOver(epoch));
@@ -61,10 +61,10 @@ class Rig {
 }
 
 describe('checkpoints in a stream', () => {
-  it('are not taken for none when the leader alone lacks their head', async () => {
+  it("are not reported as absent when only the stream's leader lacks the head", async () => {
     const rig = new Rig();
     rig.stream.isOld = true;
-    await rig.write(await rig.owner(1), 100);
+    await rig.write(await rig.leader(1), 100);
     const seq = rig.stream.lastSeq;
     rig.stream.wrong.set(seq, { seq, subject: names.checkpoint('lost'), payload: Buffer.alloc(4) });
     rig.stream.wrongOneLeads = true;
@@ -73,10 +73,10 @@ describe('checkpoints in a stream', () => {
     expect(await rig.newest()).toBe('state at 100');
   });
 
-  it('keep what a head lists whose answer was lost, and go on behind it', async () => {
+  it('keep the parts of a head whose acknowledgement was lost, and accept later writes', async () => {
     const rig = new Rig();
     const connection = rig.connect();
-    const owner = await rig.owner(1, connection);
+    const leader = await rig.leader(1, connection);
     const publish = connection.publish.bind(connection);
     connection.publish = async (subject, payload, expected) => {
       const seq = await publish(subject, payload, expected);
@@ -84,51 +84,51 @@ describe('checkpoints in a stream', () => {
       connection.isSevered = true;
       throw new Error('no answer');
     };
-    await expect(rig.write(owner, 100)).rejects.toMatchObject({ kind: 'unavailable' });
+    await expect(rig.write(leader, 100)).rejects.toMatchObject({ kind: 'unavailable' });
     connection.isSevered = false;
     connection.publish = publish;
     expect(await rig.newest()).toBe('state at 100');
-    await rig.write(owner, 200);
+    await rig.write(leader, 200);
     expect(await rig.newest()).toBe('state at 200');
   });
 
-  it('are written by the newest owner alone, from its beginning on', async () => {
+  it('reject the writes of an earlier leader as soon as a new leader has taken over', async () => {
     const rig = new Rig();
-    const first = await rig.owner(1);
+    const first = await rig.leader(1);
     await rig.write(first, 100);
-    const second = await rig.owner(2);
+    const second = await rig.leader(2);
     await expect(rig.write(first, 50)).rejects.toMatchObject({ kind: 'unavailable' });
     await expect(rig.write(first, 50)).rejects.toMatchObject({ kind: 'unavailable' });
     expect(await rig.newest()).toBe('state at 100');
     await rig.write(second, 200);
     expect(await rig.newest()).toBe('state at 200');
-    await expect(rig.finish(first.takeOver(1))).rejects.toMatchObject({ name: 'LaterOwner' });
+    await expect(rig.finish(first.takeOver(1))).rejects.toMatchObject({ name: 'NewerLeaderError' });
   });
 
-  it('of a later owner stay when one that was paused while it began goes on', async () => {
+  it('of a newer leader survive when a leader that was paused during its takeover resumes', async () => {
     const rig = new Rig();
-    await rig.write(await rig.owner(1), 100);
+    await rig.write(await rig.leader(1), 100);
     const connection = rig.connect();
     const subjects = connection.subjects.bind(connection);
-    const [paused, goesOn] = [deferred<undefined>(), deferred<undefined>()];
+    const [paused, resumed] = [deferred<undefined>(), deferred<undefined>()];
     connection.subjects = async () => {
       paused.resolve(undefined);
-      await goesOn.promise;
+      await resumed.promise;
       return subjects();
     };
-    const second = rig.owner(2, connection);
+    const second = rig.leader(2, connection);
     await rig.finish(paused.promise);
-    const third = await rig.owner(3);
+    const third = await rig.leader(3);
     for (const position of [200, 300]) await rig.write(third, position);
-    goesOn.resolve(undefined);
+    resumed.resolve(undefined);
     await rig.finish(second);
     expect(await rig.newest()).toBe('state at 300');
   });
 
-  it('of an earlier owner that were let in beside the head of the next one are listed, and stay', async () => {
+  it("of an earlier leader stay listed when NATS accepts their head together with the new leader's", async () => {
     for (let seed = 1; seed <= 40; seed++) {
       const rig = new Rig(seed);
-      const first = await rig.owner(1);
+      const first = await rig.leader(1);
       const second = rig.open(rig.connect());
       await rig.finish(second.load());
       const late = rig.write(first, 100).then(
@@ -139,33 +139,33 @@ describe('checkpoints in a stream', () => {
       await rig.finish(second.takeOver(2));
       const isListed = await late;
       const newest = await rig.newest();
-      // Its writer lets go of what is in front of it once it is told so.
+      // Once its write has succeeded, the earlier leader removes the entries before the checkpoint.
       if (isListed) expect(newest, `seed ${seed}`).toBe('state at 100');
       await rig.write(second, 200);
       expect(await rig.newest(), `seed ${seed}`).toBe('state at 200');
     }
   });
 
-  it('that were never listed go when the next owner begins', async () => {
+  it('that were never listed are removed when the next leader takes over', async () => {
     const rig = new Rig();
     const connection = rig.connect();
-    const owner = await rig.owner(1, connection);
-    await rig.write(owner, 100);
+    const leader = await rig.leader(1, connection);
+    await rig.write(leader, 100);
     const publish = connection.publish.bind(connection);
     connection.publish = (subject, payload, expected) =>
       subject === names.head ? Promise.reject(new Error('ended')) : publish(subject, payload, expected);
-    await expect(rig.write(owner, 200)).rejects.toMatchObject({ kind: 'unavailable' });
+    await expect(rig.write(leader, 200)).rejects.toMatchObject({ kind: 'unavailable' });
     const count = async (): Promise<number> => (await rig.finish(rig.connect().subjects())).length;
     expect(await count()).toBe(3);
-    await rig.owner(2);
+    await rig.leader(2);
     expect(await count()).toBe(2);
     expect(await rig.newest()).toBe('state at 100');
   });
 
-  it('that were never listed, or could not be removed, go with the next one of the same owner', async () => {
+  it("that were never listed, or whose removal failed, are removed after the leader's next checkpoint", async () => {
     const rig = new Rig();
     const connection = rig.connect();
-    const owner = await rig.owner(1, connection);
+    const leader = await rig.leader(1, connection);
     const publish = connection.publish.bind(connection);
     const purge = connection.purge.bind(connection);
     for (let position = 100; position <= 900; position += 100) {
@@ -174,28 +174,28 @@ describe('checkpoints in a stream', () => {
           ? Promise.reject(new Error('no answer'))
           : publish(subject, payload, expected);
       connection.purge = position === 900 ? purge : () => Promise.reject(new Error('no answer'));
-      await rig.write(owner, position).catch(() => undefined);
+      await rig.write(leader, position).catch(() => undefined);
     }
     const left = (await rig.finish(rig.connect().subjects())).filter((subject) => subject !== names.head);
     expect(left).toHaveLength(2);
     expect(await rig.newest()).toBe('state at 900');
   });
 
-  it('leave one head behind, however many were written', async () => {
+  it('leave only one head in the stream, however many were written', async () => {
     const rig = new Rig();
     for (let epoch = 1; epoch <= 4; epoch++) {
-      const owner = await rig.owner(epoch);
-      for (let i = 1; i <= 3; i++) await rig.write(owner, epoch * 10 + i);
+      const leader = await rig.leader(epoch);
+      for (let i = 1; i <= 3; i++) await rig.write(leader, epoch * 10 + i);
     }
     expect(rig.stream.messages.filter(({ subject }) => subject === names.head)).toHaveLength(1);
     expect(await rig.newest()).toBe('state at 43');
   });
 
-  it('fall back to the one before when the newest is damaged, and never to nothing', async () => {
+  it('fall back to the older one if the newest is damaged, and fail to load if both are', async () => {
     const rig = new Rig();
-    const owner = await rig.owner(1);
-    await rig.write(owner, 100);
-    await rig.write(owner, 200);
+    const leader = await rig.leader(1);
+    await rig.write(leader, 100);
+    await rig.write(leader, 200);
     const listed = (await rig.finish(rig.connect().subjects())).filter((subject) => subject !== names.head);
     rig.stream.purge(listed[1] ?? '');
     expect(await rig.newest()).toBe('state at 100');

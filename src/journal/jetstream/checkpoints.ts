@@ -3,32 +3,38 @@ import type { Clock } from '../../base/clock.js';
 import type { Log } from '../../base/log.js';
 import { BrokerError } from '../../core/errors.js';
 import type { Position } from '../../core/ports/journal.js';
-import { LaterOwner } from './later-owner.js';
+import { NewerLeaderError } from './newer-leader-error.js';
 import type { ReadState } from './log-reader.js';
 import type { JournalNames } from './names.js';
 import { readRange } from './range.js';
 import { PublishError, type FencedStream, type StoredMessage } from './stream.js';
 
-/** The newest one, and one to fall back to when it is damaged. */
+/** Two checkpoints are kept: the newest, and one to fall back to if the newest is damaged. */
 const KEPT = 2;
 const PART_BYTES_MAX = 512 * 1024;
 /** Parts published at once. */
 const PARTS_IN_FLIGHT = 4;
 const TRIES = 5;
-/** How often a whole checkpoint is looked for: longer than a server that was cut off takes to notice it. */
-const LOADS = 60;
+/**
+ * Attempts to load an intact checkpoint. They take 12 s, longer than a disconnected NATS server needs to notice that it
+ * is cut off.
+ */
+const LOAD_ATTEMPTS = 60;
 const RETRY_MS = 200;
-/** A head that is let in beside another lies no further in front of it: its writer has nothing else under way. */
-const LET_IN_MAX = 64;
+/**
+ * A head that NATS accepted together with ours is at most this many sequences before ours, because its writer has
+ * nothing else in flight.
+ */
+const CONCURRENT_HEAD_DISTANCE_MAX = 64;
 
-/** A checkpoint as the head message lists it. */
+/** The description of one checkpoint in the head message. */
 interface Manifest {
   readonly id: string;
   readonly position: Position;
-  /** Where replay begins. */
+  /** Where a replay from this checkpoint begins. */
   readonly replay: ReadState;
   readonly extentBytes: number;
-  /** Bytes of the index of messages, which stands in front of the data. */
+  /** The size of the encoded `ExtentIndex`, which precedes the broker's data. */
   readonly indexBytes: number;
   readonly bytes: number;
   readonly crc: number;
@@ -36,12 +42,15 @@ interface Manifest {
   readonly lastSeq: number;
 }
 
-/** The message that says which checkpoints there are, newest last. */
+/** The head message, which lists the valid checkpoints, newest last. */
 interface Head {
-  /** Epoch of the mark of the owner that wrote it. */
+  /** The epoch of the leader that wrote this head, which is the sequence of its fencing record. */
   readonly writer: number;
   readonly known: readonly Manifest[];
-  /** The second one of an owner that begins, so that the first is not taken for it. */
+  /**
+   * Set on the second head that a new leader writes, so that it differs from the first when it is looked for after a
+   * timeout.
+   */
   readonly isSecond?: boolean;
 }
 
@@ -61,8 +70,9 @@ interface CheckpointsParts {
 }
 
 /**
- * Checkpoints in a stream of their own: parts first, then one message that lists the whole ones, newest last. That head is written by
- * compare-and-set, and each owner begins with one of its own: a deposed owner cannot put an older state in front of a newer one.
+ * Stores the journal's checkpoints in a separate stream. A checkpoint's parts are written first, and then a head
+ * message that lists the complete checkpoints. The head is written by compare-and-set, and every new leader begins by
+ * writing its own, so a fenced leader cannot replace a newer checkpoint with an older one (docs/adr/0011).
  */
 export class Checkpoints {
   readonly #stream: FencedStream;
@@ -72,11 +82,14 @@ export class Checkpoints {
   #writer = 0;
   #headSeq = 0;
   #known: readonly Manifest[] = [];
-  /** Those that could not be read and were told of. */
-  readonly #complained = new Set<string>();
-  /** A head got no answer: it may be there, or come. */
-  #isUnsure = false;
-  /** Parts that no head lists may lie about: a write, or a removal, did not come to its end, or an earlier owner's. */
+  /** The ids of the checkpoints that could not be read. Each is logged once. */
+  readonly #unreadable = new Set<string>();
+  /** Set while the outcome of a head write is unknown: the head may be stored, now or later. */
+  #isHeadUncertain = false;
+  /**
+   * Whether the stream may hold parts that no head lists, from an interrupted write or removal, or from an earlier
+   * leader.
+   */
   #hasLeftovers = true;
   readonly #unlisted: Manifest[] = [];
   #count = 0;
@@ -88,17 +101,17 @@ export class Checkpoints {
     this.#log = log;
   }
 
-  /** Entries below this are needed by no checkpoint. */
+  /** The position of the oldest checkpoint. No replay needs the entries below it. */
   get oldest(): Position {
     return this.#known[0]?.position ?? 0;
   }
 
-  /** The mark with which the replay from the oldest one begins: those before it are needed by none. */
+  /** The fencing record that is in force at the oldest checkpoint. No replay needs earlier fencing records. */
   get oldestEpoch(): number {
     return this.#known[0]?.replay.epoch ?? 0;
   }
 
-  /** The oldest one's position, as the stream has it now, and the sequence its replay begins with. */
+  /** Reads the head again, and returns the oldest checkpoint's position and the sequence at which its replay begins. */
   async readOldest(): Promise<{ readonly position: Position; readonly seq: number }> {
     await this.#readHead();
     return { position: this.oldest, seq: this.#known[0]?.replay.seq ?? 0 };
@@ -108,15 +121,19 @@ export class Checkpoints {
     return this.#known.reduce((sum, known) => sum + known.bytes, 0);
   }
 
-  /** The newest whole one. Rejects when there are some and none is whole: what stands in front of them is gone. */
+  /**
+   * Returns the newest intact checkpoint. Rejects if checkpoints are listed and none is intact, because the entries
+   * before them are gone.
+   */
   async load(): Promise<LoadedCheckpoint | undefined> {
     for (let tries = 1; ; tries++) {
       await this.#readHead();
       if (this.#known.length === 0) return undefined;
       const loaded = await this.#loadKnown();
       if (loaded !== undefined) return loaded;
-      // Newer ones may have taken their place, or the server that was asked has not everything: another one may answer next.
-      if (tries >= LOADS)
+      // Newer checkpoints may have replaced these, or the server that answered may be behind, so the load is tried
+      // again.
+      if (tries >= LOAD_ATTEMPTS)
         throw new BrokerError('internal', 'Every checkpoint of the journal in NATS is damaged');
       await this.#pause();
     }
@@ -127,9 +144,9 @@ export class Checkpoints {
       const bytes = await this.#readParts(manifest);
       if (bytes === undefined) {
         const { id, position } = manifest;
-        if (!this.#complained.has(id))
+        if (!this.#unreadable.has(id))
           this.#log.error('A checkpoint is incomplete or damaged; trying an older one', { position });
-        this.#complained.add(id);
+        this.#unreadable.add(id);
         continue;
       }
       const { position, replay, extentBytes, indexBytes } = manifest;
@@ -148,13 +165,16 @@ export class Checkpoints {
     return new Promise((resolve) => this.#clock.after(RETRY_MS, resolve));
   }
 
-  /** Stores one; `tidy` lets go of those beyond the newest two. Rejects with `unavailable` when a newer owner has written one. */
+  /**
+   * Stores a checkpoint; `tidy` later removes all but the newest two. Rejects with `unavailable` if a newer leader has
+   * written a head.
+   */
   async write(
     state: { readonly position: Position; readonly replay: ReadState; readonly extentBytes: number },
     index: Uint8Array,
     parts: readonly Uint8Array[],
   ): Promise<void> {
-    if (this.#isUnsure) await this.#findHead();
+    if (this.#isHeadUncertain) await this.#resolveUncertainHead();
     const hadLeftovers = this.#hasLeftovers;
     this.#hasLeftovers = true;
     this.#count += 1;
@@ -172,16 +192,19 @@ export class Checkpoints {
       firstSeq,
       lastSeq,
     };
-    // What was not whole goes first: behind this one nobody needs it any more.
-    const whole = this.#known.filter((one) => !this.#complained.has(one.id));
-    const known = [...whole, manifest].slice(-KEPT);
+    // Damaged checkpoints are dropped from the list first, so that they do not displace an intact one.
+    const intact = this.#known.filter((one) => !this.#unreadable.has(one.id));
+    const known = [...intact, manifest].slice(-KEPT);
     await this.#writeHead(known);
     this.#unlisted.push(...this.#known.filter((one) => !known.includes(one)));
     this.#known = known;
     this.#hasLeftovers = hadLeftovers;
   }
 
-  /** Behind `takeOver` and `write`, never beside one: removes what no head lists. What it cannot goes the next time. */
+  /**
+   * Removes the parts that no head lists, and leaves what it fails to remove for the next call. Call it after
+   * `takeOver` or `write`, never concurrently with them.
+   */
   async tidy(): Promise<void> {
     try {
       for (const { id } of this.#unlisted.splice(0)) await this.#stream.purge(this.#names.checkpoint(id));
@@ -193,40 +216,43 @@ export class Checkpoints {
     await this.#removeOldHeads();
   }
 
-  /** Nobody looks at any but the last. */
+  /** Only the newest head is ever read. */
   async #removeOldHeads(): Promise<void> {
     await this.#stream.purge(this.#names.head, this.#headSeq).catch(() => undefined);
   }
 
   /**
-   * Fences earlier owners: `writer`, the epoch of this owner's mark, stands in the head from now on. What was written since the loading is
-   * known then.
+   * Fences earlier leaders by writing a head with `writer`, the new leader's epoch. This also picks up the checkpoints
+   * that were written since `load`.
    */
   async takeOver(writer: number): Promise<void> {
     this.#writer = writer;
     for (let tries = 1; ; tries++) {
       try {
         const before = await this.#readHead();
-        if (before > writer) throw new LaterOwner('the checkpoints');
+        if (before > writer) throw new NewerLeaderError('the checkpoints');
         await this.#fence(this.#headSeq);
         break;
       } catch (error) {
-        if (error instanceof LaterOwner || tries >= TRIES) throw error;
+        if (error instanceof NewerLeaderError || tries >= TRIES) throw error;
         await this.#pause();
       }
     }
   }
 
   /**
-   * The head of this owner, behind one that was there at `before`. NATS 2.9 may let in two that expect the same one: the other may be the
-   * earlier owner's, who takes his checkpoint for listed and lets go of what is in front of it. He who expects this owner's is let in when
-   * all others are stored: what they list is listed again.
+   * Writes this leader's head after the one at sequence `before`.
+   *
+   * NATS 2.9 may accept two compare-and-set writes that expect the same head. If the other one is the previous
+   * leader's, that leader considers its checkpoint listed and removes the entries before it. So a second head is
+   * written, which NATS accepts only after all concurrent heads are stored. If there is such a head, its list is
+   * adopted in a third.
    */
   async #fence(before: number): Promise<void> {
     await this.#writeHead(this.#known);
     const first = this.#headSeq;
     await this.#writeHead(this.#known, true);
-    const range = { from: Math.max(before + 1, first - LET_IN_MAX), to: this.#headSeq - 1 };
+    const range = { from: Math.max(before + 1, first - CONCURRENT_HEAD_DISTANCE_MAX), to: this.#headSeq - 1 };
     let others: Head | undefined;
     await readRange({ stream: this.#stream, clock: this.#clock }, range, ({ subject, payload }) => {
       if (subject !== this.#names.head) return;
@@ -234,14 +260,14 @@ export class Checkpoints {
       if (head.writer !== this.#writer) others = head;
     });
     if (others === undefined) return;
-    if (others.writer > this.#writer) throw new LaterOwner('the checkpoints');
+    if (others.writer > this.#writer) throw new NewerLeaderError('the checkpoints');
     this.#known = others.known;
     await this.#writeHead(this.#known);
   }
 
   /**
-   * What no head lists: those before the newest two, and what was never written to its end. Not of later owners: this one may have been paused, and
-   * what they wrote is listed by a head not known here.
+   * Removes replaced and unfinished checkpoints. Those of later leaders stay: this process may have been paused, and a
+   * head that it has not read may list them.
    */
   async #removeLeftovers(): Promise<void> {
     const listed = new Set(this.#known.map(({ id }) => id));
@@ -252,17 +278,20 @@ export class Checkpoints {
     }
   }
 
-  /** The writer of the head that is there; 0 = nobody. */
+  /** Reads the current head and returns the epoch of its writer, or 0 if there is no head. */
   async #readHead(): Promise<number> {
-    const head = (await this.#stream.last(this.#names.head)) ?? (await this.#headOfAnyOwner());
+    const head = (await this.#stream.last(this.#names.head)) ?? (await this.#requireHeadUnlessEmpty());
     this.#headSeq = head?.seq ?? 0;
     const read = head === undefined ? undefined : (JSON.parse(Buffer.from(head.payload).toString()) as Head);
     this.#known = read?.known ?? [];
     return read?.writer ?? 0;
   }
 
-  /** Every owner begins with a head: where there is anything and no head, the leader's replica differs, and "no checkpoint" would be wrong. */
-  async #headOfAnyOwner(): Promise<StoredMessage | undefined> {
+  /**
+   * Every leader begins by writing a head. If the stream has messages but no head, the NATS server that leads it has
+   * diverged from the other replicas, and reporting "no checkpoint" would be wrong.
+   */
+  async #requireHeadUnlessEmpty(): Promise<StoredMessage | undefined> {
     if (this.#stream.mayDiffer !== true || (await this.#stream.lastSeq()) === 0) return undefined;
     const head = await this.#stream.last(this.#names.head);
     if (head !== undefined) return head;
@@ -273,21 +302,22 @@ export class Checkpoints {
     );
   }
 
-  /** What became of a head that got no answer. */
-  async #findHead(): Promise<void> {
-    if ((await this.#readHead()) !== this.#writer) throw deposed();
-    this.#isUnsure = false;
+  /** Finds out whether a head write that got no answer was stored. */
+  async #resolveUncertainHead(): Promise<void> {
+    if ((await this.#readHead()) !== this.#writer) throw fencedError();
+    this.#isHeadUncertain = false;
   }
 
   async #writeParts(subject: string, bytes: Buffer): Promise<{ firstSeq: number; lastSeq: number }> {
     const size = Math.min(PART_BYTES_MAX, this.#stream.payloadBytesMax - 1024);
     const count = Math.max(1, Math.ceil(bytes.length / size));
-    // The first alone, so that its number is the lowest; a reader sorts the others by what stands in front of each.
+    // The first part is published alone, so that its sequence is the lowest. Each part begins with its 4-byte index, by
+    // which readers sort them.
     const publish = (i: number): Promise<number> => {
       const part = Buffer.allocUnsafeSlow(4 + Math.min(size, bytes.length - i * size));
       part.writeUInt32LE(i);
       bytes.copy(part, 4, i * size, (i + 1) * size);
-      return tried(() => this.#stream.publish(subject, part, {}));
+      return publishWithRetries(() => this.#stream.publish(subject, part, {}));
     };
     try {
       const firstSeq = await publish(0);
@@ -298,41 +328,43 @@ export class Checkpoints {
       }
       return { firstSeq, lastSeq };
     } catch (error) {
-      // No head lists them.
+      // No head lists these parts yet, so they are safe to remove.
       await this.#stream.purge(subject).catch(() => undefined);
       throw new BrokerError('unavailable', 'Failed to write the checkpoint to NATS', { cause: error });
     }
   }
 
   /**
-   * Rejects when it is not known to be stored. It may be all the same, so what it lists stays: removing it would leave a head that lists
-   * what is gone.
+   * Rejects unless the head is known to be stored. It may be stored even then, so the caller must keep the parts that
+   * it lists.
    */
   async #writeHead(known: readonly Manifest[], isSecond = false): Promise<void> {
     const head: Head = { writer: this.#writer, known, ...(isSecond && { isSecond }) };
     const payload = Buffer.from(JSON.stringify(head));
-    this.#isUnsure = true;
+    this.#isHeadUncertain = true;
     for (let tries = 1; ; tries++) {
       try {
         const expected = { lastSubjectSeq: this.#headSeq };
         this.#headSeq = await this.#stream.publish(this.#names.head, payload, expected);
         break;
       } catch (error) {
-        const found = await this.#stream.last(this.#names.head).catch((silence: unknown) => {
-          throw new BrokerError('unavailable', 'Failed to write the checkpoint to NATS', { cause: silence });
+        const found = await this.#stream.last(this.#names.head).catch((lookupError: unknown) => {
+          throw new BrokerError('unavailable', 'Failed to write the checkpoint to NATS', {
+            cause: lookupError,
+          });
         });
         if (found !== undefined && Buffer.compare(found.payload, payload) === 0) {
           this.#headSeq = found.seq;
           break;
         }
-        // An older one only says that the server is behind.
-        if ((found?.seq ?? 0) > this.#headSeq) throw deposed(error);
+        // A newer head is another leader's. An older head only shows that the server is behind.
+        if ((found?.seq ?? 0) > this.#headSeq) throw fencedError(error);
         if (tries >= TRIES)
           throw new BrokerError('unavailable', 'Failed to write the checkpoint to NATS', { cause: error });
         await this.#pause();
       }
     }
-    this.#isUnsure = false;
+    this.#isHeadUncertain = false;
   }
 
   async #readParts(manifest: Manifest): Promise<Buffer | undefined> {
@@ -355,7 +387,7 @@ export class Checkpoints {
   }
 }
 
-/** Writers rise from owner to owner, so an id is never used again and says who came first. */
+/** Epochs rise with each leader, so an id is never reused and shows which leader wrote the checkpoint. */
 function idOf(writer: number, count: number): string {
   return `${writer}-${count}`;
 }
@@ -364,8 +396,10 @@ function writerOf(id: string): number {
   return Number(id.split('-', 1)[0]);
 }
 
-/** Parts carry their number, so one that is stored twice does no harm. */
-async function tried(publish: () => Promise<number>): Promise<number> {
+/**
+ * Retries a publish whose outcome is unknown. A part that is stored twice does no harm, because it carries its index.
+ */
+async function publishWithRetries(publish: () => Promise<number>): Promise<number> {
   for (let tries = 1; ; tries++) {
     try {
       return await publish();
@@ -375,6 +409,6 @@ async function tried(publish: () => Promise<number>): Promise<number> {
   }
 }
 
-function deposed(cause?: unknown): BrokerError {
+function fencedError(cause?: unknown): BrokerError {
   return new BrokerError('unavailable', 'Another leader has written a newer checkpoint', { cause });
 }

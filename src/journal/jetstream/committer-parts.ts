@@ -11,24 +11,27 @@ export interface CommitterParts {
   readonly names: JournalNames;
   readonly extentBytes: number;
   readonly claim: number;
-  /** Without a word from the stream for that long, what waits is reported as lost. */
+  /** If the stream does not answer for this long, the uncommitted entries are reported as lost. */
   readonly giveUpMs: number;
-  /** Sequence of this writer's mark, which is the last of the log. */
+  /** The sequence of this writer's fencing record, which is the last message of the log. */
   readonly epoch: number;
   readonly logEnd: Position;
   readonly clock: Clock;
-  /** A clock that nobody moves, in ms. */
+  /** Milliseconds from a clock that cannot be set. */
   readonly monotonicMs: () => number;
   readonly log: Log;
-  /** Part of the log from now on, in order. */
+  /** Called for each batch, in order, when it has become part of the log. */
   readonly stored: (batch: Batch) => void;
-  /** Everything below is part of the log. */
+  /** Called when all entries below the position are committed. */
   readonly committed: (below: Position) => void;
-  /** Nothing is under way any more: what was not committed is not part of the log. Until `resumed` nothing may be handed in. */
+  /** Called when all uncommitted entries are lost. No batch may be sent until `resumed` is called. */
   readonly failed: (error: BrokerError) => void;
-  /** Another batch may be handed in, though nothing more is committed: the parts of a large entry count together. */
-  readonly roomCame: () => void;
+  /**
+   * Called when another batch may be sent although nothing was committed. The parts of a large entry are committed
+   * together.
+   */
+  readonly roomAvailable: () => void;
   readonly resumed: () => void;
-  /** Another writer has the log: nothing is ever committed again. Comes before `failed`. */
-  readonly deposed: (reason: string) => void;
+  /** Called before `failed` when another writer has taken over the log. This committer never commits again. */
+  readonly fenced: (reason: string) => void;
 }

@@ -17,7 +17,7 @@ import { PublishError, type FencedStream, type StoredMessage } from './stream.js
 const EXTENT_BYTES = 1 << 20;
 const names = journalNames('x', 0);
 
-/** Of a hundred bytes. */
+/** Returns a batch of 100 bytes. */
 function batchOf(start: number, kind: GroupKind): Batch {
   const recent = new RecentBytes(0, new Arenas());
   recent.add(start, new Uint8Array(100));
@@ -26,33 +26,33 @@ function batchOf(start: number, kind: GroupKind): Batch {
   return batch;
 }
 
-/** Of the first owner of an empty log. */
+/** Returns the committer of the first leader of an empty log. */
 function committerOf(stream: FencedStream, parts: Partial<CommitterParts>): Committer {
   const { clock = new SystemClock() } = parts;
-  const unheard = (): void => undefined;
+  const ignore = (): void => undefined;
   return new Committer({
     ...{ stream, names, extentBytes: EXTENT_BYTES, claim: 1, giveUpMs: 10_000, epoch: 1, logEnd: 0 },
     ...{ clock, monotonicMs: () => clock.now(), log: silentLog },
     ...{
-      stored: unheard,
-      committed: unheard,
-      failed: unheard,
-      roomCame: unheard,
-      resumed: unheard,
-      deposed: unheard,
+      stored: ignore,
+      committed: ignore,
+      failed: ignore,
+      roomAvailable: ignore,
+      resumed: ignore,
+      fenced: ignore,
     },
     ...parts,
   });
 }
 
-/** Stores what is published, answers nothing, and then holds the mark of another writer. */
+/** A stream that stores each message, fails to acknowledge it, and then stores another writer's fencing record. */
 function silentStream(): FencedStream {
   const stored: StoredMessage[] = [{ seq: 1, subject: names.mark, payload: new Uint8Array() }];
   const stream: Partial<FencedStream> = {
     publish: (subject, payload) => {
       stored.push({ seq: stored.length + 1, subject, payload });
-      const payloadOfMark = markMessage({ extentBytes: EXTENT_BYTES, claim: 2, before: 1 });
-      stored.push({ seq: stored.length + 1, subject: names.mark, payload: payloadOfMark });
+      const fencingRecord = markMessage({ extentBytes: EXTENT_BYTES, claim: 2, before: 1 });
+      stored.push({ seq: stored.length + 1, subject: names.mark, payload: fencingRecord });
       return Promise.reject(new PublishError('unknown', 'no answer'));
     },
     next: (seq) => Promise.resolve(stored[seq - 1]),
@@ -61,40 +61,43 @@ function silentStream(): FencedStream {
   return stream as FencedStream;
 }
 
-/** Sends one batch to it; resolves, when the committer has failed, with everything that was heard. */
-function deposed(committed: (heard: string[], below: number) => void): Promise<readonly string[]> {
-  const heard: string[] = [];
+/**
+ * Sends one batch to `silentStream`. Resolves with the callbacks and errors that were seen, once the committer has
+ * failed.
+ */
+function fenced(committed: (calls: string[], below: number) => void): Promise<readonly string[]> {
+  const calls: string[] = [];
   return new Promise((resolve) => {
     const committer = committerOf(silentStream(), {
-      log: { ...silentLog, error: (message) => heard.push(message) },
-      stored: () => heard.push('stored'),
-      committed: (below) => committed(heard, below),
+      log: { ...silentLog, error: (message) => calls.push(message) },
+      stored: () => calls.push('stored'),
+      committed: (below) => committed(calls, below),
       failed: () => {
-        heard.push('failed');
-        setImmediate(resolve, heard);
+        calls.push('failed');
+        setImmediate(resolve, calls);
       },
-      deposed: () => heard.push('deposed'),
+      fenced: () => calls.push('fenced'),
     });
     committer.send(batchOf(0, GroupKind.entries));
   });
 }
 
-describe('an owner that is deposed before it had its answer', () => {
-  it('tells of what it finds in front of the other mark: it is in the log', async () => {
-    const heard = await deposed((told, below) => told.push(`committed ${below}`));
-    expect(heard).toEqual(['stored', 'committed 100', 'deposed', 'failed']);
+describe('a leader that is fenced before its publish is acknowledged', () => {
+  it("commits the batch that it finds before the other leader's fencing record", async () => {
+    const calls = await fenced((told, below) => told.push(`committed ${below}`));
+    expect(calls).toEqual(['stored', 'committed 100', 'fenced', 'failed']);
   });
 
-  it('stops, whatever comes of what it tells, and does not hide that', async () => {
-    const heard = await deposed(() => {
-      throw new Error('of the program');
+  it('stops and logs the error if the commit callback throws', async () => {
+    const calls = await fenced(() => {
+      throw new Error('a bug in the callback');
     });
     const told = 'Internal error while resolving unconfirmed journal commits';
-    expect(heard).toEqual(['stored', 'deposed', 'failed', told]);
+    expect(calls).toEqual(['stored', 'fenced', 'failed', told]);
   });
 });
 
-/** Stores what is published in order; the first answer is lost, and nothing is shown until something was stored behind it once more. */
+/** A stream that loses the first acknowledgement, and answers no read until the third publish. */
 function hidingStream(stored: StoredMessage[]): FencedStream {
   let published = 0;
   const stream: Partial<FencedStream> = {
@@ -113,10 +116,10 @@ function hidingStream(stored: StoredMessage[]): FencedStream {
 }
 
 describe('a large entry whose first part is stored twice', () => {
-  it('is whole for whoever reads the log', async () => {
+  it('is complete for a reader of the log', async () => {
     const clock = new ManualClock();
-    const mark = markMessage({ extentBytes: EXTENT_BYTES, claim: 1, before: 0 });
-    const stored: StoredMessage[] = [{ seq: 1, subject: names.mark, payload: mark }];
+    const record = markMessage({ extentBytes: EXTENT_BYTES, claim: 1, before: 0 });
+    const stored: StoredMessage[] = [{ seq: 1, subject: names.mark, payload: record }];
     let committed = 0;
     const committer = committerOf(hidingStream(stored), { clock, committed: (below) => (committed = below) });
     const send = (start: number, kind: GroupKind): void => {
@@ -139,8 +142,8 @@ describe('a large entry whose first part is stored twice', () => {
   });
 });
 
-describe('an owner', () => {
-  it('says with each message how far it has confirmed the log', async () => {
+describe('a leader', () => {
+  it('records its confirmed position in each message', async () => {
     const clock = new ManualClock();
     const said: unknown[] = [];
     const stream: Partial<FencedStream> = {
@@ -153,9 +156,9 @@ describe('an owner', () => {
     expect(said).toEqual([0, 0, 200]);
   });
 
-  it("does not count a message that the leader alone has, in the place of its successor's mark", async () => {
+  it("does not commit a message that only the stream's leader has in place of the next fencing record", async () => {
     const clock = new ManualClock();
-    const mark = markMessage({ extentBytes: EXTENT_BYTES, claim: 2, before: 1 });
+    const record = markMessage({ extentBytes: EXTENT_BYTES, claim: 2, before: 1 });
     let sent: StoredMessage | undefined;
     const stream: Partial<FencedStream> = {
       mayDiffer: true,
@@ -165,17 +168,17 @@ describe('an owner', () => {
       },
       lastSeq: () => Promise.resolve(2),
       next: () => Promise.resolve(sent),
-      get: () => Promise.resolve({ seq: 2, subject: names.mark, payload: mark }),
+      get: () => Promise.resolve({ seq: 2, subject: names.mark, payload: record }),
     };
     const end = deferred<string>();
-    const heard = { stored: () => end.resolve('stored'), deposed: () => end.resolve('deposed') };
-    committerOf(stream as FencedStream, { clock, ...heard }).send(batchOf(0, GroupKind.entries));
-    expect(await finish(clock, end.promise)).toBe('deposed');
+    const calls = { stored: () => end.resolve('stored'), fenced: () => end.resolve('fenced') };
+    committerOf(stream as FencedStream, { clock, ...calls }).send(batchOf(0, GroupKind.entries));
+    expect(await finish(clock, end.promise)).toBe('fenced');
   });
 });
 
-describe('an owner that was paused for long', () => {
-  it("does not count its message behind a gap, where its successor's mark has been removed", async () => {
+describe('a leader that was paused for a long time', () => {
+  it('does not commit a message after a gap in which the next fencing record was purged', async () => {
     const clock = new ManualClock();
     let stored: StoredMessage | undefined;
     const stream: Partial<FencedStream> = {
@@ -184,14 +187,14 @@ describe('an owner that was paused for long', () => {
       next: () => Promise.resolve(stored),
     };
     const end = deferred<string>();
-    const heard = { stored: () => end.resolve('stored'), deposed: () => end.resolve('deposed') };
-    committerOf(stream as FencedStream, { clock, ...heard }).send(batchOf(0, GroupKind.entries));
-    expect(await finish(clock, end.promise)).toBe('deposed');
+    const calls = { stored: () => end.resolve('stored'), fenced: () => end.resolve('fenced') };
+    committerOf(stream as FencedStream, { clock, ...calls }).send(batchOf(0, GroupKind.entries));
+    expect(await finish(clock, end.promise)).toBe('fenced');
   });
 });
 
-describe('an owner whose mark the leader lacks', () => {
-  it('makes way for a new one when it has to write another', async () => {
+describe("a leader whose fencing record is missing on the stream's leader", () => {
+  it('gives up the leadership when it must write another fencing record', async () => {
     const clock = new ManualClock();
     const stream: Partial<FencedStream> = {
       publish: (subject) =>
@@ -199,7 +202,7 @@ describe('an owner whose mark the leader lacks', () => {
       last: () => Promise.resolve(undefined),
     };
     const reason = deferred<string>();
-    const committer = committerOf(stream as FencedStream, { clock, deposed: reason.resolve });
+    const committer = committerOf(stream as FencedStream, { clock, fenced: reason.resolve });
     committer.send(batchOf(0, GroupKind.entries));
     expect(await finish(clock, reason.promise)).toMatch(/does not have this node's fencing record/);
   });

@@ -6,39 +6,49 @@ import type { Batch } from './batch.js';
 import type { CommitterParts } from './committer-parts.js';
 import { readGroup, stampGroup } from './group.js';
 import { IN_FLIGHT_MAX } from './log-reader.js';
-import { renewMark } from './marks.js';
+import { renewFencingRecord } from './marks.js';
 import { PublishError, type StoredMessage } from './stream.js';
 import { byVote } from './vote.js';
 
-/** Pause before something is asked again that got no answer. */
+/** Pause before a request that got no answer is repeated. */
 const RETRY_MS = 100;
-/** Longest that a commit may be overdue before new messages are refused. */
+/**
+ * When the oldest batch has been in flight for this long, the journal raises a resource alarm and new messages are
+ * refused.
+ */
 const OVERDUE_MS = 2_000;
-/** How often what is in front of a message is looked for before the message is stored, to see it then. */
-const LOOKS_BEFORE = 3;
-/** How often a leader may refuse this writer's mark for one that it lacks: one that is behind has caught up by then. */
+/**
+ * Attempts to read the unknown messages at the end of the stream before a batch is published after them. A server that
+ * then returns the batch has those messages too.
+ */
+const READS_BEFORE_REPUBLISH = 3;
+/**
+ * How often the stream's leader may reject a new fencing record while it lacks this writer's previous one. A server
+ * that is only behind catches up sooner.
+ */
 const UNSEEN_MAX = 50;
-/** Bytes under way: the renewal of the lease shares their connection, and waits behind them. */
+/** Bounds on the bytes in flight. The renewal of the node lease uses the same connection and queues behind them. */
 const WINDOW_BYTES_MIN = 256 << 10;
 const WINDOW_BYTES_MAX = 4 << 20;
 
 /**
- * Publishes batches, several ahead, each expecting the sequence in front of its own; finds out what became of those without an
- * answer; and reports in order. docs/adr/0011 says why nothing here can confirm a batch that a later reader does not find.
+ * Publishes batches and reports them as committed, in order. Up to eight are in flight, and each expects the sequence
+ * of the one before. When a publish fails or times out, the committer reads the stream to find out what was stored.
+ * docs/adr/0011 explains why it cannot confirm a batch that a later reader would not find.
  */
 export class Committer {
   readonly #parts: CommitterParts;
   #epoch: number;
-  /** Newest message known to be stored; those of this writer up to it are reported. */
+  /** The newest sequence known to be stored. This writer's batches up to it have been reported. */
   #storedSeq: number;
-  /** Expected of the next message. */
+  /** The sequence at which the next batch is expected to be stored. */
   #nextSeq: number;
-  /** The newest place where one under way was stored with messages in front of it that no server has shown yet. */
-  #unshownSeq = 0;
+  /** The highest sequence at which a batch in flight was stored after messages that this writer has not read yet. */
+  #afterGapSeq = 0;
   #inFlight: Batch[] = [];
   readonly #window = new CongestionWindow(WINDOW_BYTES_MIN, WINDOW_BYTES_MAX);
-  #settling = false;
-  #state: 'running' | 'stalled' | 'deposed' | 'closed' = 'running';
+  #isResolving = false;
+  #state: 'running' | 'stalled' | 'fenced' | 'closed' = 'running';
   #committed: Position;
   readonly stats = {
     groups: 0,
@@ -69,7 +79,7 @@ export class Committer {
   }
 
   get room(): boolean {
-    if (this.#state !== 'running' || this.#settling) return false;
+    if (this.#state !== 'running' || this.#isResolving) return false;
     return this.#inFlight.length < IN_FLIGHT_MAX && this.#inFlightBytes < this.#window.size;
   }
 
@@ -77,8 +87,8 @@ export class Committer {
     return this.#inFlight.reduce((sum, batch) => sum + batch.bytes, 0);
   }
 
-  get deposed(): boolean {
-    return this.#state === 'deposed';
+  get fenced(): boolean {
+    return this.#state === 'fenced';
   }
 
   get overdue(): boolean {
@@ -95,12 +105,12 @@ export class Committer {
   }
 
   close(): void {
-    if (this.#state !== 'deposed') this.#state = 'closed';
+    if (this.#state !== 'fenced') this.#state = 'closed';
   }
 
   #publish(batch: Batch, seq: number): void {
     this.#attempt(batch, seq).then(
-      () => this.#look(),
+      () => this.#onAnswer(),
       (error: unknown) =>
         this.#parts.log.error('Internal error while committing a batch to the journal', { error }),
     );
@@ -122,30 +132,32 @@ export class Committer {
     try {
       batch.seq = await stream.publish(names.extent(batch.subject), message, { lastSeq: seq - 1 });
       if (batch.seq === seq) batch.state = 'stored';
-      // The fence of a stream that does not refuse: what came in between may be the mark of another writer.
-      else this.#awaitShown(batch);
+      // An old NATS server does not check the expected sequence. A message in between may be another writer's fencing
+      // record.
+      else this.#awaitGapCheck(batch);
     } catch (error) {
       batch.state = error instanceof PublishError ? error.fault : 'unknown';
     }
   }
 
-  /** It is stored, and counts when a server has shown what is in front of it. */
-  #awaitShown(batch: Batch): void {
-    this.#unshownSeq = Math.max(this.#unshownSeq, batch.seq);
+  /** The batch is stored, but it is committed only after the messages before it have been read and checked. */
+  #awaitGapCheck(batch: Batch): void {
+    this.#afterGapSeq = Math.max(this.#afterGapSeq, batch.seq);
     batch.state = 'unknown';
   }
 
-  /** Something was answered. */
-  #look(): void {
-    if (this.#settling || this.#state !== 'running') return;
+  /** Runs after each publish has succeeded or failed. */
+  #onAnswer(): void {
+    if (this.#isResolving || this.#state !== 'running') return;
     this.#reportStored();
     if (this.#inFlight.every((batch) => batch.state === 'stored' || batch.state === 'sent')) return;
-    // What is behind a refused one is refused too; once all have their answer, the stream says what it has.
+    // The batches after a rejected one are rejected too. Wait for all answers, then read the stream to see what it
+    // holds.
     if (this.#inFlight.some((batch) => batch.state === 'sent')) return;
-    this.#settling = true;
-    this.#settle().then(
+    this.#isResolving = true;
+    this.#resolveInFlight().then(
       () => {
-        this.#settling = false;
+        this.#isResolving = false;
         if (this.#state === 'running') this.#parts.committed(this.#committed);
       },
       (error: unknown) =>
@@ -163,7 +175,7 @@ export class Committer {
       first = this.#inFlight[0];
     }
     if (this.#committed > before) this.#parts.committed(this.#committed);
-    else this.#parts.roomCame();
+    else this.#parts.roomAvailable();
   }
 
   #report(batch: Batch): void {
@@ -180,30 +192,30 @@ export class Committer {
   }
 
   /**
-   * Brings what is under way into the stream, one after the other, or gives it up. Of several copies of a message the first one counts
-   * that continues the log, here as for every reader.
+   * Gets the batches in flight stored, one at a time, or gives up on them. If a batch is stored more than once, the
+   * first copy that continues the log counts, both here and for every reader.
    */
-  async #settle(): Promise<void> {
-    const patience = { isOver: false };
-    const timer = this.#parts.clock.after(this.#parts.giveUpMs, () => (patience.isOver = true));
+  async #resolveInFlight(): Promise<void> {
+    const deadline = { isOver: false };
+    const timer = this.#parts.clock.after(this.#parts.giveUpMs, () => (deadline.isOver = true));
     try {
-      await this.#settleWhile(patience);
+      await this.#resolveUntil(deadline);
     } finally {
       timer.cancel();
     }
   }
 
-  async #settleWhile(patience: { readonly isOver: boolean }): Promise<void> {
-    // A refusal for want of space is final only when no earlier copy is unanswered.
-    let mayBeThere = this.#inFlight.some((batch) => batch.state === 'unknown');
-    let looks = 0;
+  async #resolveUntil(deadline: { readonly isOver: boolean }): Promise<void> {
+    // A "stream full" rejection is final only if no earlier publish of these batches has an unknown outcome.
+    let mayBeStored = this.#inFlight.some((batch) => batch.state === 'unknown');
+    let failedReads = 0;
     for (;;) {
       const first = this.#inFlight[0];
       if (first === undefined) {
         this.#nextSeq = this.#storedSeq + 1;
         return;
       }
-      if (first.state === 'full' && !mayBeThere) {
+      if (first.state === 'full' && !mayBeStored) {
         this.#giveUp(
           new BrokerError(
             'unavailable',
@@ -213,31 +225,35 @@ export class Committer {
         return;
       }
       const lastSeq = await this.#catchUp();
-      if (this.#gone()) return;
+      if (this.#hasEnded()) return;
       if (this.#inFlight[0] !== first) continue;
-      looks = lastSeq > this.#storedSeq ? looks + 1 : 0;
-      if (looks === 0 || (looks > LOOKS_BEFORE && this.#unshownSeq <= this.#storedSeq)) {
+      failedReads = lastSeq > this.#storedSeq ? failedReads + 1 : 0;
+      if (
+        failedReads === 0 ||
+        (failedReads > READS_BEFORE_REPUBLISH && this.#afterGapSeq <= this.#storedSeq)
+      ) {
         if (await this.#publishAgain(first, lastSeq)) continue;
-        if (this.#gone()) return;
-        if (first.state === 'unknown') mayBeThere = true;
+        if (this.#hasEnded()) return;
+        if (first.state === 'unknown') mayBeStored = true;
       }
-      if (patience.isOver) {
+      if (deadline.isOver) {
         this.#giveUp(new BrokerError('unavailable', 'NATS is not responding'));
         return;
       }
-      if (first.state !== 'full' || mayBeThere) await this.#pause();
+      if (first.state !== 'full' || mayBeStored) await this.#pause();
     }
   }
 
   /**
-   * Stores the first one under way behind `lastSeq`; true when it counts. With messages in front of it that nobody has shown it does not yet: there
-   * may be the mark of another writer among them, or its own earlier copy. Whoever shows it shows them, too.
+   * Publishes the oldest batch in flight after `lastSeq`, and returns true if that commits it. It does not if unread
+   * messages precede the batch, because they may include another writer's fencing record or an earlier copy of the
+   * batch. A server that has the batch has those messages too, so `#catchUp` can read them.
    */
   async #publishAgain(first: Batch, lastSeq: number): Promise<boolean> {
     await this.#attempt(first, lastSeq + 1);
-    if (this.#gone() || (first.state as string) !== 'stored') return false;
+    if (this.#hasEnded() || (first.state as string) !== 'stored') return false;
     if (first.seq > this.#storedSeq + 1) {
-      this.#awaitShown(first);
+      this.#awaitGapCheck(first);
       return false;
     }
     this.#inFlight.shift();
@@ -246,43 +262,46 @@ export class Committer {
     return true;
   }
 
-  /** Asked anew after every wait. */
-  #gone(): boolean {
+  /** Must be checked again after every `await`. */
+  #hasEnded(): boolean {
     return this.#state !== 'running' && this.#state !== 'stalled';
   }
 
-  /** Looks at what the stream has behind what is known, as far as it is shown; how far the stream goes at least. */
+  /**
+   * Reads the messages after `#storedSeq`, as far as a server returns them. Returns a lower bound for the stream's last
+   * sequence.
+   */
   async #catchUp(): Promise<number> {
     const { stream, names } = this.#parts;
-    const last = await this.#asked(() => stream.lastSeq());
-    const lastSeq = Math.max(last?.answer ?? 0, this.#unshownSeq);
+    const last = await this.#tryRequest(() => stream.lastSeq());
+    const lastSeq = Math.max(last?.answer ?? 0, this.#afterGapSeq);
     while (this.#storedSeq < lastSeq) {
-      // By one answer: that there is nothing in front of a message only whoever shows that message knows.
-      const message = (await this.#asked(() => this.#shownNext()))?.answer;
-      if (message === undefined || this.#gone()) break;
+      // One `next` request, because only a server that returns a message can vouch that there is none before it.
+      const message = (await this.#tryRequest(() => this.#readNext()))?.answer;
+      if (message === undefined || this.#hasEnded()) break;
       if (message.subject === names.mark) {
-        this.#depose(`message ${message.seq} of the stream is another leader's fencing record`);
+        this.#becomeFenced(`message ${message.seq} of the stream is another leader's fencing record`);
         break;
       }
       if (message.seq > this.#storedSeq + 1) {
-        this.#depose(
+        this.#becomeFenced(
           `the messages before message ${message.seq} were removed and may have included a fencing record`,
         );
         break;
       }
       this.#storedSeq = message.seq;
-      this.#find(message);
+      this.#matchInFlight(message);
     }
     return Math.max(lastSeq, this.#storedSeq);
   }
 
-  async #shownNext(): Promise<StoredMessage | undefined> {
+  async #readNext(): Promise<StoredMessage | undefined> {
     const shown = await this.#parts.stream.next(this.#storedSeq + 1);
     return shown === undefined ? undefined : byVote(this.#parts, shown);
   }
 
-  /** The first one under way is stored when this message is it. */
-  #find({ seq, payload }: StoredMessage): void {
+  /** Reports the oldest batch in flight as stored if this message is a copy of it. */
+  #matchInFlight({ seq, payload }: StoredMessage): void {
     const header = readGroup(payload);
     const first = this.#inFlight[0];
     if (first === undefined || header?.epoch !== this.#epoch) return;
@@ -293,8 +312,11 @@ export class Committer {
     this.#report(first);
   }
 
-  /** Undefined, a pause later, when the stream does not answer. What the answer leads to is not to be caught with it. */
-  async #asked<T>(ask: () => Promise<T>): Promise<{ readonly answer: T } | undefined> {
+  /**
+   * Returns undefined, after a pause, if the request fails. Only the request is guarded, so errors in handling its
+   * answer are not swallowed.
+   */
+  async #tryRequest<T>(ask: () => Promise<T>): Promise<{ readonly answer: T } | undefined> {
     try {
       return { answer: await ask() };
     } catch {
@@ -307,62 +329,68 @@ export class Committer {
     return new Promise((resolve) => this.#parts.clock.after(RETRY_MS, resolve));
   }
 
-  #depose(reason: string): void {
+  #becomeFenced(reason: string): void {
     if (this.#state === 'closed') return;
-    this.#state = 'deposed';
+    this.#state = 'fenced';
     this.#inFlight = [];
     try {
-      // What was found in front of the other's mark is in the log: nobody else tells those who wait for it.
+      // Batches that were found before the other writer's fencing record are part of the log, and their senders must be
+      // told.
       this.#parts.committed(this.#committed);
     } finally {
-      // Whatever comes of that, this node has to stop.
-      this.#parts.deposed(reason);
+      // This node must stop leading even if that callback throws.
+      this.#parts.fenced(reason);
       this.#parts.failed(new BrokerError('unavailable', 'this node is no longer the leader'));
     }
   }
 
-  /** What is under way is not part of the log: a new mark says where the log ends, whatever may yet be stored. */
+  /**
+   * Reports the batches in flight as lost. A new fencing record then fixes the end of the log, so they stay void even
+   * if they are stored later.
+   */
   #giveUp(error: BrokerError): void {
     this.#state = 'stalled';
     this.#inFlight = [];
     this.#parts.committed(this.#committed);
     this.#parts.failed(error);
-    this.#markAgain().then(
+    this.#writeNewFencingRecord().then(
       () => undefined,
       (caught: unknown) =>
         this.#parts.log.error("Internal error while writing the journal's fencing record", { error: caught }),
     );
   }
 
-  async #markAgain(): Promise<void> {
+  async #writeNewFencingRecord(): Promise<void> {
     const { extentBytes, claim } = this.#parts;
-    for (let unseen = 0; !this.#gone();) {
+    for (let unseen = 0; !this.#hasEnded();) {
       await this.#pause();
-      if (this.#gone()) return;
-      const mark = {
+      if (this.#hasEnded()) return;
+      const record = {
         extentBytes,
         claim,
         prev: this.#committed,
         before: this.#epoch,
         storedSeq: this.#storedSeq,
       };
-      const renewed = await renewMark(this.#parts, mark);
-      if (renewed === undefined || this.#gone()) continue;
+      const renewed = await renewFencingRecord(this.#parts, record);
+      if (renewed === undefined || this.#hasEnded()) continue;
       if (renewed === 'unseen') {
-        // An owner that begins gets in, whatever the leader has.
+        // Give up the leadership: a new leader's fencing record is accepted whatever that server holds.
         if (++unseen >= UNSEEN_MAX)
-          this.#depose("the NATS server that leads the stream does not have this node's fencing record");
+          this.#becomeFenced(
+            "the NATS server that leads the stream does not have this node's fencing record",
+          );
         continue;
       }
       if (!renewed.isOwn) {
-        this.#depose(`message ${renewed.seq} of the stream is another leader's fencing record`);
+        this.#becomeFenced(`message ${renewed.seq} of the stream is another leader's fencing record`);
         return;
       }
       this.#epoch = renewed.seq;
       this.#storedSeq = renewed.seq;
       this.#nextSeq = renewed.seq + 1;
       this.#state = 'running';
-      this.#settling = false;
+      this.#isResolving = false;
       this.#parts.resumed();
       return;
     }

@@ -9,7 +9,7 @@ import { PublishError, type FencedStream } from './stream.js';
 const text = (bytes: number): Buffer => Buffer.alloc(bytes, 'an order and its items ');
 const noise = (bytes: number): Buffer => createHash('shake256', { outputLength: bytes }).digest();
 
-/** The order of calls is kept, as on one connection. */
+/** Opens a stream that stores messages in the order of the calls, as one NATS connection does. */
 function open(
   writes = true,
   stored = new SimulatedStream(),
@@ -31,7 +31,7 @@ const sizesOf = ({ messages }: SimulatedStream): number[] =>
   messages.map(({ payload }) => payload.byteLength);
 
 describe('a stream with compression', () => {
-  it('stores large and small messages in the order of the calls, and gives each back by every question', async () => {
+  it('stores large and small messages in call order, and returns them from get, next and last', async () => {
     const { stream, stored } = open();
     const payloads = [text(500_000), text(10), text(40_000), noise(40_000), text(0), text(1000)];
     const seqs = await Promise.all(payloads.map((one, i) => stream.publish(`s.${i}`, one, { lastSeq: i })));
@@ -51,7 +51,7 @@ describe('a stream with compression', () => {
     }
   });
 
-  it('tells of a refusal, and goes on behind it', async () => {
+  it('passes on a rejection and publishes the next message', async () => {
     const { stream } = open();
     const [refused, next] = [
       stream.publish('s', text(40_000), { lastSeq: 7 }),
@@ -61,20 +61,20 @@ describe('a stream with compression', () => {
     expect(await next).toBe(1);
   });
 
-  it('gives what does not shrink a rest, and tries again', async () => {
+  it('skips 16 messages after one that does not shrink', async () => {
     const { stream, stored } = open();
     await stream.publish('s', noise(40_000), {});
     for (let i = 0; i < 17; i++) await stream.publish('s', text(40_000), {});
     expect(sizesOf(stored).findIndex((size) => size < 40_000)).toBe(17);
   });
 
-  it('writes nothing compressed when it is told so', async () => {
+  it('compresses nothing when compression is off', async () => {
     const { stream, stored } = open(false);
     await stream.publish('s', text(40_000), {});
     expect(sizesOf(stored)).toEqual([40_000]);
   });
 
-  it('hands on a damaged message as it is, and unpacks no more than one says it holds', async () => {
+  it('returns a damaged message unchanged, and never decompresses beyond the declared size', async () => {
     const { stream, stored } = open();
     await stream.publish('s', text(40_000), {});
     const whole = Buffer.from(stored.messages[0]?.payload ?? []);

@@ -9,7 +9,7 @@ import { journalNames } from './names.js';
 
 const EXTENT_BYTES = 4096;
 
-it('an extent is not given up when the entry was lost that says nothing refers to it', async () => {
+it('keeps a discarded extent if the entry that dropped the last reference to it was lost', async () => {
   const clock = new ManualClock();
   const connect = (): SimulatedConnection =>
     new SimulatedConnection({ stream: new SimulatedStream(), clock, random: randomFrom(1) });
@@ -44,7 +44,7 @@ it('an extent is not given up when the entry was lost that says nothing refers t
   append();
   journal.discard([Math.floor(first / EXTENT_BYTES)]);
   await expect(finish(journal.flush())).rejects.toThrow('full');
-  // Refused meanwhile, and not reported yet.
+  // This entry is refused, and the refusal has not been reported yet.
   append();
   journal.discard([Math.floor(first / EXTENT_BYTES)]);
   while (journal.shortage !== undefined) await finish(Promise.resolve());
@@ -52,7 +52,7 @@ it('an extent is not given up when the entry was lost that says nothing refers t
   await finish(journal.flush());
   expect(journal.extents()).toContain(Math.floor(first / EXTENT_BYTES));
 
-  // Who looks again finds it.
+  // A later discard removes the extent.
   append();
   journal.discard([Math.floor(first / EXTENT_BYTES)]);
   await finish(journal.flush());

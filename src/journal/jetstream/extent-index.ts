@@ -1,7 +1,7 @@
 import { ByteReader, ByteWriter } from '../../base/bytes.js';
 import type { Position } from '../../core/ports/journal.js';
 
-/** A message of the log: where its bytes begin and which message it is. */
+/** The range of log positions that one stream message holds. */
 export interface Place {
   readonly seq: number;
   readonly start: Position;
@@ -9,18 +9,18 @@ export interface Place {
 }
 
 interface Extent {
-  // In parallel, rising.
+  // The start position and the sequence of each message, as parallel arrays in ascending order.
   readonly starts: number[];
   readonly seqs: number[];
   end: Position;
   bytes: number;
 }
 
-/** Which message holds which bytes of the log: 16 bytes of memory a message. */
+/** Maps log positions to the stream messages that hold them. It takes 16 bytes of memory for each message. */
 export class ExtentIndex {
   readonly #extentBytes: number;
   readonly #extents = new Map<number, Extent>();
-  /** By first extent of an entry larger than one: its last extent. */
+  /** For each entry that is larger than an extent, maps its first extent to its last. */
   readonly #spans = new Map<number, number>();
   bytes = 0;
 
@@ -28,7 +28,7 @@ export class ExtentIndex {
     this.#extentBytes = extentBytes;
   }
 
-  /** Messages come in the order of the log. `subject`: the extent in whose subject it lies. */
+  /** Messages must be added in log order. `subject` is the number of the extent whose subject holds the message. */
   add(place: Place, subject: number): void {
     const number = Math.floor(place.start / this.#extentBytes);
     let extent = this.#extents.get(number);
@@ -47,9 +47,9 @@ export class ExtentIndex {
 
   /** The message that holds the byte at `position`. */
   find(position: Position): Place | undefined {
-    const home = Math.floor(position / this.#extentBytes);
-    // A part of a large entry may begin in the extent before.
-    for (let number = home; number >= Math.max(0, home - this.#reach); number--) {
+    const containing = Math.floor(position / this.#extentBytes);
+    // A part of a large entry may begin in an earlier extent.
+    for (let number = containing; number >= Math.max(0, containing - this.#reach); number--) {
       const extent = this.#extents.get(number);
       if (extent === undefined) continue;
       const at = lastAtOrBelow(extent.starts, position);
@@ -61,27 +61,27 @@ export class ExtentIndex {
     return undefined;
   }
 
-  /** Extents a message may reach back over; one message is never larger than the widest entry. */
+  /** How many extents a search must go back. No message is larger than the largest entry. */
   get #reach(): number {
     let reach = 0;
     for (const [first, last] of this.#spans) reach = Math.max(reach, last - first);
     return reach;
   }
 
-  /** All extents with bytes in them, rising. */
+  /** All extents that hold data, in ascending order. */
   extents(): number[] {
     const all = new Set(this.#extents.keys());
     for (const [first, last] of this.#spans) for (let n = first; n <= last; n++) all.add(n);
     return [...all].sort((a, b) => a - b);
   }
 
-  /** Extents that go together with `extent`, and the one in whose subject they lie. */
+  /** The extents that must be removed together with `extent`. All their messages are in the subject of the first. */
   spanOf(extent: number): { readonly first: number; readonly last: number } {
     for (const [first, last] of this.#spans) if (extent >= first && extent <= last) return { first, last };
     return { first: extent, last: extent };
   }
 
-  /** Forgets extents [first, last]; gives the sequences of their messages. */
+  /** Removes the extents `first` to `last` inclusive from the index, and returns the sequences of their messages. */
   drop(first: number, last: number): readonly number[] {
     const seqs: (readonly number[])[] = [];
     for (let number = first; number <= last; number++) {
@@ -119,7 +119,7 @@ export class ExtentIndex {
     return w.buffer.subarray(0, w.length);
   }
 
-  /** Adds what `encode` wrote, as far as it lies in messages below `beforeSeq`. */
+  /** Adds the messages from the output of `encode` whose sequence is below `beforeSeq`. */
   decode(bytes: Uint8Array, beforeSeq: number): void {
     const r = new ByteReader(bytes);
     const spans = new Map<number, number>();

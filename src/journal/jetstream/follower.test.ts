@@ -16,12 +16,12 @@ function entry(text: string): Uint8Array {
   return Buffer.concat([Buffer.alloc(ENTRY_HEADER_BYTES), Buffer.from(text)]);
 }
 
-/** Nodes on one pair of streams. */
+/** Opens several nodes on one pair of streams. */
 class Rig {
   readonly clock = new ManualClock();
   readonly followers: Journal[] = [];
-  /** Reasons why owners 2 and later were deposed. */
-  readonly deposed: string[] = [];
+  /** The reasons why leaders with epoch 2 or later were fenced. */
+  readonly fenced: string[] = [];
   readonly log = new SimulatedStream();
   readonly #checkpoints = new SimulatedStream();
 
@@ -42,7 +42,7 @@ class Rig {
       monotonicMs: () => this.clock.now(),
       log: silentLog,
       onDeposed: (reason) => {
-        if (typeof claim === 'number' && claim > 1) this.deposed.push(reason);
+        if (typeof claim === 'number' && claim > 1) this.fenced.push(reason);
       },
     });
     return { journal, sever: (isSevered) => (stream.isSevered = checkpoints.isSevered = isSevered) };
@@ -56,8 +56,8 @@ class Rig {
     for (let i = 0; i < ms; i++) await turn(this.clock);
   }
 
-  /** Opens it for an owner; what is replayed. */
-  async own(claim: number): Promise<Owner> {
+  /** Opens the journal as the leader with this epoch, and replays it. */
+  async lead(claim: number): Promise<Leader> {
     const opened = this.open(claim);
     const journal = await this.finish(opened.journal);
     const texts = await this.finish(replayed(journal));
@@ -77,13 +77,13 @@ class Rig {
   }
 }
 
-interface Owner {
+interface Leader {
   readonly journal: Journal;
   readonly texts: readonly string[];
   readonly sever: (isSevered: boolean) => void;
 }
 
-/** From the newest checkpoint on, which counts as texts of its own. */
+/** Returns the texts in the newest checkpoint, followed by those of the entries after it. */
 async function replayed(journal: Journal): Promise<string[]> {
   const checkpoint = await journal.checkpoint();
   const texts =
@@ -97,50 +97,50 @@ async function replayed(journal: Journal): Promise<string[]> {
 const numbered = (from: number, to: number): string[] =>
   Array.from({ length: to - from }, (_, i) => `entry ${from + i}`);
 
-describe('owners of the journal', () => {
-  it('leave behind the marks that a checkpoint still needs, and no others', async () => {
+describe('successive leaders of the journal', () => {
+  it('keep only the fencing records that a checkpoint still needs', async () => {
     const rig = new Rig();
     let texts: string[] = [];
     for (let epoch = 1; epoch <= 6; epoch++) {
-      const { journal, texts: found } = await rig.own(epoch);
+      const { journal, texts: found } = await rig.lead(epoch);
       expect(found).toEqual(texts);
       await rig.append(journal, numbered(texts.length, texts.length + 2));
       texts = numbered(0, texts.length + 2);
       await rig.checkpoint(journal, texts);
       await rig.finish(journal.close());
     }
-    // Of the two newest checkpoints.
+    // One for each of the two newest checkpoints.
     expect(rig.log.messages.filter(({ subject }) => subject === names.mark)).toHaveLength(2);
   });
 });
 
-describe('two owners with one claim, of a bucket that lost its newest revision', () => {
-  it('are told apart by their marks: the later one has the journal, the other can confirm nothing', async () => {
+describe('two leaders with the same epoch, after the NATS bucket lost its newest revision', () => {
+  it('are ordered by their fencing records, so the earlier one can confirm nothing', async () => {
     const rig = new Rig();
-    const first = await rig.own(7);
+    const first = await rig.lead(7);
     await rig.append(first.journal, numbered(0, 5));
-    const second = await rig.own(7);
+    const second = await rig.lead(7);
     expect(second.texts).toEqual(numbered(0, 5));
     await expect(rig.append(first.journal, ['late'])).rejects.toMatchObject({ kind: 'unavailable' });
     await expect(rig.checkpoint(first.journal, [])).rejects.toMatchObject({ kind: 'unavailable' });
-    expect(rig.deposed).toEqual([expect.stringContaining("another leader's fencing record")]);
+    expect(rig.fenced).toEqual([expect.stringContaining("another leader's fencing record")]);
     await rig.append(second.journal, numbered(5, 8));
     await rig.checkpoint(second.journal, numbered(0, 8));
-    expect((await rig.own(7)).texts).toEqual(numbered(0, 8));
+    expect((await rig.lead(7)).texts).toEqual(numbered(0, 8));
   });
 });
 
-describe('two owners that are let in at once', () => {
-  it('are one before either serves: the earlier mark takes nothing over', async () => {
+describe('two leaders whose fencing records are accepted at once', () => {
+  it('are reduced to one before either serves', async () => {
     const rig = new Rig();
-    const { journal } = await rig.own(1);
+    const { journal } = await rig.lead(1);
     await rig.append(journal, numbered(0, 5));
     const [first, second] = [rig.open(2), rig.open(2)];
     const [early, late] = [await rig.finish(first.journal), await rig.finish(second.journal)];
     const replays = [replayed(early), replayed(late)];
     for (const replay of replays) replay.catch(() => undefined);
-    const marks = rig.log.messages.filter(({ subject }) => subject === names.mark);
-    expect(marks).toHaveLength(3);
+    const records = rig.log.messages.filter(({ subject }) => subject === names.mark);
+    expect(records).toHaveLength(3);
     const ends = await rig.finish(Promise.allSettled(replays));
     expect(ends.map(({ status }) => status).sort()).toEqual(['fulfilled', 'rejected']);
     const refused = ends.find((end) => end.status === 'rejected');
@@ -149,11 +149,13 @@ describe('two owners that are let in at once', () => {
 });
 
 describe('a follower of the journal', () => {
-  /** An owner that wrote 30 entries, and a follower that read the first ten and was cut off for the others. */
-  async function cutOff(afterCut: (rig: Rig, owner: Journal, sever: Owner['sever']) => Promise<void>) {
+  /**
+   * Sets up a leader that writes ten entries, and a follower that reads them and is disconnected while `afterCut` runs.
+   */
+  async function cutOff(afterCut: (rig: Rig, leader: Journal, sever: Leader['sever']) => Promise<void>) {
     const rig = new Rig();
-    const { journal: owner, sever } = await rig.own(1);
-    await rig.append(owner, numbered(0, 10));
+    const { journal: leader, sever } = await rig.lead(1);
+    await rig.append(leader, numbered(0, 10));
     const claim = deferred<number>();
     const follower = rig.open(claim.promise);
     const journal = await rig.finish(follower.journal);
@@ -162,39 +164,39 @@ describe('a follower of the journal', () => {
     replay.catch(() => undefined);
     await rig.pass(300);
     follower.sever(true);
-    await afterCut(rig, owner, sever);
+    await afterCut(rig, leader, sever);
     follower.sever(false);
     return { rig, replay, claim };
   }
 
-  it('takes over what it has missed for a while', async () => {
-    const { rig, replay, claim } = await cutOff((at, owner) => at.append(owner, numbered(10, 30)));
+  it('catches up on the entries that it missed when it takes over', async () => {
+    const { rig, replay, claim } = await cutOff((at, leader) => at.append(leader, numbered(10, 30)));
     claim.resolve(2);
     expect(await rig.finish(replay)).toEqual(numbered(0, 30));
   });
 
-  it('that was given up leaves the journal to whom its node opens next', async () => {
-    const { rig, replay, claim } = await cutOff((at, owner) => at.append(owner, numbered(10, 12)));
+  it("does not fence the node's next journal after it was closed", async () => {
+    const { rig, replay, claim } = await cutOff((at, leader) => at.append(leader, numbered(10, 12)));
     const given = rig.followers.at(-1) as Journal;
     const closed = given.close();
-    const { journal, texts } = await rig.own(2);
+    const { journal, texts } = await rig.lead(2);
     claim.resolve(2);
     await rig.pass(500);
     await rig.append(journal, numbered(12, 20));
     expect(texts).toEqual(numbered(0, 12));
-    expect(rig.deposed).toEqual([]);
+    expect(rig.fenced).toEqual([]);
     await expect(rig.finish(replay)).rejects.toMatchObject({ kind: 'draining' });
     await rig.finish(closed);
   });
 
-  it('that missed the mark of an owner, which went behind checkpoints, begins anew', async () => {
-    const { rig, replay, claim } = await cutOff(async (at, owner) => {
-      await at.finish(owner.close());
+  it('must start again if a fencing record that it missed was purged', async () => {
+    const { rig, replay, claim } = await cutOff(async (at, leader) => {
+      await at.finish(leader.close());
       let texts = numbered(0, 10);
       for (const epoch of [2, 3, 4]) {
-        const next = await at.own(epoch);
+        const next = await at.lead(epoch);
         expect(next.texts).toEqual(texts);
-        // Where the follower stands, as far as positions tell.
+        // This checkpoint has the position that the follower has reached.
         if (epoch === 2) await at.checkpoint(next.journal, texts);
         await at.append(next.journal, numbered(texts.length, texts.length + 5));
         texts = numbered(0, texts.length + 5);
@@ -204,40 +206,41 @@ describe('a follower of the journal', () => {
     });
     claim.resolve(5);
     await expect(rig.finish(replay)).rejects.toMatchObject({ kind: 'unavailable' });
-    expect((await rig.own(6)).texts).toEqual(numbered(0, 25));
+    expect((await rig.lead(6)).texts).toEqual(numbered(0, 25));
   });
 
   it.each([
-    ['as the owner', false],
+    ['as the leader', false],
     ['still following', false],
-    ['as the owner', true],
+    ['as the leader', true],
     ['still following', true],
   ])(
-    'that missed what is there no more, behind checkpoints, begins anew, %s; the owner began a new part of the log: %s',
-    async (when, isNewPart) => {
-      const { rig, replay, claim } = await cutOff(async (at, owner, sever) => {
-        await at.append(owner, numbered(10, 20));
+    'must start again if entries that it missed were purged (%s; the leader wrote a new fencing record: %s)',
+    async (when, hasNewRecord) => {
+      const { rig, replay, claim } = await cutOff(async (at, leader, sever) => {
+        await at.append(leader, numbered(10, 20));
         for (const to of [20, 25]) {
-          await at.append(owner, numbered(20, to));
-          await at.checkpoint(owner, numbered(0, to));
+          await at.append(leader, numbered(20, to));
+          await at.checkpoint(leader, numbered(0, to));
         }
-        owner.discard(owner.extents().slice(0, 4));
+        leader.discard(leader.extents().slice(0, 4));
         await at.pass(100);
-        if (isNewPart) {
+        if (hasNewRecord) {
           sever(true);
-          await expect(at.append(owner, ['lost'])).rejects.toMatchObject({ kind: 'unavailable' });
+          await expect(at.append(leader, ['lost'])).rejects.toMatchObject({ kind: 'unavailable' });
           sever(false);
           await at.pass(1000);
         }
-        await at.append(owner, numbered(25, 30));
+        await at.append(leader, numbered(25, 30));
         await at.pass(100);
       });
-      if (when === 'as the owner') claim.resolve(2);
+      if (when === 'as the leader') claim.resolve(2);
       await expect(rig.finish(replay)).rejects.toMatchObject({ kind: 'unavailable' });
       claim.resolve(2);
-      // Its mark, should it still write one: the servers would let both in.
+      // Let the follower write its fencing record first, if it still does. Otherwise the servers could accept both at
+      // once.
       await rig.pass(100);
-      expect((await rig.own(3)).texts).toEqual(numbered(0, 30));
+      expect((await rig.lead(3)).texts).toEqual(numbered(0, 30));
     },
   );
 });
@@ -245,7 +248,7 @@ describe('a follower of the journal', () => {
 describe('a follower whose NATS server lacks the only fencing record', () => {
   it('opens the journal without waiting for the leadership', async () => {
     const rig = new Rig();
-    await rig.append((await rig.own(1)).journal, ['a']);
+    await rig.append((await rig.lead(1)).journal, ['a']);
     vi.spyOn(SimulatedConnection.prototype, 'mayDiffer', 'get').mockReturnValue(true);
     vi.spyOn(SimulatedConnection.prototype, 'last').mockResolvedValue(undefined);
     const opened = vi.fn();

@@ -2,7 +2,7 @@ import { crc32 } from 'node:zlib';
 import type { Position } from '../../core/ports/journal.js';
 
 /**
- * One message of the journal's stream: a header of 48 bytes, little endian, then whole entries that follow each other, or a part of
+ * A group is one message of the journal's stream. It has a 48-byte header (little endian), then whole entries that follow each other, or a part of
  * one large entry.
  *
  * | at | bytes | field |
@@ -10,27 +10,29 @@ import type { Position } from '../../core/ports/journal.js';
  * | 0  | 4 | magic `PMJ1` |
  * | 4  | 4 | CRC-32 of the message, this field taken as zero |
  * | 8  | 1 | kind |
- * | 12 | 4 | bytes of an extent |
- * | 16 | 8 | epoch: sequence of the writer's mark; of a mark: of the mark before it, 0 = none, or not said |
- * | 24 | 8 | position of the first byte behind the header |
- * | 32 | 8 | where the log ended before it |
- * | 40 | 8 | mark: epoch of the writer's claim; else: below which position the writer had confirmed the log |
+ * | 12 | 4 | the size of an extent |
+ * | 16 | 8 | epoch: the sequence of the writer's fencing record. In a fencing record: that of the previous one, or 0 if none or unknown |
+ * | 24 | 8 | start: the position of the first byte after the header |
+ * | 32 | 8 | prev: the position at which the log ended before this message |
+ * | 40 | 8 | the position below which the writer had confirmed the log. In a fencing record: the leadership's epoch |
  */
 export const GROUP_HEADER_BYTES = 48;
 
 export const GroupKind = {
-  /** Whole entries. */
+  /** One or more complete entries. */
   entries: 0,
-  /** A writer begins; `prev`: the log ends there whatever else is stored, or ANYWHERE. */
-  mark: 1,
-  /** Parts of one entry. */
+  /**
+   * A fencing record. Its `prev` is either the position at which the log ends, whatever else is stored, or `ANYWHERE`.
+   */
+  fencingRecord: 1,
+  /** The parts of an entry that is too large for one message. */
   first: 2,
   middle: 3,
   last: 4,
 } as const;
 export type GroupKind = (typeof GroupKind)[keyof typeof GroupKind];
 
-/** `prev` of a mark that says nothing about the end of the log. */
+/** The `prev` of a fencing record that does not fix the end of the log. */
 export const ANYWHERE = Number.MAX_SAFE_INTEGER;
 
 export interface GroupHeader {
@@ -39,15 +41,15 @@ export interface GroupHeader {
   readonly epoch: number;
   readonly start: Position;
   readonly prev: Position;
-  /** Of a mark. */
+  /** In a fencing record: the epoch of the writer's leadership. */
   readonly claim?: number;
-  /** Of all others. */
+  /** In all other messages: the position below which the writer had confirmed the log. */
   readonly confirmed?: Position;
 }
 
 const MAGIC = 0x314a4d50;
 
-/** Writes the header into the room at the start of `message`. */
+/** Writes the header into the first 48 bytes of `message`. */
 export function stampGroup(message: Buffer, header: GroupHeader): void {
   message.writeUInt32LE(MAGIC, 0);
   message.writeUInt32LE(0, 4);
@@ -60,7 +62,7 @@ export function stampGroup(message: Buffer, header: GroupHeader): void {
   message.writeUInt32LE(crc32(message), 4);
 }
 
-/** Undefined: damaged, or not a message of a journal. */
+/** Returns undefined if the message is damaged or is not a journal message. */
 export function readGroup(payload: Uint8Array): GroupHeader | undefined {
   const message = Buffer.from(payload.buffer, payload.byteOffset, payload.byteLength);
   if (message.length < GROUP_HEADER_BYTES || message.readUInt32LE(0) !== MAGIC) return undefined;
@@ -75,6 +77,6 @@ export function readGroup(payload: Uint8Array): GroupHeader | undefined {
     epoch: Number(message.readBigUInt64LE(16)),
     start: Number(message.readBigUInt64LE(24)),
     prev: Number(message.readBigUInt64LE(32)),
-    [kind === GroupKind.mark ? 'claim' : 'confirmed']: Number(message.readBigUInt64LE(40)),
+    [kind === GroupKind.fencingRecord ? 'claim' : 'confirmed']: Number(message.readBigUInt64LE(40)),
   };
 }

@@ -5,15 +5,15 @@ import type { Journal } from '../../core/ports/journal.js';
 import { readGroup } from './group.js';
 import { JetStreamJournal, type JetStreamJournalParts } from './journal.js';
 import type { JournalNames } from './names.js';
-import { closedWhileFollowing, writeMark } from './marks.js';
+import { closedWhileFollowing, writeFencingRecord } from './marks.js';
 import type { FencedStream } from './stream.js';
 
 export { journalNames, partitionCount } from './names.js';
 export { natsStreamExists, natsStreamNames, openNatsStream } from './nats-stream.js';
 
-const FIRST_MARK_LOOK_MS = 100;
+const FIRST_RECORD_POLL_MS = 100;
 /** After this many polls, a follower suspects that the fencing record exists and is not shown. */
-const FIRST_MARK_POLLS = 20;
+const FIRST_RECORD_POLLS = 20;
 const DEFAULT_GIVE_UP_MS = 10_000;
 const DEFAULT_FRESH_BYTES_MAX = 64 << 20;
 
@@ -21,19 +21,22 @@ export interface JetStreamJournalOptions {
   readonly stream: FencedStream;
   readonly checkpoints: FencedStream;
   readonly names: JournalNames;
-  /** Epoch of the claim this owner holds, or is to hold: an owner with an older one is refused. */
+  /**
+   * The epoch of this node's leadership, or a promise of it while the node follows. An epoch older than the last
+   * fencing record's is refused.
+   */
   readonly claim: number | Promise<number>;
-  /** Bytes of an extent, for a new journal; one that exists keeps its own. */
+  /** The extent size for a new journal. An existing journal keeps its own. */
   readonly extentBytes?: number;
-  /** Memory for what was written lately, and for what was read back. */
+  /** Memory limits for recently written entries and for entries that were read back from the stream. */
   readonly freshBytesMax?: number;
   readonly cacheBytesMax?: number;
-  /** A shortage of space when the stream's own bound leaves less. */
+  /** The journal raises a resource alarm when the stream has fewer free bytes than this. */
   readonly minFreeBytes?: number;
-  /** Without a word from the stream for that long, what waits is reported as lost. */
+  /** If the stream does not answer for this long, the uncommitted entries are reported as lost. */
   readonly giveUpMs?: number;
   readonly clock: Clock;
-  /** A clock that no operator and no time server moves, in ms. */
+  /** Milliseconds from a clock that neither an operator nor a time server can set. */
   readonly monotonicMs: () => number;
   readonly log: Log;
   readonly onFollow?: (lag: number) => void;
@@ -41,57 +44,71 @@ export interface JetStreamJournalOptions {
 }
 
 /**
- * Opens the journal. With a claim, takes it over: the mark that is written here fences every earlier owner, before anything is read. With
- * the promise of one, follows it: the mark is written when the claim is there, which ends the replay. Rejects with `unavailable` when a
- * later owner was here already, or NATS does not answer; what happens to one who follows, its replay tells.
+ * Opens the journal as its leader or as a follower.
+ *
+ * - If `claim` is an epoch, a fencing record is written before anything is read, which fences all earlier leaders.
+ * - If `claim` is a promise, the replay follows the current leader. The fencing record is written when the promise
+ *   resolves, and the replay ends at that record.
+ *
+ * Rejects with `unavailable` if a newer leader has taken over or NATS does not answer. A follower gets these errors
+ * from `replay`.
  */
 export async function openJetStreamJournal(options: JetStreamJournalOptions): Promise<Journal> {
   const { stream, names, claim } = options;
-  if (typeof claim === 'number') return take(options, claim);
-  // Heard below or by the replay, however early it fails.
+  if (typeof claim === 'number') return openAsLeader(options, claim);
+  // The rejection is handled below or in the replay, but it may come before either awaits the promise.
   claim.catch(() => undefined);
-  let mark = await stream.last(names.mark);
-  // Nodes of a new cluster start together: the one that won the claim is about to write its mark.
-  for (let polls = 1; mark === undefined && (await isStillOpen(claim, options.clock)); polls++) {
-    mark = await stream.last(names.mark);
+  let record = await stream.last(names.mark);
+  // The nodes of a new cluster start together, so the elected leader may not have written its fencing record yet.
+  for (let polls = 1; record === undefined && (await isStillFollowing(claim, options.clock)); polls++) {
+    record = await stream.last(names.mark);
     // A replica that differs may lack the only fencing record. Any other message has the journal's header too.
-    if (polls >= FIRST_MARK_POLLS && stream.mayDiffer === true) mark ??= await stream.next(1);
+    if (polls >= FIRST_RECORD_POLLS && stream.mayDiffer === true) record ??= await stream.next(1);
   }
-  const header = mark === undefined ? undefined : readGroup(mark.payload);
-  // Nobody has written anything that could be followed.
-  if (header === undefined) return take(options, await claim);
-  // One that is closed while it follows must not write its mark later: the node's next one would be deposed by it.
+  const header = record === undefined ? undefined : readGroup(record.payload);
+  // The journal is empty, so there is nothing to follow.
+  if (header === undefined) return openAsLeader(options, await claim);
+  // A follower that is closed must not write its fencing record later, because that would fence the next journal that
+  // this node opens.
   const closed = deferred<never>();
-  const life = { isOver: false };
-  const takenOver = Promise.race([claim, closed.promise]).then((epoch) => writeMark(options, epoch, life));
+  const lifecycle = { isOver: false };
+  const takenOver = Promise.race([claim, closed.promise]).then((epoch) =>
+    writeFencingRecord(options, epoch, lifecycle),
+  );
   takenOver.catch(() => undefined);
   const onClose = (): void => {
-    life.isOver = true;
+    lifecycle.isOver = true;
     closed.reject(closedWhileFollowing());
   };
   return journalOf(options, header.extentBytes, { takenOver, onClose });
 }
 
-/** Waits a moment, or less when the claim is decided; rejects when that does. */
-function isStillOpen(claim: Promise<number>, clock: JetStreamJournalOptions['clock']): Promise<boolean> {
-  const paused = new Promise<boolean>((resolve) => clock.after(FIRST_MARK_LOOK_MS, () => resolve(true)));
+/**
+ * Waits for one poll interval and returns true, or returns false as soon as the leadership is acquired. Rejects if
+ * `claim` rejects.
+ */
+function isStillFollowing(claim: Promise<number>, clock: JetStreamJournalOptions['clock']): Promise<boolean> {
+  const paused = new Promise<boolean>((resolve) => clock.after(FIRST_RECORD_POLL_MS, () => resolve(true)));
   return Promise.race([claim.then(() => false), paused]);
 }
 
-async function take(options: JetStreamJournalOptions, claim: number): Promise<Journal> {
-  const mark = await writeMark(options, claim, { isOver: false });
-  return journalOf(options, mark.extentBytes, { takenOver: Promise.resolve(mark), onClose: () => undefined });
+async function openAsLeader(options: JetStreamJournalOptions, claim: number): Promise<Journal> {
+  const record = await writeFencingRecord(options, claim, { isOver: false });
+  return journalOf(options, record.extentBytes, {
+    takenOver: Promise.resolve(record),
+    onClose: () => undefined,
+  });
 }
 
 function journalOf(
   options: JetStreamJournalOptions,
   extentBytes: number,
-  life: Pick<JetStreamJournalParts, 'takenOver' | 'onClose'>,
+  lifecycle: Pick<JetStreamJournalParts, 'takenOver' | 'onClose'>,
 ): Journal {
   return new JetStreamJournal({
     ...options,
     extentBytes,
-    ...life,
+    ...lifecycle,
     freshBytesMax: options.freshBytesMax ?? DEFAULT_FRESH_BYTES_MAX,
     minFreeBytes: options.minFreeBytes ?? 0,
     giveUpMs: options.giveUpMs ?? DEFAULT_GIVE_UP_MS,

@@ -17,44 +17,43 @@ import { Committer } from './committer.js';
 import { ExtentIndex } from './extent-index.js';
 import { GROUP_HEADER_BYTES } from './group.js';
 import { LogReader, visitEntries, type ReadState } from './log-reader.js';
-import { LaterOwner } from './later-owner.js';
+import { NewerLeaderError } from './newer-leader-error.js';
 import type { JournalNames } from './names.js';
 import { Reader, readPlace } from './reader.js';
-import { lostWay, Replay, type Mark, type ReplayParts } from './replay.js';
+import { fellBehind, Replay, type FencingRecord, type ReplayParts } from './replay.js';
 import { StreamSpace } from './stream-space.js';
 import type { FencedStream } from './stream.js';
 import { Writer } from './writer.js';
 
-/** Bytes handed in and not yet stored beyond which senders are refused. */
+/** Senders are refused while more than this many bytes are appended but not committed. */
 const PENDING_BYTES_MAX = 64 << 20;
-/** How long a close waits for what is under way. */
+/** How long `close` waits for pending commits and for a running checkpoint. */
 const CLOSE_MS = 3_000;
 const CLOSE_PURGES_MS = 50;
-/** Few: a node has a journal for each of its partitions. */
+/** The number is small because a node has one journal for each partition. */
 const SPARE_ARENAS_MAX = 2;
 
 export interface JetStreamJournalParts {
   readonly stream: FencedStream;
   readonly checkpoints: FencedStream;
   readonly names: JournalNames;
-  /** Of a new journal; one that exists keeps its own. */
   readonly extentBytes: number;
   readonly freshBytesMax: number;
   readonly cacheBytesMax?: number;
   readonly minFreeBytes: number;
   readonly giveUpMs: number;
   readonly takenOver: ReplayParts['takenOver'];
-  /** At the close: whoever only followed does not take over any more, and `takenOver` rejects. */
+  /** Called by `close`. A follower then no longer takes over, and `takenOver` rejects. */
   readonly onClose: () => void;
   readonly clock: Clock;
   readonly monotonicMs: () => number;
   readonly log: Log;
   readonly onFollow: ReplayParts['onFollow'];
-  /** Another owner has the journal: nothing is committed here any more. */
+  /** Called when another leader has taken over the journal. This instance never commits again. */
   readonly onDeposed: (reason: string) => void;
 }
 
-/** The journal in a JetStream stream; docs/adr/0011 says why it is as it is. */
+/** The journal of one partition, stored in a JetStream stream. docs/adr/0011 specifies the protocol. */
 export class JetStreamJournal implements Journal {
   readonly extentBytes: number;
   readonly #parts: JetStreamJournalParts;
@@ -64,17 +63,17 @@ export class JetStreamJournal implements Journal {
   readonly #index: ExtentIndex;
   readonly #reader: Reader;
   #loaded: LoadedCheckpoint | undefined;
-  #mark: Mark | undefined;
+  #fencingRecord: FencingRecord | undefined;
   #writer: Writer | undefined;
   #committer: Committer | undefined;
-  /** A place to replay from: of the newest checkpoint, or the end of the log at the opening. */
+  /** A known starting point for a replay: the newest checkpoint, or the end of the log when it was opened. */
   #replayFrom: { readonly position: Position; readonly state: ReadState };
-  /** Extents of subjects that nothing in the log refers to. */
+  /** Extents that still have a subject in the stream although the index does not refer to them. */
   #leftovers: number[] = [];
-  readonly #givenUp = new Set<number>();
+  readonly #discardRequested = new Set<number>();
   #discarded: Discarded[] = [];
   #checkpointing: Promise<void> = Promise.resolve();
-  /** The newest checkpoint, and the removal of what it made needless. */
+  /** Resolves when the newest checkpoint is written and the data that it made obsolete is removed. */
   #tidying: Promise<void> = Promise.resolve();
   #purging: Promise<void> = Promise.resolve();
   readonly #space: StreamSpace;
@@ -116,11 +115,11 @@ export class JetStreamJournal implements Journal {
       visitEntries(groups, from, visit);
     });
     const oldestCheckpoint = (): ReturnType<Checkpoints['readOldest']> => this.#checkpoints.readOldest();
-    this.#mark = await new Replay({ ...this.#parts, oldestCheckpoint }, reader, state.seq).run();
-    const { epoch } = this.#mark;
-    if (reader.passedOver > 0)
+    this.#fencingRecord = await new Replay({ ...this.#parts, oldestCheckpoint }, reader, state.seq).run();
+    const { epoch } = this.#fencingRecord;
+    if (reader.skipped > 0)
       log.info('Skipped stream messages that were never committed to the journal', {
-        count: reader.passedOver,
+        count: reader.skipped,
       });
     this.#replayFrom = { position: reader.end, state: { seq: epoch + 1, epoch, end: reader.end } };
     const [all] = await Promise.all([stream.subjects(), this.#checkpoints.takeOver(epoch)]);
@@ -133,7 +132,7 @@ export class JetStreamJournal implements Journal {
       arenas: this.#arenas,
       extentBytes: this.extentBytes,
       payloadBytesMax: stream.payloadBytesMax,
-      // Never one that was used, by whatever became of it.
+      // An extent is never reused, even if it holds only void messages.
       nextExtent: Math.max(
         reached,
         ...known.map((extent) => extent + 1),
@@ -142,26 +141,28 @@ export class JetStreamJournal implements Journal {
       logEnd: reader.end,
       clock,
     });
-    // Nobody puts a checkpoint in front any more: what was purged unread shows now.
-    if (reader.end < this.#checkpoints.oldest) throw lostWay();
-    // Servers may let two in at once, which nobody notices who answers from memory.
+    // No earlier leader can write a checkpoint any more, so this shows whether entries were purged before this node
+    // read them.
+    if (reader.end < this.#checkpoints.oldest) throw fellBehind();
+    // NATS may accept two fencing records at once. A leader that answers only from memory would not notice that it was
+    // fenced.
     const newest = await stream.last(names.mark);
-    if (newest !== undefined && newest.seq > epoch) throw new LaterOwner('the journal');
-    // Clients wait for the replay, and need not for this.
+    if (newest !== undefined && newest.seq > epoch) throw new NewerLeaderError('the journal');
+    // Not awaited, because clients are waiting for the replay to end.
     this.#tidying = this.#checkpoints.tidy();
   }
 
   start(listener: JournalListener): void {
     const writer = this.#writer;
-    const mark = this.#mark;
-    if (writer === undefined || mark === undefined)
+    const fencingRecord = this.#fencingRecord;
+    if (writer === undefined || fencingRecord === undefined)
       throw new BrokerError('internal', 'The journal must be replayed before it starts');
     const { stream, names, giveUpMs, clock, monotonicMs, log, onDeposed } = this.#parts;
     const committer = new Committer({
       stream,
       names,
       extentBytes: this.extentBytes,
-      ...mark,
+      ...fencingRecord,
       giveUpMs,
       logEnd: this.#replayFrom.position,
       clock,
@@ -173,14 +174,14 @@ export class JetStreamJournal implements Journal {
         if (this.#discarded.length > 0) this.#freeDiscarded();
       },
       failed: (error) => writer.failed(error),
-      roomCame: () => writer.roomCame(),
+      roomAvailable: () => writer.roomAvailable(),
       resumed: () => writer.resume(),
-      deposed: onDeposed,
+      fenced: onDeposed,
     });
     this.#committer = committer;
     const lost: JournalListener['lost'] = (from, error) => {
       this.#discarded = [];
-      this.#givenUp.clear();
+      this.#discardRequested.clear();
       listener.lost(from, error);
     };
     writer.start({ committed: (below) => listener.committed(below), lost }, committer);
@@ -191,11 +192,11 @@ export class JetStreamJournal implements Journal {
     return this.#arenas.take(bytes, former);
   }
 
-  append(entry: Uint8Array, forced: boolean): Position {
+  append(entry: Uint8Array, synced: boolean): Position {
     if (this.#writer === undefined)
       throw new BrokerError('unavailable', 'The journal is not open for writing');
     checkEntry(entry);
-    return this.#writer.append(entry, forced);
+    return this.#writer.append(entry, synced);
   }
 
   peek(position: Position, length: number): Uint8Array | undefined {
@@ -235,11 +236,11 @@ export class JetStreamJournal implements Journal {
     if (this.#writer?.refuses === true) return;
     const after = this.position;
     for (const extent of extents) {
-      if (this.#givenUp.has(extent)) continue;
-      this.#givenUp.add(extent);
+      if (this.#discardRequested.has(extent)) continue;
+      this.#discardRequested.add(extent);
       const { first, last } = this.#index.spanOf(extent);
       let whole = true;
-      for (let one = first; one <= last; one++) whole &&= this.#givenUp.has(one);
+      for (let one = first; one <= last; one++) whole &&= this.#discardRequested.has(one);
       if (whole) this.#discarded.push({ first, last, after });
     }
     this.#freeDiscarded();
@@ -253,7 +254,7 @@ export class JetStreamJournal implements Journal {
   }
 
   get broken(): boolean {
-    return this.#committer?.deposed === true;
+    return this.#committer?.fenced === true;
   }
 
   get shortage(): string | undefined {
@@ -285,14 +286,17 @@ export class JetStreamJournal implements Journal {
     this.#committer?.close();
     this.#writer?.closed();
     await Promise.race([this.#checkpointing, late]);
-    // The next owner waits for this, and finds what is left.
+    // The wait is short because the next leader is waiting for this close, and it removes whatever is left.
     await Promise.race([
       Promise.all([this.#purging, this.#tidying]),
       new Promise<void>((resolve) => clock.after(CLOSE_PURGES_MS, resolve)),
     ]);
   }
 
-  /** Where a replay begins that is to see the entries from `position` on; all before is stored. */
+  /**
+   * Returns the reader state from which a replay sees the entries at `position` and later. All earlier entries must be
+   * committed.
+   */
   async #stateAt(position: Position): Promise<ReadState> {
     if (position === this.#replayFrom.position) return this.#replayFrom.state;
     const place = this.#index.find(position - 1);
@@ -309,7 +313,8 @@ export class JetStreamJournal implements Journal {
   async #tidy(): Promise<void> {
     const { stream, names } = this.#parts;
     await this.#checkpoints.tidy();
-    // A replay needs the marks of who wrote what it reads; each keeps a whole block of the server's file from going.
+    // A replay needs only the fencing records from the oldest checkpoint on. Each older one would pin a whole block of
+    // the NATS server's file.
     await stream.purge(names.mark, this.#checkpoints.oldestEpoch).catch(() => undefined);
   }
 
@@ -320,21 +325,24 @@ export class JetStreamJournal implements Journal {
       if (after > committed || (last + 1) * this.extentBytes > oldest) return true;
       const seqs = this.#index.drop(first, last);
       this.#reader.forget(first * this.extentBytes, (last + 1) * this.extentBytes);
-      for (let extent = first; extent <= last; extent++) this.#givenUp.delete(extent);
+      for (let extent = first; extent <= last; extent++) this.#discardRequested.delete(extent);
       this.#leftovers = this.#leftovers.filter((extent) => extent !== first);
       this.#purge(first, seqs);
       return false;
     });
   }
 
-  /** Safe however late it happens: that nothing refers to the extent is in the log, and nothing will. */
+  /**
+   * The purge needs no fencing and may happen at any later time: the log records that nothing refers to the extent, and
+   * extents are never reused.
+   */
   #purge(extent: number, seqs: readonly number[]): void {
     const { stream, names, log } = this.#parts;
     this.#purging = this.#purging.then(async () => {
       try {
         await stream.purge(names.extent(extent), undefined, seqs);
       } catch (error) {
-        // Whoever looks for extents to discard finds it again.
+        // `extents` lists it again, so the core will discard it again.
         this.#leftovers.push(extent);
         log.debug('Failed to remove a journal extent; retrying later', {
           extent,
@@ -345,7 +353,7 @@ export class JetStreamJournal implements Journal {
   }
 }
 
-/** Extents that are given up once this much is stored, and the oldest checkpoint is newer. */
+/** A range of extents to remove once the log is committed up to `after` and the oldest checkpoint is past the range. */
 interface Discarded {
   readonly first: number;
   readonly last: number;

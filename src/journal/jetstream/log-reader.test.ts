@@ -8,14 +8,14 @@ import type { StoredMessage } from './stream.js';
 const EXTENT_BYTES = 1 << 20;
 const names = journalNames('x', 0);
 
-/** The log as a reader finds it: marks, and groups of a hundred bytes. */
+/** Feeds a reader with fencing records and groups of 100 bytes. */
 class Stream {
   readonly accepted: number[] = [];
   readonly reader = new LogReader(undefined, ([group]) => this.accepted.push(group?.header.start ?? -1));
   #seq = 0;
   #epoch = 0;
 
-  mark(prev?: number, before = this.#epoch): this {
+  fence(prev?: number, before = this.#epoch): this {
     this.#epoch = this.#seq + 1;
     this.#take(
       names.mark,
@@ -24,8 +24,8 @@ class Stream {
     return this;
   }
 
-  /** A mark that the reader does not get to see. */
-  missedMark(): this {
+  /** Adds a fencing record that the reader does not see. */
+  missedFence(): this {
     this.#epoch = ++this.#seq;
     return this;
   }
@@ -45,74 +45,74 @@ class Stream {
 }
 
 describe('a reader of the log', () => {
-  it('leaves out what the mark of its writer takes back', () => {
-    const { reader, accepted } = new Stream().mark().group(0).group(100).mark(100).group(300, 100);
+  it("skips the messages that their writer's next fencing record voids", () => {
+    const { reader, accepted } = new Stream().fence().group(0).group(100).fence(100).group(300, 100);
     reader.finish();
     expect(accepted).toEqual([0, 300]);
     expect(reader.end).toBe(400);
   });
 
-  it('lets no deposed writer take back what his successor wrote', () => {
-    const { reader, accepted } = new Stream().mark().group(0).mark().group(100).mark(100, 1);
+  it("does not let a fenced writer void its successor's messages", () => {
+    const { reader, accepted } = new Stream().fence().group(0).fence().group(100).fence(100, 1);
     reader.finish();
     expect(accepted).toEqual([0, 100]);
   });
 
-  it('goes on behind the mark of another writer, wherever the log ends', () => {
-    const { reader, accepted } = new Stream().mark().group(0).mark().group(100);
+  it("continues the log after a new leader's fencing record", () => {
+    const { reader, accepted } = new Stream().fence().group(0).fence().group(100);
     reader.finish();
     expect(accepted).toEqual([0, 100]);
   });
 
-  it('refuses a mark that says the log ends behind what it has read', () => {
-    const stream = new Stream().mark().group(0);
-    expect(() => stream.mark(200)).toThrow(/is missing messages before message 3/);
+  it('refuses a fencing record that ends the log beyond what was read', () => {
+    const stream = new Stream().fence().group(0);
+    expect(() => stream.fence(200)).toThrow(/is missing messages before message 3/);
   });
 
-  it('refuses a mark in front of which another one is missing, though the log seems to end there', () => {
-    const stream = new Stream().mark().group(0).missedMark();
-    expect(() => stream.mark()).toThrow(/is missing messages before message 4/);
+  it('refuses a fencing record whose predecessor is missing', () => {
+    const stream = new Stream().fence().group(0).missedFence();
+    expect(() => stream.fence()).toThrow(/is missing messages before message 4/);
   });
 
-  it('refuses a message of a writer whose mark it has not seen', () => {
-    const stream = new Stream().mark().group(0).missedMark();
+  it("refuses a message whose writer's fencing record is missing", () => {
+    const stream = new Stream().fence().group(0).missedFence();
     expect(() => stream.group(100)).toThrow(/is missing messages before message 4/);
   });
 
-  it('passes over a message behind a lost one, but not behind one that its writer had confirmed', () => {
-    const stream = new Stream().mark().group(0).group(200, 200, 100);
+  it('skips a message after a gap, unless its writer had confirmed the missing entries', () => {
+    const stream = new Stream().fence().group(0).group(200, 200, 100);
     expect(() => stream.group(300, 300, 200)).toThrow(/is missing messages before message 4/);
   });
 
-  it('refuses a writer who began without a message that it has taken', () => {
-    const stream = new Stream().mark().group(0).group(100).mark();
+  it('refuses a writer that began with a shorter log than was read', () => {
+    const stream = new Stream().fence().group(0).group(100).fence();
     expect(() => stream.group(1000, 100, 100)).toThrow(/is missing messages before message 5/);
   });
 
-  it('knows which messages at the end no later one vouches for', () => {
-    const { reader } = new Stream().mark().group(0).group(100, 100, 100).group(200, 200, 100).mark();
+  it('lists the last messages that no later message confirms', () => {
+    const { reader } = new Stream().fence().group(0).group(100, 100, 100).group(200, 200, 100).fence();
     expect(reader.unconfirmed.map(({ header }) => header.start)).toEqual([100, 200]);
   });
 
-  it('takes two marks that both name the same one before them: servers may let two owners in at once', () => {
+  it('accepts two fencing records with the same predecessor, as concurrent leaders may write them', () => {
     const { reader, accepted } = new Stream()
-      .mark()
+      .fence()
       .group(0)
-      .mark(undefined, 1)
-      .mark(undefined, 1)
+      .fence(undefined, 1)
+      .fence(undefined, 1)
       .group(100);
     reader.finish();
     expect(accepted).toEqual([0, 100]);
   });
 
-  it('takes marks that do not say which one was before them', () => {
-    const { reader, accepted } = new Stream().mark().group(0).mark(undefined, 0).group(100);
+  it('accepts a fencing record that names no predecessor', () => {
+    const { reader, accepted } = new Stream().fence().group(0).fence(undefined, 0).group(100);
     reader.finish();
     expect(accepted).toEqual([0, 100]);
   });
 
-  it('refuses a stream in which much does not continue the log', () => {
-    const stream = new Stream().mark().group(0);
+  it('refuses a stream in which more than 128 consecutive messages do not continue the log', () => {
+    const stream = new Stream().fence().group(0);
     expect(() => {
       for (let start = 1000; ; start += 100) stream.group(start);
     }).toThrow(/is missing messages before message 131/);

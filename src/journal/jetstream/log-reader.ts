@@ -4,17 +4,23 @@ import type { Position } from '../../core/ports/journal.js';
 import { ANYWHERE, GROUP_HEADER_BYTES, GroupKind, readGroup, type GroupHeader } from './group.js';
 import type { StoredMessage } from './stream.js';
 
-/** Messages a writer has under way at once: so many at most may be stored and yet be taken back by its next mark. */
+/**
+ * The most messages that a writer has in flight. At most this many can be stored and then voided by its next fencing
+ * record.
+ */
 export const IN_FLIGHT_MAX = 8;
 
-/** More in a row of the newest writer that do not continue the log than it could have had under way: something is missing. */
+/**
+ * If more consecutive messages of the current writer than this fail to continue the log, messages are missing: it
+ * cannot have had so many in flight.
+ */
 const STRAYS_MAX = 128;
 
-/** Where a reader stands: behind all messages below `seq`. */
+/** The state of a reader that has read all messages below `seq`. */
 export interface ReadState {
   readonly seq: number;
   readonly epoch: number;
-  /** End of the log there; undefined: nothing was ever written. */
+  /** The position at which the log ends at that point. */
   readonly end: Position;
 }
 
@@ -27,36 +33,39 @@ export interface LoggedGroup {
 }
 
 /**
- * Tells what of a stream is the log. A writer publishes ahead, so a message may be stored although one in front of it was not, and
- * late copies of deposed writers may come at any time. Part of the log is what the newest mark's writer wrote and what
- * continues the log where it ends: every other message is passed over.
+ * Decides which messages of a stream belong to the log. A writer has several messages in flight, so one may be stored
+ * although an earlier one was not, and late messages of fenced writers may arrive at any time. A message belongs to the
+ * log if it has the epoch of the newest fencing record and continues the log exactly where it ends. All other messages
+ * are skipped.
  */
 export class LogReader {
   #epoch: number;
   #end: Position;
-  /** Where the log ended at the newest mark that was read. */
-  #endAtMark: Position = 0;
-  /** Below this, messages of the log say that their writer had it confirmed. */
+  /** Where the log ended at the newest fencing record read so far. */
+  #endAtFencingRecord: Position = 0;
+  /** The highest position that a message of the log reports as confirmed by its writer. */
   #confirmed: Position = 0;
-  /** Parts of an entry that is not whole yet. */
+  /** The parts read so far of an incomplete large entry. */
   #parts: LoggedGroup[] = [];
-  /** Whole ones that a mark may still take back. */
+  /**
+   * Complete messages and large entries that are not visited yet, because a later fencing record may still void them.
+   */
   #held: (readonly LoggedGroup[])[] = [];
   readonly #visit: (groups: readonly LoggedGroup[]) => void;
-  /** One past the last byte of anything in the stream, log or not. */
+  /** The highest end position of any message in the stream, including skipped ones. */
   reached: Position = 0;
-  passedOver = 0;
-  /** Of the newest writer, since the last one that was part of the log. */
+  skipped = 0;
+  /** How many messages of the current writer were skipped since the last one that continued the log. */
   strays = 0;
 
-  /** `visit` gets one message, or all parts of one entry. */
+  /** `visit` is called with one message, or with all parts of one large entry. */
   constructor(state: ReadState | undefined, visit: (groups: readonly LoggedGroup[]) => void) {
     this.#epoch = state?.epoch ?? 0;
     this.#end = state?.end ?? 0;
     this.#visit = visit;
   }
 
-  /** Sequence of the newest mark. */
+  /** The sequence of the newest fencing record. */
   get epoch(): number {
     return this.#epoch;
   }
@@ -65,31 +74,37 @@ export class LogReader {
     return this.#end;
   }
 
-  /** The last messages of the log, of which no later one says that they were stored. */
+  /** The last messages of the log, which no later message reports as confirmed. */
   get unconfirmed(): readonly LoggedGroup[] {
     const groups = this.#held.flat().filter((group) => endOf(group) > this.#confirmed);
     return groups.slice(-IN_FLIGHT_MAX);
   }
 
-  /** Throws `internal` for a damaged message, and when messages are missing in front of it. */
+  /**
+   * Reads the next message of the stream. Throws `internal` if it is damaged or shows that earlier messages are
+   * missing.
+   */
   take(message: StoredMessage): void {
     if (this.takeIfNext(message)) return;
     const { seq } = message;
     const header = readGroup(message.payload);
     if (header === undefined)
       throw new BrokerError('internal', `Message ${seq} of the journal's stream is damaged`);
-    if (header.kind === GroupKind.mark) {
-      this.#mark(seq, header);
+    if (header.kind === GroupKind.fencingRecord) {
+      this.#applyFencingRecord(seq, header);
       return;
     }
-    // Of a writer whose mark was not read.
-    if (header.epoch > this.#epoch) throw lacking(seq);
+    // The fencing record of this message's writer was never read.
+    if (header.epoch > this.#epoch) throw missingMessages(seq);
     this.reached = Math.max(this.reached, endOf({ ...message, header }));
-    this.passedOver += 1;
-    if (header.epoch === this.#epoch) this.#stray(seq, header);
+    this.skipped += 1;
+    if (header.epoch === this.#epoch) this.#countStray(seq, header);
   }
 
-  /** Takes it if it continues the log. False: it is a mark, or is to be passed over, and nothing has changed. */
+  /**
+   * Reads the message if it continues the log. Returns false, and changes nothing, for a fencing record or a message to
+   * skip.
+   */
   takeIfNext({ seq, subject, payload }: StoredMessage): boolean {
     const header = readGroup(payload);
     if (header === undefined || !this.#isNext(header)) return false;
@@ -104,17 +119,18 @@ export class LogReader {
     return true;
   }
 
-  /** Nothing follows. */
+  /** Visits the messages that are still held back. Call it at the end of the replay. */
   finish(): void {
     for (const groups of this.#held.splice(0)) this.#visit(groups);
   }
 
   #isNext({ kind, epoch, start, prev }: GroupHeader): boolean {
-    if (kind === GroupKind.mark || epoch !== this.#epoch) return false;
+    if (kind === GroupKind.fencingRecord || epoch !== this.#epoch) return false;
     const last = this.#parts.at(-1);
     if (kind === GroupKind.middle || kind === GroupKind.last)
       return last !== undefined && endOf(last) === start;
-    // A copy of the first part does not begin anew: what continues the entry may stand between the two.
+    // A second copy of a first part must not restart the entry, because later parts may be stored between the two
+    // copies.
     return prev === this.#end && this.#parts[0]?.header.start !== start;
   }
 
@@ -127,19 +143,28 @@ export class LogReader {
     if (oldest !== undefined) this.#visit(oldest);
   }
 
-  /** Throws `internal` when its writer knew another log than this one: a longer one, or a shorter one when he began. */
-  #stray(seq: number, { prev, confirmed = 0 }: GroupHeader): void {
+  /**
+   * Counts a skipped message of the current writer. Throws `internal` if the writer had confirmed more of the log than
+   * was read, or had begun with a shorter log.
+   */
+  #countStray(seq: number, { prev, confirmed = 0 }: GroupHeader): void {
     this.strays += 1;
-    if (this.strays > STRAYS_MAX || confirmed > this.#end || prev < this.#endAtMark) throw lacking(seq);
+    if (this.strays > STRAYS_MAX || confirmed > this.#end || prev < this.#endAtFencingRecord)
+      throw missingMessages(seq);
   }
 
-  /** Throws `internal` when the log ends behind what was read, or a mark is missing: what its writer wrote was passed over. */
-  #mark(seq: number, header: GroupHeader): void {
-    // Two that were written at once name the same one: NATS 2.9 looks at a subject's last message before what is under way is stored.
-    if (header.epoch > this.#epoch) throw lacking(seq);
-    // Who did not know of the mark in front of his own takes nothing back: he finds it, and writes no more.
+  /**
+   * Applies a fencing record. Throws `internal` if it ends the log beyond what was read, or if it names a fencing
+   * record that was not read, whose writer's messages were then wrongly skipped.
+   */
+  #applyFencingRecord(seq: number, header: GroupHeader): void {
+    // Naming an older record is allowed. NATS 2.9 checks a subject's last sequence before pending writes are stored, so
+    // two concurrent records can name the same predecessor.
+    if (header.epoch > this.#epoch) throw missingMessages(seq);
+    // A fencing record voids messages only if it names the record directly before it. Otherwise its writer had missed
+    // another leader's record, and stops when it finds that one.
     const endsLog = header.prev !== ANYWHERE && header.epoch === this.#epoch;
-    if (endsLog && header.prev > this.#end) throw lacking(seq);
+    if (endsLog && header.prev > this.#end) throw missingMessages(seq);
     this.#epoch = seq;
     this.strays = 0;
     this.#parts = [];
@@ -147,11 +172,11 @@ export class LogReader {
       this.#held = this.#held.filter(([first]) => (first?.header.start ?? 0) < header.prev);
       this.#end = header.prev;
     }
-    this.#endAtMark = this.#end;
+    this.#endAtFencingRecord = this.#end;
   }
 }
 
-function lacking(seq: number): BrokerError {
+function missingMessages(seq: number): BrokerError {
   return new BrokerError('internal', `The journal's stream is missing messages before message ${seq}`);
 }
 
@@ -159,7 +184,7 @@ function endOf(group: LoggedGroup): Position {
   return group.header.start + group.payload.byteLength - GROUP_HEADER_BYTES;
 }
 
-/** Visits the entries of a message, or the one entry of several parts, from `from` on. */
+/** Visits the entries at or after `from` in one message, or the single entry that several parts form. */
 export function visitEntries(
   groups: readonly LoggedGroup[],
   from: Position,

@@ -5,14 +5,14 @@ import { SimulatedConnection, SimulatedStream } from '../../../test/support/simu
 import { ManualClock } from '../../base/clock.js';
 import { silentLog } from '../../base/log.js';
 import { GROUP_HEADER_BYTES, GroupKind, readGroup, stampGroup } from './group.js';
-import { markMessage, renewMark, writeMark, type MarkOptions } from './marks.js';
+import { markMessage, renewFencingRecord, writeFencingRecord, type FencingOptions } from './marks.js';
 import { journalNames } from './names.js';
 import type { Expected, StoredMessage } from './stream.js';
 
 const EXTENT_BYTES = 4096;
 const names = journalNames('x', 0);
 
-const mark = (claim: number, before: number) => ({
+const fencingRecord = (claim: number, before: number) => ({
   subject: names.mark,
   payload: markMessage({ extentBytes: EXTENT_BYTES, claim, before }),
 });
@@ -25,7 +25,7 @@ function entries() {
 
 type Message = Omit<StoredMessage, 'seq'>;
 
-/** A stream whose leader alone has `wrong` in the place of the last message. */
+/** Sets up a stream whose leader, alone among the replicas, has `wrong` in place of the last message. */
 function ledByWrongOne(stored: readonly Message[], wrong: Message) {
   const [clock, stream] = [new ManualClock(), new SimulatedStream()];
   for (const { subject, payload } of stored) stream.offer(subject, payload, {});
@@ -38,40 +38,43 @@ function ledByWrongOne(stored: readonly Message[], wrong: Message) {
     expected.push(one);
     return publish(subject, payload, one);
   };
-  const options: MarkOptions = { stream: connection, names, clock, log: silentLog };
-  const begin = (claim: number) => finish(clock, writeMark(options, claim, { isOver: false }));
+  const options: FencingOptions = { stream: connection, names, clock, log: silentLog };
+  const begin = (claim: number) => finish(clock, writeFencingRecord(options, claim, { isOver: false }));
   const renew = (before: number, storedSeq = before) =>
-    finish(clock, renewMark(options, { extentBytes: EXTENT_BYTES, claim: 1, prev: 0, before, storedSeq }));
+    finish(
+      clock,
+      renewFencingRecord(options, { extentBytes: EXTENT_BYTES, claim: 1, prev: 0, before, storedSeq }),
+    );
   return { begin, renew, expected };
 }
 
-describe('with a leader whose replica differs, an owner that begins', () => {
-  it('neither names a mark that the leader alone has, nor yields to its claim', async () => {
-    const { payload } = await ledByWrongOne([mark(1, 0), entries()], mark(9, 1)).begin(2);
+describe("a new leader's fencing record, when the stream's leader has diverged", () => {
+  it("ignores a fencing record that only the stream's leader has, even one with a newer epoch", async () => {
+    const { payload } = await ledByWrongOne([fencingRecord(1, 0), entries()], fencingRecord(9, 1)).begin(2);
     expect(readGroup(payload)).toMatchObject({ epoch: 0, claim: 2 });
   });
 
-  it('does not expect that there is no mark, which the other replicas would refuse', async () => {
-    const { begin, expected } = ledByWrongOne([entries(), mark(1, 0)], entries());
+  it('does not expect an empty subject, which the other replicas would reject', async () => {
+    const { begin, expected } = ledByWrongOne([entries(), fencingRecord(1, 0)], entries());
     expect(await begin(2)).toMatchObject({ epoch: 3, extentBytes: EXTENT_BYTES });
     expect(expected).toEqual([{}]);
   });
 });
 
-describe('with a leader whose replica differs, an owner that writes another mark', () => {
-  it("finds its successor's, though the leader lets it in", async () => {
-    const { renew } = ledByWrongOne([mark(1, 0), mark(2, 1)], entries());
+describe("a leader's further fencing record, when the stream's leader has diverged", () => {
+  it("yields to the successor's record even though it was accepted", async () => {
+    const { renew } = ledByWrongOne([fencingRecord(1, 0), fencingRecord(2, 1)], entries());
     expect(await renew(1)).toEqual({ seq: 2, isOwn: false });
   });
 
-  it('does not take one for its own that the leader alone has', async () => {
+  it("is not confirmed by a copy that only the stream's leader has", async () => {
     const own = markMessage({ extentBytes: EXTENT_BYTES, claim: 1, before: 1, prev: 0 });
-    const { renew } = ledByWrongOne([mark(1, 0), entries()], { subject: names.mark, payload: own });
+    const { renew } = ledByWrongOne([fencingRecord(1, 0), entries()], { subject: names.mark, payload: own });
     expect(await renew(1)).toEqual({ seq: 2, isOwn: false });
   });
 
-  it('hears that the leader lacks its last one', async () => {
-    const { renew } = ledByWrongOne([mark(1, 0), mark(1, 1)], entries());
+  it("reports that the stream's leader lacks the previous record", async () => {
+    const { renew } = ledByWrongOne([fencingRecord(1, 0), fencingRecord(1, 1)], entries());
     expect(await renew(2)).toBe('unseen');
   });
 });

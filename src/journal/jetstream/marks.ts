@@ -3,18 +3,18 @@ import type { Log } from '../../base/log.js';
 import { BrokerError } from '../../core/errors.js';
 import type { Position } from '../../core/ports/journal.js';
 import { ANYWHERE, GROUP_HEADER_BYTES, GroupKind, readGroup, stampGroup, type GroupHeader } from './group.js';
-import { LaterOwner } from './later-owner.js';
+import { NewerLeaderError } from './newer-leader-error.js';
 import type { JournalNames } from './names.js';
-import type { Mark } from './replay.js';
+import type { FencingRecord } from './replay.js';
 import { PublishError, type Expected, type FencedStream } from './stream.js';
 import { byVote } from './vote.js';
 
 const DEFAULT_EXTENT_BYTES = 32 << 20;
-/** How often a mark is tried while others write theirs or nobody answers. */
+/** Attempts to write a fencing record while other nodes write theirs or NATS does not answer. */
 const TRIES = 20;
 const RETRY_MS = 200;
 
-export interface MarkOptions {
+export interface FencingOptions {
   readonly stream: FencedStream;
   readonly names: JournalNames;
   readonly extentBytes?: number;
@@ -22,36 +22,42 @@ export interface MarkOptions {
   readonly log: Log;
 }
 
-/** A mark; `before`: sequence of the one before it, 0 = there is none; `prev` ANYWHERE leaves the end of the log to what is stored. */
-export function markMessage(mark: {
+/**
+ * Encodes a fencing record. `before` is the sequence of the previous one, or 0 if there is none. Without `prev`, the
+ * record does not fix the end of the log.
+ */
+export function markMessage(record: {
   extentBytes: number;
   claim: number;
   before: number;
   prev?: Position;
 }): Buffer {
   const message = Buffer.alloc(GROUP_HEADER_BYTES);
-  const { extentBytes, claim, before, prev = ANYWHERE } = mark;
-  stampGroup(message, { kind: GroupKind.mark, extentBytes, epoch: before, start: 0, prev, claim });
+  const { extentBytes, claim, before, prev = ANYWHERE } = record;
+  stampGroup(message, { kind: GroupKind.fencingRecord, extentBytes, epoch: before, start: 0, prev, claim });
   return message;
 }
 
-/** The mark of an owner that begins: by compare-and-set, so a server that is behind can hide no other's. */
-export async function writeMark(
-  options: MarkOptions,
+/**
+ * Writes a new leader's fencing record. It is a compare-and-set, so a server that is behind cannot hide another
+ * leader's record.
+ */
+export async function writeFencingRecord(
+  options: FencingOptions,
   claim: number,
-  life: { readonly isOver: boolean },
-): Promise<Mark & { readonly extentBytes: number }> {
+  lifecycle: { readonly isOver: boolean },
+): Promise<FencingRecord & { readonly extentBytes: number }> {
   const { stream, names, clock } = options;
   for (let tries = 1; ; tries++) {
     try {
-      const { expected, before, header } = await lastMark(options);
-      if (life.isOver) throw closedWhileFollowing();
-      if ((header?.claim ?? 0) > claim) throw new LaterOwner('the journal');
+      const { expected, before, header } = await lastFencingRecord(options);
+      if (lifecycle.isOver) throw closedWhileFollowing();
+      if ((header?.claim ?? 0) > claim) throw new NewerLeaderError('the journal');
       const extentBytes = header?.extentBytes ?? options.extentBytes ?? DEFAULT_EXTENT_BYTES;
       const payload = markMessage({ extentBytes, claim, before });
       return { claim, epoch: await stream.publish(names.mark, payload, expected), payload, extentBytes };
     } catch (error) {
-      if (error instanceof LaterOwner || (error instanceof BrokerError && error.kind === 'draining'))
+      if (error instanceof NewerLeaderError || (error instanceof BrokerError && error.kind === 'draining'))
         throw error;
       if (tries >= TRIES || (error instanceof PublishError && error.fault === 'full'))
         throw new BrokerError(
@@ -64,17 +70,20 @@ export async function writeMark(
   }
 }
 
-interface LastMark {
-  /** What the leader lets the next one in with. */
+interface LastFencingRecord {
+  /** The condition under which the stream's leader accepts the next fencing record. */
   readonly expected: Expected;
-  /** Its sequence; 0 = there is none, or it is not known. */
+  /** The sequence of the last fencing record, or 0 if there is none or it is unknown. */
   readonly before: number;
-  /** Its own, or else that of any message of the journal. */
+  /** The header of that record or, if there is none, of any other message of the journal. */
   readonly header: GroupHeader | undefined;
 }
 
-/** A leader whose replica differs may have a mark that the others have not, or lack the only one. */
-async function lastMark(options: MarkOptions): Promise<LastMark> {
+/**
+ * Finds the last fencing record. If the stream's leader has diverged, it may have a record that the other replicas
+ * lack, or lack the only one.
+ */
+async function lastFencingRecord(options: FencingOptions): Promise<LastFencingRecord> {
   const { stream, names } = options;
   const last = await stream.last(names.mark);
   if (last !== undefined) {
@@ -85,36 +94,44 @@ async function lastMark(options: MarkOptions): Promise<LastMark> {
   const any = stream.mayDiffer === true ? await stream.next(1) : undefined;
   if (any === undefined || any.subject === names.mark)
     return { expected: { lastSubjectSeq: 0 }, before: 0, header: undefined };
-  // That there is none each replica would compare for itself, and the others refuse what the leader acknowledges.
+  // Each replica checks "no message on this subject" by itself, so the others would reject a record that the stream's
+  // leader acknowledges.
   return { expected: {}, before: 0, header: readGroup(any.payload) };
 }
 
-export interface RenewedMark {
+export interface RenewedFencingRecord {
   readonly extentBytes: number;
   readonly claim: number;
-  /** Where the log ends. */
+  /** The position at which the log ends. */
   readonly prev: Position;
-  /** Sequence of this writer's mark before. */
+  /** The sequence of this writer's previous fencing record. */
   readonly before: number;
-  /** Up to here it knows that there is no other. */
+  /** The writer knows that no other fencing record follows its own up to this sequence. */
   readonly storedSeq: number;
 }
 
-/** Whose mark it is that counts. Undefined: not known. `unseen`: the leader does not show this writer's last one. */
+/**
+ * The fencing record that is now in force, and whether it is this writer's. Undefined if that is unknown, and `unseen`
+ * if the stream's leader does not have this writer's previous record.
+ */
 type Renewal = { readonly seq: number; readonly isOwn: boolean } | 'unseen' | undefined;
 
-/** Another mark of the same owner, tried once. */
-export async function renewMark(options: MarkOptions, mark: RenewedMark): Promise<Renewal> {
-  const message = markMessage(mark);
+/** Makes one attempt to write a further fencing record for the same leadership. */
+export async function renewFencingRecord(
+  options: FencingOptions,
+  record: RenewedFencingRecord,
+): Promise<Renewal> {
+  const message = markMessage(record);
   try {
-    const seq = await storeOrFind(options, message, mark.before);
+    const seq = await storeOrFind(options, message, record.before);
     if (seq === undefined) return 'unseen';
-    // A leader lets it in behind another's mark that he has not stored yet, or has not at all. Readers know that by the one it names.
-    for (let at = mark.storedSeq + 1; at <= seq;) {
+    // The stream's leader may accept the record after another writer's record that it has not stored yet, or has lost.
+    // So the messages in between are checked. Readers detect this case by the predecessor that the record names.
+    for (let at = record.storedSeq + 1; at <= seq;) {
       const shown = await options.stream.next(at);
       if (shown === undefined) return undefined;
       const { subject, payload } = await byVote(options, shown);
-      // This writer's own, whose answer was lost, says the same.
+      // An identical record is an earlier attempt of this writer whose answer was lost.
       const isOwn = Buffer.compare(payload, message) === 0;
       if (shown.seq >= seq || (subject === options.names.mark && !isOwn)) return { seq: shown.seq, isOwn };
       at = shown.seq + 1;
@@ -125,9 +142,12 @@ export async function renewMark(options: MarkOptions, mark: RenewedMark): Promis
   }
 }
 
-/** Where it is stored, or where the mark is that kept it out. Undefined: the leader shows none behind `before`. */
+/**
+ * Returns the sequence at which the record was stored, or that of the record that caused its rejection. Returns
+ * undefined if the stream's leader has no record after `before`.
+ */
 async function storeOrFind(
-  { stream, names }: MarkOptions,
+  { stream, names }: FencingOptions,
   message: Buffer,
   before: number,
 ): Promise<number | undefined> {

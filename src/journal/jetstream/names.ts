@@ -1,23 +1,23 @@
-/** Names in NATS of one journal: a stream for the log, one for its checkpoints. */
+/** The NATS streams and subjects of one journal. There is one stream for the log and one for its checkpoints. */
 export interface JournalNames {
   readonly stream: string;
   readonly checkpoints: string;
-  /** Subject of the marks of writers. */
+  /** The subject of the fencing records. */
   readonly mark: string;
-  /** Subject of an extent's messages. */
+  /** The subject of an extent's messages. */
   extent(number: number): string;
-  /** The extent of a subject, or undefined. */
+  /** The extent number in a subject, or undefined for other subjects. */
   extentOf(subject: string): number | undefined;
-  /** All subjects of the log. */
+  /** The wildcard for all subjects of the log. */
   readonly all: string;
   readonly allCheckpoints: string;
   readonly head: string;
   checkpoint(id: string): string;
-  /** The id of a checkpoint's subject, or undefined. */
+  /** The checkpoint id in a subject, or undefined for other subjects. */
   checkpointOf(subject: string): string | undefined;
 }
 
-/** `prefix`: letters, digits, `-` and `_`; one a cluster. */
+/** `prefix` identifies the cluster and consists of letters, digits, `-` and `_`. */
 export function journalNames(prefix: string, partition: number): JournalNames {
   const base = `${prefix}.journal.${partition}`;
   const checkpoints = `${prefix}.checkpoint.${partition}`;
@@ -27,23 +27,23 @@ export function journalNames(prefix: string, partition: number): JournalNames {
     mark: `${base}.mark`,
     extent: (number) => `${base}.extent.${number}`,
     extentOf: (subject) => {
-      const number = behind(`${base}.extent.`, subject);
+      const number = withoutPrefix(`${base}.extent.`, subject);
       return number === undefined ? undefined : Number(number);
     },
     all: `${base}.>`,
     allCheckpoints: `${checkpoints}.>`,
     head: `${checkpoints}.head`,
     checkpoint: (id) => `${checkpoints}.data.${id}`,
-    checkpointOf: (subject) => behind(`${checkpoints}.data.`, subject),
+    checkpointOf: (subject) => withoutPrefix(`${checkpoints}.data.`, subject),
   };
 }
 
-/** One more than the highest partition of the cluster whose journal is among these streams. */
+/** Returns the cluster's highest partition number among these streams plus one, or 0 if it has no journal. */
 export function partitionCount(prefix: string, streams: readonly string[]): number {
-  const numbers = streams.map((stream) => behind(`${prefix}-journal-`, stream) ?? '');
+  const numbers = streams.map((stream) => withoutPrefix(`${prefix}-journal-`, stream) ?? '');
   return Math.max(0, ...numbers.filter((text) => /^\d+$/.test(text)).map((text) => Number(text) + 1));
 }
 
-function behind(begin: string, subject: string): string | undefined {
-  return subject.startsWith(begin) ? subject.slice(begin.length) : undefined;
+function withoutPrefix(prefix: string, subject: string): string | undefined {
+  return subject.startsWith(prefix) ? subject.slice(prefix.length) : undefined;
 }

@@ -20,12 +20,15 @@ import { withCompression } from './compression.js';
 import { PublishError, type Expected, type FencedStream, type StoredMessage } from './stream.js';
 
 const REQUEST_TIMEOUT_MS = 2_000;
-/** JetStream's codes for: no space in the stream, in the account, on the server. */
+/** JetStream's error codes for a stream, an account or a server that is out of space. */
 const FULL: ReadonlySet<number> = new Set([10077, 10002, 10047, 10023, 10028, 10122]);
 
-/** JetStream's codes for: no such sequence, and a deletion that failed, which is what a replicated stream says to that. */
+/**
+ * JetStream's error codes for "no such sequence" and "delete failed". A replicated stream reports the first as the
+ * second.
+ */
 const NOT_DELETED: ReadonlySet<number> = new Set([10043, 10057]);
-/** JetStream's code while its servers have no leader. */
+/** JetStream's error code while its servers have no leader. */
 const TEMPORARILY_UNAVAILABLE = 10008;
 const HEDGE_MS = 300;
 
@@ -33,18 +36,21 @@ export interface NatsStreamOptions {
   readonly nc: NatsConnection;
   readonly clock: Clock;
   readonly name: string;
-  /** What the stream takes, may end in `>`. */
+  /** The subject that the stream captures. It may end in `>`. */
   readonly subject: string;
   readonly replicas: number;
-  /** Bytes the stream may hold; undefined = whatever the servers have. */
+  /** The stream's size limit. Without it, only the servers' storage limits the stream. */
   readonly bytesMax?: number | undefined;
   /** Reads the free storage of the account, where that is limited. */
   readonly accountFreeBytes?: (() => Promise<number | undefined>) | undefined;
-  /** Large messages are stored compressed. */
+  /** Whether large messages are stored compressed. */
   readonly compresses?: boolean;
 }
 
-/** Opens a stream, making it when there is none. Rejects with `precondition` when NATS refuses that, and with `unavailable` when it does not answer. */
+/**
+ * Opens a stream, and creates it if it is missing. Rejects with `precondition` if NATS refuses to create it, and with
+ * `unavailable` if NATS does not answer.
+ */
 export async function openNatsStream(options: NatsStreamOptions): Promise<FencedStream> {
   const { nc, name, subject, replicas, bytesMax } = options;
   const jsm = await jetstreamManager(nc, { timeout: REQUEST_TIMEOUT_MS * 2, checkAPI: false });
@@ -63,7 +69,7 @@ export async function openNatsStream(options: NatsStreamOptions): Promise<Fenced
       });
     } catch (refused) {
       if (!(refused instanceof JetStreamApiError) || refused.code === TEMPORARILY_UNAVAILABLE)
-        throw failed(refused);
+        throw requestFailed(refused);
       throw new BrokerError(
         'precondition',
         `Cannot create the NATS stream ${name} with ${replicas} replicas: ${refused.message}. Check NATS_REPLICAS, NATS_MAX_BYTES, NATS_PARTITIONS and the JetStream limits of the servers and the account`,
@@ -77,13 +83,13 @@ export async function openNatsStream(options: NatsStreamOptions): Promise<Fenced
   return withCompression(stream, options.compresses === true);
 }
 
-/** Whether there is a stream of that name. Rejects with `unavailable` when JetStream does not say. */
+/** Rejects with `unavailable` if JetStream does not answer. */
 export async function natsStreamExists(nc: NatsConnection, name: string): Promise<boolean> {
-  const jsm = await answered(jetstreamManager(nc, { timeout: REQUEST_TIMEOUT_MS * 2 }));
+  const jsm = await orUnavailable(jetstreamManager(nc, { timeout: REQUEST_TIMEOUT_MS * 2 }));
   return (await infoOf(jsm, name)) !== undefined;
 }
 
-/** All streams of the account. Rejects with `unavailable` when JetStream does not say. */
+/** Lists all streams of the account. Rejects with `unavailable` if JetStream does not answer. */
 export function natsStreamNames(nc: NatsConnection): Promise<readonly string[]> {
   const list = async (): Promise<readonly string[]> => {
     const jsm = await jetstreamManager(nc, { timeout: REQUEST_TIMEOUT_MS * 2 });
@@ -91,7 +97,7 @@ export function natsStreamNames(nc: NatsConnection): Promise<readonly string[]> 
     for await (const name of jsm.streams.names()) names.push(name);
     return names;
   };
-  return answered(list());
+  return orUnavailable(list());
 }
 
 async function infoOf(jsm: JetStreamManager, name: string): Promise<StreamInfo | undefined> {
@@ -100,7 +106,7 @@ async function infoOf(jsm: JetStreamManager, name: string): Promise<StreamInfo |
   } catch (error) {
     if (error instanceof JetStreamApiError && error.code === JetStreamApiCodes.StreamNotFound)
       return undefined;
-    throw failed(error);
+    throw requestFailed(error);
   }
 }
 
@@ -153,13 +159,16 @@ class NatsStream implements ServerStream {
     }
   }
 
-  /** Any replica answers, without base64. */
+  /** A direct get: any replica may answer, and the payload is not base64-encoded. */
   async get(seq: number): Promise<StoredMessage | undefined> {
-    const found = await answered(this.#jsm.direct.getMessage(this.#name, { seq }));
+    const found = await orUnavailable(this.#jsm.direct.getMessage(this.#name, { seq }));
     return found === null ? undefined : { seq: found.seq, subject: found.subject, payload: found.data };
   }
 
-  /** Asked when a replica did not know: whoever leads is likelier to. */
+  /**
+   * Asks the stream's leader. This is called when a replica did not have a message, and the leader is more likely to
+   * have it.
+   */
   async next(seq: number): Promise<StoredMessage | undefined> {
     return this.find('>', seq);
   }
@@ -169,20 +178,20 @@ class NatsStream implements ServerStream {
   }
 
   async #askLeader(query: NextMsgRequest | LastForMsgRequest): Promise<StoredMessage | undefined> {
-    // The client's type knows a part of what this request may ask; the server takes both.
-    const found = await answered(this.#jsm.streams.getMessage(this.#name, query as LastForMsgRequest));
+    // The client's type covers only one of the two queries, but the server accepts both.
+    const found = await orUnavailable(this.#jsm.streams.getMessage(this.#name, query as LastForMsgRequest));
     return found === null ? undefined : { seq: found.seq, subject: found.subject, payload: found.data };
   }
 
   async lastSeq(): Promise<number> {
-    return (await hedged(() => answered(this.#jsm.streams.info(this.#name)))).state.last_seq;
+    return (await hedged(() => orUnavailable(this.#jsm.streams.info(this.#name)))).state.last_seq;
   }
 
   async purge(subject: string, below?: number): Promise<void> {
-    // The server takes 0 and 1 for no bound at all.
+    // The server treats 0 and 1 as "no bound" and would purge the whole subject.
     if (below !== undefined && below <= 1) return;
     const bound = below === undefined ? {} : { seq: below };
-    await answered(this.#jsm.streams.purge(this.#name, { filter: subject, ...bound }));
+    await orUnavailable(this.#jsm.streams.purge(this.#name, { filter: subject, ...bound }));
   }
 
   find(subject: string, seq: number): Promise<StoredMessage | undefined> {
@@ -193,26 +202,27 @@ class NatsStream implements ServerStream {
     try {
       await this.#jsm.streams.deleteMessage(this.#name, seq, false);
     } catch (error) {
-      if (!(error instanceof JetStreamApiError && NOT_DELETED.has(error.code))) throw failed(error);
+      if (!(error instanceof JetStreamApiError && NOT_DELETED.has(error.code))) throw requestFailed(error);
     }
   }
 
   async subjects(): Promise<readonly string[]> {
-    const info = await answered(this.#jsm.streams.info(this.#name, { subjects_filter: '>' }));
+    const info = await orUnavailable(this.#jsm.streams.info(this.#name, { subjects_filter: '>' }));
     return Object.keys(info.state.subjects ?? {});
   }
 
   async freeBytes(): Promise<number | undefined> {
-    const { config, state } = await answered(this.#jsm.streams.info(this.#name));
+    const { config, state } = await orUnavailable(this.#jsm.streams.info(this.#name));
     const inStream = config.max_bytes > 0 ? Math.max(0, config.max_bytes - state.bytes) : undefined;
-    const inAccount = await answered(Promise.resolve(this.#accountFreeBytes?.()));
+    const inAccount = await orUnavailable(Promise.resolve(this.#accountFreeBytes?.()));
     return inAccount === undefined ? inStream : Math.min(inAccount, inStream ?? Infinity);
   }
 }
 
 /**
- * Asks a small question again while there is no answer; ends as the first that is answered, or as the first when that fails. What a
- * stream is asked while it elects its leader is dropped, and its timeout would be waited out though there is one by then.
+ * Repeats a small request every 300 ms until one attempt succeeds or the first attempt fails. A stream drops requests
+ * while it elects a leader, so a single attempt would wait for its whole timeout even though a leader is soon
+ * available.
  */
 function hedged<T>(ask: () => Promise<T>): Promise<T> {
   let timer: NodeJS.Timeout | undefined;
@@ -222,15 +232,15 @@ function hedged<T>(ask: () => Promise<T>): Promise<T> {
   }).finally(() => clearInterval(timer));
 }
 
-async function answered<T>(question: Promise<T>): Promise<T> {
+async function orUnavailable<T>(request: Promise<T>): Promise<T> {
   try {
-    return await question;
+    return await request;
   } catch (error) {
-    throw failed(error);
+    throw requestFailed(error);
   }
 }
 
-function failed(error: unknown): BrokerError {
+function requestFailed(error: unknown): BrokerError {
   const why = error instanceof Error ? error.message : String(error);
   return new BrokerError('unavailable', `JetStream request failed: ${why}`, { cause: error });
 }

@@ -3,9 +3,12 @@ import { CongestionWindow } from '../../base/congestion-window.js';
 import { BrokerError } from '../../core/errors.js';
 import type { FencedStream, StoredMessage } from './stream.js';
 
-/** Messages a read asks for ahead at most. */
+/** The most messages that are requested ahead. */
 const READS_IN_FLIGHT = 32;
-/** How often something is asked again that nobody showed: longer than a server that was cut off takes to notice it. */
+/**
+ * Attempts to read a message that no server returns. They take 12 s, longer than a disconnected NATS server needs to
+ * notice that it is cut off.
+ */
 const TRIES = 60;
 const RETRY_MS = 200;
 
@@ -19,22 +22,28 @@ export interface Range {
   readonly to: number;
 }
 
-/** The next message waits for what this returns. */
+/** If the visitor returns a promise, the next message waits for it. */
 type Visit = (message: StoredMessage) => Promise<void> | void;
 
-/** Visits the messages of a range in order, all of them. Rejects with `unavailable` when no server shows what there is. */
+/**
+ * Visits every message of an inclusive range in order. Rejects with `unavailable` if no server can say what the range
+ * holds.
+ */
 export async function readRange(parts: ReadParts, { from, to }: Range, visit: Visit): Promise<void> {
   for (let at = from; ;) {
-    at = await readShown(parts, { from: at, to }, visit);
+    at = await readAvailable(parts, { from: at, to }, visit);
     if (at > to) return;
-    const next = await patiently(parts, () => parts.stream.next(at));
-    // Asked for again with the rest of the range.
+    const next = await withRetries(parts, () => parts.stream.next(at));
+    // The next round reads this message again with the rest of the range.
     at = Math.max(at, next.seq);
   }
 }
 
-/** Likewise as far as servers show at once; the sequence it got to, below which all is visited. */
-export async function readShown(
+/**
+ * Like `readRange`, but stops at the first sequence that no server answers for. Returns the sequence below which all
+ * messages were visited.
+ */
+export async function readAvailable(
   { stream, clock }: ReadParts,
   { from, to }: Range,
   visit: Visit,
@@ -52,7 +61,7 @@ export async function readShown(
     const message = (await asked.shift()) ?? (await orNothing(stream.next(at)));
     if (message === undefined) return at;
     if (message.seq <= to) await visit(message);
-    // What was asked for in between is not there.
+    // Drop the requests for the sequences that were skipped, which hold no message.
     void asked.splice(0, message.seq - at);
     at = message.seq + 1;
     ahead = Math.max(ahead, at);
@@ -60,24 +69,27 @@ export async function readShown(
   return at;
 }
 
-/** The message at `seq`; undefined: it is not there. Rejects with `unavailable` when no server shows whether it is. */
+/**
+ * Returns the message at `seq`, or undefined if a server has shown that there is none. Rejects with `unavailable` if no
+ * server can say.
+ */
 export async function readMessage(
   { stream, clock }: ReadParts,
   seq: number,
   tries = TRIES,
 ): Promise<StoredMessage | undefined> {
-  const look = async (): Promise<StoredMessage | undefined> =>
+  const read = async (): Promise<StoredMessage | undefined> =>
     (await stream.get(seq)) ?? (await stream.next(seq));
-  const found = await patiently({ stream, clock }, look, tries);
+  const found = await withRetries({ stream, clock }, read, tries);
   return found.seq === seq ? found : undefined;
 }
 
-/** Silence is for whoever asks again. */
+/** Treats a failed request as "no message". The caller asks again. */
 function orNothing<T>(answer: Promise<T | undefined>): Promise<T | undefined> {
   return answer.catch(() => undefined);
 }
 
-async function patiently<T>(
+async function withRetries<T>(
   { clock }: ReadParts,
   ask: () => Promise<T | undefined>,
   triesMax = TRIES,

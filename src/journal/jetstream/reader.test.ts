@@ -24,11 +24,14 @@ function stored(seq: number, start: number, text: string): StoredMessage {
 
 const [RIGHT, ANOTHER, LATER] = [stored(2, 0, 'right'), stored(2, 5, 'wrong'), stored(3, 5, 'later')];
 
-/** Reads the bytes of message 2. Replicas and the leader give these answers, and the last one ever after. */
+/**
+ * Reads the bytes of message 2. The replicas and the stream's leader give these answers in order, and then repeat the
+ * last.
+ */
 function read(replicas: (StoredMessage | undefined)[], leader: StoredMessage[]): Promise<string> {
-  const inTurn = (answers: (StoredMessage | undefined)[]) => () =>
+  const inOrder = (answers: (StoredMessage | undefined)[]) => () =>
     Promise.resolve(answers.length > 1 ? answers.shift() : answers[0]);
-  return readFrom({ get: inTurn(replicas), next: inTurn(leader) } as unknown as FencedStream);
+  return readFrom({ get: inOrder(replicas), next: inOrder(leader) } as unknown as FencedStream);
 }
 
 async function readFrom(stream: FencedStream): Promise<string> {
@@ -38,31 +41,31 @@ async function readFrom(stream: FencedStream): Promise<string> {
   return Buffer.from(await reader.read(0, 5)).toString();
 }
 
-it('asks the leader when a replica has another message in the place', async () => {
+it("asks the stream's leader when a replica returns a different message", async () => {
   expect(await read([ANOTHER], [RIGHT])).toBe('right');
 });
 
-it('asks other replicas when the leader passes over a message', async () => {
+it("asks other replicas when the stream's leader skips the message", async () => {
   expect(await read([undefined, undefined, RIGHT], [LATER])).toBe('right');
 });
 
-it('calls it damage when no server has it', async () => {
+it('reports damage when no server has the message', async () => {
   await expect(read([ANOTHER], [LATER])).rejects.toMatchObject({ kind: 'internal' });
 });
 
-it('takes no message of another length for the one of that position', async () => {
-  expect(await read([stored(2, 0, 'of another owner')], [RIGHT])).toBe('right');
+it('rejects a message with the right position but the wrong length', async () => {
+  expect(await read([stored(2, 0, 'of another leader')], [RIGHT])).toBe('right');
 });
 
 describe('where replicas may differ', () => {
-  /** The other two hold `agreed` from sequence 2 on; the first answer is `first`. */
+  /** The first answer is `first`. The other two replicas hold `agreed` from sequence 2 on. */
   async function readAmong(first: StoredMessage, agreed: readonly StoredMessage[]): Promise<string> {
     const answers = [first];
     const get = (seq: number) => Promise.resolve(answers.shift() ?? agreed[seq - 2]);
     return readFrom({ get, next: get, mayDiffer: true } as unknown as FencedStream);
   }
 
-  it('is not misled by the first message of an owner who began at the same position', async () => {
+  it('is not misled by the first message of another leader that began at the same position', async () => {
     expect(await readAmong(stored(2, 0, 'other'), [RIGHT])).toBe('right');
   });
 

@@ -8,15 +8,18 @@ import { readMessage, type ReadParts } from './range.js';
 import type { StoredMessage } from './stream.js';
 import { byVote } from './vote.js';
 
-/** Bytes of messages that were fetched, kept in memory. */
+/** The default size of the cache of fetched messages. */
 const CACHE_BYTES_MAX = 64 << 20;
-/** Messages fetched ahead of a reader that walks forward. */
+/** The number of messages that are prefetched for a sequential reader. */
 const AHEAD = 3;
-/** A fetch that nobody answered is asked for again so often; whoever wants the message tries again later. */
+/** Attempts for a fetch that gets no answer. They are few because the caller tries again later. */
 const TRIES = 5;
-/** Answers that must be wrong before a message counts as gone: replicas of NATS 2.9 may differ after a change of their leader. */
-const ASKS = 12;
-/** Sequences within which a message that was not stored is published again. */
+/**
+ * The number of wrong answers after which a message counts as lost. Replicas of NATS 2.9 may differ after their leader
+ * changes.
+ */
+const WRONG_ANSWERS_MAX = 12;
+/** A message whose publish failed is published again within this many sequences. */
 const COPY_WITHIN = 32;
 
 type ReaderParts = ReadParts & { readonly cacheBytesMax?: number; readonly log: Log };
@@ -26,12 +29,15 @@ interface Block {
   readonly bytes: Uint8Array;
 }
 
-/** Reads the log by position: what is in memory at once, everything else by fetching its message. */
+/**
+ * Reads the log by position, from memory if possible, and otherwise by fetching the stream message that holds the
+ * position.
+ */
 export class Reader {
   readonly #parts: ReaderParts;
   readonly #recent: RecentBytes;
   readonly #index: ExtentIndex;
-  /** By sequence, the one used longest ago first. */
+  /** The cache, by sequence, with the least recently used message first. */
   readonly #blocks = new Map<number, Block>();
   readonly #loading = new Map<number, Promise<Block>>();
   #bytes = 0;
@@ -78,7 +84,7 @@ export class Reader {
     return parts.length === 1 ? (parts[0] as Uint8Array) : Buffer.concat(parts);
   }
 
-  /** Forgets messages in [from, to): they are gone. */
+  /** Evicts the messages that start in [from, to), which have been removed from the stream. */
   forget(from: Position, to: Position): void {
     for (const [seq, { place }] of this.#blocks)
       if (place.start >= from && place.start < to) this.#remove(seq);
@@ -88,15 +94,15 @@ export class Reader {
 
   #use(block: Block): void {
     if (block === this.#last) return;
-    const walks = this.#last !== undefined && this.#last.place.end === block.place.start;
+    const isSequential = this.#last !== undefined && this.#last.place.end === block.place.start;
     this.#last = block;
     if (this.#blocks.delete(block.place.seq)) this.#blocks.set(block.place.seq, block);
-    if (!walks) return;
+    if (!isSequential) return;
     let { end } = block.place;
     for (let i = 0; i < AHEAD; i++) {
       const next = this.#index.find(end);
       if (next === undefined || this.#recent.bytesFrom(next.start) > 0) return;
-      // Whoever needs it asks again, and then sees the error.
+      // A failed prefetch is ignored. A read that needs the message fetches it again and gets the error.
       if (!this.#blocks.has(next.seq)) this.#load(next).catch(() => undefined);
       end = next.end;
     }
@@ -134,33 +140,37 @@ export class Reader {
   }
 }
 
-/** The message of a place in the log. Rejects with `unavailable` when no server answers within `tries`, with `internal` when all show another. */
+/**
+ * Fetches the message that the index names. Rejects with `unavailable` if no server answers within `tries`, and with
+ * `internal` if every answer is a different message.
+ */
 export async function readPlace(
   parts: ReadParts & { readonly log: Log },
   place: Place,
   tries?: number,
 ): Promise<{ readonly header: GroupHeader; readonly payload: Uint8Array }> {
   const { stream, log } = parts;
-  for (let asks = 0; asks < ASKS; asks++) {
-    // The leader in between: any replica answers the other question, and it may be the same each time.
-    const shown = await (asks % 2 === 0
+  for (let attempt = 0; attempt < WRONG_ANSWERS_MAX; attempt++) {
+    // Every second request goes to the stream's leader, because the same wrong replica may answer every direct get.
+    const shown = await (attempt % 2 === 0
       ? readMessage(parts, place.seq, tries)
       : stream.next(place.seq).catch(() => undefined));
     let header = headerAt(place, shown);
     let message = shown;
-    // Two owners may have begun at one position, of whom the first was stored by one replica alone.
+    // Two leaders may have begun at the same position, with the first one's message stored on a single replica.
     if (shown !== undefined && header !== undefined && header.start % header.extentBytes === 0) {
       message = await byVote(parts, shown);
       if (message !== shown) header = headerAt(place, message);
     }
     if (message !== undefined && header !== undefined) return { header, payload: message.payload };
-    if (asks === 0)
+    if (attempt === 0)
       log.warn('A NATS server returned a missing or different copy of a stored message', {
         place,
         shown: shown?.seq,
       });
   }
-  // The replay had it from a replica that alone has it there: the others have the copy that was published next.
+  // The replay may have read the message from the only replica that has it at this sequence. The others then have the
+  // copy that was published next.
   for (let { seq } = place; stream.mayDiffer === true && seq < place.seq + COPY_WITHIN;) {
     const shown = await stream.next(seq + 1);
     if (shown === undefined) break;
@@ -172,7 +182,7 @@ export async function readPlace(
   throw missing(place.start, place.end - place.start);
 }
 
-/** Undefined: it is not the message of that place. */
+/** Returns the header if the message has the expected position and length, and otherwise undefined. */
 function headerAt({ start, end }: Place, message: StoredMessage | undefined): GroupHeader | undefined {
   const header =
     message?.payload.byteLength === GROUP_HEADER_BYTES + end - start ? readGroup(message.payload) : undefined;

@@ -6,14 +6,14 @@ import { silentLog } from '../../base/log.js';
 import { GROUP_HEADER_BYTES, GroupKind, stampGroup } from './group.js';
 import { LogReader } from './log-reader.js';
 import { markMessage } from './marks.js';
-import { Replay, type Mark } from './replay.js';
+import { Replay, type FencingRecord } from './replay.js';
 import type { FencedStream } from './stream.js';
 
 const extentBytes = 4096;
-const mark = (before: number, prev?: number): Buffer =>
+const fencingRecord = (before: number, prev?: number): Buffer =>
   markMessage({ extentBytes, claim: 1, before, ...(prev !== undefined && { prev }) });
 
-/** A hundred bytes of the first owner. */
+/** Returns a group of 100 bytes from the first leader. */
 function entries(start: number, kind: GroupKind = GroupKind.entries): Buffer {
   const payload = Buffer.alloc(GROUP_HEADER_BYTES + 100);
   stampGroup(payload, { kind, extentBytes, epoch: 1, start, prev: start });
@@ -21,8 +21,8 @@ function entries(start: number, kind: GroupKind = GroupKind.entries): Buffer {
 }
 
 /**
- * Where the log ends for the owner whose mark is the last of `stored`, when the first answer for sequence `seq` is `wrong`. One that
- * `follows` has read everything before it hears that the mark is its own.
+ * Replays `stored`, whose last message is this node's fencing record, and returns the end of the log. The first read of
+ * `seq` returns `wrong`. With `follows`, the node reads everything before it learns that the record is its own.
  */
 async function endOf(
   stored: readonly Buffer[],
@@ -38,7 +38,7 @@ async function endOf(
     return Promise.resolve(payload && { seq: at, subject: '', payload });
   };
   const stream = { mayDiffer: true, get, next: get, lastSeq: () => Promise.resolve(stored.length) };
-  const own = deferred<Mark>();
+  const own = deferred<FencingRecord>();
   const takeOver = (): void => own.resolve({ claim: 1, epoch: stored.length, payload: stored.at(-1)! });
   if (!follows) takeOver();
   const reader = new LogReader(undefined, () => undefined);
@@ -55,27 +55,29 @@ async function endOf(
   return reader.end;
 }
 
-describe('a replay that is shown one wrong message', () => {
-  const anew = {
+describe('a replay that reads one wrong message from a replica', () => {
+  const mustStartAgain = {
     kind: 'unavailable',
     message: expect.stringContaining('differs from the one that was stored') as string,
   };
 
-  it('finds the entries in whose place it was shown a mark', async () => {
-    expect(await endOf([mark(0), entries(0), mark(1)], 2, mark(1))).toBe(100);
+  it('finds the entries in whose place the replica has a fencing record', async () => {
+    expect(await endOf([fencingRecord(0), entries(0), fencingRecord(1)], 2, fencingRecord(1))).toBe(100);
   });
 
-  it('begins anew when the log would end with entries that only one replica has', async () => {
-    await expect(endOf([mark(0), entries(100), mark(1)], 2, entries(0))).rejects.toMatchObject(anew);
-  });
-
-  it('goes by its own mark, whatever is shown there', async () => {
-    expect(await endOf([mark(0), entries(0), mark(1)], 3, entries(100))).toBe(100);
-  });
-
-  it('begins anew when it has followed past its own mark without seeing it', async () => {
+  it('must start again if the log would end with entries that only one replica has', async () => {
     await expect(
-      endOf([mark(0), entries(0), mark(1)], 3, entries(100, GroupKind.first), true),
-    ).rejects.toMatchObject(anew);
+      endOf([fencingRecord(0), entries(100), fencingRecord(1)], 2, entries(0)),
+    ).rejects.toMatchObject(mustStartAgain);
+  });
+
+  it('uses its own fencing record, whatever the replica has at that sequence', async () => {
+    expect(await endOf([fencingRecord(0), entries(0), fencingRecord(1)], 3, entries(100))).toBe(100);
+  });
+
+  it('must start again if it followed past its own fencing record without seeing it', async () => {
+    await expect(
+      endOf([fencingRecord(0), entries(0), fencingRecord(1)], 3, entries(100, GroupKind.first), true),
+    ).rejects.toMatchObject(mustStartAgain);
   });
 });

@@ -4,20 +4,26 @@ import { BrokerError } from '../../core/errors.js';
 import type { Position } from '../../core/ports/journal.js';
 import { GroupKind, readGroup } from './group.js';
 import type { LogReader } from './log-reader.js';
-import { readRange, readShown } from './range.js';
+import { readRange, readAvailable } from './range.js';
 import type { FencedStream, StoredMessage } from './stream.js';
 import { byVote } from './vote.js';
 
-/** How often a node that follows looks for more. */
+/** How often a follower polls the stream for new messages. */
 const FOLLOW_MS = 100;
-/** Of a log that rests. Little comes meanwhile that a take-over could not read, and the question is a dear one for the servers. */
-const FOLLOW_AT_REST_MS = 500;
-/** How often the newest checkpoint is asked for, when the log does not fit together: the server that answers may not know it yet. */
-const LOOKS = 60;
-const LOOK_MS = 200;
+/**
+ * The longest poll interval for an idle log. A takeover quickly reads what arrives in this time, and each poll is
+ * expensive for the servers.
+ */
+const FOLLOW_IDLE_MS = 500;
+/**
+ * How often the checkpoint head is read when the log is inconsistent. The server that answers may not have the newest
+ * head yet.
+ */
+const HEAD_POLLS = 60;
+const HEAD_POLL_MS = 200;
 
-/** An owner's beginning: the epoch of its claim, and the mark that was written for it with its sequence. */
-export interface Mark {
+/** A leader's fencing record. `claim` is the epoch of its leadership, and `epoch` is the record's stream sequence. */
+export interface FencingRecord {
   readonly claim: number;
   readonly epoch: number;
   readonly payload: Uint8Array;
@@ -25,25 +31,34 @@ export interface Mark {
 
 export interface ReplayParts {
   readonly stream: FencedStream;
-  /** Resolves when this owner has written its mark: nobody else's entries follow. Until then a replay goes on. */
-  readonly takenOver: Promise<Mark>;
-  /** Entries below this position are needed by no checkpoint, nor marks below this sequence, as the stream says now. */
+  /**
+   * Resolves when this node has written its fencing record, after which no other writer's entries count. The replay
+   * follows the log until then.
+   */
+  readonly takenOver: Promise<FencingRecord>;
+  /**
+   * Reads the oldest checkpoint from the stream. Entries below `position` and fencing records below `seq` may have been
+   * purged.
+   */
   readonly oldestCheckpoint: () => Promise<{ readonly position: Position; readonly seq: number }>;
   readonly clock: Clock;
   readonly log: Log;
-  /** While this one follows: how many messages of the stream it had not read yet. */
+  /** Called at each poll of a follower with the number of stream messages that it has not read yet. */
   readonly onFollow: ((lag: number) => void) | undefined;
 }
 
-/** Reads the log up to this owner's mark: until that is there, what the owner of the time writes. */
+/**
+ * Reads the log up to this node's fencing record. Until that record is written, it follows what the current leader
+ * writes.
+ */
 export class Replay {
   readonly #parts: ReplayParts;
   readonly #reader: LogReader;
   readonly #from: number;
   #next: number;
-  #own: Mark | undefined;
+  #own: FencingRecord | undefined;
 
-  /** `from`: the sequence it begins with. */
+  /** `from` is the first sequence to read. */
   constructor(parts: ReplayParts, reader: LogReader, from: number) {
     this.#parts = parts;
     this.#reader = reader;
@@ -51,18 +66,18 @@ export class Replay {
     this.#next = from;
   }
 
-  async run(): Promise<Mark> {
+  async run(): Promise<FencingRecord> {
     try {
       await this.#follow();
-      const mark = await this.#parts.takenOver;
-      this.#own = mark;
-      // Its own mark is there, so everything in front of it can be shown.
-      await readRange(this.#parts, { from: this.#next, to: mark.epoch }, (message) => this.#take(message));
-      await this.#checkEnd(mark);
+      const record = await this.#parts.takenOver;
+      this.#own = record;
+      // The fencing record is stored, so a server that has it can return everything before it.
+      await readRange(this.#parts, { from: this.#next, to: record.epoch }, (message) => this.#take(message));
+      await this.#checkEnd(record);
       this.#reader.finish();
-      return mark;
+      return record;
     } catch (error) {
-      // Other replicas answer the next time.
+      // This is worth a retry, because other replicas may answer next time.
       if (isInternal(error) && this.#parts.stream.mayDiffer === true)
         throw new BrokerError(
           'unavailable',
@@ -71,60 +86,67 @@ export class Replay {
             cause: error,
           },
         );
-      // What was purged unread looks like damage.
-      if (isInternal(error) && (await this.#isBehindByNow())) throw lostWay();
+      // Messages that were purged before this node read them look like damage.
+      if (isInternal(error) && (await this.#pollForNewerStart())) throw fellBehind();
       throw error;
     }
   }
 
   async #follow(): Promise<void> {
     const { stream, takenOver, clock, onFollow } = this.#parts;
-    // Not a race in each round: a promise keeps all races that it is in, and a node may follow for months.
+    // `Promise.race` in each round would leak: a pending promise retains every race that it is part of, and a node may
+    // follow for months.
     const state = { isOver: false, wake: (): void => undefined };
     const end = (): void => {
       state.isOver = true;
       state.wake();
     };
     takenOver.then(end, end);
-    // A turn later: one that has taken over already has nobody to follow.
+    // Yield once, so that a node that has already taken over skips the loop.
     await Promise.resolve();
-    for (let rests = 0; !state.isOver;) {
+    for (let idlePolls = 0; !state.isOver;) {
       try {
         const last = await stream.lastSeq();
-        rests = last < this.#next ? rests + 1 : 0;
+        idlePolls = last < this.#next ? idlePolls + 1 : 0;
         onFollow?.(Math.max(0, last + 1 - this.#next));
-        this.#next = await readShown(this.#parts, { from: this.#next, to: last }, (message) =>
+        this.#next = await readAvailable(this.#parts, { from: this.#next, to: last }, (message) =>
           this.#take(message),
         );
-        if (this.#reader.strays > 0 && (await this.#isBehind())) throw lostWay();
+        if (this.#reader.strays > 0 && (await this.#isBehind())) throw fellBehind();
       } catch (error) {
-        // Silence is waited out; what does not fit together is not.
-        if (error instanceof LostWay || isInternal(error)) throw error;
+        // A request that fails is repeated at the next poll. An inconsistent log ends the replay.
+        if (error instanceof FellBehindError || isInternal(error)) throw error;
       }
       await new Promise<void>((resolve) => {
         state.wake = resolve;
         if (state.isOver) resolve();
-        else clock.after(Math.min(FOLLOW_MS * (rests + 1), FOLLOW_AT_REST_MS), resolve);
+        else clock.after(Math.min(FOLLOW_MS * (idlePolls + 1), FOLLOW_IDLE_MS), resolve);
       });
     }
   }
 
-  /** What a replica shows in the place of a message seldom continues the log; if it does, what follows does not fit. */
+  /**
+   * Only a message that does not continue the log is put to a vote. A diverged replica's message rarely continues it,
+   * and if it does, the following messages do not fit.
+   */
   async #take(message: StoredMessage): Promise<void> {
     if (message.seq === this.#own?.epoch) this.#reader.take({ ...message, payload: this.#own.payload });
     else if (!this.#reader.takeIfNext(message)) this.#reader.take(await byVote(this.#parts, message));
     this.#next = message.seq + 1;
   }
 
-  /** Nothing follows that would show a wrong message here, and this owner's entries are to continue the log that everybody finds. */
-  async #checkEnd({ epoch }: Mark): Promise<void> {
+  /**
+   * Puts the last messages of the log to a vote. No later message would expose a wrong one, and this leader must
+   * continue the log that every other reader finds.
+   */
+  async #checkEnd({ epoch }: FencingRecord): Promise<void> {
     if (this.#reader.epoch < epoch) throw notAsStored(epoch);
     for (const group of this.#reader.unconfirmed) {
       const stored = await byVote(this.#parts, group);
       const header = stored === group ? group.header : readGroup(stored.payload);
       if (header?.start !== group.header.start || header.epoch !== group.header.epoch)
         throw notAsStored(group.seq);
-      if (header.kind === GroupKind.mark) throw notAsStored(group.seq);
+      if (header.kind === GroupKind.fencingRecord) throw notAsStored(group.seq);
     }
   }
 
@@ -132,16 +154,16 @@ export class Replay {
     return this.#reader.end < (await this.#parts.oldestCheckpoint()).position;
   }
 
-  /** Or the checkpoint that this one began with is not the oldest any more: who begins anew begins behind what was purged. */
-  async #couldBegin(): Promise<boolean> {
+  /** Whether a new replay would start at a later checkpoint, past the messages that were purged. */
+  async #hasNewerStart(): Promise<boolean> {
     const { position, seq } = await this.#parts.oldestCheckpoint();
     return this.#reader.end < position || this.#from < seq;
   }
 
-  async #isBehindByNow(): Promise<boolean> {
-    for (let looks = 1; !(await this.#couldBegin().catch(() => false)); looks++) {
-      if (looks >= LOOKS) return false;
-      await new Promise<void>((resolve) => this.#parts.clock.after(LOOK_MS, resolve));
+  async #pollForNewerStart(): Promise<boolean> {
+    for (let polls = 1; !(await this.#hasNewerStart().catch(() => false)); polls++) {
+      if (polls >= HEAD_POLLS) return false;
+      await new Promise<void>((resolve) => this.#parts.clock.after(HEAD_POLL_MS, resolve));
     }
     return true;
   }
@@ -158,11 +180,11 @@ function isInternal(error: unknown): error is BrokerError {
   return error instanceof BrokerError && error.kind === 'internal';
 }
 
-/** Messages that this node had not read were purged behind checkpoints: it has to begin with one of these. */
-class LostWay extends BrokerError {}
+/** Messages that this node had not read were purged after a checkpoint. It must start again from a newer checkpoint. */
+class FellBehindError extends BrokerError {}
 
-export function lostWay(): BrokerError {
-  return new LostWay(
+export function fellBehind(): BrokerError {
+  return new FellBehindError(
     'unavailable',
     'This node fell too far behind: journal entries that it had not read were removed',
   );

@@ -5,18 +5,21 @@ const POLL_MS = 5_000;
 
 interface StreamSpaceParts {
   readonly stream: FencedStream;
-  /** Below this many free bytes space is short. */
+  /** Space is low below this many free bytes. */
   readonly minFreeBytes: number;
   readonly clock: Clock;
 }
 
-/** Bytes that this owner handed in so far, and those of them that the stream may not have yet. */
+/** The bytes that this leader has appended so far, and how many of them are not committed yet. */
 interface Written {
   readonly bytes: number;
   readonly pendingBytes: number;
 }
 
-/** Watches what the stream may still take. Between two answers what was written since counts: much goes out in that time. */
+/**
+ * Tracks the stream's free space. NATS is polled every 5 s, and much can be written in that time, so the bytes written
+ * since the last poll are subtracted.
+ */
 export class StreamSpace {
   readonly #parts: StreamSpaceParts;
   #written: Written = { bytes: 0, pendingBytes: 0 };
@@ -37,7 +40,7 @@ export class StreamSpace {
     return this.freeBytes < this.#parts.minFreeBytes;
   }
 
-  /** `lacksSpace` is told each time it is found low. */
+  /** `lacksSpace` is called after each poll that finds the space low. */
   start(written: Written, lacksSpace: () => void): void {
     this.#written = written;
     void this.#ask(lacksSpace);
@@ -54,7 +57,7 @@ export class StreamSpace {
       const freeBytes = (await this.#parts.stream.freeBytes()) ?? Number.MAX_SAFE_INTEGER;
       this.#answer = { freeBytes, writtenBytes };
     } catch {
-      // Asked again with the next poll.
+      // The next poll tries again.
     }
     if (this.#isStopped) return;
     this.#timer = this.#parts.clock.after(POLL_MS, () => void this.#ask(lacksSpace));

@@ -1,4 +1,4 @@
-/** A message of a stream. `seq` rises; messages may go, their numbers never come again. */
+/** A message of a stream. Sequences only rise, and the sequence of a removed message is never reused. */
 export interface StoredMessage {
   readonly seq: number;
   readonly subject: string;
@@ -6,8 +6,8 @@ export interface StoredMessage {
 }
 
 /**
- * Why a message was not acknowledged. `conflict` and `full`: it was refused and is not stored. `unknown`: it may be stored, now or
- * later.
+ * Why a publish was not acknowledged. After `conflict` and `full`, the message is not stored. After `unknown`, it may
+ * be stored, now or later.
  */
 export type PublishFault = 'conflict' | 'full' | 'unknown';
 
@@ -22,49 +22,58 @@ export class PublishError extends Error {
 }
 
 export interface Expected {
-  /** The last sequence of the stream. Where it is another one the message is refused, or else stored all the same: then its sequence tells. */
+  /**
+   * The expected last sequence of the stream. On a mismatch the message is rejected, or, with an old NATS server,
+   * stored anyway. The caller must therefore check the sequence that `publish` returns.
+   */
   readonly lastSeq?: number;
-  /** The last sequence of the message's own subject, 0 = none. Where it is another one the message is refused. */
+  /** The expected last sequence of the message's subject, or 0 for none. On a mismatch the message is rejected. */
   readonly lastSubjectSeq?: number;
 }
 
 /**
- * What the journal needs of a replicated stream: JetStream gives it, and a model of it in tests.
+ * What the journal needs from a replicated stream. JetStream implements it, and so does a model in the tests.
  *
- * Questions are answered by whichever server comes first, and that one may be behind: a replica, a leader that is new, one that was cut off and does
- * not know it yet. What it shows is so; what it does not show may be there all the same. Every server stores in order, so a message that it
- * shows proves that it has everything in front of it.
+ * Any server may answer a read, and that server may be behind: a replica, a new leader, or a leader that is cut off and
+ * has not noticed yet. A message that it returns is stored, but a message that it does not return may be stored too.
+ * Every server stores messages in order, so returning one proves that it has all earlier ones.
  */
 export interface FencedStream {
-  /** Bytes of one message. */
+  /** The largest payload of one message. */
   readonly payloadBytesMax: number;
   /**
-   * A replica that was cut off or lost power may show, under a few sequences, other messages than the ones that were stored: ask `byVote`
-   * before anything depends on it.
+   * Whether a replica that was cut off or lost power may hold the wrong message at some sequences. If so, check a
+   * message with `byVote` before relying on it.
    */
   readonly mayDiffer?: boolean;
-  /** Resolves with the sequence once the message is stored as safely as the stream can. Rejects with PublishError only. */
+  /**
+   * Resolves with the sequence once the message is stored as safely as the stream allows. Rejects only with
+   * `PublishError`.
+   */
   publish(subject: string, payload: Uint8Array, expected: Expected): Promise<number>;
-  /** The message at `seq`. Undefined says nothing. */
+  /** Returns the message at `seq`. Undefined does not prove that there is none. */
   get(seq: number): Promise<StoredMessage | undefined>;
-  /** The first message at or behind `seq`, by one answer of one server: there is none between the two. Undefined says nothing. */
+  /**
+   * Returns the first message at or after `seq`. The answer comes from one server, so it proves that there is no
+   * message in between. Undefined proves nothing.
+   */
   next(seq: number): Promise<StoredMessage | undefined>;
-  /** The last message of a subject that the server knows of; there may be a later one. */
+  /** Returns the subject's last message that the answering server knows. There may be a later one. */
   last(subject: string): Promise<StoredMessage | undefined>;
-  /** At least that far does the stream go. */
+  /** Returns a lower bound for the stream's last sequence. */
   lastSeq(): Promise<number>;
   /**
-   * Removes the messages of a subject, which may end in `>`: all, or those in front of sequence `below`. `known`: sequences of some of
-   * them, which need not be looked for where they have to go one by one.
+   * Removes the messages of a subject, which may end in `>`: all of them, or those before sequence `below`. `known`
+   * lists some of their sequences, which saves look-ups if they must be deleted one by one.
    */
   purge(subject: string, below?: number, known?: readonly number[]): Promise<void>;
-  /** Subjects that hold messages, as far as the server knows. */
+  /** Lists the subjects that hold messages, as far as the answering server knows. */
   subjects(): Promise<readonly string[]>;
-  /** Bytes the stream may still take; undefined when neither it nor its account has a limit. */
+  /** Returns the stream's free space, or undefined if neither the stream nor its account has a limit. */
   freeBytes(): Promise<number | undefined>;
 }
 
-/** A stream that is `stream` in all but `changed`. */
+/** Returns a stream that delegates to `stream`, except for the members in `changed`. */
 export function decorated(stream: FencedStream, changed: Partial<FencedStream>): FencedStream {
   return {
     payloadBytesMax: stream.payloadBytesMax,

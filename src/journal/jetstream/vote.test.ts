@@ -12,13 +12,13 @@ const message = (text: string, bytes = 0): StoredMessage => ({
 });
 const [RIGHT, WRONG] = [message('right'), message('wrong')];
 
-/** `afterMs`: Infinity for one that is cut off. */
+/** `afterMs` is the replica's response time, or Infinity if it is cut off. */
 interface Replica {
   readonly holds?: StoredMessage;
   readonly afterMs?: number;
 }
 
-/** Any of the replicas answers each question. */
+/** Runs a vote in which a random replica answers each read. */
 async function vote(shown: StoredMessage, replicas: readonly Replica[], seed = 1) {
   const [clock, random] = [new ManualClock(), randomFrom(seed)];
   const asked = { all: 0, open: 0, atOnce: 0 };
@@ -36,17 +36,17 @@ async function vote(shown: StoredMessage, replicas: readonly Replica[], seed = 1
 }
 
 describe('a vote of the replicas', () => {
-  it('is one round of questions where they agree', async () => {
+  it('takes one round of reads if they agree', async () => {
     expect(await vote(RIGHT, [{ holds: RIGHT }])).toMatchObject({ subject: 'right', all: 8, atOnce: 8 });
   });
 
-  it('is not taken where they cannot differ', async () => {
+  it('is skipped if they cannot differ', async () => {
     const stream = { get: () => Promise.reject(new Error('asked')) };
     expect(await byVote({ stream, clock: new ManualClock() }, WRONG)).toBe(WRONG);
   });
 
   it.each([RIGHT, WRONG])(
-    'goes to the two, though the third is quickest; shown was $subject',
+    'follows the two that agree even if the third is fastest (first answer: $subject)',
     async (shown) => {
       const replicas = [{ holds: WRONG }, { holds: RIGHT, afterMs: 5 }, { holds: RIGHT, afterMs: 5 }];
       for (let seed = 1; seed <= 50; seed++)
@@ -57,7 +57,7 @@ describe('a vote of the replicas', () => {
   it.each([
     ['is cut off', { afterMs: Infinity }],
     ['is behind', {}],
-  ])('does without one that %s', async (_what, third) => {
+  ])('succeeds when one replica %s', async (_what, third) => {
     const { subject, tookMs } = await vote(RIGHT, [{ holds: RIGHT }, { holds: RIGHT }, third]);
     expect(subject).toBe('right');
     expect(tookMs).toBeLessThan(500);
@@ -68,7 +68,7 @@ describe('a vote of the replicas', () => {
     expect(await vote(large, [{ holds: large }])).toMatchObject({ all: 8, atOnce: 2 });
   });
 
-  it('says "not now" when nobody shows the message', async () => {
+  it('rejects with unavailable when no replica returns the message', async () => {
     await expect(vote(RIGHT, [{}])).rejects.toMatchObject({ kind: 'unavailable' });
   });
 });

@@ -3,15 +3,17 @@ import type { Log } from '../../base/log.js';
 import { BrokerError } from '../../core/errors.js';
 import type { FencedStream, StoredMessage } from './stream.js';
 
-/** Answers that settle it when they are all the same: that one wrong replica of three gave them all happens once in 6 561. */
+/**
+ * This many identical answers decide the vote. The chance that one wrong replica of three gives them all is 1 in 6,561.
+ */
 const UNANIMOUS = 8;
-/** By so many one must lead where they differ: the wrong one gets that far once in 65 536. */
+/** If the answers differ, one must lead by this many. The chance that the wrong one does is 1 in 65,536. */
 const LEAD = 16;
 const ANSWERS_MAX = 400;
-/** Questions at once: so many, and for so many bytes. */
+/** The most requests, and the most requested bytes, in one round. */
 const ROUND_MAX = 8;
 const ROUND_BYTES_MAX = 1 << 20;
-/** How long a round waits for another answer: a server that is cut off gives none. */
+/** How long a round waits for a further answer. A server that is cut off never answers. */
 const STRAGGLER_MS = 100;
 const EMPTY_ROUNDS_MAX = 4;
 const RETRY_MS = 100;
@@ -28,8 +30,9 @@ interface Variant {
 }
 
 /**
- * The message that most replicas hold under the sequence of `shown`, which is `shown` itself unless they differ (docs/adr/0024). No question can be
- * sent to a replica of one's choice, so this is a sample. Rejects with `unavailable` when they do not show it, or there is no majority.
+ * Returns the message that most replicas hold at the sequence of `shown`, which is `shown` itself unless they differ
+ * (docs/adr/0024). NATS cannot direct a read to a chosen replica, so the vote is a random sample. Rejects with
+ * `unavailable` if the servers do not return the message or no majority emerges.
  */
 export async function byVote(parts: VoteParts, shown: StoredMessage): Promise<StoredMessage> {
   if (parts.stream.mayDiffer !== true) return shown;
@@ -61,18 +64,21 @@ export async function byVote(parts: VoteParts, shown: StoredMessage): Promise<St
   );
 }
 
-/** Waits for all that answer, not for the first few: the nearest server may be the wrong one. */
+/**
+ * Reads the message several times at once. It waits for all answers, not only the first few, because the nearest server
+ * may be the wrong one.
+ */
 function round({ stream, clock }: VoteParts, { seq, payload }: StoredMessage): Promise<StoredMessage[]> {
   const size = Math.max(2, Math.min(ROUND_MAX, Math.floor(ROUND_BYTES_MAX / payload.byteLength)));
   return new Promise((resolve) => {
     const answers: (StoredMessage | undefined)[] = [];
     let timer: Timer | undefined;
     const end = (): void => resolve(answers.flatMap((one) => one ?? []));
-    const hear = (answer: StoredMessage | undefined): void => {
+    const onAnswer = (answer: StoredMessage | undefined): void => {
       timer?.cancel();
       if (answers.push(answer) === size) end();
       else timer = clock.after(STRAGGLER_MS, end);
     };
-    for (let i = 0; i < size; i++) stream.get(seq).then(hear, () => hear(undefined));
+    for (let i = 0; i < size; i++) stream.get(seq).then(onAnswer, () => onAnswer(undefined));
   });
 }

@@ -8,13 +8,18 @@ import { Batch } from './batch.js';
 import type { Committer } from './committer.js';
 import { GROUP_HEADER_BYTES, GroupKind } from './group.js';
 
-/** Bytes of entries in one message, when the server takes that much. */
+/** The most entry bytes in one message, unless the server's `max_payload` is lower. */
 const BATCH_BYTES_MAX = 512 * 1024;
-/** Beside others that are under way only a batch of this size goes out: small ones gather. */
-const BESIDE_BYTES_MIN = 256 * 1024;
-/** An unforced entry waits this long for a forced one to ride with: a message of its own is work for every server. */
-const UNFORCED_DELAY_MS = 10;
-/** Room for NATS's own headers beside the payload. */
+/**
+ * While other batches are in flight, a batch is sent only once it has this size, so that small commits are combined.
+ */
+const CONCURRENT_BATCH_BYTES_MIN = 256 * 1024;
+/**
+ * An entry that nobody waits for is held this long in the hope of sharing a message with a synced one. Each message
+ * costs work on every server.
+ */
+const UNSYNCED_DELAY_MS = 10;
+/** Room for NATS's own headers within `max_payload`. */
 const WIRE_BYTES = 1024;
 
 export interface WriterParts {
@@ -27,7 +32,7 @@ export interface WriterParts {
   readonly clock: Clock;
 }
 
-/** Gives entries their positions and gathers them into batches. Positions of lost entries are never used again. */
+/** Assigns positions to entries and collects them into batches. The positions of lost entries are never reused. */
 export class Writer {
   entries = 0;
   bytes = 0;
@@ -39,19 +44,19 @@ export class Writer {
   #next: Position;
   #limit: Position = 0;
   #nextExtent: number;
-  /** End of the last entry that was taken and not lost. */
+  /** The end of the last entry that was accepted and not lost. */
   #logEnd: Position;
   #open: Batch | undefined;
   #full: Batch[] = [];
   #pendingBytes = 0;
   #due = false;
-  #turnEnds = false;
+  #isTickEndScheduled = false;
   #timer: Timer | undefined;
-  /** Why nothing is taken at the moment. */
+  /** Set while appends are refused, to the error that caused it. */
   #stall: BrokerError | undefined;
   #refusal = new BrokerError('unavailable', 'Cannot write to the journal');
   #refusedFrom: Position | undefined;
-  #waiters: { below: Position; resolve: () => void; reject: (error: Error) => void }[] = [];
+  #pendingFlushes: { below: Position; resolve: () => void; reject: (error: Error) => void }[] = [];
 
   constructor(parts: WriterParts) {
     this.#parts = parts;
@@ -69,12 +74,15 @@ export class Writer {
     return this.#pendingBytes;
   }
 
-  /** Why nothing is taken at the moment. */
+  /** Why appends are refused at the moment, if they are. */
   get refusal(): string | undefined {
     return this.#stall?.message;
   }
 
-  /** What comes now is lost, or something was and nobody has heard of it yet. */
+  /**
+   * Whether an entry appended now would be lost: the writer is stalled, or an earlier refusal has not been reported
+   * yet.
+   */
   get refuses(): boolean {
     return this.#stall !== undefined || this.#refusedFrom !== undefined;
   }
@@ -85,11 +93,11 @@ export class Writer {
     this.#state = 'running';
   }
 
-  append(entry: Uint8Array, forced: boolean): Position {
+  append(entry: Uint8Array, synced: boolean): Position {
     if (this.#state !== 'running')
       throw new BrokerError('unavailable', 'The journal is not open for writing');
     const length = entry.byteLength;
-    // An entry behind one that was refused and not yet reported would be reported with it.
+    // A loss is reported from a position on, so an entry after an unreported refusal must be refused too.
     if (this.refuses) return this.#refuse(entry);
     if (this.#next + length > this.#limit) this.#roll(length);
     const position = this.#next;
@@ -101,14 +109,14 @@ export class Writer {
     this.bytes += length;
     this.#pendingBytes += length;
     this.#logEnd = this.#next;
-    if (this.#open !== undefined && forced) this.#open.forced = true;
+    if (this.#open !== undefined && synced) this.#open.synced = true;
     if (this.#full.length > 0) this.#pump();
-    if (forced || this.#open === undefined) this.#endTurn();
-    else this.#armUnforced();
+    if (synced || this.#open === undefined) this.#sendAtTickEnd();
+    else this.#sendAfterDelay();
     return position + ENTRY_HEADER_BYTES;
   }
 
-  /** Resolves when everything appended before is stored. */
+  /** Resolves when all entries appended so far are committed. */
   async flush(): Promise<void> {
     if (this.#stall !== undefined) throw this.#stall;
     if (this.#state === 'closed') throw new BrokerError('unavailable', 'The journal is closed');
@@ -116,27 +124,27 @@ export class Writer {
     if (this.#committer === undefined || this.#committer.committed >= below) return;
     this.#due = this.#open !== undefined;
     this.#pump();
-    await new Promise<void>((resolve, reject) => this.#waiters.push({ below, resolve, reject }));
+    await new Promise<void>((resolve, reject) => this.#pendingFlushes.push({ below, resolve, reject }));
   }
 
   committed(below: Position): void {
     this.#pendingBytes = Math.max(0, this.#logEnd - below);
     this.#parts.recent.trim(below);
     this.#listener?.committed(below);
-    const due = this.#waiters;
+    const due = this.#pendingFlushes;
     if (due.length > 0) {
-      this.#waiters = due.filter((waiter) => waiter.below > below);
-      for (const waiter of due) if (waiter.below <= below) waiter.resolve();
+      this.#pendingFlushes = due.filter((flush) => flush.below > below);
+      for (const flush of due) if (flush.below <= below) flush.resolve();
       this.#due = this.#open !== undefined;
     }
     this.#pump();
   }
 
-  roomCame(): void {
+  roomAvailable(): void {
     this.#pump();
   }
 
-  /** Everything that is not committed is lost, and all that comes until `resume` too. */
+  /** Reports all uncommitted entries as lost, and refuses new ones until `resume`. */
   failed(error: BrokerError): void {
     const end = this.#committer?.committed ?? this.#logEnd;
     const isLost = this.#logEnd > end;
@@ -149,7 +157,7 @@ export class Writer {
     this.#limit = 0;
     this.#logEnd = end;
     this.#parts.recent.drop(end);
-    for (const waiter of this.#waiters.splice(0)) waiter.reject(error);
+    for (const flush of this.#pendingFlushes.splice(0)) flush.reject(error);
     if (isLost) this.#listener?.lost(end, error);
   }
 
@@ -159,7 +167,7 @@ export class Writer {
     this.#limit = 0;
   }
 
-  /** Stops taking entries; what was taken goes out. */
+  /** Stops accepting entries and sends those that are waiting. */
   closing(): void {
     if (this.#state !== 'running') return;
     this.#state = 'closing';
@@ -172,8 +180,8 @@ export class Writer {
     this.#reportRefused();
     this.#timer?.cancel();
     this.#listener = undefined;
-    for (const waiter of this.#waiters.splice(0))
-      waiter.reject(new BrokerError('unavailable', 'The journal is closed'));
+    for (const flush of this.#pendingFlushes.splice(0))
+      flush.reject(new BrokerError('unavailable', 'The journal is closed'));
   }
 
   #add(length: number): void {
@@ -188,7 +196,7 @@ export class Writer {
     this.#next = batch.end;
   }
 
-  /** An entry that no message takes goes in parts. */
+  /** Splits an entry that is too large for one message into parts. */
   #addLarge(length: number): void {
     this.#closeBatch();
     const subject = Math.floor(this.#next / this.#parts.extentBytes);
@@ -218,7 +226,7 @@ export class Writer {
     const extents = Math.max(1, Math.ceil(length / extentBytes));
     this.#next = this.#nextExtent * extentBytes;
     this.#nextExtent += extents;
-    // An entry larger than an extent has its extents to itself: they go when it does.
+    // An entry larger than an extent shares its extents with no other entry, so they can be removed with it.
     this.#limit = extents > 1 ? this.#next + length : this.#nextExtent * extentBytes;
   }
 
@@ -239,43 +247,43 @@ export class Writer {
       }
       const open = this.#open;
       if (open === undefined || !this.#due) return;
-      if (committer.inFlight > 0 && open.bytes < BESIDE_BYTES_MIN) return;
+      if (committer.inFlight > 0 && open.bytes < CONCURRENT_BATCH_BYTES_MIN) return;
       this.#open = undefined;
       this.#due = false;
       committer.send(open);
     }
   }
 
-  /** Everything that this turn of the event loop appends goes out together. */
-  #endTurn(): void {
-    if (this.#turnEnds) return;
-    this.#turnEnds = true;
+  /** Sends at the end of this event-loop tick, so that all its entries share a batch. */
+  #sendAtTickEnd(): void {
+    if (this.#isTickEndScheduled) return;
+    this.#isTickEndScheduled = true;
     setImmediate(() => {
-      this.#turnEnds = false;
+      this.#isTickEndScheduled = false;
       this.#reportRefused();
       this.#due = this.#open !== undefined;
       this.#pump();
     });
   }
 
-  #armUnforced(): void {
-    this.#timer ??= this.#parts.clock.after(UNFORCED_DELAY_MS, () => {
+  #sendAfterDelay(): void {
+    this.#timer ??= this.#parts.clock.after(UNSYNCED_DELAY_MS, () => {
       this.#timer = undefined;
       this.#due = this.#open !== undefined;
       this.#pump();
     });
   }
 
-  /** Gives an entry that will not be written a position of its own all the same. */
+  /** Assigns a position to an entry that will not be written, so that its loss can be reported. */
   #refuse(entry: Uint8Array): Position {
     const length = entry.byteLength;
-    // Never released: whoever hears that it is lost may want to read it once more.
+    // The arena is never released, because the caller may read the entry again after it hears of the loss.
     this.#parts.arenas.hold(entry.buffer);
     if (this.#next + length > this.#limit) this.#roll(length);
     const position = this.#next;
     this.#next += length;
     this.#refusedFrom ??= position;
-    this.#endTurn();
+    this.#sendAtTickEnd();
     return position + ENTRY_HEADER_BYTES;
   }
 
@@ -288,7 +296,9 @@ export class Writer {
   }
 }
 
-/** The journal's use of an entry's room: 4 bytes of payload length; the message around it has its own check. */
+/**
+ * Fills the entry's header with the payload length (4 bytes). An entry needs no checksum, because its message has one.
+ */
 function stampEntry(entry: Uint8Array): void {
   const length = entry.byteLength - ENTRY_HEADER_BYTES;
   entry.fill(0, 0, ENTRY_HEADER_BYTES);

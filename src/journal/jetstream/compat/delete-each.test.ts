@@ -6,7 +6,7 @@ import type { StoredMessage } from '../stream.js';
 const messages = (subjects: readonly string[]): readonly StoredMessage[] =>
   subjects.map((subject, i) => ({ seq: i + 1, subject, payload: Buffer.from(subject) }));
 
-it('deletes no message in whose place the leader alone has one of the subject', async () => {
+it("does not delete a sequence at which only the stream's leader has a message of the subject", async () => {
   const [leader, others] = [messages(['goes', 'goes', 'goes']), messages(['goes', 'stays', 'goes'])];
   const removed: number[] = [];
   const stream = {

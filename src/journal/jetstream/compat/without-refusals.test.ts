@@ -4,7 +4,7 @@ import { withoutRefusals } from './without-refusals.js';
 
 const KIB = 1024;
 
-/** Stores what it is sent, and says how much room is left. */
+/** A stream that records each request and reports its free space. */
 class Server {
   readonly heard: (Expected | 'asked')[] = [];
   freeBytes: number | undefined;
@@ -26,7 +26,7 @@ class Server {
     this.stream = withoutRefusals(inner as FencedStream, freeBytes !== undefined);
   }
 
-  /** Its place among what was heard, or the fault. */
+  /** Resolves with the number of requests so far, or with the reason for the failure. */
   publish(bytes: number, expected: Expected = {}): Promise<unknown> {
     return this.stream
       .publish('s', new Uint8Array(bytes), expected)
@@ -34,22 +34,22 @@ class Server {
   }
 }
 
-describe('a stream that is sent nothing which its replicas would refuse', () => {
-  it('hears what is expected of a subject, and not what of the stream', async () => {
+describe('withoutRefusals', () => {
+  it("passes on the subject's expected sequence, but not the stream's", async () => {
     const server = new Server();
     await server.publish(1, { lastSeq: 4 });
     await server.publish(1, { lastSubjectSeq: 0 });
     expect(server.heard).toEqual([{}, { lastSubjectSeq: 0 }]);
   });
 
-  it('is asked for its room once for all that fits, which goes out in order', async () => {
+  it('asks for the free space once, and publishes the messages that fit in order', async () => {
     const server = new Server(35 * KIB);
     const answers = await Promise.all([10, 10, 10, 10].map((kib) => server.publish(kib * KIB)));
     expect(answers).toEqual([2, 3, 4, 'full']);
     expect(await server.publish(KIB)).toBe(5);
   });
 
-  it('is asked again before a message is refused: room may have been made', async () => {
+  it('asks for the free space again before it refuses a message', async () => {
     const server = new Server(15 * KIB);
     await server.publish(10 * KIB);
     expect(await server.publish(10 * KIB)).toBe('full');
@@ -57,21 +57,21 @@ describe('a stream that is sent nothing which its replicas would refuse', () => 
     expect(await server.publish(10 * KIB)).toEqual(expect.any(Number));
   });
 
-  it('is asked again when a writer begins: another may have filled it', async () => {
+  it('asks for the free space again when a new writer starts', async () => {
     const server = new Server(100 * KIB);
     await server.publish(KIB);
     server.freeBytes = 0;
     expect(await server.publish(1, { lastSubjectSeq: 1 })).toBe('full');
   });
 
-  it('has a bound that was set later, once it was asked', async () => {
+  it('enforces a size limit that was set later, once it has read the free space', async () => {
     const server = new Server();
     server.freeBytes = KIB;
     expect(await server.stream.freeBytes()).toBe(KIB);
     expect(await server.publish(2 * KIB)).toBe('full');
   });
 
-  it('is not called full when it does not answer', async () => {
+  it('does not report a stream as full when it does not answer', async () => {
     const server = new Server(100 * KIB);
     server.isSilent = true;
     expect(await server.publish(KIB)).toBe('unknown');

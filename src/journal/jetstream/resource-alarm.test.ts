@@ -9,10 +9,10 @@ import { journalNames } from './names.js';
 
 const MIN_FREE_BYTES = 1000;
 const GIVE_UP_MS = 500;
-/** Time in which the journal looks for space at least once. */
+/** The journal polls the free space at least once in this time. */
 const SPACE_MS = 6_000;
 
-describe('what the journal in JetStream is short of', () => {
+describe('the resource alarm of the JetStream journal', () => {
   const log = new SimulatedStream();
   let clock: ManualClock;
   let stream: SimulatedConnection;
@@ -72,13 +72,13 @@ describe('what the journal in JetStream is short of', () => {
     journal = await open(1);
   });
 
-  it('is nothing as long as NATS answers', async () => {
+  it('is off while NATS answers', async () => {
     append();
     await finish(journal.flush());
     expect(journal.shortage).toBeUndefined();
   });
 
-  it('is an answer of NATS, until one comes', async () => {
+  it('is raised while NATS does not answer', async () => {
     stream.isSevered = true;
     append();
     await pass(GIVE_UP_MS * 2);
@@ -88,14 +88,14 @@ describe('what the journal in JetStream is short of', () => {
     expect(journal.shortage).toBeUndefined();
   });
 
-  it('is pace, when more waits than NATS has taken', () => {
+  it('is raised when more than 64 MiB are uncommitted', () => {
     stream.isSevered = true;
     const entry = Buffer.alloc(1 << 20);
     for (let i = 0; i <= 64; i++) journal.append(entry, true);
     expect(journal.shortage).toBe('NATS cannot keep up with writes');
   });
 
-  it('is space, before the bound of the stream and at it', async () => {
+  it('is raised when the stream is nearly full, and when it is full', async () => {
     freeBytes = MIN_FREE_BYTES - 1;
     await pass(SPACE_MS);
     expect(journal.shortage).toBe(
@@ -112,7 +112,7 @@ describe('what the journal in JetStream is short of', () => {
     expect(journal.shortage).toBeUndefined();
   });
 
-  it('is space that was written since NATS was asked', async () => {
+  it('counts the bytes written since the last poll of the free space', async () => {
     freeBytes = MIN_FREE_BYTES + 500;
     await pass(SPACE_MS);
     expect(journal.shortage).toBeUndefined();
@@ -123,7 +123,7 @@ describe('what the journal in JetStream is short of', () => {
     );
   });
 
-  it('is space from the beginning, and who can give something up is told', async () => {
+  it('is raised at the start if space is low, and the listener is told at each poll', async () => {
     freeBytes = MIN_FREE_BYTES - 1;
     journal = await open(1);
     await pass(1);
@@ -135,7 +135,7 @@ describe('what the journal in JetStream is short of', () => {
     expect(told).toBeGreaterThan(before);
   });
 
-  it('is the journal itself, when another owner has it', async () => {
+  it('is raised when another leader has taken over', async () => {
     const [first, before] = [journal, stream];
     await open(2);
     journal = first;
