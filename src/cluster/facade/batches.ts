@@ -6,10 +6,13 @@ import type { Dispatcher, Part, Scope } from './dispatcher.js';
 
 export const QUEUES: Scope = { kind: 'queue', creates: false };
 export const LOGS: Scope = { kind: 'log', creates: false };
-export const MADE_QUEUES: Scope = { kind: 'queue', creates: true };
-export const MADE_LOGS: Scope = { kind: 'log', creates: true };
+export const QUEUES_OR_CREATE: Scope = { kind: 'queue', creates: true };
+export const LOGS_OR_CREATE: Scope = { kind: 'log', creates: true };
 
-/** `Broker.send` over partitions. A part that fails while another is stored becomes refusals of its messages. */
+/**
+ * Implements `Broker.send` across partitions. If one partition fails while another stores its messages, the failed
+ * partition's messages are reported as refused.
+ */
 export function send(
   dispatcher: Dispatcher,
   messages: readonly OutgoingMessage[],
@@ -17,10 +20,10 @@ export function send(
 ): Promise<readonly SendOutcome[]> {
   const { together, allOrNothing, acks, append } = options;
   if (together === true || allOrNothing === true || (acks?.length ?? 0) + (append?.length ?? 0) > 0) {
-    const whole = (): Promise<readonly SendOutcome[]> => sendWhole(dispatcher, messages, options);
-    return createMissing ? dispatcher.whenMade('queue', messages, whole) : whole();
+    const whole = (): Promise<readonly SendOutcome[]> => sendAtomically(dispatcher, messages, options);
+    return createMissing ? dispatcher.afterCreating('queue', messages, whole) : whole();
   }
-  const scope = createMissing ? MADE_QUEUES : QUEUES;
+  const scope = createMissing ? QUEUES_OR_CREATE : QUEUES;
   const parts = dispatcher.parts(scope, messages, (partition, items) => partition.send(items, options));
   return onlyResultOf(parts) ?? gatherOutcomes(parts);
 }
@@ -37,11 +40,14 @@ async function gatherOutcomes(
     const refusal = { ok: false, error: BrokerError.from(result.reason) } as const;
     return parts[i]?.items.map(() => refusal) ?? [];
   });
-  return inPlace(parts, outcomes);
+  return inBatchOrder(parts, outcomes);
 }
 
-/** One entry in one partition. Acks of yet another one follow when that is durable: a crash in between delivers these again. */
-function sendWhole(
+/**
+ * Sends the batch as one journal entry in one partition. Acknowledgements for other partitions are sent once that entry
+ * is durable, so a crash in between redelivers their messages.
+ */
+function sendAtomically(
   dispatcher: Dispatcher,
   messages: readonly OutgoingMessage[],
   options: SendOptions,
@@ -67,7 +73,10 @@ function sendWhole(
   });
 }
 
-/** `Broker.settle` over partitions. When it rejects, the tokens of other partitions may be settled. */
+/**
+ * Implements `Broker.settle` across partitions. If it rejects, the tokens of other partitions may still have been
+ * settled.
+ */
 export function settle(dispatcher: Dispatcher, request: SettleRequest): Promise<SettleResult> {
   const parts = dispatcher.parts(QUEUES, request.tokens, (partition, tokens) =>
     partition.settle(tokens === request.tokens ? request : { ...request, tokens }),
@@ -77,7 +86,7 @@ export function settle(dispatcher: Dispatcher, request: SettleRequest): Promise<
     Promise.all(parts.map(({ result }) => result)).then((results) => {
       const merged = (list: keyof SettleResult): number[] =>
         results
-          .flatMap((one, i) => (one[list] ?? []).map((at) => parts[i]?.places[at] as number))
+          .flatMap((one, i) => (one[list] ?? []).map((at) => parts[i]?.indexes[at] as number))
           .sort((a, b) => a - b);
       const kept = merged('kept');
       return { refused: merged('refused'), ...(kept.length > 0 && { kept }) };
@@ -85,17 +94,20 @@ export function settle(dispatcher: Dispatcher, request: SettleRequest): Promise<
   );
 }
 
-/** `Broker.append` over partitions. When it rejects, the events of other partitions may be stored. */
+/**
+ * Implements `Broker.append` across partitions. If it rejects, the events of other partitions may still have been
+ * stored.
+ */
 export function append(
   dispatcher: Dispatcher,
   events: readonly OutgoingMessage[],
   createMissing: boolean,
 ): Promise<readonly AppendResult[]> {
-  const scope = createMissing ? MADE_LOGS : LOGS;
+  const scope = createMissing ? LOGS_OR_CREATE : LOGS;
   const parts = dispatcher.parts(scope, events, (partition, items) => partition.append(items));
   return (
     onlyResultOf(parts) ??
-    Promise.all(parts.map(({ result }) => result)).then((results) => inPlace(parts, results))
+    Promise.all(parts.map(({ result }) => result)).then((results) => inBatchOrder(parts, results))
   );
 }
 
@@ -103,8 +115,8 @@ function onlyResultOf<Result>(parts: readonly Part<unknown, Result>[]): Promise<
   return parts.length === 1 ? parts[0]?.result : undefined;
 }
 
-function inPlace<T>(parts: readonly Part<unknown, unknown>[], results: readonly (readonly T[])[]): T[] {
-  const all = new Array<T>(parts.reduce((sum, { places }) => sum + places.length, 0));
-  parts.forEach(({ places }, i) => places.forEach((place, at) => (all[place] = results[i]?.[at] as T)));
+function inBatchOrder<T>(parts: readonly Part<unknown, unknown>[], results: readonly (readonly T[])[]): T[] {
+  const all = new Array<T>(parts.reduce((sum, { indexes }) => sum + indexes.length, 0));
+  parts.forEach(({ indexes }, i) => indexes.forEach((index, at) => (all[index] = results[i]?.[at] as T)));
   return all;
 }

@@ -17,13 +17,13 @@ import type { Extensions } from '../partitions/extensions.js';
 import { LateConsumer, LateSubscription } from '../partitions/late-readers.js';
 import type { OwnPartition } from '../partitions/own-partition.js';
 import { NotHere } from '../partitions/partition.js';
-import { append, LOGS, MADE_LOGS, MADE_QUEUES, QUEUES, send, settle } from './batches.js';
+import { append, LOGS, LOGS_OR_CREATE, QUEUES_OR_CREATE, QUEUES, send, settle } from './batches.js';
 import { Counts } from './counts.js';
 import { Dispatcher, type Scope } from './dispatcher.js';
 import type { Call, Routes } from './route.js';
 
-/** Pause before a consumer asks again whom its queue's owner could not take. */
-const CONSUME_AGAIN_MS = 100;
+/** Pause before a consumer tries to attach again after the leader of its queue was unavailable. */
+const CONSUME_RETRY_MS = 100;
 
 /** The partitions that this node serves. */
 export interface OwnPartitions {
@@ -40,7 +40,10 @@ export interface ClusterBrokerParts {
   readonly clock: Clock;
 }
 
-/** The broker of a cluster with several partitions, as the connectors of any node see it: each call goes to the owner of its channel. */
+/**
+ * The broker that every node's connectors use in a cluster with several partitions. It routes each call to the leader
+ * of the channel's partition.
+ */
 export class ClusterBroker implements Broker {
   readonly live: LiveTraffic;
   readonly registry: RegistryView;
@@ -58,7 +61,8 @@ export class ClusterBroker implements Broker {
     this.#catalog = parts.access.catalog;
     this.#dispatcher = new Dispatcher(parts);
     this.#counts = new Counts({ ...parts, ownerOf: (kind, channel) => this.ownerOf(kind, channel) });
-    // Requests ask whether it is current when they come in. Timers and stops read it whenever they like, and must not fail for that.
+    // Requests check that the catalog is current when they arrive. The registry itself does not check, because timers
+    // and shutdown code read it at any time and must not fail.
     this.registry = this.#catalog.registry;
     this.#catalog.watchChannels(({ kind, name, was, is }) => {
       if (kind === 'log' && was !== undefined && is?.incarnation !== was.incarnation)
@@ -71,7 +75,10 @@ export class ClusterBroker implements Broker {
     this.#isDraining = true;
   }
 
-  /** The partition, when this node has the channel as the catalog says. */
+  /**
+   * Returns the channel's partition if this node leads it and has already created the channel that the catalog
+   * describes.
+   */
   ownerOf(kind: ChannelKind, channel: ChannelName): OwnPartition | undefined {
     const record = this.#catalog.find(kind, channel);
     const own = record === undefined ? undefined : this.#parts.own.get(record.partition);
@@ -89,13 +96,13 @@ export class ClusterBroker implements Broker {
     return this.#access.pass(() => send(this.#dispatcher, messages, options));
   }
 
-  /** Home's: it is asked by what keeps its channels there. */
+  /** Returns the alarms of the controller partition, because the callers keep their channels there. */
   shortages(): readonly queues.ResourceAlarm[] {
     return this.#parts.own.get(CONTROLLER)?.broker.shortages() ?? [];
   }
 
   receive({ createMissing, ...request }: queues.ReceiveRequest): Promise<readonly queues.Delivery[]> {
-    const scope = createMissing === true ? MADE_QUEUES : QUEUES;
+    const scope = createMissing === true ? QUEUES_OR_CREATE : QUEUES;
     return this.#at(scope, request.channel, (partition) => partition.receive(request));
   }
 
@@ -111,9 +118,9 @@ export class ClusterBroker implements Broker {
       request,
       async (begin) => {
         if (last !== undefined && !(last instanceof NotHere))
-          await pause(this.#parts.clock, CONSUME_AGAIN_MS);
+          await pause(this.#parts.clock, CONSUME_RETRY_MS);
         return this.#at(QUEUES, channel, async (partition) => {
-          // One of its name that was made meanwhile is another queue.
+          // The queue may have been deleted and created again meanwhile. That is a different queue.
           if (this.#catalog.find('queue', channel)?.incarnation !== record.incarnation)
             throw new BrokerError('not-found', `Queue '${channel}' does not exist`);
           try {
@@ -125,7 +132,7 @@ export class ClusterBroker implements Broker {
       },
       (reason) => (last = reason).kind === 'unavailable' && !this.#isDraining,
     );
-    // A partition of this node has answered by now, and its refusal is thrown as on one machine.
+    // A local partition has already answered, so its refusal is thrown synchronously, as on a single node.
     if (refusal === undefined || refusal.kind === 'unavailable') return consumer;
     consumer.cancel();
     throw refusal;
@@ -136,11 +143,11 @@ export class ClusterBroker implements Broker {
   }
 
   remembers(channel: ChannelName, dedupId: string): boolean {
-    return this.#owning('queue', channel).remembers(channel, dedupId);
+    return this.#localBrokerOf('queue', channel).remembers(channel, dedupId);
   }
 
   holds(token: queues.LeaseToken): boolean {
-    return this.#owning('queue', token.channel).holds(token);
+    return this.#localBrokerOf('queue', token.channel).holds(token);
   }
 
   peek(
@@ -199,7 +206,7 @@ export class ClusterBroker implements Broker {
     if (!createMissing && this.#catalog.find('log', channel) === undefined)
       throw new BrokerError('not-found', `Log '${channel}' does not exist`);
     return new LateSubscription((begin) =>
-      this.#at(createMissing ? MADE_LOGS : LOGS, channel, async (partition) =>
+      this.#at(createMissing ? LOGS_OR_CREATE : LOGS, channel, async (partition) =>
         begin(() => partition.subscribe(request)),
       ),
     );
@@ -210,7 +217,7 @@ export class ClusterBroker implements Broker {
   }
 
   sequenceAt(channel: ChannelName, time: number): number {
-    return this.#owning('log', channel).sequenceAt(channel, time);
+    return this.#localBrokerOf('log', channel).sequenceAt(channel, time);
   }
 
   logStats(channel: ChannelName): logs.LogStats | undefined {
@@ -230,15 +237,15 @@ export class ClusterBroker implements Broker {
   }
 
   copiesLeft(queue: ChannelName, log: ChannelName): logs.CopiesLeft {
-    return this.#owning('queue', queue).copiesLeft(queue, log);
+    return this.#localBrokerOf('queue', queue).copiesLeft(queue, log);
   }
 
   trimConsumed(log: ChannelName, time: number): void {
-    this.#owning('log', log).trimConsumed(log, time);
+    this.#localBrokerOf('log', log).trimConsumed(log, time);
   }
 
   async rewind(request: logs.RewindRequest): Promise<logs.RewindResult> {
-    return this.#owning('queue', request.queue).rewind(request);
+    return this.#localBrokerOf('queue', request.queue).rewind(request);
   }
 
   // Registry and names ---------------------------------------------------------------------------------------
@@ -265,7 +272,7 @@ export class ClusterBroker implements Broker {
     return this.#catalog.aliases.list(name);
   }
 
-  // What connectors bring -------------------------------------------------------------------------------------
+  // Registrations by connectors -------------------------------------------------------------------------------
 
   registerTranslator(protocol: string, translator: Translator): void {
     this.#parts.extensions.translators.set(protocol, translator);
@@ -281,8 +288,11 @@ export class ClusterBroker implements Broker {
     return this.#access.pass(() => this.#dispatcher.one(scope, channel, call));
   }
 
-  /** For what only a channel's owner can say. Of one that does not exist, any partition says the same. */
-  #owning(kind: ChannelKind, channel: ChannelName): Broker {
+  /**
+   * Returns the local broker for a call that only the channel's leader can answer. For a channel that does not exist,
+   * any local partition gives the same answer.
+   */
+  #localBrokerOf(kind: ChannelKind, channel: ChannelName): Broker {
     const exists = this.#catalog.find(kind, channel) !== undefined;
     const own = exists ? this.ownerOf(kind, channel) : this.#parts.own.all()[0];
     if (own === undefined)

@@ -14,10 +14,10 @@ import type { ClusterBroker, OwnPartitions } from './cluster-broker.js';
 import type { Routes } from './route.js';
 
 const SERVICE = 'site';
-/** Pause before an owner is asked again that could not serve a site yet. */
-const AGAIN_MS = 10;
-/** What the server of a stream says first. */
-const [TAKEN, REFUSED] = [Uint8Array.of(1), Uint8Array.of(0)];
+/** Pause before a leader that could not serve a routing target yet is asked again. */
+const RETRY_MS = 10;
+/** The first byte that the serving node writes on a stream. */
+const [ACCEPTED, REFUSED] = [Uint8Array.of(1), Uint8Array.of(0)];
 
 export interface ClusterPlacementParts {
   readonly access: CatalogAccess;
@@ -30,9 +30,9 @@ export interface ClusterPlacementParts {
   readonly log: Log;
 }
 
-/** The `Placement` of a node's connectors. */
+/** Tells a node's connectors where a routing target is served, and forwards their calls and streams to that node. */
 export class ClusterPlacement implements Placement {
-  /** Home's connectors have begun the work that one node does for all. */
+  /** Whether this node's connectors have started the work that only the controller's leader does. */
   leads = false;
   readonly #parts: ClusterPlacementParts;
   readonly #services = new Map<string, TargetHandlers>();
@@ -66,7 +66,7 @@ export class ClusterPlacement implements Placement {
     return () => void this.#watchers.delete(seen);
   }
 
-  /** Tells the watchers. */
+  /** Notifies the watchers that the placement has changed. */
   changed(): void {
     for (const seen of [...this.#watchers]) {
       try {
@@ -94,22 +94,22 @@ export class ClusterPlacement implements Placement {
     body: Uint8Array,
     signal?: AbortSignal,
   ): Promise<Uint8Array | 'here'> {
-    return this.#reach(target, (owner) =>
-      this.#parts.links.call(owner, SERVICE, encode(service, target, body), signal),
+    return this.#forward(target, (leader) =>
+      this.#parts.links.call(leader, SERVICE, encode(service, target, body), signal),
     );
   }
 
   open(service: string, target: RoutingTarget): Promise<NodeStream | 'here'> {
-    return this.#reach(target, async (owner) => {
+    return this.#forward(target, async (leader) => {
       let stream: NodeStream | undefined;
       try {
-        stream = await this.#parts.bus.open(owner, SERVICE);
+        stream = await this.#parts.bus.open(leader, SERVICE);
         await stream.write(encode(service, target, new Uint8Array(0)));
-        if ((await stream.read())?.[0] === TAKEN[0]) return stream;
+        if ((await stream.read())?.[0] === ACCEPTED[0]) return stream;
       } catch (error) {
         this.#parts.log.debug('Failed to open a stream to a routing target', { error: String(error) });
       }
-      // Nothing of the caller's was said on it.
+      // None of the caller's data was sent on the stream, so it is safe to try again.
       stream?.abort();
       throw new NotHere();
     });
@@ -119,27 +119,30 @@ export class ClusterPlacement implements Placement {
     for (const unserve of this.#unserve) unserve();
   }
 
-  async #reach<T>(target: RoutingTarget, ask: (owner: Member) => Promise<T>): Promise<T | 'here'> {
+  async #forward<T>(target: RoutingTarget, ask: (leader: Member) => Promise<T>): Promise<T | 'here'> {
     const { access, routes, clock } = this.#parts;
     const until = clock.now() + HOLD_MS;
     for (;;) {
-      await this.#settled(target);
+      await this.#awaitCatalog(target);
       if (this.isHere(target)) return 'here';
-      const owner = await routes.run(access.catalog.partitionOf(target), (_, member) =>
+      const leader = await routes.run(access.catalog.partitionOf(target), (_, member) =>
         Promise.resolve(member),
       );
       try {
-        if (owner !== undefined) return await ask(owner);
+        if (leader !== undefined) return await ask(leader);
       } catch (error) {
         if (!(error instanceof NotHere)) throw fromAnotherNode(error);
       }
-      if (clock.now() >= until) throw notServed(owner);
-      await pause(clock, AGAIN_MS);
+      if (clock.now() >= until) throw notServed(leader);
+      await pause(clock, RETRY_MS);
     }
   }
 
-  /** What home says of the registry, its client may ask any other node next. */
-  #settled(target: RoutingTarget): Promise<unknown> | undefined {
+  /**
+   * Waits until the catalog is current. For the controller it also waits until the followers have confirmed the
+   * catalog, because the client may ask any other node about the same definitions next.
+   */
+  #awaitCatalog(target: RoutingTarget): Promise<unknown> | undefined {
     const { access } = this.#parts;
     return access.current() ?? (target === 'home' ? access.confirmed() : undefined);
   }
@@ -157,9 +160,9 @@ export class ClusterPlacement implements Placement {
     if (head === undefined) return;
     const { service, target } = decode(head);
     const handlers = this.isHere(target) ? this.#services.get(service) : undefined;
-    // The handler begins in the turn in which the site is known to be here.
+    // The handler starts in the same tick as the check that the target is served here.
     await Promise.all([
-      stream.write(handlers?.stream === undefined ? REFUSED : TAKEN),
+      stream.write(handlers?.stream === undefined ? REFUSED : ACCEPTED),
       handlers?.stream?.(stream),
     ]);
   }

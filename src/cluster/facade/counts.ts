@@ -7,7 +7,7 @@ import { CHANNEL_KINDS, type ChannelKind } from '../catalog/records.js';
 import type { OwnPartition } from '../partitions/own-partition.js';
 import type { Routes } from './route.js';
 
-/** Sub-channels of other nodes whose counts are kept; the oldest go first. */
+/** The most message groups of other nodes whose stats are cached. The oldest are evicted first. */
 const GROUPS_MAX = 50_000;
 
 const EMPTY_QUEUE = {
@@ -31,20 +31,23 @@ const EMPTY_LOG = { firstSequence: 1, lastSequence: 0, events: 0, bytes: 0, subs
 export interface CountsParts {
   readonly access: CatalogAccess;
   readonly routes: Routes;
-  /** The partition, when this node has the channel as the catalog says. */
+  /** Returns the channel's partition if this node leads it and has already created the channel. */
   readonly ownerOf: (kind: ChannelKind, channel: ChannelName) => OwnPartition | undefined;
 }
 
-/** Figures of all channels: exact of this node's own, of the others what their owners said when they were last asked. */
+/**
+ * Provides the stats of all channels. They are exact for the channels that this node leads. For the others, they are
+ * what the leader reported at the last `refresh`.
+ */
 export class Counts {
   readonly #parts: CountsParts;
-  readonly #said = { queue: new Map<ChannelName, QueueStats>(), log: new Map<ChannelName, LogStats>() };
-  readonly #subChannels = new LinkedMap<ChannelName, QueueStats>();
+  readonly #reported = { queue: new Map<ChannelName, QueueStats>(), log: new Map<ChannelName, LogStats>() };
+  readonly #groups = new LinkedMap<ChannelName, QueueStats>();
 
   constructor(parts: CountsParts) {
     this.#parts = parts;
     parts.access.catalog.watchChannels(({ kind, name, was, is }) => {
-      if (is?.incarnation !== was?.incarnation) this.#said[kind].delete(name);
+      if (is?.incarnation !== was?.incarnation) this.#reported[kind].delete(name);
     });
   }
 
@@ -56,8 +59,8 @@ export class Counts {
     const settings = catalog.queueAt(channel)?.settings;
     if (settings === undefined) return undefined;
     const stats = catalog.channels.queue.has(channel)
-      ? { ...(this.#said.queue.get(channel) ?? EMPTY_QUEUE), channel, settings }
-      : this.#subChannels.get(channel);
+      ? { ...(this.#reported.queue.get(channel) ?? EMPTY_QUEUE), channel, settings }
+      : this.#groups.get(channel);
     return stats === undefined || withActivity === true ? stats : { ...stats, activity: undefined };
   }
 
@@ -68,10 +71,10 @@ export class Counts {
     const channel = catalog.resolve(name);
     const settings = catalog.channels.log.get(channel)?.settings;
     if (settings === undefined) return undefined;
-    const said = this.#said.log.get(channel);
-    // Inherited bounds are the owner's.
-    if (said !== undefined && settings.inherited === true) return said;
-    return { ...(said ?? EMPTY_LOG), channel, settings };
+    const reported = this.#reported.log.get(channel);
+    // Only the leader knows the limits that a log inherits.
+    if (reported !== undefined && settings.inherited === true) return reported;
+    return { ...(reported ?? EMPTY_LOG), channel, settings };
   }
 
   /** See `Broker.refresh`. */
@@ -80,7 +83,7 @@ export class Counts {
     if (access.isCurrent && this.#elsewhere(names).size === 0) return undefined;
     return access.pass(async () => {
       const asked = new Set<number>();
-      // A partition that this node could count itself may be another's by the time the answers have come.
+      // A partition that was local at first may have moved by the time the answers arrive, so check again.
       for (;;) {
         const left = [...this.#elsewhere(names)].filter(([partition]) => !asked.has(partition));
         if (left.length === 0) return;
@@ -90,7 +93,7 @@ export class Counts {
     });
   }
 
-  /** The real names of those that this node cannot count itself, by partition. */
+  /** Returns the resolved names of the channels that this node does not lead, by partition. */
   #elsewhere(names: readonly ChannelName[]): ReadonlyMap<number, ReadonlySet<ChannelName>> {
     const { access, ownerOf } = this.#parts;
     const found = new Map<number, Set<ChannelName>>();
@@ -108,14 +111,13 @@ export class Counts {
   async #ask(partition: number, names: readonly ChannelName[]): Promise<void> {
     const { queues, logs } = await this.#parts.routes.run(partition, (one) => one.stats(names));
     const { catalog } = this.#parts.access;
-    for (const name of names)
-      if (catalog.queueAt(name)?.partition === partition) this.#subChannels.delete(name);
+    for (const name of names) if (catalog.queueAt(name)?.partition === partition) this.#groups.delete(name);
     for (const stats of queues) {
-      if (catalog.channels.queue.has(stats.channel)) this.#said.queue.set(stats.channel, stats);
-      else this.#subChannels.set(stats.channel, stats);
+      if (catalog.channels.queue.has(stats.channel)) this.#reported.queue.set(stats.channel, stats);
+      else this.#groups.set(stats.channel, stats);
     }
     for (const stats of logs)
-      if (catalog.channels.log.has(stats.channel)) this.#said.log.set(stats.channel, stats);
-    this.#subChannels.trim(GROUPS_MAX);
+      if (catalog.channels.log.has(stats.channel)) this.#reported.log.set(stats.channel, stats);
+    this.#groups.trim(GROUPS_MAX);
   }
 }

@@ -7,32 +7,33 @@ import { HeldCalls } from '../held-calls.js';
 import type { Partition } from '../partitions/partition.js';
 import type { Call, Routes } from './route.js';
 
-/** Which channels a call is about. */
+/** The kind of channel that a call addresses. */
 export interface Scope {
   readonly kind: ChannelKind;
-  /** Those that are missing are made first. */
+  /** Whether missing channels are created first. */
   readonly creates: boolean;
 }
 
-/** The items of a batch that go the same way, with their places in it. */
+/** The items of a batch that have the same destination, with their indexes in the batch. */
 export interface Part<Item, Result> {
   readonly items: readonly Item[];
-  readonly places: readonly number[];
+  readonly indexes: readonly number[];
   readonly result: Promise<Result>;
 }
 
-/** A partition, or the making of a channel. */
+/** A partition number, or the calls that are waiting for a channel to be created. */
 type Destination = number | HeldCalls;
 
 /**
- * Takes calls to the partitions of their channels. A channel that does not exist is home's, which says so; one that is being made has
- * its calls wait, in their order. The catalog must be current.
+ * Routes calls to the partitions of their channels. A call for a channel that does not exist goes to the controller,
+ * which reports that. Calls for a channel that is being created wait in order. The caller must ensure that the catalog
+ * is current.
  */
 export class Dispatcher {
   readonly #access: CatalogAccess;
   readonly #routes: Routes;
   readonly #clock: Clock;
-  readonly #making = { queue: new Map<ChannelName, HeldCalls>(), log: new Map<ChannelName, HeldCalls>() };
+  readonly #creating = { queue: new Map<ChannelName, HeldCalls>(), log: new Map<ChannelName, HeldCalls>() };
 
   constructor(parts: { readonly access: CatalogAccess; readonly routes: Routes; readonly clock: Clock }) {
     this.#access = parts.access;
@@ -41,40 +42,45 @@ export class Dispatcher {
   }
 
   one<T>(scope: Scope, channel: ChannelName, call: Call<T>): Promise<T> {
-    return this.#go(this.#destinationOf(scope, channel), scope.kind, channel, call);
+    return this.#route(this.#destinationOf(scope, channel), scope.kind, channel, call);
   }
 
-  /** Each part in a call of its own. Mostly there is one, with the batch itself as its items and no places. */
+  /**
+   * Splits a batch by destination and makes one call for each part. Usually there is one part, whose `items` is the
+   * batch itself and whose `indexes` is empty.
+   */
   parts<Item extends { readonly channel: ChannelName }, Result>(
     scope: Scope,
     batch: readonly Item[],
     call: (partition: Partition, items: readonly Item[]) => Promise<Result>,
   ): readonly Part<Item, Result>[] {
-    const go = (destination: Destination, items: readonly Item[]): Promise<Result> =>
-      this.#go(destination, scope.kind, items[0]?.channel, (partition) => call(partition, items));
+    const route = (destination: Destination, items: readonly Item[]): Promise<Result> =>
+      this.#route(destination, scope.kind, items[0]?.channel, (partition) => call(partition, items));
     const only = this.#onlyDestinationOf(scope, batch);
-    if (only !== undefined) return [{ items: batch, places: [], result: go(only, batch) }];
-    const parts = new Map<Destination, { items: Item[]; places: number[] }>();
-    batch.forEach((item, place) => {
+    if (only !== undefined) return [{ items: batch, indexes: [], result: route(only, batch) }];
+    const parts = new Map<Destination, { items: Item[]; indexes: number[] }>();
+    batch.forEach((item, index) => {
       const destination = this.#destinationOf(scope, item.channel);
-      const part = parts.get(destination) ?? { items: [], places: [] };
+      const part = parts.get(destination) ?? { items: [], indexes: [] };
       parts.set(destination, part);
       part.items.push(item);
-      part.places.push(place);
+      part.indexes.push(index);
     });
-    return [...parts].map(([destination, part]) => ({ ...part, result: go(destination, part.items) }));
+    return [...parts].map(([destination, part]) => ({ ...part, result: route(destination, part.items) }));
   }
 
-  /** Makes the call when those of these channels are there that were missing: in its place among the calls that wait for them. */
-  whenMade<T>(
+  /**
+   * Creates the missing channels and then makes the call, in order with the other calls that wait for those channels.
+   */
+  afterCreating<T>(
     kind: ChannelKind,
     of: readonly { readonly channel: ChannelName }[],
     call: () => Promise<T>,
   ): Promise<T> {
-    const making = of
+    const creating = of
       .map(({ channel }) => this.#destinationOf({ kind, creates: true }, channel))
       .find((destination) => typeof destination !== 'number');
-    return making === undefined ? call() : making.hold(() => this.whenMade(kind, of, call));
+    return creating === undefined ? call() : creating.hold(() => this.afterCreating(kind, of, call));
   }
 
   partitionOf(kind: ChannelKind, channel: ChannelName | undefined): number {
@@ -83,7 +89,7 @@ export class Dispatcher {
       : (this.#access.catalog.find(kind, channel)?.partition ?? CONTROLLER);
   }
 
-  #go<T>(to: Destination, kind: ChannelKind, channel: ChannelName | undefined, call: Call<T>): Promise<T> {
+  #route<T>(to: Destination, kind: ChannelKind, channel: ChannelName | undefined, call: Call<T>): Promise<T> {
     if (typeof to === 'number') return this.#routes.run(to, call);
     return to.hold(() => this.#routes.run(this.partitionOf(kind, channel), call));
   }
@@ -106,25 +112,25 @@ export class Dispatcher {
 
   #destinationOf({ kind, creates }: Scope, channel: ChannelName): Destination {
     const { catalog } = this.#access;
-    const making = this.#making[kind];
-    const waiting = making.size === 0 ? undefined : making.get(catalog.resolve(channel));
+    const creating = this.#creating[kind];
+    const waiting = creating.size === 0 ? undefined : creating.get(catalog.resolve(channel));
     if (waiting !== undefined) return waiting;
     const record = catalog.find(kind, channel);
     if (record !== undefined || !creates) return record?.partition ?? CONTROLLER;
-    return this.#make(kind, catalog.resolve(channel));
+    return this.#create(kind, catalog.resolve(channel));
   }
 
-  #make(kind: ChannelKind, channel: ChannelName): HeldCalls {
+  #create(kind: ChannelKind, channel: ChannelName): HeldCalls {
     const waiting = new HeldCalls(this.#clock, `Cannot create channel '${channel}' at the moment. Try again`);
-    const making = this.#making[kind];
-    making.set(channel, waiting);
+    const creating = this.#creating[kind];
+    creating.set(channel, waiting);
     this.#access.change([{ do: `create-${kind}`, channel, ifMissing: true }]).then(
       () => {
-        making.delete(channel);
+        creating.delete(channel);
         waiting.release();
       },
       (error: unknown) => {
-        making.delete(channel);
+        creating.delete(channel);
         waiting.refuse(error);
       },
     );

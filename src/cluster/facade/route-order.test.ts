@@ -10,13 +10,13 @@ import { NotHere } from '../partitions/partition.js';
 import { Links } from '../remote/links.js';
 import { Routes } from './route.js';
 
-it('makes calls again in their order, in whichever their former owner refused them', async () => {
+it('retries calls in their original order, whatever the order in which the former leader refused them', async () => {
   const partition = (): OwnPartition => ({ ended: deferred<undefined>().promise }) as unknown as OwnPartition;
   const [former, next] = [partition(), partition()];
-  const now: { owner: OwnPartition | undefined } = { owner: former };
+  const now: { leader: OwnPartition | undefined } = { leader: former };
   const clock = new ManualClock();
   const routes = new Routes({
-    own: () => now.owner,
+    own: () => now.leader,
     coordinator: new LocalCoordinator({ id: 'self' }),
     links: new Links({ bus: new LocalBus(), clock, log: silentLog }),
     translators: new Map(),
@@ -28,13 +28,13 @@ it('makes calls again in their order, in whichever their former owner refused th
   const call = (i: number): Promise<unknown> =>
     routes.run<unknown>(1, async (at) => (at === former ? refusals[i]?.promise : made.push(i)));
   const answers = [call(0), call(1)];
-  now.owner = undefined;
+  now.leader = undefined;
   for (const refusal of refusals.toReversed()) {
     refusal.reject(new NotHere());
     await nextTurn();
   }
   answers.push(call(2));
-  now.owner = next;
+  now.leader = next;
   await Promise.all([...answers, call(3)]);
   expect(made).toEqual([0, 1, 2, 3]);
 });

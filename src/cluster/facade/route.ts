@@ -12,8 +12,8 @@ import { reportOf } from '../partitions/reports.js';
 import type { Links } from '../remote/links.js';
 import { attachPartition } from '../remote/remote-partition.js';
 
-/** Pause between two looks for an owner. */
-const LOOK_MS = 20;
+/** Pause between two attempts to find a partition's leader. */
+const POLL_MS = 20;
 
 export interface RouteParts {
   readonly own: (partition: number) => OwnPartition | undefined;
@@ -24,16 +24,16 @@ export interface RouteParts {
   readonly log: Log;
 }
 
-/** The way to one owner of a partition. */
-interface Way {
+/** The connection to one leader of a partition. */
+interface Connection {
   readonly partition: Partition;
-  /** Undefined: this node. */
-  readonly owner: Member | undefined;
-  /** Calls that were made on it and have no answer yet. */
+  /** Undefined if this node is the leader. */
+  readonly leader: Member | undefined;
+  /** The number of calls on this connection that have not been answered yet. */
   open: number;
 }
 
-export type Call<T> = (partition: Partition, owner: Member | undefined) => Promise<T>;
+export type Call<T> = (partition: Partition, leader: Member | undefined) => Promise<T>;
 
 /** The routes to all partitions. */
 export class Routes {
@@ -46,8 +46,9 @@ export class Routes {
   }
 
   /**
-   * Makes the call at the partition's owner. Calls keep their order, also when the owner changes: those that it refused without doing
-   * anything are made again at the next. Rejects with `unavailable` when there is none for a few seconds.
+   * Makes the call on the partition's leader. Calls keep their order across a change of leader: those that the former
+   * leader refused without effect are repeated on the next. Rejects with `unavailable` if there is no leader for
+   * `HOLD_MS`.
    */
   run<T>(partition: number, call: Call<T>): Promise<T> {
     if (this.#isClosed) return Promise.reject(closed());
@@ -63,12 +64,15 @@ export class Routes {
 class Route {
   readonly #number: number;
   readonly #parts: RouteParts;
-  /** Ranked by their number: an owner that is leaving does not refuse them in their order. */
+  /**
+   * The calls that wait for a leader. They are sorted by call number, because a departing leader may refuse them out of
+   * order.
+   */
   readonly #held: HeldCalls;
   #calls = 0;
-  #way: Way | undefined;
-  #former: Way | undefined;
-  #isLooking = false;
+  #connection: Connection | undefined;
+  #former: Connection | undefined;
+  #isPolling = false;
   #isClosed = false;
 
   constructor(number: number, parts: RouteParts) {
@@ -81,21 +85,22 @@ class Route {
   }
 
   run<T>(call: Call<T>, rank = ++this.#calls): Promise<T> {
-    const way = this.#way ?? this.#takeOwn();
-    if (way === undefined) return this.#hold(call, rank);
-    // Home does not move while this node serves.
-    if (this.#number === CONTROLLER && way.owner === undefined) return call(way.partition, undefined);
-    const answer = call(way.partition, way.owner);
-    way.open++;
+    const connection = this.#connection ?? this.#connectLocally();
+    if (connection === undefined) return this.#hold(call, rank);
+    // The controller does not move while its node is serving, so a local call to it never needs a retry.
+    if (this.#number === CONTROLLER && connection.leader === undefined)
+      return call(connection.partition, undefined);
+    const answer = call(connection.partition, connection.leader);
+    connection.open++;
     return answer.then(
       (result) => {
-        way.open--;
+        connection.open--;
         return result;
       },
       (error: unknown) => {
-        way.open--;
+        connection.open--;
         if (!(error instanceof NotHere)) throw fromAnotherNode(error);
-        this.#leave(way);
+        this.#leave(connection);
         return this.#hold(call, rank);
       },
     );
@@ -106,52 +111,58 @@ class Route {
     this.#held.refuse(closed());
   }
 
-  /** Who owns a partition is served in the same turn. */
-  #takeOwn(): Way | undefined {
+  /** Connects to a partition that this node leads. This is synchronous, so a local call is made in the same tick. */
+  #connectLocally(): Connection | undefined {
     const partition = this.#parts.own(this.#number);
     if (partition === undefined || (this.#former?.open ?? 0) > 0) return undefined;
-    return this.#take({ partition, owner: undefined, open: 0 });
+    return this.#use({ partition, leader: undefined, open: 0 });
   }
 
-  #take(way: Way): Way {
-    this.#way = way;
+  #use(connection: Connection): Connection {
+    this.#connection = connection;
     this.#former = undefined;
-    void way.partition.ended.then(() => this.#leave(way));
+    void connection.partition.ended.then(() => this.#leave(connection));
     this.#held.release();
-    return way;
+    return connection;
   }
 
-  #leave(way: Way): void {
-    if (this.#way !== way) return;
-    this.#way = undefined;
-    this.#former = way;
+  #leave(connection: Connection): void {
+    if (this.#connection !== connection) return;
+    this.#connection = undefined;
+    this.#former = connection;
   }
 
   #hold<T>(call: Call<T>, rank: number): Promise<T> {
     if (this.#isClosed) return Promise.reject(closed());
     const answer = this.#held.hold(() => this.run(call, rank), rank);
-    if (!this.#isLooking) void this.#look();
+    if (!this.#isPolling) void this.#pollForLeader();
     return answer;
   }
 
-  /** For as long as calls wait. Never rejects. */
-  async #look(): Promise<void> {
-    this.#isLooking = true;
+  /** Polls for the leader for as long as calls are waiting. Never rejects. */
+  async #pollForLeader(): Promise<void> {
+    this.#isPolling = true;
     while (this.#held.size > 0) {
-      // What is still to come back from the former owner goes in front.
-      if ((this.#former?.open ?? 0) === 0 && this.#takeOwn() === undefined) await this.#attach();
-      if (this.#way === undefined) await pause(this.#parts.clock, LOOK_MS);
+      // Wait for the former leader's answers first, because the calls that it refuses must be repeated before the
+      // others.
+      if ((this.#former?.open ?? 0) === 0 && this.#connectLocally() === undefined) await this.#attach();
+      if (this.#connection === undefined) await pause(this.#parts.clock, POLL_MS);
     }
-    this.#isLooking = false;
+    this.#isPolling = false;
   }
 
   async #attach(): Promise<void> {
     const { links, translators, log } = this.#parts;
-    const owner = this.#owner();
-    if (owner === undefined) return;
+    const leader = this.#findLeader();
+    if (leader === undefined) return;
     try {
-      const partition = await attachPartition({ links, member: owner, partition: this.#number, translators });
-      if (this.#way === undefined) this.#take({ partition, owner, open: 0 });
+      const partition = await attachPartition({
+        links,
+        member: leader,
+        partition: this.#number,
+        translators,
+      });
+      if (this.#connection === undefined) this.#use({ partition, leader, open: 0 });
     } catch (error) {
       log.debug('Cannot reach the leader of a partition', {
         partition: this.#number,
@@ -160,13 +171,16 @@ class Route {
     }
   }
 
-  /** Of the other members that say they have it, the latest. Whether it still does, it will say. */
-  #owner(): Member | undefined {
+  /**
+   * Returns the member that reports the partition with the highest epoch, unless that is this node. The member itself
+   * refuses if it no longer leads.
+   */
+  #findLeader(): Member | undefined {
     const { coordinator } = this.#parts;
     let found: { readonly member: Member; readonly epoch: number } | undefined;
     for (const member of coordinator.members()) {
-      const owned = reportOf(member).owns.find(({ partition }) => partition === this.#number);
-      if (owned !== undefined && owned.epoch > (found?.epoch ?? 0)) found = { member, epoch: owned.epoch };
+      const led = reportOf(member).owns.find(({ partition }) => partition === this.#number);
+      if (led !== undefined && led.epoch > (found?.epoch ?? 0)) found = { member, epoch: led.epoch };
     }
     return found?.member.id === coordinator.self.id ? undefined : found?.member;
   }

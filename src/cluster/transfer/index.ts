@@ -12,25 +12,33 @@ import { emptyState, recoveredState, type StoppedParts } from '../../core/recove
 import { CONTROLLER } from '../../core/ports/peer-partitions.js';
 import type { RegistryView } from '../../core/registry/types.js';
 import { FIRST_CHANNEL_ID } from '../catalog/records.js';
-import { catalogOf, deliverOutboxMessages, hasLetters, type RestoreRouting } from './outbox-messages.js';
+import {
+  catalogOf,
+  deliverOutboxMessages,
+  hasOutboxMessages,
+  type RestoreRouting,
+} from './outbox-messages.js';
 import { followCatalog, merge } from './merge.js';
 import { spread, type TargetOf } from './spread.js';
 import { openAll, type StoppedCluster } from './stopped-cluster.js';
 
 export type { RestoreRouting, TargetOf, StoppedCluster };
 
-/** All partitions as the store of one machine. Letters that wait are delivered first: that is all it ever writes. */
+/**
+ * Exports all partitions in the format of a single node's store. Pending outbox messages are delivered first, and that
+ * is the only write that an export makes.
+ */
 export async function* exportCluster(
   cluster: StoppedCluster,
   prepare: RestoreRouting,
 ): AsyncGenerator<PortableItem, PortableStats> {
   let states = await statesOf(cluster);
-  if (states.some(hasLetters)) {
+  if (states.some(hasOutboxMessages)) {
     const catalog = catalogOf(states[CONTROLLER] as PartitionState, cluster.log);
     for (const { core } of states.splice(0)) await core.journal.close();
     await deliverOutboxMessages(cluster, catalog, prepare);
     states = await statesOf(cluster);
-    if (states.some(hasLetters))
+    if (states.some(hasOutboxMessages))
       throw new BrokerError(
         'unavailable',
         'Cannot export yet: messages are still being forwarded between partitions. Try again',
@@ -48,7 +56,10 @@ async function statesOf(cluster: StoppedCluster): Promise<PartitionState[]> {
   return states;
 }
 
-/** Fills the empty partitions of a cluster. `targetsBy` tells from the registry which channels have a place that they must keep. */
+/**
+ * Imports a store into the empty partitions of a cluster. `targetsBy` derives from the registry which channels must be
+ * placed with a given routing target.
+ */
 export async function importCluster(
   cluster: StoppedCluster,
   items: AsyncIterable<PortableItem>,

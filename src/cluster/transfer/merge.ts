@@ -19,19 +19,23 @@ import {
   type SettingsOf,
 } from '../catalog/records.js';
 
-/** Kinds of the registry that say how a cluster is divided, and nothing to another store. */
-const OWN_KINDS: ReadonlySet<string> = new Set([RECORD_KINDS.queue, RECORD_KINDS.log, FIRST_CHANNEL_ID.kind]);
+/** The registry kinds that describe how a cluster is partitioned. They mean nothing to another store. */
+const CLUSTER_KINDS: ReadonlySet<string> = new Set([
+  RECORD_KINDS.queue,
+  RECORD_KINDS.log,
+  FIRST_CHANNEL_ID.kind,
+]);
 
 /**
- * Leaves in the states of all partitions, home's first, what the catalog says there is: an owner may have stopped before it followed a
- * change. The channels that partitions have for their letters go, with whatever they hold.
+ * Updates the states of all partitions (the controller's first) to match the catalog, because a leader may have stopped
+ * before it applied a change. The internal outbox channels are dropped with their contents.
  */
 export function followCatalog(states: readonly PartitionState[]): void {
   const controller = states[CONTROLLER] as PartitionState;
   states.forEach((state, partition) => {
     const recorded = <K extends ChannelKind>(kind: K, name: string): SettingsOf[K] | undefined => {
       const record = controller.registry.get<ChannelRecord<K>>(RECORD_KINDS[kind], name)?.value;
-      return record?.partition === partition && isMade(state.registry, kind, name, record)
+      return record?.partition === partition && isCreated(state.registry, kind, name, record)
         ? record.settings
         : undefined;
     };
@@ -54,23 +58,28 @@ export function followCatalog(states: readonly PartitionState[]): void {
   });
 }
 
-/** Whether the partition with this registry has made the very channel that the record is about. */
-function isMade(registry: RegistryView, kind: ChannelKind, name: string, record: MadeRecord): boolean {
+/**
+ * Whether the partition with this registry has created the same incarnation of the channel that the record describes.
+ */
+function isCreated(registry: RegistryView, kind: ChannelKind, name: string, record: MadeRecord): boolean {
   return registry.get<MadeRecord>(RECORD_KINDS[kind], name)?.value.incarnation === record.incarnation;
 }
 
-/** Fills an empty state with all that those of the partitions hold after `followCatalog`: the store of one machine. */
+/**
+ * Merges the states of all partitions, after `followCatalog`, into the empty state `whole`, which becomes a single
+ * node's store.
+ */
 export function merge(states: readonly PartitionState[], whole: PartitionState): PartitionState {
   const controller = states[CONTROLLER] as PartitionState;
   for (const state of states) countOn(state, whole);
   const { retired } = whole.core.queues.directory;
   for (const name of retired.keys()) if (isInternal(name)) retired.delete(name);
-  copyNames(controller, whole, ({ kind }) => !OWN_KINDS.has(kind));
+  copyNames(controller, whole, ({ kind }) => !CLUSTER_KINDS.has(kind));
   for (const state of states) {
     for (const groupedQueue of groupedQueuesOf(state)) copyGroupedQueue(state, groupedQueue, whole);
     for (const log of state.logs.byId.values()) copyLog(log, whole);
   }
-  // What no owner has made yet.
+  // Add the channels that are in the catalog but that no leader has created yet.
   for (const { key, value } of controller.registry.list<ChannelRecord<'queue'>>(RECORD_KINDS.queue)) {
     if (!whole.core.queues.byName.has(key))
       whole.queues.channels.create(key as ChannelName, { ...DEFAULT_QUEUE_SETTINGS, ...value.settings });

@@ -12,7 +12,7 @@ import type { RestoreRouting } from './index.js';
 
 const on = (name: string): ChannelName => name as ChannelName;
 const [SOURCE, TARGET, TOPIC] = [on('source'), on('target'), on('topic')];
-/** Where an import puts them: logs first, then queues. */
+/** The partitions that an import assigns: logs first, then queues. */
 const AT = { topic: 1, source: 2, target: 3, subscription: 4 };
 
 async function cluster(
@@ -35,8 +35,8 @@ async function cluster(
   return new StoppedJournals(5).import(await machine.export());
 }
 
-/** Settles the first messages of the source, which leaves a letter for each in its outbox. */
-function outboxPort(
+/** Settles the first `max` messages of the source queue, which leaves an outbox message for each. */
+function fillOutbox(
   store: StoppedJournals,
   max: number,
   settlement: Settlement,
@@ -57,7 +57,7 @@ function outboxPort(
   return store.serve(AT.source, use, deliver);
 }
 
-/** The ready bodies of all queues, on the machine that the export is taken to. */
+/** Exports the cluster, imports it on a single node, and returns the bodies of each queue's ready messages. */
 async function exported(store: StoppedJournals, prepare?: RestoreRouting): Promise<Record<string, string>> {
   const machine = await new StoppedJournals(1).import(await store.export(prepare));
   const state = await machine.state(CONTROLLER);
@@ -72,19 +72,19 @@ async function exported(store: StoppedJournals, prepare?: RestoreRouting): Promi
   });
 }
 
-describe('letters that wait when a cluster is exported', () => {
-  it('are in their queues once, in that export and in the next', async () => {
+describe('outbox messages that are pending when a cluster is exported', () => {
+  it('appear in their queues exactly once, in that export and in the next', async () => {
     const store = await cluster();
-    await outboxPort(store, 3, { kind: 'reject' });
+    await fillOutbox(store, 3, { kind: 'reject' });
     for (let i = 0; i < 2; i++)
       expect(await exported(store)).toEqual({ source: 'd', target: 'abc', subscription: '' });
   });
 
-  it('are not doubled when they have arrived, and the answer was lost', async () => {
+  it('are not duplicated if they were delivered and the answer was lost', async () => {
     const store = await cluster();
     const batches: Uint8Array[] = [];
-    await outboxPort(store, 2, { kind: 'reject' }, (_, letters) => {
-      batches.push(letters);
+    await fillOutbox(store, 2, { kind: 'reject' }, (_, batch) => {
+      batches.push(batch);
       return Promise.reject(new BrokerError('unavailable', 'no answer'));
     });
     await store.serve(AT.target, async (broker) => {
@@ -94,48 +94,48 @@ describe('letters that wait when a cluster is exported', () => {
     expect(await exported(store)).toEqual({ source: 'cd', target: 'ab', subscription: '' });
   });
 
-  it('reach a queue that its partition has not made yet', async () => {
+  it('reach a queue that its partition has not created yet', async () => {
     const store = await cluster();
     const value = { partition: AT.target, incarnation: 'new', settings: DEFAULT_QUEUE_SETTINGS };
     await store.serve(CONTROLLER, (broker) =>
       broker.change([{ do: 'put', kind: RECORD_KINDS.queue, key: 'new', value }]),
     );
-    await outboxPort(store, 1, { kind: 'move', channel: on('new') });
+    await fillOutbox(store, 1, { kind: 'move', channel: on('new') });
     expect(await exported(store)).toMatchObject({ source: 'bcd', new: 'a' });
   });
 
-  it('make the queue for dead letters that is missing', async () => {
+  it('create a missing dead-letter queue', async () => {
     const store = await cluster({ channel: on('missing') });
-    await outboxPort(store, 2, { kind: 'reject' });
+    await fillOutbox(store, 2, { kind: 'reject' });
     expect(await exported(store)).toMatchObject({ source: 'cd', missing: 'ab' });
   });
 
-  it('are copied from a log to its queues, which takes more letters', async () => {
+  it('are fanned out from a log to its queues, through further outbox messages', async () => {
     const store = await cluster({ route: `to:${TOPIC}` });
-    await outboxPort(store, 2, { kind: 'reject' });
+    await fillOutbox(store, 2, { kind: 'reject' });
     const prepare: RestoreRouting = (brokers) =>
       brokers[AT.topic]?.setFanOut(TOPIC, [{ queue: on('subscription') }]);
     expect(await exported(store, prepare)).toEqual({ source: 'cd', target: '', subscription: 'ab' });
   });
 
-  it('end no lease, however long ago the cluster stopped', async () => {
+  it('are delivered without ending a message lease, however long ago the cluster stopped', async () => {
     const store = await cluster();
     const handOut = { kind: 'lease', leaseMs: 1000 } as const;
     await store.serve(AT.source, (broker) => broker.receive({ channel: SOURCE, max: 1, waitMs: 0, handOut }));
-    await outboxPort(store, 1, { kind: 'reject' });
+    await fillOutbox(store, 1, { kind: 'reject' });
     store.time.advance(60_000);
     expect(await exported(store)).toEqual({ source: 'cd', target: 'b', subscription: '' });
   });
 
-  it('fail the export when their partition cannot store them, and stay', async () => {
+  it('fail the export, and stay pending, if their target partition cannot store them', async () => {
     const store = await cluster();
-    await outboxPort(store, 1, { kind: 'reject' });
+    await fillOutbox(store, 1, { kind: 'reject' });
     const full: RestoreRouting = () => (store.journals[AT.target]!.faults.lowSpace = true);
     await expect(store.export(full)).rejects.toThrow(/nearly full/);
     expect(await exported(store)).toMatchObject({ source: 'bcd', target: 'a' });
   });
 
-  it('are the only reason for it to write', async () => {
+  it('are the only reason for an export to write to the journals', async () => {
     const store = await cluster();
     const before = store.journals.map((journal) => journal.image().checkpoints);
     await store.export();

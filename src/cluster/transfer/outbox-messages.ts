@@ -14,18 +14,21 @@ import { CHANNEL_KINDS, FIRST_CHANNEL_ID, RECORD_KINDS, type ChannelRecord } fro
 import { Reconciler, type ReconcilerParts } from '../partitions/reconciler.js';
 import type { StoppedCluster } from './stopped-cluster.js';
 
-/** How often it is looked whether letters are left, and how long none may arrive while some are. */
-const LOOK_MS = 10;
+/** How often the outboxes are polled, and how long delivery may make no progress before the export fails. */
+const POLL_MS = 10;
 const STUCK_MS = 30_000;
 
-/** Tells the brokers of all partitions, home's first, what connectors would, as far as it decides where a letter ends up. */
+/**
+ * Registers with the brokers of all partitions (the controller's first) the routing that connectors normally provide,
+ * as far as it decides where an outbox message goes.
+ */
 export type RestoreRouting = (brokers: readonly [Broker, ...Broker[]]) => void;
 
-export function hasLetters(state: PartitionState): boolean {
+export function hasOutboxMessages(state: PartitionState): boolean {
   return groupedQueuesOf(state).some(({ base }) => isInternal(base.name) && !base.empty);
 }
 
-/** Which channel is where, by home's state. */
+/** Builds the catalog from the controller's state. */
 export function catalogOf(controller: PartitionState, log: Log): Catalog {
   const here = (id: number): Omit<ChannelRecord, 'settings'> => ({
     partition: CONTROLLER,
@@ -50,8 +53,9 @@ export function catalogOf(controller: PartitionState, log: Log): Catalog {
 }
 
 /**
- * Does what the next start of the cluster would: the partitions follow the catalog, and take the letters that wait for them, once each
- * wherever this ends. Their time stands still meanwhile, so that no lease ends and nothing expires.
+ * Does what the next start of the cluster would do: each partition applies the catalog and receives its pending outbox
+ * messages. Each message is delivered exactly once, even if this is interrupted. The brokers' clock stands still
+ * meanwhile, so that no message lease ends and nothing expires.
  */
 export async function deliverOutboxMessages(
   cluster: StoppedCluster,
@@ -66,7 +70,7 @@ export async function deliverOutboxMessages(
     for (let partition = 0; partition < cluster.partitions; partition++) {
       const journal = await cluster.open(partition);
       const peerPartitions = outboxPort.peerPartitionsOf(partition);
-      // The limits of this machine are not the cluster's, which has taken the letters already.
+      // This machine's memory limit must not apply, because the cluster has already accepted these messages.
       const broker = await openBroker({
         journal,
         clock,
@@ -75,7 +79,7 @@ export async function deliverOutboxMessages(
         limits: { memoryBytesMax: Infinity },
       });
       outboxPort.brokers.push(broker);
-      if (partition !== CONTROLLER) await align({ partition, broker, access: { catalog }, clock, log });
+      if (partition !== CONTROLLER) await reconcile({ partition, broker, access: { catalog }, clock, log });
     }
     prepare(outboxPort.brokers as [OpenBroker, ...OpenBroker[]]);
     await outboxPort.deliverAll(cluster.clock);
@@ -84,7 +88,7 @@ export async function deliverOutboxMessages(
   }
 }
 
-async function align(parts: Omit<ReconcilerParts, 'logMade' | 'aligned'>): Promise<void> {
+async function reconcile(parts: Omit<ReconcilerParts, 'logMade' | 'aligned'>): Promise<void> {
   const round = deferred<unknown>();
   const reconciler = new Reconciler({ ...parts, logMade: () => undefined, aligned: round.resolve });
   const failure = reconciler.isDone ? undefined : await round.promise;
@@ -92,13 +96,13 @@ async function align(parts: Omit<ReconcilerParts, 'logMade' | 'aligned'>): Promi
   if (failure !== undefined) throw BrokerError.from(failure);
 }
 
-/** Carries letters between the brokers of one process. */
+/** Carries outbox messages between the brokers of one process. */
 class OutboxPort {
   readonly brokers: OpenBroker[] = [];
   readonly #catalog: Catalog;
-  /** Whether letters may go; false: they never will. */
-  readonly #opens = deferred<boolean>();
-  #underWay = 0;
+  /** Resolves with true when delivery may start, or with false if it never will. */
+  readonly #mayDeliver = deferred<boolean>();
+  #inFlight = 0;
   #deliveries = 0;
   #failure: BrokerError | undefined;
 
@@ -110,21 +114,21 @@ class OutboxPort {
     return {
       partition,
       ...knownBy(this.#catalog),
-      deliver: (to, letters) => this.#doing(() => this.#at(to).acceptOutboxMessages(letters)),
-      createOnController: (queues) => this.#doing(() => this.#createOnController(queues)),
+      deliver: (to, batch) => this.#track(() => this.#at(to).acceptOutboxMessages(batch)),
+      createOnController: (queues) => this.#track(() => this.#createOnController(queues)),
       memoryBytes: () => 0,
     };
   }
 
-  /** Letters may cause others, which is why all brokers have to be without at one moment. */
+  /** Delivering an outbox message can create others, so this waits until all outboxes are empty at the same moment. */
   async deliverAll(clock: Clock): Promise<void> {
-    this.#opens.resolve(true);
+    this.#mayDeliver.resolve(true);
     for (let stillMs = 0; stillMs < STUCK_MS;) {
       const before = this.#deliveries;
-      await new Promise<void>((resolve) => clock.after(LOOK_MS, resolve));
+      await new Promise<void>((resolve) => clock.after(POLL_MS, resolve));
       if (this.#failure !== undefined) throw this.#failure;
-      if (this.#underWay === 0 && this.brokers.every((broker) => broker.figures().letters === 0)) return;
-      stillMs = this.#deliveries === before ? stillMs + LOOK_MS : 0;
+      if (this.#inFlight === 0 && this.brokers.every((broker) => broker.figures().letters === 0)) return;
+      stillMs = this.#deliveries === before ? stillMs + POLL_MS : 0;
     }
     throw new BrokerError(
       'unavailable',
@@ -133,7 +137,7 @@ class OutboxPort {
   }
 
   async close(): Promise<void> {
-    this.#opens.resolve(false);
+    this.#mayDeliver.resolve(false);
     await Promise.all(this.brokers.map((broker) => broker.close()));
   }
 
@@ -143,18 +147,18 @@ class OutboxPort {
     return broker;
   }
 
-  async #doing(act: () => Promise<void>): Promise<void> {
-    this.#underWay++;
+  async #track(act: () => Promise<void>): Promise<void> {
+    this.#inFlight++;
     try {
-      if (!(await this.#opens.promise)) throw new BrokerError('draining', 'The export has ended');
+      if (!(await this.#mayDeliver.promise)) throw new BrokerError('draining', 'The export has ended');
       await act();
       this.#deliveries++;
     } catch (error) {
-      // Nobody tries again: that takes a timer.
+      // The broker will not retry, because its timers never fire here.
       this.#failure ??= BrokerError.from(error);
       throw error;
     } finally {
-      this.#underWay--;
+      this.#inFlight--;
     }
   }
 

@@ -17,12 +17,15 @@ import type { RoutingTarget } from '../../core/ports/placement.js';
 import type { GroupedQueue } from '../../core/queue/state/grouped-queue.js';
 import { RECORD_KINDS, type ChannelKind, type ChannelRecord, type MadeRecord } from '../catalog/records.js';
 
-/** The `at` with which a channel would be made in a cluster. */
+/** Returns the routing target (`at`) with which a channel would be created in a cluster. */
 export type TargetOf = (kind: ChannelKind, name: ChannelName) => RoutingTarget | undefined;
 
 type Channel = GroupedQueue | EventLog;
 
-/** Fills the empty states of all partitions, home's first, with what one store holds, as if it had been made in the cluster. */
+/**
+ * Distributes one store over the empty states of all partitions (the controller's first), as if its channels had been
+ * created in the cluster.
+ */
 export function spread(
   whole: PartitionState,
   states: readonly PartitionState[],
@@ -48,7 +51,10 @@ function nameOf(channel: Channel): readonly [ChannelKind, ChannelName] {
   return channel instanceof EventLog ? ['log', channel.name] : ['queue', channel.base.name];
 }
 
-/** Those that belong together go to the partition with the fewest channels so far, or home when one of them has to. */
+/**
+ * Assigns each group of channels that belong together to the partition with the fewest channels so far, or to the
+ * controller if one of them must be there.
+ */
 function partitionsOf(whole: PartitionState, count: number, targetOf: TargetOf): Map<Channel, number> {
   const channels = [...whole.logs.byId.values(), ...groupedQueuesOf(whole)];
   const groups = new Groups<Channel | 'home'>();
@@ -58,7 +64,8 @@ function partitionsOf(whole: PartitionState, count: number, targetOf: TargetOf):
   }
   for (const [alias, name] of whole.queues.channels.aliases) {
     const [queue, target] = [channelAt(whole, { queue: name }), targetOf('queue', alias as ChannelName)];
-    // Who is at home reaches the queue of an alias anywhere; a queue is set back to a log in the log's partition only.
+    // The controller can reach an alias's queue in any partition, but a queue can be rewound to a log only in the log's
+    // partition.
     const beside = target === undefined ? undefined : channelAt(whole, target);
     if (queue !== undefined && beside !== undefined) groups.join(queue, beside);
   }
@@ -81,7 +88,10 @@ function channelAt({ queues, logs }: PartitionState, target: RoutingTarget): Cha
   return 'log' in target ? logs.find(target.log) : queues.channels.find(target.queue)?.groupedQueue;
 }
 
-/** A copy is known as that of an event by lying where the event does, which it can in one journal only. */
+/**
+ * Yields each queue with the logs whose events it holds copies of. A copy is recognized by having the event's journal
+ * position, so both must be in one journal.
+ */
 function* holdersOfCopies(whole: PartitionState): Generator<readonly [GroupedQueue, EventLog]> {
   const logsAt = new Map<Position, EventLog>();
   for (const log of whole.logs.byId.values())
@@ -94,11 +104,11 @@ function* holdersOfCopies(whole: PartitionState): Generator<readonly [GroupedQue
   }
 }
 
-/** Sets that grow together. */
+/** A union-find structure. */
 class Groups<T> {
   readonly #joined = new Map<T, T>();
 
-  /** The one member that stands for all of a group. */
+  /** Returns the representative of the member's group. */
   of(member: T): T {
     let first = member;
     for (let next = this.#joined.get(first); next !== undefined; next = this.#joined.get(next)) first = next;

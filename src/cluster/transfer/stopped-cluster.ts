@@ -6,13 +6,16 @@ import type { Journal } from '../../core/ports/journal.js';
 /** The journals of a cluster that no node serves. */
 export interface StoppedCluster {
   readonly partitions: number;
-  /** Opens a partition's journal, also once more after it was closed. Whoever gave the cluster closes what is left open. */
+  /**
+   * Opens a partition's journal, which may have been opened and closed before. The provider of this object closes the
+   * journals that are left open.
+   */
   open(partition: number): Promise<Journal>;
   readonly clock: Clock;
   readonly log: Log;
 }
 
-/** Home's first. */
+/** Opens the journals of all partitions, the controller's first. */
 export async function openAll(cluster: StoppedCluster): Promise<StoppedParts[]> {
   const { clock, log } = cluster;
   const stores: StoppedParts[] = [];

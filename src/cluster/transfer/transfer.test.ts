@@ -28,7 +28,10 @@ function take(broker: Broker, channel: string, max = 100): Promise<readonly Deli
   });
 }
 
-/** Messages in every state, logs with copies and positions, and what has a name. */
+/**
+ * Creates a single node's store with messages in every state, logs with copies and durable positions, an alias and a
+ * registry entry.
+ */
 async function machine(): Promise<StoppedJournals> {
   const store = new StoppedJournals(1);
   await store.serve(CONTROLLER, async (broker) => {
@@ -99,9 +102,9 @@ async function onMachine(store: StoppedJournals): Promise<StoppedJournals> {
   return new StoppedJournals(1).import(await store.export());
 }
 
-describe('a store that is carried between machines and clusters', () => {
+describe('a store that is transferred between single nodes and clusters', () => {
   it.each([[[4]], [[2, 16]], [[16, 1, 3]]])(
-    'is what it was after clusters of %j partitions',
+    'is unchanged after passing through clusters of %j partitions',
     async (sizes) => {
       let store = await machine();
       const before = contentsOf(await store.state(CONTROLLER));
@@ -110,7 +113,7 @@ describe('a store that is carried between machines and clusters', () => {
     },
   );
 
-  it('has every channel in the partition that its record names, and none at home', async () => {
+  it('has every channel in the partition that its record names, and none on the controller', async () => {
     const store = await cluster(4);
     const sizes: number[] = [];
     for (let partition = 0; partition < 4; partition++) {
@@ -128,9 +131,9 @@ describe('a store that is carried between machines and clusters', () => {
     expect(sizes).toEqual([0, 3, 3, 2]);
   });
 
-  it('keeps a queue with the log of its copies, and channels at the sites they are given', async () => {
-    const sites = { fifo: 'home', idle: { log: on('plain') }, twin: { log: on('missing') } } as const;
-    const store = await cluster(16, (kind, name) => (kind === 'queue' ? sites[name as 'fifo'] : undefined));
+  it('keeps a queue with the log of its copies, and channels with their routing targets', async () => {
+    const targets = { fifo: 'home', idle: { log: on('plain') }, twin: { log: on('missing') } } as const;
+    const store = await cluster(16, (kind, name) => (kind === 'queue' ? targets[name as 'fifo'] : undefined));
     const topic = await partitionOf(store, 'log', 'topic');
     const queues = await Promise.all(
       ['copies', 'idle', 'fifo', 'twin'].map((name) => partitionOf(store, 'queue', name)),
@@ -157,7 +160,7 @@ describe('a store that is carried between machines and clusters', () => {
     expect(await placed('home')).not.toContain(CONTROLLER);
   });
 
-  it('stays at home when the bodies come before the state', async () => {
+  it('is imported into the controller if the export has the bodies before the state', async () => {
     const first = await machine();
     const items = await first.export();
     const older = [
@@ -170,7 +173,7 @@ describe('a store that is carried between machines and clusters', () => {
     }
   });
 
-  it('mints no id twice, wherever a channel gets to', async () => {
+  it('never reuses a message id, whichever partition a channel moves to', async () => {
     const ids: string[] = [];
     let store = await cluster(3);
     for (const [round, size] of [3, 2, 1, 3, 1].entries()) {
@@ -189,7 +192,7 @@ describe('a store that is carried between machines and clusters', () => {
   });
 
   it.each([[[1]], [[2]], [[1, 2]]])(
-    'nor in partitions that are added after imports into %j',
+    'never reuses a message id in partitions that are added after imports into %j',
     async (sizes) => {
       const sendAt = (store: StoppedJournals, name: string): Promise<string> =>
         store.serve(3, async (broker) => {
@@ -205,7 +208,7 @@ describe('a store that is carried between machines and clusters', () => {
     },
   );
 
-  it('gives no sequence again that a crash may have taken from the journal', async () => {
+  it('never reuses a sequence number that a crash may have lost from the journal', async () => {
     const store = new StoppedJournals(1);
     store.time.advance(HOUR_MS);
     await store.serve(CONTROLLER, async (broker) => {
@@ -217,7 +220,7 @@ describe('a store that is carried between machines and clusters', () => {
     expect(groupedQueue?.nextSequence).toBeGreaterThan(HOUR_MS);
   });
 
-  it('is refused by a cluster of which one partition holds something, and when a body is missing', async () => {
+  it('is refused if a partition of the cluster is not empty, or if a body is missing', async () => {
     const items = await (await machine()).export();
     const used = new StoppedJournals(3);
     await used.serve(2, (broker) => broker.change([{ do: 'create-queue', channel: on('q') }]));
@@ -254,7 +257,7 @@ describe('the export of a cluster whose partitions are behind the catalog', () =
         const { ready, lastSequence, settings } = broker.queueStats(name)!;
         return [name, ready, lastSequence, settings.maxLength];
       });
-      // A receipt of the queue before must not fit a message of the one that is made anew.
+      // A receipt from the deleted queue must not match a message of the new queue with its name.
       expect(queues).toEqual([
         ['copies', 5, 5, 0],
         ['fifo', 0, 6, 0],
