@@ -36,6 +36,9 @@ export default {
   ],
   // Programs of the machine, looked for before they are used.
   ignoreBinaries: [
+    'apt-get',
+    'flock',
+    'podman',
     'taskset',
     'epmd',
     'mount',

@@ -2,8 +2,9 @@
 // Each step has its own process and mount namespaces, so its processes and mounts end with it, also after Ctrl-C.
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { setTimeout } from 'node:timers/promises';
 import { CLIENTS, outputOf, PROJECT, run, WORKSPACE } from '../test/image/workspace.js';
 import type { Counts } from './count-reporter.js';
 import { installDebianPackages } from './debian-packages.js';
@@ -27,6 +28,8 @@ const TESTCONTAINERS = [
   ...['localstack', 'rabbitmq', 'gcloud'].map((name) => `@testcontainers/${name}`),
 ];
 const CGROUPS = '/sys/fs/cgroup';
+const CLEAN_UP_ATTEMPTS = 25;
+const CLEAN_UP_PAUSE_MS = 200;
 
 function missingPackages(): string[] {
   const folders = [...(process.env['PATH'] ?? '').split(':'), ...PODMAN_HELPERS];
@@ -72,10 +75,22 @@ async function step(
   return code === 0;
 }
 
-/** The control groups in which Podman puts containers. No namespace hides them from the machine. */
+/** The control groups in which Podman puts containers and build steps. No namespace hides them from the machine. */
 function podmanGroups(): string[] {
-  const hierarchies = existsSync(CGROUPS) ? ['', ...readdirSync(CGROUPS)] : [];
-  return hierarchies.map((name) => join(CGROUPS, name, 'libpod_parent')).filter((path) => existsSync(path));
+  const names = ['(', '-name', 'libpod_parent', '-o', '-name', 'buildah-buildah*', ')'];
+  return outputOf('find', [CGROUPS, '-ignore_readdir_race', '-type', 'd', ...names, '-prune', '-print'])
+    .split('\n')
+    .filter(Boolean);
+}
+
+/** After an interruption, a group stays busy until the kernel has ended its processes. */
+async function removeGroupsExcept(kept: readonly string[]): Promise<void> {
+  for (let attempt = 0; attempt < CLEAN_UP_ATTEMPTS; attempt++) {
+    const groups = podmanGroups().filter((path) => !kept.includes(path));
+    if (groups.length === 0) return;
+    outputOf('find', [...groups, '-depth', '-type', 'd', '-delete']);
+    await setTimeout(CLEAN_UP_PAUSE_MS);
+  }
 }
 
 async function buildAndTest(): Promise<Counts> {
@@ -98,7 +113,6 @@ try {
 } catch (error) {
   console.error(error instanceof Error ? error.message : error);
 }
-for (const group of podmanGroups().filter((path) => !groupsBefore.includes(path)))
-  outputOf('find', [group, '-depth', '-type', 'd', '-delete']);
+await removeGroupsExcept(groupsBefore);
 console.log(`${counts.passed} passed, ${counts.failed} failed`);
 process.exitCode = counts.failed > 0 ? 1 : 0;

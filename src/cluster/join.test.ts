@@ -14,7 +14,7 @@ async function joinAfter(errors: readonly Error[], waitsForNats: boolean) {
     return error === undefined ? Promise.resolve('joined') : Promise.reject(error);
   };
   const options = { isPatient: false, waitsForNats, isCancelled: () => false, clock, log: silentLog };
-  const ended = joinWithRetries(join, options).catch((error: Error) => error.message);
+  const ended = joinWithRetries(join, options).catch((error: unknown) => (error as Error).message);
   while ((await Promise.race([ended, nextTurn()])) === undefined) clock.advance(500);
   return { result: await ended, pauses: times.slice(1).map((time, i) => time - times[i]!) };
 }

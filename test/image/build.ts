@@ -43,6 +43,8 @@ function machineConfiguration(): string[] {
 }
 
 usePrivatePodman();
+// An interrupted build would leave its temporary files behind.
+process.env['TMPDIR'] = SCRATCH;
 const options = [
   // The OCI format has no HEALTHCHECK.
   '--format=docker',

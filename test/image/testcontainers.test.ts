@@ -43,7 +43,9 @@ async function hideUnpublishedPorts(): Promise<void> {
 async function start(module: string, className: string): Promise<Started> {
   const Container = (load(`@testcontainers/${module}`) as Module)[className]!;
   const started = await new Container(DEV_IMAGE).start();
-  onTestFinished(async () => void (await started.stop()));
+  onTestFinished(async () => {
+    await started.stop();
+  });
   return started;
 }
 

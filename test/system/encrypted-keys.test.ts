@@ -90,7 +90,9 @@ describe('an encrypted private key', () => {
       LOG_LEVEL: 'debug',
     };
     const broker = await spawnBroker({ folder: `${folder.path}/store`, environment, args: [] });
-    onTestFinished(async () => void (await broker.kill()));
+    onTestFinished(async () => {
+      await broker.kill();
+    });
     const API_PORT = String(broker.port('api'));
     const client = {
       POLYMQ_API: `https://localhost:${API_PORT}`,
