@@ -38,7 +38,7 @@ async function afterPause(open: OpenStore): Promise<void> {
 
 describe('a full disk', () => {
   for (const code of ['ENOSPC', 'EDQUOT']) {
-    it(`loses what cannot be written, says so, and goes on when there is space (${code})`, async () => {
+    it(`reports the unwritten entries as lost, and continues when there is space (${code})`, async () => {
       const open = await store.open();
       await open.put('before');
       files.failWrites(code);
@@ -59,7 +59,7 @@ describe('a full disk', () => {
     });
   }
 
-  it('goes on although entries came while the last refusal was reported, and calls none of them durable', async () => {
+  it('also refuses the entries that are appended while a refusal is being reported, and then continues', async () => {
     const open = await store.open();
     files.failWrites('ENOSPC');
     expect(await open.put('lost')).toBeUndefined();
@@ -76,7 +76,7 @@ describe('a full disk', () => {
     expect(await texts()).toEqual(['after']);
   });
 
-  it('keeps unforced entries that were written before', async () => {
+  it('keeps the unsynced entries that were written before', async () => {
     const open = await store.open();
     await open.put('loose', false);
     files.failWrites('ENOSPC');
@@ -88,7 +88,7 @@ describe('a full disk', () => {
     expect(await texts()).toEqual(['loose', 'after']);
   });
 
-  it('also when the next segment cannot be made', async () => {
+  it('continues after the next segment could not be created', async () => {
     const open = await store.open();
     await open.put('a'.repeat(1000));
     files.failCreates('ENOSPC');
@@ -101,13 +101,13 @@ describe('a full disk', () => {
     expect((await texts()).map((text) => text.slice(0, 1))).toEqual(['a', 'c', 'd']);
   });
 
-  it('lays nothing over what it refused, which is written again when there is space', async () => {
+  it('does not overwrite the memory of refused entries, which the caller appends again later', async () => {
     const open = await store.open();
     files.failWrites('ENOSPC');
     expect(await open.put('lost')).toBeUndefined();
     const writer = new EntryWriter(undefined, open.journal.arena?.bind(open.journal));
     const refused: { readonly entry: Uint8Array; readonly fill: number }[] = [];
-    // In one turn: whoever appended them hears of it at its end.
+    // These are all appended in one tick, and their loss is reported only at its end.
     for (let fill = 1; fill <= 20; fill++) {
       writer.begin(400_000);
       writer.bytes(Buffer.alloc(400_000, fill));
@@ -142,7 +142,7 @@ describe('a full disk', () => {
     expect(Buffer.from((await again.journal.checkpoint())?.data ?? []).toString()).toBe('kept');
   });
 
-  it('is seen coming by the free-space watermark, and makes the spare files go', async () => {
+  it('is anticipated by the free-space threshold, which also deletes the spare files', async () => {
     const open = await store.open({ minFreeBytes: 1000 });
     for (let i = 0; i < 12; i++) await open.put('x'.repeat(3000));
     await open.journal.writeCheckpoint(open.journal.position, []);
@@ -172,7 +172,7 @@ describe('a full disk', () => {
 });
 
 describe('a disk that is nearly full', () => {
-  it('gets the room of what is given up meanwhile; spare files are kept again when it has recovered', async () => {
+  it('deletes freed segments, and keeps spare files again once there is space', async () => {
     const open = await store.open({ minFreeBytes: 1000 });
     for (let i = 0; i < 6; i++) await open.put('x'.repeat(3000));
     await open.journal.writeCheckpoint(open.journal.position, []);
@@ -209,8 +209,8 @@ describe('a disk that is nearly full', () => {
   });
 });
 
-describe('an extent that was given up', () => {
-  it('stays when the entry was lost that says nothing refers to it, until it is given up again', async () => {
+describe('a discarded extent', () => {
+  it('is kept until it is discarded again if the entry that dropped its last reference was lost', async () => {
     const open = await store.open();
     for (let i = 0; i < 6; i++) await open.put('x'.repeat(3000));
     for (let i = 0; i < 2; i++) await open.journal.writeCheckpoint(open.journal.position, []);
@@ -235,10 +235,10 @@ describe('an extent that was given up', () => {
 
 describe('a disk that fails', () => {
   for (const fail of ['write', 'sync'] as const) {
-    it(`ends writing until the store is opened again (${fail})`, async () => {
+    it(`stops writing until the store is opened again (${fail})`, async () => {
       const open = await store.open();
       await open.put('before');
-      // The second has to be synced with the next forced one.
+      // The second entry stays unsynced until the next synced one.
       await open.put('loose', false);
       await open.put('looser', false);
       if (fail === 'write') files.failWrites('EIO', 1);
@@ -280,7 +280,7 @@ describe('a store directory', () => {
     });
   });
 
-  it('is left locked by no failed opening', async () => {
+  it('is unlocked after a failed opening', async () => {
     files.failCreates('EROFS');
     await expect(store.open()).rejects.toThrow(/Cannot write to the store directory .*\(EROFS\)/);
     files.heal();
@@ -289,7 +289,7 @@ describe('a store directory', () => {
 });
 
 describe('commits', () => {
-  it('are one write for all appends of a turn', async () => {
+  it('use one write for all appends of a tick', async () => {
     const open = await store.open();
     await open.put('first');
     const before = open.journal.stats().groups;
@@ -298,10 +298,10 @@ describe('commits', () => {
     expect(open.journal.stats().groups).toBe(before + 1);
   });
 
-  it('of many begin before the turn ends: the disk writes the first ones while the others are encoded', async () => {
+  it('of many entries begin before the tick ends, so that the disk works while the rest is encoded', async () => {
     const open = await store.open({ extentBytes: 1 << 20 });
     await open.put('first');
-    // A round in which the disk is busy with something else makes one of them.
+    // If the disk is busy with another write, a round makes only one commit.
     let most = 0;
     for (let round = 0; round < 30 && most < 2; round++) {
       const before = open.journal.stats().groups;
@@ -314,33 +314,35 @@ describe('commits', () => {
 
   const SYNCS_BEFORE = 3;
 
-  /** A store with one entry and room behind it: until it is full, no file is synced but for entries. */
-  async function roomy(): Promise<OpenStore> {
+  /**
+   * Opens a store with one entry and preallocated space after it. Until that space is used, only entries cause syncs.
+   */
+  async function openPreallocated(): Promise<OpenStore> {
     const open = await store.open({ extentBytes: 1 << 20 });
     await open.put('first');
-    // What makes the directory a store, its reserve, and the zeros behind the entry.
+    // The syncs of the format file, the reserve and the zero fill.
     await expect.poll(() => files.syncs).toBe(SYNCS_BEFORE);
     return open;
   }
 
-  it('of unforced entries in a row are not synced', async () => {
-    const open = await roomy();
+  it('of consecutive unsynced entries are not synced', async () => {
+    const open = await openPreallocated();
     await open.put('loose', false);
     const before = open.journal.stats().syncs;
     await open.put('loose', false);
     await open.put('loose', false);
     expect(open.journal.stats().syncs).toBe(before);
     expect(files.syncs).toBe(SYNCS_BEFORE);
-    await open.put('forced');
+    await open.put('synced');
     expect(files.syncs).toBe(SYNCS_BEFORE + 1);
   });
 
-  it('of unforced entries behind a forced one leave nothing to sync for the next one', async () => {
-    const open = await roomy();
+  it('of an unsynced entry after a synced one are synced, so that the next needs no separate sync', async () => {
+    const open = await openPreallocated();
     const before = open.journal.stats().syncs;
     for (let i = 0; i < 5; i++) {
       await open.put('loose', false);
-      await open.put('forced');
+      await open.put('synced');
     }
     expect(open.journal.stats().syncs).toBe(before + 10);
     expect(files.syncs).toBe(SYNCS_BEFORE);
@@ -358,7 +360,7 @@ describe('commits', () => {
 });
 
 describe('reading', () => {
-  it('finds old bytes block by block, and their neighbours in memory', async () => {
+  it('loads old entries in blocks, and then finds the adjacent ones in memory', async () => {
     store = new TestStore({ extentBytes: 4 << 20, freshBytesMax: 1 << 20 });
     const open = await store.open();
     const body = 'b'.repeat(1000);
@@ -380,7 +382,7 @@ describe('reading', () => {
       );
       if (i % 100 === 0) await new Promise((resolve) => setImmediate(resolve));
     }
-    // Reading ahead finds nearly all.
+    // Read-ahead serves nearly all reads.
     expect(reads).toBeLessThan(20);
   });
 });

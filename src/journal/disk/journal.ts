@@ -186,11 +186,11 @@ export class DiskJournal implements Journal {
     return this.#arenas.take(bytes, former);
   }
 
-  append(entry: Uint8Array, forced: boolean): Position {
+  append(entry: Uint8Array, needsSync: boolean): Position {
     if (this.#writer === undefined)
       throw new BrokerError('unavailable', 'The journal is not open for writing');
     checkEntry(entry);
-    return this.#writer.append(entry, forced);
+    return this.#writer.append(entry, needsSync);
   }
 
   peek(position: Position, length: number): Uint8Array | undefined {

@@ -4,10 +4,10 @@ import type { Checkpoint, Position } from '../../core/ports/journal.js';
 export interface MemoryEntry {
   readonly position: Position;
   readonly bytes: Uint8Array;
-  readonly forced: boolean;
+  readonly needsSync: boolean;
 }
 
-/** What stays of a memory journal when it ends: enough to open another one. Immutable. */
+/** The immutable content of a memory journal, from which another one can be opened. */
 export interface MemoryImage {
   readonly extentBytes: number;
   readonly nextExtent: number;
@@ -23,9 +23,11 @@ export function emptyImage(extentBytes: number): MemoryImage {
 export class EntryTable {
   readonly #extentBytes: number;
   readonly #extents = new Map<number, MemoryEntry[]>();
-  /** By extent that an oversized entry reaches into: the one it begins in. */
+  /** Maps each further extent of an entry that is larger than an extent to the extent in which the entry begins. */
   readonly #begins = new Map<number, number>();
-  /** Extents of oversized entries that were dropped already: the entry goes with its last one. */
+  /**
+   * The extents of such large entries that were already dropped. An entry is removed when all its extents are dropped.
+   */
   readonly #dropped = new Set<number>();
   usedBytes = 0;
 
@@ -50,7 +52,7 @@ export class EntryTable {
     return held.sort((a, b) => a - b);
   }
 
-  /** One past the last extent an entry lies in. */
+  /** The number of the first extent after the entry. */
   #endExtent(entry: MemoryEntry): number {
     return Math.ceil((entry.position + entry.bytes.byteLength) / this.#extentBytes);
   }
@@ -95,7 +97,10 @@ export class EntryTable {
     }
   }
 
-  /** Everything below `below`, then `kept`, opening at an extent that `end` never reached. */
+  /**
+   * Returns an image of the entries below `below`, followed by `kept`. A journal opened from it continues in the first
+   * extent after `end`.
+   */
   image(
     below: Position,
     kept: readonly MemoryEntry[],

@@ -14,23 +14,23 @@ import type { MemoryEntry, MemoryImage } from './entry-table.js';
 
 const DEFAULT_EXTENT_BYTES = 1 << 20;
 
-/** What a test may make go wrong, and how commits are timed. */
+/** The options let tests inject failures and control when commits happen. */
 export interface MemoryJournalOptions {
   /** What an earlier journal left behind, from `crash` or `image`. */
   readonly image?: MemoryImage;
-  /** Bytes an extent spans; small by default so that tests cross extents. Ignored when `image` is given. */
+  /** The extent size. The default is small, so that tests cross extent boundaries. Ignored when `image` is given. */
   readonly extentBytes?: number;
-  /** With `commitDelayMs`: commits take that long on this clock. Without: a commit runs as a microtask. */
+  /** With a clock, each commit takes `commitDelayMs` on it. Without one, a commit runs as a microtask. */
   readonly clock?: Clock;
   readonly commitDelayMs?: number;
-  /** `peek` finds only the newest bytes, this many of them. All by default. */
+  /** `peek` finds only this many of the newest bytes. By default it finds all. */
   readonly peekBytesMax?: number;
   readonly faults?: MemoryFaults;
 }
 
-/** Set at any time, also while the journal runs. */
+/** Injected failures. They can be set at any time, even while the journal is running. */
 export interface MemoryFaults {
-  /** While true nothing commits; `commit()` still does, once. */
+  /** While this is true, nothing is committed except by an explicit call of `commit`. */
   holdCommits?: boolean;
   /** The next group fails with this error instead of committing. Used once. */
   failNextGroup?: BrokerError | undefined;
@@ -38,15 +38,15 @@ export interface MemoryFaults {
   failNextCheckpoint?: BrokerError | undefined;
   /** The next read rejects with this error. Used once. */
   failNextRead?: BrokerError | undefined;
-  /** `shortage` is what the one on disk says when that is nearly full. */
+  /** Raises the resource alarm that the disk journal raises when its disk is nearly full. */
   lowSpace?: boolean;
-  /** Nothing more is written until it is opened again. */
+  /** Reports the journal as broken, as after a disk error. */
   broken?: boolean;
 }
 
 /**
- * The journal in memory: same promises as the one on disk, but for the machine's own end. Commits run as microtasks, on
- * the clock or by hand, so that a test decides what was durable when it calls `crash`.
+ * A journal in memory, with the guarantees of the disk journal except that nothing survives the process. Commits run as
+ * microtasks, on a clock or on request, so a test can decide what is durable when it calls `crash`.
  */
 export class MemoryJournal implements Journal {
   readonly extentBytes: number;
@@ -58,13 +58,15 @@ export class MemoryJournal implements Journal {
   #checkpoints: readonly Checkpoint[];
   #pending: MemoryEntry[] = [];
   #next: Position;
-  /** Everything below is durable; between it and the committed end lie unforced entries that a crash may take. */
+  /**
+   * All entries below this position are durable. Committed entries after it are unsynced, and a crash may lose them.
+   */
   #durable: Position;
   #listener: JournalListener | undefined;
   #state: 'opened' | 'running' | 'closed' | 'crashed' = 'opened';
   #scheduled = false;
   #timer: Timer | undefined;
-  #waiters: {
+  #pendingFlushes: {
     readonly below: Position;
     readonly resolve: () => void;
     readonly reject: (e: BrokerError) => void;
@@ -107,17 +109,17 @@ export class MemoryJournal implements Journal {
     this.#state = 'running';
   }
 
-  append(bytes: Uint8Array, forced: boolean): Position {
+  append(bytes: Uint8Array, needsSync: boolean): Position {
     if (this.#state !== 'running')
       throw new BrokerError('unavailable', 'The journal is not open for writing');
     checkEntry(bytes);
     const used = this.#next % this.extentBytes;
     if (used > 0 && used + bytes.byteLength > this.extentBytes) this.#next += this.extentBytes - used;
     const position = this.#next;
-    this.#pending.push({ position, bytes, forced });
+    this.#pending.push({ position, bytes, needsSync });
     const oversized = bytes.byteLength > this.extentBytes;
     this.#next = position + bytes.byteLength;
-    // Bytes behind an oversized entry share its last extent with nobody.
+    // An entry larger than an extent shares its last extent with no other entry.
     if (oversized) this.#next = Math.ceil(this.#next / this.extentBytes) * this.extentBytes;
     this.#stats.entries += 1;
     this.#stats.bytes += bytes.byteLength;
@@ -153,9 +155,11 @@ export class MemoryJournal implements Journal {
       return Promise.resolve();
     }
     const below = this.#next;
-    const waiter = new Promise<void>((resolve, reject) => this.#waiters.push({ below, resolve, reject }));
+    const pendingFlush = new Promise<void>((resolve, reject) =>
+      this.#pendingFlushes.push({ below, resolve, reject }),
+    );
     this.#schedule();
-    return waiter;
+    return pendingFlush;
   }
 
   async writeCheckpoint(position: Position, parts: readonly Uint8Array[]): Promise<void> {
@@ -190,7 +194,7 @@ export class MemoryJournal implements Journal {
     return this.faults.lowSpace === true ? 'the disk is nearly full (see STORE_MIN_FREE_BYTES)' : undefined;
   }
 
-  /** Says that space is short, as the one on disk does every second while it is. */
+  /** Tells the listener that space is low, as the disk journal does every second while it is. */
   sayShort(): void {
     this.#listener?.lacksSpace?.();
   }
@@ -215,7 +219,7 @@ export class MemoryJournal implements Journal {
     await Promise.resolve();
   }
 
-  /** Commits everything queued as one group, now; or the oldest entries of it, so many. */
+  /** Commits the oldest `entries` queued entries, by default all of them, as one group. */
   commit(entries = Infinity): void {
     if (this.#state !== 'running' || this.#pending.length === 0) return;
     const fault = this.faults.failNextGroup;
@@ -228,16 +232,16 @@ export class MemoryJournal implements Journal {
     this.#entries.add(group);
     this.#stats.groups += 1;
     const end = this.#pending[0]?.position ?? this.#next;
-    const due = this.#waiters.filter(({ below }) => below <= end);
-    this.#waiters = this.#waiters.filter(({ below }) => below > end);
-    if (group.some((entry) => entry.forced) || due.length > 0) this.#markDurable(end);
+    const due = this.#pendingFlushes.filter(({ below }) => below <= end);
+    this.#pendingFlushes = this.#pendingFlushes.filter(({ below }) => below > end);
+    if (group.some((entry) => entry.needsSync) || due.length > 0) this.#markDurable(end);
     this.#listener?.committed(end);
-    for (const waiter of due) waiter.resolve();
+    for (const pendingFlush of due) pendingFlush.resolve();
   }
 
   /**
-   * Ends this journal as a power cut would. Returns what a disk would then hold: everything durable and, chosen by `seed`,
-   * some first ones of the entries behind it. Nothing of this journal is called or resolved afterwards.
+   * Simulates a power failure. Returns what a disk would then hold: all durable entries, and a prefix of the later ones
+   * that `seed` chooses. This journal calls no listener and resolves no flush afterwards.
    */
   crash(seed = 0): MemoryImage {
     this.#state = 'crashed';
@@ -248,7 +252,7 @@ export class MemoryJournal implements Journal {
     return this.#entries.image(this.#durable, kept, this.#checkpoints, this.#next);
   }
 
-  /** What the journal holds, all of it: opens a second journal over the same content after `close`. */
+  /** Returns the journal's whole content, from which a second journal can be opened after `close`. */
   image(): MemoryImage {
     return this.#entries.image(this.#next, [], this.#checkpoints, this.#next);
   }
@@ -267,13 +271,13 @@ export class MemoryJournal implements Journal {
 
   #lose(group: readonly MemoryEntry[], error: BrokerError): void {
     const from = group[0]?.position ?? this.#next;
-    // A lost group's extent is given up, as the one on disk is: no position is ever used twice.
+    // As on disk, writing continues in a new extent after a loss, so that no position is used twice.
     this.#next = (Math.floor((this.#next - 1) / this.extentBytes) + 1) * this.extentBytes;
     this.#discards = [];
     this.#listener?.lost(from, error);
-    const due = this.#waiters;
-    this.#waiters = [];
-    for (const waiter of due) waiter.reject(error);
+    const due = this.#pendingFlushes;
+    this.#pendingFlushes = [];
+    for (const pendingFlush of due) pendingFlush.reject(error);
   }
 
   #markDurable(below: Position): void {
@@ -293,7 +297,6 @@ export class MemoryJournal implements Journal {
   }
 }
 
-/** A memory journal; see {@link MemoryJournal} for what tests may ask of it. */
 export function createMemoryJournal(options: MemoryJournalOptions = {}): MemoryJournal {
   return new MemoryJournal(options);
 }

@@ -1,23 +1,23 @@
-/** Size of the arenas that are used again: what entries are gathered in, at full speed. */
+/** Only arenas of this size are reused. It is the size that the core requests under load. */
 const ARENA_BYTES = 1 << 20;
-/** Free arenas that are kept; more come free only when less is written than before. */
+/** The most free arenas that are kept. More become free only when the write rate drops. */
 const SPARES_MAX = 8;
 
-/** What refers to an arena. */
+/** The references to one arena. */
 export interface ArenaUse {
   readonly arena: Buffer;
-  /** Runs of entries in it that may still be written or read. */
+  /** The number of runs of entries in the arena that may still be written to the journal or read. */
   runs: number;
-  /** More entries may be laid into it. */
+  /** Whether more entries may be encoded into the arena. */
   open: boolean;
-  /** Somebody has a view of it, and nobody knows for how long. */
+  /** Whether a reader holds a view of the arena, which it may keep for any length of time. */
   shared: boolean;
 }
 
 /**
- * Memory for entries, used again once nothing refers to it. The newest entries are kept for reading, so an arena outlives the
- * young generation: left to the collector, each would be garbage that only a collection of the whole heap finds, several
- * times a second at full speed.
+ * Provides the buffers (arenas) into which entries are encoded, and reuses each once nothing refers to it. The newest
+ * entries stay in memory for reading, so an arena outlives V8's young generation. Without reuse, freeing arenas would
+ * take several full garbage collections a second under load (docs/adr/0014).
  */
 export class Arenas {
   readonly #uses = new WeakMap<ArrayBufferLike, ArenaUse>();
@@ -28,7 +28,7 @@ export class Arenas {
     this.#sparesMax = sparesMax;
   }
 
-  /** An arena of `bytes`; nothing is laid into `former` any more. */
+  /** Returns an arena of `bytes` bytes. The caller encodes nothing more into `former`. */
   take(bytes: number, former: Buffer): Buffer {
     const arena = bytes === ARENA_BYTES ? this.#take() : Buffer.allocUnsafeSlow(bytes);
     const use = this.#uses.get(former.buffer);
@@ -45,14 +45,14 @@ export class Arenas {
     return arena;
   }
 
-  /** A run begins in `memory`. Undefined when that is not one of these arenas. */
+  /** Counts a new run in `memory`. Returns undefined if `memory` is not one of these arenas. */
   hold(memory: ArrayBufferLike): ArenaUse | undefined {
     const use = this.#uses.get(memory);
     if (use !== undefined) use.runs++;
     return use;
   }
 
-  /** A run is neither written nor read any more. */
+  /** Call this when a run will no longer be written or read. */
   release(use: ArenaUse): void {
     use.runs--;
     this.#reuse(use);

@@ -2,7 +2,10 @@ import type { Position } from '../../core/ports/journal.js';
 import type { Arenas, ArenaUse } from './arenas.js';
 import { copyOf, isCopied } from './views.js';
 
-/** Entries that follow each other in the log and in memory: one buffer to the system, and one object to the collector. */
+/**
+ * Entries that are adjacent both in the log and in memory. A run is one buffer in a write, and one object for the
+ * garbage collector.
+ */
 interface Run {
   readonly start: Position;
   readonly memory: ArrayBufferLike;
@@ -11,18 +14,18 @@ interface Run {
   readonly use: ArenaUse | undefined;
 }
 
-/** Stands in the place of a run that was let go. */
+/** The placeholder for a run that was evicted. */
 const GONE: Run = { start: -1, memory: new ArrayBuffer(0), offset: 0, length: 0, use: undefined };
 const GONE_KEPT_MIN = 64;
 
-/** The newest entries, kept in memory as they were handed in: what was just written is what is read next. */
+/** Keeps the newest entries in memory without copying them, because what was just written is usually read next. */
 export class RecentBytes {
   readonly #bytesMax: number;
   readonly #arenas: Arenas;
   #runs: Run[] = [];
-  /** Runs before this index were let go; the array is cut when they become many. */
+  /** The runs before this index were evicted. The array is compacted when they are more than half of it. */
   #first = 0;
-  /** The run found last: readers walk forward. */
+  /** The run that was found last. Readers are mostly sequential, so it is tried first. */
   #hint = GONE;
   #newest = GONE;
 
@@ -31,7 +34,7 @@ export class RecentBytes {
     this.#arenas = arenas;
   }
 
-  /** Takes the entry at `position`, which is above all others. True when it begins a run. */
+  /** Adds the entry at `position`, which must be after all others. Returns true if it begins a new run. */
   add(position: Position, entry: Uint8Array): boolean {
     const { buffer: memory, byteOffset: offset, length } = entry;
     const last = this.#newest;
@@ -44,7 +47,7 @@ export class RecentBytes {
     return true;
   }
 
-  /** Lets go of the oldest runs beyond the limit. Those that are not all `written` below this position stay. */
+  /** Evicts the oldest runs that exceed the size limit, but only those that end at or before `written`. */
   trim(written: Position): void {
     const runs = this.#runs;
     const keptFrom = endOf(this.#newest) - this.#bytesMax;
@@ -61,7 +64,9 @@ export class RecentBytes {
     }
   }
 
-  /** Forgets everything at or above `from`: it never became part of the log. Its memory is not used again, for its senders may write it anew. */
+  /**
+   * Forgets the lost entries at and after `from`. Their memory is not reused, because the caller may append them again.
+   */
   drop(from: Position): void {
     while ((this.#runs.at(-1) ?? GONE).start >= from) this.#runs.pop();
     const last = this.#runs.at(-1) ?? GONE;
@@ -72,7 +77,7 @@ export class RecentBytes {
     this.#newest = this.#hint = last;
   }
 
-  /** [start, end), which is not written yet, in the pieces it lies in. */
+  /** Returns the buffers that hold [start, end). The range must not be committed yet, or it may have been evicted. */
   buffers(start: Position, end: Position): Uint8Array[] {
     const buffers: Uint8Array[] = [];
     for (let at = start, index = this.#search(start); at < end; index++) {
@@ -84,7 +89,7 @@ export class RecentBytes {
     return buffers;
   }
 
-  /** The bytes at [position, position + length) when they lie in one run: the caller's for as long as it likes. */
+  /** Returns the bytes at [position, position + length) if they lie within one run. The caller may keep them. */
   view(position: Position, length: number): Uint8Array | undefined {
     let run = this.#hint;
     if (position < run.start || position >= endOf(run)) {
@@ -100,7 +105,7 @@ export class RecentBytes {
     return Buffer.from(run.memory, offset, length);
   }
 
-  /** How many bytes from `position` on lie in one run; 0: it is not kept. */
+  /** Returns how many bytes from `position` on lie within one run, or 0 if that position is not in memory. */
   bytesFrom(position: Position): number {
     if (position < (this.#runs[this.#first]?.start ?? Infinity)) return 0;
     return Math.max(0, endOf(this.#runs[this.#search(position)] as Run) - position);

@@ -1,7 +1,9 @@
-/** Beyond it a copy costs more than the collection of garbage that it saves. Buffers up to it come from Node's pool. */
+/**
+ * A larger copy costs more than the garbage collection that it saves. Buffers up to this size come from Node's pool.
+ */
 const COPIED_BYTES_MAX = 4095;
 
-/** Whether a reader of so many bytes gets a copy, so that the memory they came from can be used again. */
+/** Whether a read of this length returns a copy, so that the source memory can be reused. */
 export function isCopied(length: number): boolean {
   return length <= COPIED_BYTES_MAX;
 }

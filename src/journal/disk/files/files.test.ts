@@ -5,7 +5,7 @@ import { temporaryFolder } from '../../../../test/support/folder.js';
 import { STEP_BYTES, writeWhole } from './files.js';
 import { nodeFiles } from './node-files.js';
 
-it('a file that takes several writes holds all its parts in their order', async () => {
+it('writeWhole keeps the order of the parts when a file takes several writes', async () => {
   const folder = temporaryFolder();
   onTestFinished(() => folder.remove());
   const parts = [0.25, 9.5, 0, 7, 0.5].map((steps, i) => Buffer.alloc(steps * STEP_BYTES, `part ${i},`));

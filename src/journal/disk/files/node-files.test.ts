@@ -10,8 +10,8 @@ beforeEach(() => {
 });
 afterEach(() => folder.remove());
 
-describe('a directory is made', () => {
-  it('with those above it, and may be there already', async () => {
+describe('makeDirectory', () => {
+  it('creates missing parents and accepts an existing directory', async () => {
     const path = join(folder.path, 'a/b/c');
     await nodeFiles.makeDirectory(path);
     await nodeFiles.makeDirectory(path);
@@ -20,7 +20,7 @@ describe('a directory is made', () => {
     expect(statSync(path).isDirectory()).toBe(true);
   });
 
-  it('behind a link to one', async () => {
+  it('follows a symlink to a directory', async () => {
     mkdirSync(join(folder.path, 'real'));
     symlinkSync('real', join(folder.path, 'link'));
     await nodeFiles.makeDirectory(join(folder.path, 'link'));
@@ -28,16 +28,16 @@ describe('a directory is made', () => {
     expect(existsSync(join(folder.path, 'real/store'))).toBe(true);
   });
 
-  it('by several at once', async () => {
+  it('succeeds for concurrent callers', async () => {
     const path = join(folder.path, 'a/b/c');
     await Promise.all(Array.from({ length: 8 }, () => nodeFiles.makeDirectory(path)));
     expect(statSync(path).isDirectory()).toBe(true);
   });
 });
 
-/** Where Node's own way with `recursive` goes round for ever. */
-describe('a directory that cannot be made is refused', () => {
-  it('where a link leads nowhere', async () => {
+/** Node's `recursive` option loops forever in some of these cases. */
+describe('makeDirectory rejects', () => {
+  it('a dangling symlink', async () => {
     symlinkSync('nowhere', join(folder.path, 'link'));
     await expect(nodeFiles.makeDirectory(join(folder.path, 'link'))).rejects.toMatchObject({
       code: 'EEXIST',
@@ -47,12 +47,12 @@ describe('a directory that cannot be made is refused', () => {
     });
   });
 
-  it.skipIf(!existsSync('/proc/self'))('where the file system makes none', async () => {
+  it.skipIf(!existsSync('/proc/self'))('a path in a file system that cannot create directories', async () => {
     for (const path of ['/proc/nope', '/proc/nope/deep'])
       await expect(nodeFiles.makeDirectory(path)).rejects.toMatchObject({ code: 'ENOENT' });
   });
 
-  it('where a file is, or a file stands on the way', async () => {
+  it('a path that is a file or passes through one', async () => {
     const file = join(folder.path, 'file');
     writeFileSync(file, '');
     await expect(nodeFiles.makeDirectory(file)).rejects.toMatchObject({ code: 'EEXIST' });

@@ -30,7 +30,7 @@ async function pretend(fields: Record<string, unknown>): Promise<void> {
 }
 
 describe('the lock of a store directory', () => {
-  it('is refused while it is held, by name of the holder', async () => {
+  it('is refused while it is held, with an error that names the holder', async () => {
     const lock = await lockDirectory(directory);
     await expect(lockDirectory(directory)).rejects.toMatchObject({
       kind: 'precondition',
@@ -42,14 +42,14 @@ describe('the lock of a store directory', () => {
     await again.release();
   });
 
-  it('goes to one of many who want it', async () => {
+  it('goes to exactly one of many contenders', async () => {
     const results = await Promise.allSettled(Array.from({ length: 12 }, () => lockDirectory(directory)));
     const taken = results.filter((result) => result.status === 'fulfilled');
     expect(taken).toHaveLength(1);
     for (const { value } of taken) await value.release();
   });
 
-  it('goes to one of many who find the holder dead', async () => {
+  it('goes to exactly one of many contenders when the holder is dead', async () => {
     for (let round = 0; round < 5; round++) {
       const lock = await lockDirectory(directory);
       await pretend({ pid: 0x3fffffff });
@@ -68,14 +68,14 @@ describe('the lock of a store directory', () => {
     await first.release();
   });
 
-  it('is not kept by a file that is not whole', async () => {
+  it('is not held by an incomplete lock file', async () => {
     const first = await lockDirectory(directory);
     await writeFile(await newestLock(), '{"pid":');
     await (await lockDirectory(directory)).release();
     await first.release();
   });
 
-  it('falls when its holder is killed', async () => {
+  it('is free once its holder is killed', async () => {
     const script =
       "import('./src/journal/disk/lock/lock.ts').then((m) => m.lockDirectory(process.argv[1]))" +
       ".then(() => { console.log('locked'); setInterval(() => {}, 1000); })";

@@ -10,7 +10,7 @@ const BLOCKS_MAX = 6;
 const SEGMENT_BYTES = 100 * BLOCK_BYTES;
 const SEGMENT = { start: 0, end: SEGMENT_BYTES } as Segment;
 
-/** What stands at a position. */
+/** The byte that the segment holds at a position. */
 function byteAt(position: number): number {
   return (position * 31 + (position >>> 9)) & 0xff;
 }
@@ -24,7 +24,7 @@ class Scene {
     const source: BlockSource = {
       at: () => SEGMENT,
       fill: async (_segment, { bytes, start: offset }, wanted) => {
-        // Nothing is known of it before it was read.
+        // The buffer's content is undefined until the read has finished.
         bytes.fill(0xee);
         await Promise.resolve();
         for (let i = 0; i < bytes.byteLength; i++) bytes[i] = byteAt(offset + i);
@@ -43,7 +43,7 @@ class Scene {
     if (bytes !== undefined) this.views.push({ bytes, position });
   }
 
-  /** Every view still shows what stands at its position. */
+  /** Checks that every view still has the bytes of its position. */
   check(): void {
     for (const { bytes, position } of this.views) {
       const expected = Uint8Array.from(bytes, (_, i) => byteAt(position + i));
@@ -60,8 +60,8 @@ const reads = fc.array(
   { minLength: 20, maxLength: 80 },
 );
 
-describe('blocks whose memory is used again', () => {
-  it('never change under a view that somebody has', async () => {
+describe("the block cache's reused buffers", () => {
+  it('never change while a reader holds a view of them', async () => {
     await fc.assert(
       fc.asyncProperty(reads, fc.integer({ min: 1, max: 8 }), async (list, atOnce) => {
         const scene = new Scene();
@@ -77,7 +77,7 @@ describe('blocks whose memory is used again', () => {
     );
   });
 
-  it('are a few, however much is read in small pieces', async () => {
+  it('stay few, however much is read in small pieces', async () => {
     const scene = new Scene();
     for (let round = 0; round < 4; round++) {
       for (let position = 0; position < SEGMENT_BYTES - 1000; position += 1000) {
@@ -88,14 +88,14 @@ describe('blocks whose memory is used again', () => {
     scene.check();
   });
 
-  it('stay with whoever reads a large piece', async () => {
+  it('are not reused after a large read', async () => {
     const scene = new Scene();
     for (let number = 0; number < 90; number++) await scene.read(number * BLOCK_BYTES, 5000);
     expect(scene.memory.size).toBe(90);
     scene.check();
   });
 
-  it('show nothing once they were given up', async () => {
+  it('return no bytes after their block is evicted', async () => {
     const scene = new Scene();
     const block = await scene.cache.load(0, SEGMENT);
     expect(view(block, 0, 10)).toBeDefined();

@@ -100,7 +100,7 @@ export class BlockCache {
     const last = this.numberOf(end - 1);
     for (let number = this.numberOf(segment.start); number <= last; number++) {
       const block = this.#blocks.get(number);
-      if (block !== undefined) this.#giveUp(block);
+      if (block !== undefined) this.#evict(block);
     }
   }
 
@@ -108,7 +108,7 @@ export class BlockCache {
   releaseUnused(): void {
     for (const block of this.#blocks.values()) {
       if (block.used) block.used = false;
-      else this.#giveUp(block);
+      else this.#evict(block);
     }
     this.#spares.length = 0;
   }
@@ -135,16 +135,16 @@ export class BlockCache {
       shared: false,
     };
     const former = this.#blocks.get(number);
-    if (former !== undefined) this.#giveUp(former);
-    if (this.#blocks.size >= blocksMax) this.#giveUpOne();
+    if (former !== undefined) this.#evict(former);
+    if (this.#blocks.size >= blocksMax) this.#evictOne();
     this.#blocks.set(number, block);
     return block;
   }
 
-  #giveUpOne(): void {
+  #evictOne(): void {
     for (const oldest of this.#blocks.values()) {
       if (!oldest.used) {
-        this.#giveUp(oldest);
+        this.#evict(oldest);
         return;
       }
       oldest.used = false;
@@ -153,7 +153,7 @@ export class BlockCache {
     }
   }
 
-  #giveUp(block: Block): void {
+  #evict(block: Block): void {
     this.#blocks.delete(block.number);
     block.bytes = NO_BYTES;
     if (!block.shared && this.#spares.length < this.#options.blocksMax * SPARE_SHARE)

@@ -16,7 +16,7 @@ const ENTRY_BYTES = 1024;
 const ENTRIES = 12_000;
 const MIB = 1 << 20;
 
-describe('what reading brings into memory', () => {
+describe("the reader's cache", () => {
   let directory = '';
   const reads: Promise<number>[] = [];
   let readBytes = 0;
@@ -65,8 +65,8 @@ describe('what reading brings into memory', () => {
     rmSync(directory, { recursive: true, force: true });
   });
 
-  it('is little more than what is asked for when neighbours are read at once, jump after jump', async () => {
-    // 64 queues that were filled by turns are drained by turns: near together, then far away.
+  it('reads little more than was requested when groups of adjacent entries are far apart', async () => {
+    // This is the pattern of draining 64 queues that were filled in rotation: adjacent reads, then a jump.
     const rounds = 10;
     for (let round = 0; round < rounds; round++) {
       const first = round * 1100;
@@ -76,7 +76,7 @@ describe('what reading brings into memory', () => {
     expect(readBytes).toBeLessThan(3 * rounds * 64 * ENTRY_BYTES);
   });
 
-  it('is released once nobody reads it, and stays while somebody does', async () => {
+  it('releases the blocks that are no longer read, and keeps those that are', async () => {
     const [unused, used] = [positions[0]!, positions[6000]!];
     for (const position of [unused, used]) await journal.read(position, ENTRY_BYTES);
     // The journal checks its disk between two ticks, so time passes as fast as that allows.
@@ -96,7 +96,7 @@ describe('what reading brings into memory', () => {
     expect(await journal.read(unused, ENTRY_BYTES)).toHaveLength(ENTRY_BYTES);
   });
 
-  it('is there before it is asked for when several places move forward by turns', async () => {
+  it('prefetches for several interleaved sequential readers', async () => {
     const places = 4;
     let misses = 0;
     for (let step = 0; step < ENTRIES / places; step++) {
@@ -111,7 +111,7 @@ describe('what reading brings into memory', () => {
     expect(misses).toBeLessThan(5 * places);
   });
 
-  it('is large blocks ahead of time when one reader walks forward', async () => {
+  it('prefetches large blocks for a single sequential reader', async () => {
     let misses = 0;
     for (const position of positions) {
       if (journal.peek(position, ENTRY_BYTES) !== undefined) continue;

@@ -14,9 +14,9 @@ import type { Segment, SegmentStore } from '../segments.js';
 /** Segments whose running checksums are remembered; each takes about a thousandth of its size in memory. */
 const VERIFIERS_MAX = 256;
 /** Damaged entries that are remembered, so that each of their messages does not examine them again. */
-const FAULTS_MAX = 16;
+const DAMAGED_ENTRIES_MAX = 16;
 
-interface Fault {
+interface DamagedEntry {
   readonly diagnosis: Diagnosis;
   /** The file with a copy of the entry; undefined when it could not be written. */
   readonly keptIn: Promise<string | undefined>;
@@ -33,7 +33,7 @@ export class VerifiedReads {
   readonly #options: VerifiedReadsOptions;
   /** Least recently used first. */
   readonly #verifiers = new Map<Segment, SegmentVerifier>();
-  readonly #faults: Fault[] = [];
+  readonly #damaged: DamagedEntry[] = [];
 
   constructor(options: VerifiedReadsOptions) {
     this.#options = options;
@@ -56,13 +56,13 @@ export class VerifiedReads {
   /** Reads one range that lies inside the segment. Rejects with `DamagedBytes` when it is not what was written. */
   async read(segment: Segment, position: Position, length: number): Promise<Uint8Array> {
     const wanted = { start: position, end: position + length };
-    const known = this.#faultAt(position);
+    const known = this.#damagedAt(position);
     if (known !== undefined) return this.#salvage(segment, known, wanted);
     const bytes = await this.#readIntact(segment, wanted);
     if (bytes !== undefined) return bytes;
     const diagnosis = await this.#verifierOf(segment).diagnose(position);
     if (diagnosis.state !== 'intact')
-      return this.#salvage(segment, this.#faultAt(position) ?? this.#record(segment, diagnosis), wanted);
+      return this.#salvage(segment, this.#damagedAt(position) ?? this.#record(segment, diagnosis), wanted);
     const again = await this.#readIntact(segment, wanted, diagnosis.start);
     if (again !== undefined) return again;
     throw new BrokerError(
@@ -86,7 +86,11 @@ export class VerifiedReads {
   }
 
   /** Returns a range of a damaged entry if the damage is known to lie elsewhere. */
-  async #salvage(segment: Segment, { diagnosis, keptIn }: Fault, { start, end }: Span): Promise<Uint8Array> {
+  async #salvage(
+    segment: Segment,
+    { diagnosis, keptIn }: DamagedEntry,
+    { start, end }: Span,
+  ): Promise<Uint8Array> {
     const offset = start - diagnosis.start;
     if (diagnosis.state === 'located' && end <= diagnosis.end) {
       const isHit = diagnosis.flips.some(({ position }) => start <= position && position < end);
@@ -102,15 +106,15 @@ export class VerifiedReads {
     );
   }
 
-  #faultAt(position: Position): Fault | undefined {
-    return this.#faults.find(({ diagnosis }) => diagnosis.start <= position && position < diagnosis.end);
+  #damagedAt(position: Position): DamagedEntry | undefined {
+    return this.#damaged.find(({ diagnosis }) => diagnosis.start <= position && position < diagnosis.end);
   }
 
-  #record(segment: Segment, diagnosis: Diagnosis): Fault {
+  #record(segment: Segment, diagnosis: Diagnosis): DamagedEntry {
     // A full or failing disk must not hold up the messages after the damaged one.
-    const fault = { diagnosis, keptIn: this.#keep(segment, diagnosis).catch(() => undefined) };
-    if (this.#faults.push(fault) > FAULTS_MAX) this.#faults.shift();
-    return fault;
+    const damaged = { diagnosis, keptIn: this.#keep(segment, diagnosis).catch(() => undefined) };
+    if (this.#damaged.push(damaged) > DAMAGED_ENTRIES_MAX) this.#damaged.shift();
+    return damaged;
   }
 
   /** Copies a damaged entry to a file of its own, because its segment is deleted once nothing refers to it. */

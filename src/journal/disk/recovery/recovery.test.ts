@@ -14,7 +14,7 @@ afterEach(() => store.dispose());
 
 const TEXTS = Array.from({ length: 8 }, (_, i) => `entry number ${i}`);
 
-/** A store with eight entries, each a commit of its own; positions of their headers. */
+/** Writes eight entries, each in its own commit, and returns the positions of their headers. */
 async function filled(close: boolean): Promise<number[]> {
   const { journal, put } = await store.open();
   const headers: number[] = [];
@@ -28,9 +28,9 @@ async function texts(): Promise<string[]> {
   return (await store.open()).replayed.map((entry) => entry.text);
 }
 
-describe('a damaged entry with durable entries behind it', () => {
+describe('a damaged entry that is followed by durable entries', () => {
   for (const close of [true, false]) {
-    it(`stops the opening, whichever byte it is (${close ? 'closed' : 'killed'})`, async () => {
+    it(`keeps the store from opening, whichever byte is damaged (${close ? 'closed' : 'killed'})`, async () => {
       const headers = await filled(close);
       const [segment] = store.names('segment-');
       const [from, to] = [headers[2]!, headers[3]!];
@@ -49,14 +49,14 @@ describe('a damaged entry with durable entries behind it', () => {
     });
   }
 
-  it('stops the opening when it is the first of its segment', async () => {
+  it('keeps the store from opening when it is the first of its segment', async () => {
     await filled(true);
     const [segment] = store.names('segment-');
     store.flip(segment!, 9);
     await expect(store.open()).rejects.toThrow(/at offset 0: its first entry is damaged/);
   });
 
-  it('stops the opening when it is the first of the newest segment', async () => {
+  it('keeps the store from opening when it is the first of the newest segment', async () => {
     await filled(true);
     const again = await store.open();
     for (const text of TEXTS) await again.put(text);
@@ -68,7 +68,7 @@ describe('a damaged entry with durable entries behind it', () => {
     );
   });
 
-  it('stops the opening when it is the last of a segment that is not the last', async () => {
+  it('keeps the store from opening when it is the last of a segment that is not the last', async () => {
     const { put, journal } = await store.open();
     const text = 'x'.repeat(1500);
     for (let i = 0; i < 6; i++) await put(text);
@@ -78,7 +78,7 @@ describe('a damaged entry with durable entries behind it', () => {
     await expect(store.open()).rejects.toThrow(new RegExp(`${first} at offset 1556: an entry is damaged`));
   });
 
-  it('stops the opening when a segment is missing', async () => {
+  it('keeps the store from opening when a segment is missing', async () => {
     const { put, journal } = await store.open();
     for (let i = 0; i < 9; i++) await put('x'.repeat(1500));
     await journal.close();
@@ -87,7 +87,7 @@ describe('a damaged entry with durable entries behind it', () => {
     await expect(store.open()).rejects.toThrow(/The store is damaged/);
   });
 
-  it('stops the opening when the first segment is missing and no checkpoint covers it', async () => {
+  it('keeps the store from opening when the first segment is missing and no checkpoint covers it', async () => {
     const { put, journal } = await store.open();
     for (let i = 0; i < 9; i++) await put('x'.repeat(1500));
     await journal.close();
@@ -107,12 +107,12 @@ describe('a damaged entry with durable entries behind it', () => {
 });
 
 describe('a torn tail', () => {
-  it('is cut wherever the file ends, and what was whole stays', async () => {
+  it('is cut off wherever the file ends, and the intact entries stay', async () => {
     const headers = await filled(false);
     const [segment] = store.names('segment-');
     const whole = store.read(segment!);
     const end = headers[7]! + ENTRY_HEADER_BYTES + TEXTS[7]!.length;
-    // Only the last commit may be torn; the others were known to be durable by the entries behind them.
+    // Only the last commit may be torn, because later entries record that the others were durable.
     for (let length = headers[7]!; length < end; length++) {
       store.write(segment!, whole.subarray(0, length));
       const open = await store.open();
@@ -122,7 +122,7 @@ describe('a torn tail', () => {
     }
   });
 
-  it('is kept aside and reported when an entry was begun', async () => {
+  it('is saved in a torn file and logged if an entry was partly written', async () => {
     const headers = await filled(false);
     const [segment] = store.names('segment-');
     store.flip(segment!, headers[7]! + ENTRY_HEADER_BYTES + 2);
@@ -146,7 +146,7 @@ describe('a torn tail', () => {
     );
   });
 
-  it('takes whole entries of the same commit with it', async () => {
+  it('includes the intact entries that follow it in the same commit', async () => {
     const { journal, put } = await store.open();
     await put('before');
     const last = ['a', 'b', 'c', 'd'].map((text) => journal.append(entryOf(text), true));
@@ -166,13 +166,13 @@ describe('a torn tail', () => {
     const position = await again.put('afterwards');
     expect(position).toBeGreaterThan(headers[7]!);
     store.kill();
-    // As if the cut itself had not reached the device: the old bytes are there again.
+    // Restore the old bytes, as if the truncation had not reached the device.
     store.write(segment!, damaged);
     expect(await texts()).toEqual([...TEXTS.slice(0, 7), 'afterwards']);
     expect(await texts().catch((error: unknown) => String(error))).toMatch(/in use/);
   });
 
-  it('is not seen in a segment that was made and never used', async () => {
+  it('is not reported for a segment that was created and never used', async () => {
     await filled(true);
     store.write('segment-0000000007-000001', Buffer.alloc(4096));
     expect(await texts()).toEqual(TEXTS);
@@ -180,8 +180,8 @@ describe('a torn tail', () => {
   });
 });
 
-describe('a segment that is written over', () => {
-  it('shows nothing of what it held before', async () => {
+describe('a recycled segment file', () => {
+  it('replays none of its earlier entries', async () => {
     const first = await store.open();
     const text = 'y'.repeat(400);
     for (let i = 0; i < 40; i++) await first.put(text + String(i));
@@ -189,7 +189,7 @@ describe('a segment that is written over', () => {
     await first.journal.writeCheckpoint(first.journal.position, [Buffer.from('2')]);
     const last = Math.floor(first.journal.position / 4096);
     first.journal.discard(first.journal.extents().filter((extent) => extent < last));
-    // The freed files have the same entry sizes, so stale headers stand where new ones would.
+    // The freed files have the same entry sizes, so stale headers are at the offsets where new ones would be.
     for (let i = 0; i < 30; i++) await first.put(text + String(i));
     expect(store.names('spare-').length).toBeGreaterThan(0);
     const recycled = store.names('segment-').at(-1)!;
@@ -201,7 +201,7 @@ describe('a segment that is written over', () => {
     );
   });
 
-  it('keeps few of them', async () => {
+  it('is one of at most eight spare files', async () => {
     const { journal, put } = await store.open();
     for (let i = 0; i < 60; i++) await put('z'.repeat(3000));
     await journal.writeCheckpoint(journal.position, []);
@@ -256,7 +256,7 @@ describe('checkpoints', () => {
     expect(again.journal.extents()[0]).toBeGreaterThanOrEqual(before.at(-1)!);
   });
 
-  it('that were cut off half way leave nothing', async () => {
+  it('that were interrupted leave no file behind', async () => {
     const { journal, put } = await store.open();
     await put('one');
     await journal.close();
@@ -266,8 +266,8 @@ describe('checkpoints', () => {
   });
 });
 
-describe('what is no store of ours', () => {
-  it('is refused by name when it is newer', async () => {
+describe("a store's format", () => {
+  it('is refused, with both version numbers, when it is newer', async () => {
     await filled(true);
     store.write('format', Buffer.from('{"format":2,"extentBytes":4096,"epoch":3}'));
     await expect(store.open()).rejects.toMatchObject({

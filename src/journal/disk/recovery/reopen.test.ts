@@ -25,7 +25,7 @@ async function take(broker: OpenBroker, max: number): Promise<Buffer[]> {
   return taken.map(({ message }) => Buffer.from(message.body));
 }
 
-it('a table that stays where its checkpoint was read is changed and stored again like any other', async () => {
+it("a message table that uses its checkpoint's buffer can be changed and checkpointed again", async () => {
   const open = store(true);
   let [sent, taken] = [0, 0];
   for (let life = 0; life < 3; life++) {
@@ -44,7 +44,7 @@ it('a table that stays where its checkpoint was read is changed and stored again
   expect(taken).toBe(sent);
 });
 
-it('entries are replayed wherever the chunks that are read ahead cut them', async () => {
+it('entries are replayed correctly wherever the read-ahead chunks split them', async () => {
   const open = store(false);
   const shares = [0.97, 0.04, 0.5, 0.6, 0.001, 1.3, 0.98, 0.99, 0.001];
   const bodies = shares.map((share, i) => Buffer.alloc(Math.round(share * CHUNK_BYTES), i));

@@ -26,7 +26,7 @@ async function fill(): Promise<Awaited<ReturnType<TestStore['open']>>> {
   return open;
 }
 
-/** Opens the store; the first character of each entry it replays. */
+/** Opens the store and returns the first character of each replayed entry. */
 async function digits(): Promise<string> {
   const open = await store.open();
   const seen = open.replayed.map((entry) => entry.text.slice(0, 1)).join('');
@@ -48,7 +48,7 @@ async function repaired(): Promise<Awaited<ReturnType<typeof repairStore>>> {
 }
 
 describe('verifyStore', () => {
-  it('reports a whole store', async () => {
+  it('reports an intact store', async () => {
     const open = await fill();
     await open.journal.writeCheckpoint(open.journal.position, [Buffer.from('state')]);
     await open.put('last');
@@ -78,7 +78,7 @@ describe('verifyStore', () => {
     await open.journal.close();
   });
 
-  it('reports every damaged place, those in front of the replay too', async () => {
+  it('reports all damage, including damage before the checkpoint', async () => {
     const open = await fill();
     await open.journal.writeCheckpoint(open.journal.position, [Buffer.from('state')]);
     await open.put('one');
@@ -110,7 +110,7 @@ describe('verifyStore', () => {
 });
 
 describe('repairStore', () => {
-  it('has nothing to do in a whole store', async () => {
+  it('changes nothing in an intact store', async () => {
     await filled();
     expect((await repaired()).steps).toEqual([]);
     expect(await digits()).toBe('012345678');
@@ -159,7 +159,7 @@ describe('repairStore', () => {
     expect(await digits()).toBe('235678');
   });
 
-  it('makes the start of a segment anew, with and without the entry behind it', async () => {
+  it('rewrites a damaged segment header, whether or not the next entry is damaged too', async () => {
     const names = await filled();
     store.flip(names[1]!, 10);
     store.flip(names[3]!, 10);
@@ -213,7 +213,7 @@ describe('repairStore', () => {
     });
   });
 
-  it('says that nothing can be written, where that is so', async () => {
+  it('reports a store directory that is not writable', async () => {
     const [, second] = await filled();
     store.flip(second!, 500);
     const denied = Object.assign(new Error('denied'), { code: 'EACCES' });

@@ -15,7 +15,7 @@ function hash(bytes: Uint8Array): string {
   return createHash('sha256').update(bytes).digest('hex');
 }
 
-/** Entries gathered, written and let go as the journal does it, with what was read of them. */
+/** Appends, commits and evicts entries as the journal does, and keeps the views that were read. */
 class Scene {
   readonly arenas = new Arenas();
   readonly recent = new RecentBytes(RECENT_BYTES, this.arenas);
@@ -28,7 +28,7 @@ class Scene {
   #batch = new Batch(SEGMENT, 0, this.recent);
   #fill = 0;
 
-  /** One entry of `size` bytes by one of the writers; a view of it when `read`. */
+  /** Appends an entry of `size` bytes with one of the writers. With `read`, it also keeps a view of it. */
   append(writer: number, size: number, read: boolean): void {
     const w = this.writers[writer % this.writers.length]!;
     w.begin(size);
@@ -61,8 +61,8 @@ class Scene {
   }
 }
 
-describe('arenas that are used again', () => {
-  it('never change under a view that somebody has', () => {
+describe('reused arenas', () => {
+  it('never change while a reader holds a view of them', () => {
     const step = fc.record({
       writer: fc.nat(1),
       size: fc.oneof(fc.integer({ min: 1, max: 5000 }), fc.integer({ min: 100_000, max: 1_500_000 })),
@@ -82,7 +82,7 @@ describe('arenas that are used again', () => {
     );
   });
 
-  it('are a few, however much is written, also when small messages are read', () => {
+  it('stay few however much is written, even if small messages are read', () => {
     const scene = new Scene();
     for (let i = 0; i < 20_000; i++) {
       scene.append(0, 2000, i % 7 === 0);
@@ -92,7 +92,7 @@ describe('arenas that are used again', () => {
     scene.check();
   });
 
-  it('stay with an entry that was lost behind a written one of the same run', () => {
+  it('exclude an arena in which a lost entry follows a written one', () => {
     const arenas = new Arenas();
     const recent = new RecentBytes(0, arenas);
     const arena = arenas.take(ARENA_BYTES, Buffer.alloc(0));
@@ -104,7 +104,7 @@ describe('arenas that are used again', () => {
     expect(arenas.take(ARENA_BYTES, next) === arena).toBe(false);
   });
 
-  it('stay with whoever reads a large message', () => {
+  it('exclude an arena from which a large message was read', () => {
     const scene = new Scene();
     for (let i = 0; i < 200; i++) {
       scene.append(0, 300_000, true);

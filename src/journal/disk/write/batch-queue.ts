@@ -8,7 +8,7 @@ const BATCH_BYTES_MAX = 512 * 1024;
 /** Buffers per batch, kept below the system's limit for one vectored write. */
 const BATCH_RUNS_MAX = 1000;
 /** How long an unsynced entry waits to share the commit of a synced one. */
-const UNFORCED_DELAY_MS = 2;
+const UNSYNCED_DELAY_MS = 2;
 /**
  * How long a commit waits for the callers that the previous commit just answered to send again. A commit
  * costs more CPU than a dozen entries, so one large commit is cheaper than two small ones.
@@ -27,8 +27,8 @@ const HALF_ENTRIES = 128;
 export interface BatchQueueOptions {
   readonly committer: Committer;
   readonly clock: Clock;
-  /** Called at the end of a tick in which `endTurn` was called. */
-  readonly onTurnEnded: () => void;
+  /** Called at the end of a tick in which `commitAtTickEnd` was called. */
+  readonly onTickEnded: () => void;
 }
 
 /** Holds the open batch and the full batches that wait for the disk, and decides when each is written. */
@@ -40,14 +40,14 @@ export class BatchQueue {
   readonly #options: BatchQueueOptions;
   readonly #committer: Committer;
   #full: Batch[] = [];
-  #turnEnds = false;
+  #isTickEndScheduled = false;
   /** The number of entries in the last batch whose write began. */
   #takenEntries = 0;
   /** Entries expected soon: as many as the last commit had, plus those that waited for it. */
   #expected = 0;
   #committedAt = -Infinity;
   #due = false;
-  #unforcedDue = false;
+  #unsyncedDue = false;
   #timer: Timer | undefined;
 
   constructor(options: BatchQueueOptions) {
@@ -56,18 +56,18 @@ export class BatchQueue {
   }
 
   /** An entry was added to the open batch. */
-  added(batch: Batch, bytes: number, forced: boolean): void {
+  added(batch: Batch, bytes: number, needsSync: boolean): void {
     this.pendingBytes += bytes;
-    if (forced) batch.forced = true;
+    if (needsSync) batch.needsSync = true;
     if (batch.bytes >= BATCH_BYTES_MAX || batch.runs >= BATCH_RUNS_MAX) {
       this.#sendOpen();
-    } else if (forced) {
+    } else if (needsSync) {
       // Write half of the expected entries now, so that the disk works while the other half is encoded.
       if (batch.entries >= Math.max(HALF_ENTRIES, this.#expected / 2) && this.#committer.hasRoom)
         this.#sendOpen();
-      else if (!this.#due && !this.#turnEnds) this.endTurn();
-    } else if (this.#timer === undefined && !this.#unforcedDue) {
-      this.#armUnforced();
+      else if (!this.#due && !this.#isTickEndScheduled) this.commitAtTickEnd();
+    } else if (this.#timer === undefined && !this.#unsyncedDue) {
+      this.#armUnsyncedDelay();
     }
   }
 
@@ -89,9 +89,9 @@ export class BatchQueue {
     if (full !== undefined) return full;
     const { open } = this;
     if (open === undefined || busy) return undefined;
-    const urgent = open.forced || this.#committer.hurried;
+    const urgent = open.needsSync || this.#committer.hurried;
     const many = open.entries >= Math.max(WORTH_ENTRIES, this.#takenEntries);
-    return this.#unforcedDue || (urgent && (this.#due || many)) ? open : undefined;
+    return this.#unsyncedDue || (urgent && (this.#due || many)) ? open : undefined;
   }
 
   take(batch: Batch): void {
@@ -100,7 +100,7 @@ export class BatchQueue {
     else this.#full.shift();
     if (this.open === undefined) {
       this.#due = false;
-      this.#unforcedDue = false;
+      this.#unsyncedDue = false;
     }
   }
 
@@ -110,7 +110,7 @@ export class BatchQueue {
     this.#expected = this.#takenEntries + (this.open?.entries ?? 0);
     this.#committedAt = performance.now();
     answer();
-    if (this.open?.forced === true && !this.#due && !this.#turnEnds) this.endTurn();
+    if (this.open?.needsSync === true && !this.#due && !this.#isTickEndScheduled) this.commitAtTickEnd();
   }
 
   /** Removes and returns the waiting batches, oldest first. */
@@ -127,22 +127,22 @@ export class BatchQueue {
   }
 
   /** Schedules a commit for the end of this tick, or a later tick while more entries are expected. */
-  endTurn(): void {
-    if (this.#turnEnds) return;
-    this.#turnEnds = true;
-    setImmediate(this.#turnEnded);
+  commitAtTickEnd(): void {
+    if (this.#isTickEndScheduled) return;
+    this.#isTickEndScheduled = true;
+    setImmediate(this.#tickEnded);
   }
 
-  readonly #turnEnded = (): void => {
-    this.#options.onTurnEnded();
-    if (this.open?.forced === true && this.open.bytes >= WORTH_BYTES && this.#committer.hasRoom)
+  readonly #tickEnded = (): void => {
+    this.#options.onTickEnded();
+    if (this.open?.needsSync === true && this.open.bytes >= WORTH_BYTES && this.#committer.hasRoom)
       this.#sendOpen();
     const pending = this.open?.entries ?? 0;
     if (pending > 0 && pending < this.#expected && performance.now() - this.#committedAt < GATHER_MS) {
-      setImmediate(this.#turnEnded);
+      setImmediate(this.#tickEnded);
       return;
     }
-    this.#turnEnds = false;
+    this.#isTickEndScheduled = false;
     // The batch being written checks again when it finishes, and more entries may arrive until then.
     if (this.#committer.busy && !this.#committer.hurried) return;
     // The open batch may already have been written, right after the previous one.
@@ -155,10 +155,10 @@ export class BatchQueue {
     this.#committer.pump();
   }
 
-  #armUnforced(): void {
-    this.#timer = this.#options.clock.after(UNFORCED_DELAY_MS, () => {
+  #armUnsyncedDelay(): void {
+    this.#timer = this.#options.clock.after(UNSYNCED_DELAY_MS, () => {
       this.#timer = undefined;
-      this.#unforcedDue = this.open !== undefined;
+      this.#unsyncedDue = this.open !== undefined;
       this.#committer.pump();
     });
   }

@@ -7,7 +7,7 @@ export class Batch {
   readonly segment: Segment;
   readonly start: Position;
   end: Position;
-  forced = false;
+  needsSync = false;
   entries = 0;
   state: 'gathering' | 'writing' | 'written' | 'failed' = 'gathering';
   /** This is the last batch of its segment. */

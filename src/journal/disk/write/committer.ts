@@ -14,7 +14,7 @@ const IN_FLIGHT_USUAL = 2;
 /** A batch's first entry gets an updated header at write time if it is at most this large. */
 const RESTAMP_BYTES_MAX = 64 * 1024;
 /** An unsynced batch of up to this size is synced anyway when it follows a synced one. */
-const SIDE_BYTES_MAX = 64 * 1024;
+const EXTRA_SYNC_BYTES_MAX = 64 * 1024;
 
 /** Supplies batches and is told their outcome. */
 export interface BatchSource {
@@ -31,8 +31,8 @@ export interface CommitterOptions {
   readonly segments: SegmentStore;
   readonly extentBytes: number;
   readonly epoch: number;
-  /** Whether a batch marked `forced` is synced before it counts as committed. */
-  readonly syncForced: boolean;
+  /** Whether a batch that needs a sync gets it before it counts as committed. False with `sync: 'interval'`. */
+  readonly syncsOnCommit: boolean;
   /** Error codes of a write (not of a sync) that leave the file's earlier bytes intact. */
   readonly harmless: ReadonlySet<string>;
 }
@@ -46,7 +46,7 @@ export interface CommitStats {
   readonly commitDurations: DurationHistogram;
 }
 
-interface Waiter {
+interface PendingFlush {
   readonly below: Position;
   readonly resolve: () => void;
   readonly reject: (error: Error) => void;
@@ -76,9 +76,9 @@ export class Committer {
   /** A sync of all dirty segments is running, and no write may start. */
   #syncing = false;
   #syncDue = false;
-  #forcedBefore = false;
+  #previousNeededSync = false;
   #failure: { readonly error: Error; readonly fatal: boolean } | undefined;
-  #waiters: Waiter[] = [];
+  #pendingFlushes: PendingFlush[] = [];
 
   /** `logEnd` is the end of the existing log, all of which is durable. */
   constructor(options: CommitterOptions, source: BatchSource, logEnd: Position) {
@@ -112,7 +112,7 @@ export class Committer {
 
   /** Whether a `flush` is waiting. */
   get hurried(): boolean {
-    return this.#waiters.length > 0;
+    return this.#pendingFlushes.length > 0;
   }
 
   /** Writes whatever is due. */
@@ -128,7 +128,7 @@ export class Committer {
       if (this.#syncDue && busy > 0) return;
       const batch = this.#syncDue ? undefined : this.#source.peek(busy > 0);
       if (batch === undefined) {
-        if (busy === 0 && (this.#syncDue || this.#waiters.length > 0)) this.#syncAll();
+        if (busy === 0 && (this.#syncDue || this.#pendingFlushes.length > 0)) this.#syncAll();
         return;
       }
       // A sync that covers more than the batch's own bytes must not overlap with other writes.
@@ -143,7 +143,7 @@ export class Committer {
   flush(below: Position): Promise<void> {
     if (this.#synced >= below) return Promise.resolve();
     return new Promise((resolve, reject) => {
-      this.#waiters.push({ below, resolve, reject });
+      this.#pendingFlushes.push({ below, resolve, reject });
       this.pump();
     });
   }
@@ -162,7 +162,7 @@ export class Committer {
   }
 
   #mustSync(batch: Batch): boolean {
-    return this.#waiters.length > 0 || (batch.forced && this.#options.syncForced);
+    return this.#pendingFlushes.length > 0 || (batch.needsSync && this.#options.syncsOnCommit);
   }
 
   /**
@@ -171,11 +171,11 @@ export class Committer {
    */
   #sparesSync(batch: Batch): boolean {
     return (
-      this.#options.syncForced &&
-      this.#forcedBefore &&
+      this.#options.syncsOnCommit &&
+      this.#previousNeededSync &&
       this.#inFlight.length === 0 &&
       this.#dirty.length === 0 &&
-      batch.bytes <= SIDE_BYTES_MAX
+      batch.bytes <= EXTRA_SYNC_BYTES_MAX
     );
   }
 
@@ -183,7 +183,7 @@ export class Committer {
     const file = batch.segment.file;
     if (file === undefined) return;
     batch.durable = this.#mustSync(batch) || this.#sparesSync(batch);
-    this.#forcedBefore = batch.forced;
+    this.#previousNeededSync = batch.needsSync;
     this.#inFlight.push(batch);
     batch.state = 'writing';
     batch.startedAt = performance.now();
@@ -212,7 +212,7 @@ export class Committer {
     // Start the next write first, so that the disk works while callers are being answered.
     this.pump();
     if (below === undefined) return;
-    this.#resolveWaiters();
+    this.#resolveFlushes();
     this.#source.committed(below);
   }
 
@@ -284,7 +284,7 @@ export class Committer {
       if (error === null) {
         this.#synced = Math.max(this.#synced, below);
         this.stats.syncs += 1;
-        this.#resolveWaiters();
+        this.#resolveFlushes();
         this.pump();
       } else {
         this.fail(error, true);
@@ -292,13 +292,13 @@ export class Committer {
     });
   }
 
-  #resolveWaiters(): void {
+  #resolveFlushes(): void {
     for (
-      let first = this.#waiters[0];
+      let first = this.#pendingFlushes[0];
       first !== undefined && first.below <= this.#synced;
-      first = this.#waiters[0]
+      first = this.#pendingFlushes[0]
     ) {
-      this.#waiters.shift();
+      this.#pendingFlushes.shift();
       first.resolve();
     }
   }
@@ -307,10 +307,10 @@ export class Committer {
     this.#failure = undefined;
     const batches = this.#inFlight;
     this.#inFlight = [];
-    const waiters = this.#waiters;
-    this.#waiters = [];
+    const flushes = this.#pendingFlushes;
+    this.#pendingFlushes = [];
     this.#source.failed(error, fatal, batches);
-    for (const waiter of waiters) waiter.reject(error);
+    for (const flush of flushes) flush.reject(error);
   }
 }
 

@@ -5,7 +5,7 @@ import { nodeFiles } from '../files/node-files.js';
 import { verifyStore } from '../recovery/verify.js';
 
 const EXTENT_BYTES = 64 * 1024;
-/** Of the extents of this size: what is written at once, and what is left free in front of it. */
+/** For this extent size: the size of one zero fill, and the gap that is left before it. */
 const FILL_BYTES = 1024;
 const MARGIN_BYTES = 128;
 
@@ -22,7 +22,7 @@ afterEach(async () => {
   await store.dispose();
 });
 
-const turns = async (): Promise<void> => {
+const letWritesRun = async (): Promise<void> => {
   for (let i = 0; i < 20; i++) await new Promise((resolve) => setTimeout(resolve, 1));
 };
 
@@ -30,8 +30,8 @@ function segmentBytes(): number {
   return store.read(store.names('segment-')[0] ?? '').length;
 }
 
-describe('zeros ahead of small batches', () => {
-  it('make the file longer before the entries do, and are no entries', async () => {
+describe('the zero fill ahead of small batches', () => {
+  it('extends the file before the entries do, and is not replayed', async () => {
     const open = await store.open();
     for (let i = 0; i < 10; i++) await open.put(`entry ${i}`);
     await expect.poll(segmentBytes).toBeGreaterThan(FILL_BYTES);
@@ -47,7 +47,7 @@ describe('zeros ahead of small batches', () => {
     ]);
   });
 
-  it('are kept up with to the end of the segment and of those that follow', async () => {
+  it('continues to the end of the segment and in later segments', async () => {
     const open = await store.open();
     const texts = Array.from({ length: 300 }, (_, i) => String(i).padEnd(700, 'x'));
     for (const text of texts) await open.put(text);
@@ -57,14 +57,14 @@ describe('zeros ahead of small batches', () => {
     expect((await store.open()).replayed.map((entry) => entry.text)).toEqual(texts);
   });
 
-  it('that are on their way hold back the batch that would reach into them, and no other', async () => {
+  it('delays only the batch that would reach into it', async () => {
     files.holdFills();
     const open = await store.open();
     await open.put('first');
     expect(files.fills).toBe(1);
     expect(await open.put('in front')).toBeDefined();
     const held = open.journal.append(entryOf('x'.repeat(MARGIN_BYTES * 2)), true);
-    await turns();
+    await letWritesRun();
     expect(open.committedBelow).toBeLessThan(held);
     files.releaseFills();
     await expect.poll(() => open.committedBelow).toBeGreaterThan(held);
@@ -72,44 +72,44 @@ describe('zeros ahead of small batches', () => {
     expect((await store.open()).replayed.map((entry) => entry.text.length)).toEqual([5, 8, MARGIN_BYTES * 2]);
   });
 
-  it('are ended before the file is closed', async () => {
+  it('finishes before the file is closed', async () => {
     files.holdFills();
     const open = await store.open();
     await open.put('first');
     let closed = false;
     const closing = open.journal.close().then(() => (closed = true));
-    await turns();
+    await letWritesRun();
     expect(closed).toBe(false);
     files.releaseFills();
     await closing;
     expect((await store.open()).replayed.map((entry) => entry.text)).toEqual(['first']);
   });
 
-  it('are done without in a segment for which the disk has no place', async () => {
+  it('is given up for a segment when the disk is full', async () => {
     files.failFills('ENOSPC');
     const open = await store.open();
     for (let i = 0; i < 20; i++) expect(await open.put('still taken')).toBeDefined();
     expect(files.fills).toBe(1);
   });
 
-  it('that cannot be synced end writing: what was written before them may be lost too', async () => {
+  it('stops all writing if its sync fails, because earlier writes may be lost too', async () => {
     files.holdFills();
     const open = await store.open();
     await open.put('first');
     files.failSyncs('EIO', 1);
     files.releaseFills();
-    await turns();
+    await letWritesRun();
     expect(await open.put('refused')).toBeUndefined();
     await expect(open.journal.flush()).rejects.toMatchObject({ kind: 'unavailable' });
   });
 
-  it('are left out while batches are large', async () => {
+  it('is skipped while batches are large', async () => {
     store = new TestStore({ files, extentBytes: 64 * EXTENT_BYTES });
     const open = await store.open();
     for (let i = 0; i < 20; i++) await open.put('small');
-    await turns();
+    await letWritesRun();
     for (let i = 0; i < 40; i++) await open.put('x'.repeat(100_000));
-    await turns();
+    await letWritesRun();
     const before = files.fills;
     for (let i = 0; i < 40; i++) await open.put('x'.repeat(100_000));
     expect(files.fills).toBe(before);

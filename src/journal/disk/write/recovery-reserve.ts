@@ -10,12 +10,12 @@ export const RECOVERY_RESERVE_BYTES_MAX = 32 << 20;
 
 /**
  * A file that holds back disk space. A segment can be deleted only after the acknowledgements of its messages, and often a
- * checkpoint, are on the disk. When something else has filled the disk, this file is given up to make room for them.
+ * checkpoint, are on the disk. When something else has filled the disk, this file is emptied to make room for them.
  */
 export class RecoveryReserve {
   readonly #files: FileLayer;
   readonly #directory: string;
-  /** Undefined until the file of an earlier run has been looked at. */
+  /** Undefined until the file of an earlier run has been checked. */
   #bytes: number | undefined;
   #changing: Promise<void> = Promise.resolve();
   #pending = 0;

@@ -7,7 +7,7 @@ import { nodeFiles } from '../files/node-files.js';
 const EXTENT_BYTES = 256 << 10;
 const LARGE = 'x'.repeat(100_000);
 
-/** Writes of large entries that the system has not begun: each call lets one go, and resolves when it has ended. */
+/** The writes of large entries that are held back. Each function starts one and resolves when it has finished. */
 const held: (() => Promise<void>)[] = [];
 
 const files: FileLayer = {
@@ -33,7 +33,7 @@ const files: FileLayer = {
 let store: TestStore;
 let open: OpenStore;
 
-/** Two large entries of two turns, both with the system. */
+/** Appends two large entries in two ticks, and waits until both writes are held back. */
 beforeEach(async () => {
   store = new TestStore({ files, extentBytes: EXTENT_BYTES });
   open = await store.open();
@@ -49,7 +49,7 @@ afterEach(async () => {
   await store.dispose();
 });
 
-it('writes a large batch beside the one before it, and reports it behind that', async () => {
+it('writes a large batch concurrently with the previous one, and reports them in order', async () => {
   const before = open.committedBelow;
   await held.pop()?.();
   expect(open.committedBelow).toBe(before);
@@ -60,7 +60,7 @@ it('writes a large batch beside the one before it, and reports it behind that', 
 it('keeps the file of a full segment open for a batch that was overtaken', async () => {
   await held.pop()?.();
   const rolled = open.put('y'.repeat(90_000));
-  // Long enough for the thread pool to have closed what it was asked to.
+  // Gives the thread pool enough time to run any close that was requested.
   for (let trip = 0; trip < 20; trip++) await Promise.all([nextTurn(), nodeFiles.list(store.directory)]);
   await held.pop()?.();
   expect(await rolled).toBeDefined();

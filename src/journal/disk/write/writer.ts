@@ -75,14 +75,14 @@ export class Writer implements BatchSource {
     this.#logEnd = options.logEnd;
     const { segments, extentBytes, epoch, sync, clock } = options;
     this.#committer = new Committer(
-      { segments, extentBytes, epoch, syncForced: sync === 'always', harmless: HARMLESS },
+      { segments, extentBytes, epoch, syncsOnCommit: sync === 'always', harmless: HARMLESS },
       this,
       options.logEnd,
     );
     this.#batches = new BatchQueue({
       committer: this.#committer,
       clock,
-      onTurnEnded: () => this.#reportRefused(),
+      onTickEnded: () => this.#reportRefused(),
     });
   }
 
@@ -121,7 +121,7 @@ export class Writer implements BatchSource {
     if (this.#options.sync === 'interval') this.#armSync();
   }
 
-  append(entry: Uint8Array, forced: boolean): Position {
+  append(entry: Uint8Array, needsSync: boolean): Position {
     if (this.#state !== 'running' && this.#state !== 'failed') {
       throw new BrokerError('unavailable', 'The journal is not open for writing');
     }
@@ -131,7 +131,7 @@ export class Writer implements BatchSource {
     if (this.#segment === undefined || this.#next + length > this.#limit) this.#roll(length);
     const position = this.#next;
     stampEntry(entry, position, this.#options.epoch, this.#committer.synced);
-    this.#add(entry, forced);
+    this.#add(entry, needsSync);
     return position + ENTRY_HEADER_BYTES;
   }
 
@@ -232,7 +232,7 @@ export class Writer implements BatchSource {
     if (from !== undefined) this.#listener?.lost(from, stall);
   }
 
-  #add(entry: Uint8Array, forced: boolean): void {
+  #add(entry: Uint8Array, needsSync: boolean): void {
     let batch = this.#batches.open;
     if (batch === undefined) {
       batch = new Batch(this.#segment as Segment, this.#next, this.#options.recent);
@@ -247,7 +247,7 @@ export class Writer implements BatchSource {
       this.#prepareAt = Number.POSITIVE_INFINITY;
       this.#options.segments.prepare(this.#nextExtent);
     }
-    this.#batches.added(batch, entry.length, forced);
+    this.#batches.added(batch, entry.length, needsSync);
   }
 
   /** Begins the next segment, for an entry of `length` bytes. */
@@ -318,7 +318,7 @@ export class Writer implements BatchSource {
     const position = this.#next;
     this.#next += length;
     this.#refusedFrom ??= position;
-    this.#batches.endTurn();
+    this.#batches.commitAtTickEnd();
     return position + ENTRY_HEADER_BYTES;
   }
 
