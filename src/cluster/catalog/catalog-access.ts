@@ -12,7 +12,7 @@ import { CatalogLeader } from './catalog-leader.js';
 import { CatalogFollower, type CatalogFollowerParts } from './catalog-follower.js';
 
 /** How often the controller's leader rechecks an unconfirmed node lease while calls wait for it. */
-const LOOK_MS = 50;
+const POLL_MS = 50;
 const NO_CONTROLLER = 'This node cannot reach the leader of the controller partition. Try again';
 
 export interface CatalogAccessParts extends Omit<CatalogFollowerParts, 'granted'> {
@@ -43,7 +43,7 @@ export class CatalogAccess {
     this.#parts = parts;
     this.catalog = parts.catalog;
     this.#held = new HeldCalls(parts.clock, NO_CONTROLLER);
-    this.#follower = new CatalogFollower({ ...parts, granted: () => this.#look() });
+    this.#follower = new CatalogFollower({ ...parts, granted: () => this.#releaseIfCurrent() });
     this.#following = this.#follower.run();
   }
 
@@ -56,9 +56,9 @@ export class CatalogAccess {
     if (this.#isCurrent()) return true;
     this.#wasMissed = true;
     if (this.#controller !== undefined && !this.#isClosed)
-      this.#timer ??= this.#parts.clock.after(LOOK_MS, () => {
+      this.#timer ??= this.#parts.clock.after(POLL_MS, () => {
         this.#timer = undefined;
-        this.#look();
+        this.#releaseIfCurrent();
       });
     return false;
   }
@@ -119,7 +119,7 @@ export class CatalogAccess {
     );
     this.#controller = { catalogLeader, claim, unserve };
     this.#wasMissed = true;
-    this.#look();
+    this.#releaseIfCurrent();
   }
 
   /** On the catalog leader, call this after closing the partition and before releasing the leadership. */
@@ -139,7 +139,7 @@ export class CatalogAccess {
     );
   }
 
-  #look(): void {
+  #releaseIfCurrent(): void {
     if (!this.isCurrent) return;
     this.#held.release();
     if (!this.#wasMissed) return;

@@ -27,7 +27,7 @@ export interface CatalogFollowerParts {
   readonly log: Log;
 }
 
-interface Ask {
+interface LeaseRequest {
   readonly monotonicMs: number;
   wallMs: number;
   readonly answered: (() => void) | undefined;
@@ -40,7 +40,8 @@ interface Ask {
  */
 export class CatalogFollower {
   readonly #parts: CatalogFollowerParts;
-  #line: { readonly controller: Member; readonly stream: BusStream; readonly asks: Ask[] } | undefined;
+  #connection:
+    { readonly controller: Member; readonly stream: BusStream; readonly asks: LeaseRequest[] } | undefined;
   #until = { monotonicMs: -Infinity, wallMs: -Infinity };
   /** How far the wall clock was ahead of the monotonic clock at the last check. */
   #offsetMs = -Infinity;
@@ -60,13 +61,13 @@ export class CatalogFollower {
     this.#offsetMs = wallMs - monotonicMs;
     // A wall clock that was set back cannot reveal a suspend, so only leases requested from now on count.
     if (this.#offsetMs < wasMs - JUMP_MS)
-      for (const moment of [this.#until, ...(this.#line?.asks ?? [])]) moment.wallMs = -Infinity;
+      for (const moment of [this.#until, ...(this.#connection?.asks ?? [])]) moment.wallMs = -Infinity;
     return monotonicMs < this.#until.monotonicMs && wallMs < this.#until.wallMs;
   }
 
   /** The catalog leader that this node follows. */
   get controller(): Member | undefined {
-    return this.#line?.controller;
+    return this.#connection?.controller;
   }
 
   /** Calls `done` when the catalog has all that the leader has committed, confirmed or not, or on `stop`. */
@@ -113,22 +114,22 @@ export class CatalogFollower {
   /** Resolves when the stream ends, with true if it delivered a complete catalog. */
   async #follow(controller: Member): Promise<boolean> {
     const stream = await this.#parts.bus.open(controller, CATALOG_SERVICE);
-    const line = { controller, stream, asks: [] };
-    this.#line = line;
+    const connection = { controller, stream, asks: [] };
+    this.#connection = connection;
     let parts: (readonly Fact[])[] = [];
     let isWhole = false;
     try {
       if (this.#stopped()) return false;
-      this.#askAgainAndAgain();
+      this.#renewRegularly();
       for (let chunk = await stream.read(); chunk !== undefined; chunk = await stream.read()) {
-        if (this.#line !== line) break;
-        if (chunk[0] === Frame.grant) this.#granted(line.asks, jsonOf(chunk, 1) as number);
+        if (this.#connection !== connection) break;
+        if (chunk[0] === Frame.grant) this.#granted(connection.asks, jsonOf(chunk, 1) as number);
         else parts.push(jsonOf(chunk, 1) as Fact[]);
         if (chunk[0] !== Frame.lastFacts) continue;
         if (isWhole) this.#parts.catalog.apply(parts.flat());
         else this.#parts.catalog.replace(parts.flat());
         [parts, isWhole] = [[], true];
-        this.#say(Frame.applied);
+        this.#send(Frame.applied);
       }
       return isWhole;
     } finally {
@@ -140,34 +141,34 @@ export class CatalogFollower {
   #leave(): void {
     this.#until = { monotonicMs: -Infinity, wallMs: -Infinity };
     this.#timer?.cancel();
-    const line = this.#line;
-    this.#line = undefined;
-    if (line === undefined) return;
-    for (const { answered } of line.asks) if (answered !== undefined) this.#unasked.push(answered);
-    line.stream.end();
+    const connection = this.#connection;
+    this.#connection = undefined;
+    if (connection === undefined) return;
+    for (const { answered } of connection.asks) if (answered !== undefined) this.#unasked.push(answered);
+    connection.stream.end();
   }
 
-  #askAgainAndAgain(): void {
+  #renewRegularly(): void {
     // An unanswered request is not repeated: the stream either delivers the answer or breaks.
-    if (this.#line?.asks.length === 0) this.#ask();
-    this.#timer = this.#parts.clock.after(this.#parts.askMs, () => this.#askAgainAndAgain());
+    if (this.#connection?.asks.length === 0) this.#ask();
+    this.#timer = this.#parts.clock.after(this.#parts.askMs, () => this.#renewRegularly());
   }
 
   #ask(): void {
-    if (this.#line === undefined) return;
+    if (this.#connection === undefined) return;
     const waiting = this.#unasked.splice(0);
     const answered = (): void => {
       for (const done of waiting) done();
     };
-    this.#line.asks.push({
+    this.#connection.asks.push({
       monotonicMs: this.#parts.monotonicMs(),
       wallMs: this.#parts.clock.now(),
       answered: waiting.length === 0 ? undefined : answered,
     });
-    this.#say(Frame.ask);
+    this.#send(Frame.ask);
   }
 
-  #granted(asks: Ask[], ms: number): void {
+  #granted(asks: LeaseRequest[], ms: number): void {
     const ask = asks.shift();
     if (ask === undefined) return;
     // The leader is unsure of its own node lease, so its catalog may be incomplete.
@@ -182,7 +183,7 @@ export class CatalogFollower {
   }
 
   /** Write errors are ignored, because a broken stream also fails its reader. */
-  #say(kind: typeof Frame.ask | typeof Frame.applied): void {
-    this.#line?.stream.write(frame(kind)).catch(() => undefined);
+  #send(kind: typeof Frame.ask | typeof Frame.applied): void {
+    this.#connection?.stream.write(frame(kind)).catch(() => undefined);
   }
 }

@@ -7,7 +7,7 @@ import { CATALOG_SERVICE, factFrames, Frame, frame } from './frames.js';
 /** The most unapplied batches that a follower may have. Beyond that, it must reconnect and reload. */
 const BEHIND_MAX = 100_000;
 
-export interface MirrorsParts {
+export interface CatalogFollowersParts {
   readonly catalog: Catalog;
   readonly bus: Bus;
   readonly claim: Pick<Claim, 'held' | 'leaseLeftMs'>;
@@ -17,11 +17,11 @@ export interface MirrorsParts {
 
 /** The catalog leader's connections to its followers. */
 export class CatalogFollowers {
-  readonly #parts: MirrorsParts;
-  readonly #all = new Set<Served>();
+  readonly #parts: CatalogFollowersParts;
+  readonly #all = new Set<FollowerConnection>();
   readonly #unserve: () => void;
 
-  constructor(parts: MirrorsParts) {
+  constructor(parts: CatalogFollowersParts) {
     this.#parts = parts;
     this.#unserve = parts.bus.serve(CATALOG_SERVICE, { stream: (_from, stream) => this.#serve(stream) });
   }
@@ -29,34 +29,34 @@ export class CatalogFollowers {
   publish(facts: readonly Fact[]): void {
     if (this.#all.size === 0) return;
     const frames = factFrames(facts);
-    for (const served of this.#all) served.publish(frames);
+    for (const follower of this.#all) follower.publish(frames);
   }
 
   /** Resolves when every follower has applied all changes or lost its lease. Undefined if already so. */
   confirmed(): Promise<unknown> | undefined {
-    const waits = [...this.#all].flatMap((served) => served.confirmed() ?? []);
+    const waits = [...this.#all].flatMap((follower) => follower.confirmed() ?? []);
     return waits.length === 0 ? undefined : Promise.all(waits);
   }
 
   /** Resolves when all catalog leases have ended, because the next leader does not know about them. */
   async close(): Promise<void> {
     this.#unserve();
-    await Promise.all([...this.#all].map((served) => served.end()));
+    await Promise.all([...this.#all].map((follower) => follower.end()));
   }
 
   async #serve(stream: BusStream): Promise<void> {
-    const served = new Served(stream, this.#parts);
-    this.#all.add(served);
-    served.publish(factFrames(this.#parts.catalog.facts()));
-    await served.run();
-    this.#all.delete(served);
+    const follower = new FollowerConnection(stream, this.#parts);
+    this.#all.add(follower);
+    follower.publish(factFrames(this.#parts.catalog.facts()));
+    await follower.run();
+    this.#all.delete(follower);
   }
 }
 
 /** The connection to one catalog follower. */
-class Served {
+class FollowerConnection {
   readonly #stream: BusStream;
-  readonly #parts: MirrorsParts;
+  readonly #parts: CatalogFollowersParts;
   /** Unapplied batches, oldest first. Each resolves when applied, or when the leases before it expire. */
   readonly #unapplied: { readonly done: Deferred<void>; isOpen: boolean }[] = [];
   readonly #gone: Deferred<void> = deferred();
@@ -64,7 +64,7 @@ class Served {
   #writing = Promise.resolve();
   #isEnding = false;
 
-  constructor(stream: BusStream, parts: MirrorsParts) {
+  constructor(stream: BusStream, parts: CatalogFollowersParts) {
     this.#stream = stream;
     this.#parts = parts;
   }

@@ -5,7 +5,7 @@ import { BrokerError } from '../../core/errors.js';
 import { CONTROLLER } from '../../core/ports/peer-partitions.js';
 import type { Change, RegistryEntry } from '../../core/registry/types.js';
 import { recordFact, type Catalog, type Fact } from './catalog.js';
-import { CatalogFollowers, type MirrorsParts } from './catalog-followers.js';
+import { CatalogFollowers, type CatalogFollowersParts } from './catalog-followers.js';
 import { Placing } from './placing.js';
 import { CHANNEL_KINDS, RECORD_KINDS, type ChannelKind, type ChannelRecord } from './records.js';
 import { isChannelChange, kindOf, Translation } from './translation.js';
@@ -15,7 +15,7 @@ const WAITING_MAX = 100_000;
 /** A lock on all names, because an alias change can alter which channel any batch refers to. */
 const ALIASES = '*';
 
-export interface CatalogLeaderParts extends MirrorsParts {
+export interface CatalogLeaderParts extends CatalogFollowersParts {
   /** The controller partition's broker. */
   readonly broker: OpenBroker;
   readonly partitions: number;

@@ -17,7 +17,7 @@ export type Fact =
 type RecordState = Pick<RegistryEntry, 'value' | 'version'>;
 
 /** A channel that was created, changed or deleted. */
-export interface ChannelNews {
+export interface ChannelUpdate {
   readonly kind: ChannelKind;
   readonly name: ChannelName;
   readonly was: ChannelRecord | undefined;
@@ -33,16 +33,17 @@ export class Catalog {
     log: new Map<ChannelName, ChannelRecord<'log'>>(),
   } as const;
   /** The group separators in use, each with the number of queues that use it. */
-  readonly #marks = new Map<string, number>();
+  readonly #separators = new Map<string, number>();
   /** The number of queues and logs, by partition. */
   readonly #channelCounts = new Map<number, number>();
   readonly #names: AliasedNames = {
-    marks: () => this.#marks.keys(),
-    hasMark: (name, mark) => this.channels.queue.get(name)?.settings.subChannelMarks.includes(mark) === true,
+    marks: () => this.#separators.keys(),
+    hasMark: (name, separator) =>
+      this.channels.queue.get(name)?.settings.subChannelMarks.includes(separator) === true,
     aliasTarget: (alias) => this.aliases.get(alias),
     exists: (name) => this.channels.queue.has(name) || this.channels.log.has(name),
   };
-  readonly #watchers = new Set<(news: ChannelNews) => void>();
+  readonly #watchers = new Set<(update: ChannelUpdate) => void>();
   readonly #log: Log;
   /** Called when an alias is set or removed. */
   aliasesChanged = (): void => undefined;
@@ -90,21 +91,21 @@ export class Catalog {
   }
 
   /** Calls `seen` for each changed channel, before the registry's watchers. Returns an unwatch function. */
-  watchChannels(seen: (news: ChannelNews) => void): () => void {
+  watchChannels(seen: (update: ChannelUpdate) => void): () => void {
     this.#watchers.add(seen);
     return () => void this.#watchers.delete(seen);
   }
 
   /** Applies all the updates before notifying any watcher. */
   apply(facts: readonly Fact[]): void {
-    const news: ChannelNews[] = [];
+    const updates: ChannelUpdate[] = [];
     for (const fact of facts) {
       if (fact.of === 'record') this.#setRecord(fact.kind, fact.key, fact.is);
-      else if (fact.of !== 'alias') news.push(this.#setChannel(fact.of, fact.key, fact.is));
+      else if (fact.of !== 'alias') updates.push(this.#setChannel(fact.of, fact.key, fact.is));
       else if (fact.is === undefined) this.aliases.delete(fact.key);
       else this.aliases.set(fact.key, fact.is);
     }
-    for (const one of news) for (const seen of [...this.#watchers]) seen(one);
+    for (const one of updates) for (const seen of [...this.#watchers]) seen(one);
     for (const fact of facts) {
       if (fact.of !== 'record') continue;
       const { kind, key } = fact;
@@ -139,24 +140,24 @@ export class Catalog {
     else this.registry.put({ kind, key, ...state }, 0);
   }
 
-  #setChannel(kind: ChannelKind, name: ChannelName, is: ChannelRecord | undefined): ChannelNews {
+  #setChannel(kind: ChannelKind, name: ChannelName, is: ChannelRecord | undefined): ChannelUpdate {
     const channels = this.channels[kind] as Map<ChannelName, ChannelRecord>;
     const was = channels.get(name);
     if (is === undefined) channels.delete(name);
     else channels.set(name, is);
     if (was !== undefined) this.#channelCounts.set(was.partition, this.channelCount(was.partition) - 1);
     if (is !== undefined) this.#channelCounts.set(is.partition, this.channelCount(is.partition) + 1);
-    this.#countMarks(was, -1);
-    this.#countMarks(is, 1);
+    this.#countSeparators(was, -1);
+    this.#countSeparators(is, 1);
     return { kind, name, was, is };
   }
 
-  #countMarks(record: ChannelRecord | undefined, by: number): void {
+  #countSeparators(record: ChannelRecord | undefined, by: number): void {
     if (record === undefined || !('subChannelMarks' in record.settings)) return;
-    for (const mark of record.settings.subChannelMarks) {
-      const count = (this.#marks.get(mark) ?? 0) + by;
-      if (count > 0) this.#marks.set(mark, count);
-      else this.#marks.delete(mark);
+    for (const separator of record.settings.subChannelMarks) {
+      const count = (this.#separators.get(separator) ?? 0) + by;
+      if (count > 0) this.#separators.set(separator, count);
+      else this.#separators.delete(separator);
     }
   }
 }

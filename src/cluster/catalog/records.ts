@@ -9,7 +9,7 @@ export const CHANNEL_KINDS: readonly ChannelKind[] = ['queue', 'log'];
 
 /**
  * Registry kinds, keyed by channel name. The controller stores a `ChannelRecord` for each channel on another
- * partition, and that partition stores a `MadeRecord` for each channel that it has created.
+ * partition, and that partition stores a `CreatedRecord` for each channel that it has created.
  */
 export const RECORD_KINDS = { queue: 'cluster.queue', log: 'cluster.log' } as const;
 
@@ -29,7 +29,7 @@ export interface ChannelRecord<K extends ChannelKind = ChannelKind> {
   readonly settings: SettingsOf[K];
 }
 
-export type MadeRecord = Pick<ChannelRecord, 'incarnation'>;
+export type CreatedRecord = Pick<ChannelRecord, 'incarnation'>;
 
 /** One more than the highest partition in which the controller's registry has a channel. */
 export function partitionCountIn(registry: Broker['registry']): number {

@@ -51,7 +51,7 @@ export class AdmissionGate {
   /** Whether a call with this need would run without waiting. */
   isOpen(need: Need): boolean {
     if (this.#isClosed || this.#waiting.size > 0 || !this.#parts.access.isCurrent) return false;
-    return this.#knows(need) && this.#isAligned(need);
+    return this.#knows(need) && this.#isReconciled(need);
   }
 
   pass<T>(need: Need, call: () => Promise<T>): Promise<T> {
@@ -62,16 +62,16 @@ export class AdmissionGate {
       const timer = this.#parts.clock.after(HOLD_MS, () => {
         this.#waiting.delete(waiting);
         reject(notNow());
-        this.look();
+        this.admitWaiting();
       });
       const waiting: Waiting = { need, run: () => resolve(call()), reject, timer, isCaughtUp: false };
       this.#waiting.add(waiting);
-      if (this.#waiting.size === 1) this.look();
+      if (this.#waiting.size === 1) this.admitWaiting();
     });
   }
 
   /** Admits the waiting calls that can run now. Call it when the catalog or the reconciler progresses. */
-  look(): void {
+  admitWaiting(): void {
     for (const waiting of this.#waiting) {
       if (!this.#parts.access.isCurrent) return;
       // The caller's node may have learned of a new channel before this one.
@@ -79,13 +79,13 @@ export class AdmissionGate {
         this.#catchUp();
         return;
       }
-      const isAligned = this.#isAligned(waiting.need);
-      if (!isAligned && this.#parts.reconciler?.isStuck !== true) return;
+      const isReconciled = this.#isReconciled(waiting.need);
+      if (!isReconciled && this.#parts.reconciler?.isStuck !== true) return;
       this.#waiting.delete(waiting);
       waiting.timer.cancel();
       try {
         // Reject instead of waiting: the calls behind this one may free the space that it needs.
-        if (!isAligned) throw notNow();
+        if (!isReconciled) throw notNow();
         waiting.run();
       } catch (error) {
         waiting.reject(error);
@@ -109,7 +109,7 @@ export class AdmissionGate {
     void this.#parts.access.caughtUp().then(() => {
       this.#isCatchingUp = false;
       for (const waiting of before) waiting.isCaughtUp = true;
-      this.look();
+      this.admitWaiting();
     });
   }
 
@@ -126,7 +126,7 @@ export class AdmissionGate {
     return true;
   }
 
-  #isAligned({ kind, of, all = false }: Need): boolean {
+  #isReconciled({ kind, of, all = false }: Need): boolean {
     const { reconciler, access } = this.#parts;
     if (reconciler === undefined || reconciler.isDone) return true;
     const { catalog } = access;

@@ -5,10 +5,10 @@ const takers = (count: number, partitions: number, run = 0): readonly Taker[] =>
   Array.from({ length: count }, (_, i) => ({ id: `node-${run}-${i}`, partitions }));
 
 const sharesOf = (all: readonly Taker[]): readonly number[] =>
-  all.map(({ id }) => [...assign(all).values()].filter((owner) => owner === id).length);
+  all.map(({ id }) => [...assign(all).values()].filter((leader) => leader === id).length);
 
 describe('assign', () => {
-  it('gives every partition but home one owner, in shares that differ by one at most', () => {
+  it('gives every partition but the controller one leader, in shares that differ by at most one', () => {
     for (const partitions of [2, 5, 16, 256]) {
       for (let count = 1; count <= 9; count++) {
         const all = takers(count, partitions);
@@ -26,25 +26,25 @@ describe('assign', () => {
     expect(assign(all.toReversed())).toEqual(assign(all));
   });
 
-  it('moves little more than the share of a member that comes', () => {
+  it('moves little more than the share of a member that joins', () => {
     let moved = 0;
     const runs = 200;
     for (let run = 0; run < runs; run++) {
       const after = assign(takers(4, 16, run));
-      for (const [partition, owner] of assign(takers(3, 16, run)))
-        if (after.get(partition) !== owner) moved++;
+      for (const [partition, leader] of assign(takers(3, 16, run)))
+        if (after.get(partition) !== leader) moved++;
     }
-    // 3.75 have to; numbering the members would move 11.
+    // On average, 3.75 partitions must move. Assigning by member number would move 11.
     expect(moved / runs).toBeLessThan(5.5);
   });
 
-  it('gives nobody a partition that it does not know of, and leaves none out', () => {
-    const owners = assign([...takers(3, 4), { id: 'raised', partitions: 12 }]);
-    expect(owners.size).toBe(11);
-    for (let partition = 4; partition < 12; partition++) expect(owners.get(partition)).toBe('raised');
+  it('assigns every partition, each to a member that is configured for it', () => {
+    const leaders = assign([...takers(3, 4), { id: 'raised', partitions: 12 }]);
+    expect(leaders.size).toBe(11);
+    for (let partition = 4; partition < 12; partition++) expect(leaders.get(partition)).toBe('raised');
   });
 
-  it('has no owners without takers', () => {
+  it('assigns nothing when no member is willing to lead', () => {
     expect(assign([]).size).toBe(0);
   });
 });

@@ -35,16 +35,16 @@ export function assign(takers: readonly Taker[]): ReadonlyMap<number, string> {
   const count = Math.max(1, ...takers.map(({ partitions }) => partitions)) - 1;
   const share = Math.floor(count / takers.length);
   let spare = count % takers.length;
-  const owners = new Map<number, string>();
+  const leaders = new Map<number, string>();
   const loads = new Map<string, number>();
   for (const { id, partition } of pairs) {
     const load = loads.get(id) ?? 0;
-    if (owners.has(partition) || load > share || (load === share && spare === 0)) continue;
+    if (leaders.has(partition) || load > share || (load === share && spare === 0)) continue;
     if (load === share) spare--;
-    owners.set(partition, id);
+    leaders.set(partition, id);
     loads.set(id, load + 1);
   }
   // While the partition count is being raised, the few members that accept the new ones take them all.
-  for (const { id, partition } of pairs) if (!owners.has(partition)) owners.set(partition, id);
-  return owners;
+  for (const { id, partition } of pairs) if (!leaders.has(partition)) leaders.set(partition, id);
+  return leaders;
 }

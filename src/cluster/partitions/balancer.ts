@@ -123,7 +123,7 @@ export class Balancer {
     const self = coordinator.self.id;
     const reports = new Map(coordinator.members().map((member) => [member.id, reportOf(member)]));
     const plan = this.#planFor(reports);
-    const standsByFor = this.#largeToInherit(plan, reports);
+    const toFollow = this.#largeToInherit(plan, reports);
     for (let partition = CONTROLLER + 1; partition < partitions; partition++) {
       const leader = plan.leaders.get(partition);
       const replica = this.#replicas.get(partition);
@@ -133,7 +133,7 @@ export class Balancer {
         if (follows.some((one) => one.partition === partition && one.keepsUp)) replica.handOver();
       } else if (leader === self) {
         if (replica?.isAcquiring !== true) void this.#acquire(replica ?? this.#startReplica(partition, true));
-      } else if (!standsByFor.has(partition)) replica?.stop();
+      } else if (!toFollow.has(partition)) replica?.stop();
       else if (replica === undefined) this.#startReplica(partition, false);
     }
   }

@@ -161,7 +161,7 @@ export class ControllerElection {
 
   async #campaign(parts: ElectionParts): Promise<void> {
     const followers = this.#caughtUpFollowers();
-    // The whole cluster would wait while this node reads what another has read already.
+    // Leave the leadership to a caught-up follower, or the whole cluster would wait for this node's replay.
     const mayAcquire = this.#hasCaughtUp || followers.length === 0;
     const replica = (this.#replica ??= this.#newReplica(parts, mayAcquire));
     if (mayAcquire && replica.claim === undefined && (await this.#isNextInLine(parts, followers)))
@@ -190,7 +190,7 @@ export class ControllerElection {
         ...parts,
         serve: (opened) => this.#serve(parts, opened),
         changed: () => {
-          // A standby that falls behind under load stays a standby, and ready. The other nodes see its lag.
+          // A follower that falls behind under load keeps the role `standby`, and stays ready. The other nodes see its lag.
           this.#hasCaughtUp = !replica.isStopping && (this.#hasCaughtUp || replica.isCaughtUp);
           parts.coordinator.announce();
         },

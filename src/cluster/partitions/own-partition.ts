@@ -53,15 +53,15 @@ export class OwnPartition implements Partition, Opened {
     this.claim = opened.claim;
     this.#parts = parts;
     for (const name of broker.logs('')) this.setFanOut(name);
-    const logMade = (name: ChannelName): void => this.setFanOut(name);
-    const aligned = (): void => {
+    const onLogReconciled = (name: ChannelName): void => this.setFanOut(name);
+    const onRoundEnd = (): void => {
       this.look();
       parts.changed();
     };
     this.#reconciler =
       partition === CONTROLLER
         ? undefined
-        : new Reconciler({ ...parts, partition, broker, logMade, aligned });
+        : new Reconciler({ ...parts, partition, broker, onLogReconciled, onRoundEnd });
     this.#gate = new AdmissionGate({ ...parts, partition, reconciler: this.#reconciler });
   }
 
@@ -76,7 +76,7 @@ export class OwnPartition implements Partition, Opened {
 
   /** Admits waiting calls, for example when the catalog is current again. */
   look(): void {
-    this.#gate.look();
+    this.#gate.admitWaiting();
   }
 
   /** Applies the fan-out targets that the connectors registered for a log. */
@@ -211,10 +211,10 @@ export class OwnPartition implements Partition, Opened {
     return this.#gate.pass({ ...EVERYTHING, all: !isStuck }, read);
   }
 
-  acceptOutboxMessages(letters: Uint8Array): Promise<void> {
+  acceptOutboxMessages(batch: Uint8Array): Promise<void> {
     // Catch up first: the sender may know a newer queue, and a message for an unknown queue is dropped.
     return this.#parts.access
       .caughtUp()
-      .then(() => this.#gate.pass(EVERYTHING, () => this.broker.acceptOutboxMessages(letters)));
+      .then(() => this.#gate.pass(EVERYTHING, () => this.broker.acceptOutboxMessages(batch)));
   }
 }

@@ -31,7 +31,7 @@ export interface Partition extends Pick<Broker, Operations> {
   /** Stats of the named queues and logs, taken after the partition's pending dead letters have arrived. */
   stats(channels: readonly ChannelName[]): Promise<ChannelStats>;
   /** See `OpenBroker.acceptOutboxMessages`. */
-  acceptOutboxMessages(letters: Uint8Array): Promise<void>;
+  acceptOutboxMessages(batch: Uint8Array): Promise<void>;
   /** Resolves when this leader stops serving. Consumers get `onCancel(NotHere)`, and waiting calls end. */
   readonly ended: Promise<void>;
 }

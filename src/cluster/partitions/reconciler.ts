@@ -10,7 +10,7 @@ import {
   RECORD_KINDS,
   type ChannelKind,
   type ChannelRecord,
-  type MadeRecord,
+  type CreatedRecord,
 } from '../catalog/records.js';
 
 /** The pause before a change that the journal rejected is retried. */
@@ -21,9 +21,9 @@ export interface ReconcilerParts {
   readonly broker: OpenBroker;
   readonly access: Pick<CatalogAccess, 'catalog'>;
   /** Called after a log was reconciled, which may have created it. */
-  readonly logMade: (name: ChannelName) => void;
+  readonly onLogReconciled: (name: ChannelName) => void;
   /** Called after each round, with the first error if a channel could not be reconciled. */
-  readonly aligned: (failure: unknown) => void;
+  readonly onRoundEnd: (failure: unknown) => void;
   readonly clock: Clock;
   readonly log: Log;
 }
@@ -35,7 +35,7 @@ export interface ReconcilerParts {
 export class Reconciler {
   readonly #parts: ReconcilerParts;
   /** Channels that may differ from their record. */
-  readonly #unaligned = { queue: new Set<ChannelName>(), log: new Set<ChannelName>() };
+  readonly #unreconciled = { queue: new Set<ChannelName>(), log: new Set<ChannelName>() };
   readonly #unwatch: () => void;
   #running: Promise<void> | undefined;
   #timer: Timer | undefined;
@@ -47,25 +47,25 @@ export class Reconciler {
     const { partition, broker, access } = parts;
     for (const kind of CHANNEL_KINDS) {
       const own = kind === 'queue' ? broker.queues('') : broker.logs('');
-      for (const name of own) this.#unaligned[kind].add(name);
+      for (const name of own) this.#unreconciled[kind].add(name);
       for (const [name, record] of access.catalog.channels[kind])
-        if (record.partition === partition) this.#unaligned[kind].add(name);
+        if (record.partition === partition) this.#unreconciled[kind].add(name);
     }
     this.#unwatch = access.catalog.watchChannels(({ kind, name, was, is }) => {
       if (was?.partition !== partition && is?.partition !== partition) return;
-      this.#unaligned[kind].add(name);
+      this.#unreconciled[kind].add(name);
       this.#begin();
     });
     this.#begin();
   }
 
   get isDone(): boolean {
-    return this.#unaligned.queue.size + this.#unaligned.log.size === 0;
+    return this.#unreconciled.queue.size + this.#unreconciled.log.size === 0;
   }
 
   /** Whether the channel matches the catalog. `name` must be neither an alias nor a message group. */
   has(kind: ChannelKind, name: ChannelName): boolean {
-    return !this.#unaligned[kind].has(name);
+    return !this.#unreconciled[kind].has(name);
   }
 
   /** Whether the last round failed for some channel and the retry has not started yet. */
@@ -91,7 +91,9 @@ export class Reconciler {
     // Yield, so that one round covers all channels of a catalog change.
     await Promise.resolve();
     const results = await Promise.allSettled(
-      CHANNEL_KINDS.flatMap((kind) => [...this.#unaligned[kind]].map((name) => this.#align(kind, name))),
+      CHANNEL_KINDS.flatMap((kind) =>
+        [...this.#unreconciled[kind]].map((name) => this.#reconcile(kind, name)),
+      ),
     );
     this.#running = undefined;
     if (this.#isStopped) return;
@@ -101,15 +103,15 @@ export class Reconciler {
       this.#parts.log.debug('Failed to reconcile a channel with the catalog; retrying', { error: failure });
       this.#timer = this.#parts.clock.after(RETRY_MS, () => this.#begin());
     }
-    this.#parts.aligned(failure);
+    this.#parts.onRoundEnd(failure);
   }
 
-  async #align(kind: ChannelKind, name: ChannelName): Promise<void> {
-    const { broker, logMade } = this.#parts;
+  async #reconcile(kind: ChannelKind, name: ChannelName): Promise<void> {
+    const { broker, onLogReconciled } = this.#parts;
     for (let step = this.#nextStep(kind, name); step !== undefined; step = this.#nextStep(kind, name))
       await broker.change(step);
-    this.#unaligned[kind].delete(name);
-    if (kind === 'log') logMade(name);
+    this.#unreconciled[kind].delete(name);
+    if (kind === 'log') onLogReconciled(name);
   }
 
   /** The next changes that bring the channel closer to the catalog, or undefined if it matches. */
@@ -118,7 +120,7 @@ export class Reconciler {
     const record = access.catalog.channels[kind].get(channel);
     const wanted = record?.partition === partition ? record : undefined;
     const place = { kind: RECORD_KINDS[kind], key: channel };
-    const made = broker.registry.get<MadeRecord>(place.kind, channel)?.value;
+    const made = broker.registry.get<CreatedRecord>(place.kind, channel)?.value;
     if (made !== undefined && made.incarnation !== wanted?.incarnation) {
       return [
         { do: `delete-${kind}`, channel },
@@ -130,7 +132,7 @@ export class Reconciler {
     if (made === undefined) {
       return [
         { do: `create-${kind}`, channel, settings, ifMissing: true },
-        { do: 'put', ...place, value: { incarnation } satisfies MadeRecord },
+        { do: 'put', ...place, value: { incarnation } satisfies CreatedRecord },
       ];
     }
     const stats = kind === 'queue' ? broker.queueStats(channel) : broker.logStats(channel);

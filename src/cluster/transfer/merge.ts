@@ -15,7 +15,7 @@ import {
   RECORD_KINDS,
   type ChannelKind,
   type ChannelRecord,
-  type MadeRecord,
+  type CreatedRecord,
   type SettingsOf,
 } from '../catalog/records.js';
 
@@ -61,8 +61,8 @@ export function followCatalog(states: readonly PartitionState[]): void {
 /**
  * Whether the partition with this registry has created the same incarnation of the channel that the record describes.
  */
-function isCreated(registry: RegistryView, kind: ChannelKind, name: string, record: MadeRecord): boolean {
-  return registry.get<MadeRecord>(RECORD_KINDS[kind], name)?.value.incarnation === record.incarnation;
+function isCreated(registry: RegistryView, kind: ChannelKind, name: string, record: CreatedRecord): boolean {
+  return registry.get<CreatedRecord>(RECORD_KINDS[kind], name)?.value.incarnation === record.incarnation;
 }
 
 /**

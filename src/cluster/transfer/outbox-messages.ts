@@ -88,9 +88,13 @@ export async function deliverOutboxMessages(
   }
 }
 
-async function reconcile(parts: Omit<ReconcilerParts, 'logMade' | 'aligned'>): Promise<void> {
+async function reconcile(parts: Omit<ReconcilerParts, 'onLogReconciled' | 'onRoundEnd'>): Promise<void> {
   const round = deferred<unknown>();
-  const reconciler = new Reconciler({ ...parts, logMade: () => undefined, aligned: round.resolve });
+  const reconciler = new Reconciler({
+    ...parts,
+    onLogReconciled: () => undefined,
+    onRoundEnd: round.resolve,
+  });
   const failure = reconciler.isDone ? undefined : await round.promise;
   reconciler.stop();
   if (failure !== undefined) throw BrokerError.from(failure);

@@ -15,7 +15,12 @@ import type { Position } from '../../core/ports/journal.js';
 import { CONTROLLER } from '../../core/ports/peer-partitions.js';
 import type { RoutingTarget } from '../../core/ports/placement.js';
 import type { GroupedQueue } from '../../core/queue/state/grouped-queue.js';
-import { RECORD_KINDS, type ChannelKind, type ChannelRecord, type MadeRecord } from '../catalog/records.js';
+import {
+  RECORD_KINDS,
+  type ChannelKind,
+  type ChannelRecord,
+  type CreatedRecord,
+} from '../catalog/records.js';
 
 /** Returns the routing target (`at`) with which a channel would be created in a cluster. */
 export type TargetOf = (kind: ChannelKind, name: ChannelName) => RoutingTarget | undefined;
@@ -40,7 +45,7 @@ export function spread(
     else copyGroupedQueue(whole, channel, state);
     if (partition === CONTROLLER) continue;
     const [kind, key] = nameOf(channel);
-    const made: MadeRecord = { incarnation: ids.uuid() };
+    const made: CreatedRecord = { incarnation: ids.uuid() };
     const record: ChannelRecord = { partition, ...made, settings: channel.settings };
     putEntry(controller, { kind: RECORD_KINDS[kind], key, version: 1, value: record });
     putEntry(state, { kind: RECORD_KINDS[kind], key, version: 1, value: made });
