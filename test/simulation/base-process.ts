@@ -18,9 +18,9 @@ import { Violation } from './history.js';
 export const TIMES = { leaseMs: 500, beatMs: 100 };
 export const START_AGAIN_MS = 100;
 const JOURNAL_SIZES = { extentBytes: 8192, giveUpMs: 400, freshBytesMax: 4096 };
-/** Small, so that checkpoints, the cleaner and discards run all the time. */
+/** The limits are small, so that checkpoints, compaction and discards happen all the time. */
 export const LIMITS = { checkpointEveryBytes: 6000, cleanBelowShare: 0.6, cleanBytesPerRound: 8192 };
-/** Small, so that large entries go in parts, and checkpoints too. */
+/** The sizes are small, so that large entries and checkpoints are split into parts. */
 const PAYLOAD_BYTES_MAX = 4096;
 const CHECKPOINT_PART_BYTES = 2 * 1024;
 
@@ -29,17 +29,20 @@ interface Connected extends Streams {
   readonly checkpoints: SimulatedConnection;
 }
 
-/** A process from its start to its crash or stop: its clocks, its connections to simulated NATS, and what disasters do to them. */
+/**
+ * One process, from its start to its crash or stop. It has its own clocks and its own connections to the simulated
+ * NATS, on which disasters act.
+ */
 export abstract class BaseProcess {
   readonly clock: ProcessClock;
   readonly name: string;
   isPaused = false;
-  /** Called with the next append this node publishes. */
+  /** Called when this node publishes to a journal's stream. */
   onAppend: (() => void) | undefined;
-  /** Likewise with the next part of a checkpoint. */
+  /** Called when this node publishes to a checkpoint stream. */
   onCheckpoint: (() => void) | undefined;
-  /** Of home, where there are several partitions. */
-  abstract readonly isOwner: boolean;
+  /** Whether this node leads the controller partition. */
+  abstract readonly isLeader: boolean;
   readonly #world: BaseWorld;
   readonly #journals: readonly Connected[];
   readonly #bucket: SimulatedBucketClient;
@@ -57,10 +60,10 @@ export abstract class BaseProcess {
     this.#bucket = new SimulatedBucketClient(world.bucket, { time, own: this.clock, random });
   }
 
-  /** In order; resolves when the process has ended. */
+  /** Stops the process gracefully, and resolves when it has ended. */
   abstract stop(): Promise<void>;
 
-  /** The crash. */
+  /** Crashes the process. */
   kill(): void {
     this.clock.end();
     for (const connection of this.#connections()) connection.cut();
@@ -76,7 +79,7 @@ export abstract class BaseProcess {
     this.clock.resume(asleep);
   }
 
-  /** Cuts it off from NATS, or lets it back. */
+  /** Disconnects the process from NATS, or reconnects it. */
   sever(isSevered: boolean): void {
     for (const one of [...this.#connections(), this.#bucket]) one.isSevered = isSevered;
   }
@@ -92,8 +95,11 @@ export abstract class BaseProcess {
     return this.#journals[partition] as Connected;
   }
 
-  /** An owner must be able to open what is there; servers that do not answer are asked again, by a node that begins anew. */
-  protected suspect(error: unknown): void {
+  /**
+   * Rethrows an error that shows a bug: a leader must be able to open the stored journal. Timeouts are not bugs,
+   * because the node starts again and retries.
+   */
+  protected rethrowIfBug(error: unknown): void {
     if (TakeOverFailed.ifUnavailable(error) instanceof TakeOverFailed) return;
     if (!(error instanceof Violation) && BrokerError.from(error).kind !== 'internal') return;
     const cause = error instanceof Error && error.cause instanceof Error ? error.cause : error;
@@ -133,7 +139,7 @@ export abstract class BaseProcess {
     let isLeader = false;
     const check = (error: unknown): never => {
       try {
-        if (isLeader) this.suspect(error);
+        if (isLeader) this.rethrowIfBug(error);
       } catch (violation) {
         this.#world.fail(violation);
       }

@@ -6,54 +6,54 @@ import { SimulatedStream } from '../support/simulated-stream.js';
 import { SimulatedTime, type ClockFaults } from '../support/simulated-time.js';
 import type { BaseProcess } from './base-process.js';
 import { Violation } from './history.js';
-import { Turns } from './turns.js';
+import { Ticks } from './ticks.js';
 
 const NODES = 3;
 const CALL_MS = 5_000;
 
-/** Of the messages that are lost, in every fourth seed: so many are shown by one replica in the place of others. */
+/** In every fourth seed, one replica returns this share of the lost messages in place of the stored ones. */
 const WRONG_SHARE = 0.2;
 
 export interface BaseWorldOptions {
   readonly seed: number;
-  /** Hears what happens, for somebody who looks into a seed. */
+  /** Receives a line for each event, for debugging a seed. */
   readonly tell?: ((line: string) => void) | undefined;
 }
 
-/** A machine: its clocks go their own way, and processes begin and end on it. */
+/** A machine has its own drifting clocks, and runs one process after another. */
 interface Machine<Process> {
   readonly faults: ClockFaults;
   process: Process | undefined;
 }
 
-/** What the servers hold of one partition. */
+/** The streams of one partition. */
 interface StoredJournal {
   readonly names: JournalNames;
   readonly log: SimulatedStream;
   readonly checkpoints: SimulatedStream;
 }
 
-/** What carries messages between processes, as disasters see it. */
+/** The network between processes, with the controls that disasters use. */
 interface Network {
-  /** How often a message is lost, and how often it takes long. */
+  /** The probabilities that a message is lost, and that it is delayed. */
   lost: number;
   slow: number;
   sever(one: string, other: string): void;
   heal(): void;
 }
 
-/** Machines and NATS in one virtual time. The same seed gives the same history. */
+/** Simulates machines and NATS in virtual time. The same seed always gives the same history. */
 export abstract class BaseWorld<Process extends BaseProcess = BaseProcess> {
   readonly seed: number;
   readonly time = new SimulatedTime();
   readonly random: Random;
   readonly bucket = new SimulatedBucket();
-  /** By partition. */
+  /** Indexed by partition. */
   readonly journals: readonly StoredJournal[];
   readonly nodeNames = Array.from({ length: NODES }, (_, i) => `n${i}`);
   readonly machines: Machine<Process>[];
   abstract readonly network: Network;
-  /** Whom a node can be cut off from. */
+  /** The peers from which a node can be cut off. */
   abstract readonly peerNames: readonly string[];
   isEnding = false;
   readonly #tell: ((line: string) => void) | undefined;
@@ -82,7 +82,7 @@ export abstract class BaseWorld<Process extends BaseProcess = BaseProcess> {
 
   protected abstract newProcess(name: string, faults: ClockFaults): Process;
 
-  /** After every step. Throws what must not be. */
+  /** Called after every step. Throws if an invariant is violated. */
   protected abstract check(): void;
 
   start(index: number): void {
@@ -90,7 +90,7 @@ export abstract class BaseWorld<Process extends BaseProcess = BaseProcess> {
     machine.process = this.newProcess(this.nodeNames[index] as string, machine.faults);
   }
 
-  /** Names of members are never used again, as in the product. */
+  /** As in the product, a member name is never reused. */
   nextMember(): number {
     this.#members += 1;
     return this.#members;
@@ -112,14 +112,14 @@ export abstract class BaseWorld<Process extends BaseProcess = BaseProcess> {
     return { debug: say, info: say, warn: say, error: say, child };
   }
 
-  /** Lets the world go on until `work` has its end. */
+  /** Runs the simulation until `work` has settled. */
   async finish<T>(work: Promise<T>): Promise<T> {
     const state: { done: boolean } = { done: false };
     const watched = work.finally(() => (state.done = true));
     watched.catch(() => undefined);
     const endsAt = this.time.now + CALL_MS;
     await this.pass(() => state.done || this.time.now > endsAt);
-    if (!state.done) throw new Violation('an owner does not answer although all is well');
+    if (!state.done) throw new Violation('the leader does not answer although the faults have ended');
     return watched;
   }
 
@@ -129,16 +129,16 @@ export abstract class BaseWorld<Process extends BaseProcess = BaseProcess> {
   }
 
   async pass(isOver: () => boolean): Promise<void> {
-    const turns = new Turns();
+    const ticks = new Ticks();
     try {
       while (!isOver()) {
         this.time.step(this.time.now + 10);
-        await turns.next();
+        await ticks.next();
         if (this.#failure !== undefined) throw this.#failure;
         this.check();
       }
     } finally {
-      turns.end();
+      ticks.end();
     }
   }
 }

@@ -3,28 +3,28 @@ import type { Journal } from '../../src/core/ports/journal.js';
 import type { FencedStream } from '../../src/journal/jetstream/stream.js';
 import type { SendOutcome } from '../../src/core/queue-types.js';
 
-/** Mistakes that a simulation can be told to make, to show that it would find them. None of them is in the product. */
+/** Bugs that can be planted in a simulation, to show that it would find them. None of them is in the product. */
 export const BUGS = [
-  /** The stream takes what a deposed owner writes, and he does not look where it was stored. */
+  /** The journal's stream accepts a fenced leader's messages, and that leader does not check their sequences. */
   'no-fencing',
-  /** The stream of checkpoints does. */
+  /** The checkpoint stream accepts a fenced leader's messages. */
   'no-fencing-of-checkpoints',
   /** A send is confirmed before its entry is stored. */
   'confirmed-before-append',
-  /** An owner answers from memory whether or not its lease has ended. */
+  /** A leader answers from memory even after its node lease has ended. */
   'lease-not-checked',
-  /** A new owner begins without the last entry of the one before. */
+  /** A new leader does not replay its predecessor's last entry. */
   'tail-not-replayed',
-  /** A batch goes out in several entries. */
+  /** A batch is written as several entries. */
   'torn-batch',
-  /** Whatever one replica shows is taken for what was stored. */
+  /** A single replica's answer is trusted without a vote. */
   'replica-believed',
-  /** A send that is tried again is another message. */
+  /** A retried send is not deduplicated. */
   'tried-again-is-new',
 ] as const;
 export type Bug = (typeof BUGS)[number];
 
-/** The same object with some methods of it replaced. */
+/** Returns a proxy of the object with some members replaced. */
 function replaced<T extends object>(target: T, methods: Partial<T>): T {
   return new Proxy(target, {
     get: (_, key) => {

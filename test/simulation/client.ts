@@ -6,10 +6,13 @@ import type { World } from './world.js';
 const CALL_TIMEOUT_MS = 400;
 const PAUSE_MS_MAX = 160;
 const LARGE_BYTES = 5000;
-/** How often a send without an answer is tried again. */
+/** The number of attempts for a send that has deduplication ids. */
 const SEND_TRIES = 4;
 
-/** Sends, receives and settles through whichever node answers; every call may be lost, or done without its answer. */
+/**
+ * A client that sends, receives and settles through whichever node answers. Any call may be lost, or take effect
+ * without being answered.
+ */
 export class SimulatedClient {
   readonly #world: World;
   readonly #name: string;
@@ -49,13 +52,14 @@ export class SimulatedClient {
       };
     });
     history.asked(batch, messages);
-    const isKnown = random.chance(0.5);
+    const hasDedupIds = random.chance(0.5);
     const early = random.chance(0.7);
-    const tries = isKnown ? SEND_TRIES : 1;
+    const tries = hasDedupIds ? SEND_TRIES : 1;
     const named = messages.map(({ id, channel, size }) => ({ id, channel, size }));
     for (let i = 0; i < tries; i++) {
       if (i > 0) await this.#pause(random.below(PAUSE_MS_MAX * 2));
-      if ((await this.#call({ do: 'send', batch, messages: named, isKnown, early })) !== undefined) return;
+      if ((await this.#call({ do: 'send', batch, messages: named, hasDedupIds, early })) !== undefined)
+        return;
     }
   }
 
@@ -81,7 +85,7 @@ export class SimulatedClient {
     await this.#call({ do: 'ack', durable: random.chance(0.6), tokens });
   }
 
-  /** Undefined: no answer, or one that says to try again. */
+  /** Returns undefined if the call timed out or failed. */
   async #call(call: Call): Promise<unknown> {
     const { nodeNames, random } = this.#world;
     const member = { id: nodeNames[this.#node] as string };

@@ -3,18 +3,18 @@ import type { BaseProcess } from './base-process.js';
 import type { BaseWorld } from './base-world.js';
 
 const EVERY_MS = 350;
-/** Farthest a wall clock is from the world's. */
+/** The largest offset of a machine's wall clock from the simulation's time. */
 export const WALL_OFFSET_MS_MAX = 3_000;
 
 export type Disaster = (disasters: Disasters) => void;
 
-/** What goes wrong, when, and for how long: all by the world's dice. */
+/** Injects faults. The simulation's random source decides what goes wrong, when, and for how long. */
 export class Disasters {
   readonly #world: BaseWorld;
   readonly #more: readonly Disaster[];
   #hasEnded = false;
 
-  /** `more`: what can go wrong in this kind of world only. */
+  /** `more` adds the faults that are specific to this kind of simulation. */
   constructor(world: BaseWorld, more: readonly Disaster[] = []) {
     this.#world = world;
     this.#more = more;
@@ -29,7 +29,7 @@ export class Disasters {
     });
   }
 
-  /** All is well from here on. */
+  /** Ends all faults and restarts the stopped nodes. */
   end(): void {
     this.#hasEnded = true;
     const { machines, network } = this.#world;
@@ -50,7 +50,7 @@ export class Disasters {
     });
   }
 
-  /** Ends the process on this machine, by a crash or in order. */
+  /** Ends the process on this machine, by either a crash or a graceful stop. */
   remove(index: number): void {
     const process = this.#world.machines[index]?.process;
     if (this.#hasEnded || process === undefined || process.clock.ended || process.isPaused) return;
@@ -64,9 +64,9 @@ export class Disasters {
 
   #strike(): void {
     const { random, machines } = this.#world;
-    // The owner is hit more often than the others: there is most to break.
-    const owner = machines.findIndex(({ process }) => process?.isOwner === true);
-    const index = owner >= 0 && random.chance(0.6) ? owner : random.below(machines.length);
+    // The leader is hit more often than the others, because it has the most to break.
+    const leader = machines.findIndex(({ process }) => process?.isLeader === true);
+    const index = leader >= 0 && random.chance(0.6) ? leader : random.below(machines.length);
     const process = machines[index]?.process;
     if (process === undefined || process.clock.ended || process.isPaused) return;
     const disasters = [
@@ -99,7 +99,7 @@ export class Disasters {
     const { time, random } = this.#world;
     this.#world.tell(`${process.name} stops`);
     process.stop().catch((error: unknown) => this.#world.fail(error));
-    // As an operator's patience ends: what has not stopped by then is killed.
+    // Like an operator, kill a process that has not stopped in time.
     time.after(500 + random.below(1000), () => {
       if (process.clock.ended) this.#again(index, process);
       else if (!process.isPaused) this.#crash(index, process);
@@ -121,7 +121,7 @@ export class Disasters {
     });
   }
 
-  /** Its lease ends while an append is on its way. */
+  /** Pauses the process during its next append, so that its node lease ends with the append in flight. */
   #pauseInAppend(process: BaseProcess): void {
     const ms = 400 + this.#world.random.below(900);
     process.onAppend = () => {
@@ -130,7 +130,7 @@ export class Disasters {
     };
   }
 
-  /** Likewise while a checkpoint is: what it says is old by the time it goes on. */
+  /** Pauses the process during its next checkpoint, which is out of date when the process resumes. */
   #pauseInCheckpoint(process: BaseProcess): void {
     const ms = 400 + this.#world.random.below(900);
     process.onCheckpoint = () => {
@@ -172,7 +172,10 @@ export class Disasters {
     time.after(200 + random.below(1000), () => process.setFaults(0, 0));
   }
 
-  /** The servers choose a leader: answers to publishers get lost, and whoever answers questions may be behind. */
+  /**
+   * Simulates the election of a stream's leader: acknowledgements are lost, and the servers that answer reads may be
+   * behind.
+   */
   #leaderChange(): void {
     const { time, random, machines } = this.#world;
     const streams = this.#streams();
@@ -192,7 +195,7 @@ export class Disasters {
     });
   }
 
-  /** Nobody can renew a lease, and nobody take a claim. */
+  /** While the bucket has no leader, no node can renew its lease or acquire a partition. */
   #bucketElection(): void {
     const { time, random, bucket } = this.#world;
     this.#world.tell('the bucket has no leader');

@@ -18,12 +18,15 @@ const PIECE_BYTES_MAX = 128 << 10;
 const TROUBLE_MS = 8_000;
 const OVER_MS = 120_000;
 
-/** The product's bus and forwarding between two nodes, on simulated NATS. Both ends of a connection write the same bytes. */
+/**
+ * Runs the product's bus and connection forwarding between two nodes on a simulated NATS. Both ends of a connection
+ * write the same bytes.
+ */
 class Forwarding {
   readonly time = new SimulatedTime();
   readonly random: Random;
   readonly nats: SimulatedSubjects;
-  /** How each end of a connection ended: `whole`, `broken`, or what must not be. */
+  /** How each end of a connection ended: `whole`, `broken`, or the text of an unexpected error. */
   readonly endings: string[] = [];
   #running = 0;
 
@@ -32,7 +35,7 @@ class Forwarding {
     this.nats = new SimulatedSubjects(this.time, this.random, 1 + this.random.below(200));
   }
 
-  /** One connection for each length. */
+  /** Opens one connection for each length. */
   async run(lengths: readonly number[]): Promise<void> {
     const connected = this.#connect(lengths);
     while (this.time.now < OVER_MS && (this.#running > 0 || this.endings.length === 0)) {
@@ -44,8 +47,8 @@ class Forwarding {
   }
 
   async #connect(lengths: readonly number[]): Promise<void> {
-    const [owner, other] = await Promise.all([this.#node('owner'), this.#node('other')]);
-    owner.serve(({ remotePort }, stream) => this.#follow(this.#talk(stream, lengths[remotePort] ?? 0)));
+    const [leader, other] = await Promise.all([this.#node('leader'), this.#node('other')]);
+    leader.serve(({ remotePort }, stream) => this.#follow(this.#talk(stream, lengths[remotePort] ?? 0)));
     for (const [remotePort, length] of lengths.entries()) {
       const head = {
         listener: 'amqp',
@@ -61,7 +64,7 @@ class Forwarding {
 
   async #node(id: string): Promise<ForwardedConnections> {
     const coordinator = new LocalCoordinator({ id });
-    coordinator.owner = () => Promise.resolve({ id: 'owner' });
+    coordinator.owner = () => Promise.resolve({ id: 'leader' });
     const parts = { coordinator, clock: new ProcessClock(this.time), log: silentLog };
     const bus = await openNatsBus({ ...parts, subjects: this.nats.connect(), prefix: 'sim' });
     return new ForwardedConnections({ ...parts, bus, claim: 'all' });
@@ -89,7 +92,7 @@ class Forwarding {
       const end = Math.min(length, at + 1 + this.random.below(PIECE_BYTES_MAX));
       await stream.write(BYTES.subarray(at, end));
       at = end;
-      await this.#dawdle();
+      await this.#pauseSometimes();
     }
     stream.end();
   }
@@ -99,12 +102,12 @@ class Forwarding {
     for (let chunk = await stream.read(); chunk !== undefined; chunk = await stream.read()) {
       if (!BYTES.subarray(at, at + chunk.length).equals(chunk)) throw new Error(`other bytes at ${at}`);
       at += chunk.length;
-      await this.#dawdle();
+      await this.#pauseSometimes();
     }
     if (at !== length) throw new Error(`a clean end after ${at} of ${length} bytes`);
   }
 
-  async #dawdle(): Promise<void> {
+  async #pauseSometimes(): Promise<void> {
     if (this.random.chance(0.05))
       await new Promise<void>((resolve) => this.time.after(this.random.below(1_500), resolve));
   }
@@ -119,12 +122,12 @@ async function endingsOf(seed: number, lost: number): Promise<readonly string[]>
 }
 
 describe('forwarded connections', { timeout: 20_000 + SEEDS * 200 }, () => {
-  it('are whole however late NATS is', async () => {
+  it('deliver all bytes however slow NATS is', async () => {
     for (let seed = 1; seed <= SEEDS; seed++)
       expect(new Set(await endingsOf(seed, 0)), `seed ${seed}`).toEqual(new Set(['whole']));
   });
 
-  it('are whole or break when it loses something: no gap, no early end, no end that waits for ever', async () => {
+  it('deliver all bytes or break when NATS loses messages, without gaps, early ends or hangs', async () => {
     const seen = new Set<string>();
     for (let seed = 1; seed <= SEEDS; seed++) {
       for (const ending of await endingsOf(seed, seed % 2 === 0 ? 0.01 : 0.1)) {
@@ -135,7 +138,7 @@ describe('forwarded connections', { timeout: 20_000 + SEEDS * 200 }, () => {
     expect(seen.size).toBe(2);
   });
 
-  it('leave little with NATS however many there are', async () => {
+  it('keep less than 3 MiB pending in NATS, however many there are', async () => {
     const world = new Forwarding(1);
     await world.run(new Array<number>(100).fill(MIB));
     expect(new Set(world.endings)).toEqual(new Set(['whole']));
@@ -143,7 +146,7 @@ describe('forwarded connections', { timeout: 20_000 + SEEDS * 200 }, () => {
   });
 });
 
-it("last words within a stream's credit are taken at once behind a full window, and a bus that closes sends them", async () => {
+it("a write within a stream's credit is accepted at once when the window is full, and is sent when the bus closes", async () => {
   const time = new SimulatedTime();
   const nats = new SimulatedSubjects(time, randomFrom(1), 50);
   const parts = { clock: new ProcessClock(time), log: silentLog, prefix: 'sim' };
@@ -158,8 +161,8 @@ it("last words within a stream's credit are taken at once behind a full window, 
         if ((await stream.read()) === undefined) heard.push(chunk.toString('latin1', 0, 4));
       },
     });
-    const [loud, last] = [await near.open({ id: 'far' }, 's'), await near.open({ id: 'far' }, 's')];
-    await loud.write(Buffer.alloc(MIB / 2, 'loud'));
+    const [bulk, last] = [await near.open({ id: 'far' }, 's'), await near.open({ id: 'far' }, 's')];
+    await bulk.write(Buffer.alloc(MIB / 2, 'bulk'));
     const [words, before] = [Buffer.from('last'), time.now];
     await last.write(words);
     words.fill(0);
@@ -169,5 +172,5 @@ it("last words within a stream's credit are taken at once behind a full window, 
     return waited;
   })();
   while (time.step(TROUBLE_MS)) await new Promise((resolve) => setImmediate(resolve));
-  expect([await waitedMs, heard]).toEqual([0, ['loud', 'last']]);
+  expect([await waitedMs, heard]).toEqual([0, ['bulk', 'last']]);
 });

@@ -1,24 +1,24 @@
 import type { QueueStats } from '../../src/core/queue-types.js';
 
-/** What a message's life looked like from outside. */
+/** What clients have observed about one message. */
 interface Life {
   readonly id: string;
   readonly queue: string;
-  /** Its order within this holds; '' = none is promised. */
+  /** The message group within which order is guaranteed, or '' for none. */
   readonly group: string;
   readonly batch: string;
-  /** Counts what happens: the sender asked then. */
+  /** The logical time at which the send was requested. */
   readonly askedAt: number;
-  /** A node said that it is stored. */
+  /** The logical time at which a node confirmed the send. */
   confirmedAt: number | undefined;
-  /** Somebody may have acknowledged it. */
+  /** Whether a client may have acknowledged the message. */
   ackAsked: boolean;
-  /** A node said that its removal is stored. */
+  /** Whether a node confirmed that its removal is durable. */
   isGone: boolean;
   deliveries: number;
 }
 
-/** Something happened that must not. */
+/** An invariant was violated. */
 export class Violation extends Error {
   constructor(message: string) {
     super(message);
@@ -27,12 +27,12 @@ export class Violation extends Error {
 }
 
 interface Bounds {
-  /** Messages that must be there, and messages that may be. */
+  /** How many messages must be in the queues, and how many may be. */
   atLeast: number;
   atMost: number;
 }
 
-/** Everything that was asked and answered, and the promises it is held against. */
+/** Records every request and answer, and checks them against the broker's guarantees. */
 export class History {
   readonly lives = new Map<string, Life>();
   readonly #groups = new Map<string, Life[]>();
@@ -40,12 +40,12 @@ export class History {
   readonly #atMost = new Map<string, number>();
   readonly #all: Bounds = { atLeast: 0, atMost: 0 };
   #moment = 0;
-  /** By partition. */
+  /** The newest epoch that has answered from memory, by partition. */
   readonly #newestEpochs: number[] = [];
   confirmed = 0;
   delivered = 0;
   acknowledged = 0;
-  owners = new Set<number>();
+  leaders = new Set<number>();
 
   asked(batch: string, messages: readonly { id: string; queue: string; group: string }[]): void {
     for (const { id, queue, group } of messages) {
@@ -67,7 +67,7 @@ export class History {
     }
   }
 
-  /** A node says that a batch is stored. */
+  /** Records that a node confirmed a batch. */
   stored(batch: string): void {
     for (const life of this.#batches.get(batch) ?? []) {
       if (life.confirmedAt !== undefined) continue;
@@ -77,19 +77,19 @@ export class History {
     }
   }
 
-  /** A node hands messages out, as the owner of this epoch. */
-  handedOut(ids: readonly string[], epoch: number, partition = 0): void {
-    if (ids.length > 0) this.#answeredFromMemory(epoch, `hands out ${ids.join(', ')}`, partition);
+  /** Records that the leader with this epoch dispatched messages. */
+  dispatched(ids: readonly string[], epoch: number, partition = 0): void {
+    if (ids.length > 0) this.#answeredFromMemory(epoch, `dispatches ${ids.join(', ')}`, partition);
     ids.forEach((id, i) => {
       const life = this.#life(id);
       life.deliveries++;
       this.delivered++;
-      if (life.isGone) throw new Violation(`${id} is handed out after its acknowledgement was confirmed`);
+      if (life.isGone) throw new Violation(`${id} is dispatched after its acknowledgement was confirmed`);
       if (life.group !== '') this.#checkOrder(life, ids.slice(0, i));
     });
   }
 
-  /** Somebody is about to acknowledge. */
+  /** Records that a client is about to acknowledge messages. */
   ackAsked(ids: readonly string[]): void {
     for (const id of ids) {
       const life = this.#life(id);
@@ -99,7 +99,7 @@ export class History {
     }
   }
 
-  /** A node says that they are acknowledged: for good, or as long as nothing ends. */
+  /** Records that a node accepted acknowledgements. Unless they are durable, a crash may undo them. */
   acked(ids: readonly string[], isDurable: boolean, epoch: number): void {
     if (ids.length === 0) return;
     if (!isDurable) {
@@ -115,21 +115,23 @@ export class History {
     }
   }
 
-  /** What an owner has, in all queues: those too that wait for their body, or their entry. */
+  /**
+   * Checks a leader's total message count, which includes messages whose body is being read or whose entry is pending.
+   */
   checkCount(found: number): void {
     const { atLeast, atMost } = this.#all;
     if (found < atLeast) throw new Violation(`${found} messages are there where ${atLeast} were confirmed`);
     if (found > atMost) throw new Violation(`${found} messages are there, and ${atMost} can be`);
   }
 
-  /** What an owner says that a queue holds. */
+  /** Checks a leader's stats of one queue. */
   checkStats(queue: string, { ready, delayed, inFlight }: QueueStats): void {
     const atMost = this.#atMost.get(queue) ?? 0;
     const found = ready + delayed + inFlight;
     if (found > atMost) throw new Violation(`${queue} counts ${found} messages, and ${atMost} can be there`);
   }
 
-  /** `left`: what came out of all queues in the end, when they were emptied. */
+  /** `left` holds the messages that were received when the queues were drained at the end. */
   checkEnd(left: ReadonlySet<string>): void {
     for (const life of this.lives.values()) {
       if (life.confirmedAt !== undefined && !life.ackAsked && !left.has(life.id))
@@ -142,19 +144,19 @@ export class History {
     }
   }
 
-  /** All of it in one line: the same for the same run. */
+  /** A one-line summary, which is the same for two runs of a seed. */
   toString(): string {
-    return `${this.#moment} ${this.lives.size} ${this.confirmed} ${this.delivered} ${this.acknowledged} ${[...this.owners].join()}`;
+    return `${this.#moment} ${this.lives.size} ${this.confirmed} ${this.delivered} ${this.acknowledged} ${[...this.leaders].join()}`;
   }
 
   #answeredFromMemory(epoch: number, what: string, partition = 0): void {
-    this.owners.add(epoch);
+    this.leaders.add(epoch);
     const newest = this.#newestEpochs[partition] ?? 0;
-    if (epoch < newest) throw new Violation(`owner ${epoch} ${what} although owner ${newest} serves`);
+    if (epoch < newest) throw new Violation(`leader ${epoch} ${what} although leader ${newest} serves`);
     this.#newestEpochs[partition] = epoch;
   }
 
-  /** Nothing that was confirmed before this one was even sent may still wait in front of it. */
+  /** Checks that no message of the group that was confirmed before this one was sent is still waiting. */
   #checkOrder(life: Life, together: readonly string[]): void {
     for (const other of this.#groups.get(life.group) ?? []) {
       if (other === life) return;

@@ -15,17 +15,17 @@ import { Violation } from './history.js';
 import { FIFO, PLAIN } from './queues.js';
 import type { World } from './world.js';
 
-/** Longer than a world lives: what is tried again is the same message, whenever that is. */
+/** Longer than a simulation runs, so that a retried send is always deduplicated. */
 const DEDUP_MS = 60_000;
 const text = (bytes: Uint8Array): string => Buffer.from(bytes).toString();
 const bytes = (value: unknown): Uint8Array => Buffer.from(JSON.stringify(value));
 
-/** Whose body it is. Bytes that are no message break a promise like any other. */
+/** Returns the id at the start of a message's body. A body that cannot be read is a violation. */
 export function idOf(message: Delivery['message']): string {
   try {
     return text(message.body).split(' ', 1)[0] as string;
   } catch (error) {
-    throw new Violation(`what was handed out is no message: ${String(error)}`);
+    throw new Violation(`the dispatched message cannot be read: ${String(error)}`);
   }
 }
 
@@ -33,9 +33,9 @@ export interface SendCall {
   readonly do: 'send';
   readonly batch: string;
   readonly messages: readonly { readonly id: string; readonly channel: string; readonly size: number }[];
-  /** One that is tried again is the same. */
-  readonly isKnown: boolean;
-  /** Whoever consumes may have it before it is durable. */
+  /** Whether the messages have deduplication ids, so that a retry stores nothing twice. */
+  readonly hasDedupIds: boolean;
+  /** Whether a consumer may get the messages before they are durable. */
   readonly early: boolean;
 }
 export interface ReceiveCall {
@@ -45,7 +45,7 @@ export interface ReceiveCall {
   readonly waitMs: number;
   readonly leaseMs: number;
 }
-/** By a consumer who is there that long, and takes what is not durable yet. */
+/** Runs a consumer for `waitMs` that accepts messages before they are durable. */
 export interface ConsumeCall extends Omit<ReceiveCall, 'do'> {
   readonly do: 'consume';
 }
@@ -62,7 +62,7 @@ export interface Serving {
   readonly epoch: number;
 }
 
-/** One life of a node, from its start to its crash or stop: the product's own parts, on simulated NATS. */
+/** One run of a node, from its start to its crash or stop. It uses the product's own classes on the simulated NATS. */
 export class NodeProcess extends BaseProcess {
   readonly stopped: Promise<void>;
   serving: Serving | undefined;
@@ -79,7 +79,7 @@ export class NodeProcess extends BaseProcess {
     this.stopped.catch((error: unknown) => world.fail(error));
   }
 
-  get isOwner(): boolean {
+  get isLeader(): boolean {
     return this.serving !== undefined;
   }
 
@@ -103,7 +103,7 @@ export class NodeProcess extends BaseProcess {
   async #run(): Promise<void> {
     const stopAsked = new Promise<string>((resolve) => (this.#stop = () => resolve('stopped')));
     while (!this.#stopping()) {
-      // Clients of the simulation ask node after node, so no connection is forwarded.
+      // Simulated clients try one node after another, so no connection is forwarded.
       const election = new ControllerElection({ isGateway: false });
       this.#election = election;
       let coordinator: Coordinator | undefined;
@@ -114,7 +114,7 @@ export class NodeProcess extends BaseProcess {
         this.serving = { broker: await this.#prepare(broker), claim, epoch: claim.epoch };
         await Promise.race([election.lost, stopAsked]);
       } catch (error) {
-        this.suspect(error);
+        this.rethrowIfBug(error);
       }
       this.serving = undefined;
       await election.close();
@@ -154,7 +154,7 @@ export class NodeProcess extends BaseProcess {
 
   async #answer(body: Uint8Array): Promise<Uint8Array> {
     const { serving } = this;
-    if (serving === undefined) throw new BrokerError('unavailable', 'not the owner');
+    if (serving === undefined) throw new BrokerError('unavailable', 'not the leader');
     const call = JSON.parse(text(body)) as Call;
     try {
       return bytes(await this.#perform(call, serving));
@@ -164,14 +164,14 @@ export class NodeProcess extends BaseProcess {
     }
   }
 
-  #handedOut(deliveries: readonly Delivery[], epoch: number): SettleCall['tokens'] {
+  #dispatched(deliveries: readonly Delivery[], epoch: number): SettleCall['tokens'] {
     const found = deliveries.map(({ channel, sequence, attempt, message }) => ({
       channel,
       sequence,
       attempt,
       id: idOf(message),
     }));
-    this.#world.history.handedOut(
+    this.#world.history.dispatched(
       found.map(({ id }) => id),
       epoch,
     );
@@ -188,7 +188,7 @@ export class NodeProcess extends BaseProcess {
       handOut: { kind: 'lease', leaseMs },
       onDeliveries: (deliveries) => {
         try {
-          found.push(...this.#handedOut(deliveries, epoch));
+          found.push(...this.#dispatched(deliveries, epoch));
         } catch (error) {
           this.#world.fail(error);
         }
@@ -207,7 +207,7 @@ export class NodeProcess extends BaseProcess {
         call.messages.map(({ id, channel, size }) => ({
           channel: channel as ChannelName,
           body: Buffer.from(`${id} ${'.'.repeat(size)}`),
-          ...(call.isKnown && { dedupId: id }),
+          ...(call.hasDedupIds && { dedupId: id }),
         })),
         { allOrNothing: true, early: call.early },
       );
@@ -225,7 +225,7 @@ export class NodeProcess extends BaseProcess {
         waitMs,
         handOut: { kind: 'lease', leaseMs },
       });
-      return this.#handedOut(deliveries, epoch);
+      return this.#dispatched(deliveries, epoch);
     }
     const { tokens, durable } = call;
     const settlement =

@@ -3,7 +3,7 @@ import { BUGS } from './bugs.js';
 import { withoutStacks } from './stacks.js';
 import { World } from './world.js';
 
-/** Seeds in which a planted mistake has to show: the rarest does in one of two hundred. */
+/** A planted bug must show within this many seeds. The rarest shows in one of 200. */
 const SEEDS_OF_A_BUG = 2000;
 
 describe('the simulation of a cluster', () => {
@@ -16,7 +16,7 @@ describe('the simulation of a cluster', () => {
     expect(await run()).toEqual(await run());
   });
 
-  it.each(BUGS)('finds a planted mistake: %s', { timeout: 120_000 }, async (bug) => {
+  it.each(BUGS)('finds a planted bug: %s', { timeout: 120_000 }, async (bug) => {
     withoutStacks();
     for (let seed = 1; seed <= SEEDS_OF_A_BUG; seed++) {
       try {

@@ -1,7 +1,7 @@
 import type { ChannelName } from '../../src/core/channel-name.js';
 
-/** What simulated clients use: a queue, and one with ordered sub-channels. */
+/** The queues of the simulated clients: a plain one, and one with ordered message groups. */
 export const PLAIN = 'plain' as ChannelName;
 export const FIFO = 'fifo' as ChannelName;
-/** Made when the trouble is over, and never used. */
+/** Created after the faults have ended, only to make the leader write. */
 export const LAST = 'last' as ChannelName;

@@ -1,6 +1,9 @@
 import { onTestFinished } from 'vitest';
 
-/** Errors are everyday life in a simulation, and their stacks a fifth of its time. A seed that fails is run again alone, with them. */
+/**
+ * Errors are frequent in a simulation, and capturing their stacks takes a fifth of its time. To get them, run a failing
+ * seed alone.
+ */
 export function withoutStacks(): void {
   const { stackTraceLimit } = Error;
   Error.stackTraceLimit = 0;

@@ -11,11 +11,11 @@ import { FIFO, LAST, PLAIN } from './queues.js';
 import { idOf, NodeProcess, type Serving } from './node.js';
 
 const CLIENTS = 3;
-/** How long things go wrong, and how long everything may take to be well again. */
+/** How long faults are injected, and how long the cluster may take to recover. */
 const TROUBLE_MS = 3_000;
 const SETTLING_MS = 500;
 const CALM_MS = 20_000;
-/** Leases of clients that are gone are over by then. */
+/** The message leases of departed clients have ended within this time. */
 const LEASES_OVER_MS = 2 * WALL_OFFSET_MS_MAX + 3_000;
 const EMPTY_PAUSE_MS = 200;
 
@@ -39,7 +39,7 @@ export class World extends BaseWorld<NodeProcess> {
     }
   }
 
-  /** Everything at once: trouble, calm, and the end in which everything is looked at. Rejects with what must not be. */
+  /** Runs the faults, the recovery and the final checks. Rejects with the first violation. */
   async run(): Promise<History> {
     this.machines.forEach((_, i) => this.start(i));
     for (const name of this.peerNames)
@@ -51,26 +51,29 @@ export class World extends BaseWorld<NodeProcess> {
     disasters.end();
     const wellAt = this.time.now;
     await this.passMs(SETTLING_MS);
-    await this.#ownerBy(wellAt + CALM_MS);
-    if (!(await this.#ownerWrites())) await this.#ownerBy(this.time.now + CALM_MS);
+    await this.#awaitLeader(wellAt + CALM_MS);
+    if (!(await this.#leaderWrites())) await this.#awaitLeader(this.time.now + CALM_MS);
     await this.#empty();
     return this.history;
   }
 
-  #ownerBy(time: number): Promise<void> {
-    return this.pass(() => this.#owner() !== undefined || this.time.now > time);
+  #awaitLeader(time: number): Promise<void> {
+    return this.pass(() => this.#leader() !== undefined || this.time.now > time);
   }
 
-  /** One that has had nothing to write does not know yet of a mark that came late. False: it has just been deposed by one. */
-  async #ownerWrites(): Promise<boolean> {
-    const serving = this.#owner();
+  /**
+   * A leader that has written nothing does not know about a late fencing record. Makes it write, and returns false if
+   * it turns out to be fenced.
+   */
+  async #leaderWrites(): Promise<boolean> {
+    const serving = this.#leader();
     if (serving === undefined) return true;
     try {
       await this.finish(serving.broker.change([{ do: 'create-queue', channel: LAST, settings: {} }]));
       return true;
     } catch (error) {
       if (!(error instanceof BrokerError) || error.kind !== 'unavailable') throw error;
-      await this.pass(() => this.#owner() !== serving);
+      await this.pass(() => this.#leader() !== serving);
       return false;
     }
   }
@@ -79,19 +82,19 @@ export class World extends BaseWorld<NodeProcess> {
     return new NodeProcess(this, name, faults);
   }
 
-  #owner(): Serving | undefined {
+  #leader(): Serving | undefined {
     for (const { process } of this.machines)
       if (process?.serving?.claim.held === true) return process.serving;
     return undefined;
   }
 
-  /** Takes everything out of all queues through the owner, and looks whether it is what it must be. */
+  /** Drains all queues through the leader, and checks what they held. */
   async #empty(): Promise<void> {
     const left = new Set<string>();
     const endsAt = this.time.now + LEASES_OVER_MS;
     for (;;) {
-      const serving = this.#owner();
-      if (serving === undefined) throw new Violation('nobody serves although all is well');
+      const serving = this.#leader();
+      if (serving === undefined) throw new Violation('nobody serves although the faults have ended');
       for (const queue of [PLAIN, FIFO]) await this.#take(serving, queue, left);
       const found = serving.broker.figures().messages;
       if (found === 0) break;
@@ -104,7 +107,7 @@ export class World extends BaseWorld<NodeProcess> {
         delayed = 0,
         inFlight = 0,
         bytes = 0,
-      } = this.#owner()?.broker.queueStats(queue) ?? {};
+      } = this.#leader()?.broker.queueStats(queue) ?? {};
       if (ready + delayed + inFlight + bytes > 0)
         throw new Violation(`${queue} is empty and counts something`);
     }
@@ -117,9 +120,9 @@ export class World extends BaseWorld<NodeProcess> {
       const found = await this.finish(broker.receive({ ...request, channel: queue }));
       if (found.length === 0) return;
       const ids = found.map(({ message }) => idOf(message));
-      this.history.handedOut(ids, epoch);
+      this.history.dispatched(ids, epoch);
       for (const id of ids) {
-        // Nobody else takes any more, and no lease ends: the other is no redelivery.
+        // No other client is receiving and no lease expires, so a second copy cannot be a redelivery.
         if (into.has(id)) throw new Violation(`${id} is there twice`);
         into.add(id);
       }
@@ -135,7 +138,7 @@ export class World extends BaseWorld<NodeProcess> {
       if (process?.isPaused !== false || process.serving === undefined) continue;
       const { broker, claim } = process.serving;
       if (!claim.held) continue;
-      if (holder !== undefined) throw new Violation(`${holder} and ${process.name} are both the owner`);
+      if (holder !== undefined) throw new Violation(`${holder} and ${process.name} are both the leader`);
       holder = process.name;
       for (const queue of [PLAIN, FIFO]) {
         const stats = broker.queueStats(queue);

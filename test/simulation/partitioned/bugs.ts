@@ -10,12 +10,12 @@ import { Addresses } from '../../../src/core/outbox/addresses.js';
 import { RecordType } from '../../../src/core/records/records.js';
 import { ENTRY_HEADER_BYTES } from '../../../src/core/ports/journal.js';
 
-/** The world takes a step in each. */
-const TURNS_LATER = 20;
+/** The simulation takes one step in each tick. */
+const TICKS_LATER = 20;
 
 type Undo = () => void;
 
-/** Replaces a method of all objects of a class. */
+/** Replaces a method on a class's prototype. */
 function patch<T, K extends keyof T>(
   { prototype }: { prototype: T },
   key: K,
@@ -26,20 +26,23 @@ function patch<T, K extends keyof T>(
   return () => (prototype[key] = real);
 }
 
-/** Mistakes that are planted from outside, to show that the simulation would find them. Each returns how it is taken out again. */
+/**
+ * Bugs that are planted by patching the product, to show that the simulation would find them. Each returns a function
+ * that removes it.
+ */
 export const BUGS = {
-  'a letter is acknowledged before its target has it durably': () =>
+  'an outbox message is acknowledged before it is durable in its target': () =>
     patch(
       OwnPartition,
       'acceptOutboxMessages',
       (real) =>
-        function (this: OwnPartition, letters) {
-          real.call(this, letters).catch(() => undefined);
+        function (this: OwnPartition, batch) {
+          real.call(this, batch).catch(() => undefined);
           return Promise.resolve();
         },
     ),
 
-  'the mark is not in the entry of its letters': () =>
+  'the high-water mark is not stored with its outbox messages': () =>
     patch(
       ClusterNode,
       'open',
@@ -47,21 +50,21 @@ export const BUGS = {
         function (this: ClusterNode, request) {
           const { journal } = request;
           const append = journal.append.bind(journal);
-          // With another log's number, a replay passes over it.
+          // Give the record another log's number, so that a replay skips it.
           const at = ENTRY_HEADER_BYTES;
-          journal.append = (bytes, forced) =>
+          journal.append = (bytes, synced) =>
             append(
               bytes[at] === RecordType.cursor ? Buffer.from(bytes).fill(0, at + 1, at + 5) : bytes,
-              forced,
+              synced,
             );
           return real.call(this, request);
         },
     ),
 
-  'a change is confirmed before the mirrors have it': () =>
+  'a change is confirmed before the catalog followers have it': () =>
     patch(CatalogFollowers, 'confirmed', () => () => undefined),
 
-  'a new owner aligns its channels by a stale catalog': () => {
+  'a new leader reconciles its channels with a stale catalog': () => {
     const justOpened = new WeakSet<CatalogAccess>();
     const undo = [
       patch(
@@ -86,21 +89,21 @@ export const BUGS = {
     return () => undo.forEach((one) => one());
   },
 
-  'calls that come back from a former owner are made again a moment later, each by itself': () =>
+  'calls that a former leader refused are retried independently, after a delay': () =>
     patch(
       Routes,
       'run',
       (real) =>
         async function <T>(this: Routes, partition: number, call: Call<T>) {
-          const cameBack = Symbol();
+          const refused = Symbol();
           const once: Call<T | symbol> = (...way) =>
             call(...way).catch((error: unknown) => {
-              if (error instanceof NotHere) return cameBack;
+              if (error instanceof NotHere) return refused;
               throw error;
             });
           const answer = await real.call(this, partition, once);
-          if (answer !== cameBack) return answer as T;
-          for (let turns = 0; turns < TURNS_LATER; turns++) await nextTurn();
+          if (answer !== refused) return answer as T;
+          for (let ticks = 0; ticks < TICKS_LATER; ticks++) await nextTurn();
           return (await real.call(this, partition, call)) as T;
         },
     ),
@@ -115,7 +118,7 @@ export const BUGS = {
         },
     ),
 
-  'a letter is for whichever queue has the name': () =>
+  'an outbox message goes to whichever queue has the name': () =>
     patch(
       Addresses,
       'enter',

@@ -5,7 +5,7 @@ import { Violation } from '../history.js';
 import type { Member } from './member.js';
 import type { PartitionedWorld } from './world.js';
 
-const LOOK_MS = 30;
+const POLL_MS = 30;
 
 interface Open {
   readonly what: string;
@@ -13,7 +13,7 @@ interface Open {
   readonly giveUp: () => void;
 }
 
-/** The calls of all clients. Each has to end, and to fail with nothing but "not now". */
+/** Tracks the calls of all clients. Every call must end, and may fail only with a retryable error. */
 export class Calls {
   readonly #world: PartitionedWorld;
   readonly #open = new Set<Open>();
@@ -23,7 +23,7 @@ export class Calls {
     this.#world = world;
   }
 
-  /** What still waits; undefined when no client does anything. */
+  /** Describes something that is still pending, or is undefined when all clients are done. */
   get waiting(): string | undefined {
     for (const open of this.#open) if (open.member.process.clock.ended) open.giveUp();
     const [first] = this.#open;
@@ -31,7 +31,7 @@ export class Calls {
     return this.#running > 0 ? 'a client is not done' : undefined;
   }
 
-  /** A client goes to work. */
+  /** Runs a client's work, and fails the simulation if it rejects. */
   supervise(work: Promise<unknown>): void {
     this.#running++;
     work.then(
@@ -40,16 +40,16 @@ export class Calls {
     );
   }
 
-  /** Any node that answers, as soon as there is one. */
+  /** Resolves with a random node that is serving, as soon as there is one. */
   async anyMember(): Promise<Member> {
     for (;;) {
       const members = this.#world.members.filter(({ answers }) => answers);
       if (members.length > 0) return members[this.#world.random.below(members.length)] as Member;
-      await this.pause(LOOK_MS);
+      await this.pause(POLL_MS);
     }
   }
 
-  /** Undefined: it is not known what became of it. Made in this turn. */
+  /** Makes the call in this tick. Resolves with undefined if its outcome is unknown. */
   make<T>(member: Member, what: string, call: (broker: Broker) => Promise<T>): Promise<T | undefined> {
     const world = this.#world;
     if (!member.answers) return Promise.resolve(undefined);
@@ -64,7 +64,7 @@ export class Calls {
       this.#open.add(open);
       call(member.node.broker).then(
         (answer) => end(answer, 'answers'),
-        (error: unknown) => (isNotNow(error) ? end(undefined, String(error)) : reject(wrong(what, error))),
+        (error: unknown) => (isRetryable(error) ? end(undefined, String(error)) : reject(wrong(what, error))),
       );
     });
   }
@@ -74,7 +74,7 @@ export class Calls {
   }
 }
 
-/** For a call that may be refused so: the refusal is its answer. */
+/** Turns a rejection with one of these kinds into the result `refused`. */
 export function orRefusal<T>(answer: Promise<T>, ...kinds: readonly ErrorKind[]): Promise<T | 'refused'> {
   return answer.catch((error: unknown) => {
     if (error instanceof BrokerError && kinds.includes(error.kind)) return 'refused' as const;
@@ -82,13 +82,13 @@ export function orRefusal<T>(answer: Promise<T>, ...kinds: readonly ErrorKind[])
   });
 }
 
-/** Whether a message for a queue that exists is confirmed. */
+/** Whether a send to an existing queue was confirmed. Throws if it failed with an error that is not retryable. */
 export function isStored(outcome: SendOutcome | undefined, what: string): boolean {
-  if (outcome?.ok === false && !isNotNow(outcome.error)) throw wrong(what, outcome.error);
+  if (outcome?.ok === false && !isRetryable(outcome.error)) throw wrong(what, outcome.error);
   return outcome?.ok === true;
 }
 
-function isNotNow(error: unknown): boolean {
+function isRetryable(error: unknown): boolean {
   return error instanceof BrokerError && (error.kind === 'unavailable' || error.kind === 'draining');
 }
 

@@ -9,12 +9,12 @@ import type { PartitionedWorld } from './world.js';
 
 const COUNTER = { kind: 'counter', key: 'the one' };
 
-/** What clients do to the catalog, from several nodes at once. */
+/** Clients that change the catalog from several nodes at once. */
 export class Changes {
   readonly #world: PartitionedWorld;
   readonly #calls: Calls;
   readonly #traffic: Traffic;
-  /** Versions of the counter that somebody was told he wrote. */
+  /** The versions of the counter whose writes were confirmed. */
   readonly #won = new Set<number>();
   #newest = 0;
   #names = 0;
@@ -25,7 +25,7 @@ export class Changes {
     this.#traffic = traffic;
   }
 
-  /** After every step. */
+  /** Called after every step. */
   check({ name, node: { access } }: Member): void {
     const version = access.catalog.registry.get(COUNTER.kind, COUNTER.key)?.version ?? 0;
     if (version < this.#newest && access.isCurrent)
@@ -36,7 +36,10 @@ export class Changes {
     await Promise.all([this.#countOnce(), this.#countOnce()]);
   }
 
-  /** Two make the same queue; whoever hears that it exists has it used at another node. */
+  /**
+   * Two clients create the same queue. Each then uses it through another node, as soon as it learns that the queue
+   * exists.
+   */
   async create(): Promise<void> {
     const channel = this.#newName();
     const make = async (): Promise<unknown> =>
@@ -56,7 +59,7 @@ export class Changes {
     if (answers.every((answer) => answer === 'refused')) throw new Violation(`nobody made ${channel}`);
   }
 
-  /** A queue gets a place for dead letters, and has one at once. */
+  /** Gives a queue a dead-letter target, and rejects one of its messages immediately afterwards. */
   async update(): Promise<void> {
     const channel = this.#newName();
     const change = async (one: Change): Promise<boolean> => {
@@ -76,7 +79,7 @@ export class Changes {
     );
   }
 
-  /** Two send to a queue that is not there yet. */
+  /** Two clients send to a queue that does not exist yet. */
   async createMissing(): Promise<void> {
     const channel = this.#newName();
     const send = (member: Member): Promise<void> =>

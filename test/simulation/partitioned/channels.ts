@@ -2,21 +2,24 @@ import type { ChannelName } from '../../../src/core/channel-name.js';
 import type { Change } from '../../../src/core/registry/types.js';
 import { FIFO, PLAIN } from '../queues.js';
 
-/** Its dead letters go to `DEAD`, which is in another partition; so does what is moved. */
+/** Its dead letters and moved messages go to `DEAD`, which is in another partition. */
 export const WORK = 'work' as ChannelName;
 export const DEAD = 'dead' as ChannelName;
-export const AT_HOME = 'at-home' as ChannelName;
-/** Every node consumes it for as long as it lives; it gets messages in the end only. */
+export const ON_CONTROLLER = 'at-home' as ChannelName;
+/** Every node consumes from this queue for as long as it runs. It gets messages only at the end. */
 export const TAP = 'tap' as ChannelName;
-/** Where batches begin that are to go through an outbox. */
+/** The first queue of the batches that must go through an outbox. */
 export const SPARE = 'spare' as ChannelName;
 export const TOPIC = 'topic' as ChannelName;
-/** The queues that get a copy of each event of `TOPIC`, once there is a record of this kind. */
-export const SUBSCRIBED = [PLAIN, WORK, AT_HOME];
+/** The queues that get a copy of each event of `TOPIC`, once a registry record of `FAN_OUT_KIND` exists. */
+export const SUBSCRIBED = [PLAIN, WORK, ON_CONTROLLER];
 export const FAN_OUT_KIND = 'fan-out';
-export const GROUP_MARK = '.g.';
+export const GROUP_SEPARATOR = '.g.';
 
-/** A message keeps its sequence, so one that is there twice has two. What is tried again is the same, however long a world lives. */
+/**
+ * A requeued message keeps its sequence, so two sequences prove a duplicate. The deduplication window outlasts the
+ * simulation.
+ */
 const COMMON = { expiredLeaseTo: 'origin', dedupWindowMs: 600_000 } as const;
 const DEAD_LETTER = {
   target: { channel: DEAD },
@@ -24,7 +27,7 @@ const DEAD_LETTER = {
   reasons: ['max-receives', 'rejected'],
 } as const;
 
-/** In this order, each gets one of the emptiest partitions. */
+/** The channels are created in this order, each in one of the emptiest partitions. */
 export const SET_UP: readonly Change[] = [
   { do: 'create-queue', channel: WORK, ifMissing: true, settings: { ...COMMON, deadLetter: DEAD_LETTER } },
   { do: 'create-queue', channel: DEAD, ifMissing: true, settings: COMMON },
@@ -33,9 +36,9 @@ export const SET_UP: readonly Change[] = [
     do: 'create-queue',
     channel: FIFO,
     ifMissing: true,
-    settings: { ...COMMON, subChannelMarks: [GROUP_MARK] },
+    settings: { ...COMMON, subChannelMarks: [GROUP_SEPARATOR] },
   },
-  { do: 'create-queue', channel: AT_HOME, ifMissing: true, settings: COMMON, at: 'home' },
+  { do: 'create-queue', channel: ON_CONTROLLER, ifMissing: true, settings: COMMON, at: 'home' },
   { do: 'create-queue', channel: TAP, ifMissing: true },
   { do: 'create-queue', channel: SPARE, ifMissing: true },
   { do: 'create-log', channel: TOPIC, ifMissing: true, settings: {} },
@@ -43,5 +46,5 @@ export const SET_UP: readonly Change[] = [
 ];
 
 export function baseOf(channel: ChannelName): ChannelName {
-  return channel.split(GROUP_MARK, 1)[0] as ChannelName;
+  return channel.split(GROUP_SEPARATOR, 1)[0] as ChannelName;
 }

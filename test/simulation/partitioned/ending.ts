@@ -6,15 +6,18 @@ import { keyOf } from './ledger.js';
 import type { Member } from './member.js';
 import type { PartitionedWorld } from './world.js';
 
-/** How long everything may take to be well again, and how long it has to stay so: a stream that lost something may break late. */
+/**
+ * How long the cluster may take to recover, and how long it must then stay healthy. A stream that lost a frame may
+ * break late.
+ */
 const CALM_MS = 30_000;
 const STEADY_MS = 100;
-const LOOK_MS = 50;
+const POLL_MS = 50;
 
-/** When the trouble is over: waits until all is well, and looks at everything. */
+/** The end of a simulation: waits until the cluster has recovered from the faults, and then checks all invariants. */
 export class Ending {
   readonly #world: PartitionedWorld;
-  /** What came out of all channels. */
+  /** The messages that were read from all channels at the end. */
   readonly #left = new Set<string>();
 
   constructor(world: PartitionedWorld) {
@@ -22,12 +25,12 @@ export class Ending {
   }
 
   async run(): Promise<void> {
-    // A call that its client has given up may still be on its way.
+    // A call that its client has given up on may still be in flight.
     const { network, time } = this.#world;
     await this.#world.passMs(network.lastArrivalAt - time.now);
-    await this.#steady(() => this.#unwell());
+    await this.#steady(() => this.#unhealthy());
     await this.#tap();
-    await this.#steady(() => this.#unready() ?? this.#unwell());
+    await this.#steady(() => this.#unready() ?? this.#unhealthy());
     this.#compareCatalogs();
     await this.#empty();
     await this.#readLog();
@@ -38,49 +41,49 @@ export class Ending {
     const { time } = this.#world;
     let wellAt = Infinity;
     await this.#until(CALM_MS, () => {
-      const unwell = wrong();
-      wellAt = unwell === undefined ? Math.min(wellAt, time.now) : Infinity;
-      return time.now >= wellAt + STEADY_MS ? undefined : (unwell ?? 'nothing stays well');
+      const problem = wrong();
+      wellAt = problem === undefined ? Math.min(wellAt, time.now) : Infinity;
+      return time.now >= wellAt + STEADY_MS ? undefined : (problem ?? 'the cluster does not stay healthy');
     });
   }
 
-  /** `wrong` says what is not so yet. */
+  /** Waits until `wrong`, which describes the unmet condition, returns undefined. */
   async #until(ms: number, wrong: () => string | undefined): Promise<void> {
     const world = this.#world;
     const endsAt = world.time.now + ms;
     for (let what = wrong(); what !== undefined; what = wrong()) {
-      if (world.time.now > endsAt) throw new Violation(`${what} although all is well`);
-      await world.passMs(LOOK_MS);
+      if (world.time.now > endsAt) throw new Violation(`${what} although the faults have ended`);
+      await world.passMs(POLL_MS);
     }
   }
 
-  #unwell(): string | undefined {
+  #unhealthy(): string | undefined {
     const { members, machines, journals, calls } = this.#world;
     const ready = members.filter(
       ({ answers, process, node }) => answers && !process.isStopping && node.access.isCurrent,
     );
     if (ready.length < machines.length) return 'a node does not serve';
-    const owned = members.flatMap(({ node }) => node.own.all()).filter(({ claim }) => claim.held);
-    if (owned.length < journals.length) return 'a partition has no owner';
+    const led = members.flatMap(({ node }) => node.own.all()).filter(({ claim }) => claim.held);
+    if (led.length < journals.length) return 'a partition has no leader';
     const shares = members
       .filter(({ process }) => !process.isGateway)
       .map(({ node }) => node.own.all().filter(({ number }) => number !== CONTROLLER).length);
     const isShared = shares.reduce((sum, share) => sum + share) === journals.length - 1;
     if (!isShared || Math.max(...shares) - Math.min(...shares) > 1) return `the shares are ${shares.join()}`;
-    if (owned.some(({ broker }) => broker.letters > 0)) return 'letters wait';
+    if (led.some(({ broker }) => broker.letters > 0)) return 'outbox messages are pending';
     return calls.waiting;
   }
 
-  /** The consumers have followed their queue wherever it went, with the credit they had. */
+  /** Checks that the consumers have followed their queue to each new leader, and kept their credit. */
   async #tap(): Promise<void> {
     const { members } = this.#world;
-    const consumers = (): number => this.#ownerOf(TAP)?.node.broker.queueStats(TAP)?.consumers ?? 0;
+    const consumers = (): number => this.#leaderOf(TAP)?.node.broker.queueStats(TAP)?.consumers ?? 0;
     await this.#until(CALM_MS, () =>
       consumers() === members.length ? undefined : `${TAP} has ${consumers()} consumers`,
     );
     const messages = [...members, 'one more'].map(() => ({ channel: TAP, body: Buffer.from(TAP) }));
-    await this.#world.finish(this.#owning(TAP).node.broker.send(messages));
-    await this.#world.passMs(LOOK_MS);
+    await this.#world.finish(this.#requireLeaderOf(TAP).node.broker.send(messages));
+    await this.#world.passMs(POLL_MS);
     const over = members.find(({ tapped }) => tapped > 1);
     if (over !== undefined)
       throw new Violation(`${over.name} got ${over.tapped} messages on a credit of one`);
@@ -89,7 +92,7 @@ export class Ending {
     );
   }
 
-  /** Leased, or set aside because a body could not be read. */
+  /** Reports messages that are still leased, or set aside because their body could not be read. */
   #unready(): string | undefined {
     for (const { number, broker } of this.#world.members.flatMap(({ node }) => node.own.all())) {
       const ready = broker.queues('').reduce((sum, queue) => sum + (broker.queueStats(queue)?.ready ?? 0), 0);
@@ -98,7 +101,7 @@ export class Ending {
     return undefined;
   }
 
-  /** All nodes know the same, and the partitions have just the queues that it says. */
+  /** Checks that all nodes have the same catalog, and that each partition has exactly the queues that it lists. */
   #compareCatalogs(): void {
     const { members } = this.#world;
     const catalogs = members.map(({ node }) =>
@@ -118,7 +121,7 @@ export class Ending {
     }
   }
 
-  /** Every node counts what then comes out. */
+  /** Drains all queues, and checks that every node's counts match what was received. */
   async #empty(): Promise<void> {
     const world = this.#world;
     const queues = world.queues.filter(
@@ -126,7 +129,8 @@ export class Ending {
     );
     const counts = queues.map((): (number | undefined)[] => []);
     for (const member of world.members) {
-      // Read at once, as a connector does: a partition may be handed over while the next node asks.
+      // Read the stats at once, as a connector does, because a partition may be handed over while the next node
+      // refreshes.
       await this.#refresh(member, queues);
       queues.forEach((queue, i) => counts[i]?.push(member.node.broker.queueStats(queue)?.ready));
     }
@@ -134,13 +138,13 @@ export class Ending {
     queues.forEach((queue, i) => {
       if (counts[i]?.some((count) => count !== taken[i]) === true)
         throw new Violation(`the nodes count ${counts[i].join()} in ${queue}, which had ${taken[i]}`);
-      const stats = this.#owning(queue).node.broker.queueStats(queue);
+      const stats = this.#requireLeaderOf(queue).node.broker.queueStats(queue);
       if (stats === undefined || stats.ready + stats.delayed + stats.inFlight + stats.bytes > 0)
         throw new Violation(`${queue} is empty and counts something`);
     });
   }
 
-  /** A link that lost its last words in the trouble breaks with the next. */
+  /** Retries the refresh, because a link that lost its last frames during the faults breaks only at its next use. */
   async #refresh(member: Member, queues: readonly ChannelName[]): Promise<void> {
     const world = this.#world;
     const state = { isDone: false };
@@ -159,7 +163,7 @@ export class Ending {
 
   async #take(channel: ChannelName): Promise<number> {
     const { ledger } = this.#world;
-    const { broker } = this.#owning(channel).node;
+    const { broker } = this.#requireLeaderOf(channel).node;
     for (let count = 0; ;) {
       const handOut = { kind: 'lease', leaseMs: 60_000 } as const;
       const tokens = await broker.receive({ channel, max: 1000, waitMs: 0, handOut });
@@ -180,19 +184,19 @@ export class Ending {
     for (let fromSequence = 1; ;) {
       const events = await world.finish(own.readLog({ channel: TOPIC, fromSequence, max: 1000 }));
       if (events.length === 0) return;
-      world.ledger.handedOut(events, own.claim.epoch, own.number);
+      world.ledger.dispatched(events, own.claim.epoch, own.number);
       for (const event of events) this.#left.add(keyOf(event));
       fromSequence += events.length;
     }
   }
 
-  #ownerOf(queue: ChannelName): Member | undefined {
+  #leaderOf(queue: ChannelName): Member | undefined {
     return this.#world.members.find(({ node }) => node.broker.ownerOf('queue', queue) !== undefined);
   }
 
-  #owning(queue: ChannelName): Member {
-    const owner = this.#ownerOf(queue);
-    if (owner === undefined) throw new Violation(`nobody has ${queue} although all is well`);
-    return owner;
+  #requireLeaderOf(queue: ChannelName): Member {
+    const leader = this.#leaderOf(queue);
+    if (leader === undefined) throw new Violation(`nobody has ${queue} although the faults have ended`);
+    return leader;
   }
 }

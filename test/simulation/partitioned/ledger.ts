@@ -4,7 +4,7 @@ import { History, Violation } from '../history.js';
 import { idOf } from '../node.js';
 import { baseOf, DEAD, WORK } from './channels.js';
 
-/** A message in one channel: a fan-out makes several of one. */
+/** A message in one channel. A fan-out makes several copies of one message. */
 export interface Copy {
   readonly id: string;
   readonly channel: ChannelName;
@@ -28,21 +28,24 @@ const MOVED = ' moved';
 const movedKeyOf = (key: string): string => key + MOVED;
 const keyOfCopy = ({ id, channel }: Copy): string => `${id}@${baseOf(channel)}`;
 
-/** The history of all copies, and what is promised beyond one partition: each once, in its sender's order, and never in two queues. */
+/**
+ * The history of all copies. It checks the guarantees across partitions: each copy is stored once, in its sender's
+ * order, and is never in two queues.
+ */
 export class Ledger {
   readonly history = new History();
   readonly #sequences = new Map<string, number>();
-  /** Copies that went one way to one channel, in the order of the calls. */
+  /** The copies that took the same route to the same channel, in the order of the calls. */
   readonly #lines = new Map<string, { readonly key: string; readonly call: { isConfirmed: boolean } }[]>();
-  /** Those that may have gone on to another queue, and those that a client may have acknowledged. */
+  /** The copies that may have moved to another queue, and those that a client may have acknowledged. */
   readonly #leaving = new Set<string>();
   readonly #acknowledged = new Set<string>();
-  /** Copies that came to another queue. */
+  /** The number of copies that reached another queue. */
   moved = 0;
 
   /**
-   * A batch is asked for: all of it is stored, or nothing. `way`: calls that say the same keep their order. `isDirect`: no outbox is in
-   * between. Returns what to call when this very call is confirmed.
+   * Records the request for an atomic batch. Calls with the same `way` must keep their order, and `isDirect` means that
+   * no outbox is involved. Returns the function to call when this call is confirmed.
    */
   asked(batch: string, copies: readonly Copy[], way: string, isDirect: boolean): () => void {
     const call = { isConfirmed: false };
@@ -60,10 +63,10 @@ export class Ledger {
     };
   }
 
-  /** The owner of a partition hands them out. */
-  handedOut(deliveries: readonly Seen[], epoch: number, partition: number): void {
+  /** Records that a partition's leader dispatched these messages. */
+  dispatched(deliveries: readonly Seen[], epoch: number, partition: number): void {
     const keys = deliveries.map(keyOf);
-    this.history.handedOut(keys, epoch, partition);
+    this.history.dispatched(keys, epoch, partition);
     deliveries.forEach(({ channel, sequence }, i) => {
       const key = keys[i] as string;
       this.#place(key, sequence);
@@ -71,7 +74,7 @@ export class Ledger {
     });
   }
 
-  /** The owner has said, or shown, where a copy stands. */
+  /** Records the sequence that the leader reported for a copy. */
   placed(copy: Copy, sequence: number): void {
     this.#place(keyOfCopy(copy), sequence);
   }
@@ -86,7 +89,7 @@ export class Ledger {
     this.history.ackAsked(keys);
   }
 
-  /** A node says that their move is stored. */
+  /** Records that a node confirmed the move of these copies as durable. */
   left(keys: readonly string[]): void {
     this.history.acked(keys, true, 0);
     for (const key of keys) this.history.stored(movedKeyOf(key));
@@ -97,12 +100,12 @@ export class Ledger {
     this.history.ackAsked(keys);
   }
 
-  /** A node says that their removal is stored. */
+  /** Records that a node confirmed the removal of these copies as durable. */
   acked(keys: readonly string[]): void {
     this.history.acked(keys, true, 0);
   }
 
-  /** `left`: what came out of all channels in the end. */
+  /** `left` holds the messages that were read from all channels at the end. */
   checkEnd(left: ReadonlySet<string>): void {
     this.history.checkEnd(left);
     for (const key of this.#leaving) {
@@ -124,7 +127,7 @@ export class Ledger {
     if (known === sequence) return;
     if (known !== undefined) throw new Violation(`${key} is there twice: as ${known} and as ${sequence}`);
     this.#sequences.set(key, sequence);
-    // Nothing is shown before it is durable.
+    // A copy gets a visible sequence only once it is durable.
     this.history.stored(this.history.lives.get(key)?.batch ?? '');
     if (!key.includes(MOVED)) return;
     this.moved++;

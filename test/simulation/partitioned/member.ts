@@ -6,14 +6,14 @@ import { FAN_OUT_KIND, SUBSCRIBED, TAP, TOPIC } from './channels.js';
 import type { PartitionedProcess } from './node.js';
 import type { PartitionedWorld } from './world.js';
 
-/** A node with what connectors keep on it for as long as it lives: a log's fan-out, and a consumer that waits. */
+/** A node with the state that connectors keep on it for as long as it runs: a log's fan-out and a waiting consumer. */
 export class Member {
   readonly name: string;
   readonly node: ClusterNode;
   readonly process: PartitionedProcess;
-  /** Clients may call. */
+  /** Whether the node accepts client calls. */
   isServing = false;
-  /** What its consumer of `TAP` got, on a credit of one. */
+  /** How many messages its consumer of `TAP` has received. Its credit is one. */
   tapped = 0;
   readonly #world: PartitionedWorld;
   #consumer: Consumer | undefined;
@@ -26,12 +26,12 @@ export class Member {
     this.name = `${process.name}.${world.time.now.toFixed()}`;
   }
 
-  /** A client's call would be made now. */
+  /** Whether a client's call would run now. */
   get answers(): boolean {
     return this.isServing && !this.process.isPaused && !this.process.clock.ended;
   }
 
-  /** The catalog is current. */
+  /** Call this when the catalog is current. */
   begin(): void {
     const { registry } = this.node.broker;
     registry.watch(FAN_OUT_KIND, () => this.#setUp());
@@ -64,7 +64,7 @@ export class Member {
     });
   }
 
-  /** A consumer of a queue that is never deleted ends with its node only. */
+  /** A consumer of a queue that is never deleted may end only with its node. */
   cancelled(reason: BrokerError): void {
     if (!this.#isDraining && !this.process.clock.ended)
       this.#world.fail(new Violation(`a consumer at ${this.name} is cancelled: ${String(reason)}`));

@@ -13,14 +13,17 @@ import { BaseProcess, LIMITS, START_AGAIN_MS, TIMES } from '../base-process.js';
 import { Member } from './member.js';
 import type { PartitionedWorld } from './world.js';
 
-/** Shorter than an operator's patience. */
+/** Shorter than the time after which a stopping process is killed. */
 const GRACE_MS = 400;
-const LOOK_MS = 20;
+const POLL_MS = 20;
 
-/** One life of a node among several partitions: the product's own parts, put together and taken apart as `ClusterRoot` does. */
+/**
+ * One run of a node with several partitions. It uses the product's own classes, started and stopped as `ClusterRoot`
+ * does it.
+ */
 export class PartitionedProcess extends BaseProcess {
   readonly isGateway: boolean;
-  /** The process's present member, from its joining to its close. */
+  /** The process's current member, from joining until it closes. */
   member: Member | undefined;
   isSevered = false;
   isStopping = false;
@@ -37,7 +40,7 @@ export class PartitionedProcess extends BaseProcess {
     this.#stopped.catch((error: unknown) => world.fail(error));
   }
 
-  get isOwner(): boolean {
+  get isLeader(): boolean {
     return this.member?.node.access.isController === true;
   }
 
@@ -71,7 +74,7 @@ export class PartitionedProcess extends BaseProcess {
     return this.isStopping;
   }
 
-  /** As one member: until the process is stopped, or home is lost. */
+  /** Runs one member until the process is stopped or loses the leadership of the controller. */
   async #live(): Promise<void> {
     const { clock, isGateway } = this;
     const log = this.#world.logOf(this.name);
@@ -99,7 +102,7 @@ export class PartitionedProcess extends BaseProcess {
       });
       await this.#serve(node, Promise.race([this.#stopAsked.promise, election.lost]));
     } catch (error) {
-      this.suspect(error);
+      this.rethrowIfBug(error);
     }
     election.cancel();
     if (this.member?.isServing === true) {
@@ -109,8 +112,8 @@ export class PartitionedProcess extends BaseProcess {
     }
     this.member?.drain();
     this.member?.end();
-    // A journal that does not answer cannot be closed in order.
-    await node?.close().catch((error: unknown) => this.suspect(error));
+    // A journal that does not answer cannot be closed cleanly.
+    await node?.close().catch((error: unknown) => this.rethrowIfBug(error));
     this.member = undefined;
     await election.close();
     await bus?.close();
@@ -122,7 +125,7 @@ export class PartitionedProcess extends BaseProcess {
     this.member = member;
     const life = { isOver: false };
     const over = ended.finally(() => (life.isOver = true));
-    while (!node.access.isCurrent && !life.isOver) await Promise.race([over, pause(this.clock, LOOK_MS)]);
+    while (!node.access.isCurrent && !life.isOver) await Promise.race([over, pause(this.clock, POLL_MS)]);
     if (!life.isOver) {
       member.begin();
       if (!this.isGateway) node.takePartitions();
@@ -154,7 +157,7 @@ export class PartitionedProcess extends BaseProcess {
     return node;
   }
 
-  /** What is handed out is written down where it happens: a client hears of it any time later, or never. */
+  /** Records each dispatch on the leader, because a client may learn of it much later or never. */
   async #openWatched(options: BrokerOptions, node: ClusterNode): Promise<OpenBroker> {
     const partition = options.peerPartitions?.partition ?? CONTROLLER;
     const broker = await openBroker(options);
@@ -162,7 +165,7 @@ export class PartitionedProcess extends BaseProcess {
     const watcher = (): ((deliveries: readonly Delivery[]) => readonly Delivery[]) => {
       const epoch = node.own.get(partition)?.claim.epoch ?? 0;
       return (deliveries) => {
-        if (!this.clock.ended) this.#world.handedOut(deliveries, epoch, partition);
+        if (!this.clock.ended) this.#world.dispatched(deliveries, epoch, partition);
         return deliveries;
       };
     };

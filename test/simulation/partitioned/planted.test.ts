@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { BUGS } from './bugs.js';
 import { PartitionedWorld } from './world.js';
 
-/** Seeds in which a planted mistake has to show: the rarest does in one of ten. */
+/** A planted bug must show within this many seeds. The rarest shows in one of ten. */
 const SEEDS_OF_A_BUG = 200;
 
 /** The first seed that fails, and why. */
@@ -17,7 +17,7 @@ async function firstFailure(): Promise<{ seed: number; error: unknown }> {
   return expect.fail(`not found in ${SEEDS_OF_A_BUG} seeds`);
 }
 
-/** All that happens in a seed, and how it ends. */
+/** Returns all events of a seed, and how it ended. */
 async function storyOf(seed: number): Promise<readonly string[]> {
   const lines: string[] = [];
   const world = new PartitionedWorld({ seed, tell: (line) => lines.push(line) });
@@ -27,7 +27,7 @@ async function storyOf(seed: number): Promise<readonly string[]> {
 
 describe('the simulation of a cluster with several partitions', { timeout: 120_000 }, () => {
   it('replays a seed that fails, step by step', async () => {
-    const undo = BUGS['the mark is not in the entry of its letters']();
+    const undo = BUGS['the high-water mark is not stored with its outbox messages']();
     try {
       const { seed, error } = await firstFailure();
       const story = await storyOf(seed);
@@ -38,12 +38,12 @@ describe('the simulation of a cluster with several partitions', { timeout: 120_0
     }
   });
 
-  it.each(Object.entries(BUGS))('finds a planted mistake: %s', async (bug, plant) => {
+  it.each(Object.entries(BUGS))('finds a planted bug: %s', async (bug, plant) => {
     const undo = plant();
     const { seed, error } = await firstFailure().finally(undo);
     expect(error).toHaveProperty('name', 'Violation');
     console.log(`${bug}: seed ${seed}: ${String(error)}`);
-    // It is the mistake that was found, and not something else.
+    // Without the bug the seed passes, so the bug was the cause.
     await new PartitionedWorld({ seed }).run();
   });
 });

@@ -9,15 +9,18 @@ import type { PartitionedWorld } from './world.js';
 const AGAIN = 'again' as ChannelName;
 const PAUSE_MS_MAX = 150;
 
-/** A client who makes a queue, fills it, looks into it, deletes it and makes it again: each call at any node, as soon as the last is over. */
+/**
+ * A client that repeatedly creates a queue, fills it, peeks into it and deletes it. Each call goes to a random node as
+ * soon as the previous one has ended.
+ */
 export class Remakes {
   readonly #world: PartitionedWorld;
   readonly #calls: Calls;
-  /** Of the record that goes with each change, so that one which comes late is refused. */
+  /** The version of the registry record that is written with each change, so that a late duplicate is refused. */
   #version = 0;
-  /** What was stored for the queues that were deleted. */
+  /** The messages that were stored in the deleted queues. */
   readonly #old = new Set<string>();
-  /** Queues that were made and deleted. */
+  /** How many times the queue was created and deleted. */
   rounds = 0;
 
   constructor(world: PartitionedWorld) {
@@ -32,10 +35,10 @@ export class Remakes {
       await this.#change({ do: 'create-queue', channel: AGAIN, ...at });
       const direct = await this.#send(`r${this.rounds}`, [AGAIN]);
       await this.#calls.pause(random.below(PAUSE_MS_MAX));
-      await this.#look(direct);
-      const posted = await this.#post(`p${this.rounds}`);
+      await this.#checkContent(direct);
+      const forwarded = await this.#sendThroughOutbox(`p${this.rounds}`);
       await this.#change({ do: 'delete-queue', channel: AGAIN });
-      for (const id of [direct, posted]) if (id !== undefined) this.#old.add(id);
+      for (const id of [direct, forwarded]) if (id !== undefined) this.#old.add(id);
       this.rounds++;
     }
   }
@@ -57,7 +60,7 @@ export class Remakes {
     }
   }
 
-  /** Its id, when it is confirmed. */
+  /** Returns the id if the send was confirmed. */
   async #send(id: string, channels: readonly ChannelName[]): Promise<string | undefined> {
     const messages = channels.map((channel) => ({ channel, body: Buffer.from(id) }));
     const version = this.#version;
@@ -65,12 +68,15 @@ export class Remakes {
     const outcomes = await this.#calls.make(await this.#calls.anyMember(), what, (broker) =>
       broker.send(messages, { together: true }),
     );
-    // Once the deletion is asked for, any answer is right.
+    // Once the deletion has been requested, any answer is correct.
     return version === this.#version && isStored(outcomes?.at(-1), what) ? id : undefined;
   }
 
-  /** Through an outbox. Its id, as soon as the other copy shows that the batch is stored: the letter may still be on its way. */
-  async #post(id: string): Promise<string | undefined> {
+  /**
+   * Sends through an outbox. Returns the id as soon as the other copy shows that the batch is stored, when the outbox
+   * message may still be in flight.
+   */
+  async #sendThroughOutbox(id: string): Promise<string | undefined> {
     this.#calls.supervise(this.#send(id, [SPARE, AGAIN]));
     const request = { channel: SPARE, max: 100, waitMs: PAUSE_MS_MAX, handOut: { kind: 'auto' } } as const;
     const found = await this.#calls.make(await this.#calls.anyMember(), `receive of ${SPARE}`, (broker) =>
@@ -79,7 +85,7 @@ export class Remakes {
     return found?.map(({ message }) => idOf(message)).find((one) => one === id);
   }
 
-  async #look(sent: string | undefined): Promise<void> {
+  async #checkContent(sent: string | undefined): Promise<void> {
     const found = await this.#calls.make(
       await this.#calls.anyMember(),
       `peek into ${AGAIN}`,

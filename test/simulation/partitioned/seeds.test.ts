@@ -8,11 +8,11 @@ import { repeatAlone, scaled, seedOr } from '../../support/switches.js';
 const SEEDS = scaled(250);
 const SEEDS_MIN = 10;
 const FIRST_SEED = seedOr(1);
-/** A seed that runs alone says what happens. */
+/** A seed that runs alone prints its events. */
 const tell = SEEDS === 1 ? (line: string): void => void process.stdout.write(`${line}\n`) : undefined;
 
 describe('a cluster with several partitions in which everything goes wrong', () => {
-  it(`keeps its promises, ${SEEDS} seeds`, { timeout: 60_000 + SEEDS * 10_000 }, async () => {
+  it(`keeps its guarantees, ${SEEDS} seeds`, { timeout: 60_000 + SEEDS * 10_000 }, async () => {
     if (SEEDS > 1) withoutStacks();
     yieldToOtherTests();
     const total = { confirmed: 0, acknowledged: 0, moved: 0, remade: 0 };
@@ -27,7 +27,7 @@ describe('a cluster with several partitions in which everything goes wrong', () 
         throw new Error(`seed ${seed} (${repeatAlone(seed)} runs it alone)`, { cause: error });
       }
     }
-    // Trouble that lets nothing through would find nothing.
+    // Faults that let no traffic through would find no bugs.
     if (SEEDS < SEEDS_MIN) return;
     expect(total.confirmed).toBeGreaterThan(SEEDS * 50);
     expect(total.acknowledged).toBeGreaterThan(SEEDS * 50);

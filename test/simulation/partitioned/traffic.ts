@@ -9,12 +9,12 @@ import type {
 } from '../../../src/core/queue-types.js';
 import { FIFO, PLAIN } from '../queues.js';
 import { isStored, type Calls } from './calls.js';
-import { AT_HOME, baseOf, DEAD, GROUP_MARK, SUBSCRIBED, TOPIC, WORK } from './channels.js';
+import { ON_CONTROLLER, baseOf, DEAD, GROUP_SEPARATOR, SUBSCRIBED, TOPIC, WORK } from './channels.js';
 import { keyOf, type Copy, type Ledger } from './ledger.js';
 import type { Member } from './member.js';
 import type { PartitionedWorld } from './world.js';
 
-const SENT_TO = [PLAIN, FIFO, WORK, AT_HOME];
+const SENT_TO = [PLAIN, FIFO, WORK, ON_CONTROLLER];
 const TAKEN_FROM = [...SENT_TO, WORK, DEAD];
 const LARGE_BYTES = 5000;
 const SEND_TRIES = 3;
@@ -24,7 +24,7 @@ const ENDLESS = { kind: 'lease', leaseMs: 0 } as const;
 
 const tokenOf = ({ channel, sequence, attempt }: Delivery): LeaseToken => ({ channel, sequence, attempt });
 
-/** What clients do with messages, each call at any node. */
+/** Clients that send, receive and settle messages, with each call at a random node. */
 export class Traffic {
   readonly #world: PartitionedWorld;
   readonly #calls: Calls;
@@ -37,7 +37,7 @@ export class Traffic {
     this.#ledger = world.ledger;
   }
 
-  /** Calls at one node that do not wait for each other: some in one turn, some spread over a change of owner. */
+  /** Makes pipelined calls at one node. Some are made in one tick, and some are spread over a change of leader. */
   async pipeline(one: (member: Member) => Promise<void>): Promise<void> {
     const { random } = this.#world;
     const member = await this.#calls.anyMember();
@@ -52,19 +52,19 @@ export class Traffic {
     return this.pipeline((member) => this.send(member, this.#channelsOf(queue)));
   }
 
-  /** Sends in close order to a queue of this partition. */
+  /** Sends a quick series of batches to a queue of this partition. */
   async burst(partition: number): Promise<void> {
     const member = await this.#calls.anyMember();
     const queue = SENT_TO.find((one) => member.node.access.catalog.queueAt(one)?.partition === partition);
     for (let i = 0; i < BURST_SENDS && queue !== undefined; i++) {
-      // A token that owns nothing is passed over, but the call takes another way through its owner.
+      // A token that matches no lease is ignored, but it makes the call take another path through the leader.
       const options = i === 0 ? { acks: [{ channel: queue, sequence: 0, attempt: 0 }] } : {};
       this.#calls.supervise(this.send(member, this.#channelsOf(queue), options));
       await this.#calls.pause(this.#world.random.below(1 + 2 * i));
     }
   }
 
-  /** One batch for queues of several partitions: one entry, or one in each. */
+  /** Sends one batch to queues of several partitions, either as one entry (`together`) or as one entry in each. */
   spreadSends(together: boolean): Promise<void> {
     const first = this.#anyOf(SENT_TO);
     return this.pipeline((member) => {
@@ -74,19 +74,19 @@ export class Traffic {
     });
   }
 
-  /** A message for each of these channels. */
+  /** Sends one message to each of these channels. */
   async send(member: Member, channels: readonly ChannelName[], options: SendOptions = {}): Promise<void> {
     const { random } = this.#world;
     const name = `m${this.#batches++}`;
     const copies = channels.map((channel, i) => ({ id: `${name}.${i}`, channel }));
-    const isKnown =
+    const hasDedupIds =
       options.createMissing !== true &&
       options.acks === undefined &&
       SENT_TO.includes(baseOf(channels[0] as ChannelName)) &&
       random.chance(0.3);
     const messages = copies.map((copy) => ({
       ...this.#messageOf(copy),
-      ...(isKnown && { dedupId: copy.id }),
+      ...(hasDedupIds && { dedupId: copy.id }),
     }));
     const queues = [...new Set(channels.map(baseOf))];
     const source = options.acks?.[0]?.channel ?? queues[0];
@@ -98,7 +98,7 @@ export class Traffic {
       return { batch, own, confirmed: this.#ledger.asked(batch, own, way, !isWhole) };
     });
     const what = `send ${name} to ${channels.join()} ${JSON.stringify(options)}`;
-    for (let tries = 0; tries < (isKnown ? SEND_TRIES : 1); tries++) {
+    for (let tries = 0; tries < (hasDedupIds ? SEND_TRIES : 1); tries++) {
       const at = tries === 0 ? member : await this.#calls.anyMember();
       const outcomes = await this.#calls.make(at, what, (broker) => broker.send(messages, options));
       if (outcomes === undefined) continue;
@@ -134,11 +134,14 @@ export class Traffic {
     await this.#settle(await this.#receive(request));
   }
 
-  /** Takes leases without an end, and hands the messages on with their acknowledgement. What it never hears of has to come back by itself. */
+  /**
+   * Takes leases that never expire, and acknowledges them together with a send. Deliveries that never reach the client
+   * must be requeued automatically.
+   */
   async hold(): Promise<void> {
     const { random } = this.#world;
     const member = await this.#calls.anyMember();
-    const request = { channel: this.#anyOf([PLAIN, AT_HOME]), max: 3, waitMs: 200, handOut: ENDLESS };
+    const request = { channel: this.#anyOf([PLAIN, ON_CONTROLLER]), max: 3, waitMs: 200, handOut: ENDLESS };
     const found = await this.#calls.make(member, `hold of ${request.channel}`, (broker) =>
       broker.receive(request),
     );
@@ -149,13 +152,16 @@ export class Traffic {
     if (member.answers) await this.send(member, [WORK], { acks, together: true });
     while (member.isServing && !member.process.clock.ended) {
       const back = { tokens: acks, settlement: { kind: 'nack', to: 'origin' } } as const;
-      if (await this.#calls.make(member, `give-back of ${keys.join()}`, (broker) => broker.settle(back)))
+      if (await this.#calls.make(member, `requeue of ${keys.join()}`, (broker) => broker.settle(back)))
         return;
       await this.#calls.pause(100);
     }
   }
 
-  /** Takes messages, of any queue unless one is named, and settles them as soon as the change is confirmed that this relies on. */
+  /**
+   * Receives messages from `from` or a random queue, and settles them as soon as the change that the settlement relies
+   * on is confirmed.
+   */
   async settleAfter(
     change: () => Promise<boolean>,
     settlement: Settlement,
@@ -199,7 +205,7 @@ export class Traffic {
 
   async #settle(deliveries: readonly Delivery[]): Promise<void> {
     const { random } = this.#world;
-    // Bodies are not ours to keep.
+    // Read the keys now, because the bodies must not be kept.
     const keys = deliveries.map(keyOf);
     const tokens = deliveries.map(tokenOf);
     if (tokens[0] === undefined || random.chance(0.1)) return;
@@ -242,7 +248,7 @@ export class Traffic {
   #channelsOf(queue: ChannelName): readonly ChannelName[] {
     const { random } = this.#world;
     return Array.from({ length: random.chance(0.3) ? 2 : 1 }, () =>
-      queue === FIFO ? (`${FIFO}${GROUP_MARK}${random.below(3)}` as ChannelName) : queue,
+      queue === FIFO ? (`${FIFO}${GROUP_SEPARATOR}${random.below(3)}` as ChannelName) : queue,
     );
   }
 

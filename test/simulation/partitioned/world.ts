@@ -12,7 +12,7 @@ import { Violation } from '../history.js';
 import { FIFO, PLAIN } from '../queues.js';
 import { Calls } from './calls.js';
 import { Changes } from './changes.js';
-import { AT_HOME, DEAD, SET_UP, SPARE, TAP, WORK } from './channels.js';
+import { ON_CONTROLLER, DEAD, SET_UP, SPARE, TAP, WORK } from './channels.js';
 import { Ending } from './ending.js';
 import { Ledger } from './ledger.js';
 import type { Member } from './member.js';
@@ -21,27 +21,27 @@ import { PartitionedProcess } from './node.js';
 import { Remakes } from './remakes.js';
 import { Traffic } from './traffic.js';
 
-/** How long things go wrong; and the longest time between two clients that begin something. */
+/** How long faults are injected, and the longest pause between two client jobs. */
 const TROUBLE_MS = 3_000;
 const PAUSE_MS_MAX = 70;
 const SET_UP_MS = 5_000;
 const TRIP_MS_MAX = 4;
 
-/** Three nodes with three or four partitions, and clients at all of them. */
+/** Simulates three nodes with three or four partitions, and clients on all of them. */
 export class PartitionedWorld extends BaseWorld<PartitionedProcess> {
   readonly network = new SimulatedSubjects(this.time, this.random, TRIP_MS_MAX);
   readonly peerNames = this.nodeNames;
   readonly gateway = this.random.chance(0.25) ? this.nodeNames[0] : undefined;
-  /** In some worlds every partition is large, and followed by its next owner. */
+  /** In some seeds every partition counts as large, so that its next leader follows it. */
   readonly largeBytes = this.random.chance(0.3) ? 0 : Infinity;
   readonly ledger = new Ledger();
   readonly calls = new Calls(this);
-  /** Those whose messages the ledger knows. */
-  readonly queues: ChannelName[] = [WORK, DEAD, PLAIN, FIFO, AT_HOME];
+  /** The queues whose messages the ledger tracks. */
+  readonly queues: ChannelName[] = [WORK, DEAD, PLAIN, FIFO, ON_CONTROLLER];
   readonly remakes = new Remakes(this);
   readonly #traffic = new Traffic(this);
   readonly #changes = new Changes(this, this.#traffic);
-  /** A bit for each partition that had an owner after the last step. */
+  /** One bit for each partition that had a leader after the last step. */
   #held = 0;
 
   constructor(options: BaseWorldOptions) {
@@ -52,7 +52,7 @@ export class PartitionedWorld extends BaseWorld<PartitionedProcess> {
     return this.machines.flatMap(({ process }) => process?.member ?? []);
   }
 
-  /** Everything at once: trouble, calm, and the end in which everything is looked at. Rejects with what must not be. */
+  /** Runs the faults, the recovery and the final checks. Rejects with the first violation. */
   async run(): Promise<this> {
     await loadOutbox();
     const unhandled = (error: unknown): void => this.fail(new Error('unhandled rejection', { cause: error }));
@@ -66,7 +66,7 @@ export class PartitionedWorld extends BaseWorld<PartitionedProcess> {
       this.calls.supervise(this.remakes.run());
       await this.passMs(TROUBLE_MS);
       this.isEnding = true;
-      this.tell('all is well');
+      this.tell('the faults have ended');
       disasters.end();
       await new Ending(this).run();
       return this;
@@ -76,11 +76,11 @@ export class PartitionedWorld extends BaseWorld<PartitionedProcess> {
     }
   }
 
-  /** Called in a broker's turn, which must not be thrown out of. */
-  handedOut(deliveries: readonly Delivery[], epoch: number, partition: number): void {
+  /** Called inside a broker's tick, so it must not throw. */
+  dispatched(deliveries: readonly Delivery[], epoch: number, partition: number): void {
     try {
       if (deliveries.every(({ channel }) => channel !== TAP && channel !== SPARE))
-        this.ledger.handedOut(deliveries, epoch, partition);
+        this.ledger.dispatched(deliveries, epoch, partition);
     } catch (error) {
       this.fail(error);
     }
@@ -98,23 +98,25 @@ export class PartitionedWorld extends BaseWorld<PartitionedProcess> {
       this.#changes.check(member);
       for (let partition = 0; partition < this.journals.length; partition++) {
         if (member.node.own.get(partition)?.claim.held !== true) continue;
-        if ((held & (1 << partition)) !== 0) throw new Violation(`partition ${partition} has two owners`);
+        if ((held & (1 << partition)) !== 0) throw new Violation(`partition ${partition} has two leaders`);
         held |= 1 << partition;
       }
     }
     const lost = this.#held & ~held;
     this.#held = held;
-    // Calls that cross an owner's end are too rare to be left to chance.
+    // Calls that are in flight when a leadership ends are too rare to leave to chance.
     if (lost !== 0 && !this.isEnding) this.calls.supervise(this.#traffic.burst(Math.log2(lost & -lost)));
   }
 
-  /** As soon as one node answers: the others are still joining, and the partitions looking for their owners. */
+  /**
+   * Creates the channels as soon as one node answers, while the others are still joining and partitions have no leader.
+   */
   async #setUp(): Promise<void> {
     await this.pass(() => this.members.some(({ answers }) => answers) || this.time.now > SET_UP_MS);
     await this.finish(this.calls.anyMember().then(({ node }) => node.broker.change(SET_UP)));
   }
 
-  /** Nobody waits for another: a node that hangs holds up its own calls only. */
+  /** Jobs do not wait for each other, so a node that hangs delays only its own calls. */
   async #clients(): Promise<void> {
     const [traffic, changes] = [this.#traffic, this.#changes];
     const jobs = [
@@ -140,7 +142,10 @@ export class PartitionedWorld extends BaseWorld<PartitionedProcess> {
 
 let loading: Promise<void> | undefined;
 
-/** The first broker with neighbours loads code, in a time that no virtual clock knows of. */
+/**
+ * The first broker with peer partitions imports modules, which takes real time. That must happen before virtual time
+ * starts.
+ */
 function loadOutbox(): Promise<void> {
   return (loading ??= (async () => {
     const peerPartitions = { partition: 1, memoryBytes: () => 0 } as PeerPartitions;
