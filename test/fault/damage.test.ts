@@ -22,7 +22,7 @@ describe('a store that was damaged while the broker was down', () => {
     store = join(folder.path, 'store');
     const filled = await spawnBroker({ folder: store });
     const connection = await NativeConnection.open(filled.port('native-grpc'));
-    // One after the other, so that each is an entry of its own, in this order.
+    // The sends are sequential, so that each is its own entry, in this order.
     for (let sequence = 0; sequence < MESSAGES; sequence++) {
       await connection.sendQueueMessage(queueMessage(CHANNEL, sequence));
     }
@@ -75,7 +75,7 @@ describe('a store that was damaged while the broker was down', () => {
     expect(polymq('store', 'repair', '--apply', store)).toMatchObject({ ok: true });
     broker = await spawnBroker({ folder: store });
     const sequences = await drain(broker);
-    // What stood before the damage is there, in order; the plan said what was dropped.
+    // The messages before the damage are there, in order. The plan listed what was dropped.
     expect(sequences.length).toBeGreaterThan(MESSAGES / 4);
     expect(sequences).toEqual([...new Set(sequences)].sort((a, b) => a - b));
     expect(sequences[0]).toBe(0);
@@ -106,7 +106,7 @@ async function drain(broker: BrokerProcess): Promise<readonly number[]> {
   return sequences;
 }
 
-/** The segment with the last entries, and where its used bytes end: segments are longer than what is in them. */
+/** Finds the segment with the last entries, and where its used bytes end. A segment is zero-filled beyond them. */
 function newestSegment(store: string): {
   readonly path: string;
   readonly bytes: Buffer;

@@ -23,7 +23,7 @@ describe.skipIf(fault !== undefined)('the disk is full', () => {
     disk?.remove();
   });
 
-  // Free space that the watermark keeps, and how little is left for the store when the test begins.
+  // `minFreeMib` is the free-space threshold, and `leftMib` is the free space when the test begins.
   it.each([
     { when: 'at the free-space watermark', minFreeMib: 48, leftMib: 51 },
     { when: 'when the system says so (no watermark)', minFreeMib: 0, leftMib: 3 },
@@ -43,7 +43,7 @@ describe.skipIf(fault !== undefined)('the disk is full', () => {
 
     let next = 1;
     for (const wire of wires) {
-      // The first one fills the disk; the others find it so.
+      // The first protocol fills the disk, and the others find it full.
       let refused = false;
       for (const last = next + SENDS_MAX; next < last && !refused; next++) {
         const fate = await wire.send(next);
@@ -91,7 +91,7 @@ describe.skipIf(fault !== undefined)('the disk is full', () => {
     disk = makeSmallDisk(DISK_MIB);
     const start = () =>
       spawnBroker({ folder: disk?.store ?? '', environment: { STORE_MIN_FREE_BYTES: String(16 * MIB) } });
-    // The other protocols are pushed everything at once.
+    // The other protocols would have all messages pushed to them at once.
     const pulled = async (from: BrokerProcess): Promise<readonly Wire[]> =>
       (await openWires(from, 'full')).filter(({ name }) => ['sqs', 'native'].includes(name));
     const sequences = [0, 1, 2];
@@ -112,7 +112,7 @@ describe.skipIf(fault !== undefined)('the disk is full', () => {
   });
 });
 
-/** Receives until everything stored has come; what was refused may be there too, nothing may come twice. */
+/** Receives until every stored message has arrived. Refused messages may arrive too, but none may arrive twice. */
 async function expectAll(wire: Wire, stored: ReadonlySet<number>): Promise<void> {
   const seen = new Set<number>();
   for (let empty = 0; empty < 15 && [...stored].some((one) => !seen.has(one));) {

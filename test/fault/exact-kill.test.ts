@@ -11,7 +11,7 @@ import { Patience, sleep } from './exercise.js';
 
 const KILLS = scaled(2);
 const KEYS = 5;
-/** Another one each day, the same all day. */
+/** The seed changes daily. */
 const SEED = seedOr(Math.floor(Date.now() / 86_400_000));
 const TOPIC = topicName('killed');
 const EXACT = subscriptionName('exact');
@@ -20,7 +20,7 @@ const OPTIONS = { timeout: 5000, retry: null };
 const random = randomFrom(SEED);
 const folder = temporaryFolder();
 
-/** What was pushed, life by life: the numbers that were taken, in their order. */
+/** For each run of the broker, the numbers that the push endpoint accepted, in order. */
 const lives: number[][] = [];
 let endpoint: Server;
 beforeAll(async () => {
@@ -45,9 +45,9 @@ afterAll(() => {
 /** What consumers of the exactly-once subscription were told. */
 const told = {
   published: new Set<number>(),
-  /** The acknowledgement was answered: gone for good. */
+  /** Messages whose acknowledgement was confirmed. They must never return. */
   gone: new Set<number>(),
-  /** It was on its way: either is right. */
+  /** Messages whose acknowledgement was in flight. They may or may not return. */
   either: new Set<number>(),
 };
 
@@ -63,7 +63,7 @@ async function publishUntilGone({ publisher }: Clients, from: number): Promise<n
   }
 }
 
-/** Pulls once and acknowledges what came; gives the numbers. Rejects when the broker is gone. */
+/** Pulls once, acknowledges the messages and returns their numbers. Rejects if the broker is gone. */
 async function pullAndAck({ subscriber }: Clients): Promise<readonly number[]> {
   const [{ receivedMessages }] = await subscriber.pull(
     { subscription: EXACT, maxMessages: 50, returnImmediately: true },
@@ -88,7 +88,7 @@ async function consumeUntilGone(clients: Clients): Promise<void> {
     for (;;) await pullAndAck(clients);
   } catch (caught) {
     const { code } = caught as ServiceError;
-    // Killed. An acknowledgement that is too late would be no surprise on a machine that stood still.
+    // The broker was killed. On a machine that stalled, an acknowledgement may also have come too late.
     if (![status.UNAVAILABLE, status.DEADLINE_EXCEEDED, status.FAILED_PRECONDITION].includes(code))
       throw caught;
   }
@@ -111,7 +111,7 @@ async function setUp({ publisher, subscriber }: Clients): Promise<void> {
   });
 }
 
-/** After the last restart: everything comes, on both subscriptions. */
+/** Checks after the last restart that every message arrives on both subscriptions. */
 async function checkAll(clients: Clients): Promise<void> {
   const missing = (): number[] => {
     const taken = new Set(lives.flat());
@@ -121,7 +121,7 @@ async function checkAll(clients: Clients): Promise<void> {
   const left = (): number[] =>
     [...told.published].filter((n) => !told.gone.has(n) && !told.either.has(n)).concat(missing());
   const seen: number[] = [];
-  // What was pulled by the life before comes when its lease is over.
+  // Messages that were pulled before the kill return when their lease ends.
   while (!patience.isOver && left().length > 0) {
     seen.push(...(await pullAndAck(clients)));
     await sleep(20);
@@ -157,7 +157,7 @@ describe('killed in the middle of exactly-once and push traffic', () => {
         await clients.close().catch(() => undefined);
       }
     }
-    // One request of a key at a time: within a life each key was pushed in its order.
+    // A key has one push in flight at a time, so within one run each key is pushed in order.
     for (const life of lives) {
       for (let key = 0; key < KEYS; key++) {
         const own = life.filter((n) => n % KEYS === key);

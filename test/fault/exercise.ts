@@ -2,7 +2,7 @@ import type { SeededIds } from '../../src/base/ids.js';
 import type { Timeline } from './timeline.js';
 import { Violation } from './track.js';
 
-/** One life of the broker, between a start and a kill. */
+/** One run of the broker, from a start to a kill. */
 export interface Life {
   readonly port: (listener: string) => number;
   readonly random: SeededIds;
@@ -11,7 +11,7 @@ export interface Life {
   readonly kills: number;
 }
 
-/** A running load: it ends by itself when `stop` is called or its connections break. */
+/** A running load. It ends when its connections break. */
 export interface RunningLoad {
   /** Rejects when something went wrong while the broker was still alive. */
   readonly done: Promise<void>;
@@ -20,24 +20,29 @@ export interface RunningLoad {
 /** Traffic of one kind, and what must hold after every kill. */
 export interface Exercise {
   readonly name: string;
-  /** Makes what it needs, once, in the first life. */
+  /** Creates the exercise's resources. Called once, in the first run of the broker. */
   setUp(life: Life): Promise<void>;
-  /** Full speed until the broker dies; errors after `isDead()` are expected. */
+  /** Runs at full speed until the broker dies. Errors after `isDead()` are expected. */
   load(life: Life, isDead: () => boolean): Promise<void>;
   /** The broker was just killed. */
   killed(): void;
-  /** After a restart: consumes everything and throws a `Violation` when a promise is broken. */
+  /** Called after a restart. Consumes everything, and throws a `Violation` if a guarantee was broken. */
   verify(life: Life): Promise<void>;
-  /** Figures for the summary line. */
+  /** The counts for the summary line. */
   summary(): string;
 }
 
-/** Longest wait for a message that a lease of the life before may keep back; checks that take longer leases wait longer. */
+/**
+ * The longest wait for a message that is still leased from the previous run. Checks that take longer leases wait
+ * longer.
+ */
 const LEASE_WAIT_MS = 60_000;
-/** More than this between two looks and the machine, or this process, stood still: nobody could have answered. */
-const LOOK_MS_MAX = 1_000;
+/**
+ * A longer gap between two polls means that the machine or this process stalled, so it does not count as waiting time.
+ */
+const POLL_GAP_MS_MAX = 1_000;
 
-/** How long a check waits for what must come: time in which the broker could run, not the clock's. */
+/** A timeout that counts only the time in which the broker could run. */
 export class Patience {
   readonly #now: () => number;
   #left: number;
@@ -49,33 +54,36 @@ export class Patience {
     this.#last = now();
   }
 
-  /** Whether it is at an end. Ask often. */
+  /** Whether the timeout has expired. Poll it often. */
   get isOver(): boolean {
     const now = this.#now();
-    this.#left -= Math.min(now - this.#last, LOOK_MS_MAX);
+    this.#left -= Math.min(now - this.#last, POLL_GAP_MS_MAX);
     this.#last = now;
     return this.#left <= 0;
   }
 }
 
-/** Whether `channels` hold no message any more in whatever state, by the broker's own word. */
+/** Whether the broker reports that `channels` hold no message in any state. */
 export async function areEmpty(life: Life, channels: readonly string[]): Promise<boolean> {
   for (const channel of channels) {
     const path = `/api/v1/queues?prefix=${encodeURIComponent(channel)}`;
     const answer = await fetch(`http://127.0.0.1:${life.port('api')}${path}`);
-    const { queues } = (await answer.json()) as { queues: readonly QueueFigures[] };
-    // Bytes, for they count what is on its way from the disk to a receiver, too.
+    const { queues } = (await answer.json()) as { queues: readonly QueueCounts[] };
+    // The byte count also includes messages that are being read from the disk for a receiver.
     if (queues.some((queue) => queue.channel === channel && queue.bytes > 0)) return false;
   }
   return true;
 }
 
-interface QueueFigures {
+interface QueueCounts {
   readonly channel: string;
   readonly bytes: number;
 }
 
-/** Calls `step` until nothing must come any more and `channels` are empty; throws a `Violation` when that does not happen. */
+/**
+ * Calls `step` until all required messages have arrived and `channels` are empty. Throws a `Violation` if they do not
+ * become empty.
+ */
 export async function drain(
   life: Life,
   queue: {
@@ -90,7 +98,7 @@ export async function drain(
     const isComplete = complete();
     if (isComplete && (await areEmpty(life, channels))) return;
     if (patience.isOver) {
-      // What is missing says more than that something is left.
+      // The caller's report of the missing messages is more useful than this error.
       if (!isComplete) return;
       throw new Violation(`${channels.join(', ')}: does not run empty`);
     }
@@ -109,7 +117,10 @@ export async function untilDead(isDead: () => boolean, step: () => Promise<void>
   });
 }
 
-/** Runs `work`; a connection that breaks because the broker was killed is its normal end, a broken promise never is. */
+/**
+ * Runs `work`. A connection that breaks because the broker was killed is a normal end, but a `Violation` is always
+ * thrown.
+ */
 export async function unlessDead(isDead: () => boolean, work: () => Promise<void>): Promise<void> {
   try {
     await work();

@@ -19,7 +19,7 @@ const MEMORY_MIB_MAX = 700;
 const HTTP2_PREFACE = Buffer.from('PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n');
 const AMQP_HEADER = Buffer.from([65, 77, 81, 80, 0, 0, 9, 1]);
 
-/** Whole, right beginnings of each protocol: cut anywhere they are half frames. */
+/** Valid openings of each protocol. Cut anywhere, they are incomplete frames. */
 const BEGINNINGS: readonly Buffer[] = [
   AMQP_HEADER,
   Buffer.concat([HTTP2_PREFACE, Buffer.from([0, 0, 0, 4, 0, 0, 0, 0, 0])]),
@@ -29,7 +29,7 @@ const BEGINNINGS: readonly Buffer[] = [
   Buffer.from([22, 3, 1, 2, 0, 1, 0, 1, 252, 3, 3]),
 ];
 
-/** Things that claim or are more than any limit allows. */
+/** Input that declares or has a size beyond every limit. */
 const OVERSIZE: readonly Buffer[] = [
   // AMQP: a frame of 2 GiB, after the greeting.
   Buffer.concat([AMQP_HEADER, Buffer.from([1, 0, 0, 0x7f, 0xff, 0xff, 0xff])]),
@@ -101,7 +101,7 @@ describe(`bad input (seed ${SEED})`, () => {
     const port = broker.port('amqp');
     expect(await answerOf(port, Buffer.from('GET / HTTP/1.1\r\n\r\n'))).toBe(AMQP_HEADER.toString('latin1'));
     const oversize = Buffer.concat([AMQP_HEADER, Buffer.from([1, 0, 0, 0x7f, 0xff, 0xff, 0xff])]);
-    // Before the tuning, RabbitMQ closes without a word too.
+    // Before `connection.tune`, RabbitMQ also closes without a reply.
     await answerOf(port, oversize);
     let reason = '';
     const connection = await AmqpConnection.open({ port, onClose: (text) => (reason = text) });
@@ -118,7 +118,7 @@ describe(`bad input (seed ${SEED})`, () => {
       const { grpc } = await PubSubConnection.open(broker.port(listener));
       const path =
         listener === 'gcp' ? '/google.pubsub.v1.Publisher/Publish' : '/kubemq.kubemq/SendQueueMessage';
-      // A length that goes past the end: no protocol buffer.
+      // A length that goes past the end makes this an invalid protocol buffer.
       await expect(grpc.unary(path, Buffer.from([0x0a, 0xff, 0x01, 1, 2, 3]))).rejects.toThrow(
         /status (3|13)/,
       );
@@ -140,7 +140,7 @@ function input(random: SeededIds): Buffer {
   return kind === 2 ? half : Buffer.concat([beginning, Buffer.from(random.bytes(random.below(300)))]);
 }
 
-/** Sends `bytes`, waits a little, and leaves: politely, rudely, or when the server hangs up. */
+/** Sends `bytes`, waits a little, and then closes or resets the connection, unless the server closes it first. */
 function attack(port: number, bytes: Buffer, random: SeededIds): Promise<void> {
   const patienceMs = random.below(60);
   const rude = random.below(2) === 0;
@@ -158,7 +158,7 @@ function attack(port: number, bytes: Buffer, random: SeededIds): Promise<void> {
   });
 }
 
-/** A good client: what it sends comes back, in order. Gives how often. */
+/** A well-behaved client, whose messages must come back in order. Returns how many it exchanged. */
 async function exchange(wire: Wire, goOn: () => boolean): Promise<number> {
   let sequence = 0;
   while (goOn()) {
@@ -171,7 +171,7 @@ async function exchange(wire: Wire, goOn: () => boolean): Promise<number> {
   return sequence;
 }
 
-/** Everything the server answers to `bytes` until it closes or half a second is over. */
+/** Returns all that the server answers to `bytes`, until it closes or is silent for half a second. */
 function answerOf(port: number, bytes: Buffer): Promise<string> {
   return new Promise((resolve) => {
     let answer = '';

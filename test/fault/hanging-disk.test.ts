@@ -11,20 +11,20 @@ import { RawAmqp } from '../support/raw-amqp.js';
 import { startServer, urlOf } from '../support/server.js';
 
 const BODY = '0123456789';
-/** Of memory for what waits: some hundred calls. */
+/** The memory limit for pending writes, which is enough for a few hundred calls. */
 const BACKLOG_BYTES_MAX = 1024 * 1024;
-/** So many sends and no refusal would be no bound. */
+/** If this many sends are not refused, the limit does not work. */
 const SENDS_MAX = 4000;
 
-/** Sends until one is refused, `perTurn` of them before any answer is looked at; the refusal, and all answers. */
+/** Sends `perTick` messages at a time until one is refused. Returns the refusal and the promises of all sends. */
 async function untilRefused(
   send: () => Promise<unknown>,
-  perTurn = 50,
+  perTick = 50,
 ): Promise<{ refusal: unknown; answers: Promise<unknown>[] }> {
   const answers: Promise<unknown>[] = [];
   let refusal: unknown;
   while (refusal === undefined && answers.length < SENDS_MAX) {
-    for (let n = 0; n < perTurn; n++) {
+    for (let n = 0; n < perTick; n++) {
       const answer = send();
       answer.catch((caught: unknown) => (refusal ??= caught));
       answers.push(answer);
@@ -66,7 +66,7 @@ describe('a disk that hangs under tiny messages', () => {
     journal.commit();
   }
 
-  /** What became of all of them once the disk answers again: those that were taken are stored. */
+  /** Lets the disk answer again, and returns how many of the sends were stored. */
   async function taken(answers: readonly Promise<unknown>[]): Promise<number> {
     wake();
     const settled = await Promise.allSettled(answers);
@@ -88,7 +88,7 @@ describe('a disk that hangs under tiny messages', () => {
   it('SQS: ServiceUnavailable', async () => {
     const { QueueUrl } = await sqs.send(new CreateQueueCommand({ QueueName: 'tiny' }));
     faults.holdCommits = true;
-    // Its connections are few; other senders fill what there is.
+    // The SQS client has few connections, so other senders fill the backlog.
     const others = await untilRefused(() => native.send({ Channel: 'q', Body: Buffer.from(BODY) }));
     const send = (): Promise<unknown> => sqs.send(new SendMessageCommand({ QueueUrl, MessageBody: BODY }));
     await expect(send()).rejects.toMatchObject({ $metadata: { httpStatusCode: 503 } });

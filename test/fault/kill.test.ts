@@ -3,7 +3,7 @@ import { runKills } from './kills.js';
 import { seedOr } from '../support/switches.js';
 
 const KILLS = 30;
-/** Another one each day, the same all day: a failure in CI can be repeated at once, and time widens the search. */
+/** The seed changes daily. A failure in CI can be repeated on the same day, and more seeds are covered over time. */
 const SEED = seedOr(Math.floor(Date.now() / 86_400_000));
 
 describe('killed at a random moment', () => {

@@ -19,25 +19,27 @@ import { Violation } from './track.js';
 export interface KillOptions {
   readonly kills: number;
   readonly seed: number;
-  /** Names of the exercises to run; empty = all. */
+  /** The names of the exercises to run. If it is empty, all run. */
   readonly only?: readonly string[];
   readonly log?: (line: string) => void;
-  /** Whether the store stays when a promise was broken; the error says where. */
+  /** Whether to keep the store after a violation. The error then names its path. */
   readonly keepStore?: boolean;
 }
 
-/** How long the load runs before the kill: at least, and at most so much more. */
+/** The load runs for `LIFE_MS_MIN` plus a random time of up to `LIFE_MS_MORE` before the kill. */
 const LIFE_MS_MIN = 150;
 const LIFE_MS_MORE = 900;
-/** Checks of one kill that stalls may cut short. */
+/** How many checks after one kill may be interrupted by stalls. */
 const ATTEMPTS_MAX = 10;
-/** A connection that breaks with its process is seen before the process's end is. */
+/** How long to wait for a process's exit, which is seen later than its broken connections. */
 const EXIT_SEEN_MS = 500;
 
 /**
- * Starts the product, loads it over every protocol, kills it at a random moment, starts it again on the same store and
- * checks every promise, so many times. Returns a summary; throws what was broken, with the seed in the message. A machine
- * that stands still breaks no promise: connections that end for it cut a life short, which is killed and checked all the same.
+ * Starts the product, loads it over every protocol, kills it at a random moment, restarts it on the same store and
+ * checks every guarantee, `kills` times. Returns a summary, or throws the violation with the seed in its message.
+ *
+ * A stall of the machine is no violation. If it breaks connections, that run ends early and is killed and checked as
+ * usual.
  */
 export async function runKills(options: KillOptions): Promise<string> {
   const run = new KillRun(options);
@@ -58,7 +60,7 @@ class KillRun {
   #broker: BrokerProcess | undefined;
   #kills = 0;
   #keeps = false;
-  /** Stalls before this life of the broker. */
+  /** The total stall time before this run of the broker. */
   #stalledBefore = 0;
 
   constructor(options: KillOptions) {
@@ -92,7 +94,7 @@ class KillRun {
     if (!this.#keeps) this.#folder.remove();
   }
 
-  /** One life with load, its end, and what is left after it. */
+  /** Runs the load, kills the broker, restarts it and checks the store. */
   async #round(log: (line: string) => void): Promise<string> {
     const ms = LIFE_MS_MIN + this.#random.below(LIFE_MS_MORE);
     const stalled = this.#stalls.totalMs;
@@ -143,7 +145,7 @@ class KillRun {
     const isDead = (): boolean => dead;
     const loads = this.#chosen.map((exercise) => unlessDead(isDead, () => exercise.load(life, isDead)));
     try {
-      // A load that fails while the broker lives ends the life at once.
+      // A load that fails while the broker is alive ends the run at once.
       await Promise.race([sleep(ms), ...loads]);
     } catch (error) {
       await this.#stillAlive();
@@ -158,7 +160,9 @@ class KillRun {
     for (const exercise of this.#chosen) exercise.killed();
   }
 
-  /** Consumes and checks everything. False when a stall cut it short: then the broker was killed once more. */
+  /**
+   * Consumes and checks everything. Returns false, after killing the broker again, if a stall interrupted the check.
+   */
   async #check(log: (line: string) => void): Promise<boolean> {
     const checks = this.#chosen.map((exercise) => exercise.verify(this.#life()));
     try {
@@ -174,13 +178,13 @@ class KillRun {
     return false;
   }
 
-  /** Throws when the broker ended by itself: no stall excuses that. */
+  /** Throws if the broker has exited by itself, which no stall excuses. */
   async #stillAlive(): Promise<void> {
     const end = await Promise.race([this.#living.exited, sleep(EXIT_SEEN_MS)]);
     if (end !== undefined) throw new Violation(`the broker ended by itself: ${JSON.stringify(end)}`);
   }
 
-  /** Throws the error again, unless it is a connection that broke in a life in which this process stood still. */
+  /** Rethrows the error, unless it is a broken connection in a run during which this process stalled. */
   #excuse(error: unknown, log: (line: string) => void): void {
     const stalledMs = this.#stalledMs;
     if (error instanceof Violation || stalledMs === 0) throw error;
@@ -207,7 +211,7 @@ function exercises(timeline: Timeline): readonly Exercise[] {
   ];
 }
 
-/** What the broker said and what its queues hold, and when it stood still: for the message of a failure. */
+/** The broker's log, event-loop delay and queues, for error messages. */
 async function stateOf(broker: BrokerProcess): Promise<string> {
   const log = broker.lines.slice(-20).map((line) => JSON.stringify(line));
   const [queues, metrics] = await Promise.all([ask(broker, '/api/v1/queues'), ask(broker, '/metrics')]);
@@ -215,14 +219,14 @@ async function stateOf(broker: BrokerProcess): Promise<string> {
   return [...log, broker.errorOutput().slice(-2000), ...delay, queues].join('\n');
 }
 
-/** What the broker's heap and the store hold, so that growth over many kills shows. */
+/** The sizes of the broker's heap and store, which reveal growth over many kills. */
 async function memoryOf(broker: BrokerProcess): Promise<string> {
   const metrics = await ask(broker, '/metrics');
-  const figure = (name: string): string => {
+  const megabytes = (name: string): string => {
     const value = metrics.split('\n').find((line) => line.startsWith(`polymq_${name} `));
     return value === undefined ? '?' : (Number(value.split(' ')[1]) / 1e6).toFixed(1);
   };
-  return `heap ${figure('process_memory_bytes{kind="heap_used"}')} MB, store ${figure('store_used_bytes')} MB`;
+  return `heap ${megabytes('process_memory_bytes{kind="heap_used"}')} MB, store ${megabytes('store_used_bytes')} MB`;
 }
 
 function ask(broker: BrokerProcess, path: string): Promise<string> {

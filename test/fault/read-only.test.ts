@@ -12,7 +12,7 @@ describe('the store directory cannot be written to', () => {
     for (const cleanup of cleanups.splice(0).reverse()) cleanup();
   });
 
-  // Permissions do not hold root back; a read-only mount does, and only root can make one.
+  // Permissions do not stop root. A read-only mount does, and only root can create one.
   if (process.getuid?.() !== 0) {
     it('refuses to start, naming the directory, without permission', async () => {
       const folder = temporaryFolder();
@@ -52,6 +52,6 @@ async function expectRefusal(store: string): Promise<void> {
   );
   expect(message).toContain(store);
   expect(message).toMatch(/cannot write to|cannot be opened|not a directory|read-only/i);
-  // A sentence for people, not a stack.
+  // The error must be a sentence, not a stack trace.
   expect(message).not.toMatch(/\n\s+at .*\(.*:\d+:\d+\)/);
 }

@@ -1,4 +1,4 @@
-// `npm run fault -- --kills 1000 --seed 7 --lanes 2 --only sqs,amqp`: the kill test by hand, as long as you like.
+// Runs the kill test for any number of kills: `npm run fault -- --kills 1000 --seed 7 --lanes 2 --only sqs,amqp`.
 import { parseArgs } from 'node:util';
 import { runKills } from './kills.js';
 
@@ -7,7 +7,8 @@ const { values } = parseArgs({
     kills: { type: 'string', default: '100' },
     seed: { type: 'string', default: String(Date.now() % 1_000_000) },
     only: { type: 'string', default: '' },
-    // Brokers killed side by side, each with a seed of its own: most of a kill's time is waiting for leases to end.
+    // The number of brokers that are tested in parallel, each with its own seed. Most of a kill's time is spent waiting
+    // for leases to end.
     lanes: { type: 'string', default: '1' },
   },
 });

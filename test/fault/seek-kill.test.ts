@@ -7,13 +7,15 @@ import { scaled, seedOr } from '../support/switches.js';
 
 const KILLS = scaled(2);
 const KEYS = 5;
-/** Another one each day, the same all day. */
+/** The seed changes daily. */
 const SEED = seedOr(Math.floor(Date.now() / 86_400_000));
 
 const folder = temporaryFolder();
 afterAll(() => folder.remove());
 
-/** Publishes numbers with keys, one after the other, until the broker is gone; what was confirmed is in the set. */
+/**
+ * Publishes numbers with ordering keys, one at a time, until the broker is gone. Adds the confirmed ones to the set.
+ */
 async function publishUntilGone(
   { publisher }: Clients,
   from: number,
@@ -46,7 +48,7 @@ async function seekUntilGone({ subscriber }: Clients): Promise<void> {
       await subscriber.seek({ subscription, time: { seconds: 1_000_000_000 } }, options);
     }
   } catch {
-    // Killed.
+    // The broker was killed.
   }
 }
 
@@ -89,7 +91,7 @@ describe('killed in the middle of a seek', () => {
             retainAckedMessages: true,
           });
         } else {
-          // A whole replay: all that was ever confirmed, each key in its order.
+          // A full replay must deliver every message that was ever confirmed, with each key in order.
           const time = { seconds: 1_000_000_000 };
           await clients.subscriber.seek({ subscription: subscriptionName('sought'), time });
           const seen = await drain(clients);

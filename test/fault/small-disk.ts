@@ -5,18 +5,18 @@ import { temporaryFolder } from '../support/folder.js';
 
 const MIB = 1024 * 1024;
 
-/** A file system of its own, so small that it can be filled in a moment. */
+/** A separate file system that is small enough to fill quickly. */
 export interface SmallDisk {
   /** Where the store goes. */
   readonly store: string;
-  /** Takes up so many MiB with one file. */
+  /** Fills this many MiB with one file. */
   fill(mebibytes: number): void;
-  /** Gives them back. */
+  /** Deletes that file. */
   free(): void;
   remove(): void;
 }
 
-/** Why there can be no small disk here, or undefined. */
+/** Why a small disk cannot be mounted here, or undefined if it can. */
 export function smallDiskFault(): string | undefined {
   if (process.getuid?.() !== 0) return 'mounting a small file system takes root';
   const folder = temporaryFolder();

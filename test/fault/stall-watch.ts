@@ -1,10 +1,10 @@
-/** How often it looks, and the gap between two looks that is a stall: a loaded machine is late by less. */
-const LOOK_EVERY_MS = 100;
+/** The poll interval, and the gap between two polls that counts as a stall. A busy machine is late by less. */
+const POLL_MS = 100;
 const STALL_MS_MIN = 1_000;
 
 /**
- * Notices when this process did not run: it, or the whole machine, was stopped for a while. Leases end and connections idle
- * out meanwhile, which is nobody's fault.
+ * Detects stalls, in which this process or the whole machine did not run. Leases end and idle connections close during
+ * a stall, which is no bug of the broker.
  */
 export class StallWatch {
   readonly #now: () => number;
@@ -15,13 +15,13 @@ export class StallWatch {
   constructor(now: () => number = () => performance.now()) {
     this.#now = now;
     this.#last = now();
-    this.#timer = setInterval(() => this.#look(), LOOK_EVERY_MS).unref();
+    this.#timer = setInterval(() => this.#poll(), POLL_MS).unref();
   }
 
-  /** How long this process has stood still since it is being watched. */
+  /** The total time for which this process has stalled since the watch began. */
   get totalMs(): number {
-    // Whoever asks may run before the timer does.
-    this.#look();
+    // After a stall, the caller may run before the timer does.
+    this.#poll();
     return this.#totalMs;
   }
 
@@ -29,7 +29,7 @@ export class StallWatch {
     clearInterval(this.#timer);
   }
 
-  #look(): void {
+  #poll(): void {
     const now = this.#now();
     if (now - this.#last > STALL_MS_MIN) this.#totalMs += now - this.#last;
     this.#last = now;

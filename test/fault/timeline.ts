@@ -1,6 +1,7 @@
 /**
- * What confirmed sends prove. The journal is one ordered log for all wires: once a durable send that began at time t is
- * confirmed, everything the broker had taken before t is on disk too, also what it answers without waiting for the disk.
+ * Tracks what confirmed sends prove. All protocols share one ordered journal. So once a durable send that began at time
+ * t is confirmed, everything that the broker had accepted before t is on disk too, including what it answers without
+ * waiting for the disk.
  */
 export class Timeline {
   #provenUntil = 0;
@@ -14,7 +15,7 @@ export class Timeline {
     if (startedAt > this.#provenUntil) this.#provenUntil = startedAt;
   }
 
-  /** Whether what the broker had certainly taken at `at` is certainly on disk. */
+  /** Whether everything that the broker had accepted by time `at` is known to be on disk. */
   proves(at: number): boolean {
     return at < this.#provenUntil;
   }

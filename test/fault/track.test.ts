@@ -14,7 +14,7 @@ class ManualTimeline extends Timeline {
 
 const LEASE_MS = 10_000;
 
-/** A track on a wall clock that is moved, and a message that was confirmed. */
+/** Creates a track with a manual wall clock, and one confirmed message. */
 function world() {
   let now = 1_000_000;
   const track = new Track({ name: 'q', timeline: new ManualTimeline(), now: () => now });
@@ -25,18 +25,18 @@ function world() {
     sequence,
     hold: () => ({ since: now, leaseMs: LEASE_MS }),
     pass: (ms: number) => (now += ms),
-    /** A kill, and the next life's check begins. */
+    /** Simulates a kill and the start of the next check. */
     restart: () => {
       track.killed();
       track.beginDrain();
     },
-    /** A durable send, confirmed: what was taken before is on disk. */
+    /** Confirms a durable send, which proves that everything accepted before it is on disk. */
     prove: () => track.confirm(track.send()),
   };
 }
 
 describe('the bookkeeping of the kill tests', () => {
-  it('misses a confirmed message that does not come', () => {
+  it('reports a confirmed message that does not arrive', () => {
     const { track, restart } = world();
     restart();
     expect(track.complete).toBe(false);
@@ -78,7 +78,7 @@ describe('the bookkeeping of the kill tests', () => {
     expect(() => track.receive(7, hold())).toThrow(Violation);
   });
 
-  it('refuses a step back within a group, but for what came again', () => {
+  it('refuses a step back within a group, except for a redelivery', () => {
     const order = new OrderCheck('fifo');
     order.receive('a', 3);
     order.receive('b', 1);
@@ -100,7 +100,7 @@ describe('a message that comes twice in one life', () => {
     });
   }
 
-  it('is allowed when everybody stood still until its lease had ended', () => {
+  it('is allowed if the machine stalled until its lease had ended', () => {
     const { track, sequence, hold, pass, restart } = world();
     restart();
     expect(track.receive(sequence, hold())).toBe(false);
@@ -108,7 +108,7 @@ describe('a message that comes twice in one life', () => {
     pass(27_000);
     expect(track.receive(sequence, hold())).toBe(true);
     expect(track.lapsed).toBe(1);
-    // A lease as good as the first.
+    // The second lease protects the message as the first did.
     pass(LEASE_MS - 1);
     expect(() => track.receive(sequence, hold())).toThrow('came twice');
   });
@@ -130,7 +130,7 @@ describe('a message that comes twice in one life', () => {
     expect(track.receive(sequence, hold())).toBe(true);
     prove();
     restart();
-    // It was not certainly taken, so nothing proves that it is gone.
+    // The acknowledgement may have come too late, so nothing proves that the message is gone.
     track.receive(sequence, hold());
   });
 });
@@ -183,7 +183,7 @@ describe('an acknowledged message after a kill', () => {
     track.receive(sequence, hold());
     track.acking(sequence);
     for (let kill = 0; kill < 20; kill++) {
-      // Checks that were cut short.
+      // These checks are interrupted before the queue is empty.
       restart();
       pass(600_000);
     }
@@ -218,13 +218,13 @@ describe('an acknowledged message after a kill', () => {
 });
 
 describe('patience', () => {
-  it('counts the time in which something could have happened', () => {
+  it('does not count the time in which the machine stalled', () => {
     let now = 0;
     const patience = new Patience(10_000, () => now);
     // A machine that stood still for an hour.
     now += 3_600_000;
     expect(patience.isOver).toBe(false);
-    for (let look = 0; look < 80; look++) {
+    for (let poll = 0; poll < 80; poll++) {
       now += 100;
       expect(patience.isOver).toBe(false);
     }
@@ -233,8 +233,8 @@ describe('patience', () => {
   });
 });
 
-describe('a look at one’s own clock', () => {
-  it('tells a stall from a late turn', () => {
+describe('StallWatch', () => {
+  it('tells a stall from a late tick', () => {
     let now = 0;
     const watch = new StallWatch(() => now);
     watch.stop();

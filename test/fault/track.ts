@@ -2,25 +2,29 @@ import type { Timeline } from './timeline.js';
 
 interface Fate {
   readonly startedAt: number;
-  /** Must be there after a restart: it was confirmed, and nobody began to acknowledge it. */
+  /** Whether it must exist after a restart: it was confirmed, and no acknowledgement was sent. */
   required: boolean;
-  /** Somebody began to acknowledge it: it may be gone, and may come back. */
+  /** Whether an acknowledgement was sent. The message may then be gone, or may return. */
   acking: boolean;
-  /** When the broker had certainly taken an acknowledgement in time: it does not come again in this life. */
+  /**
+   * The time by which the broker had read an acknowledgement within the lease. The message must not return in this run.
+   */
   takenAt: number | undefined;
-  /** The broker confirmed that it is deleted for good: it never comes again, whatever its lease and however many kills follow. */
+  /** Whether the broker confirmed a durable deletion. The message must never return, however many kills follow. */
   deleted: boolean;
-  /** Who got it in this life of the broker has it alone until then. Unix ms; undefined: nobody got it. */
+  /**
+   * The earliest end of its lease in this run of the broker, in Unix ms. Undefined if it was not received in this run.
+   */
   heldUntil: number | undefined;
-  /** Came already since the last restart while everything is being drained. */
+  /** Whether it has been received during the current drain. */
   drained: boolean;
 }
 
-/** What a receiver may count on: a message is nobody else's for so long. */
+/** A receiver's lease, during which no other receiver may get the message. */
 export interface Hold {
-  /** The message was not handed out before this. Unix ms, of the clock that the broker goes by. */
+  /** The message was not dispatched before this time, in Unix ms on the broker's clock. */
   readonly since: number;
-  /** Infinity: until the connection ends. */
+  /** Infinity means until the connection ends. */
   readonly leaseMs: number;
 }
 
@@ -31,26 +35,28 @@ export interface TrackOptions {
   readonly now?: () => number;
 }
 
-/** A broken promise. */
+/** A guarantee was broken. */
 export class Violation extends Error {
   override readonly name = 'Violation';
 }
 
 /**
- * What was promised about the messages of one queue, and whether it is kept. Numbers identify messages.
+ * Tracks the messages of one queue by number, and checks the broker's guarantees for them.
  *
- * A message that was received comes a second time only after a kill, or when its lease may have ended: never sooner, whatever
- * stood still. Its acknowledgement counts when the broker had taken it before the lease can have ended: from then on it does not
- * come again in this life, nor in a later one when a send that began afterwards was confirmed. One that was taken later, or may
- * not have been taken at all, decides nothing: such a message, like one whose send was not confirmed, may be there after the next
- * kill or not. Which of the two is decided by the next check that empties the queue: what did not come by then never does.
+ * - A received message may be delivered again only after a kill, or once its lease may have ended. Stalls do not excuse
+ *   an earlier redelivery.
+ * - An acknowledgement counts if the broker read it before the lease could have ended. The message must then not return
+ *   in this run, nor in a later run once a send that began afterwards has been confirmed.
+ * - A late or possibly unread acknowledgement decides nothing. Such a message, like one whose send was not confirmed,
+ *   may or may not exist after the next kill. The next check that empties the queue decides: a message that has not
+ *   arrived by then must never arrive.
  */
 export class Track {
   readonly name: string;
   readonly #timeline: Timeline;
   readonly #now: () => number;
   readonly #fates = new Map<number, Fate>();
-  /** Of those that are settled: how, and after which kill. */
+  /** For each message that must never return: why, and after which kill that was decided. */
   readonly #settled = new Map<number, string>();
   #killed = 0;
   #next = 0;
@@ -67,12 +73,12 @@ export class Track {
     this.#now = now;
   }
 
-  /** Messages whose fate is not settled. */
+  /** The number of messages that may still be delivered. */
   get size(): number {
     return this.#fates.size;
   }
 
-  /** A new message's number; its send begins now. */
+  /** Starts a send and returns the message's number. */
   send(): number {
     const sequence = this.#next++;
     this.#fates.set(sequence, {
@@ -95,7 +101,10 @@ export class Track {
     this.confirmedTotal++;
   }
 
-  /** A message came. Throws when it must not. True when it came in this life before, and its lease may have ended since. */
+  /**
+   * Records a delivery, and throws if it is not allowed. Returns true if it is a redelivery in this run, after the
+   * lease may have ended.
+   */
   receive(sequence: number, hold: Hold): boolean {
     const fate = this.#fates.get(sequence);
     if (fate === undefined) {
@@ -123,7 +132,7 @@ export class Track {
     return again;
   }
 
-  /** The broker is being told that the message is done: from now on it may be gone, and may still come back. */
+  /** Records that an acknowledgement is about to be sent. From now on the message may be gone, or may return. */
   acking(sequence: number): void {
     const fate = this.#fates.get(sequence);
     if (fate === undefined) return;
@@ -147,7 +156,9 @@ export class Track {
     fate.deleted = true;
   }
 
-  /** The broker was killed: what is certain now is settled, what is not may go either way. */
+  /**
+   * Records a kill. Messages whose removal is known to be durable must never return, and other acknowledged ones may.
+   */
   killed(): void {
     this.#draining = false;
     this.#killed++;
@@ -166,7 +177,7 @@ export class Track {
     this.#settled.set(sequence, `${why}, which was settled after kill ${this.#killed}`);
   }
 
-  /** From now on everything is received, until `finishDrain`. */
+  /** Starts a check that receives all messages, until `finishDrain`. */
   beginDrain(): void {
     this.#draining = true;
     this.#open = 0;
@@ -176,14 +187,14 @@ export class Track {
     }
   }
 
-  /** Whether everything that must be there has come. */
+  /** Whether all required messages have arrived. */
   get complete(): boolean {
     return this.#open === 0;
   }
 
   /**
-   * The queue is empty, by the broker's own word. Throws when something that must be there has not come. What else did not come
-   * is not in the store that this life began with, so no later life has it either.
+   * Call this when the broker reports the queue as empty. Throws if a required message has not arrived. Any other
+   * message that has not arrived is not in the store, so it must not arrive in a later run either.
    */
   finishDrain(): void {
     const missing = [...this.#fates].filter(([, fate]) => fate.required && !fate.drained).map(([one]) => one);
@@ -206,7 +217,7 @@ export class OrderCheck {
     this.#name = name;
   }
 
-  /** `again`: it came before and its lease ended, so that the group goes on from it. */
+  /** `again` means that this is a redelivery after the lease ended, so the group continues from this message. */
   receive(group: string, sequence: number, again = false): void {
     const last = this.#last.get(group) ?? -1;
     if (sequence < last && !again) {

@@ -9,16 +9,16 @@ import { queueMessage } from './exercises/native.js';
 import { sleep } from './exercise.js';
 import { NativePoller } from './native-poller.js';
 
-/** What became of a send: stored, refused in a way that clients try again, or anything else. */
+/** The outcome of a send: stored, refused with a retryable error, or anything else. */
 export type SendFate = 'stored' | 'retryable' | { readonly wrong: string };
 
 /** One protocol, reduced to what the disk tests need. */
 export interface Wire {
   readonly name: string;
   send(sequence: number): Promise<SendFate>;
-  /** One message and its acknowledgement; undefined when nothing came within a second. */
+  /** Receives and acknowledges one message. Returns undefined if none arrives within a second. */
   receive(): Promise<number | undefined>;
-  /** Gives what was pushed and acknowledged and that `receive` has not handed out. */
+  /** Returns the messages that were pushed and acknowledged, but not yet returned by `receive`. */
   close(): readonly number[];
 }
 
@@ -26,8 +26,8 @@ const RECEIVE_MS = 1000;
 const HELD_BACK_MS = 2000;
 
 /**
- * A client of every protocol, each with a queue of its own named after `name`. Where nothing blocks a sender, `waits` says so: a machine that
- * has other things to do is slow, and holds nothing back.
+ * Opens a client for every protocol, each with its own queue named after `name`. With `waits`, the AMQP client waits
+ * for a slow confirm instead of treating it as a blocked connection. Use it where nothing blocks senders.
  */
 export async function openWires(
   broker: BrokerProcess,

@@ -123,13 +123,13 @@ class AmqpConsumer implements Consumer {
     return this.#pushed.take(PREFETCH, TAKE_MS);
   }
 
-  /** An ack has no answer, but what is confirmed behind it on the same channel was read behind it. */
+  /** An ack has no reply, but the broker reads it before any later publish on the same channel that it confirms. */
   ack(taken: readonly TakenHere[]): Promise<readonly number[]> {
     for (const { tag } of taken) this.#channel?.connection.ack(tag);
     return Promise.resolve(taken.map(({ sequence }) => sequence));
   }
 
-  /** AMQP's queues have one log, and its connections end with that log's owner. */
+  /** All AMQP queues share one journal, and AMQP connections end with that journal's leader. */
   async seal(): Promise<void> {
     await this.#channel?.send(0, 0, SEALS);
   }
@@ -139,7 +139,10 @@ class AmqpConsumer implements Consumer {
   }
 }
 
-/** A server that goes away says 320 or nothing, one that cannot serve now 506; any other code is an error of the client's. */
+/**
+ * A server that shuts down closes with 320 or without a code, and one that cannot serve yet with 506. Any other code is
+ * not retryable.
+ */
 function failure(reason: string): Error {
   const code = /closed: (\d+)/.exec(reason)?.[1];
   return code === undefined || code === '320' || code === '506' ? new Error(reason) : new WrongAnswer(reason);

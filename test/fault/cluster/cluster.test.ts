@@ -6,14 +6,14 @@ import { networkMissing } from './network.js';
 
 const missing = networkMissing ?? natsMissing;
 const FAULTS = ['kill-owner', 'cut-owner', 'kill-nats-leader'];
-/** Another one each day, the same all day. */
+/** The seed changes daily. */
 const SEED = seedOr(Math.floor(Date.now() / 86_400_000));
 
 describe.skipIf(missing !== undefined)(
   `a cluster in network namespaces${missing ? `: ${missing}` : ''}`,
   () => {
     it(
-      `keeps what it promised when its parts die or lose their network (seed ${SEED})`,
+      `keeps its guarantees when nodes and NATS servers crash or lose their network (seed ${SEED})`,
       { timeout: 400_000 },
       async () => {
         const lines = await runClusterFaults({

@@ -15,25 +15,29 @@ import { snsWire, sqsWire } from './sqs-wire.js';
 export interface ClusterFaultOptions {
   readonly rounds: number;
   readonly seed: number;
-  /** Default: the product's. */
+  /** Defaults to the product's default. */
   readonly partitions?: number | undefined;
-  /** Names of the faults, in their order; empty = all, shuffled. */
+  /** The names of the faults, in order. If it is empty, all faults run in random order. */
   readonly faults?: readonly string[];
-  /** After so many rounds everything is received, and the queues must be empty. */
+  /** After this many rounds, all messages are received and the queues must be empty. */
   readonly drainEvery?: number;
-  /** Of each sender. With the default two cores are busy all the time, and pauses are the scheduler's as much as the cluster's. */
+  /**
+   * Each sender's pause. With the default, two cores are always busy, so the measured pauses come from the scheduler as
+   * much as from the cluster.
+   */
   readonly betweenSendsMs?: number | undefined;
   readonly log?: (line: string) => void;
 }
 
 const VISIBILITY_SECONDS = 10;
 const DRAIN_EVERY = 10;
-/** Sends and receives of every protocol that show that it works. */
+/** How many sends and receives of each protocol show that the cluster works. */
 const FLOWING = 5;
 
 /**
- * Three NATS servers and three nodes on machines of their own; clients of every protocol send and consume through all nodes
- * while machines die, freeze and lose their network, one or two at a time. Throws the first broken promise, with the seed in the message.
+ * Runs three NATS servers and three nodes, each in its own network namespace. Clients of every protocol send and
+ * consume through all nodes while machines crash, freeze and lose their network, one or two at a time. Throws at the
+ * first violated guarantee, with the seed in the message.
  */
 export async function runClusterFaults(options: ClusterFaultOptions): Promise<readonly string[]> {
   const { rounds, seed, faults = [], drainEvery = DRAIN_EVERY, log = () => undefined } = options;
@@ -63,7 +67,7 @@ export class Load {
   readonly #machines: Machines<Hosts>;
   readonly #lanes: readonly Lane[];
   readonly #setUp: () => Promise<void>;
-  /** For the message of a failure. */
+  /** The current phase, for error messages. */
   where = 'at the start';
 
   constructor(machines: Machines<Hosts>, betweenSendsMs: number | undefined) {
@@ -77,13 +81,13 @@ export class Load {
       nativeWire,
     ];
     const { hosts } = this.#machines;
-    // Each protocol begins at another node.
+    // Each protocol starts at a different node.
     this.#lanes = wires.map(
       (wire, i) => new Lane(wire, [...hosts.slice(i % 3), ...hosts.slice(0, i % 3)], betweenSendsMs),
     );
     this.#setUp = async () => {
       for (const setUp of [...wires.map((wire) => (host: string) => wire.setUp(host)), setUpSeals])
-        await patiently((tries) => setUp(hosts[tries % hosts.length] ?? ''));
+        await withRetries((tries) => setUp(hosts[tries % hosts.length] ?? ''));
     };
   }
 
@@ -127,7 +131,7 @@ export class Load {
   /** Causes a fault for `ms`, and waits until the cluster has recovered. Resolves with the pauses that clients saw. */
   async round(name: string, aim: () => ReturnType<Fault['aim']>, ms: number): Promise<string> {
     const stalls = new StallWatch();
-    for (const lane of this.#lanes) lane.mark();
+    for (const lane of this.#lanes) lane.resetPauses();
     const strike = await aim();
     const struckAt = performance.now();
     const undo = await strike();
@@ -154,7 +158,7 @@ export class Load {
     if (crashed !== undefined) throw new Violation(crashed);
   }
 
-  /** Everything that was confirmed comes, and nothing is left. */
+  /** Checks that every confirmed message arrives and that the queues end up empty. */
   async #drain(): Promise<void> {
     await Promise.all(this.#lanes.map((lane) => lane.drain()));
     const channels = this.#lanes.map(({ channel }) => channel);
@@ -172,8 +176,8 @@ export class Load {
   }
 }
 
-/** On a busy machine the first owner may not be the last, even before anything was done to it. */
-async function patiently(work: (tries: number) => Promise<void>): Promise<void> {
+/** Retries, because on a busy machine the leader may change even before any fault is injected. */
+async function withRetries(work: (tries: number) => Promise<void>): Promise<void> {
   const patience = new Patience();
   for (let tries = 0; ; tries++) {
     try {

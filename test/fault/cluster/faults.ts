@@ -7,10 +7,13 @@ import type { Network, Side } from './network.js';
 type Undo = () => Promise<void>;
 type Pick = (machines: Machines) => Promise<Machine>;
 
-/** Something that goes wrong, and how it is put right again. */
+/** A fault that can be injected and undone. */
 export interface Fault {
   readonly name: string;
-  /** Chooses whom it hits; what it resolves with does it, and resolves with what undoes it. */
+  /**
+   * Chooses the target. Resolves with a function that injects the fault, which resolves with a function that
+   * undoes it.
+   */
   aim(machines: Machines): Promise<() => Promise<Undo>>;
 }
 
@@ -18,7 +21,7 @@ const HOLD_MS_MIN = 2_000;
 const HOLD_MS_MORE = 5_000;
 const FROZEN_MS = 5_000;
 
-/** Ends a program, and starts it again. */
+/** Ends a program, and starts it again when the fault is undone. */
 function killed(name: string, who: Pick, signal?: NodeJS.Signals): Fault {
   return {
     name,
@@ -35,7 +38,7 @@ function killed(name: string, who: Pick, signal?: NodeJS.Signals): Fault {
   };
 }
 
-/** Something about the network, done and undone at once. */
+/** A network fault that is injected and undone synchronously. */
 interface Break {
   readonly strike: (network: Network) => void;
   readonly heal: (network: Network) => void;
@@ -58,7 +61,7 @@ function ofNetwork(name: string, aim: (machines: Machines) => Promise<Break>): F
   };
 }
 
-/** Takes a machine off the network of the NATS servers, and of its clients where there are any. */
+/** Disconnects a machine from the given networks. */
 function cut(name: string, who: Pick, sides: readonly Side[]): Fault {
   return ofNetwork(name, async (machines) => {
     const machine = await who(machines);
@@ -69,7 +72,7 @@ function cut(name: string, who: Pick, sides: readonly Side[]): Fault {
   });
 }
 
-/** It is heard by the NATS servers and hears nothing of them, or the other way round. */
+/** Drops the NATS traffic to a machine, or from it, while the other direction works. */
 function cutOneWay(name: string, who: Pick, direction: 'to' | 'from'): Fault {
   return ofNetwork(name, async (machines) => {
     const machine = await who(machines);
@@ -80,7 +83,7 @@ function cutOneWay(name: string, who: Pick, direction: 'to' | 'from'): Fault {
   });
 }
 
-/** Two that do not reach each other, while everybody else reaches both. */
+/** Separates two machines from each other, while all others reach both. */
 function parted(name: string, one: Pick, other: Pick): Fault {
   return ofNetwork(name, async (machines) => {
     const [first, second] = [(await one(machines)).name, (await other(machines)).name];
@@ -115,12 +118,12 @@ const slowNetwork = ofNetwork('slow-network', (machines) => {
   });
 });
 
-/** To compare with: the pauses that a busy machine makes by itself. */
+/** No fault. It shows the pauses that a busy machine causes by itself. */
 const nothing = ofNetwork('nothing', () =>
   Promise.resolve({ strike: () => undefined, heal: () => undefined }),
 );
 
-/** Two at once: whom they hit is chosen before either strikes. */
+/** Two faults at once. Both targets are chosen before either fault is injected. */
 function together(one: Fault, other: Fault): Fault {
   return {
     name: `${one.name}+${other.name}`,
@@ -137,39 +140,39 @@ function together(one: Fault, other: Fault): Fault {
   };
 }
 
-const owner = (machines: Machines): Promise<Machine> => machines.owner();
-const standby = (machines: Machines): Promise<Machine> => machines.standby();
-const leader = (machines: Machines): Promise<Machine> => machines.leader();
+const leader = (machines: Machines): Promise<Machine> => machines.controllerLeader();
+const follower = (machines: Machines): Promise<Machine> => machines.controllerFollower();
+const natsLeader = (machines: Machines): Promise<Machine> => machines.natsLeader();
 /** A server that does not lead the journal's stream. */
-const follower = async (machines: Machines): Promise<Machine> => {
-  const leading = await machines.leader();
+const natsFollower = async (machines: Machines): Promise<Machine> => {
+  const leading = await machines.natsLeader();
   return machines.servers.find((server) => server !== leading) ?? leading;
 };
 
 const SINGLE: readonly Fault[] = [
-  killed('kill-owner', owner),
-  cut('cut-owner', owner, ['nats']),
-  killed('kill-nats-leader', leader),
-  killed('stop-owner', owner, 'SIGTERM'),
-  killed('kill-standby', standby),
-  cut('cut-owner-from-all', owner, ['nats', 'clients']),
-  cut('cut-standby', standby, ['nats']),
-  cut('cut-nats-leader', leader, ['nats']),
-  cut('cut-nats-follower', follower, ['nats']),
-  killed('kill-nats-follower', follower),
-  frozen('freeze-owner', owner),
-  frozen('freeze-standby', standby),
-  frozen('freeze-nats-leader', leader),
-  cutOneWay('deafen-owner', owner, 'to'),
-  cutOneWay('mute-owner', owner, 'from'),
-  cutOneWay('deafen-nats-leader', leader, 'to'),
-  cutOneWay('mute-nats-leader', leader, 'from'),
-  parted('part-owner-from-nats-leader', owner, leader),
-  parted('part-nats-leader-from-follower', leader, follower),
+  killed('kill-owner', leader),
+  cut('cut-owner', leader, ['nats']),
+  killed('kill-nats-leader', natsLeader),
+  killed('stop-owner', leader, 'SIGTERM'),
+  killed('kill-standby', follower),
+  cut('cut-owner-from-all', leader, ['nats', 'clients']),
+  cut('cut-standby', follower, ['nats']),
+  cut('cut-nats-leader', natsLeader, ['nats']),
+  cut('cut-nats-follower', natsFollower, ['nats']),
+  killed('kill-nats-follower', natsFollower),
+  frozen('freeze-owner', leader),
+  frozen('freeze-standby', follower),
+  frozen('freeze-nats-leader', natsLeader),
+  cutOneWay('deafen-owner', leader, 'to'),
+  cutOneWay('mute-owner', leader, 'from'),
+  cutOneWay('deafen-nats-leader', natsLeader, 'to'),
+  cutOneWay('mute-nats-leader', natsLeader, 'from'),
+  parted('part-owner-from-nats-leader', leader, natsLeader),
+  parted('part-nats-leader-from-follower', natsLeader, natsFollower),
   slowNetwork,
 ];
 
-/** One node and one NATS server, or two nodes: what a cluster of three each says that it survives. */
+/** Pairs of faults that a cluster of three nodes and three NATS servers must survive. */
 const PAIRS = [
   'kill-owner+kill-nats-leader',
   'freeze-owner+kill-nats-follower',
@@ -180,12 +183,15 @@ const PAIRS = [
   'slow-network+kill-owner',
 ];
 
-/** For how long a fault stays. */
+/** How long a fault lasts. */
 export function holdMs(random: SeededIds): number {
   return HOLD_MS_MIN + random.below(HOLD_MS_MORE);
 }
 
-/** The named faults over and over, `a+b` two at once; without names all of them, each time in another order. */
+/**
+ * Yields the named faults endlessly, where `a+b` means two at once. Without names, it yields all faults, in a new order
+ * each time.
+ */
 export function* schedule(names: readonly string[], random: SeededIds): Generator<Fault, never> {
   for (;;) {
     yield* names.map(byName);

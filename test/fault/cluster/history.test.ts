@@ -8,8 +8,8 @@ function sent(order: Order, count: number): History {
   return history;
 }
 
-describe('what a history finds', () => {
-  it('a loss', () => {
+describe("the cluster's message history", () => {
+  it('reports a lost message', () => {
     const history = sent('none', 3);
     history.send(0);
     history.deliver({ sequence: 0 });
@@ -17,7 +17,7 @@ describe('what a history finds', () => {
     expect(history.missing).toEqual([1]);
   });
 
-  it('a message that is back for good reason, and one that is back for none', () => {
+  it('allows a redelivery only until the acknowledgement is durable', () => {
     const history = sent('none', 1);
     history.deliver({ sequence: 0 });
     history.acking(0);
@@ -27,7 +27,7 @@ describe('what a history finds', () => {
     expect(() => history.deliver({ sequence: 0 })).toThrow('acknowledged for good');
   });
 
-  it('a message that was stored twice, and one that nobody sent', () => {
+  it('rejects a message that was stored twice or never sent', () => {
     const history = sent('none', 1);
     history.deliver({ sequence: 0, id: 'a' });
     history.deliver({ sequence: 0, id: 'a' });
@@ -35,7 +35,7 @@ describe('what a history finds', () => {
     expect(() => history.deliver({ sequence: 1 })).toThrow('never sent');
   });
 
-  it('in a group: a message that overtakes one that is not done', () => {
+  it('rejects a message that overtakes an unacknowledged one of its group', () => {
     const history = sent('strict', 4);
     history.deliver({ sequence: 0 });
     history.deliver({ sequence: 1 });
@@ -43,7 +43,7 @@ describe('what a history finds', () => {
     expect(() => history.deliver({ sequence: 2 })).toThrow('2 came before 1');
   });
 
-  it('in a group nothing when what is skipped is done, or its sender gave up', () => {
+  it('allows skipping a message that is being acknowledged or whose send was abandoned', () => {
     const history = sent('strict', 3);
     for (const sequence of [0, 1, 2]) history.deliver({ sequence });
     history.acking(1);
@@ -55,7 +55,7 @@ describe('what a history finds', () => {
     expect(history.late).toBe(1);
   });
 
-  it('on a connection: what comes for the first time behind a later one', () => {
+  it('rejects a first delivery that follows a later message on the same connection', () => {
     const history = sent('connection', 4);
     history.deliver({ sequence: 1 });
     history.deliver({ sequence: 0, redelivered: true });

@@ -1,44 +1,51 @@
 import { Violation } from '../track.js';
 
 /**
- * `strict`: within a group a message comes when all before it were acknowledged or come with it; going back to one that was not is
- * allowed. `connection`: on one connection, what comes for the first time comes in order. `none`: as it likes.
+ * The order that a protocol guarantees.
+ *
+ * - `strict`: a message is delivered only when all earlier ones of its group are acknowledged or delivered with it.
+ *   Going back to an unacknowledged one is allowed.
+ * - `connection`: first deliveries on one connection are in order.
+ * - `none`: any order.
  */
 export type Order = 'strict' | 'connection' | 'none';
 
 /** A message as a consumer gets it. */
 export interface Taken {
   readonly sequence: number;
-  /** What the broker calls it; undefined where the protocol has no name for it. */
+  /** The broker's message id, or undefined if the protocol has none. */
   readonly id?: string | undefined;
-  /** Whether the broker says that it may have come before. */
+  /** Whether the broker flags it as a possible redelivery. */
   readonly redelivered?: boolean;
 }
 
 interface Fate {
   readonly group: number;
-  /** Where it stands in its group. */
+  /** Its index in its group. */
   readonly place: number;
   confirmed: boolean;
-  /** Its sender has given up: it may be there or not, and come late. */
+  /** Its sender has given up, so it may or may not be stored, and may arrive late. */
   abandoned: boolean;
   id: string | undefined;
   delivered: boolean;
-  /** The broker was told, and may know. */
+  /** An acknowledgement was sent, and the broker may have it. */
   acking: boolean;
-  /** The broker knows for good. */
+  /** The acknowledgement is durable. */
   acked: boolean;
 }
 
-/** What happened to the messages of one queue, in the order in which the clients saw it; throws at the first broken promise. */
+/**
+ * Records what happened to one queue's messages, in the order in which the clients saw it. Throws at the first violated
+ * guarantee.
+ */
 export class History {
   readonly #name: string;
   readonly #order: Order;
   readonly #fates = new Map<number, Fate>();
   readonly #groups: number[][] = [];
-  /** The place that each group has come to. */
+  /** The index of each group's last delivered message. */
   readonly #last: number[] = [];
-  /** The same on the present connection. */
+  /** The same, for the current connection only. */
   #lastHere: number[] = [];
   #next = 0;
   confirmed = 0;
@@ -50,7 +57,7 @@ export class History {
     this.#order = order;
   }
 
-  /** A new message's number; its send begins now. Sends of a group come one after the other. */
+  /** Starts a send and returns the message's number. The sends of one group are sequential. */
   send(group: number): number {
     const sequence = this.#next++;
     const members = (this.#groups[group] ??= []);
@@ -73,12 +80,12 @@ export class History {
     this.confirmed++;
   }
 
-  /** Its sender goes on with another. */
+  /** Records that the sender has given up on the message. */
   abandon(sequence: number): void {
     this.#fate(sequence).abandoned = true;
   }
 
-  /** A consumer begins anew. */
+  /** Records that the consumer has reconnected. */
   connected(): void {
     this.#lastHere = [];
   }
@@ -89,23 +96,23 @@ export class History {
     fate.id ??= id;
     if (fate.id !== id) throw this.#broken(`${sequence} is there twice, as ${fate.id} and ${id}`);
     if (fate.delivered) this.redelivered++;
-    // An attempt whose sender gave up may get there behind later ones.
+    // An abandoned send may be stored after later ones.
     if (!fate.abandoned) this.#inOrder(sequence, fate, redelivered);
     else if (!fate.delivered && fate.place < (this.#last[fate.group] ?? -1)) this.late++;
     fate.delivered = true;
   }
 
-  /** From now on the broker may know that it is done. */
+  /** Records that an acknowledgement is about to be sent. */
   acking(sequence: number): void {
     this.#fate(sequence).acking = true;
   }
 
-  /** It certainly knows, and will not forget. */
+  /** Records that the acknowledgement is durable. */
   acked(sequence: number): void {
     this.#fate(sequence).acked = true;
   }
 
-  /** Confirmed messages that nobody got yet. */
+  /** The confirmed messages that have not been delivered yet. */
   get missing(): readonly number[] {
     return [...this.#fates].filter(([, fate]) => fate.confirmed && !fate.delivered).map(([one]) => one);
   }

@@ -4,27 +4,30 @@ import { History, type Taken } from './history.js';
 import { WrongAnswer, withTimeout, type Consumer, type Sender, type Wire } from './wire.js';
 
 const SENDERS = 3;
-/** More than a node holds a connection back while nobody serves. */
+/** Longer than a node holds a connection while there is no leader. */
 const ANSWER_MS = 6_000;
 const AFTER_FAILURE_MS = 50;
 const BETWEEN_SENDS_MS = 5;
-const STALL_LOOK_MS = 200;
+const STALL_POLL_MS = 200;
 const STALL_MS = 1_000;
 
-/** Longest times without a confirmed send, and without a message that came. */
+/** The longest times without a confirmed send, and without a received message. */
 export interface Pauses {
   readonly sends: number;
   readonly receives: number;
 }
 
 interface Count {
-  /** When the newest came, and the longest time between two since the mark. */
+  /** The time of the last event, and the longest pause between two events since `resetPauses`. */
   readonly at: number;
   readonly pause: number;
   readonly count: number;
 }
 
-/** Traffic of one protocol: senders and a consumer, each at a node of its own, and at the next ones while that does not work. */
+/**
+ * The traffic of one protocol. Each sender and the consumer start at a different node, and move to the next one after a
+ * failure.
+ */
 export class Lane {
   readonly #wire: Wire;
   readonly #hosts: readonly string[];
@@ -36,13 +39,13 @@ export class Lane {
   #failure: unknown;
   #senders: readonly Promise<void>[] = [];
   #others: readonly Promise<void>[] | undefined;
-  /** Refusals and breaks that the clients tried again after, by their text. */
+  /** How often the clients retried after each error, by its text. */
   readonly retried = new Map<string, number>();
   #sent: Count = { at: 0, pause: 0, count: 0 };
   #received: Count = { at: 0, pause: 0, count: 0 };
-  /** When this process last stood still: leases went on meanwhile. */
+  /** When this process last stalled. Message leases kept running meanwhile. */
   #stalledAt = Number.NEGATIVE_INFINITY;
-  #looked = 0;
+  #polledAt = 0;
 
   constructor(wire: Wire, hosts: readonly string[], betweenSendsMs = BETWEEN_SENDS_MS) {
     this.#wire = wire;
@@ -61,15 +64,15 @@ export class Lane {
   }
 
   start(): void {
-    this.mark();
+    this.resetPauses();
     this.#isSending = true;
     const watched = (task: Promise<void>): Promise<void> => task.catch((error: unknown) => this.#fail(error));
     this.#senders = Array.from({ length: SENDERS }, (_, group) => watched(this.#send(group)));
     this.#others ??= [this.#consume(), this.#watchForStalls()].map(watched);
   }
 
-  /** From here on pauses are counted anew. */
-  mark(): void {
+  /** Restarts the measurement of pauses. */
+  resetPauses(): void {
     const at = this.#now();
     this.#sent = { at, pause: 0, count: 0 };
     this.#received = { at, pause: 0, count: 0 };
@@ -81,12 +84,12 @@ export class Lane {
     return { sends: pause(this.#sent), receives: pause(this.#received) };
   }
 
-  /** Throws what went wrong so far. */
+  /** Throws the first failure so far. */
   check(): void {
     if (this.#failure !== undefined) throw this.#failure as Error;
   }
 
-  /** Sends are confirmed and messages come again. */
+  /** Resolves when `count` more sends are confirmed and `count` more receives have succeeded. */
   async flows(count: number): Promise<void> {
     const sent = this.#sent.count + count;
     const received = this.#received.count + count;
@@ -98,10 +101,10 @@ export class Lane {
     }
   }
 
-  /** No more sends; everything that was confirmed comes. */
+  /** Stops sending, and waits until every confirmed message has been received. */
   async drain(): Promise<void> {
     this.#isSending = false;
-    // One that slept through this would go on beside the next sender of its group.
+    // Wait for the senders, or a sleeping one would later run beside the next sender of its group.
     await Promise.all(this.#senders);
     const patience = new Patience();
     for (;;) {
@@ -131,10 +134,10 @@ export class Lane {
     return [...this.retried].map(([text, count]) => `${count} × ${text}`).join('; ');
   }
 
-  /** One sender: a message after the other, each confirmed or given up before the next. */
+  /** Runs one sender. Each message is confirmed or abandoned before the next is sent. */
   async #send(group: number): Promise<void> {
     let again: { readonly sequence: number; readonly since: number } | undefined;
-    await this.#overAndOver<Sender>(
+    await this.#runWithReconnects<Sender>(
       group,
       (host) => this.#wire.sender(host),
       () => this.#isSending,
@@ -143,7 +146,8 @@ export class Lane {
         try {
           await withTimeout(sender.send(sequence, group), ANSWER_MS);
         } catch (error) {
-          // A queue that knows what it has is asked again until it says so; elsewhere it would be another message.
+          // A deduplicating queue gets the same message again until it confirms. Elsewhere a retry would be a second
+          // message.
           const isKnown = this.#now() - since < this.#wire.deduplicatesMs / 2;
           again = isKnown ? { sequence, since } : undefined;
           if (!isKnown) this.#history.abandon(sequence);
@@ -155,7 +159,7 @@ export class Lane {
         await sleep(this.#betweenSendsMs);
       },
     );
-    // What is left in doubt stays so.
+    // The outcome of the last send stays unknown.
     if (again !== undefined) this.#history.abandon(again.sequence);
   }
 
@@ -163,18 +167,19 @@ export class Lane {
     let former: Consumer | undefined;
     let owed: readonly Taken[] = [];
     const open = async (host: string): Promise<Consumer> => {
-      // As the SDKs do, through the next node: else an ordering key or a group would wait for the end of their leases.
+      // As the SDKs do, acknowledge the leftovers through the next node. Otherwise their group would wait for their
+      // leases to end.
       owed = former?.untaken === undefined ? [] : [...owed, ...this.#delivered(former.untaken())];
       former = await this.#wire.consumer(host);
       this.#history.connected();
       return former;
     };
-    await this.#overAndOver<Consumer>(
+    await this.#runWithReconnects<Consumer>(
       SENDERS,
       open,
       () => !this.#isStopped,
       async (consumer) => {
-        // Their leases may be lost or over: a refusal proves nothing.
+        // Their leases may have been lost or have ended, so a refusal is no violation.
         if (owed.length > 0) await withTimeout(consumer.ack(owed), ANSWER_MS).catch(unlessRefused);
         owed = [];
         const askedAt = this.#now();
@@ -199,7 +204,7 @@ export class Lane {
       (leaseMs === Infinity || this.#now() - this.#stalledAt > 2 * leaseMs);
     try {
       const acked = await withTimeout(consumer.ack(taken), ANSWER_MS);
-      // What was acknowledged in time is gone for good as soon as something behind it is confirmed.
+      // An acknowledgement within the lease is durable as soon as a later send is confirmed.
       const isCertain = isInTime();
       await withTimeout(consumer.seal(), ANSWER_MS);
       if (isCertain) for (const sequence of acked) this.#history.acked(sequence);
@@ -209,8 +214,8 @@ export class Lane {
     }
   }
 
-  /** Connects and works; after a failure anew at the next node. */
-  async #overAndOver<T extends { close(): void }>(
+  /** Connects and repeats `work`. After a failure, it reconnects to the next node. */
+  async #runWithReconnects<T extends { close(): void }>(
     first: number,
     open: (host: string) => Promise<T>,
     isWanted: () => boolean,
@@ -222,7 +227,8 @@ export class Lane {
         connection = await openInTime(open(this.#hosts[(first + failures) % this.#hosts.length] ?? ''));
         while (isWanted()) {
           await work(connection);
-          // What works is where one begins again: so the clients stay spread over the nodes.
+          // After a success, the next failure starts again at the client's first node, which keeps the clients spread
+          // over the nodes.
           failures = -1;
         }
       } catch (error) {
@@ -239,12 +245,12 @@ export class Lane {
   }
 
   async #watchForStalls(): Promise<void> {
-    this.#looked = this.#now();
+    this.#polledAt = this.#now();
     while (!this.#isStopped) {
-      await sleep(STALL_LOOK_MS);
+      await sleep(STALL_POLL_MS);
       const now = this.#now();
-      if (now - this.#looked > STALL_LOOK_MS + STALL_MS) this.#stalledAt = now;
-      this.#looked = now;
+      if (now - this.#polledAt > STALL_POLL_MS + STALL_MS) this.#stalledAt = now;
+      this.#polledAt = now;
     }
   }
 
@@ -258,12 +264,12 @@ export class Lane {
   }
 }
 
-/** An old receipt may be refused; an error of the server's stays one. */
+/** An old receipt may be refused, but an internal server error is still a failure. */
 function unlessRefused(error: unknown): void {
   if (!(error instanceof WrongAnswer) || /HTTP 5\d\d|status (2|13|15)\b/.test(error.message)) throw error;
 }
 
-/** One that opens after all, when nobody waits for it any more, is closed. */
+/** Opens with a timeout, and closes a connection that opens after it. */
 async function openInTime<T extends { close(): void }>(opening: Promise<T>): Promise<T> {
   try {
     return await withTimeout(opening, ANSWER_MS);

@@ -3,7 +3,7 @@ import type { Readable } from 'node:stream';
 
 const OUTPUT_LINES_MAX = 400;
 const ELECTED = /new stream leader for .*(-journal-|KV_)/;
-/** What is worth a word in a round's line, by what a machine writes then. */
+/** Output lines that are worth noting in a round's summary, each with its note. */
 const NOTES = [
   ['Resetting stream cluster state', 'NATS reset a stream'],
   ['returned a missing or different copy of a stored message', 'a node met replicas that differ'],
@@ -14,7 +14,7 @@ process.on('exit', () => {
   for (const child of living) child.kill('SIGKILL');
 });
 
-/** One program on one machine, that can be killed, frozen and started again. */
+/** One program on one machine, which can be killed, frozen and restarted. */
 export class Machine {
   readonly name: string;
   /** What the next `start` runs. */
@@ -22,13 +22,13 @@ export class Machine {
   readonly #environment: NodeJS.ProcessEnv;
   #child: ChildProcessByStdio<null, Readable, Readable> | undefined;
   #exited: Promise<void> = Promise.resolve();
-  /** The newest lines that it wrote, over all its lives. */
+  /** Its most recent output lines, across restarts. */
   readonly output: string[] = [];
-  /** Of a NATS server: when it last became the leader of a journal or of the leases. */
+  /** For a NATS server: when it last became the leader of a journal or of the lease bucket. */
   electedAt = -Infinity;
-  /** When it last gave cause for a note. */
+  /** When each note was last triggered. */
   readonly notedAt = new Map<string, number>();
-  /** An end that nobody asked for. */
+  /** Set if the program exited unexpectedly. */
   crashed: string | undefined;
 
   constructor(name: string, command: readonly string[], environment: NodeJS.ProcessEnv) {
@@ -51,7 +51,7 @@ export class Machine {
     this.#exited = new Promise((resolve) =>
       child.once('close', (code, signal) => {
         living.delete(child);
-        // Whoever ends it on purpose forgets it first.
+        // `end` clears `#child` first, so this exit was not requested.
         if (this.#child === child) {
           this.#child = undefined;
           this.crashed = `${this.name} ended by itself: ${code ?? signal ?? ''}`;
@@ -61,7 +61,7 @@ export class Machine {
     );
   }
 
-  /** Freezes and thaws it, for instance; a stopped program ends with `end`. */
+  /** Sends a signal, for example to freeze or resume the program. Use `end` to stop it. */
   signal(signal: NodeJS.Signals): void {
     this.#child?.kill(signal);
   }

@@ -22,18 +22,18 @@ const SERVERS = ['n0', 'n1', 'n2'];
 const NODES = ['b0', 'b1', 'b2'];
 const CLIENT_PORT = 4222;
 const ROUTE_PORT = 6222;
-const HOME_JOURNAL = 'polymq-journal-0';
+const CONTROLLER_JOURNAL = 'polymq-journal-0';
 const POLL_MS = 50;
 const ASK_TIMEOUT_MS = 1_000;
 
-export interface QueueFigures {
+export interface QueueCounts {
   readonly channel: string;
   readonly ready: number;
   readonly delayed: number;
   readonly inFlight: number;
 }
 
-/** Where the machines are. */
+/** The addresses of the machines, and how to run a command on one. */
 export type Hosts = Pick<Network, 'address' | 'on' | 'remove'>;
 
 /** Three NATS servers and three nodes, each on a machine of its own. */
@@ -77,7 +77,10 @@ export class Machines<N extends Hosts = Network> {
     this.#folder.remove();
   }
 
-  /** Everybody is there: an owner of home, two that follow, even shares of the other partitions, and all replicas of the streams. */
+  /**
+   * Waits until the cluster is healthy: one controller leader, two followers, even shares of the other partitions, and
+   * all stream replicas current.
+   */
   async settled(): Promise<void> {
     await this.#until('a node does not serve', async () => {
       const roles = await Promise.all(this.nodes.map((node) => this.#role(node)));
@@ -87,40 +90,40 @@ export class Machines<N extends Hosts = Network> {
     await this.#until('a replica does not catch up', () => this.#areReplicasCurrent());
   }
 
-  /** The node that is home. */
-  owner(): Promise<Machine> {
-    return this.#until('there is no owner', async () => {
+  /** The node that leads the controller. */
+  controllerLeader(): Promise<Machine> {
+    return this.#until('the controller has no leader', async () => {
       const roles = await Promise.all(this.nodes.map((node) => this.#role(node)));
       return this.nodes[roles.indexOf('owner')];
     });
   }
 
-  async standby(): Promise<Machine> {
-    const owner = await this.owner();
-    return this.nodes.find((node) => node !== owner) ?? owner;
+  async controllerFollower(): Promise<Machine> {
+    const leader = await this.controllerLeader();
+    return this.nodes.find((node) => node !== leader) ?? leader;
   }
 
-  /** The server that leads home's journal. */
-  leader(): Promise<Machine> {
+  /** The NATS server that leads the stream of the controller's journal. */
+  natsLeader(): Promise<Machine> {
     return this.#until('the journal has no leader', async () => {
-      const info = await this.#ask((manager) => manager.streams.info(HOME_JOURNAL));
+      const info = await this.#ask((manager) => manager.streams.info(CONTROLLER_JOURNAL));
       return info && this.servers.find(({ name }) => name === info.cluster?.leader);
     });
   }
 
-  /** What the queues hold, by the owner's word. */
-  async queues(): Promise<readonly QueueFigures[]> {
-    const owner = await this.owner();
-    const answer = await fetch(`${this.#api(owner)}/api/v1/queues?limit=1000`);
-    return ((await answer.json()) as { queues: readonly QueueFigures[] }).queues;
+  /** The queues' counts, as the controller's leader reports them. */
+  async queues(): Promise<readonly QueueCounts[]> {
+    const leader = await this.controllerLeader();
+    const answer = await fetch(`${this.#api(leader)}/api/v1/queues?limit=1000`);
+    return ((await answer.json()) as { queues: readonly QueueCounts[] }).queues;
   }
 
-  /** Why the run cannot go on: a program ended that nobody touched. */
+  /** Describes a program that exited unexpectedly, if there is one. */
   get crashed(): string | undefined {
     return [...this.nodes, ...this.servers].find(({ crashed }) => crashed !== undefined)?.crashed;
   }
 
-  /** The newest output of every machine, for the message of a failure. */
+  /** The most recent output of every machine, for error messages. */
   get transcript(): string {
     const parts = [...this.nodes, ...this.servers].map(
       ({ name, output }) => `--- ${name}\n${output.slice(-60).join('\n')}`,
@@ -128,7 +131,7 @@ export class Machines<N extends Hosts = Network> {
     return parts.join('\n');
   }
 
-  /** What the NATS servers hold, likewise. */
+  /** What the NATS servers hold, for error messages. */
   get replicas(): Promise<string> {
     const servers = SERVERS.map((name) => ({ name, address: this.#natsAddress(name) }));
     const differing = divergences(servers.map(({ address }) => address)).then(
@@ -138,7 +141,7 @@ export class Machines<N extends Hosts = Network> {
     return Promise.all([replicasReport(servers), differing]).then((reports) => reports.join('\n'));
   }
 
-  /** What any machine has said since that time of NATS's replicas. */
+  /** The notes that any machine has triggered since that time. */
   notedSince(time: number): readonly string[] {
     const notes = [...this.nodes, ...this.servers].flatMap(({ notedAt }) => [...notedAt]);
     return [...new Set(notes.filter(([, at]) => at > time).map(([note]) => note))];
@@ -152,7 +155,7 @@ export class Machines<N extends Hosts = Network> {
     return `http://${this.network.address(node.name, 'clients')}:${PORTS.api}`;
   }
 
-  /** What a node says that it is; undefined when it does not answer. */
+  /** The role that a node reports, or undefined if it does not answer or is not ready. */
   async #role(node: Machine): Promise<string | undefined> {
     try {
       const options = { signal: AbortSignal.timeout(ASK_TIMEOUT_MS) };
@@ -166,11 +169,11 @@ export class Machines<N extends Hosts = Network> {
   }
 
   async #areSharesEven(): Promise<boolean> {
-    const status = await this.#status(await this.owner()).catch(() => undefined);
+    const status = await this.#status(await this.controllerLeader()).catch(() => undefined);
     if (status === undefined) return false;
-    const owners = status.partitions?.slice(1).map(({ owner }) => owner) ?? [];
-    const shares = status.members.map(({ id }) => owners.filter((owner) => owner === id).length);
-    return !owners.includes(undefined) && Math.max(...shares) - Math.min(...shares) <= 1;
+    const leaders = status.partitions?.slice(1).map(({ owner }) => owner) ?? [];
+    const shares = status.members.map(({ id }) => leaders.filter((leader) => leader === id).length);
+    return !leaders.includes(undefined) && Math.max(...shares) - Math.min(...shares) <= 1;
   }
 
   async #status(node: Machine): Promise<Status> {
@@ -204,7 +207,7 @@ export class Machines<N extends Hosts = Network> {
       });
       return await question(await jetstreamManager(this.#nats, { timeout: ASK_TIMEOUT_MS }));
     } catch {
-      // A connection of its own each time something was wrong: the server may be the one that is cut off.
+      // Reconnect after every failure, because this server may be the one that is cut off.
       const nats = this.#nats;
       this.#nats = undefined;
       await nats?.close().catch(() => undefined);
@@ -212,10 +215,10 @@ export class Machines<N extends Hosts = Network> {
     }
   }
 
-  async #until<T>(what: string, look: () => Promise<T | undefined | false>): Promise<T> {
+  async #until<T>(what: string, poll: () => Promise<T | undefined | false>): Promise<T> {
     const patience = new Patience();
     for (;;) {
-      const found = await look();
+      const found = await poll();
       if (found !== undefined && found !== false) return found;
       if (this.crashed !== undefined) throw new Error(`${what}: ${this.crashed}`);
       if (patience.isOver) throw new Error(what);

@@ -13,12 +13,12 @@ const TAKE_MS = 1_000;
 /** The native gRPC API: single sends, and a downstream that acknowledges each transaction. */
 export const nativeWire: Wire = {
   name: 'native',
-  // One that is given back may come behind later ones, and nothing tells that it is back.
+  // A requeued message may arrive after later ones, and nothing flags it as a redelivery.
   order: 'none',
   deduplicatesMs: 0,
   leaseMs: Number.POSITIVE_INFINITY,
   channel: CHANNEL,
-  // The first message makes the queue.
+  // The first message creates the queue.
   setUp: () => Promise.resolve(),
   sender: async (host) => {
     const connection = await NativeConnection.open(PORTS['native-grpc'], host);
@@ -53,7 +53,7 @@ class NativeConsumer implements Consumer {
     try {
       if (this.#poll !== undefined) await this.#poller.ackAllConfirmed(this.#poll);
     } catch (error) {
-      // A transaction ends with its partition's owner, or the way to it: what it held comes again.
+      // A transaction ends when its partition's leader or the link to it fails. Its messages are then redelivered.
       throw String(error).includes('invalid ack sequence') ? error : nativeFailure(error);
     }
     return taken.map(({ sequence }) => sequence);
@@ -77,12 +77,12 @@ async function send(connection: NativeConnection, channel: string, sequence: num
   }
 }
 
-const PASSING =
+const TRANSIENT =
   /no longer the leader|does not lead|cannot reach|at the moment|leadership is moving|the other node|link to another node|waiting for another node|nearly full|cannot keep up|is overloaded|not responding|(NATS|JetStream) request failed|server is shutting down|after ending it|shutdown mode|closed|ended|ECONN|EHOST/i;
 
-/** Errors on streams of the native API are texts in answers: these pass. */
+/** Errors on the native API's streams are texts in the responses. Those that match `TRANSIENT` are retryable. */
 function nativeFailure(error: unknown): Error {
   const text = error instanceof Error ? error.message : String(error);
   if (/status \d+/.test(text)) return grpcFailure(error);
-  return PASSING.test(text) ? new Error(text) : new WrongAnswer(text);
+  return TRANSIENT.test(text) ? new Error(text) : new WrongAnswer(text);
 }

@@ -2,22 +2,24 @@ import { spawnSync } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { networkInterfaces } from 'node:os';
 
-/** The two networks of every machine: clients come over one, NATS is on the other. */
+/** Every machine has two networks: one for clients and one for NATS. */
 export type Side = 'clients' | 'nats';
 const SIDES: readonly Side[] = ['clients', 'nats'];
 
 const HOST_PART = 254;
-/** What the system can do to packets that leave through a device: the first of them that its kernel knows is taken. */
+/** Alternative queueing disciplines for a device's outgoing packets. The first that the kernel supports is used. */
 type Disciplines = readonly (readonly string[])[];
-/** Delay and loss; or a link that cannot carry what the tests send: packets wait, and some are dropped. */
+/**
+ * Delay and loss, or else a link that is too slow for the test's traffic, so that packets queue and some are dropped.
+ */
 const SLOW: Disciplines = [
   ['netem', 'delay', '80ms', '40ms', 'loss', '3%'],
   ['tbf', 'rate', '2mbit', 'burst', '4kb', 'latency', '200ms'],
 ];
-/** Every packet is dropped without a word. */
+/** Drops every packet silently. */
 const NOTHING: Disciplines = [['blackhole'], ['bfifo', 'limit', '1']];
 
-/** Why networks cannot be made here, or undefined. */
+/** Why network namespaces cannot be created here, or undefined if they can. */
 export const networkMissing: string | undefined = whyMissing();
 
 function whyMissing(): string | undefined {
@@ -47,7 +49,7 @@ interface Device {
   readonly space?: string;
 }
 
-/** What leaves through a device goes through such a queue from now on, or through none. */
+/** Sets or removes the queueing discipline of a device's outgoing packets. */
 function tc(verb: 'replace' | 'del', { name, space }: Device, discipline: readonly string[] = []): boolean {
   const inside = space === undefined ? [] : ['-n', space];
   const command = [...inside, 'qdisc', verb, 'dev', name, 'root', ...discipline];
@@ -72,7 +74,7 @@ process.on('exit', () => {
   for (const network of living) network.remove();
 });
 
-/** Machines of their own network namespaces on two bridges; this process has an address on both. */
+/** Machines in their own network namespaces, connected by two bridges. This process has an address on both. */
 export class Network {
   readonly #names: readonly string[];
   readonly #id: string;
@@ -96,33 +98,33 @@ export class Network {
     return `${this.#prefixes[side]}.${this.#indexOf(name) + 1}`;
   }
 
-  /** What runs a command on a machine: goes in front of it. */
+  /** The prefix that makes a command run on a machine. */
   on(name: string): readonly string[] {
     return ['ip', 'netns', 'exec', this.#space(name)];
   }
 
-  /** Takes the cable out of the switch: both ends keep their link, nothing gets through. */
+  /** Detaches the machine from the bridge. Both ends keep their link, but nothing gets through. */
   cut(name: string, side: Side): void {
     ip('link', 'set', this.#port(name, side), 'nomaster');
   }
 
-  /** The cable is in its place, at full speed and in both directions. */
+  /** Restores the machine's link, at full speed and in both directions. */
   heal(name: string, side: Side): void {
     ip('link', 'set', this.#port(name, side), 'master', this.#bridge(side));
     for (const device of this.#ends(name, side)) tc('del', device);
   }
 
-  /** Delay and loss in what comes to the machine. */
+  /** Delays and drops the packets that go to the machine. */
   slow(name: string, side: Side): void {
     queue(this.#ends(name, side)[0], SLOW);
   }
 
-  /** One direction of a cable: nothing comes to the machine, or nothing of it goes out. The other works. */
+  /** Drops all packets to the machine, or all packets from it. The other direction works. */
   cutOneWay(name: string, side: Side, direction: 'to' | 'from'): void {
     queue(this.#ends(name, side)[direction === 'to' ? 0 : 1], NOTHING);
   }
 
-  /** These two do not reach each other, everybody else reaches both. */
+  /** Separates two machines from each other, while all others reach both. */
   part(one: string, other: string, side: Side): void {
     for (const [name, peer] of both(one, other))
       ip('-n', this.#space(name), 'route', 'add', 'blackhole', this.address(peer, side));
@@ -161,7 +163,7 @@ export class Network {
     }
   }
 
-  /** Both ends of a cable: what leaves at the switch's comes to the machine. */
+  /** Both ends of a machine's link. Packets that leave the first, at the bridge, go to the machine. */
   #ends(name: string, side: Side): readonly [Device, Device] {
     return [{ name: this.#port(name, side) }, { name: side, space: this.#space(name) }];
   }
@@ -180,13 +182,13 @@ export class Network {
     return `${this.#id}${side[0]}`;
   }
 
-  /** The switch's end of a machine's cable. */
+  /** The bridge's end of a machine's link. */
   #port(name: string, side: Side): string {
     return `${this.#id}${this.#indexOf(name)}${side[0]}`;
   }
 }
 
-/** Two /24 that no interface here has. */
+/** Finds two /24 networks that no local interface uses. */
 function freePrefixes(): Record<Side, string> {
   const taken = Object.values(networkInterfaces()).flatMap((all = []) => all.map(({ address }) => address));
   for (let tries = 0; tries < 100; tries++) {
@@ -199,7 +201,7 @@ function freePrefixes(): Record<Side, string> {
   throw new Error('no free private network');
 }
 
-/** Removes what runs left behind that were killed. */
+/** Removes the namespaces and bridges that killed runs left behind. */
 function sweep(): void {
   const { stdout } = spawnSync('ip', ['netns', 'list'], { encoding: 'utf8' });
   for (const [space, pid] of stdout.matchAll(/^pq(\d+)[a-z]-\S+/gm)) {

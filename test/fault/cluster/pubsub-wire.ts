@@ -141,7 +141,7 @@ function readMessages(response: Uint8Array): TakenHere[] {
   return taken;
 }
 
-/** A try before this one may have made it. */
+/** An earlier attempt may have created the resource. */
 function unlessThere(error: unknown): void {
   if (!String(error).includes('status 6 ')) throw error;
 }

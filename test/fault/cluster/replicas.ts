@@ -16,7 +16,10 @@ interface Listed {
   }[];
 }
 
-/** What the replica on each server holds of the listed checkpoints, for the message of a failure: a server prefers its own replica. */
+/**
+ * Reports, for error messages, which parts of the listed checkpoints each server holds. A server answers direct gets
+ * from its own replica if it can.
+ */
 export async function replicasReport(
   servers: readonly { readonly name: string; readonly address: string }[],
 ): Promise<string> {
@@ -52,7 +55,7 @@ async function replicaReport(address: string): Promise<string> {
   }
 }
 
-/** The newest messages of a stream that are compared, and how many differences are told of each. */
+/** How many of a stream's newest messages are compared, and how many differences are reported for each stream. */
 const COMPARED = 100;
 const TOLD_MAX = 6;
 
@@ -78,7 +81,7 @@ export async function divergences(addresses: readonly string[]): Promise<readonl
   }
 }
 
-/** One that a replica does not show is none: it may be on its way, or being removed. */
+/** A message that a replica lacks is not a difference, because it may be in replication or being removed. */
 async function difference(
   managers: readonly JetStreamManager[],
   name: string,

@@ -1,4 +1,5 @@
-// `npm run fault:cluster -- --rounds 100 --seed 7 --faults kill-owner,cut-owner`: a cluster in network namespaces, as long as you like.
+// Runs the cluster faults for any number of rounds: `npm run fault:cluster -- --rounds 100 --seed 7 --faults
+// kill-owner,cut-owner`.
 import { parseArgs } from 'node:util';
 import { natsMissing } from '../../support/nats-server.js';
 import { runClusterFaults } from './exercise.js';
@@ -18,7 +19,7 @@ if (missing !== undefined) {
   console.error(missing);
   process.exit(1);
 }
-// Namespaces and programs go when this process ends in an orderly way.
+// The namespaces and programs are removed by `exit` handlers, which a signal would skip.
 for (const signal of ['SIGINT', 'SIGTERM'] as const) process.once(signal, () => process.exit(1));
 const numberOf = (text?: string): number | undefined => (text === undefined ? undefined : Number(text));
 const seed = Number(values.seed);

@@ -2,7 +2,7 @@ import { SqsConnection } from '../../../bench/client/sqs.js';
 import { PORTS } from './machines.js';
 import { retryable } from './wire.js';
 
-/** More than a run sends; less than the numbers of a queue jump by after a crash. */
+/** More than a run sends, and less than the jump in a queue's sequence numbers after a crash. */
 const GAP_MAX = 1_000_000_000n;
 const QUEUES_MAX = 200;
 
@@ -18,7 +18,7 @@ async function partitionOf(host: string, channel: string): Promise<{ partition: 
   return { partition: status.channel.partition, count: status.partitions?.length ?? 1 };
 }
 
-/** Makes a queue in each partition that takes new ones. */
+/** Creates a queue in each partition that accepts new channels. */
 export async function setUpSeals(host: string): Promise<void> {
   const connection = await SqsConnection.open(PORTS.aws, host);
   queues.clear();
@@ -35,8 +35,9 @@ export async function setUpSeals(host: string): Promise<void> {
 let seals = 0;
 
 /**
- * Makes acknowledgements certain that are answered before they are durable. A partition has one log: a durable send to it has all
- * before it durable, too, unless the owner crashed in between. Then the numbers of the queue that it went to jump.
+ * Proves that acknowledgements are durable although they were answered earlier. A partition has one journal, so a
+ * confirmed send to it makes everything before it durable too, unless the leader crashed in between. A crash shows as a
+ * jump in the sequence numbers of the seal's queue.
  */
 export class Seal {
   readonly #connection: SqsConnection;
@@ -48,7 +49,7 @@ export class Seal {
     this.#queueUrl = queueUrl;
   }
 
-  /** Of the partition that the channel is in. */
+  /** Opens a seal in the channel's partition. */
   static async open(host: string, channel: string): Promise<Seal> {
     const { partition } = await partitionOf(host, channel);
     const seal = new Seal(await SqsConnection.open(PORTS.aws, host), queues.get(partition) ?? '');
@@ -61,11 +62,11 @@ export class Seal {
     return seal;
   }
 
-  /** Rejects when what was acknowledged since the last one may be lost. */
+  /** Rejects if the acknowledgements since the last seal may have been lost. */
   async set(): Promise<void> {
     const before = this.#last;
     this.#last = await this.#send();
-    if (this.#last - before > GAP_MAX) throw new Error('the owner crashed between two seals');
+    if (this.#last - before > GAP_MAX) throw new Error('the leader crashed between two seals');
   }
 
   close(): void {

@@ -34,7 +34,7 @@ export function sqsWire(queue: string, visibilitySeconds: number): Wire {
   };
 }
 
-/** SNS: a FIFO topic, which is at home, and a subscribed queue in another partition. */
+/** SNS: a FIFO topic on the controller, and a subscribed queue in another partition. */
 export function snsWire(visibilitySeconds: number): Wire {
   const name = 'copies.fifo';
   const queue = sqsWire(name, visibilitySeconds);
@@ -138,7 +138,7 @@ class SqsConsumer implements Consumer {
       Entries,
     });
     const { Successful = [], Failed = [] } = await retryable(call);
-    // The ones that the caller is to blame for would be refused again.
+    // Failures that are the sender's fault are not retryable.
     const wrong = (Failed as readonly { SenderFault: boolean }[]).filter(({ SenderFault }) => SenderFault);
     if (wrong.length > 0) throw new WrongAnswer(`a delete was refused: ${JSON.stringify(wrong)}`);
     return Successful.map(({ Id }) => taken[Number(Id)]?.sequence ?? -1);

@@ -41,18 +41,18 @@ async function upgrade(release: string, partitions: number, betweenSendsMs: numb
       return async () => node.start();
     };
     const pauses = await load.round(load.where, async () => stop, DOWN_MS);
-    console.log(`${title}: ${pauses}; partition 0 is led by ${describe(await machines.owner())}`);
+    console.log(`${title}: ${pauses}; partition 0 is led by ${describe(await machines.controllerLeader())}`);
   };
 
   const summary = await load.run(title, async () => {
-    await restart(await machines.standby(), 'upgrade');
+    await restart(await machines.controllerFollower(), 'upgrade');
     // In the mixed cluster, partition 0 goes from an old node to the new one, and back.
-    for (let count = 0; old.has(await machines.owner()); count++) {
+    for (let count = 0; old.has(await machines.controllerLeader()); count++) {
       if (count === HAND_OVERS_MAX) throw new Error('The upgraded node never takes over partition 0');
-      await restart(await machines.owner(), 'restart');
+      await restart(await machines.controllerLeader(), 'restart');
     }
-    await restart(await machines.owner(), 'restart');
-    await restart(await machines.owner(), 'upgrade');
+    await restart(await machines.controllerLeader(), 'restart');
+    await restart(await machines.controllerLeader(), 'upgrade');
     for (const node of [...old]) await restart(node, 'upgrade');
   });
   console.log(`${title}: nothing lost: ${summary}`);

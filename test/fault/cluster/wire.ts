@@ -1,7 +1,7 @@
 import { SqsError } from '../../../bench/client/sqs.js';
 import type { Order, Taken } from './history.js';
 
-/** An answer that clients of the protocol do not try again after. */
+/** An error after which the protocol's clients would not retry. */
 export class WrongAnswer extends Error {
   override readonly name = 'WrongAnswer';
 }
@@ -15,33 +15,38 @@ export interface Sender {
 
 /** One connection that consumes. */
 export interface Consumer {
-  /** Some messages; none when there were none for a second. */
+  /** Returns the next messages, or none after a second without any. */
   take(): Promise<readonly Taken[]>;
-  /** Acknowledges what `take` gave; resolves with the numbers that the broker has taken out, as far as the protocol tells. */
+  /**
+   * Acknowledges messages from `take`. Resolves with the numbers of those that the broker removed, as far as the
+   * protocol reports that.
+   */
   ack(taken: readonly Taken[]): Promise<readonly number[]>;
   /** Resolves when what was acknowledged before is durable. */
   seal(): Promise<void>;
-  /** Where any node takes the acknowledgement: what has come, and `take` has not given. */
+  /**
+   * The messages that were pushed but not returned by `take`. Present only if any node accepts their acknowledgement.
+   */
   untaken?(): readonly Taken[];
   close(): void;
 }
 
-/** One protocol as the exercise needs it. */
+/** The operations of one protocol that the exercise needs. */
 export interface Wire {
   readonly name: string;
   readonly order: Order;
-  /** For so long the broker recognizes a send that is tried again: it stays the same message. 0 = never. */
+  /** For this long, the broker deduplicates a retried send. 0 means never. */
   readonly deduplicatesMs: number;
-  /** After so long a message that was taken may be handed out again. */
+  /** After this long, a received message may be delivered again. */
   readonly leaseMs: number;
-  /** The queue by its channel's name. */
+  /** The queue's channel name. */
   readonly channel: string;
   setUp(host: string): Promise<void>;
   sender(host: string): Promise<Sender>;
   consumer(host: string): Promise<Consumer>;
 }
 
-/** No answer in time: the connection is given up, as an application would. */
+/** Rejects after `ms`, so that the connection is abandoned as an application would abandon it. */
 export function withTimeout<T>(work: Promise<T>, ms: number): Promise<T> {
   let timer: NodeJS.Timeout | undefined;
   const late = new Promise<never>((_, reject) => {
@@ -66,12 +71,12 @@ export class Pushed<T> {
     this.#wake();
   }
 
-  /** Also after a failure. */
+  /** Returns the remaining messages, even after a failure. */
   rest(): readonly T[] {
     return this.#items.splice(0);
   }
 
-  /** All there are, at most `max`, waiting `ms` for the first. */
+  /** Returns up to `max` messages, waiting up to `ms` for the first. */
   async take(max: number, ms: number): Promise<readonly T[]> {
     if (this.#items.length === 0 && this.#failure === undefined) {
       await new Promise<void>((resolve) => {
@@ -89,13 +94,13 @@ export class Pushed<T> {
 
 const GRPC_RETRYABLE = /status (8|14)\b/;
 
-/** What a failed gRPC call is to a client. */
+/** Classifies a failed gRPC call as retryable or as a `WrongAnswer`. */
 export function grpcFailure(error: unknown): Error {
   const text = error instanceof Error ? error.message : String(error);
   return !/status \d+/.test(text) || GRPC_RETRYABLE.test(text) ? new Error(text) : new WrongAnswer(text);
 }
 
-/** What a call of SQS or SNS is to a client. */
+/** Turns an SQS or SNS error that is not retryable into a `WrongAnswer`. */
 export async function retryable<T>(call: Promise<T>): Promise<T> {
   try {
     return await call;

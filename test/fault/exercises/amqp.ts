@@ -82,7 +82,7 @@ export class AmqpExercise implements Exercise {
     return `${this.#track.confirmedTotal} confirmed, ${this.#track.reappeared} came back after an unconfirmed ack`;
   }
 
-  /** An ack has no answer; what is asked behind it on the same channel has. */
+  /** An ack has no reply, but the reply to a later request on the same channel proves that it was read. */
   async #sync(connection: AmqpConnection, acked: readonly number[]): Promise<void> {
     await connection.declareQueue(QUEUE, true);
     for (const sequence of acked) this.#track.acked(sequence);

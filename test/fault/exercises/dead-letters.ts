@@ -10,13 +10,13 @@ import { queueMessage } from './native.js';
 const QUEUE = 'fault.work';
 const DEAD = 'fault.dead';
 const BATCH = 50;
-/** A transaction ends with its connection only. */
+/** A transaction ends only with its connection. */
 const HOLD = { since: 0, leaseMs: Infinity };
 
-/** Messages that move to another queue when they are returned: each is in exactly one of the two at any time. */
+/** Messages are dead-lettered when they are rejected. Each must be in exactly one of the two queues at any time. */
 export class DeadLetterExercise implements Exercise {
   readonly name = 'dead-letters';
-  /** One track for both queues: twice in either or once in both is the same fault. */
+  /** One track covers both queues, because a duplicate is the same violation within a queue and across the two. */
   readonly #track: Track;
   #moved = 0;
 
@@ -25,7 +25,7 @@ export class DeadLetterExercise implements Exercise {
   }
 
   async setUp(): Promise<void> {
-    // The first message makes each queue.
+    // The first message creates each queue.
   }
 
   async load(life: Life, isDead: () => boolean): Promise<void> {
@@ -52,7 +52,7 @@ export class DeadLetterExercise implements Exercise {
     const connection = await NativeConnection.open(life.port('native-grpc'));
     const poller = new NativePoller(connection);
     for (const channel of [QUEUE, DEAD]) {
-      // Each may hold what the other does not.
+      // A required message may be in either queue, so neither waits for completeness.
       const queue = { channels: [channel], patience: new Patience(), complete: () => true };
       await drain(life, queue, () => this.#pollAndAck(connection, poller, channel));
     }

@@ -9,7 +9,10 @@ const SENDERS = 4;
 const READ_WAIT_MS = 20_000;
 const QUIET_MS = 100;
 
-/** An Events Store channel: sequences without a gap, every confirmed event once, the past never changes. */
+/**
+ * An Events Store channel. Its sequences must have no gap, every confirmed event must appear once, and stored events
+ * must never change.
+ */
 export class EventsStoreExercise implements Exercise {
   readonly name = 'events-store';
   readonly #timeline: Timeline;
@@ -18,7 +21,7 @@ export class EventsStoreExercise implements Exercise {
   readonly #confirmed = new Set<number>();
   /** First sequence not read yet. */
   #position = 1;
-  /** Read in the last check, and in the one that is under way or was cut short. */
+  /** The events read in the previous check, and in the current or interrupted one. */
   #readBefore = new Set<number>();
   #read = new Set<number>();
 
@@ -27,7 +30,7 @@ export class EventsStoreExercise implements Exercise {
   }
 
   async setUp(): Promise<void> {
-    // The first event makes the channel.
+    // The first event creates the channel.
   }
 
   async load(life: Life, isDead: () => boolean): Promise<void> {

@@ -11,7 +11,7 @@ const BATCH = 10;
 const SENDERS = 3;
 const POLL_MAX = 100;
 const POLL_WAIT_MS = 1000;
-/** A transaction ends with its connection only. */
+/** A transaction ends only with its connection. */
 const HOLD = { since: 0, leaseMs: Infinity };
 
 /** A native queue: upstream batches and a downstream that acknowledges each transaction. */
@@ -24,7 +24,7 @@ export class NativeExercise implements Exercise {
   }
 
   async setUp(): Promise<void> {
-    // The first message makes the queue.
+    // The first message creates the queue.
   }
 
   async load(life: Life, isDead: () => boolean): Promise<void> {
@@ -73,7 +73,7 @@ export class NativeExercise implements Exercise {
     for (const sequence of sequences) this.#track.receive(sequence, HOLD);
     for (const sequence of sequences) this.#track.acking(sequence);
     poller.ackAll(poll);
-    // AckAll has no answer; what is asked behind it on the same connection has.
+    // AckAll has no reply, but the reply to a later request on the same connection proves that it was read.
     await connection.ping();
     for (const sequence of sequences) this.#track.acked(sequence);
   }

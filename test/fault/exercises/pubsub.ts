@@ -15,24 +15,27 @@ const PLAIN = `${PROJECT}/subscriptions/plain`;
 const ORDERED = `${PROJECT}/subscriptions/ordered`;
 const KEYS = 4;
 const BATCH = 10;
-// Messages on their way to a killed subscriber come back after this: the shortest the service allows.
+// Messages that were in flight at a kill return after this deadline, which is the shortest that the service allows.
 const ACK_DEADLINE_SECONDS = 10;
-/** Long, so that a machine that stands still for a while leaves the check as sharp as it is. */
+/** The deadline is long, so that a stall of the machine does not weaken the check. */
 const DRAIN_ACK_DEADLINE_SECONDS = 120;
-/** What a check that a stall cut short received comes back in this time. */
+/** Messages that an interrupted check had received return within this time. */
 const PATIENCE_MS = 150_000;
-/** Only some lives have subscribers, since each such kill costs an acknowledgement deadline. */
+/** Only some runs have subscribers, because each such kill costs a wait for the acknowledgement deadline. */
 const LIVES_PER_SUBSCRIBER = 6;
 /** The queues of the two subscriptions. */
 const QUEUES = ['gcp.sub.plain', 'gcp.sub.ordered'];
 
-/** A topic with two subscriptions: both get every publish or neither does; keys come in order on one of them. */
+/**
+ * A topic with two subscriptions. Each publish must reach both or neither, and one of them must deliver each key in
+ * order.
+ */
 export class PubSubExercise implements Exercise {
   readonly name = 'pubsub';
   readonly #tracks: readonly [Track, Track];
   #lifeBegan = 0;
   #subscribed = false;
-  /** A check that a stall cut short took some of the messages. */
+  /** Whether a check that was interrupted by a stall has consumed some of the messages. */
   #halfRead = false;
 
   constructor(timeline: Timeline) {
@@ -62,7 +65,7 @@ export class PubSubExercise implements Exercise {
     const publishers = ['', '', ...Array.from({ length: KEYS }, (_, index) => `k${index}`)].map((key) =>
       this.#publish(connection, key, isDead),
     );
-    // They end with the broker; sooner is a failure.
+    // The pulls must not end before the broker does.
     const consumers = pulls.map((pull) => unlessDead(isDead, () => pull.over));
     await Promise.all([...publishers, ...consumers]);
     connection.close();
@@ -111,7 +114,7 @@ export class PubSubExercise implements Exercise {
     );
   }
 
-  /** A publish of the last life is on both subscriptions or on none, confirmed or not. */
+  /** Checks that each publish of the last run, confirmed or not, is on both subscriptions or on neither. */
   #checkBothOrNeither(pulls: readonly Pull[]): void {
     const [plain, ordered] = pulls.map(
       (pull) => new Set([...pull.seen].filter((one) => one > this.#lifeBegan)),
@@ -150,17 +153,20 @@ interface PullOptions {
   readonly ackDeadlineSeconds?: number;
 }
 
-/** A StreamingPull that acknowledges what comes, and knows when the broker has read it. */
+/** A StreamingPull that acknowledges every message, and tracks when the broker has read the acknowledgement. */
 class Pull {
   readonly seen = new Set<number>();
-  /** Resolves at `end`; rejects when the stream ends before, or a promise is broken. */
+  /** Resolves at `end`. Rejects if the stream ends earlier or a guarantee is broken. */
   readonly over: Promise<void>;
   failure: Error | undefined;
   readonly #stream: PullStream;
   readonly #track: Track;
   readonly #order: OrderCheck | undefined;
   readonly #hold: Hold;
-  /** What was acknowledged in front of each empty request, but for the greeting, which nobody asked for. */
+  /**
+   * The messages acknowledged before each keep-alive that is not answered yet. The first entry stands for the server's
+   * greeting.
+   */
   readonly #unanswered: (readonly number[])[] = [[]];
   #resolve: () => void = () => undefined;
   #reject: (error: Error) => void = () => undefined;
@@ -174,7 +180,7 @@ class Pull {
       this.#resolve = resolve;
       this.#reject = reject;
     });
-    // Whoever does not wait for the end looks at `failure`.
+    // A caller that does not await this checks `failure` instead.
     this.over.catch(() => undefined);
     this.#stream = connection.streamingPull({
       subscription,
@@ -209,7 +215,7 @@ class Pull {
         this.#track.acking(sequence);
       }
       this.#stream.ack(messages.map(({ ackId }) => ackId));
-      // Acknowledgements have no answer; what is asked behind them has.
+      // Acknowledgements have no reply, but the reply to a later keep-alive proves that they were read.
       this.#stream.keepAlive();
       this.#unanswered.push(sequences);
     } catch (error) {

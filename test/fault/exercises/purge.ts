@@ -10,20 +10,20 @@ const CHANNEL = 'fault.purge';
 const BATCH = 200;
 const PAUSE_MS_MAX = 4;
 
-/** One batch at a time is sent and purged: after a crash a batch is there as a whole or not at all. */
+/** Sends and purges one batch at a time. After a crash, a batch must be either complete or gone. */
 export class PurgeExercise implements Exercise {
   readonly name = 'purge';
   #next = 0;
-  /** First number of the batch that a confirmed send left behind, until its purge begins. */
+  /** The first number of the batch that must exist: its send was confirmed, and its purge has not begun. */
   #certain: number | undefined;
   /** Batches below this were purged, and a later confirmed send proves it. */
   #goneBelow = 0;
-  /** Batches that a check began to read before a stall cut it short. */
+  /** The batches that a check had begun to read before a stall interrupted it. */
   readonly #halfRead = new Set<number>();
   #purges = 0;
 
   async setUp(): Promise<void> {
-    // The first message makes the queue.
+    // The first message creates the queue.
   }
 
   async load(life: Life, isDead: () => boolean): Promise<void> {
@@ -37,7 +37,7 @@ export class PurgeExercise implements Exercise {
       this.#certain = first;
       await sleep(life.random.below(PAUSE_MS_MAX));
       if (isDead()) return;
-      // From here to the answer a kill leaves the purge undecided.
+      // From here until the answer, a kill leaves the outcome of the purge open.
       this.#certain = undefined;
       const purged = await connection.ackAll(CHANNEL);
       if (purged !== BATCH) throw new Violation(`purge of ${BATCH} messages took ${purged}`);
@@ -46,7 +46,7 @@ export class PurgeExercise implements Exercise {
   }
 
   killed(): void {
-    // Nothing to settle: each state is decided by what is found.
+    // There is nothing to record, because `verify` decides by what it finds.
   }
 
   async verify(life: Life): Promise<void> {

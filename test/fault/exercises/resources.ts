@@ -3,11 +3,14 @@ import { untilDead, type Exercise, type Life } from '../exercise.js';
 import type { Timeline } from '../timeline.js';
 import { Violation } from '../track.js';
 
-/** Queues that are made and deleted: what was confirmed stays as it was. */
+/** Creates and deletes queues. Every confirmed change must survive a kill. */
 export class ResourceExercise implements Exercise {
   readonly name = 'resources';
   readonly #timeline: Timeline;
-  /** What must be after the next restart; undecided ones are in neither. */
+  /**
+   * The queues that must exist, and must not exist, after the next restart. A queue with an unconfirmed change is in
+   * neither set.
+   */
   readonly #present = new Set<string>();
   readonly #absent = new Set<string>();
   #changes = 0;
@@ -18,7 +21,7 @@ export class ResourceExercise implements Exercise {
   }
 
   async setUp(): Promise<void> {
-    // Everything is made under load.
+    // All queues are created under load.
   }
 
   async load(life: Life, isDead: () => boolean): Promise<void> {

@@ -6,11 +6,11 @@ import { Violation } from '../track.js';
 const QUEUES = ['fault-sns-0', 'fault-sns-1', 'fault-sns-2'];
 const BATCH = 3;
 const PUBLISHERS = 2;
-/** Between two publishes: each is nine deliveries to the check. */
+/** The pause between two publishes, each of which gives the check nine deliveries to read. */
 const PAUSE_MS = 2;
 const VISIBILITY_SECONDS = 10;
 
-/** A topic with three queues: a batch is in all of them or in none, and in all when it was confirmed. */
+/** A topic with three queues. A batch must be in all of them or in none, and in all if it was confirmed. */
 export class SnsExercise implements Exercise {
   readonly name = 'sns';
   #topicArn = '';
@@ -74,7 +74,7 @@ export class SnsExercise implements Exercise {
     return `${this.#confirmed} confirmed, each in ${QUEUES.length} queues`;
   }
 
-  /** False when there was nothing. */
+  /** Returns false if the queue had no message. */
   async #take(connection: SqsConnection, QueueUrl: string): Promise<boolean> {
     const wanted = { QueueUrl, MaxNumberOfMessages: 10, VisibilityTimeout: VISIBILITY_SECONDS };
     const { Messages: messages = [] } = await connection.call<{ Messages?: SqsReceived[] }>(
@@ -84,7 +84,7 @@ export class SnsExercise implements Exercise {
     if (messages.length === 0) return false;
     for (const { Body: body } of messages) {
       const number = Number((JSON.parse(body) as { Message: string }).Message.slice(0, SEQUENCE_DIGITS));
-      // Not open: it was checked, and a kill took its delete.
+      // A batch that is not open was already checked, and a kill lost its deletion.
       this.#open.get(number - (number % BATCH))?.copies.add(`${QueueUrl} ${number}`);
     }
     const Entries = messages.map(({ ReceiptHandle }, index) => ({ Id: String(index), ReceiptHandle }));

@@ -8,7 +8,7 @@ const GROUPS = 6;
 const BATCH = 5;
 const VISIBILITY_SECONDS = 1;
 const DRAIN_VISIBILITY_SECONDS = 60;
-/** What a check that a stall cut short received comes back in this time. */
+/** Messages that an interrupted check had received return within this time. */
 const PATIENCE_MS = 90_000;
 const CHANNEL = 'sqs.fault.fifo';
 
@@ -65,7 +65,7 @@ export class SqsFifoExercise implements Exercise {
   async verify(life: Life): Promise<void> {
     this.#track.beginDrain();
     const order = new OrderCheck(this.name);
-    // Not before it is needed: one that nothing comes over is closed after a while.
+    // Connect only when needed, because an idle connection is closed after a while.
     let connection: SqsConnection | undefined;
     const queue = {
       channels: [CHANNEL],

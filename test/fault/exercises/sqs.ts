@@ -13,10 +13,10 @@ import { Track, Violation } from '../track.js';
 const SENDERS = 4;
 const RECEIVERS = 2;
 const BATCH_MAX = 10;
-/** Short: what a killed receiver held is waited for after every kill. */
+/** The timeout is short, because after every kill the test waits for the messages that were in flight. */
 const VISIBILITY_SECONDS = 1;
 const DRAIN_VISIBILITY_SECONDS = 60;
-/** What a check that a stall cut short received comes back in this time. */
+/** Messages that an interrupted check had received return within this time. */
 const PATIENCE_MS = 90_000;
 const CHANNEL = 'sqs.fault';
 
@@ -66,7 +66,7 @@ export class SqsExercise implements Exercise {
     };
     await Promise.all(
       Array.from({ length: RECEIVERS }, async () => {
-        // Not before it is needed: one that nothing comes over is closed after a while.
+        // Connect only when needed, because an idle connection is closed after a while.
         let connection: SqsConnection | undefined;
         await drain(life, queue, async () => {
           connection ??= await SqsConnection.open(life.port('aws'));
@@ -80,7 +80,7 @@ export class SqsExercise implements Exercise {
 
   summary(): string {
     const { confirmedTotal, reappeared, lapsed } = this.#track;
-    return `${confirmedTotal} confirmed, ${reappeared} came back after an unforced delete, ${lapsed} after their lease`;
+    return `${confirmedTotal} confirmed, ${reappeared} came back after an unsynced delete, ${lapsed} after their lease`;
   }
 
   async #send(connection: SqsConnection, batch: number, isDead: () => boolean): Promise<void> {
