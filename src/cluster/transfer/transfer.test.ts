@@ -144,6 +144,8 @@ describe('a store that is transferred between single nodes and clusters', () => 
     ).toEqual({
       upTo: 5,
       runs: [3, 3],
+      // The log keeps three events, so the first two copies no longer have theirs.
+      others: [1, 2].map((sequence) => expect.objectContaining({ sequence }) as unknown),
     });
     expect((await store.state(topic)).core.queues.live.shared.size).toBe(1);
   });
