@@ -8,12 +8,8 @@ describe('textFinder', () => {
     const text = (maxLength: number) => fc.array(run, { maxLength }).map((runs) => runs.join(''));
     fc.assert(
       fc.property(
-        text(8),
-        text(12),
-        text(12),
-        fc.boolean(),
-        fc.nat(40),
-        (needle, left, right, isIn, from) => {
+        fc.tuple(text(8), text(12), text(12), fc.boolean(), fc.nat(40)),
+        ([needle, left, right, isIn, from]) => {
           const whole = left + (isIn ? needle : needle.slice(0, -1)) + right;
           expect(textFinder(needle)(whole, from)).toBe(whole.indexOf(needle, from));
         },

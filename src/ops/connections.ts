@@ -98,7 +98,7 @@ export class Connections {
   }
 
   *#all(): Iterable<ClientConnection> {
-    for (const connector of this.#connectors) yield* connector.connections?.() ?? [];
+    for (const connector of this.#connectors) yield* connector.connections();
   }
 
   #idOf({ protocol, id }: ClientConnection): string {

@@ -58,15 +58,15 @@ describe.skipIf(natsMissing !== undefined)('a connector that is added to the lis
     await expect((await ResourceClient.of(other)).delete('lines-box', 'a')).rejects.toThrow(
       'controller partition',
     );
-    expect(await askLines(other, 'PUT a first red')).toBe('OK');
-    expect(await askLines(other, 'PUT a second blue')).toBe('OK');
+    expect(await askLines(other, 'PUT a first red')).toMatch(/^OK /);
+    expect(await askLines(other, 'PUT a second blue')).toMatch(/^OK /);
     expect(await getJson(other, '/api/v1/queues/lines.a/messages?max=1')).toMatchObject({
       messages: [{ body: 'first', tags: { colour: 'red' } }],
     });
 
     await controller.stop();
-    await expect.poll(() => askLines(other, 'PUT b word red').catch(String), PATIENT).toBe('OK');
-    expect(await askLines(other, 'TAKE a')).toBe('first');
+    await expect.poll(() => askLines(other, 'PUT b word red').catch(String), PATIENT).toMatch(/^OK /);
+    expect(await askLines(other, 'TAKE a', 'DONE')).toMatch(/^OK first /);
     await other.stop();
 
     const file = join(folder.path, 'export');
@@ -75,6 +75,6 @@ describe.skipIf(natsMissing !== undefined)('a connector that is added to the lis
     await importStore({ ...parts, config: configFrom(configOf('target')) }, file);
     const target = await start(configOf('target', []));
     await expectBoxesInControllerPartition(target);
-    expect(await askLines(target, 'TAKE a')).toBe('second');
+    expect(await askLines(target, 'TAKE a', 'DONE')).toMatch(/^OK second /);
   });
 });

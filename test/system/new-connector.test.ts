@@ -45,6 +45,7 @@ describe('a connector that is added to the list', () => {
     expect((await read(environment)).config.connectors).toHaveProperty('lines', {
       enable: true,
       port: 7001,
+      connectionsMax: 1000,
       boxes: [INBOX],
     });
     expect((await read({})).config.connectors).toHaveProperty('lines.enable', false);
@@ -76,15 +77,12 @@ describe('a connector that is added to the list', () => {
     ]);
     expect(await listResources(running, 'native-queue')).toEqual([]);
     expect((await runCli(running, ['send', 'lines.inbox', 'hello'])).error).toBe('');
-    expect(await askLines(running, 'TAKE inbox')).toBe('hello');
-    expect((await runCli(running, ['send', 'lines.inbx', 'x'])).error).toContain(
-      "Did you mean 'lines.inbox'?",
-    );
+    expect(await askLines(running, 'TAKE inbox', 'DONE')).toMatch(/^OK hello /);
     expect((await runCli(running, ['queues', 'delete', 'lines.inbox'])).error).toContain(
       "belongs to Lines box 'inbox'",
     );
     await (await ResourceClient.of(running)).delete('lines-box', 'inbox');
-    expect(await askLines(running, 'PUT inbox word red')).toBe('REFUSED');
+    expect(await askLines(running, 'PUT inbox word red')).toMatch(/^ERROR not-found/);
   });
 
   it('stops the start with the place of a declaration that fails', async () => {
@@ -95,7 +93,7 @@ describe('a connector that is added to the list', () => {
 
   it('keeps its resources and messages through an export and an import', async () => {
     const source = await start('source', { enable: true, boxes: [INBOX] });
-    expect(await askLines(source, 'PUT inbox word red')).toBe('OK');
+    expect(await askLines(source, 'PUT inbox word red')).toMatch(/^OK /);
     await source.stop();
     const file = join(folder.path, 'export');
     const partsOf = (store: string) => ({
@@ -116,6 +114,6 @@ describe('a connector that is added to the list', () => {
 
     const target = await start('target', { enable: true, boxes: [{ ...INBOX, note: 'second' }] });
     expect(await listResources(target, 'lines-box')).toMatchObject([{ definition: { note: 'second' } }]);
-    expect(await askLines(target, 'TAKE inbox')).toBe('word');
+    expect(await askLines(target, 'TAKE inbox', 'DONE')).toMatch(/^OK word /);
   });
 });

@@ -4,7 +4,7 @@ import { SystemIds } from '../../base/ids.js';
 import type { Log } from '../../base/log.js';
 import { createLog, standardOutput } from '../../ops/logging.js';
 import { warnIfExposed } from '../../ops/security/exposure.js';
-import { loadConnectors } from '../serving/connectors.js';
+import { enabledConnectors, loadConnectors } from '../serving/connectors.js';
 import type { Instance, RunningBroker } from '../start.js';
 import { VERSION } from '../version.js';
 import { releaseMemoryAfterBursts } from '../process/memory-release.js';
@@ -51,7 +51,8 @@ async function serve(command: Command, terminal: Terminal): Promise<void> {
   const { createInstance } = await import('../start.js');
   const { runUntilStopped, StartFailed, StoreLost } = await import('../process/run.js');
   const banner = config.log.banner ? (await import('../dev/banner.js')).banner : undefined;
-  if ((await loadConnectors(config)).size === 0) log.warn(NO_CONNECTOR);
+  await loadConnectors(config);
+  if (enabledConnectors(config).length === 0) log.warn(NO_CONNECTOR);
   const clock = new SystemClock();
   const make = (isPatient: boolean): Instance =>
     createInstance({

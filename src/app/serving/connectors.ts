@@ -1,7 +1,9 @@
-import type { Connector, ConnectorContext } from '../../connectors/kit/connector.js';
+import { prefixFinder } from '../../connectors/kit/channel-prefixes.js';
+import type { Connector } from '../../connectors/kit/connector.js';
 import type { ConnectorDescriptor, SettingsSchema, StoredData } from '../../connectors/kit/descriptor.js';
 import { ResourceManager } from '../../connectors/kit/resource-manager.js';
 import type { Broker } from '../../core/broker-api.js';
+import type { Placement } from '../../core/ports/placement.js';
 import { CONNECTORS } from '../connector-list.js';
 import type { Config } from '../settings.js';
 
@@ -10,12 +12,13 @@ export type Descriptor = ConnectorDescriptor<SettingsSchema, Config>;
 export const DESCRIPTORS: readonly Descriptor[] = CONNECTORS;
 
 export const CHANNELS = DESCRIPTORS.flatMap(({ channels }) => channels);
-export const channelPrefixes = CHANNELS.map(({ prefix }) => prefix);
 
 /** Channels with these prefixes are always in the controller partition. */
 export const CONTROLLER_PREFIXES: readonly string[] = DESCRIPTORS.filter(
   ({ runsOn }) => runsOn === 'controller',
-).flatMap(({ channels }) => channels.map(({ prefix }) => prefix));
+).flatMap(({ channels }) =>
+  channels.flatMap(({ prefix, ownedWith }) => (ownedWith === 'always' ? [prefix] : [])),
+);
 
 /** The value at a path of nested objects. */
 export function valueAt(root: unknown, path: readonly string[]): unknown {
@@ -34,25 +37,9 @@ export function runsOnController(name: string): boolean {
   return DESCRIPTORS.some((one) => one.name === name && one.runsOn === 'controller');
 }
 
-/** Imports the code of the enabled connectors and returns their factories by name. A disabled connector takes no memory. */
-export async function loadConnectors(
-  config: Config,
-): Promise<ReadonlyMap<string, (context: ConnectorContext) => Connector>> {
-  const factories = new Map<string, (context: ConnectorContext) => Connector>();
-  for (const descriptor of enabledConnectors(config))
-    factories.set(descriptor.name, await descriptor.load(config));
-  return factories;
-}
-
-export async function createConnectors(
-  context: ConnectorContext,
-  config: Config,
-  wanted: (name: string) => boolean,
-): Promise<readonly Connector[]> {
-  const factories = [...(await loadConnectors(config))].filter(([name]) => wanted(name));
-  return factories.map(([component, create]) =>
-    create({ ...context, channelPrefixes, log: context.log.child({ component }) }),
-  );
+/** Imports the code of the enabled connectors that need it at the start. A disabled connector takes no memory. */
+export async function loadConnectors(config: Config): Promise<void> {
+  for (const { code } of enabledConnectors(config)) if (code.loads === 'at-start') await code.load(config);
 }
 
 /**
@@ -60,16 +47,17 @@ export async function createConnectors(
  * listed too, and the admin API must not take them for stray queues.
  */
 export async function openResources(
-  { broker, placement }: Pick<ConnectorContext, 'broker' | 'placement'>,
+  { broker, placement }: { readonly broker: Broker; readonly placement?: Placement | undefined },
   config: Config,
   running: readonly Connector[],
 ): Promise<ResourceManager> {
+  const prefixOf = prefixFinder(CHANNELS, broker.registry);
   const all = DESCRIPTORS.map(
     async (descriptor) =>
-      running.find(({ name }) => name === descriptor.name)?.loadResources?.() ??
-      (await descriptor.loadStored()).resources(broker, config, channelPrefixes),
+      running.find(({ name }) => name === descriptor.name)?.loadResources() ??
+      (await descriptor.loadStored()).resources(broker, config, prefixOf),
   );
-  return new ResourceManager(await Promise.all(all), CHANNELS, placement);
+  return new ResourceManager(await Promise.all(all), { prefixes: CHANNELS, prefixOf }, placement);
 }
 
 export function registerTranslators(broker: Broker, { translators }: StoredData<Config>): void {

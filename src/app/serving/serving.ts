@@ -22,7 +22,8 @@ import { Tracer } from '../../ops/trace/tracer.js';
 import { Traces } from '../../ops/trace/traces.js';
 import type { Faults } from '../../core/faults/faults.js';
 import { startAdministration } from './administration.js';
-import { CHANNELS, createConnectors, openResources } from './connectors.js';
+import { CHANNELS, enabledConnectors, openResources } from './connectors.js';
+import { openConnector } from './open-connectors.js';
 import { DASHBOARD } from '../dashboard.js';
 import type { InstanceParts } from '../instance.js';
 import type { Stage } from './lifecycle.js';
@@ -200,8 +201,12 @@ export class Serving {
       host: config.host,
       version: VERSION,
     };
-    const connectors = await createConnectors(context, config, wanted);
-    this.connectors.push(...connectors);
+    const connectors: Connector[] = [];
+    for (const descriptor of enabledConnectors(config).filter(({ name }) => wanted(name))) {
+      const connector = await openConnector(descriptor, config, context).catch(cannotStart(descriptor));
+      connectors.push(connector);
+      this.connectors.push(connector);
+    }
     for (const connector of connectors) {
       const bound = await connector.start().catch(cannotStart(connector));
       this.#running.push(connector);
@@ -322,7 +327,7 @@ export class Serving {
   }
 }
 
-function cannotStart({ name }: Connector): (error: unknown) => never {
+function cannotStart({ name }: Pick<Connector, 'name'>): (error: unknown) => never {
   return (error) => {
     throw new Error(`${name} cannot start: ${textOf(error)}`, { cause: error });
   };

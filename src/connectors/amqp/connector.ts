@@ -2,11 +2,12 @@ import type { Socket } from 'node:net';
 import type { ClientConnection } from '../kit/client-connection.js';
 import type {
   Address,
-  Connector,
   ConnectorContext,
   ConnectorStatus,
+  ListeningConnector,
   SavedResources,
 } from '../kit/connector.js';
+import type { CoreHooks } from '../kit/core-hooks.js';
 import type { ConnectorResources } from '../kit/resources.js';
 import type { PeerConnection } from '../kit/tcp-listener.js';
 import { TcpListener } from '../kit/tcp-listener.js';
@@ -20,18 +21,14 @@ import type { AmqpConfig } from './config.js';
 import type { AmqpCounters, ConnectionContext } from './connection/context.js';
 import { AmqpConnection } from './connection/connection.js';
 import { PublishTurns } from './connection/publish-turns.js';
-import { ORIGIN_PROTOCOL } from './mapping/message-origin.js';
-import { neutralView } from './mapping/neutral-view.js';
-import { PREFIX, QueueChannelMapping } from './mapping/queue-channel.js';
-import { deadLetterRouter } from './topology/dead-letter-router.js';
+import { QueueChannelMapping } from './mapping/queue-channel.js';
 import type { WebSocketListener } from './web-socket/listener.js';
 import type { PeerSocket } from './connection/peer-socket.js';
-import { DUE_SCHEME, dueRouter } from './topology/stream-delays.js';
 import { clientConnections } from './connection/client-connections.js';
 import { resourceKey } from './topology/records.js';
 import { saveTopology } from './topology/saved-topology.js';
 import { Topology } from './topology/topology.js';
-import { AMQP_VIEW } from './mapping/event-view.js';
+import { amqpHooks } from './hooks.js';
 
 /** A port that clients connect to. */
 interface Listener {
@@ -40,8 +37,9 @@ interface Listener {
 }
 
 /** AMQP 0-9-1 in the RabbitMQ dialect: a plain port, one for TLS, and what belongs to them. */
-export class AmqpConnector implements Connector {
+export class AmqpConnector implements ListeningConnector {
   readonly name = 'amqp';
+  readonly hooks: CoreHooks;
   readonly #context: ConnectorContext;
   readonly #shared: ConnectionContext;
   readonly #local: LocalAccess;
@@ -65,13 +63,13 @@ export class AmqpConnector implements Connector {
       defaultVhost: config.defaultVhost,
       strict: config.strictNames,
     });
-    const { broker, clock, ids, version, tls, identity, gate } = context;
+    const { ownBroker: broker, clock, ids, version, tls, identity, clients } = context;
     const supervise = (work: Promise<void>): void => this.#supervise(work);
     this.#local = new LocalAccess(broker, config.users);
     const limits = new Limits(broker, () => this.#occupants());
-    context.events.describe(PREFIX, AMQP_VIEW);
     this.#shared = {
       broker,
+      clients,
       events: context.events,
       faults: context.faults,
       placement: context.placement,
@@ -84,7 +82,7 @@ export class AmqpConnector implements Connector {
       config,
       log: context.log.child({ connector: this.name }),
       topology: new Topology(broker, mapping, clock, supervise),
-      access: new ConnectorAccess({ local: this.#local, identity, gate, mapping }),
+      access: new ConnectorAccess({ local: this.#local, identity, clients, mapping }),
       limits,
       replies: new DirectReplies(),
       publishTurns: new PublishTurns(),
@@ -92,6 +90,7 @@ export class AmqpConnector implements Connector {
       connections: new Map(),
       supervise,
     };
+    this.hooks = amqpHooks(this.#shared.topology);
     this.#listeners = this.#listenersOf(config);
   }
 
@@ -155,25 +154,26 @@ export class AmqpConnector implements Connector {
     return new AmqpConnection(this.#shared, socket, ++this.#connectionIds, transport);
   }
 
+  async restore(): Promise<void> {
+    const { topology, limits, config, log } = this.#shared;
+    this.#local.start(log);
+    limits.start();
+    topology.start(config.quorumDeliveryLimit, log);
+    // The dead-letter router is not installed yet, so messages that expired while the broker was down stay in their queues until then.
+    await topology
+      .completeStrategies()
+      .catch((error: unknown) =>
+        log.warn(
+          'Failed to update the dead-letter strategy or delivery limit of stored quorum queues; they keep the old ones until the next start',
+          { error },
+        ),
+      );
+  }
+
   async start(): Promise<readonly Address[]> {
     const { topology } = this.#shared;
     if (!this.#started) {
       this.#started = true;
-      this.#context.broker.registerTranslator(ORIGIN_PROTOCOL, neutralView);
-      this.#context.broker.registerRouter(DUE_SCHEME, dueRouter);
-      this.#local.start(this.#shared.log);
-      this.#shared.limits.start();
-      topology.start(this.#shared.config.quorumDeliveryLimit, this.#shared.log);
-      // Before the router exists: without it, messages that expired while the broker was down stay in their queues.
-      await topology
-        .completeStrategies()
-        .catch((error: unknown) =>
-          this.#shared.log.warn(
-            'Failed to update the dead-letter strategy or delivery limit of stored quorum queues; they keep the old ones until the next start',
-            { error },
-          ),
-        );
-      this.#context.broker.registerRouter(ORIGIN_PROTOCOL, deadLetterRouter(topology));
       // A store that is short of room has to be served all the same.
       await topology
         .completeStreams()

@@ -49,13 +49,24 @@ export const amqpDescriptor: ConnectorDescriptor<typeof settings> = {
     };
   },
   readyLine: 'Server startup complete',
-  channels: [{ prefix: 'amqp.', kind: 'amqp-queue', type: 'AMQP queue', messagingSystem: 'rabbitmq' }],
+  channels: [
+    {
+      prefix: 'amqp.',
+      kind: 'amqp-queue',
+      type: 'AMQP queue',
+      messagingSystem: 'rabbitmq',
+      ownedWith: 'always',
+    },
+  ],
   // A connection can affect every queue and connection of its virtual host, and a policy can give any queue a dead-letter route
   // that only this connector resolves.
   runsOn: 'controller',
-  async load({ connectors }) {
-    const { createAmqpConnector } = await import('./index.js');
-    return (context) => createAmqpConnector(context, connectors.amqp);
+  code: {
+    loads: 'at-start',
+    async load({ connectors }) {
+      const { createAmqpConnector } = await import('./index.js');
+      return (context) => createAmqpConnector(context, connectors.amqp);
+    },
   },
   loadStored: async () => (await import('./stored.js')).stored,
   loadImporter: async () => (await import('./declared/importer.js')).importDefinitionsFile,

@@ -1,4 +1,4 @@
-import type { Connector, ConnectorContext } from '../kit/connector.js';
+import type { ConnectorContext, ListeningConnector } from '../kit/connector.js';
 import { withInitialUser, type AmqpConfig } from './config.js';
 import { AmqpConnector } from './connector.js';
 
@@ -6,6 +6,6 @@ export { amqpConfigSchema } from './config.js';
 export type { AmqpConfig } from './config.js';
 
 /** The AMQP 0-9-1 connector; it listens once started. */
-export function createAmqpConnector(context: ConnectorContext, config: AmqpConfig): Connector {
+export function createAmqpConnector(context: ConnectorContext, config: AmqpConfig): ListeningConnector {
   return new AmqpConnector(context, withInitialUser(config));
 }

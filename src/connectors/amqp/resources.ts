@@ -39,38 +39,7 @@ export interface VhostView extends Pick<Vhost, 'name' | 'exchanges' | 'bindingsF
 /** The exchanges, queues and bindings of the virtual hosts. An id is the percent-encoded virtual host and name: `%2F/orders`. */
 export function amqpResources(config: AmqpConfig, vhosts: () => readonly VhostView[]): ConnectorResources {
   const mapping = new QueueChannelMapping({ defaultVhost: config.defaultVhost, strict: config.strictNames });
-  /**
-   * `resourcesIn` gives the resources of a virtual host, or only those that the further parts of an id name. `linkedIn` gives those that
-   * may link to a queue or exchange of that virtual host.
-   */
-  const collection = (
-    kind: string,
-    description: KindDescription,
-    resourcesIn: (vhost: VhostView, parts: readonly string[]) => Iterable<Resource>,
-    linkedIn: (vhost: VhostView, relation: ResourceLink['relation'], target: Resource) => Iterable<Resource>,
-  ): ResourceCollection => {
-    function* each(): Iterable<Resource> {
-      for (const vhost of vhosts()) yield* resourcesIn(vhost, []);
-    }
-    return {
-      kind,
-      description,
-      each,
-      named: (name) => vhosts().flatMap((vhost) => [...resourcesIn(vhost, [name])]),
-      list: () => [...each()].sort((a, b) => (a.id < b.id ? -1 : 1)),
-      get(id) {
-        const [vhostName, name = '', ...more] = id.split('/', 4).map((part) => percentDecode(part) ?? '');
-        for (const vhost of vhosts().filter((one) => one.name === vhostName))
-          for (const resource of resourcesIn(vhost, [name, ...more])) if (resource.id === id) return resource;
-        return undefined;
-      },
-      linkedTo(relation, target) {
-        const vhostName = percentDecode(target.id.slice(0, target.id.indexOf('/')));
-        const vhost = vhosts().find(({ name }) => name === vhostName);
-        return vhost === undefined ? [] : linkedIn(vhost, relation, target);
-      },
-    };
-  };
+  const collection = collectionsIn(vhosts);
   return {
     collections: [
       collection(
@@ -116,6 +85,41 @@ export function amqpResources(config: AmqpConfig, vhosts: () => readonly VhostVi
       ),
     ],
     find: (channel) => (channel.startsWith(PREFIX) ? findQueue(vhosts(), channel) : undefined),
+  };
+}
+
+/**
+ * Returns the function that makes a collection. `resourcesIn` gives the resources of a virtual host, or only those that the further parts of an id name. `linkedIn` gives those that
+ * may link to a queue or exchange of that virtual host.
+ */
+function collectionsIn(vhosts: () => readonly VhostView[]) {
+  return (
+    kind: string,
+    description: KindDescription,
+    resourcesIn: (vhost: VhostView, parts: readonly string[]) => Iterable<Resource>,
+    linkedIn: (vhost: VhostView, relation: ResourceLink['relation'], target: Resource) => Iterable<Resource>,
+  ): ResourceCollection => {
+    function* each(): Iterable<Resource> {
+      for (const vhost of vhosts()) yield* resourcesIn(vhost, []);
+    }
+    return {
+      kind,
+      description,
+      each,
+      named: (name) => vhosts().flatMap((vhost) => [...resourcesIn(vhost, [name])]),
+      list: () => [...each()].sort((a, b) => (a.id < b.id ? -1 : 1)),
+      get(id) {
+        const [vhostName, name = '', ...more] = id.split('/', 4).map((part) => percentDecode(part) ?? '');
+        for (const vhost of vhosts().filter((one) => one.name === vhostName))
+          for (const resource of resourcesIn(vhost, [name, ...more])) if (resource.id === id) return resource;
+        return undefined;
+      },
+      linkedTo(relation, target) {
+        const vhostName = percentDecode(target.id.slice(0, target.id.indexOf('/')));
+        const vhost = vhosts().find(({ name }) => name === vhostName);
+        return vhost === undefined ? [] : linkedIn(vhost, relation, target);
+      },
+    };
   };
 }
 

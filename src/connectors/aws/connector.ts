@@ -6,9 +6,9 @@ import { browserGuard } from '../kit/browser-guard.js';
 import type { ClientConnection } from '../kit/client-connection.js';
 import type {
   Address,
-  Connector,
   ConnectorContext,
   ConnectorStatus,
+  ListeningConnector,
   SavedResources,
 } from '../kit/connector.js';
 import { applyDeclarations } from '../kit/declarations.js';
@@ -23,9 +23,10 @@ import { declarationsOf } from './declared/declarations.js';
 import { queueOperations } from './declared/queues.js';
 import { subscriptionOperations, topicOperations } from './declared/topics.js';
 import { AwsEndpoint } from './endpoint.js';
+import { AWS_HOOKS } from './hooks.js';
 import { brokerErrorOf } from './in-process-call.js';
 import { LocalStack } from './localstack/localstack.js';
-import { FIFO_SUFFIX, queueChannel, SNS_PREFIX, SQS_PREFIX } from './names.js';
+import { FIFO_SUFFIX } from './names.js';
 import { configFor, defaultRegion } from './namespaces.js';
 import type { AwsCounters, AwsServices } from './operation.js';
 import { awsResources } from './resources.js';
@@ -35,9 +36,7 @@ import { AdminPublisher } from './sns/publishing/admin-publisher.js';
 import { Replays } from './sns/archive/replays.js';
 import { TokenSweeper } from './sns/subscriptions/tokens.js';
 import { TopicRegistry } from './sns/topics/topic-registry.js';
-import { sqsNeutralView } from './sqs/messages/message-tags.js';
-import { DELETED_KIND } from './sqs/queues/deleted-queues.js';
-import { MOVE_TASKS_KIND, MoveTasks } from './sqs/redrive/move-tasks.js';
+import { MoveTasks } from './sqs/redrive/move-tasks.js';
 import { QUEUE_KIND, QueueRegistry } from './sqs/queues/queue-registry.js';
 import { ReceiveAttempts } from './sqs/receiving/receive-attempts.js';
 import type { Triggers } from './triggers/triggers.js';
@@ -45,15 +44,14 @@ import { originOf } from './urls.js';
 import type { OwnPlace } from './urls.js';
 import { Signing } from './webhooks/signing.js';
 import { Webhooks } from './webhooks/webhooks.js';
-import { describeGuarantees } from './guarantees.js';
-import { SNS_VIEW, SQS_VIEW } from './event-views.js';
 
-/** Name of the connector, of its listener, and of the origin its messages carry. */
+/** The name of the connector and of its listener. */
 const NAME = 'aws';
 
 /** SQS and SNS on one port. */
-export class AwsConnector implements Connector {
+export class AwsConnector implements ListeningConnector {
   readonly name = NAME;
+  readonly hooks = AWS_HOOKS;
   readonly #services: AwsServices;
   readonly #listener: HttpListener;
   readonly #endpoint: AwsEndpoint;
@@ -65,7 +63,7 @@ export class AwsConnector implements Connector {
   #ending = false;
 
   constructor(context: ConnectorContext, config: AwsConfig, triggers?: Triggers) {
-    const { broker, placement, gate, clock, ids, log, host, tls } = context;
+    const { ownBroker: broker, placement, clients, clock, ids, log, host, tls } = context;
     const queues = new QueueRegistry(broker);
     const place = (): OwnPlace => ({
       config,
@@ -73,13 +71,12 @@ export class AwsConnector implements Connector {
       secure: tls !== undefined && !tls.allowPlain,
     });
     const signing = new Signing(broker, clock, ids);
-    describeGuarantees(context.faults);
     const services = {
       broker,
       faults: context.faults,
       placement,
       events: context.events,
-      gate,
+      clients,
       clock,
       ids,
       log,
@@ -100,14 +97,6 @@ export class AwsConnector implements Connector {
     this.#services = { ...services, webhooks: new Webhooks(background), replays: new Replays(background) };
     this.#tokens = new TokenSweeper(broker, clock, log);
     this.#adminPublisher = new AdminPublisher({ ...this.#services, config: background.config });
-    // Queues have the rights of their channels; the rest is asked for before an operation runs.
-    for (const kind of [QUEUE_KIND, MOVE_TASKS_KIND])
-      gate.describe(kind, (name) => [{ kind: 'queue', access: 'write', channel: queueChannel(name) }]);
-    // When queues went: old ones are swept along by whoever deletes another.
-    gate.describe(DELETED_KIND, () => []);
-    broker.registerTranslator(NAME, sqsNeutralView);
-    context.events.describe(SQS_PREFIX, SQS_VIEW);
-    context.events.describe(SNS_PREFIX, SNS_VIEW);
     this.#endpoint = new AwsEndpoint(this.#services, place);
     const guard = browserGuard(context, { kindOfGet: kindOfAwsGet });
     const localStack = config.localstackEnable ? new LocalStack(context, config) : undefined;

@@ -52,18 +52,21 @@ export const awsDescriptor: ConnectorDescriptor<typeof settings> = {
     };
   },
   channels: [
-    { prefix: 'sqs.', kind: 'sqs-queue', type: 'SQS queue', messagingSystem: 'aws_sqs' },
-    { prefix: 'sns.', kind: 'sns-topic', type: 'SNS topic', messagingSystem: 'aws.sns' },
+    { prefix: 'sqs.', kind: 'sqs-queue', type: 'SQS queue', messagingSystem: 'aws_sqs', ownedWith: 'always' },
+    { prefix: 'sns.', kind: 'sns-topic', type: 'SNS topic', messagingSystem: 'aws.sns', ownedWith: 'always' },
   ],
   runsOn: 'every-node',
-  async load({ connectors: { aws }, namespaces, functions, triggers }) {
-    const { createAwsConnector } = await import('./index.js');
-    const loaded =
-      functions.length + triggers.length > 0 ? await import('./triggers/triggers.js') : undefined;
-    return (context) => {
-      const running = loaded && new loaded.Triggers(context, { functions, triggers }, aws.webhookAllow);
-      return createAwsConnector(context, aws, namespaces.enable, running);
-    };
+  code: {
+    loads: 'at-start',
+    async load({ connectors: { aws }, namespaces, functions, triggers }) {
+      const { createAwsConnector } = await import('./index.js');
+      const loaded =
+        functions.length + triggers.length > 0 ? await import('./triggers/triggers.js') : undefined;
+      return (context) => {
+        const running = loaded && new loaded.Triggers(context, { functions, triggers }, aws.webhookAllow);
+        return createAwsConnector(context, aws, namespaces.enable, running);
+      };
+    },
   },
   loadStored: async () => (await import('./stored.js')).stored,
   loadImporter: async () => (await import('./import/index.js')).importAwsFile,

@@ -5,7 +5,7 @@ import { dropsConnection } from '../../core/ports/faults.js';
 import type { HttpExchange } from '../kit/http-listener.js';
 import { Lockstep } from '../kit/lockstep.js';
 import { AccessDenied } from '../../core/access/resource.js';
-import type { Client } from '../../core/access/gatekeeper.js';
+import type { Broker } from '../../core/broker-api.js';
 import { accessFault, requireAccess } from './access.js';
 import type { AwsRouting } from './cluster/routing.js';
 import { isReservedPath, unservedPath } from './developer/paths.js';
@@ -63,7 +63,7 @@ export class AwsEndpoint implements CallHost {
   readonly durations = new OperationDurations();
   readonly #lockstep = new Lockstep();
   /** The services with each client's broker in place of the connector's. */
-  readonly #clients = new WeakMap<Client, AwsServices>();
+  readonly #servicesByBroker = new WeakMap<Broker, AwsServices>();
   #draining = false;
   /** Set in a cluster with several partitions. */
   routing: AwsRouting | undefined;
@@ -271,13 +271,14 @@ export class AwsEndpoint implements CallHost {
     const accessKey = accessKeyOf(exchange.header('authorization'), parameters);
     const senderId = ACCESS_KEY.test(accessKey) ? accessKey : ANONYMOUS;
     const path = pathOf(exchange.url);
-    const { gate } = this.#services;
+    const { clients } = this.#services;
     const config = callerConfig(this.#services.config, { exchange, parameters });
-    const client = gate.enabled ? gate.clientOf(senderId) : undefined;
+    const caller = clients.clientOf(senderId);
+    const client = clients.hasRules ? caller : undefined;
     // Where no signature is needed, the rights of whoever comes without one are no matter.
     const open = accessKey === '' && operation.allowsUnsigned?.(input) === true;
     // What is published to a topic goes on under the right of who subscribed, so there the broker is the connector's own.
-    const shared = client === undefined || service !== 'sqs' ? this.#services : this.#servicesOf(client);
+    const shared = service === 'sqs' ? this.#servicesWith(caller.broker) : this.#services;
     const services = config === shared.config ? shared : { ...shared, config };
     if (client !== undefined && !open)
       requireAccess(client, { services, service, operation: operation.name, input, path });
@@ -293,11 +294,11 @@ export class AwsEndpoint implements CallHost {
     });
   }
 
-  #servicesOf(client: Client): AwsServices {
-    let services = this.#clients.get(client);
+  #servicesWith(broker: Broker): AwsServices {
+    let services = this.#servicesByBroker.get(broker);
     if (services === undefined) {
-      services = { ...this.#services, broker: client.broker };
-      this.#clients.set(client, services);
+      services = { ...this.#services, broker };
+      this.#servicesByBroker.set(broker, services);
     }
     return services;
   }

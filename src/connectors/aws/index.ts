@@ -1,4 +1,4 @@
-import type { Connector, ConnectorContext } from '../kit/connector.js';
+import type { ConnectorContext, ListeningConnector } from '../kit/connector.js';
 import type { AwsConfig } from './config.js';
 import { AwsConnector } from './connector.js';
 import { withNamespaces } from './namespaces.js';
@@ -13,6 +13,6 @@ export function createAwsConnector(
   config: AwsConfig,
   hasNamespaces = false,
   triggers?: Triggers,
-): Connector {
+): ListeningConnector {
   return new AwsConnector(context, hasNamespaces ? withNamespaces(config) : config, triggers);
 }

@@ -1,4 +1,5 @@
-import type { Client, Gatekeeper } from '../../core/access/gatekeeper.js';
+import type { Client } from '../../core/access/gatekeeper.js';
+import type { Clients } from '../kit/clients.js';
 import type { Broker } from '../../core/broker-api.js';
 import type { MessageEvents } from '../../core/ports/observer.js';
 import type { Placement } from '../../core/ports/placement.js';
@@ -45,7 +46,7 @@ export interface AwsServices {
   /** Undefined: this node has all channels. */
   readonly placement: Placement | undefined;
   readonly events: MessageEvents;
-  readonly gate: Gatekeeper;
+  readonly clients: Clients;
   readonly clock: Clock;
   readonly ids: IdSource;
   readonly log: Log;

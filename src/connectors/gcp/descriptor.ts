@@ -50,13 +50,23 @@ export const gcpDescriptor: ConnectorDescriptor<typeof settings> = {
       kind: 'pubsub-subscription',
       type: 'Pub/Sub subscription',
       messagingSystem: 'gcp_pubsub',
+      ownedWith: 'always',
     },
-    { prefix: 'gcp.', kind: 'pubsub-topic', type: 'Pub/Sub topic', messagingSystem: 'gcp_pubsub' },
+    {
+      prefix: 'gcp.',
+      kind: 'pubsub-topic',
+      type: 'Pub/Sub topic',
+      messagingSystem: 'gcp_pubsub',
+      ownedWith: 'always',
+    },
   ],
   runsOn: 'every-node',
-  async load({ connectors: { gcp, pubSub }, namespaces }) {
-    const { createGcpConnector } = await import('./index.js');
-    return (context) => createGcpConnector(context, pubSub, gcp.enableReflection, namespaces.enable);
+  code: {
+    loads: 'at-start',
+    async load({ connectors: { gcp, pubSub }, namespaces }) {
+      const { createGcpConnector } = await import('./index.js');
+      return (context) => createGcpConnector(context, pubSub, gcp.enableReflection, namespaces.enable);
+    },
   },
   loadStored: async () => (await import('./stored.js')).stored,
 };

@@ -4,9 +4,9 @@ import type { Client } from '../../core/access/gatekeeper.js';
 import type { ClientConnection } from '../kit/client-connection.js';
 import type {
   Address,
-  Connector,
   ConnectorContext,
   ConnectorStatus,
+  ListeningConnector,
   MetricFamily,
   SavedResources,
 } from '../kit/connector.js';
@@ -16,6 +16,8 @@ import { reflectedFiles, reflectionHandlers, reflectionService } from '../kit/gr
 import type { ServiceHandlers } from '../kit/grpc-call.js';
 import { clientHandlers } from '../kit/grpc-clients.js';
 import { defineService, type ServiceDefinition } from '../kit/grpc-service.js';
+import type { ProtocolClient } from '../kit/clients.js';
+import type { CoreHooks } from '../kit/core-hooks.js';
 import { credentialCheck } from '../kit/identity.js';
 import type { ConnectorResources } from '../kit/resources.js';
 import { RoutedCalls } from '../kit/forwarding/grpc/index.js';
@@ -30,7 +32,6 @@ import { Features } from './features.js';
 import { MessageIdBlocks } from './message-id-blocks.js';
 import { MessageIds } from './message-ids.js';
 import { IAM_OPERATIONS } from './iam/operations/index.js';
-import { GCP_PROTOCOL, translateOrigin } from './message-mapping.js';
 import { PUBLISHER_OPERATIONS } from './publisher/operations/index.js';
 import { KEY_KIND } from './push/token-signer.js';
 import { AllOperationStats } from './operation-stats.js';
@@ -38,10 +39,8 @@ import { Catalog } from './registry/catalog.js';
 import type { RestService } from './rest/gateway.js';
 import { RestServer } from './rest/rest-server.js';
 import { Snapshots } from './registry/snapshots.js';
-import { DEAD_LETTER_SCHEME } from './registry/subscription-rules.js';
 import type { GcpServices } from './services.js';
 import { gcpRouting } from './routing.js';
-import { deadLetterRouter } from './subscriber/dead-letter-router.js';
 import { SUBSCRIBER_OPERATIONS, SUBSCRIBER_STREAMS } from './subscriber/operations/index.js';
 import { Subscriptions } from './subscriber/subscriptions.js';
 import { streamHandlers, unaryHandlers } from './unary.js';
@@ -51,9 +50,8 @@ import { Publisher, Subscriber } from './wire/gen/google/pubsub/v1/pubsub_pb.js'
 import { SchemaService } from './wire/gen/google/pubsub/v1/schema_pb.js';
 import { MessageTransformService } from './wire/gen/polymq/pubsub/v1/message_transforms_pb.js';
 import { HOT_CODECS } from './wire/hot-codecs.js';
-import { describeGuarantees } from './guarantees.js';
+import { gcpHooks } from './hooks.js';
 import { Projects } from './projects.js';
-import { GCP_VIEW } from './message-events.js';
 
 export { gcpConfigSchema, type GcpConfig } from './config.js';
 
@@ -66,19 +64,18 @@ export function createGcpConnector(
   config: GcpConfig,
   withReflection = false,
   hasNamespaces = false,
-): Connector {
+): ListeningConnector {
   return new GcpConnector(context, config, withReflection, hasNamespaces);
 }
 
 function createServices(context: ConnectorContext, config: GcpConfig, hasNamespaces: boolean): GcpServices {
-  const { broker, clock, ids, log, placement } = context;
+  const { ownBroker: broker, clock, ids, log, placement } = context;
   const projects = new Projects(broker.registry, hasNamespaces ? config.defaultProject : undefined);
   const catalog = new Catalog(broker, projects);
   const subscriptions = new Subscriptions({ broker, clock, catalog, config });
-  describeGuarantees(context.faults, catalog);
-  context.events.describe('gcp.', GCP_VIEW);
   return {
     broker,
+    brokerWithFaults: broker,
     events: context.events,
     faults: context.faults,
     placement,
@@ -97,8 +94,9 @@ function createServices(context: ConnectorContext, config: GcpConfig, hasNamespa
   };
 }
 
-class GcpConnector implements Connector {
+class GcpConnector implements ListeningConnector {
   readonly name = 'gcp';
+  readonly hooks: CoreHooks;
   readonly #context: ConnectorContext;
   readonly #services: GcpServices;
   readonly #features: Features;
@@ -116,7 +114,7 @@ class GcpConnector implements Connector {
   constructor(context: ConnectorContext, config: GcpConfig, withReflection: boolean, hasNamespaces: boolean) {
     this.#context = context;
     this.#advertisedEndpoint = config.advertisedEndpoint;
-    const { broker, clock, log, host, tls, bodies } = context;
+    const { clock, log, host, tls, bodies } = context;
     const check = credentialCheck(context.identity, statusOf);
     this.#services = createServices(context, config, hasNamespaces);
     this.#features = new Features(this.#services, log);
@@ -127,11 +125,8 @@ class GcpConnector implements Connector {
       refusal: statusOf,
       reopen: STREAM_CLOSED.status,
     });
-    broker.registerTranslator(GCP_PROTOCOL, translateOrigin);
-    broker.registerRouter(DEAD_LETTER_SCHEME, deadLetterRouter(this.#services));
+    this.hooks = gcpHooks(this.#services);
     this.#services.catalog.open();
-    // What an operation needs is asked for before it runs, by the names in its request.
-    context.gate.describe('gcp.', () => []);
     this.#serve(Publisher, (services) => unaryHandlers(services, 'publisher', PUBLISHER_OPERATIONS));
     this.#serve(Subscriber, (services) => ({
       ...unaryHandlers(services, 'subscriber', SUBSCRIBER_OPERATIONS),
@@ -174,15 +169,15 @@ class GcpConnector implements Connector {
 
   /** Adds a service whose handlers are made for each client, to gRPC and to REST. */
   #serve(service: DescService, handlersOf: (services: GcpServices) => ServiceHandlers): void {
-    const { gate, identity, tls } = this.#context;
+    const { clients, identity, tls } = this.#context;
     const { projects } = this.#services.catalog;
     const definition = defineService(service, HOT_CODECS);
     const own = clientHandlers({
       service: definition,
-      gate,
+      clients,
       identity,
       certificates: tls?.credentials.authority !== undefined && tls.certificateIdentity,
-      handlersOf: (client) => handlersOf(this.#servicesOf(client)),
+      handlersOf: (client) => handlersOf(this.#servicesOfCaller(client)),
       refusal: statusOf,
       check: (client, method, request) => requireAccess({ client, projects }, method, request),
     });
@@ -200,10 +195,15 @@ class GcpConnector implements Connector {
     this.#listener.server.addService(reflectionService, handlers, 'all');
   }
 
+  #servicesOfCaller(client: ProtocolClient): GcpServices {
+    const services = this.#servicesOf(client);
+    return { ...services, broker: client.brokerWithoutFaults, brokerWithFaults: client.broker };
+  }
+
   /** The services as one client may use them. */
   #servicesOf(client: Client | undefined): GcpServices {
-    if (client === undefined || !this.#context.gate.enabled) return this.#services;
-    return { ...this.#services, broker: client.broker, client };
+    if (client === undefined || !this.#context.clients.hasRules) return this.#services;
+    return { ...this.#services, broker: client.broker, brokerWithFaults: client.broker, client };
   }
 
   start(): Promise<readonly Address[]> {

@@ -26,6 +26,8 @@ export interface GcpCounters {
 /** What every operation of the connector works with. */
 export interface GcpServices {
   readonly broker: Broker;
+  /** For calls to which no operation applies the test API's faults by itself. */
+  readonly brokerWithFaults: Broker;
   readonly events: MessageEvents;
   /** Absent: the test API is off. */
   readonly faults?: Faults | undefined;

@@ -1,5 +1,4 @@
 import type { Socket } from 'node:net';
-import type { Gatekeeper } from '../../core/access/gatekeeper.js';
 import type { Broker } from '../../core/broker-api.js';
 import type { MessageEvents } from '../../core/ports/observer.js';
 import type { Placement } from '../../core/ports/placement.js';
@@ -10,7 +9,10 @@ import type { Log } from '../../base/log.js';
 import type { BodyBudget } from '../../base/body-budget.js';
 import type { Faults } from '../../core/faults/faults.js';
 import type { Captures } from './captures.js';
+import type { PrefixFinder } from './channel-prefixes.js';
 import type { ClientConnection } from './client-connection.js';
+import type { Clients } from './clients.js';
+import type { CoreHooks } from './core-hooks.js';
 import type { Identity } from './identity.js';
 import type { Lifetime } from './lifetime.js';
 import type { ConnectorResources } from './resources.js';
@@ -32,7 +34,7 @@ export interface MetricFamily {
   readonly samples: readonly MetricSample[];
 }
 
-/** Live figures of one connector; counters are plain numbers, named in snake_case with the unit last. */
+/** The stats of one connector. Its counters are plain numbers, named in snake_case with the unit last. */
 export interface ConnectorStatus {
   readonly connections: number;
   readonly counters: Readonly<Record<string, number>>;
@@ -41,14 +43,14 @@ export interface ConnectorStatus {
   readonly families?: readonly MetricFamily[];
 }
 
-/** A protocol front end. Start, drain and stop are symmetric and idempotent; they are called in this order. */
+/** A running protocol front end. `start`, `drain` and `stop` are idempotent, and are called in this order. */
 export interface Connector {
   readonly name: string;
-  /** Restores what it keeps in the registry, then listens. Resolves when every port is bound. */
+  /** Creates the declared resources, then listens. Resolves when every port is bound. */
   start(): Promise<readonly Address[]>;
   /**
-   * With a `placement` only, once, after `start`: this node is home from now on, until it stops. Begins the work that one node does
-   * for all. Without a placement `start` does that.
+   * Begins the work that one node does for the whole cluster. With a `placement`, it is called once after `start`, when this node becomes
+   * the controller's leader, which it stays until it stops. Without a placement, `start` begins that work.
    */
   lead?(): Promise<void>;
   /** Serves a connection that another node accepted on its listener of that name, behind its TLS. Unknown names are closed. */
@@ -60,13 +62,10 @@ export interface Connector {
   status(): ConnectorStatus;
   /** Metrics that need a look at every resource, which would make `status` slow. It lets other work run in between. */
   slowMetrics?(): Promise<readonly MetricFamily[]>;
-  /**
-   * Its resources, with the operations that change them. Called only after `start` and before `stop`. Absent: its resources can
-   * only be read from the store.
-   */
-  loadResources?(): Promise<ConnectorResources>;
+  /** Its resources, with the operations that change them. Called only after `start` and before `stop`. */
+  loadResources(): Promise<ConnectorResources>;
   /** Its open connections. The iteration may be paused. */
-  connections?(): Iterable<ClientConnection>;
+  connections(): Iterable<ClientConnection>;
   /** How many messages were published since the last call to each of its topics that have no log to count them. */
   takePublishCounts?(): Iterable<{ readonly kind: string; readonly id: string; readonly count: number }>;
   /** The messages that it kept instead of sending them. Undefined while it captures none. */
@@ -75,11 +74,19 @@ export interface Connector {
    * For the test API's reset: forgets what it keeps in memory about messages. The reset itself empties all queues and logs and
    * restores the registry.
    */
-  clear?(): void | Promise<void>;
+  clear(): void | Promise<void>;
   /** For the test API's reset: notes the resources that a reset returns to. Absent: restoring the registry is enough. */
   saveResources?(): SavedResources;
   /** For the test API's reset: creates the resources of the configuration again, as `start` does. */
-  declare?(): Promise<void>;
+  declare(): Promise<void>;
+}
+
+/** A connector that binds its own ports, and whose code is loaded at the start. A new protocol is a `HostedProtocol` instead. */
+export interface ListeningConnector extends Connector {
+  /** They are installed after `restore`, and before any connector starts. */
+  readonly hooks: CoreHooks;
+  /** Reads the state that its hooks need from the registry. */
+  restore?(): Promise<void>;
 }
 
 /** A connector's part in returning to the resources that existed at one moment. */
@@ -92,17 +99,18 @@ export interface SavedResources {
 
 /** What every connector gets from the composition root. */
 export interface ConnectorContext {
-  /** For the connector's own work; what its clients ask for goes to the broker that `gate` has for them. */
-  readonly broker: Broker;
+  /** Checks no access rules and applies no faults. It is for the connector's own work, such as fan-out and redrives. */
+  readonly ownBroker: Broker;
+  /** What a client asks for goes to the broker that this has for the client. */
+  readonly clients: Clients;
   /** Absent: this node has all channels. Else the connector runs on every node of a cluster. */
   readonly placement?: Placement | undefined;
   /** Where the connector reports what happens to messages outside the core. */
   readonly events: MessageEvents;
-  /** Absent: the test API is off. See `clientCalls`. */
+  /** Absent: the test API is off. A client's broker applies them, so they are needed only for calls that do not reach it. */
   readonly faults?: Faults | undefined;
-  readonly gate: Gatekeeper;
   readonly identity: Identity;
-  /** Absent: listeners speak in the clear. */
+  /** Absent: listeners do not use TLS. */
   readonly tls: TlsSource | undefined;
   /** Memory for request bodies that are being received, shared by all ports. */
   readonly bodies: BodyBudget;
@@ -114,8 +122,8 @@ export interface ConnectorContext {
   readonly host: string;
   /** `BROWSER_ALLOWED_ORIGINS`, for the browser guard of every HTTP port. Absent: none. */
   readonly browserOrigins?: string | undefined;
-  /** The channel prefixes of all connectors. Absent: none. */
-  readonly channelPrefixes?: readonly string[];
+  /** Knows the channel prefixes of all connectors. */
+  readonly prefixOf: PrefixFinder;
   /** Absent in a cluster. */
   readonly lifetime?: Lifetime | undefined;
   /** Version of the product, for greetings. */

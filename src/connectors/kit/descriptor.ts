@@ -4,8 +4,10 @@ import type { ChannelName } from '../../core/channel-name.js';
 import type { Translator } from '../../core/message.js';
 import type { RoutingTarget } from '../../core/ports/placement.js';
 import type { RegistryView } from '../../core/registry/types.js';
-import type { Connector, ConnectorContext } from './connector.js';
+import type { ChannelPrefix, PrefixFinder } from './channel-prefixes.js';
+import type { ConnectorContext, ListeningConnector } from './connector.js';
 import type { Environment } from './files/variables.js';
+import type { HostedProtocol } from './hosting/protocol.js';
 import type { Importer } from './importer.js';
 import type { ConnectorResources } from './resources.js';
 
@@ -14,7 +16,7 @@ export type SettingsSchema = v.ObjectSchema<v.ObjectEntries, undefined>;
 
 /**
  * Everything that the rest of the broker knows about a connector. Every process loads all descriptors, so a descriptor imports
- * only its settings. The connector's code is behind `load` and `loadStored`.
+ * only its settings. The connector's code is behind `code` and `loadStored`.
  */
 export interface ConnectorDescriptor<
   Schema extends SettingsSchema = SettingsSchema,
@@ -45,16 +47,31 @@ export interface ConnectorDescriptor<
   /** The channel names that belong to the connector. Of two prefixes that overlap, the longer one comes first. */
   readonly channels: readonly ChannelPrefix[];
   /**
-   * Where it runs in a cluster. With `controller`, it runs on the leader of the controller partition, all its channels are in
-   * that partition, and the other nodes forward its connections.
+   * Where it runs in a cluster. With `controller`, it runs on the leader of the controller partition, and the other nodes forward its
+   * connections. The channels of its `always` prefixes are kept in that partition.
    */
   readonly runsOn: 'every-node' | 'controller';
-  /** Imports the connector's code. */
-  load(settings: Settings): Promise<(context: ConnectorContext) => Connector>;
+  readonly code: LoadedOnUse<Settings> | LoadedAtStart<Settings>;
   /** Imports the code that reads the connector's data where the connector is not running. */
   loadStored(): Promise<StoredData<Settings>>;
   /** Imports the code that converts the files of the products that the connector replaces. */
   loadImporter?(): Promise<Importer>;
+}
+
+/** The kit opens the connector's ports, and imports its code when that is first needed. */
+interface LoadedOnUse<Settings> {
+  readonly loads: 'on-use';
+  load(settings: Settings): Promise<HostedProtocol>;
+  /** Whether the configuration declares resources, for which the code is needed at the start. */
+  hasDeclarations(settings: Settings): boolean;
+  /** The limit on open connections for each port, and the environment variable that sets it. */
+  connections(settings: Settings): { readonly max: number; readonly variable: string };
+}
+
+/** The connector binds its own ports, so its code is imported whenever it is enabled. */
+interface LoadedAtStart<Settings> {
+  readonly loads: 'at-start';
+  load(settings: Settings): Promise<(context: ConnectorContext) => ListeningConnector>;
 }
 
 /** For the banner of `polymq dev` and the environment of init scripts. Undefined values are left out. */
@@ -72,6 +89,11 @@ export interface ListenerDescription {
   readonly port: number;
   /** The environment variable that sets the port, for error messages. */
   readonly variable: string;
+  /**
+   * If the port is taken, the listener stays closed with a warning and the broker starts. That is for the default port of a protocol
+   * that earlier releases did not open; see `portOrDefault`.
+   */
+  readonly yieldsPort?: boolean;
   /** Default: true. */
   readonly isEnabled?: boolean;
   /**
@@ -84,6 +106,14 @@ export interface ListenerDescription {
   readonly tryAgain: TryAgain;
 }
 
+/** The port of a listener whose setting is an `optionalPortSetting`. A port that the user has set must be free. */
+export function portOrDefault(
+  port: number | undefined,
+  defaultPort: number,
+): Pick<ListenerDescription, 'port' | 'yieldsPort'> {
+  return { port: port ?? defaultPort, yieldsPort: port === undefined };
+}
+
 /**
  * How a node that cannot serve a connection tells the client to retry: by closing it, with gRPC's UNAVAILABLE, or with HTTP 503.
  * A function gives the 503 a body in the protocol's own format.
@@ -94,21 +124,12 @@ export type TryAgain =
   | 'http'
   | ((reason: string, requestContentType: string) => { readonly contentType: string; readonly body: string });
 
-export interface ChannelPrefix {
-  readonly prefix: string;
-  /** The kind and the type of the resources that have such names: `sqs-queue` and `SQS queue`. */
-  readonly kind: string;
-  readonly type: string;
-  /** OpenTelemetry's `messaging.system` for them. */
-  readonly messagingSystem?: string;
-}
-
 /** A store can hold the data of a connector that is disabled or runs on another node. Export, import and the admin API use this. */
 export interface StoredData<Settings = unknown> {
   /** Let other protocols read the connector's messages, by the protocol name in a message's origin. */
   readonly translators: Readonly<Record<string, Translator>>;
-  /** `prefixes` are the channel prefixes of all connectors. */
-  resources(broker: Broker, settings: Settings, prefixes: readonly string[]): ConnectorResources;
+  /** `prefixOf` knows the channel prefixes of all connectors. */
+  resources(broker: Broker, settings: Settings, prefixOf: PrefixFinder): ConnectorResources;
   /** Where an import into a cluster must put a channel. Undefined: in any partition. */
   placement?(
     registry: RegistryView,

@@ -1,4 +1,4 @@
-import type { Client, Gatekeeper } from '../../core/access/gatekeeper.js';
+import type { Clients, ProtocolClient } from './clients.js';
 import type { BidiCall, BidiHandler, ServerStreamCall, ServiceHandlers, UnaryCall } from './grpc-call.js';
 import type { ServiceDefinition } from './grpc-service.js';
 import type { GrpcStatus } from './grpc-status.js';
@@ -8,18 +8,18 @@ import { TokenBoundCall } from './token-bound-call.js';
 
 export interface ClientHandlersOptions {
   readonly service: ServiceDefinition;
-  readonly gate: Gatekeeper;
+  readonly clients: Clients;
   readonly identity: Identity;
   /** Whether a connection may show who it is, by a client certificate. */
   readonly certificates: boolean;
   /** The handlers that serve one client, with its broker. */
-  readonly handlersOf: (client: Client) => ServiceHandlers;
+  readonly handlersOf: (client: ProtocolClient) => ServiceHandlers;
   /** Methods that everybody may call, whoever they are. */
   readonly open?: ReadonlySet<string>;
   /** The status of a call that is refused. */
   readonly refusal: (caught: unknown) => GrpcStatus;
   /** Throws when the client may not ask for this. Not for streams of requests. */
-  readonly check?: (client: Client, method: string, request: unknown) => void;
+  readonly check?: (client: ProtocolClient, method: string, request: unknown) => void;
   /** The client id that a request claims; believed when nobody has to show who they are. */
   readonly claimed?: (request: unknown) => string;
   /** Puts the client id that was shown in the place of the claimed one. */
@@ -28,16 +28,16 @@ export interface ClientHandlersOptions {
 
 /** Handlers of a service that find out who calls, and serve each client with what it may use. */
 export function clientHandlers(options: ClientHandlersOptions): ServiceHandlers {
-  const { gate, identity, certificates, handlersOf, service, open } = options;
-  const everybody = handlersOf(gate.clientOf(ANONYMOUS));
-  if (!gate.enabled && !identity.required && !certificates) return everybody;
-  const clients = new ClientHandlers(options);
+  const { clients, identity, certificates, handlersOf, service, open } = options;
+  const everybody = handlersOf(clients.clientOf(ANONYMOUS));
+  if (!clients.hasRules && !identity.required && !certificates) return everybody;
+  const handlers = new ClientHandlers(options);
   return Object.fromEntries(
     Object.entries(everybody).map(([name, handler]) => {
       const kind = service[name]?.kind;
       if (open?.has(name) === true || kind === undefined) return [name, handler];
-      if (kind === 'bidi') return [name, clients.stream(name)];
-      return [name, kind === 'unary' ? clients.unary(name) : clients.subscription(name)];
+      if (kind === 'bidi') return [name, handlers.stream(name)];
+      return [name, kind === 'unary' ? handlers.unary(name) : handlers.subscription(name)];
     }),
   );
 }
@@ -49,7 +49,7 @@ type AnyCall = Unary | Subscription | Stream;
 
 class ClientHandlers {
   readonly #options: ClientHandlersOptions;
-  readonly #byClient = new WeakMap<Client, ServiceHandlers>();
+  readonly #byClient = new WeakMap<ProtocolClient, ServiceHandlers>();
 
   constructor(options: ClientHandlersOptions) {
     this.#options = options;
@@ -71,17 +71,17 @@ class ClientHandlers {
   }
 
   #runSingle(name: string, call: Unary | Subscription, shown: string | undefined): void {
-    const { claimed, stamp, check, gate } = this.#options;
+    const { claimed, stamp, check, clients } = this.#options;
     const { request } = call;
     if (shown !== undefined) stamp?.(request, shown);
     const client = this.#clientOf(shown ?? claimed?.(request));
-    if (gate.enabled) check?.(client, name, request);
+    if (clients.hasRules) check?.(client, name, request);
     this.#run(client, name, call);
   }
 
   /** A method with a stream of requests: who claims who it is does so in the first one. */
   stream(name: string): BidiHandler<unknown, unknown> {
-    const { claimed, stamp, gate } = this.#options;
+    const { claimed, stamp, clients } = this.#options;
     return (call) => {
       let isLate = false as boolean;
       isLate = this.#identify(call, (shown) => {
@@ -90,7 +90,7 @@ class ClientHandlers {
           const stamped =
             stamp === undefined ? call : new ChangedCall(call, (request) => stamp(request, shown));
           this.#run(this.#clientOf(shown), name, stamped);
-        } else if (claimed === undefined || !gate.enabled) {
+        } else if (claimed === undefined || !clients.hasRules) {
           this.#run(this.#clientOf(undefined), name, call);
         } else {
           const claiming: ChangedCall = new ChangedCall(call, undefined, (first) =>
@@ -148,11 +148,11 @@ class ClientHandlers {
     return new TokenBoundCall(call, (over) => watchShown(identity, shown, (ended) => over(refusal(ended))));
   }
 
-  #clientOf(clientId: string | undefined): Client {
-    return this.#options.gate.clientOf(clientId === undefined || clientId === '' ? ANONYMOUS : clientId);
+  #clientOf(clientId: string | undefined): ProtocolClient {
+    return this.#options.clients.clientOf(clientId === undefined || clientId === '' ? ANONYMOUS : clientId);
   }
 
-  #run(client: Client, name: string, call: AnyCall): void {
+  #run(client: ProtocolClient, name: string, call: AnyCall): void {
     let handlers = this.#byClient.get(client);
     if (handlers === undefined) {
       handlers = this.#options.handlersOf(client);

@@ -1,5 +1,5 @@
 import * as v from 'valibot';
-import type { ConnectorContext } from './connector.js';
+import type { Log } from '../../base/log.js';
 import { switchSetting } from './shapes/settings.js';
 
 /** The `namespaces` group, which the descriptors of all connectors with namespaces share. */
@@ -40,7 +40,7 @@ const FIRST_USERS = new WeakMap<object, Map<string, string> | 'logged'>();
 
 /** Records that a namespace uses a resource while namespaces are off. Logs one hint, when a second one uses the same name. */
 export function noteNameUse(
-  { broker, log }: Pick<ConnectorContext, 'broker' | 'log'>,
+  { broker, log }: { readonly broker: object; readonly log: Log },
   { type, name, namespace }: { readonly type: string; readonly name: string; readonly namespace: string },
 ): void {
   const users = FIRST_USERS.get(broker) ?? new Map<string, string>();

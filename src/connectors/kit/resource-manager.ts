@@ -2,7 +2,7 @@ import type { Client } from '../../core/access/gatekeeper.js';
 import type { ChannelName } from '../../core/channel-name.js';
 import { BrokerError } from '../../core/errors.js';
 import type { Placement } from '../../core/ports/placement.js';
-import type { ChannelPrefix } from './descriptor.js';
+import type { ChannelPrefix, PrefixFinder } from './channel-prefixes.js';
 import { readPage } from './listing.js';
 import type {
   Actor,
@@ -41,22 +41,24 @@ export function isVisible(resource: Resource, client: Client | undefined): boole
 /** The resources of all connectors. Its methods throw only BrokerError. */
 export class ResourceManager {
   readonly prefixes: readonly ChannelPrefix[];
+  readonly prefixOf: PrefixFinder;
   readonly #connectors: readonly ConnectorResources[];
   readonly #placement: Placement | undefined;
 
   constructor(
     connectors: readonly ConnectorResources[],
-    prefixes: readonly ChannelPrefix[],
+    { prefixes, prefixOf }: Pick<ResourceManager, 'prefixes' | 'prefixOf'>,
     placement?: Placement,
   ) {
     this.prefixes = prefixes;
+    this.prefixOf = prefixOf;
     this.#connectors = connectors;
     this.#placement = placement;
   }
 
   /** A manager that has these resources too. */
   with(more: ConnectorResources): ResourceManager {
-    return new ResourceManager([...this.#connectors, more], this.prefixes, this.#placement);
+    return new ResourceManager([...this.#connectors, more], this, this.#placement);
   }
 
   /** In alphabetical order. */

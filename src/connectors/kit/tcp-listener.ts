@@ -19,6 +19,8 @@ export interface PeerConnection {
   drain(): void;
   /** Closes the socket at once. */
   destroy(): void;
+  /** What the list of connections shows of it. */
+  describe?(): Partial<Pick<ClientConnection, 'user' | 'name' | 'consumes'>>;
 }
 
 export interface TcpListenerOptions {
@@ -83,6 +85,7 @@ export class TcpListener {
         bytesIn: socket.bytesRead,
         bytesOut: socket.bytesWritten,
         consumes: [],
+        ...peer.describe?.(),
         close: () => peer.destroy(),
       };
     }

@@ -39,9 +39,12 @@ export const nativeDescriptor: ConnectorDescriptor<typeof settings> = {
   // Its clients name channels directly.
   channels: [],
   runsOn: 'every-node',
-  async load({ grpc, rest }) {
-    const { createNativeConnector } = await import('./index.js');
-    return (context) => createNativeConnector(context, grpc, rest);
+  code: {
+    loads: 'at-start',
+    async load({ grpc, rest }) {
+      const { createNativeConnector } = await import('./index.js');
+      return (context) => createNativeConnector(context, grpc, rest);
+    },
   },
   loadStored: async () => (await import('./stored.js')).stored,
 };

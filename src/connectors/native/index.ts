@@ -2,7 +2,8 @@ import type { Socket } from 'node:net';
 import { hostname } from 'node:os';
 import { within } from '../../base/within.js';
 import type { ClientConnection } from '../kit/client-connection.js';
-import type { Address, Connector, ConnectorContext, ConnectorStatus } from '../kit/connector.js';
+import type { Address, ConnectorContext, ConnectorStatus, ListeningConnector } from '../kit/connector.js';
+import type { CoreHooks } from '../kit/core-hooks.js';
 import { createGrpcListener, type GrpcListener } from '../kit/grpc.js';
 import { ANONYMOUS, credentialCheck } from '../kit/identity.js';
 import type { ConnectorResources } from '../kit/resources.js';
@@ -26,17 +27,26 @@ export { restConfigSchema, type RestConfig } from './rest/config.js';
 /** The transport reads a little more than the limit, so that a body of exactly the limit passes with what surrounds it. */
 const ENVELOPE_BYTES = 64 * 1024;
 
+/** Native channels have no prefix, and their messages are stored in the neutral form, which is what the core assumes. */
+const HOOKS: CoreHooks = {
+  channels: {},
+  registryRules: { [CHANNEL_KIND]: channelRule },
+  translators: {},
+  routers: {},
+};
+
 /** The native API: gRPC (service `kubemq.kubemq` of `wire/kubemq.proto`), and REST with WebSockets; each when it is enabled. */
 export function createNativeConnector(
   context: ConnectorContext,
   config: NativeConfig,
   rest?: RestConfig,
-): Connector {
+): ListeningConnector {
   return new NativeConnector(context, config, rest);
 }
 
-class NativeConnector implements Connector {
+class NativeConnector implements ListeningConnector {
   readonly name = 'native';
+  readonly hooks = HOOKS;
   readonly #context: ConnectorContext;
   readonly #config: NativeConfig;
   readonly #restConfig: RestConfig | undefined;
@@ -53,15 +63,14 @@ class NativeConnector implements Connector {
   }
 
   async start(): Promise<readonly Address[]> {
-    const { broker, placement, gate, identity, clock, ids, log, tls, version } = this.#context;
-    gate.describe(CHANNEL_KIND, channelRule);
+    const { ownBroker: broker, placement, clients, identity, clock, ids, log, tls, version } = this.#context;
     const service = {
-      client: gate.clientOf(ANONYMOUS),
+      client: clients.clientOf(ANONYMOUS),
       broker,
       ownBroker: broker,
       faults: this.#context.faults,
       placement,
-      gate,
+      clients,
       identity,
       certificates: tls?.credentials.authority !== undefined && tls.certificateIdentity,
       clock,
@@ -69,7 +78,7 @@ class NativeConnector implements Connector {
       log,
       sessions: this.#sessions,
       counters: this.#counters,
-      foreignPrefixes: this.#context.channelPrefixes ?? [],
+      prefixOf: this.#context.prefixOf,
       hostName: hostname(),
       version,
       startedAt: clock.now(),
@@ -113,7 +122,7 @@ class NativeConnector implements Connector {
   }
 
   async #startRest(api: NativeApi, config: RestConfig): Promise<Address> {
-    const { broker, clock, log, host, tls, version, bodies, identity } = this.#context;
+    const { ownBroker: broker, clock, log, host, tls, version, bodies, identity } = this.#context;
     const announced = (): Promise<void> | undefined => broker.live.announced();
     this.#rest = new RestApi({
       api,
@@ -157,8 +166,16 @@ class NativeConnector implements Connector {
   }
 
   async loadResources(): Promise<ConnectorResources> {
-    const { broker, clock, channelPrefixes = [] } = this.#context;
-    return runningResources({ broker, clock, foreignPrefixes: channelPrefixes });
+    const { ownBroker: broker, clock, prefixOf } = this.#context;
+    return runningResources({ broker, clock, prefixOf });
+  }
+
+  async declare(): Promise<void> {
+    // Native channels are created when they are first used.
+  }
+
+  clear(): void {
+    // The core holds all its messages.
   }
 
   *connections(): Iterable<ClientConnection> {

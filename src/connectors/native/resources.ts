@@ -3,6 +3,7 @@ import type { Broker } from '../../core/broker-api.js';
 import { OpenGate } from '../../core/access/gatekeeper.js';
 import { isInternal, type ChannelName } from '../../core/channel-name.js';
 import { BrokerError } from '../../core/errors.js';
+import type { PrefixFinder } from '../kit/channel-prefixes.js';
 import { field, KEY_FIELD } from '../kit/resource-kinds.js';
 import {
   publishEach,
@@ -21,13 +22,13 @@ import type { NativeService } from './service.js';
 
 const definition = structure({ name: filledText });
 
-/** The queues and logs whose names have none of the `prefixes` of other connectors. Their channel is their name. */
-export function nativeResources(broker: Broker, prefixes: readonly string[]): ConnectorResources {
+/** The queues and logs that belong to no other connector. Their channel is their name. */
+export function nativeResources(broker: Broker, prefixOf: PrefixFinder): ConnectorResources {
   const collection = (noun: 'queue' | 'log'): ResourceCollection => {
     const [kind, usesLog] = [`native-${noun}`, noun === 'log'];
     const names = (prefix: string): readonly ChannelName[] =>
       usesLog ? broker.logs(prefix) : broker.queues(prefix);
-    const isNative = (name: string): boolean => !prefixes.some((prefix) => name.startsWith(prefix));
+    const isNative = (name: string): boolean => prefixOf(name) === undefined;
     const resourceOf = (name: ChannelName): Resource => ({
       kind,
       id: name,
@@ -78,7 +79,7 @@ export function nativeResources(broker: Broker, prefixes: readonly string[]): Co
 
 /** Adds `create-channel` and `delete-channel`. The native API has no request that changes a channel. */
 export function runningResources(
-  service: Pick<NativeService, 'broker' | 'clock' | 'foreignPrefixes'>,
+  service: Pick<NativeService, 'broker' | 'clock' | 'prefixOf'>,
 ): ConnectorResources {
   const serviceOf = ({ client = new OpenGate(service.broker).clientOf('') }: Actor) => ({
     ...service,
@@ -91,7 +92,7 @@ export function runningResources(
     schema: v.pipe(
       definition,
       v.check(
-        ({ name }) => !service.foreignPrefixes.some((prefix) => name.startsWith(prefix)),
+        ({ name }) => service.prefixOf(name) === undefined,
         "has a name with another protocol's prefix",
       ),
     ),
@@ -99,7 +100,7 @@ export function runningResources(
     create: (actor, { name }) => createChannel(serviceOf(actor), type, name),
     delete: (actor, { id }) => deleteChannel(serviceOf(actor), type, id),
   });
-  return withOperations(nativeResources(service.broker, service.foreignPrefixes), brokerErrorOf, {
+  return withOperations(nativeResources(service.broker, service.prefixOf), brokerErrorOf, {
     'native-queue': { operations: operationsOf('queues') },
     'native-log': { operations: operationsOf('events_store') },
   });

@@ -1,4 +1,6 @@
-import type { Client, Gatekeeper } from '../../core/access/gatekeeper.js';
+import type { Client } from '../../core/access/gatekeeper.js';
+import type { PrefixFinder } from '../kit/channel-prefixes.js';
+import type { Clients } from '../kit/clients.js';
 import type { Broker } from '../../core/broker-api.js';
 import type { Placement } from '../../core/ports/placement.js';
 import type { Faults } from '../../core/faults/faults.js';
@@ -56,7 +58,7 @@ export interface NativeService {
   readonly faults?: Faults | undefined;
   /** Absent: this node has all channels. */
   readonly placement?: Placement | undefined;
-  readonly gate: Gatekeeper;
+  readonly clients: Clients;
   readonly identity: Identity;
   /** Whether a client certificate says who a client is. */
   readonly certificates: boolean;
@@ -65,8 +67,8 @@ export interface NativeService {
   readonly log: Log;
   readonly sessions: Sessions;
   readonly counters: NativeCounters;
-  /** Channels with these prefixes belong to the resources of other protocols. */
-  readonly foreignPrefixes: readonly string[];
+  /** Tells which channels belong to other connectors. */
+  readonly prefixOf: PrefixFinder;
   /** Live messages that wait for one subscriber without condition. */
   readonly subscriberBuffer: number;
   /** Name of this machine, and what Ping says of the product. */

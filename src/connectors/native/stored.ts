@@ -4,5 +4,5 @@ import { nativeResources } from './resources.js';
 export const stored: StoredData = {
   // Native messages are stored in the neutral form.
   translators: {},
-  resources: (broker, _settings, prefixes) => nativeResources(broker, prefixes),
+  resources: (broker, _settings, prefixOf) => nativeResources(broker, prefixOf),
 };

@@ -2,16 +2,13 @@ import { globMatcher } from '../../base/glob.js';
 import type { ChannelName } from '../channel-name.js';
 import type { CoreContext } from '../core-context.js';
 import { BrokerError } from '../errors.js';
-import type { DeliveryGuarantees, FaultInput } from '../ports/faults.js';
+import { FIRST_IN_FIRST_OUT, type DeliveryGuarantees, type FaultInput } from '../ports/faults.js';
 import type { Channels } from '../queue/state/channels.js';
 
 import type { FaultRule } from './fault-rules.js';
 
-/** Gets a channel name, or a pattern that begins with the connector's prefix. */
-export type DescribeChannel = (name: string) => DeliveryGuarantees;
-
-/** For channels that no connector describes, which are native and AMQP queues. */
-const FIRST_IN_FIRST_OUT: DeliveryGuarantees = { ordered: true, exactlyOnce: false };
+/** Gets a channel name, or a pattern that begins with the connector's prefix. Undefined: it is a native channel. */
+export type DescribeChannel = (name: string) => DeliveryGuarantees | undefined;
 
 /** Which channels a fault covers, and what it may do to them. */
 export class FaultScope {
@@ -29,7 +26,8 @@ export class FaultScope {
   }
 
   guaranteesOf(name: string): DeliveryGuarantees {
-    for (const [prefix, describe] of this.#describers) if (name.startsWith(prefix)) return describe(name);
+    for (const [prefix, describe] of this.#describers)
+      if (name.startsWith(prefix)) return describe(name) ?? FIRST_IN_FIRST_OUT;
     return FIRST_IN_FIRST_OUT;
   }
 

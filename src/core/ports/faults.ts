@@ -59,3 +59,6 @@ export interface DeliveryGuarantees {
   /** An acknowledged message is never delivered again. */
   readonly exactlyOnce: boolean;
 }
+
+/** What a plain queue guarantees, and so every channel that no connector describes. */
+export const FIRST_IN_FIRST_OUT: DeliveryGuarantees = { ordered: true, exactlyOnce: false };

@@ -150,7 +150,7 @@ export class MessageEvents {
   isObserved = false;
   #observers: readonly MessageObserver[] = [];
   readonly #onError: (error: unknown) => void;
-  readonly #views = new Map<string, ProtocolView>();
+  readonly #views: { readonly owns: (name: ChannelName) => boolean; readonly view: ProtocolView }[] = [];
   #places = new WeakMap<object, EventPlace | null>();
   #publications = 0;
 
@@ -185,9 +185,9 @@ export class MessageEvents {
     this.emit(Object.assign(newEvent(event.event, event.at, event.resource, event.messageId), event));
   }
 
-  /** Sets the view of the channels whose names begin with `prefix`. */
-  describe(prefix: string, view: ProtocolView): void {
-    this.#views.set(prefix, view);
+  /** Sets the view of the channels that `owns` accepts. */
+  describe(owns: (name: ChannelName) => boolean, view: ProtocolView): void {
+    this.#views.push({ owns, view });
     this.#places = new WeakMap();
   }
 
@@ -200,7 +200,7 @@ export class MessageEvents {
   }
 
   placeNamed(name: ChannelName, resourceKind?: 'log'): EventPlace | undefined {
-    const [, view = PLAIN_VIEW] = [...this.#views].find(([prefix]) => name.startsWith(prefix)) ?? [];
+    const view = this.#views.find(({ owns }) => owns(name))?.view ?? PLAIN_VIEW;
     const resource = view.resourceOf(name);
     return resource === undefined ? undefined : { resource, resourceKind, view };
   }

@@ -1,5 +1,5 @@
 import { distance } from 'fastest-levenshtein';
-import type { ChannelPrefix } from '../../connectors/kit/descriptor.js';
+import type { ChannelPrefix } from '../../connectors/kit/channel-prefixes.js';
 import { isVisible, labelOf, ResourceManager } from '../../connectors/kit/resource-manager.js';
 import type { Resource } from '../../connectors/kit/resources.js';
 import type { Client } from '../../core/access/gatekeeper.js';
@@ -41,7 +41,8 @@ export class Resources {
   /** Without a source, no name belongs to a connector. */
   static async open(source: ResourceSource | undefined, client: Client): Promise<Resources> {
     const broker = source?.broker ?? client.broker;
-    const manager = (await source?.open()) ?? new ResourceManager([], []);
+    const manager =
+      (await source?.open()) ?? new ResourceManager([], { prefixes: [], prefixOf: () => undefined });
     // In a cluster, a topic may just have been created through another node.
     await broker.refresh([]);
     return new Resources(broker, manager, client);
@@ -132,7 +133,7 @@ export class Resources {
   }
 
   #namespaceOf(channel: ChannelName): ChannelPrefix | undefined {
-    return this.manager.prefixes.find(({ prefix }) => channel.startsWith(prefix));
+    return this.manager.prefixOf(channel);
   }
 
   /** Sentences that say how to reach the resources of this name, each with a leading space. Empty if the client sees none. */

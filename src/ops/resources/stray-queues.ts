@@ -9,7 +9,7 @@ const TYPE = 'stray queue';
 /** The queues that have a protocol's prefix but belong to none of its resources. A send to a misspelt name creates one. */
 export function strayQueues(broker: Broker, manager: ResourceManager): ConnectorResources {
   const isStray = (name: ChannelName): boolean =>
-    manager.prefixes.some(({ prefix }) => name.startsWith(prefix)) &&
+    manager.prefixOf(name) !== undefined &&
     !isOwner(manager.find(name)) &&
     !broker.aliases(name).some(({ alias }) => isOwner(manager.find(alias)));
   const resourceOf = (name: ChannelName): Resource => ({

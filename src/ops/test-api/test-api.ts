@@ -84,7 +84,7 @@ export class TestApi {
       // Emptied first, so that restoring a queue's limits cannot dead-letter anything.
       await this.#empty();
       if (!keepResources) await this.#restore();
-      await Promise.all(connectors.map(async (connector) => connector.clear?.()));
+      await Promise.all(connectors.map(async (connector) => connector.clear()));
       if (broker.figures().messages > 0) await this.#empty();
       this.#waits.clear();
     });
@@ -163,7 +163,7 @@ export class TestApi {
     // The declared resources cannot be told from the leftovers, so the first reset removes all and declares them again.
     await this.#baseline?.removeStored();
     await this.#parts.setAliases();
-    for (const connector of this.#parts.connectors) await connector.declare?.();
+    for (const connector of this.#parts.connectors) await connector.declare();
     this.#takeBaseline();
     this.#hasLeftovers = false;
   }

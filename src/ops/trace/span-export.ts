@@ -7,7 +7,7 @@ import {
 } from '@opentelemetry/resources';
 import { BasicTracerProvider, BatchSpanProcessor, type SpanExporter } from '@opentelemetry/sdk-trace-base';
 import type { Log } from '../../base/log.js';
-import type { ChannelPrefix } from '../../connectors/kit/descriptor.js';
+import type { ChannelPrefix } from '../../connectors/kit/channel-prefixes.js';
 import type { MessageEvents } from '../../core/ports/observer.js';
 import type { OtelSettings } from '../config/trace.js';
 import { spanObserver } from './spans.js';

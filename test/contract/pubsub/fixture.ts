@@ -83,6 +83,7 @@ export class World {
     this.broker = broker;
     this.services = {
       broker,
+      brokerWithFaults: broker,
       events: new MessageEvents(),
       placement: undefined,
       client: undefined,

@@ -16,7 +16,7 @@ import type { CoreLimits } from '../../../src/core/core-context.js';
 import { UNCONTESTED, type Leadership } from '../../../src/core/ports/leadership.js';
 import { MemoryJournal } from '../../../src/journal/memory/index.js';
 import type { MemoryFaults } from '../../../src/journal/memory/index.js';
-import { openAccess } from '../../support/access.js';
+import { openAccess, startConnector } from '../../support/access.js';
 
 export interface AmqpServerOptions {
   readonly config?: Partial<AmqpConfig>;
@@ -61,7 +61,6 @@ export async function startAmqpServer(options: AmqpServerOptions = {}): Promise<
   });
   const config = v.parse(amqpConfigSchema, { enable: true, port: 0, ...options.config });
   const context = {
-    broker,
     ...openAccess(broker),
     ...(options.identity && { identity: options.identity }),
     tls: options.tls,
@@ -72,7 +71,9 @@ export async function startAmqpServer(options: AmqpServerOptions = {}): Promise<
     version: '0.1.0',
   };
   const connector = createAmqpConnector(context, config);
-  const ports = new Map((await connector.start()).map((address) => [address.name, address.port]));
+  const ports = new Map(
+    (await startConnector(connector, context)).map((address) => [address.name, address.port]),
+  );
   const port = ports.get('amqp') ?? 0;
   return {
     broker,

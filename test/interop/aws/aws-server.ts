@@ -21,7 +21,7 @@ import type { AwsConfig } from '../../../src/connectors/aws/index.js';
 import type { Connector, ConnectorStatus } from '../../../src/connectors/kit/connector.js';
 import type { Broker } from '../../../src/core/broker-api.js';
 import { openBroker, type OpenBroker } from '../../../src/core/broker.js';
-import { openAccess } from '../../support/access.js';
+import { openAccess, startConnector } from '../../support/access.js';
 import { clusterUrl, isBalanced, type ForwardedBroker } from '../../support/cluster.js';
 import { startServer } from '../../support/server.js';
 import { MemoryJournal } from '../../../src/journal/memory/memory-journal.js';
@@ -81,7 +81,6 @@ async function startAlone(options: AwsServerOptions): Promise<Served> {
   const journal = new MemoryJournal();
   const broker = await openBroker({ journal, clock, log: silentLog });
   const context = {
-    broker,
     ...openAccess(broker),
     clock,
     ids: new SystemIds(),
@@ -93,7 +92,7 @@ async function startAlone(options: AwsServerOptions): Promise<Served> {
     context,
     v.parse(awsConfigSchema, { enable: true, port: 0, ...options.config }),
   );
-  const [bound] = await connector.start();
+  const [bound] = await startConnector(connector, context);
   return {
     broker,
     journal,

@@ -1,6 +1,5 @@
 import * as v from 'valibot';
 import type { ClusterRoot } from '../../../src/app/cluster/root.js';
-import { channelPrefixes } from '../../../src/app/serving/connectors.js';
 import { SystemClock, type Clock, type ManualClock } from '../../../src/base/clock.js';
 import { SystemIds } from '../../../src/base/ids.js';
 import { silentLog } from '../../../src/base/log.js';
@@ -15,7 +14,7 @@ import {
 import { openBroker, type OpenBroker } from '../../../src/core/broker.js';
 import type { Broker } from '../../../src/core/broker-api.js';
 import { MemoryJournal, type MemoryJournalOptions } from '../../../src/journal/memory/index.js';
-import { openAccess } from '../../support/access.js';
+import { openAccess, startConnector } from '../../support/access.js';
 import { clusterUrl, type ForwardedBroker } from '../../support/cluster.js';
 import { NativeClient } from '../../support/native-client.js';
 import { startServer } from '../../support/server.js';
@@ -58,14 +57,12 @@ export async function startMemoryServer(options: NativeServerOptions = {}): Prom
   const journal = new MemoryJournal(journalOptions);
   const broker = await openBroker({ journal, clock, log: silentLog });
   const context = {
-    broker,
     ...openAccess(broker),
     ...(identity === undefined ? {} : { identity }),
     clock,
     ids: new SystemIds(),
     log: silentLog,
     host: '127.0.0.1',
-    channelPrefixes,
     version: '0.0.0',
   };
   const connector = createNativeConnector(
@@ -73,7 +70,7 @@ export async function startMemoryServer(options: NativeServerOptions = {}): Prom
     v.parse(nativeConfigSchema, { enable: true, port: 0 }),
     v.parse(restConfigSchema, { enable: true, port: 0, ...rest }),
   );
-  const [bound, boundRest] = await connector.start();
+  const [bound, boundRest] = await startConnector(connector, context);
   const stop = async (): Promise<void> => {
     await connector.drain(0);
     await connector.stop();

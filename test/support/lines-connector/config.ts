@@ -1,16 +1,20 @@
 import * as v from 'valibot';
 import {
   declarationsSetting,
-  portSetting,
+  optionalPortSetting,
   switchSetting,
+  wholeSetting,
 } from '../../../src/connectors/kit/shapes/settings.js';
 import { filledText, structure } from '../../../src/connectors/kit/shapes/shapes.js';
+
+export const DEFAULT_PORT = 7311;
 
 export const boxDefinition = structure({ name: filledText, note: v.optional(v.string(), '') });
 
 const lines = v.object({
   enable: switchSetting('Serve the Lines protocol.'),
-  port: portSetting(0, 'Port of the Lines protocol.'),
+  port: optionalPortSetting(DEFAULT_PORT, 'Port of the Lines protocol.'),
+  connectionsMax: wholeSetting([1], 1_000, 'Open connections. Further ones are closed.'),
   boxes: declarationsSetting(boxDefinition, 'Boxes to create at every start.'),
 });
 export const settings = v.object({ connectors: v.object({ lines }) });

@@ -1,7 +1,7 @@
-import type { ConnectorDescriptor } from '../../../src/connectors/kit/descriptor.js';
-import { settings } from './config.js';
+import { portOrDefault, type ConnectorDescriptor } from '../../../src/connectors/kit/descriptor.js';
+import { DEFAULT_PORT, settings } from './config.js';
 
-/** A protocol that exists only in tests, and the smallest example of a connector. Clients put words into boxes and take them out. */
+/** A protocol that exists only in tests, and the example for a new connector. Clients put words into boxes and take them out. */
 export const linesDescriptor: ConnectorDescriptor<typeof settings> = {
   name: 'lines',
   settings,
@@ -9,17 +9,33 @@ export const linesDescriptor: ConnectorDescriptor<typeof settings> = {
   listeners: ({ connectors }) => [
     {
       name: 'lines',
-      port: connectors.lines.port,
+      ...portOrDefault(connectors.lines.port, DEFAULT_PORT),
       variable: 'CONNECTORS_LINES_PORT',
       alpn: [],
       tryAgain: 'close',
     },
   ],
-  channels: [{ prefix: 'lines.', kind: 'lines-box', type: 'Lines box' }],
+  clientSetup: (_, urlOf) => ({
+    endpoints: { Lines: urlOf('lines', '') },
+    variables: { LINES_ADDRESS: urlOf('lines', '') },
+  }),
+  channels: [
+    {
+      prefix: 'lines.',
+      kind: 'lines-box',
+      type: 'Lines box',
+      ownedWith: { registryKind: 'lines.box', keyOf: (name) => name },
+    },
+  ],
   runsOn: 'controller',
-  async load({ connectors }) {
-    const { createLinesConnector } = await import('./connector.js');
-    return (context) => createLinesConnector(context, connectors.lines);
+  code: {
+    loads: 'on-use',
+    hasDeclarations: ({ connectors }) => connectors.lines.boxes.length > 0,
+    connections: ({ connectors }) => ({
+      max: connectors.lines.connectionsMax,
+      variable: 'CONNECTORS_LINES_CONNECTIONS_MAX',
+    }),
+    load: async ({ connectors }) => (await import('./protocol.js')).linesProtocol(connectors.lines),
   },
   loadStored: async () => (await import('./stored.js')).stored,
 };

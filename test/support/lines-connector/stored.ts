@@ -2,15 +2,21 @@ import type { StoredData } from '../../../src/connectors/kit/descriptor.js';
 import { registryCollection, type ConnectorResources } from '../../../src/connectors/kit/resources.js';
 import { channelName, type ChannelName } from '../../../src/core/channel-name.js';
 import type { Translator } from '../../../src/core/message.js';
-import type { RegistryView } from '../../../src/core/registry/types.js';
+import type { Change, RegistryView } from '../../../src/core/registry/types.js';
 
 export const BOX_KIND = 'lines.box';
-const PREFIX = 'lines.';
+export const PREFIX = 'lines.';
 
 export const boxChannel = (name: string): ChannelName => channelName(PREFIX + name);
 
+/** Fails with `already-exists` if the name is taken, also by a native queue. */
+export const boxCreation = (name: string, note: string): readonly Change[] => [
+  { do: 'create-queue', channel: boxChannel(name), at: 'home' },
+  { do: 'put', kind: BOX_KIND, key: name, value: { note }, expected: 0 },
+];
+
 /** A message's origin is its colour, which other protocols see as a tag. */
-export const translate: Translator = (origin) => ({
+const translate: Translator = (origin) => ({
   tags: new Map([['colour', Buffer.from(origin).toString()]]),
 });
 
@@ -35,4 +41,5 @@ export function boxResources(registry: RegistryView): ConnectorResources {
 export const stored: StoredData = {
   translators: { lines: translate },
   resources: ({ registry }) => boxResources(registry),
+  placement: (registry) => (_kind, channel) => (boxResources(registry).find(channel) ? 'home' : undefined),
 };

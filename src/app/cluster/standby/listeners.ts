@@ -2,10 +2,11 @@ import type { Socket } from 'node:net';
 import type { ConnectionHead } from '../../../cluster/connections.js';
 import type { Address } from '../../../connectors/kit/connector.js';
 import { ForwardedSocket } from '../../../connectors/kit/forwarded-socket.js';
+import { listenOrYield } from '../../../connectors/kit/listener-plan.js';
 import { TcpListener, type PeerConnection } from '../../../connectors/kit/tcp-listener.js';
 import { isSecure, peerNameOf } from '../../../connectors/kit/tls-gate.js';
 import { BrokerError } from '../../../core/errors.js';
-import { plannedListeners, type ListenerPlan } from '../../serving/listeners.js';
+import { plannedListeners, type PlannedListener } from '../../serving/listeners.js';
 import { StandbyApi } from './api.js';
 import { join } from './join.js';
 import { STANDBY_LIMITS, type Admit, type StandbyOptions } from './options.js';
@@ -51,7 +52,8 @@ export class StandbyListeners {
         accept: (socket) => this.#accept(plan, socket),
       });
       this.#listeners.push(listener);
-      addresses.push({ name: plan.name, host, port: await listener.start() });
+      const port = await listenOrYield(listener, plan, log);
+      if (port !== undefined) addresses.push({ name: plan.name, host, port });
     }
     if (this.#api !== undefined) addresses.push({ name: 'api', host, port: await this.#api.start() });
     return addresses;
@@ -74,7 +76,7 @@ export class StandbyListeners {
     await Promise.all([this.#api?.stop(), ...this.#listeners.map((listener) => listener.stop())]);
   }
 
-  #accept(plan: ListenerPlan, socket: Socket): PeerConnection {
+  #accept(plan: PlannedListener, socket: Socket): PeerConnection {
     socket.pause();
     // Connection resets are normal, and the close event that follows handles them.
     socket.on('error', () => undefined);
@@ -84,7 +86,7 @@ export class StandbyListeners {
   }
 
   /** Takes over the socket, also when forwarding fails. */
-  async #forward(plan: ListenerPlan, socket: Socket): Promise<void> {
+  async #forward(plan: PlannedListener, socket: Socket): Promise<void> {
     const { connections, clock, log } = this.#options;
     const head = this.#headOf(plan, socket);
     try {
@@ -132,7 +134,7 @@ export class StandbyListeners {
     });
   }
 
-  #headOf({ name }: ListenerPlan, socket: Socket): ConnectionHead {
+  #headOf({ name }: PlannedListener, socket: Socket): ConnectionHead {
     return {
       listener: name,
       remoteAddress: socket.remoteAddress ?? '',

@@ -9,6 +9,7 @@ import { MemoryJournal } from '../../../journal/memory/index.js';
 import { NO_IDENTITY } from '../../kit/identity.js';
 import type { Identity } from '../../kit/identity.js';
 import { QueueChannelMapping } from '../mapping/queue-channel.js';
+import { createClients } from '../../kit/clients.js';
 import { ConnectorAccess } from './connector-access.js';
 import { LocalAccess } from './local-access.js';
 
@@ -26,7 +27,12 @@ async function access(identity: Identity, rules?: ConstructorParameters<typeof A
   const broker = await openBroker({ journal: new MemoryJournal(), clock: new ManualClock(), log: silentLog });
   const gate = rules === undefined ? new OpenGate(broker) : new PolicyGate(broker, new AccessPolicy(rules));
   const mapping = new QueueChannelMapping({ defaultVhost: 'default', strict: true });
-  return new ConnectorAccess({ local: new LocalAccess(broker, []), identity, gate, mapping });
+  return new ConnectorAccess({
+    local: new LocalAccess(broker, []),
+    identity,
+    clients: createClients(gate),
+    mapping,
+  });
 }
 
 const plain = (user: string, password: string) => ({ mechanism: 'PLAIN', user, password }) as const;

@@ -1,4 +1,4 @@
-import type { Gatekeeper } from '../../../core/access/gatekeeper.js';
+import type { Clients } from '../../kit/clients.js';
 import { ACCESSES } from '../../../core/access/resource.js';
 import type { ChannelName } from '../../../core/channel-name.js';
 import type { Identity as TokenIdentity } from '../../kit/identity.js';
@@ -11,7 +11,7 @@ export interface ConnectorAccessOptions {
   readonly local: LocalAccess;
   /** Of the whole broker: tokens, and rules over channels. */
   readonly identity: TokenIdentity;
-  readonly gate: Gatekeeper;
+  readonly clients: Clients;
   readonly mapping: QueueChannelMapping;
 }
 
@@ -36,7 +36,7 @@ export class ConnectorAccess implements AccessPolicy {
 
   /** Rules may be replaced at any time. */
   get asksAlways(): boolean {
-    return this.#options.gate.enabled;
+    return this.#options.clients.hasRules;
   }
 
   login(credentials: Credentials): Identity | undefined | Promise<Identity | undefined> {
@@ -78,42 +78,42 @@ export class ConnectorAccess implements AccessPolicy {
   }
 
   rulesAllow(identity: Identity, vhost: string, permission: Permission, resource: string): boolean {
-    const { gate, mapping } = this.#options;
-    if (!gate.enabled) return true;
+    const { clients, mapping } = this.#options;
+    if (!clients.hasRules) return true;
     // Where the default exchange sends to is known by the routing key only: each queue is asked for then.
     if (resource === DEFAULT_EXCHANGE) return true;
     const channel = channelOf(mapping, vhost, resource);
     const access = permission === 'read' ? 'read' : 'write';
-    return gate.clientOf(identity.user).may({ kind: 'queue', access, channel });
+    return clients.clientOf(identity.user).may({ kind: 'queue', access, channel });
   }
 
   /** A user's own tags were given by an administrator. Where there are no users, or tokens stand for them, rules say who is one. */
   managementTags(identity: Identity): readonly string[] {
-    const { gate, local } = this.#options;
+    const { clients, local } = this.#options;
     if (local.enforced && !this.#options.identity.required) return identity.tags;
     const channel = 'amqp' as ChannelName;
-    const client = gate.clientOf(identity.user);
+    const client = clients.clientOf(identity.user);
     const all = ACCESSES.every((access) => client.may({ kind: 'queue', access, channel }));
     return [all ? 'administrator' : 'management'];
   }
 
   allowsAnyQueue({ user }: Identity, vhost: string): boolean {
-    const { gate, mapping } = this.#options;
+    const { clients, mapping } = this.#options;
     const channel = channelOf(mapping, vhost, DEFAULT_EXCHANGE);
-    return gate.clientOf(user).may({ kind: 'queue', access: 'write', channel });
+    return clients.clientOf(user).may({ kind: 'queue', access: 'write', channel });
   }
 
   sees({ user }: Identity, vhost: string, resource: string): boolean {
-    const { gate, mapping } = this.#options;
-    if (!gate.enabled || resource === DEFAULT_EXCHANGE) return true;
-    return gate.clientOf(user).sees('queue', channelOf(mapping, vhost, resource));
+    const { clients, mapping } = this.#options;
+    if (!clients.hasRules || resource === DEFAULT_EXCHANGE) return true;
+    return clients.clientOf(user).sees('queue', channelOf(mapping, vhost, resource));
   }
 
   /** Permissions of the connector's own users are asked for when a consumer begins only, as in RabbitMQ. */
   whileReadable(identity: Identity, vhost: string, queue: string, over: () => void): () => void {
-    const { gate, mapping } = this.#options;
+    const { clients, mapping } = this.#options;
     const channel = channelOf(mapping, vhost, queue);
-    return gate.clientOf(identity.user).whileAllowed({ kind: 'queue', access: 'read', channel }, over);
+    return clients.clientOf(identity.user).whileAllowed({ kind: 'queue', access: 'read', channel }, over);
   }
 
   allowsTopic(identity: Identity, vhost: string, permission: 'write' | 'read', topic: Topic): boolean {

@@ -26,7 +26,13 @@ export interface ClientCapabilities {
 
 /** What a channel needs of its connection. */
 export interface ChannelHost {
+  /**
+   * Unchecked, because AMQP's permissions differ from the channels' rules: a client that may write to an exchange reaches every queue
+   * that is bound to it. Each operation checks `access` first.
+   */
   readonly broker: Broker;
+  /** Checks the access rules and applies faults. */
+  clientBroker(): Broker;
   /** Absent without the test API, and for clients inside the broker. */
   readonly faults?: Faults | undefined;
   /** Undefined: this node has all channels. */

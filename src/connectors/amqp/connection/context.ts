@@ -5,6 +5,7 @@ import type { Broker } from '../../../core/broker-api.js';
 import type { Placement } from '../../../core/ports/placement.js';
 import type { BodyBudget } from '../../../base/body-budget.js';
 import type { Faults } from '../../../core/faults/faults.js';
+import type { Clients } from '../../kit/clients.js';
 import type { TlsSource } from '../../kit/tls-gate.js';
 import type { AccessPolicy } from '../access/access-policy.js';
 import type { Limits } from '../access/limits.js';
@@ -18,6 +19,7 @@ import type { MessageEvents } from '../../../core/ports/observer.js';
 /** What all connections share. */
 export interface ConnectionContext {
   readonly broker: Broker;
+  readonly clients: Clients;
   readonly events: MessageEvents;
   /** Absent: the test API is off. */
   readonly faults?: Faults | undefined;

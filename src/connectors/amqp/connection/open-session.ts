@@ -105,6 +105,10 @@ export class OpenSession implements ChannelsHost, PublisherHost {
     this.channels = new Channels(this);
   }
 
+  clientBroker(): Broker {
+    return this.#line.context.clients.clientOf(this.identity.user).broker;
+  }
+
   get bufferedBytes(): number {
     return this.#line.out.bufferedBytes;
   }

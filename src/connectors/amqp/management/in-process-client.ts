@@ -88,6 +88,10 @@ export class InProcessClient implements ChannelHost, PublisherHost {
     this.#channel = new AmqpChannel(1, this);
   }
 
+  clientBroker(): Broker {
+    return this.broker;
+  }
+
   /** Carries out one method. Throws, or rejects with, the ReplyError a client would be closed with. */
   async call<N extends MethodName>(name: N, args: MethodArgs<N>): Promise<void> {
     // The pair is one of the union's; TypeScript cannot see that for a name that is a parameter.

@@ -12,7 +12,7 @@ const RESET: Actor = { client: undefined, senderId: 'reset' };
 
 /** The two POST routes of Google's emulator, by path. They take no credentials, so they refuse where clients need any. */
 export function emulatorControls(
-  { identity, gate, lifetime }: ConnectorContext,
+  { identity, clients, lifetime }: ConnectorContext,
   services: GcpServices,
   resources: () => ConnectorResources,
 ): ReadonlyMap<string, Page> {
@@ -21,7 +21,7 @@ export function emulatorControls(
   const control =
     (answer: string, run: () => Promise<void> | void): Page =>
     async (request: HeadRequest) => {
-      if (identity.required || gate.enabled) {
+      if (identity.required || clients.hasRules) {
         const details = `${request.url} is not available while authentication or authorization is enabled.`;
         replyError(request, { code: status.PERMISSION_DENIED, details });
         return;

@@ -12,7 +12,7 @@ export const MANAGEMENT_CHANNEL = 'kubemq.cluster.internal.requests';
 
 const LIST = 'list-channels';
 
-type ChannelService = Pick<NativeService, 'broker' | 'client' | 'clock' | 'foreignPrefixes'>;
+type ChannelService = Pick<NativeService, 'broker' | 'client' | 'clock' | 'prefixOf'>;
 
 /**
  * Channel management: `create-channel`, `delete-channel` and `list-channels` in the metadata, what of in the tags. Every
@@ -95,7 +95,7 @@ export async function createChannel(
 }
 
 export async function deleteChannel(
-  { broker, client, foreignPrefixes }: ChannelService,
+  { broker, client, prefixOf }: ChannelService,
   type: ChannelType,
   name: string,
 ): Promise<undefined> {
@@ -103,8 +103,7 @@ export async function deleteChannel(
   // First: what an alias stands for is told to who may delete it.
   client.require(KIND_OF[type], 'write', channel);
   const real = broker.resolve(channel);
-  if (foreignPrefixes.some((prefix) => real.startsWith(prefix)))
-    throw new ManagementFault(OWN_TEXTS.foreignChannel(name));
+  if (prefixOf(real) !== undefined) throw new ManagementFault(OWN_TEXTS.foreignChannel(name));
   switch (type) {
     case 'queues':
       await broker.change([{ do: 'delete-queue', channel }]);

@@ -31,7 +31,7 @@ export function nativeApi(service: NativeService, subscribeToStore: SubscribeToS
     const context = { ...own, subscribeToStore, channelLists: new ChannelLists(own) };
     return Object.fromEntries(operations.map(([name, { bind }]) => [name, bind(context)]));
   };
-  const { gate, identity, certificates } = service;
+  const { clients, identity, certificates } = service;
   const definition = Object.fromEntries(
     operations.map(([name, { kind, request, response }]) => [
       name,
@@ -40,7 +40,7 @@ export function nativeApi(service: NativeService, subscribeToStore: SubscribeToS
   );
   const handlers = clientHandlers({
     service: definition,
-    gate,
+    clients,
     identity,
     certificates,
     handlersOf,

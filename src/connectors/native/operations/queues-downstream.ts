@@ -2,7 +2,6 @@ import type { ChannelName } from '../../../core/channel-name.js';
 import type { Delivery } from '../../../core/queue-types.js';
 import { dropsConnection } from '../../../core/ports/faults.js';
 import { FlowWriter, type BidiCall } from '../../kit/grpc-call.js';
-import { clientCalls } from '../../kit/client-calls.js';
 import type { GrpcStatus } from '../../kit/grpc-status.js';
 import { OWN_TEXTS, TEXTS } from '../error-texts.js';
 import { nativeStatus, nativeText } from '../errors.js';
@@ -149,7 +148,7 @@ class DownstreamSession {
 
   #receive(request: QueuesDownstreamRequest, signal: AbortSignal): Promise<readonly Delivery[]> {
     const { getItemsMax, getWaitMsMin, getWaitMsMax, responseBytes } = NATIVE_LIMITS;
-    return clientCalls(this.#service).receive({
+    return this.#service.broker.receive({
       channel: request.channel as ChannelName,
       max: request.maxItems > 0 ? Math.min(request.maxItems, getItemsMax) : getItemsMax,
       maxBytes: responseBytes,

@@ -1,7 +1,6 @@
 import type { ChannelName } from '../../../core/channel-name.js';
 import type { Delivery, PeekedMessage } from '../../../core/queue-types.js';
 import { InjectedFault } from '../../../core/ports/faults.js';
-import { clientCalls } from '../../kit/client-calls.js';
 import { nativeText } from '../errors.js';
 import { NATIVE_LIMITS } from '../limits.js';
 import { deliveredQueueMessages } from '../queue-message-mapping.js';
@@ -58,7 +57,7 @@ async function take(
   const leave = service.sessions.enter({ drain: end });
   caller.on('cancelled', end);
   try {
-    const deliveries = await clientCalls(service).receive({
+    const deliveries = await service.broker.receive({
       channel: request.channel as ChannelName,
       max: request.maxNumberOfMessages,
       maxBytes: NATIVE_LIMITS.responseBytes,

@@ -1,4 +1,3 @@
-import { clientCalls } from '../../kit/client-calls.js';
 import { CallFault } from '../errors.js';
 import { outgoingEvent } from '../event-mapping.js';
 import { publishEvent } from '../events/publish-event.js';
@@ -17,7 +16,7 @@ export async function sendEvent(service: NativeService, event: Event): Promise<R
     throw CallFault.input(fault);
   }
   if (!event.store) return publishEvent(service, event);
-  const [stored] = await clientCalls(service).append([outgoingEvent(event)], { createMissing: true });
+  const [stored] = await service.broker.append([outgoingEvent(event)], { createMissing: true });
   service.counters.events_stored++;
   return { eventId: stored?.id ?? event.eventId, sent: true };
 }

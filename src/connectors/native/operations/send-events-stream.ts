@@ -2,7 +2,6 @@ import type { ChannelName } from '../../../core/channel-name.js';
 import { BrokerError } from '../../../core/errors.js';
 import { dropsConnection, InjectedFault } from '../../../core/ports/faults.js';
 import { FlowWriter, type BidiCall } from '../../kit/grpc-call.js';
-import { clientCalls } from '../../kit/client-calls.js';
 import { nativeStatus, nativeText } from '../errors.js';
 import { outgoingEvent } from '../event-mapping.js';
 import { publishEvent } from '../events/publish-event.js';
@@ -140,7 +139,7 @@ class EventStream {
 
   async #store(events: readonly Event[]): Promise<readonly Result[]> {
     try {
-      const stored = await clientCalls(this.#service).append(events.map(outgoingEvent), {
+      const stored = await this.#service.broker.append(events.map(outgoingEvent), {
         createMissing: true,
       });
       this.#service.counters.events_stored += events.length;

@@ -5,7 +5,6 @@ import type { Delivery, Settlement } from '../../../core/queue-types.js';
 import { afterJump, type Timer } from '../../../base/clock.js';
 import { dropsConnection } from '../../../core/ports/faults.js';
 import { FlowWriter, type BidiCall } from '../../kit/grpc-call.js';
-import { clientCalls } from '../../kit/client-calls.js';
 import { TEXTS } from '../error-texts.js';
 import { nativeStatus, nativeText } from '../errors.js';
 import { NATIVE_LIMITS } from '../limits.js';
@@ -129,7 +128,7 @@ class StreamSession {
     this.#wait = wait;
     const visibilityMs = visibilityMsOf(request);
     try {
-      const [delivery] = await clientCalls(this.#service).receive({
+      const [delivery] = await this.#service.broker.receive({
         channel: request.channel as ChannelName,
         max: 1,
         waitMs: (request.waitTimeSeconds || NATIVE_LIMITS.waitSecondsDefault) * 1000,
@@ -199,7 +198,7 @@ class StreamSession {
     try {
       if (settlement.kind === 'move')
         await makeMoveTarget(this.#service, held.delivery.channel, settlement.channel);
-      const { refused } = await clientCalls(this.#service).settle({
+      const { refused } = await this.#service.broker.settle({
         tokens: [held.delivery],
         settlement,
         durable: true,

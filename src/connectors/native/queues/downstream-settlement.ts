@@ -1,7 +1,6 @@
 import type { ChannelName } from '../../../core/channel-name.js';
 import type { Settlement } from '../../../core/queue-types.js';
 import { InjectedFault } from '../../../core/ports/faults.js';
-import { clientCalls } from '../../kit/client-calls.js';
 import { OWN_TEXTS, TEXTS } from '../error-texts.js';
 import { nativeText } from '../errors.js';
 import { NATIVE_LIMITS } from '../limits.js';
@@ -92,7 +91,7 @@ export async function settle(
     const { settlement } = decision;
     try {
       if (settlement.kind === 'move') await makeMoveTarget(service, first.channel, settlement.channel);
-      const { refused } = await clientCalls(service).settle({
+      const { refused } = await service.broker.settle({
         tokens: taken.deliveries,
         settlement,
         durable: decision.isConfirmed,

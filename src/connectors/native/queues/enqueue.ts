@@ -1,6 +1,5 @@
 import type { OutgoingMessage } from '../../../core/message.js';
 import { BrokerError } from '../../../core/errors.js';
-import { clientCalls } from '../../kit/client-calls.js';
 import { NATIVE_LIMITS } from '../limits.js';
 import { outgoingQueueMessage, sendFailure, sendResult } from '../queue-message-mapping.js';
 import { queueMessageFault } from '../rules.js';
@@ -33,7 +32,7 @@ export async function sendQueueMessages(
     }
   }
   if (outgoing.length === 0) return results;
-  const outcomes = await clientCalls(service).send(outgoing, { createMissing: true });
+  const outcomes = await service.broker.send(outgoing, { createMissing: true });
   for (const [index, outcome] of outcomes.entries()) {
     const place = places[index];
     const message = place === undefined ? undefined : messages[place];

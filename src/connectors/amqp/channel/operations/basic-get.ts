@@ -1,4 +1,3 @@
-import { clientCalls } from '../../../kit/client-calls.js';
 import { deliveryParts } from '../../mapping/delivery-parts.js';
 import type { Queue } from '../../topology/types.js';
 import type { MethodArgs } from '../../wire/methods.js';
@@ -10,15 +9,15 @@ import { recount } from '../remote-queue.js';
 
 /** basic.get: one message, or none. Prefetch does not count here, and an exclusive consumer does not keep it away. */
 export async function basicGet(channel: AmqpChannel, args: MethodArgs<'basic.get'>): Promise<void> {
-  const { broker, topology, writer } = channel.host;
+  const { broker, identity, topology, writer } = channel.host;
   const name = queueName(channel, args.queue);
   requirePermission(channel.host, 'read', 'queue', name);
   const queue = usableQueue(channel, name);
   refuseGet(queue, channel.host.vhost.name);
   topology.touch(queue);
-  const [delivery] = await clientCalls(channel.host).receive({
+  const [delivery] = await channel.host.clientBroker().receive({
     channel: queue.channel,
-    consumer: channel.host.identity.user,
+    consumer: identity.user,
     max: 1,
     waitMs: 0,
     handOut: args.noAck ? { kind: 'auto' } : { kind: 'lease', leaseMs: 0 },

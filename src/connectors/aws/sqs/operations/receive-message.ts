@@ -1,7 +1,6 @@
 import type { Delivery } from '../../../../core/queue-types.js';
 import { InjectedFault } from '../../../../core/ports/faults.js';
 import { Pieces } from '../../../kit/http1/pieces.js';
-import { clientCalls } from '../../../kit/client-calls.js';
 import { invalidParameterValue, invalidValue, SQS_FAULTS } from '../../errors.js';
 import { optionalInteger, optionalText, textsOf } from '../../input.js';
 import type { Input } from '../../input.js';
@@ -152,9 +151,9 @@ async function receive(
   } as const;
   const deliveries =
     waitMs === 0
-      ? await clientCalls(call.services).receive(request)
+      ? await call.services.broker.receive(request)
       : await call.whileConnected(async (signal) => {
-          const picked = await clientCalls(call.services).receive({ ...request, signal });
+          const picked = await call.services.broker.receive({ ...request, signal });
           if (!signal.aborted || picked.length === 0) return picked;
           // The client disconnected during dispatch: requeue without counting the delivery.
           await broker.settle({

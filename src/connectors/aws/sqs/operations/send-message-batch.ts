@@ -1,4 +1,3 @@
-import { clientCalls } from '../../../kit/client-calls.js';
 import { batchJson, batchResult, failedEntry, readBatch } from '../../batch.js';
 import type { BatchEntry, BatchResult, FailedEntry } from '../../batch.js';
 import { faultOf, invalidParameterValue, SQS_FAULTS } from '../../errors.js';
@@ -59,7 +58,7 @@ export const sendMessageBatch = operation<BatchResult<SentEntry>>({
     const { ids, checked, failed } = checkAll(call, queue, entries);
     if (checked.length === 0) return batchResult<SentEntry>([], failed);
     const prepared = checked.map((message) => prepareMessage(call, message));
-    const outcomes = await clientCalls(call.services).send(prepared.map(({ message }) => message));
+    const outcomes = await call.services.broker.send(prepared.map(({ message }) => message));
     const successful: SentEntry[] = [];
     for (let i = 0; i < prepared.length; i++) {
       const id = ids[i] as string;

@@ -1,4 +1,3 @@
-import { clientCalls } from '../../../kit/client-calls.js';
 import { operation } from '../../operation.js';
 import { scalar, structure } from '../../wire/shape.js';
 import { checkMessage, prepareMessage, sentFieldsJson, sentMessage } from '../messages/outgoing-message.js';
@@ -14,7 +13,7 @@ export const sendMessage = operation<SentMessage>({
   async run(call) {
     const queue = queueOf(call);
     const prepared = prepareMessage(call, checkMessage(call, queue, call.input));
-    const [outcome] = await clientCalls(call.services).send([prepared.message]);
+    const [outcome] = await call.services.broker.send([prepared.message]);
     return sentMessage(queue, prepared, outcome);
   },
   toJson: (sent) => `{${sentFieldsJson(sent)}}`,

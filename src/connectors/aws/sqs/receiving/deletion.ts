@@ -1,4 +1,3 @@
-import { clientCalls } from '../../../kit/client-calls.js';
 import { invalidValue } from '../../errors.js';
 import type { Call } from '../../operation.js';
 import type { AwsFault } from '../../wire/fault.js';
@@ -18,7 +17,7 @@ export async function deleteAll(
   receipts: readonly Receipt[],
 ): Promise<readonly (AwsFault | undefined)[]> {
   if (queue.fifo) call.services.attempts.spend(receipts.map(({ token }) => token));
-  const { refused, kept } = await clientCalls(call.services).settle({
+  const { refused, kept } = await call.services.broker.settle({
     tokens: receipts.map(({ token }) => token),
     settlement: { kind: 'ack' },
     // Once a FIFO receipt has expired, its message group has moved on.

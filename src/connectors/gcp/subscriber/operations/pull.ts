@@ -2,7 +2,6 @@ import { logRefusal } from '../../../../base/refusal-log.js';
 import { BrokerError } from '../../../../core/errors.js';
 import type { Delivery, Receiver } from '../../../../core/queue-types.js';
 import { timeoutMs } from '../../../kit/grpc/timeout.js';
-import { clientCalls } from '../../../kit/client-calls.js';
 import { GCP_LIMITS } from '../../config.js';
 import { badArgument, resourceNotFound } from '../../errors.js';
 import { reportHanded } from '../../message-events.js';
@@ -85,7 +84,7 @@ async function receive(
   call.on('cancelled', () => giveUp.abort());
   waitingPulls.add(giveUp);
   try {
-    return await clientCalls(services).receive({
+    return await services.brokerWithFaults.receive({
       channel: live.name,
       max,
       maxBytes: GCP_LIMITS.responseBytes,

@@ -63,7 +63,7 @@ export class LeaderServer implements ForwardedHandlers {
     if (placement.owns(target)) return false;
     if (target === 'home') return true;
     // A deleted channel is routed to the controller. It has not moved, and its handlers end its streams with their own status.
-    const { broker } = routing.context;
+    const { ownBroker: broker } = routing.context;
     return (
       ('log' in target ? broker.logStats(target.log) : broker.queueStats(broker.baseOf(target.queue))) !==
       undefined

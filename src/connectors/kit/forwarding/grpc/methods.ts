@@ -14,7 +14,7 @@ export type TargetOf = (request: never) => RoutingTarget | undefined;
 
 export interface RoutingOptions {
   readonly context: Pick<ConnectorContext, 'placement' | 'identity' | 'log'> & {
-    readonly broker: Pick<ConnectorContext['broker'], 'baseOf' | 'queueStats' | 'logStats'>;
+    readonly ownBroker: Pick<ConnectorContext['ownBroker'], 'baseOf' | 'queueStats' | 'logStats'>;
   };
   /** The connector's name between nodes. */
   readonly name: string;

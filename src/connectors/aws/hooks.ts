@@ -1,0 +1,33 @@
+import type { RegistryRule } from '../../core/access/gatekeeper.js';
+import type { DeliveryGuarantees } from '../../core/ports/faults.js';
+import type { CoreHooks } from '../kit/core-hooks.js';
+import { SNS_VIEW, SQS_VIEW } from './event-views.js';
+import { FIFO_SUFFIX, queueChannel, SNS_PREFIX, SQS_PREFIX } from './names.js';
+import { DELETED_KIND } from './sqs/queues/deleted-queues.js';
+import { QUEUE_KIND } from './sqs/queues/queue-registry.js';
+import { MOVE_TASKS_KIND } from './sqs/redrive/move-tasks.js';
+import { stored } from './stored.js';
+
+const queueRule: RegistryRule = (name) => [{ kind: 'queue', access: 'write', channel: queueChannel(name) }];
+
+export const AWS_HOOKS: CoreHooks = {
+  channels: {
+    [SQS_PREFIX]: { view: SQS_VIEW, guaranteesOf },
+    [SNS_PREFIX]: { view: SNS_VIEW, guaranteesOf },
+  },
+  // SNS has no rules here, because its operations are checked before they run.
+  registryRules: {
+    [QUEUE_KIND]: queueRule,
+    [MOVE_TASKS_KIND]: queueRule,
+    // Whoever deletes a queue also removes the expired entries of other deleted queues.
+    [DELETED_KIND]: () => [],
+  },
+  translators: stored.translators,
+  routers: {},
+};
+
+/** FIFO queues and topics keep their order and deliver once. */
+function guaranteesOf(name: string): DeliveryGuarantees {
+  const isFifo = name.endsWith(FIFO_SUFFIX);
+  return { ordered: isFifo, exactlyOnce: isFifo };
+}

@@ -1,0 +1,29 @@
+import type { CoreHooks } from '../kit/core-hooks.js';
+import { GCP_VIEW } from './message-events.js';
+import { GCP_PROTOCOL, translateOrigin } from './message-mapping.js';
+import { DEAD_LETTER_SCHEME } from './registry/subscription-rules.js';
+import type { GcpServices } from './services.js';
+import { deadLetterRouter } from './subscriber/dead-letter-router.js';
+
+const TOPIC_PREFIX = 'gcp.';
+const SUBSCRIPTION_PREFIX = 'gcp.sub.';
+
+export function gcpHooks(services: GcpServices): CoreHooks {
+  const isExactlyOnce = (name: string): boolean =>
+    services.catalog.subscription(name.slice(SUBSCRIPTION_PREFIX.length))?.resource
+      .enableExactlyOnceDelivery === true;
+  return {
+    // Messages with an ordering key are in ordered groups, which the core knows by itself.
+    channels: {
+      [SUBSCRIPTION_PREFIX]: {
+        view: GCP_VIEW,
+        guaranteesOf: (name) => ({ ordered: false, exactlyOnce: isExactlyOnce(name) }),
+      },
+      [TOPIC_PREFIX]: { view: GCP_VIEW, guaranteesOf: () => ({ ordered: false, exactlyOnce: false }) },
+    },
+    // An operation's rights are checked before it runs, by the names in its request.
+    registryRules: { 'gcp.': () => [] },
+    translators: { [GCP_PROTOCOL]: translateOrigin },
+    routers: { [DEAD_LETTER_SCHEME]: deadLetterRouter(services) },
+  };
+}

@@ -1,0 +1,39 @@
+import type { RegistryView } from '../../core/registry/types.js';
+
+/** The start of the channel names of one kind of resource. */
+export interface ChannelPrefix {
+  readonly prefix: string;
+  /** The kind and the type of the resources that have such names: `sqs-queue` and `SQS queue`. */
+  readonly kind: string;
+  readonly type: string;
+  /** OpenTelemetry's `messaging.system` for them. */
+  readonly messagingSystem?: string;
+  /**
+   * The registry entry that makes a name the connector's. Without that entry the name is a native channel, as it was before the
+   * connector existed. `always` is only for the prefixes that the first release reserved.
+   */
+  readonly ownedWith: 'always' | OwningEntry;
+}
+
+export interface OwningEntry {
+  readonly registryKind: string;
+  /** Gets a channel's name without the prefix, which may end with a message group or a partition. */
+  readonly keyOf: (name: string) => string;
+}
+
+export function belongsTo(
+  { prefix, ownedWith }: ChannelPrefix,
+  registry: RegistryView,
+  name: string,
+): boolean {
+  if (!name.startsWith(prefix)) return false;
+  if (ownedWith === 'always') return true;
+  return registry.get(ownedWith.registryKind, ownedWith.keyOf(name.slice(prefix.length))) !== undefined;
+}
+
+/** Gives the prefix of the connector that a channel name belongs to, or undefined for a native channel. */
+export type PrefixFinder = (name: string) => ChannelPrefix | undefined;
+
+export function prefixFinder(prefixes: readonly ChannelPrefix[], registry: RegistryView): PrefixFinder {
+  return (name) => prefixes.find((one) => belongsTo(one, registry, name));
+}

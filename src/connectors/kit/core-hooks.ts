@@ -1,0 +1,63 @@
+import type { Gatekeeper, RegistryRule } from '../../core/access/gatekeeper.js';
+import type { Broker } from '../../core/broker-api.js';
+import type { Faults } from '../../core/faults/faults.js';
+import type { Translator } from '../../core/message.js';
+import type { DeliveryGuarantees } from '../../core/ports/faults.js';
+import type { MessageEvents, ProtocolView } from '../../core/ports/observer.js';
+import type { DeadLetterRouter } from '../../core/queue-types.js';
+import { belongsTo, type ChannelPrefix } from './channel-prefixes.js';
+
+/** What the core must know of a protocol. Every part is required, so that leaving one empty is a decision. */
+export interface CoreHooks {
+  /** One entry for each of the descriptor's channel prefixes, by prefix. */
+  readonly channels: Readonly<Record<string, ChannelHooks>>;
+  /** The rights that a client needs to change a registry entry, by the entry's kind or by the kind's first part, such as `gcp.`. */
+  readonly registryRules: Readonly<Record<string, RegistryRule>>;
+  /** Let other protocols read its messages, by the protocol name in a message's origin. */
+  readonly translators: Readonly<Record<string, Translator>>;
+  /** Choose the targets of dead letters, by the scheme in a queue's dead-letter settings. */
+  readonly routers: Readonly<Record<string, DeadLetterRouter>>;
+}
+
+export interface ChannelHooks {
+  /** How traces and waits show the messages of these channels. */
+  readonly view: ProtocolView;
+  /** Whether a channel keeps its order and delivers once, which decides the faults that it can get. */
+  readonly guaranteesOf: (name: string) => DeliveryGuarantees;
+}
+
+/** The parts of a broker that hooks are installed in. Connectors never get them in this form. */
+export interface HookTargets {
+  readonly broker: Broker;
+  readonly gate: Gatekeeper;
+  readonly events: MessageEvents;
+  readonly faults?: Faults | undefined;
+}
+
+/** Throws if `hooks` does not describe exactly the `prefixes`, which are those of the connector's descriptor. */
+export function installHooks(
+  { broker, gate, events, faults }: HookTargets,
+  hooks: CoreHooks,
+  prefixes: readonly ChannelPrefix[],
+): void {
+  const undeclared = Object.keys(hooks.channels).find(
+    (one) => !prefixes.some(({ prefix }) => prefix === one),
+  );
+  if (undeclared !== undefined)
+    throw new Error(`hooks.channels describes the prefix '${undeclared}', which is not in the descriptor`);
+  for (const one of prefixes) {
+    const described = hooks.channels[one.prefix];
+    if (described === undefined)
+      throw new Error(`hooks.channels does not describe the descriptor's prefix '${one.prefix}'`);
+    const owns = (name: string): boolean => belongsTo(one, broker.registry, name);
+    events.describe(owns, described.view);
+    // A pattern stands for any of the prefix's channels.
+    faults?.describe(one.prefix, (name) =>
+      name.includes('*') || owns(name) ? described.guaranteesOf(name) : undefined,
+    );
+  }
+  for (const [kind, rule] of Object.entries(hooks.registryRules)) gate.describe(kind, rule);
+  for (const [protocol, translator] of Object.entries(hooks.translators))
+    broker.registerTranslator(protocol, translator);
+  for (const [scheme, router] of Object.entries(hooks.routers)) broker.registerRouter(scheme, router);
+}

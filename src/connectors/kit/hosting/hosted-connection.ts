@@ -1,0 +1,78 @@
+import type { Socket } from 'node:net';
+import { realTime, type Timer } from '../../../base/clock.js';
+import type { ClientConnection } from '../client-connection.js';
+import type { ProtocolClient } from '../clients.js';
+import type { ConnectorContext } from '../connector.js';
+import { ANONYMOUS, clientIdOf, watchShown } from '../identity.js';
+import type { PeerConnection } from '../tcp-listener.js';
+import { peerNameOf } from '../tls-gate.js';
+import type { Session, SessionContext } from './protocol.js';
+
+/** With authentication, a connection that has not logged in after this long is closed. */
+export const LOGIN_MS_MAX = 10_000;
+
+/** One connection of a hosted protocol: it waits for the protocol's code, and keeps track of who has logged in. */
+export class HostedConnection implements PeerConnection {
+  readonly #context: ConnectorContext;
+  readonly #socket: Socket;
+  readonly #loginTimer: Timer | undefined;
+  #session: Session | undefined;
+  #user: string | undefined;
+  #unwatchToken: (() => void) | undefined;
+
+  /** `opening` resolves with the function that opens a session. It is up to its owner to report a rejection. */
+  constructor(
+    context: ConnectorContext,
+    { listener, socket }: Pick<SessionContext, 'listener' | 'socket'>,
+    opening: Promise<(context: SessionContext) => Session>,
+  ) {
+    const { events, bodies, clock, ids, log, identity } = context;
+    this.#context = context;
+    this.#socket = socket;
+    socket.pause();
+    // Connection resets are normal, and a close event follows them.
+    socket.on('error', () => undefined);
+    if (identity.required) this.#loginTimer = realTime(clock).after(LOGIN_MS_MAX, () => this.destroy());
+    socket.once('close', () => {
+      this.#loginTimer?.cancel();
+      this.#unwatchToken?.();
+    });
+    const logIn: SessionContext['logIn'] = (credentials) => this.#logIn(credentials);
+    opening
+      .then(
+        (open) => {
+          if (!socket.destroyed)
+            this.#session = open({ listener, socket, logIn, events, bodies, clock, ids, log });
+        },
+        () => this.destroy(),
+      )
+      .catch((error: unknown) => {
+        log.error('Internal error while opening a client session', { error });
+        this.destroy();
+      });
+  }
+
+  describe(): Partial<Pick<ClientConnection, 'user' | 'name' | 'consumes'>> {
+    return { user: this.#user, ...this.#session?.describe() };
+  }
+
+  drain(): void {
+    if (this.#session === undefined) this.#socket.destroy();
+    else this.#session.drain();
+  }
+
+  destroy(): void {
+    this.#session?.destroy();
+    this.#socket.destroy();
+  }
+
+  async #logIn({ token, claimedId = '' }: Parameters<SessionContext['logIn']>[0]): Promise<ProtocolClient> {
+    const { identity, clients, tls } = this.#context;
+    const shown = { authorization: token, peerName: peerNameOf(this.#socket, tls) };
+    this.#user = (await clientIdOf(identity, shown)) ?? (claimedId === '' ? ANONYMOUS : claimedId);
+    this.#loginTimer?.cancel();
+    this.#unwatchToken?.();
+    if (!this.#socket.destroyed) this.#unwatchToken = watchShown(identity, shown, () => this.destroy());
+    return clients.clientOf(this.#user);
+  }
+}

@@ -1,0 +1,176 @@
+import type { Socket } from 'node:net';
+import { BrokerError } from '../../../core/errors.js';
+import type { ChannelPrefix } from '../channel-prefixes.js';
+import type { ClientConnection } from '../client-connection.js';
+import type {
+  Address,
+  Connector,
+  ConnectorContext,
+  ConnectorStatus,
+  MetricFamily,
+  SavedResources,
+} from '../connector.js';
+import type { CoreHooks } from '../core-hooks.js';
+import { applyDeclarations } from '../declarations.js';
+import { listenOrYield, type ListenerPlan } from '../listener-plan.js';
+import type { ConnectorResources } from '../resources.js';
+import { TcpListener } from '../tcp-listener.js';
+import { HostedConnection } from './hosted-connection.js';
+import { ProtocolUse, USED_KIND } from './protocol-use.js';
+import type { HostedProtocol, ProtocolServer, Session, SessionContext } from './protocol.js';
+
+export interface HostedParts {
+  readonly name: string;
+  readonly prefixes: readonly ChannelPrefix[];
+  readonly listeners: readonly ListenerPlan[];
+  /** Open connections on each port, and the setting that changes their number. */
+  readonly connections: { readonly max: number; readonly variable: string };
+  readonly hasDeclarations: boolean;
+  readonly load: () => Promise<HostedProtocol>;
+  readonly install: (hooks: CoreHooks) => void;
+}
+
+interface Loaded {
+  readonly protocol: HostedProtocol;
+  readonly server: ProtocolServer;
+}
+
+/** Opens the ports of a hosted protocol, and loads its code at the first connection or resource request, or when the store needs it. */
+export class HostedConnector implements Connector {
+  readonly name: string;
+  readonly #context: ConnectorContext;
+  readonly #parts: HostedParts;
+  readonly #use: ProtocolUse;
+  readonly #listeners = new Map<string, TcpListener>();
+  #loading: Promise<Loaded> | undefined;
+  #server: ProtocolServer | undefined;
+  #starting: Promise<readonly Address[]> | undefined;
+  #unwatch: (() => void) | undefined;
+  #isLeader = false;
+  #isStopped = false;
+
+  constructor(context: ConnectorContext, parts: HostedParts) {
+    const { host, clock, log, ownBroker } = context;
+    this.name = parts.name;
+    this.#context = context;
+    this.#parts = parts;
+    this.#use = new ProtocolUse(ownBroker, parts.name, parts.prefixes);
+    const { max: connectionsMax, variable: connectionsSetting } = parts.connections;
+    for (const { name, port, tls } of parts.listeners) {
+      const accept = (socket: Socket): HostedConnection =>
+        new HostedConnection(context, { listener: name, socket }, this.#opener());
+      const options = { host, port, tls, connectionsMax, connectionsSetting, clock, log, accept };
+      this.#listeners.set(name, new TcpListener(options));
+    }
+  }
+
+  start(): Promise<readonly Address[]> {
+    return (this.#starting ??= this.#start());
+  }
+
+  async #start(): Promise<readonly Address[]> {
+    const { host, log, placement } = this.#context;
+    if (this.#parts.hasDeclarations || this.#use.isUsed) await this.#load();
+    this.#unwatch = this.#use.watch(() => {
+      if (this.#loading === undefined) this.#load().catch((error: unknown) => this.#logFailure(error));
+    });
+    if (placement === undefined) await this.lead();
+    const addresses: Address[] = [];
+    for (const plan of this.#parts.listeners) {
+      const listener = this.#listeners.get(plan.name);
+      const port = listener && (await listenOrYield(listener, plan, log));
+      if (port !== undefined) addresses.push({ name: plan.name, host, port });
+    }
+    return addresses;
+  }
+
+  async lead(): Promise<void> {
+    const loading = this.#loading;
+    await loading;
+    this.#isLeader = true;
+    if (loading === undefined) return;
+    await this.declare();
+    await this.#server?.lead?.();
+  }
+
+  async declare(): Promise<void> {
+    const server = this.#server;
+    if (server !== undefined) await applyDeclarations(server.resources, server.declarations);
+  }
+
+  #load(): Promise<Loaded> {
+    return (this.#loading ??= this.#parts.load().then(async (protocol) => {
+      if (this.#isStopped) throw new BrokerError('draining', 'The broker is stopping');
+      const server = (this.#server = protocol.createServer(this.#context));
+      await server.restore?.();
+      this.#parts.install(server.hooks);
+      if (this.#isLeader) await server.lead?.();
+      return { protocol, server };
+    }));
+  }
+
+  async #opener(): Promise<(context: SessionContext) => Session> {
+    const { protocol, server } = await this.#load().catch((error: unknown) => {
+      this.#logFailure(error);
+      throw error;
+    });
+    // Consumers must be able to connect during a resource alarm. The next connection tries again.
+    await this.#use
+      .record()
+      .catch((error: unknown) =>
+        this.#context.log.warn('Failed to record in the store that this protocol is in use', { error }),
+      );
+    return (context) => protocol.openSession(context, server.shared);
+  }
+
+  #logFailure(error: unknown): void {
+    if (!this.#isStopped) this.#context.log.error("Failed to load the protocol's code", { error });
+  }
+
+  admit(listener: string, socket: Socket): void {
+    const found = this.#listeners.get(listener);
+    if (found === undefined) socket.destroy();
+    else found.admit(socket);
+  }
+
+  async drain(graceMs: number): Promise<void> {
+    await Promise.all([...this.#listeners.values()].map((listener) => listener.drain(graceMs)));
+  }
+
+  async stop(): Promise<void> {
+    this.#isStopped = true;
+    this.#unwatch?.();
+    await Promise.all([...this.#listeners.values()].map((listener) => listener.stop()));
+    await Promise.allSettled([this.#loading]);
+    await this.#server?.stop();
+  }
+
+  async loadResources(): Promise<ConnectorResources> {
+    return (await this.#load()).server.resources;
+  }
+
+  saveResources(): SavedResources {
+    return { revise: (kind, _key, { saved, current }) => (kind === USED_KIND ? current : saved) };
+  }
+
+  async clear(): Promise<void> {
+    await this.#server?.clear();
+  }
+
+  *connections(): Iterable<ClientConnection> {
+    for (const [name, listener] of this.#listeners) yield* listener.list(name);
+  }
+
+  takePublishCounts(): ReturnType<NonNullable<Connector['takePublishCounts']>> {
+    return this.#server?.takePublishCounts?.() ?? [];
+  }
+
+  async slowMetrics(): Promise<readonly MetricFamily[]> {
+    return (await this.#server?.slowMetrics?.()) ?? [];
+  }
+
+  status(): ConnectorStatus {
+    const connections = [...this.#listeners.values()].reduce((sum, one) => sum + one.connections, 0);
+    return { connections, counters: { ...this.#server?.counters } };
+  }
+}

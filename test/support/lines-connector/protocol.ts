@@ -1,0 +1,62 @@
+import type { CoreHooks } from '../../../src/connectors/kit/core-hooks.js';
+import { declarationsIn } from '../../../src/connectors/kit/declarations.js';
+import type { HostedProtocol } from '../../../src/connectors/kit/hosting/protocol.js';
+import {
+  withOperations,
+  type Actor,
+  type ResourceOperations,
+} from '../../../src/connectors/kit/resources.js';
+import type { Broker } from '../../../src/core/broker-api.js';
+import { FIRST_IN_FIRST_OUT } from '../../../src/core/ports/faults.js';
+import { PLAIN_VIEW } from '../../../src/core/ports/observer.js';
+import { boxDefinition, type LinesConfig } from './config.js';
+import { openSession, type Counters } from './session.js';
+import { BOX_KIND, boxChannel, boxCreation, boxResources, PREFIX, stored } from './stored.js';
+
+type Box = LinesConfig['boxes'][number];
+
+const HOOKS: CoreHooks = {
+  channels: {
+    [PREFIX]: { view: { ...PLAIN_VIEW, leaseTerm: 'loan' }, guaranteesOf: () => FIRST_IN_FIRST_OUT },
+  },
+  registryRules: { [BOX_KIND]: (name) => [{ kind: 'queue', access: 'write', channel: boxChannel(name) }] },
+  translators: stored.translators,
+  routers: {},
+};
+
+export function linesProtocol(config: LinesConfig): HostedProtocol<Counters> {
+  return {
+    createServer({ ownBroker }) {
+      const counters = { requests_total: 0 };
+      return {
+        hooks: HOOKS,
+        resources: withOperations(boxResources(ownBroker.registry), undefined, {
+          'lines-box': { operations: boxOperations(ownBroker) },
+        }),
+        declarations: declarationsIn('connectors.lines.boxes', 'lines-box', config.boxes),
+        shared: counters,
+        counters,
+        clear: () => undefined,
+        stop: () => Promise.resolve(),
+      };
+    },
+    openSession,
+  };
+}
+
+/** The configuration acts without a client, and may do everything. */
+function boxOperations(own: Broker): ResourceOperations<Box> {
+  const brokerOf = ({ client }: Actor): Broker => client?.broker ?? own;
+  return {
+    schema: boxDefinition,
+    idOf: ({ name }) => name,
+    create: (actor, { name, note }) => brokerOf(actor).change(boxCreation(name, note)),
+    update: (actor, key, { note }) =>
+      brokerOf(actor).change([{ do: 'put', kind: BOX_KIND, key, value: { note } }]),
+    delete: (actor, { id, channel }) =>
+      brokerOf(actor).change([
+        { do: 'remove', kind: BOX_KIND, key: id },
+        { do: 'delete-queue', channel },
+      ]),
+  };
+}

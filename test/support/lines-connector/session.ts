@@ -1,0 +1,126 @@
+import type { ProtocolClient } from '../../../src/connectors/kit/clients.js';
+import type { Session, SessionContext } from '../../../src/connectors/kit/hosting/protocol.js';
+import type { ChannelName } from '../../../src/core/channel-name.js';
+import { BrokerError } from '../../../src/core/errors.js';
+import { dropsConnection } from '../../../src/core/ports/faults.js';
+import type { Delivery } from '../../../src/core/queue-types.js';
+import { BOX_KIND, boxChannel, boxCreation } from './stored.js';
+
+/*
+ * Each line is a request, and gets one line as its answer: `OK` with the results, or `ERROR` with a kind and a text.
+ *
+ *   LOGIN client [token]     optional without authentication
+ *   MAKE box
+ *   PUT box word [colour]    OK id
+ *   TAKE box                 OK word colour, or only OK if the box is empty. The word is on loan until DONE or BACK
+ *   DONE, BACK               acknowledge or requeue the last word that was taken
+ */
+
+/** Holds the longest token, and is small enough to read from a client that has not logged in. */
+export const LINE_BYTES_MAX = 20 * 1024;
+export const LOAN_MS = 30_000;
+
+export type Counters = Record<'requests_total', number>;
+
+export function openSession(context: SessionContext, counters: Counters): Session {
+  const { socket } = context;
+  const requests = new Requests(context);
+  let answering: Promise<unknown> = Promise.resolve();
+  const serve = async (): Promise<void> => {
+    let rest = '';
+    for await (const chunk of socket.setEncoding('latin1').iterator({ destroyOnReturn: false })) {
+      const lines = (rest + (chunk as string)).split('\n');
+      if (lines.some((line) => line.length > LINE_BYTES_MAX))
+        return socket.end(`ERROR limit A line may have at most ${LINE_BYTES_MAX} bytes\n`).destroySoon();
+      rest = lines.pop() ?? '';
+      for (const line of lines) {
+        counters.requests_total++;
+        // Waiting for the write keeps a client that does not read from filling the broker's memory.
+        await (answering = requests
+          .answer(line)
+          .then((text) => new Promise((sent) => socket.write(`${text}\n`, sent))));
+      }
+    }
+  };
+  serve().catch(() => socket.destroy());
+  return {
+    drain: () => void Promise.allSettled([answering]).then(() => socket.destroySoon()),
+    destroy: () => void socket.destroy(),
+    describe: () => ({ consumes: [] }),
+  };
+}
+
+class Requests {
+  readonly #logIn: SessionContext['logIn'];
+  #client: ProtocolClient | undefined;
+  #taken: Delivery | undefined;
+
+  constructor({ logIn }: SessionContext) {
+    this.#logIn = logIn;
+  }
+
+  /** Rejects if the connection must be dropped. */
+  async answer(line: string): Promise<string> {
+    try {
+      return ['OK', ...(await this.#run(line.split(' ')))].join(' ');
+    } catch (caught) {
+      if (dropsConnection(caught)) throw caught;
+      const { kind, message } = BrokerError.from(caught);
+      return `ERROR ${kind} ${message}`;
+    }
+  }
+
+  async #run([verb, name = '', word, colour = '']: readonly string[]): Promise<readonly string[]> {
+    if (verb === 'LOGIN') {
+      this.#client = await this.#logIn({ claimedId: name, token: word });
+      return [];
+    }
+    const client = (this.#client ??= await this.#logIn({}));
+    const { broker, clientId } = client;
+    switch (verb) {
+      case 'MAKE':
+        await broker.change(boxCreation(name, ''));
+        return [];
+      case 'PUT': {
+        const origin = { protocol: 'lines', bytes: Buffer.from(colour, 'latin1') };
+        const message = {
+          channel: box(client, 'write', name),
+          clientId,
+          body: Buffer.from(word ?? '', 'latin1'),
+          origin,
+        };
+        const [outcome] = await broker.send([message]);
+        if (outcome?.ok !== true) throw outcome?.error ?? new Error('The send had no outcome');
+        return [outcome.id];
+      }
+      case 'TAKE': {
+        const channel = box(client, 'read', name);
+        const handOut = { kind: 'lease', leaseMs: LOAN_MS } as const;
+        [this.#taken] = await broker.receive({ channel, consumer: clientId, max: 1, waitMs: 0, handOut });
+        const message = this.#taken?.message;
+        return message
+          ? [Buffer.from(message.body).toString('latin1'), message.tags.get('colour') ?? '']
+          : [];
+      }
+      case 'DONE':
+      case 'BACK': {
+        const tokens = this.#taken === undefined ? [] : [this.#taken];
+        const settlement =
+          verb === 'DONE' ? ({ kind: 'ack' } as const) : ({ kind: 'nack', to: 'origin' } as const);
+        const { refused } = await broker.settle({ tokens, settlement, durable: true });
+        if (refused.length === tokens.length) throw new BrokerError('precondition', 'No word is on loan');
+        return [];
+      }
+      default:
+        throw new BrokerError('invalid-argument', 'Unknown request');
+    }
+  }
+}
+
+/** The right is checked first, so that a client without it cannot find out which boxes exist. */
+function box(client: ProtocolClient, access: 'read' | 'write', name: string): ChannelName {
+  const channel = boxChannel(name);
+  client.require('queue', access, channel);
+  if (client.broker.registry.get(BOX_KIND, name) !== undefined) return channel;
+  throw new BrokerError('not-found', `There is no box '${name}'`);
+}
