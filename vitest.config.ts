@@ -2,7 +2,7 @@ import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { defineConfig } from 'vitest/config';
 import { BaseSequencer, type TestSpecification } from 'vitest/node';
-import { TERRAFORM_PROVIDERS, WITH_SDKS } from './test/support/switches.js';
+import { TERRAFORM_PROVIDERS, WITH_SDKS } from './test/support/harness/switches.js';
 
 /* Two suites: the `fast:*` projects are `npm test` and need only Node.js; the `system:*` projects are `npm run test:system`. */
 

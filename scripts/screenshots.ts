@@ -8,10 +8,10 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
 import { chromium } from 'playwright-core';
 import { startPolymq } from '../src/app/index.js';
-import { consoleViews, DESKTOP, PHONE, showView } from '../test/support/console-pages.js';
-import { program } from '../test/support/foreign.js';
-import { urlOf } from '../test/support/server.js';
-import { Shop, SHOP_CONFIG } from '../test/support/shop.js';
+import { consoleViews, DESKTOP, PHONE, showView } from '../test/support/console/console-pages.js';
+import { program } from '../test/support/harness/foreign.js';
+import { urlOf } from '../test/support/broker/server.js';
+import { Shop, SHOP_CONFIG } from '../test/support/console/shop.js';
 
 const FOLDER = join(import.meta.dirname, '../.cache/screenshots');
 /** Traffic before the first screenshot, so that the charts have something to show. */

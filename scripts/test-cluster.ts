@@ -1,11 +1,11 @@
 // `npm run test:cluster`: the suites with clients against a cluster on three NATS servers. Every connection comes to the node that
-// leads no partition (`test/support/cluster.ts`), or with `--balanced` through a load balancer. `--partitions=N` sets their number.
+// leads no partition (`test/support/cluster/test-cluster.ts`), or with `--balanced` through a load balancer. `--partitions=N` sets their number.
 // Other arguments go to vitest.
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { join } from 'node:path';
-import type { TestCluster } from '../test/support/cluster.js';
-import { natsMissing, startNats } from '../test/support/nats-server.js';
+import type { TestCluster } from '../test/support/cluster/test-cluster.js';
+import { natsMissing, startNats } from '../test/support/cluster/nats-server.js';
 
 const root = join(import.meta.dirname, '..');
 const DEFAULT_PATHS = ['test/interop', 'test/cross'];

@@ -14,14 +14,14 @@ import {
   program,
   TOOLS,
   WINDOWS_NODE,
-} from '../test/support/foreign.js';
-import { temporaryFolder } from '../test/support/folder.js';
+} from '../test/support/harness/foreign.js';
+import { temporaryFolder } from '../test/support/harness/folder.js';
 import {
   BUILD_ENVIRONMENT,
   GO_TEST,
   MAVEN_TEST,
   TESTING_EXAMPLES,
-} from '../test/support/testing-examples.js';
+} from '../test/support/deploy/testing-examples.js';
 import { installDebianPackages } from './debian-packages.js';
 
 const root = join(import.meta.dirname, '..');

@@ -4,8 +4,8 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { temporaryFolder } from '../test/support/folder.js';
-import { foreignTools } from '../test/support/foreign.js';
+import { temporaryFolder } from '../test/support/harness/folder.js';
+import { foreignTools } from '../test/support/harness/foreign.js';
 import { compile, isBuilt, root } from './compile.js';
 import type { Counts } from './count-reporter.js';
 

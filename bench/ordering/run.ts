@@ -2,8 +2,8 @@ import { once } from 'node:events';
 import type { Message } from '@google-cloud/pubsub';
 import { connectClients } from '../../test/interop/gcp/clients.js';
 import { emulatorJar, startEmulator } from '../../test/interop/gcp/emulator.js';
-import { temporaryFolder } from '../../test/support/folder.js';
-import { spawnBroker } from '../../test/support/process.js';
+import { temporaryFolder } from '../../test/support/harness/folder.js';
+import { spawnBroker } from '../../test/support/broker/process.js';
 
 /** Times 10,000 messages of one ordering key through Google's Node client, on Polymq and on Google's emulator in turn. */
 

@@ -1,9 +1,9 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
-import { TestAuthority, writePems } from '../../test/support/certificates.js';
-import { temporaryFolder } from '../../test/support/folder.js';
-import { startServer } from '../../test/support/server.js';
+import { TestAuthority, writePems } from '../../test/support/harness/certificates.js';
+import { temporaryFolder } from '../../test/support/harness/folder.js';
+import { startServer } from '../../test/support/broker/server.js';
 import { createMemoryJournal, type MemoryFaults } from '../journal/memory/index.js';
 import { checkHealth } from './health-check.js';
 import type { ConfigOverrides } from './read-config.js';

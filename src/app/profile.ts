@@ -1,6 +1,6 @@
 import { asBoolean, asText } from '../connectors/kit/files/scalars.js';
 import type { Environment } from '../connectors/kit/files/variables.js';
-import type { DevVariable } from '../connectors/kit/shapes/settings.js';
+import type { DevVariable } from '../connectors/kit/schemas/settings.js';
 import { valuesSource, type Source } from '../ops/config/source.js';
 import { SETTINGS, type Config } from './settings.js';
 

@@ -1,7 +1,7 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { temporaryFolder } from '../../test/support/folder.js';
+import { temporaryFolder } from '../../test/support/harness/folder.js';
 import { SystemClock } from '../base/clock.js';
 import { showConfig } from '../ops/config/show.js';
 import { runProgram } from './cli/program.js';

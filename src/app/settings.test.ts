@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { format, resolveConfig } from 'prettier';
 import { describe, expect, it } from 'vitest';
-import { temporaryFolder } from '../../test/support/folder.js';
+import { temporaryFolder } from '../../test/support/harness/folder.js';
 import { writeFileSync } from 'node:fs';
 import { ConfigError } from '../ops/config/load.js';
 import { configurationPage } from '../ops/config/page.js';

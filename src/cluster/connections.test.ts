@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { ManualClock } from '../base/clock.js';
 import { silentLog } from '../base/log.js';
-import { MemoryBus } from '../../test/support/memory-bus.js';
+import { MemoryBus } from '../../test/support/cluster/memory-bus.js';
 import { ForwardedConnections, decodeHead, type ConnectionHead } from './connections.js';
 import type { BusStream, Coordinator } from './contract.js';
 

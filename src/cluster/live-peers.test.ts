@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { silentLog } from '../base/log.js';
-import { LocalBus } from '../../test/support/local-bus.js';
-import { LocalCoordinator } from '../../test/support/local-coordinator.js';
+import { LocalBus } from '../../test/support/cluster/local-bus.js';
+import { LocalCoordinator } from '../../test/support/cluster/local-coordinator.js';
 import type { Bus, BusHandlers, Coordinator, Member } from './contract.js';
 import { BusLivePeers, LIVE_PEER_LIMITS } from './live-peers.js';
 

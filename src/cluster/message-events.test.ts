@@ -1,7 +1,7 @@
 import { expect, it, onTestFinished } from 'vitest';
-import { Journeys } from '../../test/support/journeys.js';
-import { MemoryCluster } from '../../test/support/memory-cluster.js';
-import { message, named } from '../../test/support/neighbouring-brokers.js';
+import { Journeys } from '../../test/support/console/journeys.js';
+import { MemoryCluster } from '../../test/support/cluster/memory-cluster.js';
+import { message, named } from '../../test/support/core/peer-brokers.js';
 import { MessageEvents } from '../core/ports/observer.js';
 
 it("carries what events need from a node without partitions to the queue's leader", async () => {

@@ -1,5 +1,5 @@
 import { expect, it, onTestFinished } from 'vitest';
-import { MemoryCluster } from '../../test/support/memory-cluster.js';
+import { MemoryCluster } from '../../test/support/cluster/memory-cluster.js';
 import { channelName, type ChannelName } from '../core/channel-name.js';
 
 it('the watermark of memory is for all partitions of a node together, going up and coming down', async () => {

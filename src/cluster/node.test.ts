@@ -3,7 +3,7 @@ import {
   MemoryCluster,
   type MemoryClusterOptions,
   type MemoryNode,
-} from '../../test/support/memory-cluster.js';
+} from '../../test/support/cluster/memory-cluster.js';
 import { deferred } from '../base/deferred.js';
 import type { Broker } from '../core/broker-api.js';
 import { channelName, type ChannelName } from '../core/channel-name.js';

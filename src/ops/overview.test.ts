@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { NO_SOURCES } from '../../test/support/overview.js';
+import { NO_SOURCES } from '../../test/support/broker/overview.js';
 import { ManualClock } from '../base/clock.js';
 import { silentLog } from '../base/log.js';
 import { openBroker, type OpenBroker } from '../core/broker.js';

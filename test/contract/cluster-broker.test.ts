@@ -1,7 +1,7 @@
 import { ManualClock } from '../../src/base/clock.js';
 import type { BrokerStats, OpenBroker } from '../../src/core/broker.js';
-import { countedAtOwners } from '../support/cluster.js';
-import { MemoryCluster } from '../support/memory-cluster.js';
+import { countedAtOwners } from '../support/cluster/test-cluster.js';
+import { MemoryCluster } from '../support/cluster/memory-cluster.js';
 import type { BrokerHarness } from './broker-fixture.js';
 import { brokerContract } from './broker.contract.js';
 

@@ -10,7 +10,7 @@ import { openDiskJournal } from '../../src/journal/disk/index.js';
 import { nodeFiles } from '../../src/journal/disk/files/node-files.js';
 import { createMemoryJournal } from '../../src/journal/memory/index.js';
 import type { MemoryFaults, MemoryImage, MemoryJournal } from '../../src/journal/memory/index.js';
-import { FailingFiles } from '../support/failing-files.js';
+import { FailingFiles } from '../support/core/failing-files.js';
 import { journalContract } from './journal.contract.js';
 import type { JournalHarness } from './journal.contract.js';
 

@@ -4,8 +4,8 @@ import { Validator } from '@seriousme/openapi-schema-validator';
 import type { FastifyInstance } from 'fastify';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { openApiDocument } from '../../scripts/openapi/document.js';
-import { startDev, type DevBroker } from '../support/dev.js';
-import { callDocumented, OPENAPI_TEXT, OPERATIONS, type Call } from '../support/openapi.js';
+import { startDev, type DevBroker } from '../support/broker/dev.js';
+import { callDocumented, OPENAPI_TEXT, OPERATIONS, type Call } from '../support/clients/openapi.js';
 
 /** Answered in front of Fastify. */
 const PROBES = ['GET /health', 'GET /ready', 'GET /ready/consumers', 'GET /metrics'];
@@ -55,7 +55,7 @@ describe('the OpenAPI document', { timeout: 120_000 }, () => {
     const successes = [...OPERATIONS].flatMap(([route, { responses }]) =>
       Object.keys(responses).flatMap((status) => (status.startsWith('2') ? [`${route} ${status}`] : [])),
     );
-    // test/system/deploy-monitoring.test.ts has a cluster.
+    // test/system/deploy/monitoring.test.ts has a cluster.
     expect(successes.filter((one) => !seen.has(one))).toEqual(['GET /api/v1/cluster 200']);
   });
 

@@ -14,9 +14,9 @@ import { BrokerError } from '../../src/core/errors.js';
 import type { Journal } from '../../src/core/ports/journal.js';
 import { journalNames, openJetStreamJournal } from '../../src/journal/jetstream/index.js';
 import { markMessage } from '../../src/journal/jetstream/marks.js';
-import { LocalCoordinator } from '../support/local-coordinator.js';
-import { randomFrom } from '../support/random.js';
-import { SimulatedConnection, SimulatedStream } from '../support/simulated-stream.js';
+import { LocalCoordinator } from '../support/cluster/local-coordinator.js';
+import { randomFrom } from '../support/harness/random.js';
+import { SimulatedConnection, SimulatedStream } from '../support/simulated/stream.js';
 
 const GRACE_MS = 60_000;
 const STANDBY = { role: 'standby', lag: 0 };

@@ -5,8 +5,8 @@ import { channelName } from '../../src/core/channel-name.js';
 import { MemoryJournal } from '../../src/journal/memory/memory-journal.js';
 import { QUEUES_WITH_ALERT_SERIES_MAX } from '../../src/ops/queue-metrics.js';
 import { createStandbyMetrics } from '../../src/ops/standby-metrics.js';
-import { byQueue, DASHBOARD_QUERIES, RULES, seriesOf, type Series } from '../support/monitoring.js';
-import { startServer, urlOf, type ServerOptions } from '../support/server.js';
+import { byQueue, DASHBOARD_QUERIES, RULES, seriesOf, type Series } from '../support/deploy/monitoring.js';
+import { startServer, urlOf, type ServerOptions } from '../support/broker/server.js';
 
 const HOUR_MS = 3_600_000;
 const [orders, dead] = [channelName('orders'), channelName('dead')];

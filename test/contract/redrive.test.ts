@@ -7,7 +7,7 @@ import { channelName } from '../../src/core/channel-name.js';
 import type { Delivery } from '../../src/core/queue-types.js';
 import { retryOnConflict } from '../../src/core/registry/conflicts.js';
 import { MemoryJournal } from '../../src/journal/memory/memory-journal.js';
-import { MemoryCluster } from '../support/memory-cluster.js';
+import { MemoryCluster } from '../support/cluster/memory-cluster.js';
 
 const [source, dead] = [channelName('source'), channelName('dead')];
 const body = Buffer.from('m');

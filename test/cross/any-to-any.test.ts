@@ -4,7 +4,7 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { ChannelName } from '../../src/core/channel-name.js';
 import type { QueueStats } from '../../src/core/queue-types.js';
 import type { RunningBroker } from '../../src/app/index.js';
-import { startServer } from '../support/server.js';
+import { startServer } from '../support/broker/server.js';
 import { expectedAttribute, expectedMetadata } from './wires/expected.js';
 import {
   channelsOf,

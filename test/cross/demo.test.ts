@@ -1,7 +1,7 @@
 import { spawn } from 'node:child_process';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { RunningBroker } from '../../src/app/index.js';
-import { startServer } from '../support/server.js';
+import { startServer } from '../support/broker/server.js';
 
 let broker: RunningBroker;
 beforeAll(async () => {

@@ -4,9 +4,9 @@ import { describe, expect, it, onTestFinished } from 'vitest';
 import { WebSocket } from 'ws';
 import { Event, QueueMessagesBatchRequest } from '../../src/connectors/native/wire/messages.js';
 import { token } from '../interop/security/secured-server.js';
-import { methodFrame, RawAmqp } from '../support/raw-amqp.js';
-import { grpcMessage, openHttp, openHttp2, sendHttp } from '../support/raw-requests.js';
-import { useServer } from '../support/server.js';
+import { methodFrame, RawAmqp } from '../support/clients/raw-amqp.js';
+import { grpcMessage, openHttp, openHttp2, sendHttp } from '../support/clients/raw-requests.js';
+import { useServer } from '../support/broker/server.js';
 
 const amqp = { managementEnable: true, managementPort: 0, webSocketEnable: true, webSocketPort: 0 };
 const BATCH = '/kubemq.kubemq/SendQueueMessagesBatch';

@@ -4,9 +4,9 @@ import { WebSocket } from 'ws';
 import type { RunningBroker } from '../../src/app/index.js';
 import { ManualClock } from '../../src/base/clock.js';
 import { BodyBudget, BUDGET_LIMITS } from '../../src/base/body-budget.js';
-import { contentFrames, methodFrame, RawAmqp } from '../support/raw-amqp.js';
-import { grpcMessage, openHttp, openHttp2, sendHttp } from '../support/raw-requests.js';
-import { startServer } from '../support/server.js';
+import { contentFrames, methodFrame, RawAmqp } from '../support/clients/raw-amqp.js';
+import { grpcMessage, openHttp, openHttp2, sendHttp } from '../support/clients/raw-requests.js';
+import { startServer } from '../support/broker/server.js';
 
 const MIB = 1024 * 1024;
 /** More than the whole budget, so that a second such body cannot fit. */

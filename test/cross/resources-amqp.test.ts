@@ -1,7 +1,7 @@
 import { connect, type ChannelModel, type ConfirmChannel } from 'amqplib';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { listResources, ResourceClient } from '../support/resources.js';
-import { useServer } from '../support/server.js';
+import { listResources, ResourceClient } from '../support/clients/resources.js';
+import { useServer } from '../support/broker/server.js';
 
 const server = useServer({ alone: true, connectors: ['amqp'], config: { store: { engine: 'memory' } } });
 let connection: ChannelModel;

@@ -7,9 +7,9 @@ import {
 import { GetQueueAttributesCommand, ListQueueTagsCommand, ReceiveMessageCommand } from '@aws-sdk/client-sqs';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { confirm, Hook, queueArn } from '../interop/aws/sns-rig.js';
-import { listResources, ResourceClient } from '../support/resources.js';
-import { SdkClients } from '../support/sdk-clients.js';
-import { useServer } from '../support/server.js';
+import { listResources, ResourceClient } from '../support/clients/resources.js';
+import { SdkClients } from '../support/clients/sdk-clients.js';
+import { useServer } from '../support/broker/server.js';
 
 const server = useServer({
   alone: true,

@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { connectClients, subscriptionName, topicName, type Clients } from '../interop/gcp/clients.js';
-import { listResources, ResourceClient } from '../support/resources.js';
-import { useServer } from '../support/server.js';
+import { listResources, ResourceClient } from '../support/clients/resources.js';
+import { useServer } from '../support/broker/server.js';
 
 const NOT_FOUND = { code: 5 };
 

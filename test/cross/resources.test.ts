@@ -1,8 +1,8 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { channelName } from '../../src/core/channel-name.js';
-import { NativeClient } from '../support/native-client.js';
-import { getJson, listResources, ResourceClient, type ListedResource } from '../support/resources.js';
-import { useServer } from '../support/server.js';
+import { NativeClient } from '../support/clients/native-client.js';
+import { getJson, listResources, ResourceClient, type ListedResource } from '../support/clients/resources.js';
+import { useServer } from '../support/broker/server.js';
 
 const EVERY_KIND = { Queues: true, EventsStore: true, Events: true, Commands: true, Queries: true };
 const policyData = JSON.stringify([

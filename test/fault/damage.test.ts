@@ -4,8 +4,8 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { NativeConnection } from '../../bench/client/native.js';
 import { readSequence } from '../../bench/client/body.js';
-import { temporaryFolder } from '../support/folder.js';
-import { programArguments, spawnBroker, type BrokerProcess } from '../support/process.js';
+import { temporaryFolder } from '../support/harness/folder.js';
+import { programArguments, spawnBroker, type BrokerProcess } from '../support/broker/process.js';
 import { queueMessage } from './exercises/native.js';
 import { NativePoller } from './native-poller.js';
 

@@ -1,5 +1,5 @@
 import { afterEach, describe, expect, it } from 'vitest';
-import { spawnBroker, type BrokerProcess } from '../support/process.js';
+import { spawnBroker, type BrokerProcess } from '../support/broker/process.js';
 import { sleep } from './exercise.js';
 import { makeSmallDisk, smallDiskFault, type SmallDisk } from './small-disk.js';
 import { openWires, type Wire } from './wires.js';

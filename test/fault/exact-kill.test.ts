@@ -3,10 +3,10 @@ import type { AddressInfo } from 'node:net';
 import { status, type ServiceError } from '@grpc/grpc-js';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { connectClients, subscriptionName, topicName, type Clients } from '../interop/gcp/clients.js';
-import { temporaryFolder } from '../support/folder.js';
-import { spawnBroker } from '../support/process.js';
-import { randomFrom } from '../support/random.js';
-import { scaled, seedOr } from '../support/switches.js';
+import { temporaryFolder } from '../support/harness/folder.js';
+import { spawnBroker } from '../support/broker/process.js';
+import { randomFrom } from '../support/harness/random.js';
+import { scaled, seedOr } from '../support/harness/switches.js';
 import { Patience, sleep } from './exercise.js';
 
 const KILLS = scaled(2);

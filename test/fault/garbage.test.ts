@@ -5,9 +5,9 @@ import { AmqpConnection } from '../../bench/client/amqp.js';
 import { PubSubConnection } from '../../bench/client/pubsub.js';
 import { SqsConnection } from '../../bench/client/sqs.js';
 import { SeededIds } from '../../src/base/ids.js';
-import { temporaryFolder } from '../support/folder.js';
-import { EVERY_LISTENER, spawnBroker, type BrokerProcess } from '../support/process.js';
-import { seedOr } from '../support/switches.js';
+import { temporaryFolder } from '../support/harness/folder.js';
+import { EVERY_LISTENER, spawnBroker, type BrokerProcess } from '../support/broker/process.js';
+import { seedOr } from '../support/harness/switches.js';
 import { sleep } from './exercise.js';
 import { openWires, type Wire } from './wires.js';
 

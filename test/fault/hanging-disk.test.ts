@@ -6,9 +6,9 @@ import {
   type MemoryFaults,
   type MemoryJournal,
 } from '../../src/journal/memory/index.js';
-import { NativeClient } from '../support/native-client.js';
-import { RawAmqp } from '../support/raw-amqp.js';
-import { startServer, urlOf } from '../support/server.js';
+import { NativeClient } from '../support/clients/native-client.js';
+import { RawAmqp } from '../support/clients/raw-amqp.js';
+import { startServer, urlOf } from '../support/broker/server.js';
 
 const BODY = '0123456789';
 /** The memory limit for pending writes, which is enough for a few hundred calls. */

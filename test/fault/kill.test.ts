@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { runKills } from './kills.js';
-import { seedOr } from '../support/switches.js';
+import { seedOr } from '../support/harness/switches.js';
 
 const KILLS = 30;
 /** The seed changes daily. A failure in CI can be repeated on the same day, and more seeds are covered over time. */

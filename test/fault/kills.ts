@@ -1,6 +1,6 @@
 import { SeededIds } from '../../src/base/ids.js';
-import { temporaryFolder } from '../support/folder.js';
-import { spawnBroker, type BrokerProcess } from '../support/process.js';
+import { temporaryFolder } from '../support/harness/folder.js';
+import { spawnBroker, type BrokerProcess } from '../support/broker/process.js';
 import { sleep, unlessDead, type Exercise, type Life } from './exercise.js';
 import { AmqpExercise } from './exercises/amqp.js';
 import { DeadLetterExercise } from './exercises/dead-letters.js';

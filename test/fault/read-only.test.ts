@@ -2,8 +2,8 @@ import { spawnSync } from 'node:child_process';
 import { chmodSync, mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, describe, expect, it } from 'vitest';
-import { temporaryFolder } from '../support/folder.js';
-import { spawnBroker } from '../support/process.js';
+import { temporaryFolder } from '../support/harness/folder.js';
+import { spawnBroker } from '../support/broker/process.js';
 import { makeSmallDisk, smallDiskFault } from './small-disk.js';
 
 describe('the store directory cannot be written to', () => {

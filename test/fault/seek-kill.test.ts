@@ -1,9 +1,9 @@
 import { afterAll, describe, expect, it } from 'vitest';
 import { connectClients, subscriptionName, topicName, type Clients } from '../interop/gcp/clients.js';
-import { temporaryFolder } from '../support/folder.js';
-import { spawnBroker } from '../support/process.js';
-import { randomFrom } from '../support/random.js';
-import { scaled, seedOr } from '../support/switches.js';
+import { temporaryFolder } from '../support/harness/folder.js';
+import { spawnBroker } from '../support/broker/process.js';
+import { randomFrom } from '../support/harness/random.js';
+import { scaled, seedOr } from '../support/harness/switches.js';
 
 const KILLS = scaled(2);
 const KEYS = 5;

@@ -4,7 +4,7 @@ import { bodyText, readSequence, SEQUENCE_DIGITS, writeSequence } from '../../be
 import { NativeConnection } from '../../bench/client/native.js';
 import { PubSubConnection, pubsubPublishTemplate } from '../../bench/client/pubsub.js';
 import { SqsConnection, SqsError, type SqsReceived } from '../../bench/client/sqs.js';
-import type { BrokerProcess } from '../support/process.js';
+import type { BrokerProcess } from '../support/broker/process.js';
 import { queueMessage } from './exercises/native.js';
 import { sleep } from './exercise.js';
 import { NativePoller } from './native-poller.js';

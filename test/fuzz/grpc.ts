@@ -1,5 +1,5 @@
 import { deepEqual, ok } from 'node:assert/strict';
-import { GrpcFault } from '../../src/connectors/kit/grpc-status.js';
+import { GrpcFault } from '../../src/connectors/kit/grpc/status-codes.js';
 import { MessageReader, type Compression } from '../../src/connectors/kit/grpc/message-reader.js';
 import { attempt, type FuzzCase } from './mutator.js';
 

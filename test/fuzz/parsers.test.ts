@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { scaled, seedOr } from '../support/switches.js';
+import { scaled, seedOr } from '../support/harness/switches.js';
 import { runFuzzer } from './run-fuzzer.js';
 
 /** Below this many cases, the share of accepted inputs says nothing. */

@@ -3,8 +3,8 @@ import { once } from 'node:events';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
-import { temporaryFolder } from '../support/folder.js';
-import { repeatAlone } from '../support/switches.js';
+import { temporaryFolder } from '../support/harness/folder.js';
+import { repeatAlone } from '../support/harness/switches.js';
 
 const HEAP_MIB_MAX = 96;
 const CHECK_EVERY_MS = 100;

@@ -4,7 +4,7 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { describe, it } from 'vitest';
-import { checksOf, filesOf, serviceUnder } from '../support/migration-pages.js';
+import { checksOf, filesOf, serviceUnder } from '../support/deploy/migration-pages.js';
 import { folderWith, startHealthy } from './podman.js';
 import { DEV_IMAGE, PROJECT } from './workspace.js';
 

@@ -3,8 +3,8 @@ import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { publint } from 'publint';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { temporaryFolder } from '../support/folder.js';
-import { program } from '../support/foreign.js';
+import { temporaryFolder } from '../support/harness/folder.js';
+import { program } from '../support/harness/foreign.js';
 import { dashboardScript, demo, freshClone, installInto, launch, root, run } from './project.js';
 
 /** A git install fetches the development dependencies and compiles. */

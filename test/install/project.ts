@@ -1,7 +1,7 @@
 import { execFile, execFileSync, spawn } from 'node:child_process';
 import { cpSync, existsSync, mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { loopbackEnvironment } from '../support/process.js';
+import { loopbackEnvironment } from '../support/broker/process.js';
 
 export const root = join(import.meta.dirname, '../..');
 

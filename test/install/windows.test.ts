@@ -17,9 +17,9 @@ import {
   SQSClient,
 } from '@aws-sdk/client-sqs';
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
-import { temporaryFolder } from '../support/folder.js';
-import { program, WINDOWS_NODE } from '../support/foreign.js';
-import { loopbackEnvironment } from '../support/process.js';
+import { temporaryFolder } from '../support/harness/folder.js';
+import { program, WINDOWS_NODE } from '../support/harness/foreign.js';
+import { loopbackEnvironment } from '../support/broker/process.js';
 import { dashboardScript, demo, readyAddresses, root, userEnvironment, type Addresses } from './project.js';
 
 const START_MS_MAX = 120_000;

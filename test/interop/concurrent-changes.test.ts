@@ -1,8 +1,8 @@
 import * as sns from '@aws-sdk/client-sns';
 import * as sqs from '@aws-sdk/client-sqs';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { RawAmqp } from '../support/raw-amqp.js';
-import { urlOf, useServer } from '../support/server.js';
+import { RawAmqp } from '../support/clients/raw-amqp.js';
+import { urlOf, useServer } from '../support/broker/server.js';
 import { Queues } from './aws/aws-server.js';
 import { queueArn, Topics } from './aws/sns-rig.js';
 

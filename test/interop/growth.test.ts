@@ -4,7 +4,7 @@ import { AWS_KINDS } from '../../bench/growth/aws.js';
 import { Client, type Kind } from '../../bench/growth/client.js';
 import { NATIVE_KINDS } from '../../bench/growth/native.js';
 import { PUBSUB_KINDS } from '../../bench/growth/pubsub.js';
-import { Views } from '../../src/connectors/amqp/management/views.js';
+import { Views } from '../../src/connectors/amqp/management/views/views.js';
 import { PolicySet } from '../../src/connectors/amqp/topology/policy-set.js';
 import { Catalog } from '../../src/connectors/gcp/registry/catalog.js';
 import { TopicSubscriptions } from '../../src/connectors/gcp/registry/topic-subscriptions.js';
@@ -12,7 +12,7 @@ import { channelName } from '../../src/core/channel-name.js';
 import { AliasTable } from '../../src/core/queue/state/alias-table.js';
 import { RegistryStore } from '../../src/core/registry/registry-store.js';
 import { MemoryJournal } from '../../src/journal/memory/index.js';
-import { startServer } from '../support/server.js';
+import { startServer } from '../support/broker/server.js';
 
 const KINDS = { ...AWS_KINDS, ...PUBSUB_KINDS, ...AMQP_KINDS, ...NATIVE_KINDS };
 

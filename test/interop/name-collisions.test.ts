@@ -7,15 +7,15 @@ import { QueueChannelMapping } from '../../src/connectors/amqp/mapping/queue-cha
 import { delayQueueOf } from '../../src/connectors/amqp/topology/stream-delays.js';
 import * as aws from '../../src/connectors/aws/names.js';
 import { groupPlace } from '../../src/connectors/aws/sqs/messages/message-group-channel.js';
-import * as gcp from '../../src/connectors/gcp/resource-names.js';
+import * as gcp from '../../src/connectors/gcp/names/resource-names.js';
 import { openBroker, type OpenBroker } from '../../src/core/broker.js';
 import { channelName, type ChannelName } from '../../src/core/channel-name.js';
 import { groupChannelOf } from '../../src/core/group-names.js';
 import { DEFAULT_QUEUE_SETTINGS } from '../../src/core/queue-types.js';
 import { MemoryJournal } from '../../src/journal/memory/index.js';
-import { RawAmqp } from '../support/raw-amqp.js';
-import { startServer } from '../support/server.js';
-import { seedOr } from '../support/switches.js';
+import { RawAmqp } from '../support/clients/raw-amqp.js';
+import { startServer } from '../support/broker/server.js';
+import { seedOr } from '../support/harness/switches.js';
 import { startAmqpServer } from './amqp/amqp-server.js';
 import { connectClients, subscriptionName, topicName } from './gcp/clients.js';
 

@@ -2,8 +2,8 @@ import { ChangeMessageVisibilityCommand, DeleteMessageBatchCommand } from '@aws-
 import { afterAll, afterEach, beforeAll, describe, expect, it, vi } from 'vitest';
 import type { RunningBroker } from '../../src/app/index.js';
 import { MemoryJournal } from '../../src/journal/memory/index.js';
-import { SdkClients } from '../support/sdk-clients.js';
-import { startServer } from '../support/server.js';
+import { SdkClients } from '../support/clients/sdk-clients.js';
+import { startServer } from '../support/broker/server.js';
 import { PROJECT } from './gcp/clients.js';
 
 const journal = new MemoryJournal();

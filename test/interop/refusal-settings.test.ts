@@ -5,10 +5,10 @@ import { connect as connectAmqp, type Channel } from 'amqplib';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import type { RunningBroker } from '../../src/app/index.js';
 import { silentLog, type Log } from '../../src/base/log.js';
-import { TestAuthority } from '../support/certificates.js';
-import { NativeClient } from '../support/native-client.js';
-import { RawAmqp } from '../support/raw-amqp.js';
-import { startServer, urlOf, type ConnectorName, type ServerOptions } from '../support/server.js';
+import { TestAuthority } from '../support/harness/certificates.js';
+import { NativeClient } from '../support/clients/native-client.js';
+import { RawAmqp } from '../support/clients/raw-amqp.js';
+import { startServer, urlOf, type ConnectorName, type ServerOptions } from '../support/broker/server.js';
 import { connectClients, topicName } from './gcp/clients.js';
 
 /** Whenever a setting causes a refusal, the answer or a log line names that setting. */

@@ -4,10 +4,10 @@ import { silentLog } from '../../src/base/log.js';
 import { BrokerError } from '../../src/core/errors.js';
 import { ENTRY_HEADER_BYTES, type Journal, type Position } from '../../src/core/ports/journal.js';
 import { journalNames, openJetStreamJournal } from '../../src/journal/jetstream/index.js';
-import { finish, turn } from '../support/finish.js';
-import { randomFrom, type Random } from '../support/random.js';
-import { NO_FAULTS, SimulatedConnection, SimulatedStream } from '../support/simulated-stream.js';
-import { repeatAlone, scaled, seedOr } from '../support/switches.js';
+import { finish, turn } from '../support/harness/finish.js';
+import { randomFrom, type Random } from '../support/harness/random.js';
+import { NO_FAULTS, SimulatedConnection, SimulatedStream } from '../support/simulated/stream.js';
+import { repeatAlone, scaled, seedOr } from '../support/harness/switches.js';
 
 const SEEDS = scaled(150);
 const FIRST_SEED = seedOr(1);

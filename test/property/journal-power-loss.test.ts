@@ -5,8 +5,8 @@ import { silentLog } from '../../src/base/log.js';
 import { ENTRY_HEADER_BYTES } from '../../src/core/ports/journal.js';
 import type { Journal, Position } from '../../src/core/ports/journal.js';
 import { openDiskJournal } from '../../src/journal/disk/index.js';
-import { SimulatedDisk } from '../support/simulated-disk.js';
-import { scaled } from '../support/switches.js';
+import { SimulatedDisk } from '../support/simulated/disk.js';
+import { scaled } from '../support/harness/switches.js';
 
 const EXTENT_BYTES = 4096;
 const DIRECTORY = '/store';

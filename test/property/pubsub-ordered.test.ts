@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { World, type Pulled } from '../contract/pubsub/fixture.js';
-import { randomFrom, type Random } from '../support/random.js';
+import { randomFrom, type Random } from '../support/harness/random.js';
 import { inTime, RUNS, SEED, TIME_BUDGET_MS } from './core/budget.js';
 
 /** Each run has thousands of operations: fewer of them than of the core's own. */

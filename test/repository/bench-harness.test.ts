@@ -6,7 +6,7 @@ import { commandOf, parseOptions } from '../../bench/harness/options.js';
 import { merge, section } from '../../bench/harness/publish.js';
 import { advantage, type Results, type Row } from '../../bench/harness/report.js';
 import { launch } from '../../bench/server/server.js';
-import { temporaryFolder } from '../support/folder.js';
+import { temporaryFolder } from '../support/harness/folder.js';
 
 describe('the loopback check of the benchmark', () => {
   const line = (local: string, state = '0A', inode = '7'): string =>

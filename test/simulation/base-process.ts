@@ -9,9 +9,9 @@ import type { JournalRequest } from '../../src/cluster/partitions/replica.js';
 import { BrokerError } from '../../src/core/errors.js';
 import type { Journal } from '../../src/core/ports/journal.js';
 import { openJetStreamJournal } from '../../src/journal/jetstream/index.js';
-import { SimulatedBucketClient } from '../support/simulated-bucket.js';
-import { SimulatedConnection, type SimulatedStream } from '../support/simulated-stream.js';
-import { ProcessClock, type ClockFaults } from '../support/simulated-time.js';
+import { SimulatedBucketClient } from '../support/simulated/bucket.js';
+import { SimulatedConnection, type SimulatedStream } from '../support/simulated/stream.js';
+import { ProcessClock, type ClockFaults } from '../support/simulated/time.js';
 import type { BaseWorld } from './base-world.js';
 import { Violation } from './history.js';
 

@@ -1,9 +1,9 @@
 import { silentLog, type Log } from '../../src/base/log.js';
 import { journalNames, type JournalNames } from '../../src/journal/jetstream/names.js';
-import { randomFrom, type Random } from '../support/random.js';
-import { SimulatedBucket } from '../support/simulated-bucket.js';
-import { SimulatedStream } from '../support/simulated-stream.js';
-import { SimulatedTime, type ClockFaults } from '../support/simulated-time.js';
+import { randomFrom, type Random } from '../support/harness/random.js';
+import { SimulatedBucket } from '../support/simulated/bucket.js';
+import { SimulatedStream } from '../support/simulated/stream.js';
+import { SimulatedTime, type ClockFaults } from '../support/simulated/time.js';
 import type { BaseProcess } from './base-process.js';
 import { Violation } from './history.js';
 import { Ticks } from './ticks.js';

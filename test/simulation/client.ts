@@ -1,4 +1,4 @@
-import type { SimulatedBus } from '../support/simulated-bus.js';
+import type { SimulatedBus } from '../support/simulated/bus.js';
 import type { Call, SettleCall } from './node.js';
 import { FIFO, PLAIN } from './queues.js';
 import type { World } from './world.js';

@@ -1,4 +1,4 @@
-import type { SimulatedStream } from '../support/simulated-stream.js';
+import type { SimulatedStream } from '../support/simulated/stream.js';
 import type { BaseProcess } from './base-process.js';
 import type { BaseWorld } from './base-world.js';
 

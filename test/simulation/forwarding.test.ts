@@ -3,13 +3,13 @@ import { SeededIds } from '../../src/base/ids.js';
 import { silentLog } from '../../src/base/log.js';
 import { ForwardedConnections } from '../../src/cluster/connections.js';
 import type { BusStream } from '../../src/cluster/contract.js';
-import { LocalCoordinator } from '../support/local-coordinator.js';
+import { LocalCoordinator } from '../support/cluster/local-coordinator.js';
 import { openNatsBus } from '../../src/cluster/nats/bus.js';
 import { BrokerError } from '../../src/core/errors.js';
-import { randomFrom, type Random } from '../support/random.js';
-import { SimulatedSubjects } from '../support/simulated-subjects.js';
-import { ProcessClock, SimulatedTime } from '../support/simulated-time.js';
-import { scaled } from '../support/switches.js';
+import { randomFrom, type Random } from '../support/harness/random.js';
+import { SimulatedSubjects } from '../support/simulated/subjects.js';
+import { ProcessClock, SimulatedTime } from '../support/simulated/time.js';
+import { scaled } from '../support/harness/switches.js';
 
 const SEEDS = scaled(100);
 const MIB = 1 << 20;

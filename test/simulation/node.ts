@@ -8,7 +8,7 @@ import { BrokerError } from '../../src/core/errors.js';
 import { UNCONTESTED } from '../../src/core/ports/leadership.js';
 import type { Delivery, LeaseToken } from '../../src/core/queue-types.js';
 import type { Streams } from '../../src/app/cluster/streams.js';
-import type { ClockFaults } from '../support/simulated-time.js';
+import type { ClockFaults } from '../support/simulated/time.js';
 import { BaseProcess, LIMITS, START_AGAIN_MS } from './base-process.js';
 import { withBrokerBug, withJournalBug, withStreamBug } from './bugs.js';
 import { Violation } from './history.js';

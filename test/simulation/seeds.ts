@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { yieldToOtherTests } from './priority.js';
 import { withoutStacks } from './stacks.js';
 import { World } from './world.js';
-import { repeatAlone, scaled, seedOr } from '../support/switches.js';
+import { repeatAlone, scaled, seedOr } from '../support/harness/switches.js';
 
 /** As many as the planted bugs need. More do not fit into the time of CI; POLYMQ_TEST_SCALE=5 runs 10,000. */
 const SEEDS = scaled(2_000);

@@ -1,7 +1,7 @@
 import type { ChannelName } from '../../src/core/channel-name.js';
 import { BrokerError } from '../../src/core/errors.js';
-import { SimulatedNetwork } from '../support/simulated-bus.js';
-import { ProcessClock, type ClockFaults } from '../support/simulated-time.js';
+import { SimulatedNetwork } from '../support/simulated/bus.js';
+import { ProcessClock, type ClockFaults } from '../support/simulated/time.js';
 import { BaseWorld, type BaseWorldOptions } from './base-world.js';
 import type { Bug } from './bugs.js';
 import { SimulatedClient } from './client.js';

@@ -1,11 +1,11 @@
 import { describe, it } from 'vitest';
 import { SystemClock, type Clock } from '../../src/base/clock.js';
 import type { RunningBroker, StartOptions } from '../../src/app/index.js';
-import { AmqpCarried } from '../system/carried/amqp.js';
-import { AwsCarried } from '../system/carried/aws.js';
-import type { Carried } from '../system/carried/contents.js';
-import { GcpCarried } from '../system/carried/gcp.js';
-import { NativeCarried } from '../system/carried/native.js';
+import { AmqpCarried } from '../support/stored-samples/amqp.js';
+import { AwsCarried } from '../support/stored-samples/aws.js';
+import type { Carried } from '../support/stored-samples/contents.js';
+import { GcpCarried } from '../support/stored-samples/gcp.js';
+import { NativeCarried } from '../support/stored-samples/native.js';
 import { readGolden } from './archive.js';
 import { OtherResources } from './other-resources.js';
 

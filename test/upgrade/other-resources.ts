@@ -5,7 +5,7 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { SNS } from '@aws-sdk/client-sns';
 import { SQS } from '@aws-sdk/client-sqs';
 import { expect } from 'vitest';
-import type { Carried, PortOf } from '../system/carried/contents.js';
+import type { Carried, PortOf } from '../support/stored-samples/contents.js';
 import { ask, type Call } from './http.js';
 
 const PROJECT = '/v1/projects/test-project';
@@ -145,7 +145,7 @@ function comparable(key: string, value: unknown): unknown {
   return value.toSorted((a, b) => idOf(a).localeCompare(idOf(b)));
 }
 
-/** The kinds of stored things that test/system/carried leaves out. Most are checked by comparing what the APIs say about them. */
+/** The kinds of stored things that test/support/stored-samples leaves out. Most are checked by comparing what the APIs say about them. */
 export class OtherResources implements Carried {
   readonly name = 'the other resources';
   answers: unknown;

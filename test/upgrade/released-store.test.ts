@@ -6,7 +6,7 @@ import { importStore } from '../../src/app/store/stopped-store.js';
 import { SystemIds } from '../../src/base/ids.js';
 import { silentLog } from '../../src/base/log.js';
 import { verifyStore } from '../../src/journal/disk/index.js';
-import { temporaryFolder } from '../support/folder.js';
+import { temporaryFolder } from '../support/harness/folder.js';
 import { unpackFolder } from './archive.js';
 import { clockOfRecording, releasedStoreOptions, testReleasedContents } from './contents.js';
 

@@ -1,6 +1,6 @@
 import { expect, it, onTestFinished } from 'vitest';
 import { SystemClock } from '../../src/base/clock.js';
-import { startServer } from '../support/server.js';
+import { startServer } from '../support/broker/server.js';
 import { readGolden } from './archive.js';
 import { missingFrom, surface, type Load } from './surface.js';
 

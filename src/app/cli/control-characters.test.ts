@@ -1,6 +1,6 @@
 import { Readable } from 'node:stream';
 import { describe, expect, it } from 'vitest';
-import { urlOf, useServer } from '../../../test/support/server.js';
+import { urlOf, useServer } from '../../../test/support/broker/server.js';
 import { SystemClock } from '../../base/clock.js';
 import { channelName } from '../../core/channel-name.js';
 import { runProgram } from './program.js';

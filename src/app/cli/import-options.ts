@@ -1,7 +1,7 @@
 import type { Command } from 'commander';
 import type { Environment } from '../../connectors/kit/files/variables.js';
-import { readShape } from '../../connectors/kit/shapes/read.js';
-import { httpUrl } from '../../connectors/kit/shapes/shapes.js';
+import { readShape } from '../../connectors/kit/schemas/read.js';
+import { httpUrl } from '../../connectors/kit/schemas/shapes.js';
 import type { ImportRequest } from '../import/imports.js';
 import { CommandFailure, EXIT } from './output.js';
 

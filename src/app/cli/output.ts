@@ -1,5 +1,5 @@
 import type { Clock } from '../../base/clock.js';
-import { reasonOf } from '../../base/file-fault.js';
+import { reasonOf } from '../../base/file-error.js';
 import { escapeLines } from '../../base/terminal-text.js';
 
 /** The errors of writing to a pipe or a socket that its reader has closed. Windows reports `EOF`. */

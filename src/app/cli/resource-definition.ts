@@ -1,7 +1,7 @@
 import type { Command } from 'commander';
 import { tryParseJson } from '../../base/json.js';
 import { FileError, readTextFile } from '../../connectors/kit/files/read-file.js';
-import { isTable, type Table } from '../../connectors/kit/shapes/read.js';
+import { isTable, type Table } from '../../connectors/kit/schemas/read.js';
 import type { ApiClient } from './api-client.js';
 import { repeated } from './import-options.js';
 import { CommandFailure, EXIT } from './output.js';

@@ -1,7 +1,7 @@
 import type { Command } from 'commander';
 import * as v from 'valibot';
 import { escapeLine } from '../../base/terminal-text.js';
-import { isTable } from '../../connectors/kit/shapes/read.js';
+import { isTable } from '../../connectors/kit/schemas/read.js';
 import type { Terminal } from './output.js';
 import { table, type Column } from './table.js';
 

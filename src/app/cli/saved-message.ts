@@ -1,7 +1,7 @@
 import * as v from 'valibot';
 import { tryParseJson } from '../../base/json.js';
-import { readShape } from '../../connectors/kit/shapes/read.js';
-import { oneOf, structure, tableOf } from '../../connectors/kit/shapes/shapes.js';
+import { readShape } from '../../connectors/kit/schemas/read.js';
+import { oneOf, structure, tableOf } from '../../connectors/kit/schemas/shapes.js';
 import { CommandFailure, EXIT } from './output.js';
 import type { Outgoing } from './send-input.js';
 

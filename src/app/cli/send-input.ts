@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { InvalidArgumentError } from 'commander';
-import { reasonOf } from '../../base/file-fault.js';
+import { reasonOf } from '../../base/file-error.js';
 import { ContentError } from '../../connectors/kit/files/problem.js';
 import { linesOf } from './input-lines.js';
 import { CommandFailure, EXIT, type Terminal } from './output.js';

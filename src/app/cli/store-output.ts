@@ -1,4 +1,4 @@
-import { pathOf, reasonOf } from '../../base/file-fault.js';
+import { pathOf, reasonOf } from '../../base/file-error.js';
 import { silentLog, type Log } from '../../base/log.js';
 import { BrokerError } from '../../core/errors.js';
 import type { PortableStats } from '../../core/recovery/portable.js';

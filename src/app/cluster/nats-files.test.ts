@@ -2,7 +2,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { nkeys } from '@nats-io/transport-node';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { temporaryFolder } from '../../../test/support/folder.js';
+import { temporaryFolder } from '../../../test/support/harness/folder.js';
 import { authenticatorOf } from '../../cluster/nats/connection.js';
 import { natsFiles } from './nats-files.js';
 import { configFrom } from '../read-config.js';

@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from 'node:util';
-import { isTable, type Table } from '../../connectors/kit/shapes/read.js';
+import { isTable, type Table } from '../../connectors/kit/schemas/read.js';
 import { readValue } from '../../ops/config/read-value.js';
 import type { Setting } from '../../ops/config/setting.js';
 

@@ -1,7 +1,7 @@
 import { prefixFinder } from '../../connectors/kit/channel-prefixes.js';
 import type { Connector } from '../../connectors/kit/connector.js';
 import type { ConnectorDescriptor, SettingsSchema, StoredData } from '../../connectors/kit/descriptor.js';
-import { ResourceManager } from '../../connectors/kit/resource-manager.js';
+import { ResourceManager } from '../../connectors/kit/resources/resource-manager.js';
 import type { Broker } from '../../core/broker-api.js';
 import type { Placement } from '../../core/ports/placement.js';
 import { CONNECTORS } from '../connector-list.js';

@@ -1,6 +1,6 @@
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { temporaryFolder } from '../../../test/support/folder.js';
-import { startServer, urlOf, type ServerOptions } from '../../../test/support/server.js';
+import { temporaryFolder } from '../../../test/support/harness/folder.js';
+import { startServer, urlOf, type ServerOptions } from '../../../test/support/broker/server.js';
 import { channelName } from '../../core/channel-name.js';
 import { createMemoryJournal, type MemoryFaults } from '../../journal/memory/index.js';
 import type { RunningBroker } from '../instance.js';

@@ -1,6 +1,6 @@
 import { createServer, type AddressInfo } from 'node:net';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { startServer } from '../../../test/support/server.js';
+import { startServer } from '../../../test/support/broker/server.js';
 import { explainListenFailure } from './listen-failure.js';
 import { configFrom, type ConfigOverrides } from '../read-config.js';
 

@@ -1,6 +1,6 @@
 import type { ListenerDescription, TryAgain } from '../../connectors/kit/descriptor.js';
-import type { ListenerPlan } from '../../connectors/kit/listener-plan.js';
-import { withoutPlain, type TlsSource } from '../../connectors/kit/tls-gate.js';
+import type { ListenerPlan } from '../../connectors/kit/net/listener-plan.js';
+import { withoutPlain, type TlsSource } from '../../connectors/kit/net/tls-gate.js';
 import { enabledConnectors, type Descriptor } from './connectors.js';
 import type { Config } from '../settings.js';
 

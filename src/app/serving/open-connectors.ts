@@ -1,5 +1,5 @@
 import { prefixFinder } from '../../connectors/kit/channel-prefixes.js';
-import { createClients } from '../../connectors/kit/clients.js';
+import { createClients } from '../../connectors/kit/access/clients.js';
 import type { Connector, ConnectorContext } from '../../connectors/kit/connector.js';
 import { installHooks, type HookTargets } from '../../connectors/kit/core-hooks.js';
 import type { Config } from '../settings.js';

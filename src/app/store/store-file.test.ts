@@ -2,7 +2,7 @@ import { execFileSync } from 'node:child_process';
 import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, describe, expect, it } from 'vitest';
-import { temporaryFolder } from '../../../test/support/folder.js';
+import { temporaryFolder } from '../../../test/support/harness/folder.js';
 import type { PortableStats, PortableItem } from '../../core/recovery/portable.js';
 import { readStoreFileStateFirst, writeStoreFile } from './store-file.js';
 

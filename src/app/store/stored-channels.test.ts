@@ -1,6 +1,6 @@
 import { create } from '@bufbuild/protobuf';
 import { describe, expect, it } from 'vitest';
-import { StoppedJournals } from '../../../test/support/stopped-journals.js';
+import { StoppedJournals } from '../../../test/support/core/stopped-journals.js';
 import { nextTurn } from '../../base/turn.js';
 import { queueSettings } from '../../connectors/amqp/mapping/queue-arguments.js';
 import { QUEUE_KIND, queueRecord, resourceKey } from '../../connectors/amqp/topology/records.js';

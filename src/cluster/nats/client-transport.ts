@@ -1,6 +1,6 @@
 import type { ConnectionOptions } from '@nats-io/transport-node';
 import { NodeTransport } from '@nats-io/transport-node/lib/node_transport.js';
-import { isNetworkFault } from './connect-faults.js';
+import { isNetworkFault } from './connect-errors.js';
 import type { KnownServer } from './server-pool.js';
 import { NO_TLS, offersTls, type TlsPolicy } from './tls.js';
 

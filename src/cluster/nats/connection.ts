@@ -10,7 +10,7 @@ import type { Log } from '../../base/log.js';
 import { BrokerError } from '../../core/errors.js';
 import { NatsUnreachable } from '../join.js';
 import { handshakeOptions, type Handshake, type HandshakeOutcome } from './client-transport.js';
-import { expectsTlsFirst, isNetworkFault } from './connect-faults.js';
+import { expectsTlsFirst, isNetworkFault } from './connect-errors.js';
 import { reconnectToLeastRecent, type KnownServer } from './server-pool.js';
 import { tlsPolicyOf, type TlsSettings } from './tls.js';
 

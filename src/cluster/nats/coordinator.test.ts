@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { Rig, times, type Member } from '../../../test/support/coordinator-rig.js';
+import { Rig, times, type Member } from '../../../test/support/cluster/coordinator-rig.js';
 
 describe('a held claim', () => {
   it('is renewed for as long as NATS answers', async () => {

@@ -1,7 +1,7 @@
 import type { KvEntry } from '@nats-io/kv';
 import { describe, expect, it, vi } from 'vitest';
-import { Rig, times, type Member } from '../../../test/support/coordinator-rig.js';
-import { SimulatedBucketClient } from '../../../test/support/simulated-bucket.js';
+import { Rig, times, type Member } from '../../../test/support/cluster/coordinator-rig.js';
+import { SimulatedBucketClient } from '../../../test/support/simulated/bucket.js';
 import type { Claim } from '../contract.js';
 import { claimKey } from './bucket.js';
 

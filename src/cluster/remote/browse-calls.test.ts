@@ -1,6 +1,6 @@
 import { expect, it, onTestFinished } from 'vitest';
-import { MemoryCluster } from '../../../test/support/memory-cluster.js';
-import { message, named } from '../../../test/support/neighbouring-brokers.js';
+import { MemoryCluster } from '../../../test/support/cluster/memory-cluster.js';
+import { message, named } from '../../../test/support/core/peer-brokers.js';
 import { ByteReader, ByteWriter } from '../../base/bytes.js';
 import { writePeeked } from './answer-codec.js';
 import type { Attachment } from './attachment.js';

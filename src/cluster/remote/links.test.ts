@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { LinkedWorld, quiet, type LinkedNode } from '../../../test/support/linked-nodes.js';
+import { LinkedWorld, quiet, type LinkedNode } from '../../../test/support/cluster/linked-nodes.js';
 import { deferred } from '../../base/deferred.js';
 import { BrokerError } from '../../core/errors.js';
 import { NotHere } from '../partitions/partition.js';

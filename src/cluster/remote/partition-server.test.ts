@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { attachedPair, quiet } from '../../../test/support/linked-nodes.js';
+import { attachedPair, quiet } from '../../../test/support/cluster/linked-nodes.js';
 import { deferred } from '../../base/deferred.js';
 import { silentLog } from '../../base/log.js';
 import type { ChannelName } from '../../core/channel-name.js';

@@ -4,7 +4,7 @@ import {
   quiet,
   testPartition,
   type TestPartition,
-} from '../../../test/support/linked-nodes.js';
+} from '../../../test/support/cluster/linked-nodes.js';
 import type { ChannelName } from '../../core/channel-name.js';
 import { BrokerError } from '../../core/errors.js';
 import { MessageView } from '../../core/message-codec.js';

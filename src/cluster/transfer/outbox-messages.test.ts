@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { StoppedJournals } from '../../../test/support/stopped-journals.js';
+import { StoppedJournals } from '../../../test/support/core/stopped-journals.js';
 import { nextTurn } from '../../base/turn.js';
 import type { OpenBroker } from '../../core/broker.js';
 import type { ChannelName } from '../../core/channel-name.js';

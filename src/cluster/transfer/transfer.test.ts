@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { contentsOf, StoppedJournals } from '../../../test/support/stopped-journals.js';
+import { contentsOf, StoppedJournals } from '../../../test/support/core/stopped-journals.js';
 import type { Broker } from '../../core/broker-api.js';
 import type { ChannelName } from '../../core/channel-name.js';
 import { groupedQueuesOf } from '../../core/recovery/state-copy.js';

@@ -11,8 +11,8 @@ import {
   switchSetting,
   textSetting,
   wholeSetting,
-} from '../kit/shapes/settings.js';
-import { filledText, structure, textLike } from '../kit/shapes/shapes.js';
+} from '../kit/schemas/settings.js';
+import { filledText, structure, textLike } from '../kit/schemas/shapes.js';
 
 const CAPABILITIES: readonly string[] = [
   'publisher_confirms',

@@ -1,5 +1,5 @@
 import type { Socket } from 'node:net';
-import type { ClientConnection } from '../kit/client-connection.js';
+import type { ClientConnection } from '../kit/net/client-connection.js';
 import type {
   Address,
   ConnectorContext,
@@ -8,10 +8,10 @@ import type {
   SavedResources,
 } from '../kit/connector.js';
 import type { CoreHooks } from '../kit/core-hooks.js';
-import type { ConnectorResources } from '../kit/resources.js';
-import type { PeerConnection } from '../kit/tcp-listener.js';
-import { TcpListener } from '../kit/tcp-listener.js';
-import { withoutPlain } from '../kit/tls-gate.js';
+import type { ConnectorResources } from '../kit/resources/resources.js';
+import type { PeerConnection } from '../kit/net/tcp-listener.js';
+import { TcpListener } from '../kit/net/tcp-listener.js';
+import { withoutPlain } from '../kit/net/tls-gate.js';
 import { ConnectorAccess } from './access/connector-access.js';
 import { Limits } from './access/limits.js';
 import type { Occupant } from './access/limits.js';
@@ -120,7 +120,7 @@ export class AmqpConnector implements ListeningConnector {
       this.#shared.config;
     if (initialVhost !== '') await this.#shared.topology.createVhost(initialVhost);
     if (definitionsFile !== '' || inlineDefinitions.length > 0) {
-      const { importAtStart } = await import('./management/definitions.js');
+      const { importAtStart } = await import('./management/definitions/definitions.js');
       await importAtStart(this.#shared, this.#local);
     }
     if (exchanges.length + queues.length + bindings.length === 0) return;

@@ -1,6 +1,6 @@
 import * as v from 'valibot';
 import type { ConnectorDescriptor } from '../kit/descriptor.js';
-import { replacing } from '../kit/shapes/settings.js';
+import { replacing } from '../kit/schemas/settings.js';
 import { amqpConfigSchema, withInitialUser } from './config.js';
 
 const settings = v.object({ connectors: v.object({ amqp: replacing(amqpConfigSchema, 'rabbitmq') }) });

@@ -2,7 +2,7 @@ import { unescape } from 'node:querystring';
 import { percentDecode } from '../../base/percent.js';
 import type { ChannelName } from '../../core/channel-name.js';
 import { BrokerError } from '../../core/errors.js';
-import type { KindDescription } from '../kit/resource-kinds.js';
+import type { KindDescription } from '../kit/resources/resource-kinds.js';
 import {
   linkTo,
   rejectGroups,
@@ -12,7 +12,7 @@ import {
   type ResourceCollection,
   type ResourceLink,
   type ResourceRouting,
-} from '../kit/resources.js';
+} from '../kit/resources/resources.js';
 import { channelOf } from './access/connector-access.js';
 import type { AmqpConfig } from './config.js';
 import { AMQP_BINDING, AMQP_EXCHANGE, AMQP_QUEUE } from './declared/kinds.js';

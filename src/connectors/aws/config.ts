@@ -10,8 +10,8 @@ import {
   setting,
   switchSetting,
   wholeSetting,
-} from '../kit/shapes/settings.js';
-import { httpUrl, structure, textLike } from '../kit/shapes/shapes.js';
+} from '../kit/schemas/settings.js';
+import { httpUrl, structure, textLike } from '../kit/schemas/shapes.js';
 import { accountIdText, NO_REGION, regionText, type Namespace } from './namespaces/schema.js';
 
 /** Settings of the AWS connector: `CONNECTORS_AWS_…`. */

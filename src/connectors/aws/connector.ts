@@ -2,8 +2,8 @@ import { CaptureStore } from './sns/capture/capture-store.js';
 import type { Socket } from 'node:net';
 import type { Timer } from '../../base/clock.js';
 import type { Placement } from '../../core/ports/placement.js';
-import { browserGuard } from '../kit/browser-guard.js';
-import type { ClientConnection } from '../kit/client-connection.js';
+import { browserGuard } from '../kit/browser-guard/guard.js';
+import type { ClientConnection } from '../kit/net/client-connection.js';
 import type {
   Address,
   ConnectorContext,
@@ -11,26 +11,26 @@ import type {
   ListeningConnector,
   SavedResources,
 } from '../kit/connector.js';
-import { applyDeclarations } from '../kit/declarations.js';
-import { inOrder } from '../kit/head-step.js';
-import type { HttpExchange } from '../kit/http-listener.js';
-import { DEFAULT_HTTP_LIMITS, HttpListener } from '../kit/http-listener.js';
-import { withOperations, type ConnectorResources } from '../kit/resources.js';
-import { Authentication } from './authentication.js';
-import { kindOfAwsGet } from './browser-links.js';
+import { applyDeclarations } from '../kit/resources/declarations.js';
+import { inOrder } from '../kit/http/head-step.js';
+import type { HttpExchange } from '../kit/http/http-listener.js';
+import { DEFAULT_HTTP_LIMITS, HttpListener } from '../kit/http/http-listener.js';
+import { withOperations, type ConnectorResources } from '../kit/resources/resources.js';
+import { Authentication } from './access/authentication.js';
+import { kindOfAwsGet } from './requests/browser-links.js';
 import type { AwsConfig } from './config.js';
 import { declarationsOf } from './declared/declarations.js';
 import { queueOperations } from './declared/queues.js';
 import { subscriptionOperations, topicOperations } from './declared/topics.js';
-import { AwsEndpoint } from './endpoint.js';
+import { AwsEndpoint } from './requests/endpoint.js';
 import { AWS_HOOKS } from './hooks.js';
-import { brokerErrorOf } from './in-process-call.js';
+import { brokerErrorOf } from './requests/in-process-call.js';
 import { LocalStack } from './localstack/localstack.js';
 import { FIFO_SUFFIX } from './names.js';
-import { configFor, defaultRegion } from './namespaces.js';
+import { configFor, defaultRegion } from './namespaces/namespaces.js';
 import type { AwsCounters, AwsServices } from './operation.js';
 import { awsResources } from './resources.js';
-import { saveResources } from './saved-resources.js';
+import { saveResources } from './declared/saved-resources.js';
 import { previewPublish } from './sns/publishing/preview.js';
 import { AdminPublisher } from './sns/publishing/admin-publisher.js';
 import { Replays } from './sns/archive/replays.js';

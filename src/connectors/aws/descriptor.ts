@@ -1,8 +1,8 @@
 import * as v from 'valibot';
 import type { ConnectorDescriptor } from '../kit/descriptor.js';
-import { replacing } from '../kit/shapes/settings.js';
+import { replacing } from '../kit/schemas/settings.js';
 import { awsConfigSchema } from './config.js';
-import { namespaceSettings } from '../kit/namespaces.js';
+import { namespaceSettings } from '../kit/access/namespaces.js';
 import { triggerFaults, triggerSettings } from './triggers/schema.js';
 
 const settings = v.object({

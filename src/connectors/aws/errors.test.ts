@@ -3,7 +3,7 @@ import { BrokerError } from '../../core/errors.js';
 import type { ErrorKind } from '../../core/errors.js';
 import { faultOf } from './errors.js';
 import type { Service } from './errors.js';
-import { AwsFault } from './wire/fault.js';
+import { AwsFault } from './wire/error.js';
 
 describe('what a kind of the core says on the wire', () => {
   it.each<[Service, ErrorKind, string, number]>([

@@ -1,7 +1,7 @@
 import { BrokerError } from '../../core/errors.js';
 import type { ErrorKind } from '../../core/errors.js';
-import { AwsFault } from './wire/fault.js';
-import type { FaultKind } from './wire/fault.js';
+import { AwsFault } from './wire/error.js';
+import type { FaultKind } from './wire/error.js';
 
 function modelled(type: string, code: string, status = 400): FaultKind {
   return { type, code, status, modelled: true };

@@ -1,7 +1,7 @@
 import type { RegistryRule } from '../../core/access/gatekeeper.js';
 import type { DeliveryGuarantees } from '../../core/ports/faults.js';
 import type { CoreHooks } from '../kit/core-hooks.js';
-import { SNS_VIEW, SQS_VIEW } from './event-views.js';
+import { SNS_VIEW, SQS_VIEW } from './messages/event-views.js';
 import { FIFO_SUFFIX, queueChannel, SNS_PREFIX, SQS_PREFIX } from './names.js';
 import { DELETED_KIND } from './sqs/queues/deleted-queues.js';
 import { QUEUE_KIND } from './sqs/queues/queue-registry.js';

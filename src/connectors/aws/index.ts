@@ -1,7 +1,7 @@
 import type { ConnectorContext, ListeningConnector } from '../kit/connector.js';
 import type { AwsConfig } from './config.js';
 import { AwsConnector } from './connector.js';
-import { withNamespaces } from './namespaces.js';
+import { withNamespaces } from './namespaces/namespaces.js';
 import type { Triggers } from './triggers/triggers.js';
 
 export { awsConfigSchema } from './config.js';

@@ -9,7 +9,7 @@ import {
   queueNameOfArn,
   queueNameOfUrl,
 } from './names.js';
-import { pageOf } from './paging.js';
+import { pageOf } from './requests/paging.js';
 
 const config = v.parse(awsConfigSchema, {});
 

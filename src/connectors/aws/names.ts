@@ -1,9 +1,9 @@
 import { channelName } from '../../core/channel-name.js';
 import type { ChannelName } from '../../core/channel-name.js';
 import { TAKEN_SUFFIX } from '../../core/group-names.js';
-import { keyOfArn, namespaceOf } from './namespaces.js';
+import { keyOfArn, namespaceOf } from './namespaces/namespaces.js';
 import { NO_REGION } from './namespaces/schema.js';
-import { nameOfKey } from '../kit/namespaces.js';
+import { nameOfKey } from '../kit/access/namespaces.js';
 import { percentDecode, percentEncode } from '../../base/percent.js';
 import type { AwsConfig } from './config.js';
 

@@ -1,5 +1,5 @@
 import type { Client } from '../../core/access/gatekeeper.js';
-import type { Clients } from '../kit/clients.js';
+import type { Clients } from '../kit/access/clients.js';
 import type { Broker } from '../../core/broker-api.js';
 import type { MessageEvents } from '../../core/ports/observer.js';
 import type { Placement } from '../../core/ports/placement.js';
@@ -9,9 +9,9 @@ import type { IdSource } from '../../base/ids.js';
 import type { Log } from '../../base/log.js';
 import type { Faults } from '../../core/faults/faults.js';
 import type { Pieces } from '../kit/http1/pieces.js';
-import type { Authentication } from './authentication.js';
+import type { Authentication } from './access/authentication.js';
 import type { AwsConfig } from './config.js';
-import type { Input } from './input.js';
+import type { Input } from './requests/input.js';
 import type { CaptureStore } from './sns/capture/capture-store.js';
 import type { StructureShape } from './wire/shape.js';
 import type { MoveTasks } from './sqs/redrive/move-tasks.js';

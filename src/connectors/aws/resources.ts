@@ -11,11 +11,11 @@ import {
   type LinkIndexes,
   type Resource,
   type ResourceRouting,
-} from '../kit/resources.js';
-import { topicResource } from './access.js';
+} from '../kit/resources/resources.js';
+import { topicResource } from './access/requirements.js';
 import type { AwsConfig } from './config.js';
 import { SNS_SUBSCRIPTION, SNS_TOPIC, SQS_QUEUE } from './declared/kinds.js';
-import { SQS_FORMAT } from './message-format.js';
+import { SQS_FORMAT } from './messages/message-format.js';
 import {
   FIFO_SUFFIX,
   HANDSHAKE_CHANNEL,
@@ -25,8 +25,8 @@ import {
   SQS_PREFIX,
   topicArn,
 } from './names.js';
-import { nameOfKey, prefixOfKey } from '../kit/namespaces.js';
-import { configFor, namespaceOf } from './namespaces.js';
+import { nameOfKey, prefixOfKey } from '../kit/access/namespaces.js';
+import { configFor, namespaceOf } from './namespaces/namespaces.js';
 import {
   readSubscription,
   type Subscription,

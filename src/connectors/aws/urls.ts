@@ -1,8 +1,8 @@
-import { clientOrigin } from '../kit/client-origin.js';
+import { clientOrigin } from '../kit/http/client-origin.js';
 import type { AwsConfig } from './config.js';
-import { nameOfKey, prefixOfKey } from '../kit/namespaces.js';
+import { nameOfKey, prefixOfKey } from '../kit/access/namespaces.js';
 import { queueNameOfUrl } from './names.js';
-import { isDefaultRegion, keyOf, namespaceOf } from './namespaces.js';
+import { isDefaultRegion, keyOf, namespaceOf } from './namespaces/namespaces.js';
 import { NO_REGION } from './namespaces/schema.js';
 
 /** Where the connector is, as far as it knows itself. */

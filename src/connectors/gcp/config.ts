@@ -11,8 +11,8 @@ import {
   switchSetting,
   textSetting,
   wholeSetting,
-} from '../kit/shapes/settings.js';
-import { textLike } from '../kit/shapes/shapes.js';
+} from '../kit/schemas/settings.js';
+import { textLike } from '../kit/schemas/shapes.js';
 
 const count = (fallback: number, what: string) => wholeSetting([1], fallback, what);
 

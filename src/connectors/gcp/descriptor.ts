@@ -1,8 +1,8 @@
 import * as v from 'valibot';
 import type { ConnectorDescriptor } from '../kit/descriptor.js';
-import { inDev, mistakenAt, switchSetting } from '../kit/shapes/settings.js';
+import { inDev, mistakenAt, switchSetting } from '../kit/schemas/settings.js';
 import { gcpConfigSchema } from './config.js';
-import { namespaceSettings } from '../kit/namespaces.js';
+import { namespaceSettings } from '../kit/access/namespaces.js';
 
 const switches = v.object({
   enable: inDev(

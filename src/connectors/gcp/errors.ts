@@ -1,8 +1,8 @@
 import { AccessDenied } from '../../core/access/resource.js';
 import { BrokerError } from '../../core/errors.js';
-import { grpcStatus, type GrpcErrorTable } from '../kit/grpc-call.js';
-import { status, type GrpcStatus, type StatusCode } from '../kit/grpc-status.js';
-import { nameOfKey } from '../kit/namespaces.js';
+import { grpcStatus, type GrpcErrorTable } from '../kit/grpc/service-calls.js';
+import { status, type GrpcStatus, type StatusCode } from '../kit/grpc/status-codes.js';
+import { nameOfKey } from '../kit/access/namespaces.js';
 
 /** Every kind of error as its gRPC status code (google.rpc.Code). */
 export const GCP_STATUS: GrpcErrorTable = {

@@ -1,5 +1,5 @@
 import type { Log } from '../../base/log.js';
-import type { ServiceHandlers } from '../kit/grpc-call.js';
+import type { ServiceHandlers } from '../kit/grpc/service-calls.js';
 import { keyPages } from './push/key-pages.js';
 import { checkPush } from './push/push-endpoint.js';
 import { PushWorkers } from './push/push-workers.js';
@@ -13,7 +13,7 @@ import { TRANSFORM_OPERATIONS } from './transforms/operations/index.js';
 import { Sandbox } from './transforms/sandbox.js';
 import { checkTransforms } from './transforms/transform-check.js';
 import { transformDelivered, transformPublished } from './transforms/transform-steps.js';
-import { unaryHandlers } from './unary.js';
+import { unaryHandlers } from './requests/unary.js';
 
 /** What takes part in the life of topics, subscriptions and messages without being a part of their operations. */
 export class Features {

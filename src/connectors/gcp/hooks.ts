@@ -1,6 +1,6 @@
 import type { CoreHooks } from '../kit/core-hooks.js';
-import { GCP_VIEW } from './message-events.js';
-import { GCP_PROTOCOL, translateOrigin } from './message-mapping.js';
+import { GCP_VIEW } from './messages/message-events.js';
+import { GCP_PROTOCOL, translateOrigin } from './messages/message-mapping.js';
 import { DEAD_LETTER_SCHEME } from './registry/subscription-rules.js';
 import type { GcpServices } from './services.js';
 import { deadLetterRouter } from './subscriber/dead-letter-router.js';

@@ -1,7 +1,7 @@
 import type { Socket } from 'node:net';
 import type { DescFile, DescService } from '@bufbuild/protobuf';
 import type { Client } from '../../core/access/gatekeeper.js';
-import type { ClientConnection } from '../kit/client-connection.js';
+import type { ClientConnection } from '../kit/net/client-connection.js';
 import type {
   Address,
   ConnectorContext,
@@ -10,40 +10,40 @@ import type {
   MetricFamily,
   SavedResources,
 } from '../kit/connector.js';
-import { applyDeclarations } from '../kit/declarations.js';
-import { createGrpcListener, type GrpcListener } from '../kit/grpc.js';
+import { applyDeclarations } from '../kit/resources/declarations.js';
+import { createGrpcListener, type GrpcListener } from '../kit/grpc/listener.js';
 import { reflectedFiles, reflectionHandlers, reflectionService } from '../kit/grpc/reflection.js';
-import type { ServiceHandlers } from '../kit/grpc-call.js';
-import { clientHandlers } from '../kit/grpc-clients.js';
-import { defineService, type ServiceDefinition } from '../kit/grpc-service.js';
-import type { ProtocolClient } from '../kit/clients.js';
+import type { ServiceHandlers } from '../kit/grpc/service-calls.js';
+import { clientHandlers } from '../kit/grpc/client-handlers.js';
+import { defineService, type ServiceDefinition } from '../kit/grpc/service-definition.js';
+import type { ProtocolClient } from '../kit/access/clients.js';
 import type { CoreHooks } from '../kit/core-hooks.js';
-import { credentialCheck } from '../kit/identity.js';
-import type { ConnectorResources } from '../kit/resources.js';
+import { credentialCheck } from '../kit/access/identity.js';
+import type { ConnectorResources } from '../kit/resources/resources.js';
 import { RoutedCalls } from '../kit/forwarding/grpc/index.js';
-import { peerNameOf } from '../kit/tls-gate.js';
-import { requireAccess } from './access.js';
+import { peerNameOf } from '../kit/net/tls-gate.js';
+import { requireAccess } from './requests/access.js';
 import { GCP_LIMITS, type GcpConfig } from './config.js';
 import { declarationsOf, runningResources } from './declared/resources.js';
 import { emulatorControls } from './emulator/controls.js';
 import { statusOf, STREAM_CLOSED } from './errors.js';
 import { noExtensions } from './extensions.js';
 import { Features } from './features.js';
-import { MessageIdBlocks } from './message-id-blocks.js';
-import { MessageIds } from './message-ids.js';
+import { MessageIdBlocks } from './messages/message-id-blocks.js';
+import { MessageIds } from './messages/message-ids.js';
 import { IAM_OPERATIONS } from './iam/operations/index.js';
 import { PUBLISHER_OPERATIONS } from './publisher/operations/index.js';
 import { KEY_KIND } from './push/token-signer.js';
-import { AllOperationStats } from './operation-stats.js';
+import { AllOperationStats } from './requests/operation-stats.js';
 import { Catalog } from './registry/catalog.js';
 import type { RestService } from './rest/gateway.js';
 import { RestServer } from './rest/rest-server.js';
 import { Snapshots } from './registry/snapshots.js';
 import type { GcpServices } from './services.js';
-import { gcpRouting } from './routing.js';
+import { gcpRouting } from './requests/routing.js';
 import { SUBSCRIBER_OPERATIONS, SUBSCRIBER_STREAMS } from './subscriber/operations/index.js';
 import { Subscriptions } from './subscriber/subscriptions.js';
-import { streamHandlers, unaryHandlers } from './unary.js';
+import { streamHandlers, unaryHandlers } from './requests/unary.js';
 import { Cleanup } from './cleanup.js';
 import { IAMPolicy } from './wire/gen/google/iam/v1/iam_policy_pb.js';
 import { Publisher, Subscriber } from './wire/gen/google/pubsub/v1/pubsub_pb.js';
@@ -51,7 +51,7 @@ import { SchemaService } from './wire/gen/google/pubsub/v1/schema_pb.js';
 import { MessageTransformService } from './wire/gen/polymq/pubsub/v1/message_transforms_pb.js';
 import { HOT_CODECS } from './wire/hot-codecs.js';
 import { gcpHooks } from './hooks.js';
-import { Projects } from './projects.js';
+import { Projects } from './names/projects.js';
 
 export { gcpConfigSchema, type GcpConfig } from './config.js';
 

@@ -9,17 +9,17 @@ import {
   type LinkIndexes,
   type Resource,
   type ResourceRouting,
-} from '../kit/resources.js';
+} from '../kit/resources/resources.js';
 import { PUBSUB_SUBSCRIPTION, PUBSUB_TOPIC } from './declared/kinds.js';
-import { pubsubFormat } from './message-format.js';
-import type { Projects } from './projects.js';
+import { pubsubFormat } from './messages/message-format.js';
+import type { Projects } from './names/projects.js';
 import {
   SUBSCRIPTION_KIND,
   TOPIC_KIND,
   type SubscriptionRecord,
   type TopicRecord,
 } from './registry/records.js';
-import { DELETED_TOPIC, subscriptionChannel, topicChannel } from './resource-names.js';
+import { DELETED_TOPIC, subscriptionChannel, topicChannel } from './names/resource-names.js';
 
 /** The fields of a stored subscription that say where its messages go. */
 interface Delivery {

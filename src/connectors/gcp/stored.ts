@@ -3,11 +3,11 @@ import type { ChannelName } from '../../core/channel-name.js';
 import type { FanOutTarget } from '../../core/log-types.js';
 import type { StoredData } from '../kit/descriptor.js';
 import type { GcpConfig } from './config.js';
-import { GCP_PROTOCOL, translateOrigin } from './message-mapping.js';
+import { GCP_PROTOCOL, translateOrigin } from './messages/message-mapping.js';
 import { routeOf } from './registry/catalog.js';
 import { SUBSCRIPTION_KIND, subscriptionInfo, type SubscriptionRecord } from './registry/records.js';
-import { subscriptionChannel, topicChannel } from './resource-names.js';
-import { Projects } from './projects.js';
+import { subscriptionChannel, topicChannel } from './names/resource-names.js';
+import { Projects } from './names/projects.js';
 import { gcpResources } from './resources.js';
 
 export const stored: StoredData<{

@@ -8,15 +8,15 @@ import type { IdSource } from '../../base/ids.js';
 import type { Log } from '../../base/log.js';
 import type { BodyBudget } from '../../base/body-budget.js';
 import type { Faults } from '../../core/faults/faults.js';
-import type { Captures } from './captures.js';
+import type { Captures } from './resources/captures.js';
 import type { PrefixFinder } from './channel-prefixes.js';
-import type { ClientConnection } from './client-connection.js';
-import type { Clients } from './clients.js';
+import type { ClientConnection } from './net/client-connection.js';
+import type { Clients } from './access/clients.js';
 import type { CoreHooks } from './core-hooks.js';
-import type { Identity } from './identity.js';
+import type { Identity } from './access/identity.js';
 import type { Lifetime } from './lifetime.js';
-import type { ConnectorResources } from './resources.js';
-import type { TlsSource } from './tls-gate.js';
+import type { ConnectorResources } from './resources/resources.js';
+import type { TlsSource } from './net/tls-gate.js';
 
 /** A bound listener: what the `ready` line and the health page show. */
 export interface Address {

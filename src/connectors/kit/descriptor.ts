@@ -9,7 +9,7 @@ import type { ConnectorContext, ListeningConnector } from './connector.js';
 import type { Environment } from './files/variables.js';
 import type { HostedProtocol } from './hosting/protocol.js';
 import type { Importer } from './importer.js';
-import type { ConnectorResources } from './resources.js';
+import type { ConnectorResources } from './resources/resources.js';
 
 /** A connector's part of the configuration, from the root: usually one group under `connectors`. */
 export type SettingsSchema = v.ObjectSchema<v.ObjectEntries, undefined>;

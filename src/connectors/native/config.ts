@@ -1,6 +1,6 @@
 import * as v from 'valibot';
 import { LIVE_LIMITS } from '../../core/live/limits.js';
-import { inDev, portSetting, switchSetting, wholeSetting } from '../kit/shapes/settings.js';
+import { inDev, portSetting, switchSetting, wholeSetting } from '../kit/schemas/settings.js';
 
 /** Settings of the native gRPC API: `GRPC_*`. */
 export const nativeConfigSchema = v.object({

@@ -1,6 +1,6 @@
 import * as v from 'valibot';
 import type { ConnectorDescriptor } from '../kit/descriptor.js';
-import { alsoAt } from '../kit/shapes/settings.js';
+import { alsoAt } from '../kit/schemas/settings.js';
 import { nativeConfigSchema } from './config.js';
 import { restConfigSchema } from './rest/config.js';
 

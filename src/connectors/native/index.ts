@@ -1,12 +1,12 @@
 import type { Socket } from 'node:net';
 import { hostname } from 'node:os';
 import { within } from '../../base/within.js';
-import type { ClientConnection } from '../kit/client-connection.js';
+import type { ClientConnection } from '../kit/net/client-connection.js';
 import type { Address, ConnectorContext, ConnectorStatus, ListeningConnector } from '../kit/connector.js';
 import type { CoreHooks } from '../kit/core-hooks.js';
-import { createGrpcListener, type GrpcListener } from '../kit/grpc.js';
-import { ANONYMOUS, credentialCheck } from '../kit/identity.js';
-import type { ConnectorResources } from '../kit/resources.js';
+import { createGrpcListener, type GrpcListener } from '../kit/grpc/listener.js';
+import { ANONYMOUS, credentialCheck } from '../kit/access/identity.js';
+import type { ConnectorResources } from '../kit/resources/resources.js';
 import type { NativeRouting } from './cluster/routing.js';
 import type { NativeConfig } from './config.js';
 import { nativeStatus } from './errors.js';

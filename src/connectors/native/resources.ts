@@ -4,7 +4,7 @@ import { OpenGate } from '../../core/access/gatekeeper.js';
 import { isInternal, type ChannelName } from '../../core/channel-name.js';
 import { BrokerError } from '../../core/errors.js';
 import type { PrefixFinder } from '../kit/channel-prefixes.js';
-import { field, KEY_FIELD } from '../kit/resource-kinds.js';
+import { field, KEY_FIELD } from '../kit/resources/resource-kinds.js';
 import {
   publishEach,
   rejectGroups,
@@ -14,8 +14,8 @@ import {
   type Resource,
   type ResourceCollection,
   type ResourceOperations,
-} from '../kit/resources.js';
-import { filledText, structure } from '../kit/shapes/shapes.js';
+} from '../kit/resources/resources.js';
+import { filledText, structure } from '../kit/schemas/shapes.js';
 import { createChannel, deleteChannel, ManagementFault } from './channels/manage-channels.js';
 import { outgoingOf } from './restore.js';
 import type { NativeService } from './service.js';

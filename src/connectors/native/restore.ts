@@ -1,8 +1,8 @@
 import { channelName } from '../../core/channel-name.js';
 import { BrokerError } from '../../core/errors.js';
 import type { OutgoingMessage } from '../../core/message.js';
-import { ANONYMOUS } from '../kit/identity.js';
-import type { PublishRequest, TopicMessage } from '../kit/resources.js';
+import { ANONYMOUS } from '../kit/access/identity.js';
+import type { PublishRequest, TopicMessage } from '../kit/resources/resources.js';
 
 /** The fields of a message that is sent through the admin API. A saved one gets its id, metadata and policy back. */
 export function outgoingOf(

@@ -1,11 +1,11 @@
 import type { Client } from '../../core/access/gatekeeper.js';
 import type { PrefixFinder } from '../kit/channel-prefixes.js';
-import type { Clients } from '../kit/clients.js';
+import type { Clients } from '../kit/access/clients.js';
 import type { Broker } from '../../core/broker-api.js';
 import type { Placement } from '../../core/ports/placement.js';
 import type { Faults } from '../../core/faults/faults.js';
-import type { ServerStreamCall } from '../kit/grpc-call.js';
-import type { Identity } from '../kit/identity.js';
+import type { ServerStreamCall } from '../kit/grpc/service-calls.js';
+import type { Identity } from '../kit/access/identity.js';
 import type { Clock } from '../../base/clock.js';
 import type { IdSource } from '../../base/ids.js';
 import type { Log } from '../../base/log.js';

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { event, Inbox, listen, service } from '../../../test/support/live.js';
+import { event, Inbox, listen, service } from '../../../test/support/core/live.js';
 import { silentLog } from '../../base/log.js';
 import type { ChannelName } from '../channel-name.js';
 import { LIVE_LIMITS } from './limits.js';

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { event, Inbox, listen, reply, request, service, text } from '../../../test/support/live.js';
+import { event, Inbox, listen, reply, request, service, text } from '../../../test/support/core/live.js';
 import { ManualClock } from '../../base/clock.js';
 import type { ChannelName } from '../channel-name.js';
 import type { LivePeerHandlers, LivePeers } from '../ports/live-peers.js';

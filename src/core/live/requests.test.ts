@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { Inbox, reply, request, service, text } from '../../../test/support/live.js';
+import { Inbox, reply, request, service, text } from '../../../test/support/core/live.js';
 import type { ChannelName } from '../channel-name.js';
 import type { LiveService } from './live-service.js';
 import type { LiveReply, LiveRequest } from './types.js';

@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { BrokerError } from '../errors.js';
-import { World, expand, lease, log, on, queue, turn } from '../../../test/support/rewinding.js';
+import { World, expand, lease, log, on, queue, turn } from '../../../test/support/core/rewinding.js';
 
 describe('rewinding a queue', () => {
   it('brings back what was settled, takes what was not, in the order of the log', async () => {

@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { World, ended, lease, log, numbered, on, queue, turn } from '../../../test/support/rewinding.js';
+import { World, ended, lease, log, numbered, on, queue, turn } from '../../../test/support/core/rewinding.js';
 
 describe('a wide rewind', () => {
   const EVENTS = 1000;

@@ -6,8 +6,8 @@ import {
   named,
   Partitions,
   WORKING,
-} from '../../../test/support/neighbouring-brokers.js';
-import { randomFrom } from '../../../test/support/random.js';
+} from '../../../test/support/core/peer-brokers.js';
+import { randomFrom } from '../../../test/support/harness/random.js';
 import { BrokerError } from '../errors.js';
 import { LONGEST_PAUSE_MS } from './outbox.js';
 

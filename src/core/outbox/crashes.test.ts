@@ -6,7 +6,7 @@ import {
   named,
   Partitions,
   WORKING,
-} from '../../../test/support/neighbouring-brokers.js';
+} from '../../../test/support/core/peer-brokers.js';
 import { BrokerError } from '../errors.js';
 import { RecordType } from '../records/records.js';
 import { ENTRY_HEADER_BYTES } from '../ports/journal.js';

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { CUT, message, named, Partitions, WORKING } from '../../../test/support/neighbouring-brokers.js';
+import { CUT, message, named, Partitions, WORKING } from '../../../test/support/core/peer-brokers.js';
 import { DEFAULT_QUEUE_SETTINGS, type DeadLetterTarget, type QueueSettings } from '../queue-types.js';
 
 const GROUPS = { subChannelMarks: ['.g.'] };

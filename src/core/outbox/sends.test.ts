@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { CUT, message, named, Partitions, WORKING } from '../../../test/support/neighbouring-brokers.js';
+import { CUT, message, named, Partitions, WORKING } from '../../../test/support/core/peer-brokers.js';
 import { channelNameFault } from '../channel-name.js';
 import type { SendResult } from '../queue-types.js';
 import { decodeBatch } from './outbox-messages.js';

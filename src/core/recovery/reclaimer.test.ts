@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { drain, SimulatedStore } from '../../../test/support/simulated-store.js';
+import { drain, SimulatedStore } from '../../../test/support/simulated/store.js';
 import type { OpenBroker } from '../broker.js';
 import type { ChannelName } from '../channel-name.js';
 

@@ -1,5 +1,5 @@
 import { describe, expect, it, vi } from 'vitest';
-import { RecordingLog } from '../../../test/support/disk-store.js';
+import { RecordingLog } from '../../../test/support/core/disk-store.js';
 import { ManualClock } from '../../base/clock.js';
 import { silentLog } from '../../base/log.js';
 import { nextTurn } from '../../base/turn.js';

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { RecordingLog } from '../../../test/support/disk-store.js';
+import { RecordingLog } from '../../../test/support/core/disk-store.js';
 import { ManualClock } from '../../base/clock.js';
 import { createMemoryJournal } from '../../journal/memory/index.js';
 import type { MemoryFaults, MemoryJournal } from '../../journal/memory/index.js';

@@ -1,9 +1,9 @@
 import { spawn } from 'node:child_process';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { FailingFiles } from '../../../test/support/failing-files.js';
-import { entryOf, RecordingLog, TestStore } from '../../../test/support/disk-store.js';
-import type { OpenStore } from '../../../test/support/disk-store.js';
+import { FailingFiles } from '../../../test/support/core/failing-files.js';
+import { entryOf, RecordingLog, TestStore } from '../../../test/support/core/disk-store.js';
+import type { OpenStore } from '../../../test/support/core/disk-store.js';
 import { EntryWriter } from '../../core/records/entry-writer.js';
 import { ENTRY_HEADER_BYTES } from '../../core/ports/journal.js';
 import { nodeFiles } from './files/node-files.js';

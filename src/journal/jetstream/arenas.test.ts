@@ -3,8 +3,8 @@ import { ManualClock } from '../../base/clock.js';
 import { silentLog } from '../../base/log.js';
 import { EntryWriter } from '../../core/records/entry-writer.js';
 import { ENTRY_HEADER_BYTES, type Journal } from '../../core/ports/journal.js';
-import { randomFrom } from '../../../test/support/random.js';
-import { SimulatedConnection, SimulatedStream } from '../../../test/support/simulated-stream.js';
+import { randomFrom } from '../../../test/support/harness/random.js';
+import { SimulatedConnection, SimulatedStream } from '../../../test/support/simulated/stream.js';
 import { openJetStreamJournal } from './index.js';
 import { journalNames } from './names.js';
 

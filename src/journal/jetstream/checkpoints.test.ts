@@ -2,9 +2,9 @@ import { describe, expect, it } from 'vitest';
 import { ManualClock } from '../../base/clock.js';
 import { deferred } from '../../base/deferred.js';
 import { silentLog } from '../../base/log.js';
-import { finish, turn } from '../../../test/support/finish.js';
-import { randomFrom, type Random } from '../../../test/support/random.js';
-import { SimulatedConnection, SimulatedStream } from '../../../test/support/simulated-stream.js';
+import { finish, turn } from '../../../test/support/harness/finish.js';
+import { randomFrom, type Random } from '../../../test/support/harness/random.js';
+import { SimulatedConnection, SimulatedStream } from '../../../test/support/simulated/stream.js';
 import { Checkpoints } from './checkpoints.js';
 import { journalNames } from './names.js';
 

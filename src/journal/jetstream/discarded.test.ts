@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { randomFrom } from '../../../test/support/random.js';
-import { SimulatedConnection, SimulatedStream } from '../../../test/support/simulated-stream.js';
+import { randomFrom } from '../../../test/support/harness/random.js';
+import { SimulatedConnection, SimulatedStream } from '../../../test/support/simulated/stream.js';
 import { ManualClock } from '../../base/clock.js';
 import { silentLog } from '../../base/log.js';
 import { ENTRY_HEADER_BYTES } from '../../core/ports/journal.js';

@@ -3,9 +3,9 @@ import { ManualClock } from '../../base/clock.js';
 import { deferred } from '../../base/deferred.js';
 import { silentLog } from '../../base/log.js';
 import { ENTRY_HEADER_BYTES, type Journal } from '../../core/ports/journal.js';
-import { finish, turn } from '../../../test/support/finish.js';
-import { randomFrom } from '../../../test/support/random.js';
-import { SimulatedConnection, SimulatedStream } from '../../../test/support/simulated-stream.js';
+import { finish, turn } from '../../../test/support/harness/finish.js';
+import { randomFrom } from '../../../test/support/harness/random.js';
+import { SimulatedConnection, SimulatedStream } from '../../../test/support/simulated/stream.js';
 import { openJetStreamJournal, type JetStreamJournalOptions } from './index.js';
 import { journalNames } from './names.js';
 

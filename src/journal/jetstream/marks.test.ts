@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import { finish } from '../../../test/support/finish.js';
-import { randomFrom } from '../../../test/support/random.js';
-import { SimulatedConnection, SimulatedStream } from '../../../test/support/simulated-stream.js';
+import { finish } from '../../../test/support/harness/finish.js';
+import { randomFrom } from '../../../test/support/harness/random.js';
+import { SimulatedConnection, SimulatedStream } from '../../../test/support/simulated/stream.js';
 import { ManualClock } from '../../base/clock.js';
 import { silentLog } from '../../base/log.js';
 import { GROUP_HEADER_BYTES, GroupKind, readGroup, stampGroup } from './group.js';

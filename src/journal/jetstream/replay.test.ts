@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { finish, turn } from '../../../test/support/finish.js';
+import { finish, turn } from '../../../test/support/harness/finish.js';
 import { ManualClock } from '../../base/clock.js';
 import { deferred } from '../../base/deferred.js';
 import { silentLog } from '../../base/log.js';

@@ -2,8 +2,8 @@ import { beforeEach, describe, expect, it } from 'vitest';
 import { ManualClock } from '../../base/clock.js';
 import { silentLog } from '../../base/log.js';
 import { ENTRY_HEADER_BYTES, type Journal } from '../../core/ports/journal.js';
-import { randomFrom } from '../../../test/support/random.js';
-import { SimulatedConnection, SimulatedStream } from '../../../test/support/simulated-stream.js';
+import { randomFrom } from '../../../test/support/harness/random.js';
+import { SimulatedConnection, SimulatedStream } from '../../../test/support/simulated/stream.js';
 import { openJetStreamJournal } from './index.js';
 import { journalNames } from './names.js';
 

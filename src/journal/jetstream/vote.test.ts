@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { finish } from '../../../test/support/finish.js';
-import { randomFrom } from '../../../test/support/random.js';
+import { finish } from '../../../test/support/harness/finish.js';
+import { randomFrom } from '../../../test/support/harness/random.js';
 import { ManualClock } from '../../base/clock.js';
 import type { StoredMessage } from './stream.js';
 import { byVote } from './vote.js';

@@ -1,9 +1,9 @@
 import { afterEach, describe, expect, it } from 'vitest';
-import { NO_SOURCES } from '../../../test/support/overview.js';
+import { NO_SOURCES } from '../../../test/support/broker/overview.js';
 import { ManualClock } from '../../base/clock.js';
 import { SystemIds } from '../../base/ids.js';
 import { silentLog } from '../../base/log.js';
-import { NO_IDENTITY } from '../../connectors/kit/identity.js';
+import { NO_IDENTITY } from '../../connectors/kit/access/identity.js';
 import { OpenGate } from '../../core/access/gatekeeper.js';
 import type { Alias, Broker } from '../../core/broker-api.js';
 import { channelName, type ChannelName } from '../../core/channel-name.js';

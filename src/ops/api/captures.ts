@@ -1,6 +1,6 @@
 import type { FastifyInstance, FastifyRequest } from 'fastify';
 import * as v from 'valibot';
-import type { Capture, Captures } from '../../connectors/kit/captures.js';
+import type { Capture, Captures } from '../../connectors/kit/resources/captures.js';
 import type { Connector } from '../../connectors/kit/connector.js';
 import type { ApiClients } from './clients.js';
 import { readBody } from './message-json.js';

@@ -1,6 +1,6 @@
 import type { FastifyInstance, FastifyRequest } from 'fastify';
-import { peerNameOf, type TlsSource } from '../../connectors/kit/tls-gate.js';
-import { ANONYMOUS, clientIdOf, watchShown, type Identity } from '../../connectors/kit/identity.js';
+import { peerNameOf, type TlsSource } from '../../connectors/kit/net/tls-gate.js';
+import { ANONYMOUS, clientIdOf, watchShown, type Identity } from '../../connectors/kit/access/identity.js';
 import type { Client, Gatekeeper } from '../../core/access/gatekeeper.js';
 import type { Broker } from '../../core/broker-api.js';
 import type { BrokerError } from '../../core/errors.js';

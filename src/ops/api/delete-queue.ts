@@ -1,4 +1,4 @@
-import { labelOf } from '../../connectors/kit/resource-manager.js';
+import { labelOf } from '../../connectors/kit/resources/resource-manager.js';
 import type { Client } from '../../core/access/gatekeeper.js';
 import type { ChannelName } from '../../core/channel-name.js';
 import { BrokerError } from '../../core/errors.js';

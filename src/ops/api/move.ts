@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto';
-import { labelOf } from '../../connectors/kit/resource-manager.js';
-import type { Resource, TopicMessage } from '../../connectors/kit/resources.js';
+import { labelOf } from '../../connectors/kit/resources/resource-manager.js';
+import type { Resource, TopicMessage } from '../../connectors/kit/resources/resources.js';
 import type { Broker } from '../../core/broker-api.js';
 import type { ChannelName } from '../../core/channel-name.js';
 import { BrokerError } from '../../core/errors.js';

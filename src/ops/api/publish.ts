@@ -1,6 +1,6 @@
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
 import * as v from 'valibot';
-import { structure, tableOf, whole } from '../../connectors/kit/shapes/shapes.js';
+import { structure, tableOf, whole } from '../../connectors/kit/schemas/shapes.js';
 import { channelName } from '../../core/channel-name.js';
 import { canPublishHere, runPublish, type PublishCall } from '../messages/publish.js';
 import type { ResourceService } from '../resources/resource-service.js';

@@ -1,7 +1,7 @@
 import type { FastifyInstance, FastifyRequest } from 'fastify';
 import * as v from 'valibot';
-import { labelOf } from '../../connectors/kit/resource-manager.js';
-import { oneOf, structure, whole } from '../../connectors/kit/shapes/shapes.js';
+import { labelOf } from '../../connectors/kit/resources/resource-manager.js';
+import { oneOf, structure, whole } from '../../connectors/kit/schemas/shapes.js';
 import { channelName, type ChannelName } from '../../core/channel-name.js';
 import { BrokerError } from '../../core/errors.js';
 import type { Delivery, HandOut } from '../../core/queue-types.js';

@@ -1,6 +1,6 @@
 import type { FastifyInstance, FastifyRequest } from 'fastify';
 import * as v from 'valibot';
-import { oneOf, structure, tableOf } from '../../connectors/kit/shapes/shapes.js';
+import { oneOf, structure, tableOf } from '../../connectors/kit/schemas/shapes.js';
 import type { ClusterHistory } from '../history/cluster-history.js';
 import type { ResourceService } from '../resources/resource-service.js';
 import { SORT_KEYS, type ResourceKey, type ResourceRequest } from '../resources/types.js';

@@ -1,7 +1,7 @@
 import { distance } from 'fastest-levenshtein';
 import type { ChannelPrefix } from '../../connectors/kit/channel-prefixes.js';
-import { isVisible, labelOf, ResourceManager } from '../../connectors/kit/resource-manager.js';
-import type { Resource } from '../../connectors/kit/resources.js';
+import { isVisible, labelOf, ResourceManager } from '../../connectors/kit/resources/resource-manager.js';
+import type { Resource } from '../../connectors/kit/resources/resources.js';
 import type { Client } from '../../core/access/gatekeeper.js';
 import type { Broker } from '../../core/broker-api.js';
 import type { ChannelName } from '../../core/channel-name.js';

@@ -1,5 +1,5 @@
-import { cannotPublish, type ResourceManager } from '../../connectors/kit/resource-manager.js';
-import type { Resource, TopicMessage } from '../../connectors/kit/resources.js';
+import { cannotPublish, type ResourceManager } from '../../connectors/kit/resources/resource-manager.js';
+import type { Resource, TopicMessage } from '../../connectors/kit/resources/resources.js';
 import type { Client } from '../../core/access/gatekeeper.js';
 import { BrokerError } from '../../core/errors.js';
 import { NO_TAGS } from '../../core/message.js';

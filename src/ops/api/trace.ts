@@ -2,7 +2,7 @@ import type { FastifyInstance } from 'fastify';
 import * as v from 'valibot';
 import type { Clock } from '../../base/clock.js';
 import { tryParseJson } from '../../base/json.js';
-import { filledList, structure } from '../../connectors/kit/shapes/shapes.js';
+import { filledList, structure } from '../../connectors/kit/schemas/shapes.js';
 import type { Client } from '../../core/access/gatekeeper.js';
 import { CHANNEL_NAME_BYTES_MAX, channelNameFault, type ChannelName } from '../../core/channel-name.js';
 import { BrokerError } from '../../core/errors.js';

@@ -2,7 +2,7 @@ import { createSecretKey } from 'node:crypto';
 import { SignJWT } from 'jose';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import * as v from 'valibot';
-import { NO_SOURCES } from '../../../test/support/overview.js';
+import { NO_SOURCES } from '../../../test/support/broker/overview.js';
 import { ManualClock } from '../../base/clock.js';
 import { SystemIds } from '../../base/ids.js';
 import { silentLog } from '../../base/log.js';

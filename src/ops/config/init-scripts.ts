@@ -4,7 +4,7 @@ import {
   devVariable,
   textSetting,
   wholeSetting,
-} from '../../connectors/kit/shapes/settings.js';
+} from '../../connectors/kit/schemas/settings.js';
 
 export const initScriptsSettings = v.object({
   path: devVariable(

@@ -10,8 +10,8 @@ import {
   switchSetting,
   textSetting,
   wholeSetting,
-} from '../../connectors/kit/shapes/settings.js';
-import { filledText, structure, tableOf } from '../../connectors/kit/shapes/shapes.js';
+} from '../../connectors/kit/schemas/settings.js';
+import { filledText, structure, tableOf } from '../../connectors/kit/schemas/shapes.js';
 import { ConfigError, loadConfig, type Loaded } from './load.js';
 import { settingsOf } from './setting.js';
 import { environmentSource, flagSource } from './source.js';

@@ -5,8 +5,8 @@ import {
   switchSetting,
   textSetting,
   wholeSetting,
-} from '../../connectors/kit/shapes/settings.js';
-import { filledText, textLike } from '../../connectors/kit/shapes/shapes.js';
+} from '../../connectors/kit/schemas/settings.js';
+import { filledText, textLike } from '../../connectors/kit/schemas/shapes.js';
 
 export const natsSettings = v.object({
   url: commaListSetting(

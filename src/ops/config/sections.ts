@@ -8,8 +8,8 @@ import {
   setting,
   switchSetting,
   wholeSetting,
-} from '../../connectors/kit/shapes/settings.js';
-import { filledText, oneOf, structure } from '../../connectors/kit/shapes/shapes.js';
+} from '../../connectors/kit/schemas/settings.js';
+import { filledText, oneOf, structure } from '../../connectors/kit/schemas/shapes.js';
 
 export const profileSetting = setting(
   oneOf(['serve', 'dev']),

@@ -7,8 +7,8 @@ import {
   switchSetting,
   textSetting,
   wholeSetting,
-} from '../../connectors/kit/shapes/settings.js';
-import { filledText } from '../../connectors/kit/shapes/shapes.js';
+} from '../../connectors/kit/schemas/settings.js';
+import { filledText } from '../../connectors/kit/schemas/shapes.js';
 
 const seconds = (what: string) => wholeSetting([0, 86_400], 30, what);
 

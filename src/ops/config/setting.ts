@@ -1,7 +1,7 @@
 import type * as v from 'valibot';
-import { partsOf, type Part } from '../../connectors/kit/shapes/parts.js';
-import { readShape } from '../../connectors/kit/shapes/read.js';
-import type { DevVariable, SettingNotes } from '../../connectors/kit/shapes/settings.js';
+import { partsOf, type Part } from '../../connectors/kit/schemas/parts.js';
+import { readShape } from '../../connectors/kit/schemas/read.js';
+import type { DevVariable, SettingNotes } from '../../connectors/kit/schemas/settings.js';
 
 /** How a setting's value is written as text, in an environment variable or behind a flag. */
 export type SettingKind = 'number' | 'boolean' | 'text' | 'choice' | 'pairs' | 'declarations';

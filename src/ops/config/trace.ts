@@ -6,7 +6,7 @@ import {
   switchSetting,
   textSetting,
   wholeSetting,
-} from '../../connectors/kit/shapes/settings.js';
+} from '../../connectors/kit/schemas/settings.js';
 
 const RATE_RULE = 'must be a number from 0 to 1';
 

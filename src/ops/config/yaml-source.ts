@@ -5,7 +5,7 @@ import { asText } from '../../connectors/kit/files/scalars.js';
 import { closestName, didYouMean } from '../../connectors/kit/files/suggest.js';
 import { expandVariables, type Environment } from '../../connectors/kit/files/variables.js';
 import { parseYaml, type YamlDocument } from '../../connectors/kit/files/yaml.js';
-import { isTable } from '../../connectors/kit/shapes/read.js';
+import { isTable } from '../../connectors/kit/schemas/read.js';
 import { SettingKeys } from './setting-keys.js';
 import type { Setting } from './setting.js';
 import type { Source } from './source.js';

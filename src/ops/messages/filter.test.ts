@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import type { ShownMessage } from '../../connectors/kit/message-format.js';
+import type { ShownMessage } from '../../connectors/kit/resources/message-format.js';
 import { matcherOf, type Filter } from './filter.js';
 import { findJsonValue, type Pausable } from './json-scan.js';
 

@@ -1,4 +1,4 @@
-import { cannotPublish, labelOf, type ResourceManager } from '../../connectors/kit/resource-manager.js';
+import { cannotPublish, labelOf, type ResourceManager } from '../../connectors/kit/resources/resource-manager.js';
 import type {
   Actor,
   Destination,
@@ -6,7 +6,7 @@ import type {
   Resource,
   SavedFields,
   TopicMessage,
-} from '../../connectors/kit/resources.js';
+} from '../../connectors/kit/resources/resources.js';
 import type { Client } from '../../core/access/gatekeeper.js';
 import type { ChannelName } from '../../core/channel-name.js';
 import { BrokerError } from '../../core/errors.js';

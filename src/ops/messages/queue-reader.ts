@@ -4,7 +4,7 @@ import {
   type MessageFormat,
   type QueuePlace,
   type ShownMessage,
-} from '../../connectors/kit/message-format.js';
+} from '../../connectors/kit/resources/message-format.js';
 import type { Client } from '../../core/access/gatekeeper.js';
 import type { Broker } from '../../core/broker-api.js';
 import type {

@@ -4,7 +4,7 @@ import {
   type MessageEdit,
   type MessageFormat,
   type ShownMessage,
-} from '../../connectors/kit/message-format.js';
+} from '../../connectors/kit/resources/message-format.js';
 import type { Replacement, TakeOrder, TakeOutcome } from '../../core/browse-types.js';
 import type { ChannelName } from '../../core/channel-name.js';
 import { BrokerError } from '../../core/errors.js';

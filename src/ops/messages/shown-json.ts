@@ -1,6 +1,6 @@
 import { isUtf8 } from 'node:buffer';
-import type { DeadLetterOrigin } from '../../connectors/kit/message-format.js';
-import { isVisible, labelOf } from '../../connectors/kit/resource-manager.js';
+import type { DeadLetterOrigin } from '../../connectors/kit/resources/message-format.js';
+import { isVisible, labelOf } from '../../connectors/kit/resources/resource-manager.js';
 import type { QueueReader, ReadMessage } from './queue-reader.js';
 import { refText } from './refs.js';
 

@@ -1,14 +1,14 @@
 import type * as v from 'valibot';
-import { field, KEY_FIELD } from '../../connectors/kit/resource-kinds.js';
-import type { ResourceManager } from '../../connectors/kit/resource-manager.js';
+import { field, KEY_FIELD } from '../../connectors/kit/resources/resource-kinds.js';
+import type { ResourceManager } from '../../connectors/kit/resources/resource-manager.js';
 import type {
   Actor,
   ConnectorResources,
   Resource,
   ResourceLink,
   ResourceOperations,
-} from '../../connectors/kit/resources.js';
-import { filledText, structure } from '../../connectors/kit/shapes/shapes.js';
+} from '../../connectors/kit/resources/resources.js';
+import { filledText, structure } from '../../connectors/kit/schemas/shapes.js';
 import type { Alias, Broker } from '../../core/broker-api.js';
 import type { ChannelName } from '../../core/channel-name.js';
 import { setAlias } from '../set-alias.js';

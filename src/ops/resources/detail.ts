@@ -1,4 +1,4 @@
-import type { Resource, ResourceLink } from '../../connectors/kit/resources.js';
+import type { Resource, ResourceLink } from '../../connectors/kit/resources/resources.js';
 import { ALIAS } from './aliases.js';
 import { Graph } from './graph.js';
 import { missingTarget, Problems } from './problems.js';

@@ -1,6 +1,6 @@
 import { percentDecode } from '../../base/percent.js';
-import { isVisible } from '../../connectors/kit/resource-manager.js';
-import type { Endpoint, Resource, ResourceLink } from '../../connectors/kit/resources.js';
+import { isVisible } from '../../connectors/kit/resources/resource-manager.js';
+import type { Endpoint, Resource, ResourceLink } from '../../connectors/kit/resources/resources.js';
 import type { ChannelName } from '../../core/channel-name.js';
 import { ALIAS } from './aliases.js';
 import type { ResourceKey } from './types.js';

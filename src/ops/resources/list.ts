@@ -1,6 +1,6 @@
 import { containsIgnoringCase } from '../../base/text-search.js';
 import { inSlices } from '../../base/slices.js';
-import type { Resource } from '../../connectors/kit/resources.js';
+import type { Resource } from '../../connectors/kit/resources/resources.js';
 import { BrokerError } from '../../core/errors.js';
 import { nodeIdOf } from './graph.js';
 import { Ranking, type Ranked } from './ranking.js';

@@ -1,6 +1,6 @@
-import { labelOf } from '../../connectors/kit/resource-manager.js';
-import type { Definition } from '../../connectors/kit/resources.js';
-import { isTable } from '../../connectors/kit/shapes/read.js';
+import { labelOf } from '../../connectors/kit/resources/resource-manager.js';
+import type { Definition } from '../../connectors/kit/resources/resources.js';
+import { isTable } from '../../connectors/kit/schemas/read.js';
 import { BrokerError } from '../../core/errors.js';
 import { deleteQueue } from '../api/delete-queue.js';
 import { Resources } from '../api/resources.js';

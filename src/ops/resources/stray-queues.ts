@@ -1,5 +1,5 @@
-import type { ResourceManager } from '../../connectors/kit/resource-manager.js';
-import type { ConnectorResources, Resource } from '../../connectors/kit/resources.js';
+import type { ResourceManager } from '../../connectors/kit/resources/resource-manager.js';
+import type { ConnectorResources, Resource } from '../../connectors/kit/resources/resources.js';
 import type { Broker } from '../../core/broker-api.js';
 import type { ChannelName } from '../../core/channel-name.js';
 

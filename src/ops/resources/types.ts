@@ -1,6 +1,6 @@
 import type { Clock } from '../../base/clock.js';
-import type { ResourceManager } from '../../connectors/kit/resource-manager.js';
-import type { Definition } from '../../connectors/kit/resources.js';
+import type { ResourceManager } from '../../connectors/kit/resources/resource-manager.js';
+import type { Definition } from '../../connectors/kit/resources/resources.js';
 import type { Gatekeeper } from '../../core/access/gatekeeper.js';
 import type { Broker } from '../../core/broker-api.js';
 import type { Placement } from '../../core/ports/placement.js';

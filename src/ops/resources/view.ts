@@ -1,8 +1,8 @@
 import { inSlices } from '../../base/slices.js';
 import { nextTurn } from '../../base/turn.js';
-import type { KindDescription } from '../../connectors/kit/resource-kinds.js';
-import { isVisible, type ResourceManager } from '../../connectors/kit/resource-manager.js';
-import type { Resource, ResourceLink, ResourceRouting } from '../../connectors/kit/resources.js';
+import type { KindDescription } from '../../connectors/kit/resources/resource-kinds.js';
+import { isVisible, type ResourceManager } from '../../connectors/kit/resources/resource-manager.js';
+import type { Resource, ResourceLink, ResourceRouting } from '../../connectors/kit/resources/resources.js';
 import type { Client } from '../../core/access/gatekeeper.js';
 import type { Rates } from '../history/series.js';
 import { aliasResources } from './aliases.js';

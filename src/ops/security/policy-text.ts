@@ -5,7 +5,7 @@ import { otherFormatOf } from '../../connectors/kit/files/other-formats.js';
 import { ContentError, fileAndLine, type Problem } from '../../connectors/kit/files/problem.js';
 import { expandVariables, type Environment } from '../../connectors/kit/files/variables.js';
 import { parseYaml, type YamlDocument } from '../../connectors/kit/files/yaml.js';
-import { structure } from '../../connectors/kit/shapes/shapes.js';
+import { structure } from '../../connectors/kit/schemas/shapes.js';
 import { AccessPolicy, compilePattern, type AccessRule } from '../../core/access/policy.js';
 import type { Access, ResourceKind } from '../../core/access/resource.js';
 

@@ -1,7 +1,7 @@
 import type { KeyObject } from 'node:crypto';
 import { decodeJwt, jwtVerify } from 'jose';
 import type { Clock, Timer } from '../../base/clock.js';
-import type { Identity } from '../../connectors/kit/identity.js';
+import type { Identity } from '../../connectors/kit/access/identity.js';
 import { BrokerError } from '../../core/errors.js';
 import type { AuthenticationConfig } from '../config/security.js';
 import { areSameKeys, readTokenKeys } from './token-keys.js';

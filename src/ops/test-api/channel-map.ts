@@ -1,7 +1,7 @@
 import { globMatcher } from '../../base/glob.js';
 import { closestName } from '../../connectors/kit/files/suggest.js';
-import type { ResourceManager } from '../../connectors/kit/resource-manager.js';
-import type { Resource } from '../../connectors/kit/resources.js';
+import type { ResourceManager } from '../../connectors/kit/resources/resource-manager.js';
+import type { Resource } from '../../connectors/kit/resources/resources.js';
 import type { Broker } from '../../core/broker-api.js';
 import { isInternal } from '../../core/channel-name.js';
 import { routingOf } from '../resources/view.js';

@@ -1,6 +1,6 @@
 import { stringifyExactJson } from '../../base/exact-json.js';
 import { textFinder, type TextFinder } from '../../base/text-search.js';
-import { isTable } from '../../connectors/kit/shapes/read.js';
+import { isTable } from '../../connectors/kit/schemas/read.js';
 import type { MessageContent } from '../../core/ports/observer.js';
 import { boundedJsonOf, readingsOf, TOO_COMPLEX, type Reading } from './message-view.js';
 import { TEST_API_LIMITS, type MessageQuery } from './requests.js';

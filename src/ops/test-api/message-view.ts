@@ -2,7 +2,7 @@ import { isUtf8 } from 'node:buffer';
 import { parseExactJson } from '../../base/exact-json.js';
 import { isJsonTooDeep } from '../../base/json-depth.js';
 import { jsonLimitFault } from '../../base/json-limits.js';
-import { isTable, type Table } from '../../connectors/kit/shapes/read.js';
+import { isTable, type Table } from '../../connectors/kit/schemas/read.js';
 import type { MessageContent } from '../../core/ports/observer.js';
 import { TEST_API_LIMITS } from './requests.js';
 

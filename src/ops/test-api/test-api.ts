@@ -2,7 +2,7 @@ import type { MovableClock } from '../../base/movable-clock.js';
 import { nextTurn } from '../../base/turn.js';
 import { within } from '../../base/within.js';
 import type { Connector } from '../../connectors/kit/connector.js';
-import type { ResourceManager } from '../../connectors/kit/resource-manager.js';
+import type { ResourceManager } from '../../connectors/kit/resources/resource-manager.js';
 import type { OpenBroker } from '../../core/broker-types.js';
 import type { Faults } from '../../core/faults/faults.js';
 import type { Tracer } from '../trace/tracer.js';

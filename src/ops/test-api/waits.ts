@@ -1,7 +1,7 @@
 import type { Clock } from '../../base/clock.js';
 import { globMatcher } from '../../base/glob.js';
 import type { MovableClock } from '../../base/movable-clock.js';
-import type { ResourceManager } from '../../connectors/kit/resource-manager.js';
+import type { ResourceManager } from '../../connectors/kit/resources/resource-manager.js';
 import type { Broker } from '../../core/broker-api.js';
 import { channelNameFault, type ChannelName } from '../../core/channel-name.js';
 import { BrokerError } from '../../core/errors.js';

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { deleteAbandonedLogs } from '../../../src/connectors/gcp/publisher/abandoned-logs.js';
-import { topicChannel } from '../../../src/connectors/gcp/resource-names.js';
+import { topicChannel } from '../../../src/connectors/gcp/names/resource-names.js';
 import { channelName } from '../../../src/core/channel-name.js';
 import { topicName, World } from './fixture.js';
 import { turns } from './stream.js';

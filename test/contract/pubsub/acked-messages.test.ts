@@ -1,7 +1,7 @@
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { Cleanup } from '../../../src/connectors/gcp/cleanup.js';
 import { dropAckedMessages } from '../../../src/connectors/gcp/publisher/acked-messages.js';
-import { topicChannel } from '../../../src/connectors/gcp/resource-names.js';
+import { topicChannel } from '../../../src/connectors/gcp/names/resource-names.js';
 import type { Placement } from '../../../src/core/ports/placement.js';
 import { snapshotName, World } from './fixture.js';
 import { turns } from './stream.js';

@@ -1,5 +1,5 @@
 import { beforeEach, describe, expect, it } from 'vitest';
-import { status } from '../../../src/connectors/kit/grpc-status.js';
+import { status } from '../../../src/connectors/kit/grpc/status-codes.js';
 import { channelName } from '../../../src/core/channel-name.js';
 import { World, type Pulled } from './fixture.js';
 import { Stream, turns } from './stream.js';

@@ -1,7 +1,7 @@
 import { beforeEach, describe, expect, it } from 'vitest';
-import { GCP_PROTOCOL } from '../../../src/connectors/gcp/message-mapping.js';
+import { GCP_PROTOCOL } from '../../../src/connectors/gcp/messages/message-mapping.js';
 import { SNAPSHOT_PART_KIND } from '../../../src/connectors/gcp/registry/records.js';
-import { subscriptionChannel } from '../../../src/connectors/gcp/resource-names.js';
+import { subscriptionChannel } from '../../../src/connectors/gcp/names/resource-names.js';
 import { encodeMessageFields } from '../../../src/connectors/gcp/wire/message-fields.js';
 import { snapshotName, subscriptionName, topicName, World } from './fixture.js';
 

@@ -1,7 +1,7 @@
 import { beforeAll, describe, expect, it, vi } from 'vitest';
 import { ResourceView } from '../../../src/ops/resources/view.js';
-import { AdminApi } from '../../support/admin-api.js';
-import { useServer } from '../../support/server.js';
+import { AdminApi } from '../../support/clients/admin-api.js';
+import { useServer } from '../../support/broker/server.js';
 
 const OTHERS = 100;
 

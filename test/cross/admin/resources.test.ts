@@ -4,10 +4,10 @@ import { ReceiveMessageCommand, SendMessageCommand } from '@aws-sdk/client-sqs';
 import { connect } from 'amqplib';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import type { ChannelName } from '../../../src/core/channel-name.js';
-import { AdminApi, pathOf } from '../../support/admin-api.js';
-import { runCli } from '../../support/cli.js';
-import { SdkClients } from '../../support/sdk-clients.js';
-import { urlOf, useServer } from '../../support/server.js';
+import { AdminApi, pathOf } from '../../support/clients/admin-api.js';
+import { runCli } from '../../support/broker/cli.js';
+import { SdkClients } from '../../support/clients/sdk-clients.js';
+import { urlOf, useServer } from '../../support/broker/server.js';
 
 const MEMORY = { alone: true, config: { store: { engine: 'memory' } } } as const;
 const PATIENT = { timeout: 30_000 };

@@ -1,9 +1,9 @@
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { ManualClock } from '../../../src/base/clock.js';
 import type { ChannelName } from '../../../src/core/channel-name.js';
-import { AdminApi, type TopologyJson } from '../../support/admin-api.js';
+import { AdminApi, type TopologyJson } from '../../support/clients/admin-api.js';
 import { connect } from 'amqplib';
-import { startServer } from '../../support/server.js';
+import { startServer } from '../../support/broker/server.js';
 
 /** A broker whose time stands still. `tick` lets it take one round of samples. */
 async function start(config: object = {}) {

@@ -13,8 +13,8 @@ import {
 } from '@aws-sdk/client-sqs';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { confirm, Hook } from '../../interop/aws/sns-rig.js';
-import { listResources } from '../../support/resources.js';
-import { urlOf, useServer } from '../../support/server.js';
+import { listResources } from '../../support/clients/resources.js';
+import { urlOf, useServer } from '../../support/broker/server.js';
 import { AwsUser, redriveTo } from './clients.js';
 
 const ACCOUNT = '111122223333';

@@ -11,7 +11,7 @@ import type { RunningBroker } from '../../../src/app/index.js';
 import { Queues } from '../../interop/aws/aws-server.js';
 import { Topics } from '../../interop/aws/sns-rig.js';
 import { connectClients, type Clients } from '../../interop/gcp/clients.js';
-import { urlOf } from '../../support/server.js';
+import { urlOf } from '../../support/broker/server.js';
 
 /** The AWS SDK in one region and with one access key, for the running test. */
 export class AwsUser {

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { collect } from '../../interop/gcp/clients.js';
-import { listResources } from '../../support/resources.js';
-import { urlOf, useServer } from '../../support/server.js';
+import { listResources } from '../../support/clients/resources.js';
+import { urlOf, useServer } from '../../support/broker/server.js';
 import { pubSubClients } from './clients.js';
 
 describe('Pub/Sub projects as namespaces', () => {

@@ -2,7 +2,7 @@ import { GetTopicAttributesCommand, ListSubscriptionsByTopicCommand } from '@aws
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { silentLog, type Log } from '../../../src/base/log.js';
 import { confirm, Hook } from '../../interop/aws/sns-rig.js';
-import { startServer, urlOf, useServer } from '../../support/server.js';
+import { startServer, urlOf, useServer } from '../../support/broker/server.js';
 import { AwsUser, pubSubClients, redriveTo } from './clients.js';
 
 const EU = 'eu-west-1:000000000000';

@@ -6,9 +6,9 @@ import { exportStore, importStore } from '../../../src/app/store/stopped-store.j
 import { SystemClock } from '../../../src/base/clock.js';
 import { SystemIds } from '../../../src/base/ids.js';
 import { silentLog } from '../../../src/base/log.js';
-import { temporaryFolder } from '../../support/folder.js';
-import { ResourceClient } from '../../support/resources.js';
-import { startServer } from '../../support/server.js';
+import { temporaryFolder } from '../../support/harness/folder.js';
+import { ResourceClient } from '../../support/clients/resources.js';
+import { startServer } from '../../support/broker/server.js';
 import { AwsUser, pubSubClients } from './clients.js';
 
 const topic = 'projects/app/topics/orders';

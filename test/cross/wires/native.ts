@@ -1,5 +1,5 @@
-import { NativeClient } from '../../support/native-client.js';
-import { Downstream } from '../../support/native-shapes.js';
+import { NativeClient } from '../../support/clients/native-client.js';
+import { Downstream } from '../../support/clients/native-shapes.js';
 import type { Consumer, Endpoints, Producer } from './wire.js';
 
 export async function nativeProducer(endpoints: Endpoints, queue: string): Promise<Producer> {

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { natsMissing } from '../../support/nats-server.js';
-import { seedOr } from '../../support/switches.js';
+import { natsMissing } from '../../support/cluster/nats-server.js';
+import { seedOr } from '../../support/harness/switches.js';
 import { runClusterFaults } from './exercise.js';
 import { networkMissing } from './network.js';
 

@@ -1,7 +1,7 @@
 // Runs the cluster faults for any number of rounds:
 // `npm run fault:cluster -- --rounds 100 --seed 7 --faults kill-owner,cut-owner`
 import { parseArgs } from 'node:util';
-import { natsMissing } from '../../support/nats-server.js';
+import { natsMissing } from '../../support/cluster/nats-server.js';
 import { runClusterFaults } from './exercise.js';
 import { networkMissing } from './network.js';
 

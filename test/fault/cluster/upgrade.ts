@@ -4,7 +4,7 @@ import { randomInt } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { parseArgs } from 'node:util';
-import { natsMissing } from '../../support/nats-server.js';
+import { natsMissing } from '../../support/cluster/nats-server.js';
 import { Load } from './exercise.js';
 import type { Machine } from './machine.js';
 import { Machines, type Hosts } from './machines.js';

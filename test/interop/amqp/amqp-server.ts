@@ -8,15 +8,15 @@ import type { Log } from '../../../src/base/log.js';
 import type { AmqpConfig } from '../../../src/connectors/amqp/index.js';
 import { amqpConfigSchema, createAmqpConnector } from '../../../src/connectors/amqp/index.js';
 import type { Connector } from '../../../src/connectors/kit/connector.js';
-import type { Identity } from '../../../src/connectors/kit/identity.js';
-import type { TlsSource } from '../../../src/connectors/kit/tls-gate.js';
+import type { Identity } from '../../../src/connectors/kit/access/identity.js';
+import type { TlsSource } from '../../../src/connectors/kit/net/tls-gate.js';
 import type { OpenBroker } from '../../../src/core/broker.js';
 import { openBroker } from '../../../src/core/broker.js';
 import type { CoreLimits } from '../../../src/core/core-context.js';
 import { UNCONTESTED, type Leadership } from '../../../src/core/ports/leadership.js';
 import { MemoryJournal } from '../../../src/journal/memory/index.js';
 import type { MemoryFaults } from '../../../src/journal/memory/index.js';
-import { openAccess, startConnector } from '../../support/access.js';
+import { openAccess, startConnector } from '../../support/broker/access.js';
 
 export interface AmqpServerOptions {
   readonly config?: Partial<AmqpConfig>;

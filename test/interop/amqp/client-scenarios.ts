@@ -4,7 +4,7 @@ import { spawn } from 'node:child_process';
 import { join } from 'node:path';
 import { Connection } from 'rabbitmq-client';
 import { expect } from 'vitest';
-import { amqpTools, phpWith, pythonWith, rubyWith } from '../../support/foreign.js';
+import { amqpTools, phpWith, pythonWith, rubyWith } from '../../support/harness/foreign.js';
 import { TUTORIALS } from './tutorials.js';
 
 /** What unmodified clients do and expect, of any broker at `port`. Each leaves nothing behind. */

@@ -5,7 +5,7 @@ import * as v from 'valibot';
 import { ManualClock } from '../../../src/base/clock.js';
 import { authenticationSettings } from '../../../src/ops/config/security.js';
 import { TokenVerifier } from '../../../src/ops/security/token-verifier.js';
-import { RawAmqp } from '../../support/raw-amqp.js';
+import { RawAmqp } from '../../support/clients/raw-amqp.js';
 import type { AmqpServer } from './amqp-server.js';
 import { startAmqpServer } from './amqp-server.js';
 import { call } from './management-call.js';

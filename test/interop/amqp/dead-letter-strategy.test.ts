@@ -4,7 +4,7 @@ import { ManualClock } from '../../../src/base/clock.js';
 import { channelName } from '../../../src/core/channel-name.js';
 import { stringField, type FieldValue } from '../../../src/connectors/amqp/wire/field-table.js';
 import { MemoryJournal } from '../../../src/journal/memory/index.js';
-import { RawAmqp, table } from '../../support/raw-amqp.js';
+import { RawAmqp, table } from '../../support/clients/raw-amqp.js';
 import { startAmqpServer, type AmqpServer } from './amqp-server.js';
 import { call, get } from './management-call.js';
 

@@ -4,7 +4,7 @@ import type { ChannelName } from '../../../src/core/channel-name.js';
 import { BrokerError } from '../../../src/core/errors.js';
 import { MemoryJournal } from '../../../src/journal/memory/index.js';
 import type { FieldTable } from '../../../src/connectors/amqp/wire/field-table.js';
-import { RawAmqp, table } from '../../support/raw-amqp.js';
+import { RawAmqp, table } from '../../support/clients/raw-amqp.js';
 import type { AmqpServer } from './amqp-server.js';
 import { startAmqpServer } from './amqp-server.js';
 

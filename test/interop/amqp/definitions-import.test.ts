@@ -2,7 +2,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { hashPassword } from '../../../src/connectors/amqp/access/password.js';
-import { temporaryFolder } from '../../support/folder.js';
+import { temporaryFolder } from '../../support/harness/folder.js';
 import { startAmqpServer, type AmqpServer } from './amqp-server.js';
 import { call, get } from './management-call.js';
 

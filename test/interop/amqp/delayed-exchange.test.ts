@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { ManualClock } from '../../../src/base/clock.js';
 import { MemoryJournal } from '../../../src/journal/memory/index.js';
 import type { FieldValue } from '../../../src/connectors/amqp/wire/field-table.js';
-import { RawAmqp, table } from '../../support/raw-amqp.js';
+import { RawAmqp, table } from '../../support/clients/raw-amqp.js';
 import { startAmqpServer } from './amqp-server.js';
 
 const TYPE = 'x-delayed-message';

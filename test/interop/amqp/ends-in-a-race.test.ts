@@ -1,7 +1,7 @@
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
 import { ManualClock } from '../../../src/base/clock.js';
 import { EMPTY_TABLE } from '../../../src/connectors/amqp/wire/field-table.js';
-import { RawAmqp, table } from '../../support/raw-amqp.js';
+import { RawAmqp, table } from '../../support/clients/raw-amqp.js';
 import type { AmqpServer } from './amqp-server.js';
 import { startAmqpServer } from './amqp-server.js';
 

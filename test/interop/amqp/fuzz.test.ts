@@ -5,10 +5,10 @@ import { FrameParser } from '../../../src/connectors/amqp/wire/frame-parser.js';
 import { encodeMethod } from '../../../src/connectors/amqp/wire/method-codec.js';
 import { decodeProperties } from '../../../src/connectors/amqp/wire/properties.js';
 import { ReplyError } from '../../../src/connectors/amqp/wire/reply.js';
-import type { Random } from '../../support/random.js';
-import { randomFrom } from '../../support/random.js';
-import { contentFrames, frame, methodFrame, table } from '../../support/raw-amqp.js';
-import { scaled, seedOr } from '../../support/switches.js';
+import type { Random } from '../../support/harness/random.js';
+import { randomFrom } from '../../support/harness/random.js';
+import { contentFrames, frame, methodFrame, table } from '../../support/clients/raw-amqp.js';
+import { scaled, seedOr } from '../../support/harness/switches.js';
 
 const FRAMES = scaled(50_000);
 const SEED = seedOr(20261130);

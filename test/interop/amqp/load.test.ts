@@ -1,6 +1,6 @@
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { RawAmqp } from '../../support/raw-amqp.js';
-import { SCALE } from '../../support/switches.js';
+import { RawAmqp } from '../../support/clients/raw-amqp.js';
+import { SCALE } from '../../support/harness/switches.js';
 import type { AmqpServer } from './amqp-server.js';
 import { startAmqpServer } from './amqp-server.js';
 

@@ -1,6 +1,6 @@
 import { connect } from 'amqplib';
 import { expect, it, onTestFinished } from 'vitest';
-import { TestAuthority } from '../../support/certificates.js';
+import { TestAuthority } from '../../support/harness/certificates.js';
 import { startAmqpServer, type AmqpServer, type AmqpServerOptions } from './amqp-server.js';
 import { call, get } from './management-call.js';
 

@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { allRoutes } from '../../../src/connectors/amqp/management/all-routes.js';
+import { allRoutes } from '../../../src/connectors/amqp/management/routes/index.js';
 import type { Api } from '../../../src/connectors/amqp/management/api.js';
-import { RawAmqp } from '../../support/raw-amqp.js';
+import { RawAmqp } from '../../support/clients/raw-amqp.js';
 import { startAmqpServer, type AmqpServer } from './amqp-server.js';
 import { call } from './management-call.js';
 

@@ -1,6 +1,6 @@
 import { afterEach, expect, it } from 'vitest';
 import type { AmqpConfig } from '../../../src/connectors/amqp/index.js';
-import { RawAmqp } from '../../support/raw-amqp.js';
+import { RawAmqp } from '../../support/clients/raw-amqp.js';
 import type { AmqpServer } from './amqp-server.js';
 import { startAmqpServer } from './amqp-server.js';
 import { call, get } from './management-call.js';

@@ -1,7 +1,7 @@
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import type { ChannelName } from '../../../src/core/channel-name.js';
 import type { FieldValue } from '../../../src/connectors/amqp/wire/field-table.js';
-import { RawAmqp, table } from '../../support/raw-amqp.js';
+import { RawAmqp, table } from '../../support/clients/raw-amqp.js';
 import type { AmqpServer } from './amqp-server.js';
 import { startAmqpServer } from './amqp-server.js';
 import { until } from './probes/probe.js';

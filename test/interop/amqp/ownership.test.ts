@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { RawAmqp } from '../../support/raw-amqp.js';
+import { RawAmqp } from '../../support/clients/raw-amqp.js';
 import { startAmqpServer } from './amqp-server.js';
 
 it('acknowledgements to a node that owns the journal no more end their connection so that the client comes back', async () => {

@@ -1,4 +1,4 @@
-import { RawAmqp } from '../../support/raw-amqp.js';
+import { RawAmqp } from '../../support/clients/raw-amqp.js';
 import { PROBES } from './probes/index.js';
 
 /** Where a broker is: its port, and that of its management API. */

@@ -2,7 +2,7 @@ import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { ManualClock } from '../../../src/base/clock.js';
 import { EMPTY_TABLE } from '../../../src/connectors/amqp/wire/field-table.js';
 import type { MethodArgs } from '../../../src/connectors/amqp/wire/methods.js';
-import { RawAmqp, table } from '../../support/raw-amqp.js';
+import { RawAmqp, table } from '../../support/clients/raw-amqp.js';
 import type { AmqpServer } from './amqp-server.js';
 import { startAmqpServer } from './amqp-server.js';
 

@@ -2,7 +2,7 @@ import fc from 'fast-check';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { ManualClock } from '../../../src/base/clock.js';
 import type { ChannelName } from '../../../src/core/channel-name.js';
-import { contentFrames, frame, methodFrame, RawAmqp, table } from '../../support/raw-amqp.js';
+import { contentFrames, frame, methodFrame, RawAmqp, table } from '../../support/clients/raw-amqp.js';
 import type { AmqpServer } from './amqp-server.js';
 import { startAmqpServer } from './amqp-server.js';
 

@@ -2,7 +2,7 @@ import { afterEach, describe, expect, it } from 'vitest';
 import { ManualClock } from '../../../src/base/clock.js';
 import type { AmqpConfig } from '../../../src/connectors/amqp/index.js';
 
-import { RawAmqp, table } from '../../support/raw-amqp.js';
+import { RawAmqp, table } from '../../support/clients/raw-amqp.js';
 import type { AmqpServer, AmqpServerOptions } from './amqp-server.js';
 import { startAmqpServer } from './amqp-server.js';
 

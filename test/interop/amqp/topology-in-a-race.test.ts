@@ -1,7 +1,7 @@
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
 import type { MethodArgs, MethodName } from '../../../src/connectors/amqp/wire/methods.js';
 import { EMPTY_TABLE } from '../../../src/connectors/amqp/wire/field-table.js';
-import { RawAmqp } from '../../support/raw-amqp.js';
+import { RawAmqp } from '../../support/clients/raw-amqp.js';
 import type { AmqpServer } from './amqp-server.js';
 import { startAmqpServer } from './amqp-server.js';
 

@@ -21,9 +21,9 @@ import type { AwsConfig } from '../../../src/connectors/aws/index.js';
 import type { Connector, ConnectorStatus } from '../../../src/connectors/kit/connector.js';
 import type { Broker } from '../../../src/core/broker-api.js';
 import { openBroker, type OpenBroker } from '../../../src/core/broker.js';
-import { openAccess, startConnector } from '../../support/access.js';
-import { clusterUrl, isBalanced, type ForwardedBroker } from '../../support/cluster.js';
-import { startServer } from '../../support/server.js';
+import { openAccess, startConnector } from '../../support/broker/access.js';
+import { clusterUrl, isBalanced, type ForwardedBroker } from '../../support/cluster/test-cluster.js';
+import { startServer } from '../../support/broker/server.js';
 import { MemoryJournal } from '../../../src/journal/memory/memory-journal.js';
 
 /** The AWS connector over a broker, and Amazon's own clients of it. */

@@ -3,7 +3,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, expect, it } from 'vitest';
 import { readConfig, type ConfigInput } from '../../../src/app/read-config.js';
-import { temporaryFolder } from '../../support/folder.js';
+import { temporaryFolder } from '../../support/harness/folder.js';
 import { refusal, startAwsServer } from './aws-server.js';
 
 const folder = temporaryFolder();

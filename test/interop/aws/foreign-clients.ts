@@ -1,8 +1,8 @@
 import { execFile, spawn } from 'node:child_process';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { program, pythonWith } from '../../support/foreign.js';
-import { freePort } from '../../support/free-port.js';
+import { program, pythonWith } from '../../support/harness/foreign.js';
+import { freePort } from '../../support/harness/free-port.js';
 import { CREDENTIALS } from './aws-server.js';
 
 const run = promisify(execFile);

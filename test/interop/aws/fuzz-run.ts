@@ -1,8 +1,8 @@
 // `npm run fuzz:aws -- --requests 1000000 --seed 7`: requests made at random, in portions, to brokers in processes of their own.
 import { parseArgs } from 'node:util';
 import { residentMiB } from '../../../bench/harness/cpu.js';
-import { temporaryFolder } from '../../support/folder.js';
-import { spawnBroker, type BrokerProcess } from '../../support/process.js';
+import { temporaryFolder } from '../../support/harness/folder.js';
+import { spawnBroker, type BrokerProcess } from '../../support/broker/process.js';
 import { CREDENTIALS } from './aws-server.js';
 import { FUZZ_PROPERTIES } from './fuzz-properties.js';
 import { FuzzTarget } from './fuzz-target.js';

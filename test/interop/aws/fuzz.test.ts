@@ -4,7 +4,7 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { CREDENTIALS, startAwsServer, type AwsServer } from './aws-server.js';
 import { FUZZ_PROPERTIES } from './fuzz-properties.js';
 import { FuzzTarget } from './fuzz-target.js';
-import { scaled, seedOr } from '../../support/switches.js';
+import { scaled, seedOr } from '../../support/harness/switches.js';
 
 /*
  * Whatever is sent, the answer is one of the protocol's own: never a failure of the server, never silence, and nothing is left

@@ -13,8 +13,8 @@ import type { ListMessageMoveTasksResultEntry, StartMessageMoveTaskCommandInput 
 import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { ManualClock } from '../../../src/base/clock.js';
 import type { MemoryJournal } from '../../../src/journal/memory/memory-journal.js';
-import { temporaryFolder } from '../../support/folder.js';
-import { startServer, urlOf } from '../../support/server.js';
+import { temporaryFolder } from '../../support/harness/folder.js';
+import { startServer, urlOf } from '../../support/broker/server.js';
 import { CREDENTIALS, pass, Queues, refusal, startAwsServer, type AwsServer } from './aws-server.js';
 
 const ARN = 'arn:aws:sqs:kubemq:000000000000:';

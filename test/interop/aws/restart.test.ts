@@ -15,8 +15,8 @@ import {
 } from '@aws-sdk/client-sqs';
 import { afterEach, describe, expect, it } from 'vitest';
 import type { RunningBroker } from '../../../src/app/index.js';
-import { temporaryFolder } from '../../support/folder.js';
-import { startServer, urlOf } from '../../support/server.js';
+import { temporaryFolder } from '../../support/harness/folder.js';
+import { startServer, urlOf } from '../../support/broker/server.js';
 import { CREDENTIALS } from './aws-server.js';
 
 const folder = temporaryFolder();

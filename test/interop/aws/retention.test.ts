@@ -1,6 +1,6 @@
 import { GetQueueAttributesCommand } from '@aws-sdk/client-sqs';
 import { afterAll, beforeAll, expect, it, vi } from 'vitest';
-import { isBalanced } from '../../support/cluster.js';
+import { isBalanced } from '../../support/cluster/test-cluster.js';
 import { ManualClock } from '../../../src/base/clock.js';
 import { bodies, pass, Queues, startAwsServer, type AwsServer } from './aws-server.js';
 import { queueArn, Topics } from './sns-rig.js';

@@ -5,7 +5,7 @@ import { afterAll, beforeEach, describe, expect, it } from 'vitest';
 import { configFrom } from '../../../src/app/read-config.js';
 import { CaptureStore, type SnsCapture } from '../../../src/connectors/aws/sns/capture/capture-store.js';
 import type { MessageEvent } from '../../../src/core/ports/observer.js';
-import { urlOf, useServer } from '../../support/server.js';
+import { urlOf, useServer } from '../../support/broker/server.js';
 import { refusal } from './aws-server.js';
 
 const server = useServer({

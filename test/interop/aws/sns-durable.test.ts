@@ -6,9 +6,9 @@ import {
   SQSClient,
 } from '@aws-sdk/client-sqs';
 import { afterAll, afterEach, describe, expect, it } from 'vitest';
-import { temporaryFolder } from '../../support/folder.js';
-import { spawnBroker, type BrokerProcess } from '../../support/process.js';
-import { startServer } from '../../support/server.js';
+import { temporaryFolder } from '../../support/harness/folder.js';
+import { spawnBroker, type BrokerProcess } from '../../support/broker/process.js';
+import { startServer } from '../../support/broker/server.js';
 import { CREDENTIALS } from './aws-server.js';
 import { confirm, Hook, queueArn, Topics } from './sns-rig.js';
 

@@ -4,9 +4,9 @@ import type { AddressInfo } from 'node:net';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, expect, it } from 'vitest';
-import { TestAuthority } from '../../support/certificates.js';
-import { temporaryFolder } from '../../support/folder.js';
-import { spawnBroker } from '../../support/process.js';
+import { TestAuthority } from '../../support/harness/certificates.js';
+import { temporaryFolder } from '../../support/harness/folder.js';
+import { spawnBroker } from '../../support/broker/process.js';
 import { CREDENTIALS } from './aws-server.js';
 import { Topics } from './sns-rig.js';
 

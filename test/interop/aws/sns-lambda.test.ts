@@ -1,7 +1,7 @@
 import { SubscribeCommand, UnsubscribeCommand } from '@aws-sdk/client-sns';
 import { describe, expect, it } from 'vitest';
-import { freePort } from '../../support/free-port.js';
-import { Journeys } from '../../support/journeys.js';
+import { freePort } from '../../support/harness/free-port.js';
+import { Journeys } from '../../support/console/journeys.js';
 import { refusal } from './aws-server.js';
 import { ACCOUNT, queueArn } from './sns-rig.js';
 import { startHandler, startWithTriggers } from './trigger-rig.js';

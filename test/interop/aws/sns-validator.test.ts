@@ -5,9 +5,9 @@ import { Agent, get, globalAgent } from 'node:https';
 import MessageValidator from 'sns-validator';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { RunningBroker } from '../../../src/app/index.js';
-import { TestAuthority, writePems } from '../../support/certificates.js';
-import { temporaryFolder } from '../../support/folder.js';
-import { startServer } from '../../support/server.js';
+import { TestAuthority, writePems } from '../../support/harness/certificates.js';
+import { temporaryFolder } from '../../support/harness/folder.js';
+import { startServer } from '../../support/broker/server.js';
 import { CREDENTIALS, Queues } from './aws-server.js';
 import { Hook, queueArn, Topics } from './sns-rig.js';
 

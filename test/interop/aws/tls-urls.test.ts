@@ -1,8 +1,8 @@
 import { request as httpRequest } from 'node:http';
 import { request as httpsRequest } from 'node:https';
 import { expect, it } from 'vitest';
-import { TestAuthority } from '../../support/certificates.js';
-import { startServer } from '../../support/server.js';
+import { TestAuthority } from '../../support/harness/certificates.js';
+import { startServer } from '../../support/broker/server.js';
 
 it('queue URLs have the scheme of the connection they were asked over, where both are served', async () => {
   const authority = await TestAuthority.create();

@@ -8,7 +8,7 @@ import type { ConfigOverrides } from '../../../src/app/index.js';
 import { ManualClock } from '../../../src/base/clock.js';
 import { silentLog, type Log, type LogFields } from '../../../src/base/log.js';
 import type { SqsRecord } from '../../../src/connectors/aws/triggers/sqs-event.js';
-import { startServer, urlOf } from '../../support/server.js';
+import { startServer, urlOf } from '../../support/broker/server.js';
 import { CREDENTIALS, Queues } from './aws-server.js';
 import { Topics } from './sns-rig.js';
 

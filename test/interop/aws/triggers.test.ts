@@ -6,8 +6,8 @@ import {
 import { createHash } from 'node:crypto';
 import { describe, expect, it, vi } from 'vitest';
 import type { ConfigOverrides } from '../../../src/app/index.js';
-import { freePort } from '../../support/free-port.js';
-import { urlOf } from '../../support/server.js';
+import { freePort } from '../../support/harness/free-port.js';
+import { urlOf } from '../../support/broker/server.js';
 import { bodies } from './aws-server.js';
 import { queueArn } from './sns-rig.js';
 import { EVENTUALLY, startHandler, startWithTriggers, type Invoked, type Reply } from './trigger-rig.js';

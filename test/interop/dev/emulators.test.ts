@@ -8,8 +8,8 @@ import { describe, expect, it, onTestFinished } from 'vitest';
 import { banner } from '../../../src/app/dev/banner.js';
 import { clientSetup } from '../../../src/app/dev/client-setup.js';
 import { projectDeclarations } from '../../../src/connectors/gcp/emulator/projects.js';
-import { folderWith, startDev, type DevBroker } from '../../support/dev.js';
-import { freePort } from '../../support/free-port.js';
+import { folderWith, startDev, type DevBroker } from '../../support/broker/dev.js';
+import { freePort } from '../../support/harness/free-port.js';
 
 const SERVE = { POLYMQ_PROFILE: 'serve', POLYMQ_HOST: '127.0.0.1', STORE_ENGINE: 'memory' };
 

@@ -3,7 +3,7 @@ import { createServer, type AddressInfo } from 'node:net';
 import { networkInterfaces } from 'node:os';
 import { join } from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { folderWith, startDev } from '../../support/dev.js';
+import { folderWith, startDev } from '../../support/broker/dev.js';
 import { ignoredDevVariables } from '../../../src/app/profile.js';
 import { configFrom, readConfig, unknownVariables } from '../../../src/app/read-config.js';
 import type { Config } from '../../../src/app/settings.js';

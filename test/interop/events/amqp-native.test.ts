@@ -1,6 +1,6 @@
 import { connect, type ChannelModel, type ConfirmChannel, type GetMessage, type Options } from 'amqplib';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { NativeClient } from '../../support/native-client.js';
+import { NativeClient } from '../../support/clients/native-client.js';
 import { useObservedServer } from './observed-server.js';
 
 const o = useObservedServer([{ alias: 'amqp.default.bridge', channel: 'sqs.bridge' }]);

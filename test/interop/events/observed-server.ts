@@ -1,8 +1,8 @@
 import { afterAll, beforeAll } from 'vitest';
 import type { RunningBroker } from '../../../src/app/index.js';
-import { Journeys } from '../../support/journeys.js';
-import { SdkClients } from '../../support/sdk-clients.js';
-import { startServer, urlOf } from '../../support/server.js';
+import { Journeys } from '../../support/console/journeys.js';
+import { SdkClients } from '../../support/clients/sdk-clients.js';
+import { startServer, urlOf } from '../../support/broker/server.js';
 
 interface Observed {
   running: RunningBroker;

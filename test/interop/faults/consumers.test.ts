@@ -3,8 +3,8 @@ import type { ConsumeMessage } from 'amqplib';
 import { EventsClient, EventsStoreClient, EventStoreType } from 'kubemq-js';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { channelName } from '../../../src/core/channel-name.js';
-import { NativeClient } from '../../support/native-client.js';
-import { Downstream } from '../../support/native-shapes.js';
+import { NativeClient } from '../../support/clients/native-client.js';
+import { Downstream } from '../../support/clients/native-shapes.js';
 import { collect, eventually, subscriptionName, topicName } from '../gcp/clients.js';
 import { amqpLine, bodies, nativeLine, pubSubLine, sqsLine, useRig, type Line } from './drivers.js';
 

@@ -14,7 +14,7 @@ import type { RunningBroker } from '../../../src/app/index.js';
 import { channelName } from '../../../src/core/channel-name.js';
 import type { Fault, FaultInput } from '../../../src/core/ports/faults.js';
 import type { MessageEvent } from '../../../src/core/ports/observer.js';
-import { startServer, urlOf } from '../../support/server.js';
+import { startServer, urlOf } from '../../support/broker/server.js';
 import { connectClients, subscriptionName, topicName, type Clients } from '../gcp/clients.js';
 
 export const HOUR_MS = 3_600_000;

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { randomFrom } from '../../support/random.js';
-import { scaled, seedOr } from '../../support/switches.js';
+import { randomFrom } from '../../support/harness/random.js';
+import { scaled, seedOr } from '../../support/harness/switches.js';
 import { bodies, drain, HOUR_MS, PROTOCOLS, useRig, type Line } from './drivers.js';
 
 const rig = useRig();

@@ -1,6 +1,6 @@
 import { AckResponses, type Message } from '@google-cloud/pubsub';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { useServer } from '../../support/server.js';
+import { useServer } from '../../support/broker/server.js';
 import { connectClients, eventually, type Clients } from './clients.js';
 
 const server = useServer({ connectors: ['gcp'], config: { store: { engine: 'memory' } } });

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { metricsOf, startServer } from '../../support/server.js';
+import { metricsOf, startServer } from '../../support/broker/server.js';
 import { connectClients, subscriptionName, topicName } from './clients.js';
 
 const SUBSCRIPTIONS = 10;

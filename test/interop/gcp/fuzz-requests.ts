@@ -13,7 +13,7 @@ import { IAMPolicy } from '../../../src/connectors/gcp/wire/gen/google/iam/v1/ia
 import { Publisher, Subscriber } from '../../../src/connectors/gcp/wire/gen/google/pubsub/v1/pubsub_pb.js';
 import { SchemaService } from '../../../src/connectors/gcp/wire/gen/google/pubsub/v1/schema_pb.js';
 import { MessageTransformService } from '../../../src/connectors/gcp/wire/gen/polymq/pubsub/v1/message_transforms_pb.js';
-import type { Random } from '../../support/random.js';
+import type { Random } from '../../support/harness/random.js';
 
 /** Requests of every method, made from its descriptor: values that pass, nearly pass, or mean something else elsewhere; then bent. */
 

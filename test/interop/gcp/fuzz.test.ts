@@ -3,10 +3,10 @@ import { Agent, request } from 'node:http';
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import { ManualClock } from '../../../src/base/clock.js';
 import type { RunningBroker } from '../../../src/app/index.js';
-import { GrpcLane } from '../../support/grpc-lane.js';
-import { randomFrom } from '../../support/random.js';
-import { startServer, urlOf } from '../../support/server.js';
-import { scaled, seedOr } from '../../support/switches.js';
+import { GrpcLane } from '../../support/clients/grpc-lane.js';
+import { randomFrom } from '../../support/harness/random.js';
+import { startServer, urlOf } from '../../support/broker/server.js';
+import { scaled, seedOr } from '../../support/harness/switches.js';
 import { AckIds, grpcInput, IDS, METHODS, restInput, type RestInput } from './fuzz-requests.js';
 
 /*

@@ -1,8 +1,8 @@
 import { spawn } from 'node:child_process';
 import { existsSync, realpathSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { temporaryFolder } from '../../support/folder.js';
-import { program } from '../../support/foreign.js';
+import { temporaryFolder } from '../../support/harness/folder.js';
+import { program } from '../../support/harness/foreign.js';
 
 export interface GcloudResult {
   readonly code: number;

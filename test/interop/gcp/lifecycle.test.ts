@@ -1,8 +1,8 @@
 import { status } from '@grpc/grpc-js';
 import { describe, expect, it } from 'vitest';
 import { ManualClock } from '../../../src/base/clock.js';
-import { temporaryFolder } from '../../support/folder.js';
-import { startServer } from '../../support/server.js';
+import { temporaryFolder } from '../../support/harness/folder.js';
+import { startServer } from '../../support/broker/server.js';
 import { connectClients, elapse, eventually, subscriptionName, topicName } from './clients.js';
 
 describe('a restart', () => {

@@ -6,7 +6,7 @@ import { once } from 'node:events';
 import { ManualClock } from '../../../src/base/clock.js';
 import { channelName } from '../../../src/core/channel-name.js';
 import { PullRequestSchema } from '../../../src/connectors/gcp/wire/gen/google/pubsub/v1/pubsub_pb.js';
-import { useServer } from '../../support/server.js';
+import { useServer } from '../../support/broker/server.js';
 import { collect, connectClients, subscriptionName, topicName, type Clients, eventually } from './clients.js';
 
 const clock = new ManualClock(Date.now());

@@ -3,8 +3,8 @@ import { createRemoteJWKSet, jwtVerify } from 'jose';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { ManualClock } from '../../../src/base/clock.js';
 import { channelName } from '../../../src/core/channel-name.js';
-import { temporaryFolder } from '../../support/folder.js';
-import { startServer, urlOf, useServer } from '../../support/server.js';
+import { temporaryFolder } from '../../support/harness/folder.js';
+import { startServer, urlOf, useServer } from '../../support/broker/server.js';
 import {
   collect,
   connectClients,

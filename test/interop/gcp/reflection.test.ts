@@ -8,8 +8,8 @@ import {
 import { credentials, loadPackageDefinition, status, type ServiceClientConstructor } from '@grpc/grpc-js';
 import { loadSync } from '@grpc/proto-loader';
 import { describe, expect, it } from 'vitest';
-import { Stream } from '../../support/native-streams.js';
-import { startServer } from '../../support/server.js';
+import { Stream } from '../../support/clients/native-streams.js';
+import { startServer } from '../../support/broker/server.js';
 
 const PROTO = fileURLToPath(
   new URL('../../../src/connectors/native/wire/reflection_v1.proto', import.meta.url),

@@ -1,4 +1,4 @@
-import { eachReportIsTested, type Report } from '../../support/reports.js';
+import { eachReportIsTested, type Report } from '../../support/harness/reports.js';
 
 const wire = (file: string, title: string) => [`test/interop/gcp/${file}.test.ts`, title] as const;
 const contract = (file: string, title: string) => [`test/contract/pubsub/${file}.test.ts`, title] as const;
@@ -79,8 +79,8 @@ const REPORTS: readonly Report[] = [
   [
     'the whole language of filters is read',
     'google-cloud-go 9015, 14497',
-    ['src/connectors/gcp/filter.test.ts', 'means what its parts mean'],
-    ['src/connectors/gcp/filter.test.ts', 'whatever the text, is compiled or refused with invalid-argument'],
+    ['src/connectors/gcp/messages/filter.test.ts', 'means what its parts mean'],
+    ['src/connectors/gcp/messages/filter.test.ts', 'whatever the text, is compiled or refused with invalid-argument'],
   ],
   [
     'a filter never changes',
@@ -148,7 +148,7 @@ const REPORTS: readonly Report[] = [
   [
     'an address that cannot be bound is named',
     'spring-cloud-gcp 411, nodejs-pubsub 339',
-    ['test/system/addresses.test.ts', 'says which address it cannot bind to'],
+    ['test/process/lifecycle/addresses.test.ts', 'says which address it cannot bind to'],
   ],
   [
     'schemas are served on the same port',
@@ -181,7 +181,7 @@ const REPORTS: readonly Report[] = [
     'topics and subscriptions can be there when the server is',
     'gcloud-aio 989, google-cloud-go 953',
     [
-      'test/system/declared.test.ts',
+      'test/process/connectors/declared.test.ts',
       'are there when the broker is, stay at the next start, and follow the file',
     ],
   ],

@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { status } from '@grpc/grpc-js';
-import { useServer } from '../../support/server.js';
+import { useServer } from '../../support/broker/server.js';
 import { connectClients, PROJECT, subscriptionName, topicName, type Clients } from './clients.js';
 
 const server = useServer({ connectors: ['gcp'], config: { store: { engine: 'memory' } } });

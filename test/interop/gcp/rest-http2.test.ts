@@ -1,7 +1,7 @@
 import { connect, constants, type ClientHttp2Session, type ClientHttp2Stream } from 'node:http2';
 import { gzipSync } from 'node:zlib';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { urlOf, useServer } from '../../support/server.js';
+import { urlOf, useServer } from '../../support/broker/server.js';
 import { connectClients, PROJECT, type Clients } from './clients.js';
 
 interface Reply {

@@ -4,7 +4,7 @@ import { status } from '@grpc/grpc-js';
 import { v1 } from '@google-cloud/pubsub';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { channelName } from '../../../src/core/channel-name.js';
-import { startServer, urlOf, useServer } from '../../support/server.js';
+import { startServer, urlOf, useServer } from '../../support/broker/server.js';
 import { collect, connectClients, eventually, PROJECT, type Clients } from './clients.js';
 
 type ClientOptions = ConstructorParameters<typeof v1.PublisherClient>[0];

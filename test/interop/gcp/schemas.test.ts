@@ -1,8 +1,8 @@
 import { credentials, status } from '@grpc/grpc-js';
 import { Encodings, SchemaTypes, v1 } from '@google-cloud/pubsub';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { temporaryFolder } from '../../support/folder.js';
-import { startServer, useServer } from '../../support/server.js';
+import { temporaryFolder } from '../../support/harness/folder.js';
+import { startServer, useServer } from '../../support/broker/server.js';
 import { collect, connectClients, PROJECT, subscriptionName, topicName, type Clients } from './clients.js';
 
 const project = `projects/${PROJECT}`;

@@ -5,7 +5,7 @@ import { REST_ROUTES } from '../../../src/connectors/gcp/rest/routes.js';
 import { IAMPolicy } from '../../../src/connectors/gcp/wire/gen/google/iam/v1/iam_policy_pb.js';
 import { Publisher, Subscriber } from '../../../src/connectors/gcp/wire/gen/google/pubsub/v1/pubsub_pb.js';
 import { SchemaService } from '../../../src/connectors/gcp/wire/gen/google/pubsub/v1/schema_pb.js';
-import { metricsOf, urlOf, useServer } from '../../support/server.js';
+import { metricsOf, urlOf, useServer } from '../../support/broker/server.js';
 import { connectClients, eventually, subscriptionName, topicName, type Clients } from './clients.js';
 
 const SERVICES: readonly DescService[] = [Publisher, Subscriber, SchemaService, IAMPolicy];

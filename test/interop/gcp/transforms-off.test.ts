@@ -1,7 +1,7 @@
 import { status } from '@grpc/grpc-js';
 import { expect, it, onTestFinished } from 'vitest';
-import { temporaryFolder } from '../../support/folder.js';
-import { startServer } from '../../support/server.js';
+import { temporaryFolder } from '../../support/harness/folder.js';
+import { startServer } from '../../support/broker/server.js';
 import { connectClients, subscriptionName, topicName } from './clients.js';
 
 const messageTransforms = [

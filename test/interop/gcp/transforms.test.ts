@@ -1,6 +1,6 @@
 import { status } from '@grpc/grpc-js';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { useServer } from '../../support/server.js';
+import { useServer } from '../../support/broker/server.js';
 import { collect, connectClients, eventually, subscriptionName, topicName, type Clients } from './clients.js';
 import { PushEndpoint } from './push-endpoint.js';
 

@@ -6,7 +6,7 @@ import { PublishCommand, SNSClient } from '@aws-sdk/client-sns';
 import { ReceiveMessageCommand, SQSClient } from '@aws-sdk/client-sqs';
 import { connect } from 'amqplib';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { urlOf } from '../../support/server.js';
+import { urlOf } from '../../support/broker/server.js';
 import { converted, polymq, sample, written } from './rig.js';
 
 /** A server of this test, and the number of requests that it got. */

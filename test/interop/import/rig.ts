@@ -7,8 +7,8 @@ import { runProgram } from '../../../src/app/cli/program.js';
 import { startPolymq, type RunningBroker } from '../../../src/app/index.js';
 import { readConfig } from '../../../src/app/read-config.js';
 import { ManualClock } from '../../../src/base/clock.js';
-import { temporaryFolder } from '../../support/folder.js';
-import { loopbackEnvironment } from '../../support/process.js';
+import { temporaryFolder } from '../../support/harness/folder.js';
+import { loopbackEnvironment } from '../../support/broker/process.js';
 
 export interface Result {
   readonly code: number;

@@ -1,8 +1,8 @@
 import { connect, type ChannelModel, type ConfirmChannel, type GetMessage } from 'amqplib';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { channelName } from '../../../src/core/channel-name.js';
-import { runCli } from '../../support/cli.js';
-import { NativeClient } from '../../support/native-client.js';
+import { runCli } from '../../support/broker/cli.js';
+import { NativeClient } from '../../support/clients/native-client.js';
 import { useObservedServer } from '../events/observed-server.js';
 import { subscriptionName, topicName } from '../gcp/clients.js';
 

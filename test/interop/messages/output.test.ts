@@ -4,8 +4,8 @@ import type { Terminal } from '../../../src/app/cli/output.js';
 import { runProgram } from '../../../src/app/cli/program.js';
 import { SystemClock } from '../../../src/base/clock.js';
 import { channelName } from '../../../src/core/channel-name.js';
-import { runCli } from '../../support/cli.js';
-import { urlOf } from '../../support/server.js';
+import { runCli } from '../../support/broker/cli.js';
+import { urlOf } from '../../support/broker/server.js';
 import { useObservedServer } from '../events/observed-server.js';
 
 const o = useObservedServer();

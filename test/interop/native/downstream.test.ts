@@ -2,8 +2,8 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { ManualClock } from '../../../src/base/clock.js';
 import { TEXTS } from '../../../src/connectors/native/error-texts.js';
 import { NATIVE_LIMITS } from '../../../src/connectors/native/limits.js';
-import { NativeClient } from '../../support/native-client.js';
-import { Downstream } from '../../support/native-shapes.js';
+import { NativeClient } from '../../support/clients/native-client.js';
+import { Downstream } from '../../support/clients/native-shapes.js';
 import { lineTo } from './line.js';
 import { pass, startNativeServer, until, type NativeServer } from './native-server.js';
 

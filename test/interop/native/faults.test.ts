@@ -3,8 +3,8 @@ import { BrokerError } from '../../../src/core/errors.js';
 import { OWN_TEXTS } from '../../../src/connectors/native/error-texts.js';
 import { NATIVE_LIMITS } from '../../../src/connectors/native/limits.js';
 import type { MemoryFaults } from '../../../src/journal/memory/index.js';
-import type { NativeClient } from '../../support/native-client.js';
-import { Downstream } from '../../support/native-shapes.js';
+import type { NativeClient } from '../../support/clients/native-client.js';
+import { Downstream } from '../../support/clients/native-shapes.js';
 import { startMemoryServer, until, type MemoryServer, type NativeServerOptions } from './native-server.js';
 
 const Body = Buffer.from('x');

@@ -1,5 +1,5 @@
 import * as wire from '../../../src/connectors/native/wire/messages.js';
-import type { Random } from '../../support/random.js';
+import type { Random } from '../../support/harness/random.js';
 
 /** What clients of the native API send, bent: of REST in JSON, of gRPC in bytes. */
 

@@ -5,9 +5,9 @@ import { ManualClock } from '../../../src/base/clock.js';
 import * as messages from '../../../src/connectors/native/wire/messages.js';
 import { MessageType, type Fields } from '../../../src/connectors/native/wire/protobuf.js';
 import { MalformedMessage } from '../../../src/base/protobuf/reader.js';
-import { GrpcLane } from '../../support/grpc-lane.js';
-import { randomFrom } from '../../support/random.js';
-import { scaled, seedOr } from '../../support/switches.js';
+import { GrpcLane } from '../../support/clients/grpc-lane.js';
+import { randomFrom } from '../../support/harness/random.js';
+import { scaled, seedOr } from '../../support/harness/switches.js';
 import { CALLS, damaged, grpcInput, restInput, type RestInput } from './fuzz-inputs.js';
 import { startNativeServer, until, type NativeServer } from './native-server.js';
 

@@ -1,6 +1,6 @@
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { TEXTS } from '../../../src/connectors/native/error-texts.js';
-import type { NativeClient } from '../../support/native-client.js';
+import type { NativeClient } from '../../support/clients/native-client.js';
 import { startNativeServer, until, type NativeServer } from './native-server.js';
 
 let server: NativeServer;

@@ -4,7 +4,7 @@ import { SystemClock, type Clock, type ManualClock } from '../../../src/base/clo
 import { SystemIds } from '../../../src/base/ids.js';
 import { silentLog } from '../../../src/base/log.js';
 import type { Connector } from '../../../src/connectors/kit/connector.js';
-import type { Identity } from '../../../src/connectors/kit/identity.js';
+import type { Identity } from '../../../src/connectors/kit/access/identity.js';
 import {
   createNativeConnector,
   nativeConfigSchema,
@@ -14,10 +14,10 @@ import {
 import { openBroker, type OpenBroker } from '../../../src/core/broker.js';
 import type { Broker } from '../../../src/core/broker-api.js';
 import { MemoryJournal, type MemoryJournalOptions } from '../../../src/journal/memory/index.js';
-import { openAccess, startConnector } from '../../support/access.js';
-import { clusterUrl, type ForwardedBroker } from '../../support/cluster.js';
-import { NativeClient } from '../../support/native-client.js';
-import { startServer } from '../../support/server.js';
+import { openAccess, startConnector } from '../../support/broker/access.js';
+import { clusterUrl, type ForwardedBroker } from '../../support/cluster/test-cluster.js';
+import { NativeClient } from '../../support/clients/native-client.js';
+import { startServer } from '../../support/broker/server.js';
 
 /** The native API, and clients of it. */
 export interface NativeServer {

@@ -1,7 +1,7 @@
 import { createHash, randomBytes } from 'node:crypto';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { TEXTS } from '../../../src/connectors/native/error-texts.js';
-import { NativeClient } from '../../support/native-client.js';
+import { NativeClient } from '../../support/clients/native-client.js';
 import { lineTo } from './line.js';
 import { startNativeServer, until, type NativeServer } from './native-server.js';
 

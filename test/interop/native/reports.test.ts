@@ -1,4 +1,4 @@
-import { eachReportIsTested, type Report } from '../../support/reports.js';
+import { eachReportIsTested, type Report } from '../../support/harness/reports.js';
 
 const native = (file: string, title: string) => [`test/interop/native/${file}.test.ts`, title] as const;
 

@@ -1,9 +1,9 @@
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { ManualClock } from '../../../src/base/clock.js';
 import { OWN_TEXTS, TEXTS } from '../../../src/connectors/native/error-texts.js';
-import type { NativeClient } from '../../support/native-client.js';
-import { Downstream, type ReceivedRequest, type Response } from '../../support/native-shapes.js';
-import type { Subscription } from '../../support/native-streams.js';
+import type { NativeClient } from '../../support/clients/native-client.js';
+import { Downstream, type ReceivedRequest, type Response } from '../../support/clients/native-shapes.js';
+import type { Subscription } from '../../support/clients/native-streams.js';
 import { pass, startNativeServer, until, type NativeServer } from './native-server.js';
 
 let server: NativeServer;

@@ -3,7 +3,7 @@ import { connect } from 'node:net';
 import { once } from 'node:events';
 import fc from 'fast-check';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import type { Identity } from '../../../src/connectors/kit/identity.js';
+import type { Identity } from '../../../src/connectors/kit/access/identity.js';
 import { OWN_TEXTS, TEXTS } from '../../../src/connectors/native/error-texts.js';
 import { BrokerError } from '../../../src/core/errors.js';
 import { startNativeServer, until, type NativeServer } from './native-server.js';

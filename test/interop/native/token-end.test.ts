@@ -7,8 +7,8 @@ import * as v from 'valibot';
 import { ManualClock } from '../../../src/base/clock.js';
 import { authenticationSettings } from '../../../src/ops/config/security.js';
 import { TokenVerifier } from '../../../src/ops/security/token-verifier.js';
-import { NativeClient } from '../../support/native-client.js';
-import { Downstream } from '../../support/native-shapes.js';
+import { NativeClient } from '../../support/clients/native-client.js';
+import { Downstream } from '../../support/clients/native-shapes.js';
 import { pass, startNativeServer, until, type NativeServer } from './native-server.js';
 
 const SECRET = 'a secret that is long enough for this algorithm: 0123456789';

@@ -1,6 +1,6 @@
 import { afterAll, describe, expect, it } from 'vitest';
 import type { ChannelName } from '../../../src/core/channel-name.js';
-import { NativeClient } from '../../support/native-client.js';
+import { NativeClient } from '../../support/clients/native-client.js';
 import { denied, useSecuredServer } from './secured-server.js';
 
 const server = useSecuredServer();

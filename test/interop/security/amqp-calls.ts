@@ -1,6 +1,6 @@
 import type { RunningBroker } from '../../../src/app/index.js';
 import type { MethodArgs, MethodName } from '../../../src/connectors/amqp/wire/methods.js';
-import { RawAmqp, table } from '../../support/raw-amqp.js';
+import { RawAmqp, table } from '../../support/clients/raw-amqp.js';
 import { Denied, right, type Right } from './policy-cases.js';
 
 export const queue = (name: string, access: Right['access']): Right =>

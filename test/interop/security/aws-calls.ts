@@ -1,6 +1,6 @@
 import { XMLParser } from 'fast-xml-parser';
 import type { RunningBroker } from '../../../src/app/index.js';
-import { urlOf } from '../../support/server.js';
+import { urlOf } from '../../support/broker/server.js';
 import { Denied, right, type Right } from './policy-cases.js';
 
 export type Fields = Readonly<Record<string, unknown>>;

@@ -2,7 +2,7 @@ import { request, type IncomingHttpHeaders } from 'node:http';
 import { connect } from 'node:http2';
 import { describe, expect, it } from 'vitest';
 import type { RunningBroker } from '../../../src/app/index.js';
-import { urlOf, useServer } from '../../support/server.js';
+import { urlOf, useServer } from '../../support/broker/server.js';
 import { Hook } from '../aws/sns-rig.js';
 import { callSns, callSqs, topicArn } from './aws-calls.js';
 

@@ -3,9 +3,9 @@ import { expect } from 'vitest';
 import { WebSocket } from 'ws';
 import type { RunningBroker } from '../../../src/app/index.js';
 import type { ChannelName } from '../../../src/core/channel-name.js';
-import { NativeClient } from '../../support/native-client.js';
-import type { StreamEnd, Subscription } from '../../support/native-streams.js';
-import { urlOf } from '../../support/server.js';
+import { NativeClient } from '../../support/clients/native-client.js';
+import type { StreamEnd, Subscription } from '../../support/clients/native-streams.js';
+import { urlOf } from '../../support/broker/server.js';
 import { Denied, right, type Kind, type Right } from './policy-cases.js';
 
 const TEXT = 'Error 412: access denied to resource';

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { urlOf } from '../../support/server.js';
-import { RawAmqp } from '../../support/raw-amqp.js';
+import { urlOf } from '../../support/broker/server.js';
+import { RawAmqp } from '../../support/clients/raw-amqp.js';
 import { exchange, queue } from './amqp-calls.js';
 import { right, useRuledServer } from './policy-cases.js';
 

@@ -1,6 +1,6 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
-import { urlOf } from '../../support/server.js';
+import { urlOf } from '../../support/broker/server.js';
 import { as, listeners, live, log, queue, unsubscribed } from './native-calls.js';
 import {
   Denied,

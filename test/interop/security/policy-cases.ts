@@ -2,8 +2,8 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import type { RunningBroker } from '../../../src/app/index.js';
-import { temporaryFolder } from '../../support/folder.js';
-import { startServer } from '../../support/server.js';
+import { temporaryFolder } from '../../support/harness/folder.js';
+import { startServer } from '../../support/broker/server.js';
 import { watchState, type StateWatch } from './broker-state.js';
 
 export type Kind = 'Queues' | 'EventsStore' | 'Events' | 'Commands' | 'Queries';

@@ -6,8 +6,8 @@ import {
 } from '../../../src/connectors/native/channels/manage-channels.js';
 import { CHANNEL_TYPES } from '../../../src/connectors/native/channels/channel-types.js';
 import { DownstreamType, StreamRequestType } from '../../../src/connectors/native/wire/messages.js';
-import type { DownstreamStream, Stream } from '../../support/native-streams.js';
-import type { StreamRequest, StreamResponse } from '../../support/native-shapes.js';
+import type { DownstreamStream, Stream } from '../../support/clients/native-streams.js';
+import type { StreamRequest, StreamResponse } from '../../support/clients/native-shapes.js';
 import {
   as,
   BY_STATUS,

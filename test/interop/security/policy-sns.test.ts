@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { requireAccess } from '../../../src/connectors/aws/access.js';
+import { requireAccess } from '../../../src/connectors/aws/access/requirements.js';
 import { SNS_OPERATIONS } from '../../../src/connectors/aws/sns/operations/index.js';
 import { QueueRegistry } from '../../../src/connectors/aws/sqs/queues/queue-registry.js';
 import { PolicyGate } from '../../../src/core/access/gatekeeper.js';

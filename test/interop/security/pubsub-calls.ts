@@ -15,7 +15,7 @@ import { IAMPolicy } from '../../../src/connectors/gcp/wire/gen/google/iam/v1/ia
 import { Publisher, Subscriber } from '../../../src/connectors/gcp/wire/gen/google/pubsub/v1/pubsub_pb.js';
 import { SchemaService } from '../../../src/connectors/gcp/wire/gen/google/pubsub/v1/schema_pb.js';
 import { MessageTransformService } from '../../../src/connectors/gcp/wire/gen/polymq/pubsub/v1/message_transforms_pb.js';
-import { urlOf } from '../../support/server.js';
+import { urlOf } from '../../support/broker/server.js';
 import { Denied } from './policy-cases.js';
 
 const SERVICES: readonly DescService[] = [

@@ -5,8 +5,8 @@ import { connect } from 'amqplib';
 import { WebSocket } from 'ws';
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import type { ChannelName } from '../../../src/core/channel-name.js';
-import { NativeClient } from '../../support/native-client.js';
-import { Downstream } from '../../support/native-shapes.js';
+import { NativeClient } from '../../support/clients/native-client.js';
+import { Downstream } from '../../support/clients/native-shapes.js';
 import { denied, POLICY, useSecuredServer } from './secured-server.js';
 
 const server = useSecuredServer();

@@ -4,8 +4,8 @@ import { join } from 'node:path';
 import { SignJWT } from 'jose';
 import { afterAll, beforeAll } from 'vitest';
 import type { RunningBroker } from '../../../src/app/index.js';
-import { temporaryFolder } from '../../support/folder.js';
-import { startServer } from '../../support/server.js';
+import { temporaryFolder } from '../../support/harness/folder.js';
+import { startServer } from '../../support/broker/server.js';
 
 const SECRET = 'a secret that is long enough for every algorithm: 0123456789abcdef';
 

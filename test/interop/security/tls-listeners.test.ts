@@ -4,10 +4,10 @@ import { connect as tcpConnect } from 'node:net';
 import { connect as tlsConnect } from 'node:tls';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { ConfigOverrides, RunningBroker } from '../../../src/app/index.js';
-import { TestAuthority, writePems, type Certificate } from '../../support/certificates.js';
-import { isBalanced } from '../../support/cluster.js';
-import { temporaryFolder } from '../../support/folder.js';
-import { startServer } from '../../support/server.js';
+import { TestAuthority, writePems, type Certificate } from '../../support/harness/certificates.js';
+import { isBalanced } from '../../support/cluster/test-cluster.js';
+import { temporaryFolder } from '../../support/harness/folder.js';
+import { startServer } from '../../support/broker/server.js';
 import { offeredMechanisms, Refused, shownSerial, TLS_ROWS, type TlsClient } from './tls-rows.js';
 
 const folder = temporaryFolder();

@@ -9,8 +9,8 @@ import { credentials } from '@grpc/grpc-js';
 import { connect, credentials as amqpCredentials } from 'amqplib';
 import { Agent } from 'node:https';
 import { WebSocket } from 'ws';
-import type { Certificate } from '../../support/certificates.js';
-import { NativeClient } from '../../support/native-client.js';
+import type { Certificate } from '../../support/harness/certificates.js';
+import { NativeClient } from '../../support/clients/native-client.js';
 
 /** How a client speaks TLS. */
 export interface TlsClient {

@@ -1,7 +1,7 @@
 import { createSecretKey, generateKeyPairSync } from 'node:crypto';
 import { describe, expect, it } from 'vitest';
-import { NativeClient } from '../../support/native-client.js';
-import { startServer } from '../../support/server.js';
+import { NativeClient } from '../../support/clients/native-client.js';
+import { startServer } from '../../support/broker/server.js';
 import { denied, token } from './secured-server.js';
 
 describe('tokens', () => {

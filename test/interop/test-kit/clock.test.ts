@@ -1,7 +1,7 @@
 import type { Message } from '@google-cloud/pubsub';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { TEST_API_LIMITS } from '../../../src/ops/test-api/requests.js';
-import { NativeClient } from '../../support/native-client.js';
+import { NativeClient } from '../../support/clients/native-client.js';
 import { subscriptionName, topicName } from '../gcp/clients.js';
 import { DAY, MINUTE, PATIENT, startEndpoint, startKit, storeOf, topicArn } from './rig.js';
 

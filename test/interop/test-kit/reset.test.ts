@@ -2,8 +2,8 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { ConsumeMessage } from 'amqplib';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { temporaryFolder } from '../../support/folder.js';
-import { NativeClient } from '../../support/native-client.js';
+import { temporaryFolder } from '../../support/harness/folder.js';
+import { NativeClient } from '../../support/clients/native-client.js';
 import { subscriptionName, topicName } from '../gcp/clients.js';
 import { DAY, PATIENT, startEndpoint, startKit, storeOf, topicArn } from './rig.js';
 

@@ -5,7 +5,7 @@ import { SQS } from '@aws-sdk/client-sqs';
 import { connect } from 'amqplib';
 import { onTestFinished } from 'vitest';
 import { startHostedBroker } from '../../../src/app/testing/hosted-broker.js';
-import { temporaryFolder } from '../../support/folder.js';
+import { temporaryFolder } from '../../support/harness/folder.js';
 import { connectClients } from '../gcp/clients.js';
 
 export const MINUTE = 60_000;

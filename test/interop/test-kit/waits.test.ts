@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { startPolymq } from '../../../src/app/index.js';
 import { startHostedBroker } from '../../../src/app/testing/hosted-broker.js';
-import { urlOf, useServer } from '../../support/server.js';
+import { urlOf, useServer } from '../../support/broker/server.js';
 import { startHandler } from '../aws/trigger-rig.js';
 import { topicName } from '../gcp/clients.js';
 import { DAY, PATIENT, startKit, topicArn } from './rig.js';

@@ -1,8 +1,8 @@
 import { afterEach, describe, expect, it } from 'vitest';
 import type { ConfigOverrides } from '../../../src/app/index.js';
-import { RecordingLog } from '../../support/disk-store.js';
-import { SdkClients } from '../../support/sdk-clients.js';
-import { startServer } from '../../support/server.js';
+import { RecordingLog } from '../../support/core/disk-store.js';
+import { SdkClients } from '../../support/clients/sdk-clients.js';
+import { startServer } from '../../support/broker/server.js';
 import { Hook, queueArn } from '../aws/sns-rig.js';
 
 const TRACE_ID = '4bf92f3577b34da6a3ce929d0e0e4736';

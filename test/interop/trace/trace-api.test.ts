@@ -4,9 +4,9 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { runProgram } from '../../../src/app/cli/program.js';
 import type { RunningBroker } from '../../../src/app/index.js';
 import { SystemClock } from '../../../src/base/clock.js';
-import { runCli } from '../../support/cli.js';
-import { SdkClients } from '../../support/sdk-clients.js';
-import { urlOf, useServer } from '../../support/server.js';
+import { runCli } from '../../support/broker/cli.js';
+import { SdkClients } from '../../support/clients/sdk-clients.js';
+import { urlOf, useServer } from '../../support/broker/server.js';
 import { queueArn } from '../aws/sns-rig.js';
 import { right, useRuledServer } from '../security/policy-cases.js';
 

@@ -1,4 +1,4 @@
-import { scaled, seedOr } from '../../support/switches.js';
+import { scaled, seedOr } from '../../support/harness/switches.js';
 
 /** What a property test may spend, and where it starts. The seed is fixed, so that only a change can make a test fail. */
 export const RUNS = scaled(150);

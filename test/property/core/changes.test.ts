@@ -8,8 +8,8 @@ import type { BrokerError } from '../../../src/core/errors.js';
 import type { Change } from '../../../src/core/registry/types.js';
 import type { MemoryImage } from '../../../src/journal/memory/index.js';
 import { createMemoryJournal } from '../../../src/journal/memory/index.js';
-import type { Random } from '../../support/random.js';
-import { randomFrom } from '../../support/random.js';
+import type { Random } from '../../support/harness/random.js';
+import { randomFrom } from '../../support/harness/random.js';
 import { RUNS, SEED } from './budget.js';
 
 const KINDS = ['thing', 'other'];

@@ -1,7 +1,7 @@
 import { expect } from 'vitest';
 import type { Delivery, LeaseToken } from '../../../src/core/queue-types.js';
-import type { Inside, Seen } from '../../support/inside.js';
-import { textOf } from '../../support/inside.js';
+import type { Inside, Seen } from '../../support/core/inside.js';
+import { textOf } from '../../support/core/inside.js';
 import type { QueueModel } from './queue-model.js';
 import { baseOf, isSub } from './queue-model.js';
 import { same, seenOf, shortOf } from './queue-views.js';

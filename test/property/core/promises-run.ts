@@ -13,8 +13,8 @@ import type {
   Settlement,
 } from '../../../src/core/queue-types.js';
 import type { MemoryImage } from '../../../src/journal/memory/index.js';
-import { forgetInside, inside, textOf, type Inside, type Seen } from '../../support/inside.js';
-import { WatchedJournal } from '../../support/watched-journal.js';
+import { forgetInside, inside, textOf, type Inside, type Seen } from '../../support/core/inside.js';
+import { WatchedJournal } from '../../support/core/watched-journal.js';
 import { Promises } from './promises.js';
 
 const on = (name: string): ChannelName => name as ChannelName;

@@ -1,7 +1,7 @@
 import { expect } from 'vitest';
 import type { ChannelName } from '../../../src/core/channel-name.js';
 import type { Delivery } from '../../../src/core/queue-types.js';
-import { textOf, type Seen } from '../../support/inside.js';
+import { textOf, type Seen } from '../../support/core/inside.js';
 
 /** What was said about a message, and so what has to hold. */
 interface Said {

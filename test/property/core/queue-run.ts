@@ -4,7 +4,7 @@ import { BrokerError } from '../../../src/core/errors.js';
 import type { Consumer, LeaseToken } from '../../../src/core/queue-types.js';
 import type { ModelMessage, ModelSend } from './queue-model.js';
 import { baseOf, isSub } from './queue-model.js';
-import { textOf } from '../../support/inside.js';
+import { textOf } from '../../support/core/inside.js';
 import type { Handed } from './comparing.js';
 import type { Consuming, Wait } from './queue-rig.js';
 import { QueueRig, TICK_MS } from './queue-rig.js';

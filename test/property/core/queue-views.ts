@@ -2,7 +2,7 @@ import { expect } from 'vitest';
 import type { ChannelName } from '../../../src/core/channel-name.js';
 import type { OutgoingMessage } from '../../../src/core/message.js';
 import type { Settlement } from '../../../src/core/queue-types.js';
-import type { Seen } from '../../support/inside.js';
+import type { Seen } from '../../support/core/inside.js';
 import type { ModelMessage, ModelSend } from './queue-model.js';
 import type { SettleShape } from './queue-steps.js';
 

@@ -1,5 +1,5 @@
 import { expect } from 'vitest';
-import type { Seen } from '../../support/inside.js';
+import type { Seen } from '../../support/core/inside.js';
 
 /** Where a message would be after a crash, and since when: `mark` counts the journal's syncs; -1 = surely on disk. */
 export interface Trace {

@@ -8,7 +8,7 @@ import { ControllerElection } from '../../../src/cluster/partitions/controller-e
 import { openBroker, type BrokerOptions, type OpenBroker } from '../../../src/core/broker.js';
 import { CONTROLLER } from '../../../src/core/ports/peer-partitions.js';
 import type { Delivery } from '../../../src/core/queue-types.js';
-import type { ClockFaults } from '../../support/simulated-time.js';
+import type { ClockFaults } from '../../support/simulated/time.js';
 import { BaseProcess, LIMITS, START_AGAIN_MS, TIMES } from '../base-process.js';
 import { Member } from './member.js';
 import type { PartitionedWorld } from './world.js';

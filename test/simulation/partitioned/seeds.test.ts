@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { yieldToOtherTests } from '../priority.js';
 import { withoutStacks } from '../stacks.js';
 import { PartitionedWorld } from './world.js';
-import { repeatAlone, scaled, seedOr } from '../../support/switches.js';
+import { repeatAlone, scaled, seedOr } from '../../support/harness/switches.js';
 
 /** Fewer than with one partition, because each takes a fifth of a second. */
 const SEEDS = scaled(250);

@@ -4,8 +4,8 @@ import {
   optionalPortSetting,
   switchSetting,
   wholeSetting,
-} from '../../../src/connectors/kit/shapes/settings.js';
-import { filledText, structure } from '../../../src/connectors/kit/shapes/shapes.js';
+} from '../../../src/connectors/kit/schemas/settings.js';
+import { filledText, structure } from '../../../src/connectors/kit/schemas/shapes.js';
 
 export const DEFAULT_PORT = 7311;
 

@@ -1,11 +1,11 @@
 import type { CoreHooks } from '../../../src/connectors/kit/core-hooks.js';
-import { declarationsIn } from '../../../src/connectors/kit/declarations.js';
+import { declarationsIn } from '../../../src/connectors/kit/resources/declarations.js';
 import type { HostedProtocol } from '../../../src/connectors/kit/hosting/protocol.js';
 import {
   withOperations,
   type Actor,
   type ResourceOperations,
-} from '../../../src/connectors/kit/resources.js';
+} from '../../../src/connectors/kit/resources/resources.js';
 import type { Broker } from '../../../src/core/broker-api.js';
 import { FIRST_IN_FIRST_OUT } from '../../../src/core/ports/faults.js';
 import { PLAIN_VIEW } from '../../../src/core/ports/observer.js';

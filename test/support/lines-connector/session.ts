@@ -1,4 +1,4 @@
-import type { ProtocolClient } from '../../../src/connectors/kit/clients.js';
+import type { ProtocolClient } from '../../../src/connectors/kit/access/clients.js';
 import type { Session, SessionContext } from '../../../src/connectors/kit/hosting/protocol.js';
 import type { ChannelName } from '../../../src/core/channel-name.js';
 import { BrokerError } from '../../../src/core/errors.js';

@@ -1,5 +1,5 @@
 import type { StoredData } from '../../../src/connectors/kit/descriptor.js';
-import { registryCollection, type ConnectorResources } from '../../../src/connectors/kit/resources.js';
+import { registryCollection, type ConnectorResources } from '../../../src/connectors/kit/resources/resources.js';
 import { channelName, type ChannelName } from '../../../src/core/channel-name.js';
 import type { Translator } from '../../../src/core/message.js';
 import type { Change, RegistryView } from '../../../src/core/registry/types.js';

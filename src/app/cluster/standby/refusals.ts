@@ -4,7 +4,7 @@ import type { Clock } from '../../../base/clock.js';
 import type { Log } from '../../../base/log.js';
 import type { TryAgain } from '../../../connectors/kit/descriptor.js';
 import { statusOnly } from '../../../connectors/kit/grpc/header-blocks.js';
-import { status } from '../../../connectors/kit/grpc-status.js';
+import { status } from '../../../connectors/kit/grpc/status-codes.js';
 import { Http2Connection } from '../../../connectors/kit/http2/connection.js';
 import { HTTP2_LIMITS } from '../../../connectors/kit/http2/limits.js';
 import { PrefaceReader } from '../../../connectors/kit/http2/preface.js';

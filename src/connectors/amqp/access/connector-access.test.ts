@@ -6,10 +6,10 @@ import { AccessPolicy } from '../../../core/access/policy.js';
 import { openBroker } from '../../../core/broker.js';
 import { BrokerError } from '../../../core/errors.js';
 import { MemoryJournal } from '../../../journal/memory/index.js';
-import { NO_IDENTITY } from '../../kit/identity.js';
-import type { Identity } from '../../kit/identity.js';
+import { NO_IDENTITY } from '../../kit/access/identity.js';
+import type { Identity } from '../../kit/access/identity.js';
 import { QueueChannelMapping } from '../mapping/queue-channel.js';
-import { createClients } from '../../kit/clients.js';
+import { createClients } from '../../kit/access/clients.js';
 import { ConnectorAccess } from './connector-access.js';
 import { LocalAccess } from './local-access.js';
 

@@ -1,7 +1,7 @@
-import type { Clients } from '../../kit/clients.js';
+import type { Clients } from '../../kit/access/clients.js';
 import { ACCESSES } from '../../../core/access/resource.js';
 import type { ChannelName } from '../../../core/channel-name.js';
-import type { Identity as TokenIdentity } from '../../kit/identity.js';
+import type { Identity as TokenIdentity } from '../../kit/access/identity.js';
 import type { QueueChannelMapping } from '../mapping/queue-channel.js';
 import { DEFAULT_EXCHANGE } from './access-policy.js';
 import type { AccessPolicy, Credentials, Identity, Permission, Topic } from './access-policy.js';

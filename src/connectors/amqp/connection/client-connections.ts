@@ -1,4 +1,4 @@
-import { peerAddress, type ClientConnection } from '../../kit/client-connection.js';
+import { peerAddress, type ClientConnection } from '../../kit/net/client-connection.js';
 import { fieldToJson } from '../mapping/json-headers.js';
 import { ReplyError } from '../wire/reply.js';
 import type { ConnectionContext } from './context.js';

@@ -1,8 +1,8 @@
 import type { Socket } from 'node:net';
 import { realTime, type Timer } from '../../../base/clock.js';
 import { logRefusal } from '../../../base/refusal-log.js';
-import type { PeerConnection } from '../../kit/tcp-listener.js';
-import { isSecure, peerNameOf } from '../../kit/tls-gate.js';
+import type { PeerConnection } from '../../kit/net/tcp-listener.js';
+import { isSecure, peerNameOf } from '../../kit/net/tls-gate.js';
 import { AMQP_LIMITS } from '../config.js';
 import { isPassing, replyErrorOf } from '../errors.js';
 import type { CommandSink, PublishMethod } from '../wire/command-reader.js';

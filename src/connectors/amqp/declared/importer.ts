@@ -1,12 +1,12 @@
 import { ContentError } from '../../kit/files/problem.js';
 import type { Importer } from '../../kit/importer.js';
-import { isTable, readShape, type Table } from '../../kit/shapes/read.js';
-import { readDefinitions } from '../management/definitions-file.js';
-import { isPluginType } from '../management/definitions-import.js';
+import { isTable, readShape, type Table } from '../../kit/schemas/read.js';
+import { readDefinitions } from '../management/definitions/definitions-file.js';
+import { isPluginType } from '../management/definitions/definitions-import.js';
 import { HttpError } from '../management/http-error.js';
-import { isKnownComponent } from '../management/parameter-routes.js';
-import { policyOf } from '../management/policy-routes.js';
-import { userOf } from '../management/user-routes.js';
+import { isKnownComponent } from '../management/routes/parameters.js';
+import { policyOf } from '../management/routes/policies.js';
+import { userOf } from '../management/routes/users.js';
 import { tableFromJson } from '../mapping/json-headers.js';
 import { isPluginKey } from '../mapping/policy-definition.js';
 import { checkQueueArguments } from '../mapping/queue-arguments.js';

@@ -1,4 +1,4 @@
-import { ADVANCED, field, KEY_FIELD, type KindDescription } from '../../kit/resource-kinds.js';
+import { ADVANCED, field, KEY_FIELD, type KindDescription } from '../../kit/resources/resource-kinds.js';
 import { EXCHANGE_TYPES } from '../topology/types.js';
 
 const protocolName = 'AMQP 0-9-1';

@@ -1,4 +1,4 @@
-import type { Destination } from '../../kit/resources.js';
+import type { Destination } from '../../kit/resources/resources.js';
 import { channelOf } from '../access/connector-access.js';
 import { keysOf, PublishRouter } from '../connection/publish-router.js';
 import type { InProcessClient } from '../management/in-process-client.js';

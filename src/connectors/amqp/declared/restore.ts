@@ -1,6 +1,6 @@
 import { BrokerError } from '../../../core/errors.js';
 import type { OutgoingMessage } from '../../../core/message.js';
-import type { PublishRequest, SavedFields, TopicMessage } from '../../kit/resources.js';
+import type { PublishRequest, SavedFields, TopicMessage } from '../../kit/resources/resources.js';
 import { editedProperties } from '../mapping/edited-properties.js';
 import { foreignParts } from '../mapping/foreign-message.js';
 import { encodeOrigin, encodeRoute } from '../mapping/message-origin.js';

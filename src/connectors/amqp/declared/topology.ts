@@ -1,6 +1,6 @@
 import * as v from 'valibot';
 import { BrokerError, type ErrorKind } from '../../../core/errors.js';
-import { applyDeclarations, declarationsIn } from '../../kit/declarations.js';
+import { applyDeclarations, declarationsIn } from '../../kit/resources/declarations.js';
 import {
   publishEach,
   rejectGroups,
@@ -13,7 +13,7 @@ import {
   type TopicMessage,
   type Resource,
   type ResourceOperations,
-} from '../../kit/resources.js';
+} from '../../kit/resources/resources.js';
 import { FREE_ACCESS, type AccessPolicy } from '../access/access-policy.js';
 import type { AmqpConfig } from '../config.js';
 import type { ConnectionContext } from '../connection/context.js';

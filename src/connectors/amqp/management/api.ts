@@ -1,4 +1,4 @@
-import type { Table } from '../../kit/shapes/read.js';
+import type { Table } from '../../kit/schemas/read.js';
 import type { Identity } from '../access/access-policy.js';
 import type { LocalAccess } from '../access/local-access.js';
 import { recount } from '../channel/remote-queue.js';
@@ -8,9 +8,9 @@ import type { Binding } from '../topology/types.js';
 import type { Vhost } from '../topology/vhost.js';
 import { notAuthorised, notFound } from './http-error.js';
 import { InProcessClient } from './in-process-client.js';
-import { Rates } from './rates.js';
+import { Rates } from './views/rates.js';
 import { redirectionAccess } from './redirection.js';
-import { Views } from './views.js';
+import { Views } from './views/views.js';
 
 /** Tags that open the management API (RabbitMQ's). */
 const TAGS = ['administrator', 'monitoring', 'policymaker', 'management'];

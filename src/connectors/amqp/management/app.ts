@@ -8,11 +8,11 @@ import {
 import { BrokerError } from '../../../core/errors.js';
 import { countRequestBodies } from '../../kit/api/body-budget.js';
 import { FASTIFY_OPTIONS } from '../../kit/api/fastify.js';
-import { allRoutes } from './all-routes.js';
+import { allRoutes } from './routes/index.js';
 import type { Api } from './api.js';
 import { badRequest, HttpError, httpErrorOf, notAuthorised, notFound } from './http-error.js';
 import { parseBody } from './json-input.js';
-import type { ApiAnswer, ApiCall, Route } from './routes.js';
+import type { ApiAnswer, ApiCall, Route } from './routes/route.js';
 
 /** Definitions files and messages come as one body. */
 const BODY_BYTES_MAX = 128 * 1024 * 1024;

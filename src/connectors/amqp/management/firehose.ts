@@ -6,8 +6,8 @@ import type { Queue, TracedChannel, TracedMessage, Tracer } from '../topology/ty
 import type { Vhost } from '../topology/vhost.js';
 import { stringField, type FieldValue } from '../wire/field-table.js';
 import { decodeProperties, encodeProperties, type Properties } from '../wire/properties.js';
-import { propertiesToJson } from './message-properties.js';
-import { connectionName, NODE } from './views.js';
+import { propertiesToJson } from './views/message-properties.js';
+import { connectionName, NODE } from './views/views.js';
 
 const TRACE_EXCHANGE = 'amq.rabbitmq.trace';
 const ROUTING_KEY_BYTES_MAX = 255;

@@ -2,7 +2,7 @@ import * as v from 'valibot';
 import { isJsonTooDeep, JSON_DEPTH_MAX } from '../../../base/json-depth.js';
 import { jsonLimitFault, type JsonLimits } from '../../../base/json-limits.js';
 import { isObject, tryParseJson } from '../../../base/json.js';
-import { readShape, type Table } from '../../kit/shapes/read.js';
+import { readShape, type Table } from '../../kit/schemas/read.js';
 import { tableFromJson } from '../mapping/json-headers.js';
 import { badRequest } from './http-error.js';
 

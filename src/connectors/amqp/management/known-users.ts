@@ -4,7 +4,7 @@ import { DEFAULT_HASHING, hashPassword } from '../access/password.js';
 import type { VhostRecord } from '../topology/records.js';
 import type { Vhost } from '../topology/vhost.js';
 import type { Api } from './api.js';
-import type { ApiCall } from './routes.js';
+import type { ApiCall } from './routes/route.js';
 
 export const SALT_BYTES = 4;
 

@@ -1,6 +1,6 @@
 import { unescape } from 'node:querystring';
 import { ApiListener, lazyApp } from '../../kit/api/listener.js';
-import type { GetKind } from '../../kit/browser-guard.js';
+import type { GetKind } from '../../kit/browser-guard/guard.js';
 import type { Api } from './api.js';
 
 const CONNECTIONS_MAX = 10_000;

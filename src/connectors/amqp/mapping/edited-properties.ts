@@ -1,6 +1,6 @@
 import { BrokerError } from '../../../core/errors.js';
 import type { Tags } from '../../../core/message.js';
-import { formerName } from '../../kit/message-format.js';
+import { formerName } from '../../kit/resources/message-format.js';
 import { stringField, type FieldTable, type FieldValue } from '../wire/field-table.js';
 import { decodeProperties, encodeProperties, PROPERTY_ORDER, type Properties } from '../wire/properties.js';
 import { headersOf } from './event-view.js';

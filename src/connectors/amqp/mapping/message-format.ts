@@ -11,7 +11,7 @@ import {
   type MessageFormat,
   type QueuePlace,
   type Redrive,
-} from '../../kit/message-format.js';
+} from '../../kit/resources/message-format.js';
 import { EMPTY_TABLE } from '../wire/field-table.js';
 import { countOf, DEATH_REASONS, deathsOf, textOf, type DeathEntry } from './death-headers.js';
 import { editedProperties, propertyTexts, readable } from './edited-properties.js';

@@ -1,10 +1,10 @@
 import type { RoutingTarget } from '../../../core/ports/placement.js';
 import type { Service } from '../errors.js';
-import { optionalInteger, optionalText } from '../input.js';
+import { optionalInteger, optionalText } from '../requests/input.js';
 import { FIFO_SUFFIX } from '../names.js';
 import type { Call } from '../operation.js';
 import { queueOf } from '../sqs/queues/queue-registry.js';
-import { AwsFault } from '../wire/fault.js';
+import { AwsFault } from '../wire/error.js';
 
 /** Where a request must run in a cluster. */
 export interface Route {

@@ -1,6 +1,6 @@
-import { declarationsIn, type Declaration } from '../../kit/declarations.js';
+import { declarationsIn, type Declaration } from '../../kit/resources/declarations.js';
 import type { AwsConfig } from '../config.js';
-import { keyOf } from '../namespaces.js';
+import { keyOf } from '../namespaces/namespaces.js';
 
 /** These attributes may name queues that come later in the file. */
 const REDRIVE_ATTRIBUTES: ReadonlySet<string> = new Set(['RedrivePolicy', 'RedriveAllowPolicy']);

@@ -1,4 +1,4 @@
-import { ADVANCED, field, KEY_FIELD, type KindDescription } from '../../kit/resource-kinds.js';
+import { ADVANCED, field, KEY_FIELD, type KindDescription } from '../../kit/resources/resource-kinds.js';
 
 const seconds = (min: number, max: number, fallback: number) => ({
   min,

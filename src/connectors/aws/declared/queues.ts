@@ -5,15 +5,15 @@ import {
   type ResourceCollection,
   type ResourceOperations,
   type TopicMessage,
-} from '../../kit/resources.js';
+} from '../../kit/resources/resources.js';
 import { queueDoesNotExist } from '../errors.js';
 import { SYSTEM_TAGS } from '../sqs/messages/message-tags.js';
 import { checkMessage } from '../sqs/messages/outgoing-message.js';
-import { brokerErrorOf, inProcessCall, runnerOf, servicesOfKey, type Run } from '../in-process-call.js';
-import type { Input } from '../input.js';
+import { brokerErrorOf, inProcessCall, runnerOf, servicesOfKey, type Run } from '../requests/in-process-call.js';
+import type { Input } from '../requests/input.js';
 import { FIFO_SUFFIX, queueArn } from '../names.js';
-import { nameOfKey, prefixOfKey } from '../../kit/namespaces.js';
-import { keyOf } from '../namespaces.js';
+import { nameOfKey, prefixOfKey } from '../../kit/access/namespaces.js';
+import { keyOf } from '../namespaces/namespaces.js';
 import type { AwsServices } from '../operation.js';
 import { attributesOf as messageAttributesOf } from '../sns/publishing/publish-input.js';
 import { createQueue } from '../sqs/operations/create-queue.js';

@@ -1,7 +1,7 @@
 import * as v from 'valibot';
 import { PLAIN_NAME, writtenAs, writtenWith, type Form } from '../../kit/files/form.js';
-import { declarationsSetting } from '../../kit/shapes/settings.js';
-import { filledText, httpUrl, structure, tableOf, whole } from '../../kit/shapes/shapes.js';
+import { declarationsSetting } from '../../kit/schemas/settings.js';
+import { filledText, httpUrl, structure, tableOf, whole } from '../../kit/schemas/shapes.js';
 import { accountIdText, regionText } from '../namespaces/schema.js';
 
 const attributeTable = tableOf(

@@ -1,10 +1,10 @@
 import { BrokerError } from '../../../core/errors.js';
-import type { ResourceOperations } from '../../kit/resources.js';
-import { runnerOf, servicesOfKey, type Run } from '../in-process-call.js';
+import type { ResourceOperations } from '../../kit/resources/resources.js';
+import { runnerOf, servicesOfKey, type Run } from '../requests/in-process-call.js';
 import { FIFO_SUFFIX, queueArn, topicArn } from '../names.js';
 import { storedQueueKey } from '../sns/subscriptions/subscription.js';
-import { prefixOfKey } from '../../kit/namespaces.js';
-import { keyOf, configOfKey } from '../namespaces.js';
+import { prefixOfKey } from '../../kit/access/namespaces.js';
+import { keyOf, configOfKey } from '../namespaces/namespaces.js';
 import type { AwsServices } from '../operation.js';
 import { createTopic } from '../sns/operations/create-topic.js';
 import { deleteTopic } from '../sns/operations/delete-topic.js';

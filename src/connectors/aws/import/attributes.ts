@@ -1,7 +1,7 @@
 import { tryParseJson } from '../../../base/json.js';
 import { asBoolean, asNumber, asText } from '../../kit/files/scalars.js';
-import type { Table } from '../../kit/shapes/read.js';
-import { AwsFault } from '../wire/fault.js';
+import type { Table } from '../../kit/schemas/read.js';
+import { AwsFault } from '../wire/error.js';
 
 const BOOLEANS = /^(Fifo(Queue|Topic)|ContentBasedDeduplication|RawMessageDelivery|SqsManagedSseEnabled)$/;
 const NUMBERS = /(Seconds|Size|Period|Timeout|Version)$/;

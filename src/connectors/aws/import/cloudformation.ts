@@ -2,7 +2,7 @@ import { basename } from 'node:path';
 import { asBoolean, asNumber, asText } from '../../kit/files/scalars.js';
 import { closestName, didYouMean } from '../../kit/files/suggest.js';
 import type { ImportOptions } from '../../kit/importer.js';
-import { isTable, type Table } from '../../kit/shapes/read.js';
+import { isTable, type Table } from '../../kit/schemas/read.js';
 import { filterCriteriaOf, isFilterKey, lostFilterKey, unfiltered } from './filters.js';
 import { LAMBDA_FUNCTION, readFunction, SAM_FUNCTION } from './functions.js';
 import {

@@ -1,5 +1,5 @@
 import { asText } from '../../kit/files/scalars.js';
-import { isTable, type Table } from '../../kit/shapes/read.js';
+import { isTable, type Table } from '../../kit/schemas/read.js';
 import { listOf, tableOf, unresolved } from './intrinsics.js';
 
 /** Whether a key holds a filter or its scope, however it is spelt and wherever it stands. */

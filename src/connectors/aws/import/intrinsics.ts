@@ -2,7 +2,7 @@ import { ExpansionBudget } from '../../kit/files/expansion.js';
 import { ContentError } from '../../kit/files/problem.js';
 import { asBoolean, asNumber, asText } from '../../kit/files/scalars.js';
 import type { ImportOptions } from '../../kit/importer.js';
-import { isTable, type Table } from '../../kit/shapes/read.js';
+import { isTable, type Table } from '../../kit/schemas/read.js';
 import { FIFO_SUFFIX } from '../names.js';
 
 export const QUEUE = 'AWS::SQS::Queue';

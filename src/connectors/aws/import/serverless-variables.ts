@@ -6,7 +6,7 @@ import { readTextFile } from '../../kit/files/read-file.js';
 import { asText } from '../../kit/files/scalars.js';
 import { parseYaml } from '../../kit/files/yaml.js';
 import type { ImportOptions } from '../../kit/importer.js';
-import { isTable, type Table } from '../../kit/shapes/read.js';
+import { isTable, type Table } from '../../kit/schemas/read.js';
 import { DEFAULT_ACCOUNT, defaultRegion, tableOf, UNRESOLVED, Unresolved, unresolved } from './intrinsics.js';
 
 /** Levels of variables that refer to variables. */

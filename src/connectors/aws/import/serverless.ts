@@ -1,6 +1,6 @@
 import { asText } from '../../kit/files/scalars.js';
 import type { ImportOptions } from '../../kit/importer.js';
-import { isTable, type Table } from '../../kit/shapes/read.js';
+import { isTable, type Table } from '../../kit/schemas/read.js';
 import { importResources } from './cloudformation.js';
 import { lostFilterKey, unfiltered } from './filters.js';
 import { SAM_FUNCTION } from './functions.js';

@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs';
 import { realTime } from '../../../base/clock.js';
 import type { ConnectorContext } from '../../kit/connector.js';
-import type { HeadRequest } from '../../kit/head-step.js';
+import type { HeadRequest } from '../../kit/http/head-step.js';
 import type { InitProgress } from '../../kit/lifetime.js';
 import type { AwsConfig } from '../config.js';
 import { pathOf } from '../wire/request.js';

@@ -1,10 +1,10 @@
 import { invalidSnsParameter, SNS_FAULTS } from '../errors.js';
-import { optionalText } from '../input.js';
-import type { Input } from '../input.js';
+import { optionalText } from '../requests/input.js';
+import type { Input } from '../requests/input.js';
 import { NO_REGION } from '../namespaces/schema.js';
-import { keyOfArn } from '../namespaces.js';
+import { keyOfArn } from '../namespaces/namespaces.js';
 import type { Call } from '../operation.js';
-import { AwsFault } from '../wire/fault.js';
+import { AwsFault } from '../wire/error.js';
 import type { Topic } from './topics/topic-registry.js';
 
 const ARN_PARTS = 6;

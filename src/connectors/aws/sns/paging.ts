@@ -1,11 +1,11 @@
 import type { RegistryEntry } from '../../../core/registry/types.js';
-import type { Listing } from '../../kit/listing.js';
+import type { Listing } from '../../kit/resources/listing.js';
 import { invalidSnsParameter } from '../errors.js';
-import { optionalText } from '../input.js';
-import type { Input } from '../input.js';
+import { optionalText } from '../requests/input.js';
+import type { Input } from '../requests/input.js';
 import type { AwsServices } from '../operation.js';
-import { pageOf } from '../paging.js';
-import type { Page } from '../paging.js';
+import { pageOf } from '../requests/paging.js';
+import type { Page } from '../requests/paging.js';
 
 const PAGE_ITEMS = 100;
 

@@ -1,6 +1,6 @@
 import { invalidValue } from '../errors.js';
-import { optionalInteger, optionalText } from '../input.js';
-import type { Input } from '../input.js';
+import { optionalInteger, optionalText } from '../requests/input.js';
+import type { Input } from '../requests/input.js';
 
 const RESULTS_MAX = 1_000;
 

@@ -1,6 +1,6 @@
 import type { Delivery } from '../../../core/queue-types.js';
 import { postDetails, waitDetails } from '../../kit/outgoing/post-events.js';
-import { inProcessCall } from '../in-process-call.js';
+import { inProcessCall } from '../requests/in-process-call.js';
 import type { AwsServices, Call } from '../operation.js';
 import type { Queue } from '../sqs/queues/queue-registry.js';
 import { deleteAll } from '../sqs/receiving/deletion.js';

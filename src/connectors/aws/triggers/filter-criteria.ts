@@ -1,10 +1,10 @@
 import { tryParseBoundedObject } from '../../../base/json-depth.js';
 import { nextTurn } from '../../../base/turn.js';
-import { AttributeFault } from '../sns/attribute-fault.js';
+import { AttributeFault } from '../sns/attribute-error.js';
 import { checkFilterPolicy, LAMBDA_PATTERNS } from '../sns/filters/filter-policy-check.js';
 import { compileFilter, type FilterPolicy } from '../sns/filters/filter-policy.js';
 import { FILTER_STEPS_PER_TURN, FilterValues } from '../sns/filters/filter-values.js';
-import { AwsFault } from '../wire/fault.js';
+import { AwsFault } from '../wire/error.js';
 import type { TriggerSettings } from './schema.js';
 import type { SqsRecord } from './sqs-event.js';
 

@@ -1,8 +1,8 @@
 import { isIP } from 'node:net';
 import * as v from 'valibot';
 import { parseAllowList } from '../../kit/outgoing/allow-list.js';
-import { declarationsSetting } from '../../kit/shapes/settings.js';
-import { filledList, httpUrl, oneOf, structure, tableOf, textLike, whole } from '../../kit/shapes/shapes.js';
+import { declarationsSetting } from '../../kit/schemas/settings.js';
+import { filledList, httpUrl, oneOf, structure, tableOf, textLike, whole } from '../../kit/schemas/shapes.js';
 
 /** Lambda's limits. */
 export const TIMEOUT_SECONDS_MAX = 900;

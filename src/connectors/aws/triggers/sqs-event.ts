@@ -1,6 +1,6 @@
 import type { Delivery } from '../../../core/queue-types.js';
 import { queueArn } from '../names.js';
-import { configFor, defaultRegion, namespaceOf } from '../namespaces.js';
+import { configFor, defaultRegion, namespaceOf } from '../namespaces/namespaces.js';
 import type { AwsServices } from '../operation.js';
 import type { Queue } from '../sqs/queues/queue-registry.js';
 import { readSystemSelection } from '../sqs/receiving/attribute-selection.js';

@@ -2,7 +2,7 @@ import type { ChannelName } from '../../../core/channel-name.js';
 import { BrokerError } from '../../../core/errors.js';
 import type { Delivery } from '../../../core/queue-types.js';
 import { HANDSHAKE_CHANNEL, topicArn } from '../names.js';
-import { configFor } from '../namespaces.js';
+import { configFor } from '../namespaces/namespaces.js';
 import type { AwsServices } from '../operation.js';
 import { deliveryPolicy } from '../sns/subscriptions/delivery-policy.js';
 import type { DeliveryPolicy } from '../sns/subscriptions/delivery-policy.js';

@@ -8,7 +8,7 @@ import { parseAllowList } from '../../kit/outgoing/allow-list.js';
 import type { AllowList } from '../../kit/outgoing/allow-list.js';
 import { OutgoingHttp } from '../../kit/outgoing/http-client.js';
 import { deliveryChannel, topicArn } from '../names.js';
-import { configFor } from '../namespaces.js';
+import { configFor } from '../namespaces/namespaces.js';
 import type { WebhookServices } from './handshakes.js';
 import { deliveryPolicy } from '../sns/subscriptions/delivery-policy.js';
 import type { DeliveryPolicy } from '../sns/subscriptions/delivery-policy.js';

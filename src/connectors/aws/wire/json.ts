@@ -1,8 +1,8 @@
 import { isAscii, isUtf8 } from 'node:buffer';
 import { jsonLimitFault, type JsonLimits } from '../../../base/json-limits.js';
 import { tryParseObject } from '../../../base/json.js';
-import type { AwsFault } from './fault.js';
-import { faultSide } from './fault.js';
+import type { AwsFault } from './error.js';
+import { faultSide } from './error.js';
 
 const BACKSLASH = 0x5c;
 

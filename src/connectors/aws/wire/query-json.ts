@@ -1,5 +1,5 @@
-import type { AwsFault } from './fault.js';
-import { faultSide } from './fault.js';
+import type { AwsFault } from './error.js';
+import { faultSide } from './error.js';
 import type { MapShape, Shape, StructureShape } from './shape.js';
 import type { XmlAnswer } from './xml.js';
 

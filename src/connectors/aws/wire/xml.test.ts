@@ -1,6 +1,6 @@
 import { XMLParser } from 'fast-xml-parser';
 import { describe, expect, it } from 'vitest';
-import { AwsFault } from './fault.js';
+import { AwsFault } from './error.js';
 import { entryMap, flatList, flatMap, memberList, scalar, scalars, structure } from './shape.js';
 import { escapeXml, writeXmlAnswer, writeXmlFault } from './xml.js';
 

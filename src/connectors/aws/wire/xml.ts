@@ -1,5 +1,5 @@
-import type { AwsFault } from './fault.js';
-import { faultSide } from './fault.js';
+import type { AwsFault } from './error.js';
+import { faultSide } from './error.js';
 import type { ListShape, MapShape, Shape, StructureShape } from './shape.js';
 
 // Everything XML 1.0 has no way to write: controls, lone surrogates, U+FFFE and U+FFFF.

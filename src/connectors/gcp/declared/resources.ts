@@ -11,22 +11,22 @@ import { FieldMaskSchema } from '@bufbuild/protobuf/wkt';
 import { isDeepStrictEqual } from 'node:util';
 import type * as v from 'valibot';
 import type { Client } from '../../../core/access/gatekeeper.js';
-import { declarationsIn, type Declaration } from '../../kit/declarations.js';
+import { declarationsIn, type Declaration } from '../../kit/resources/declarations.js';
 import {
   withOperations,
   type Actor,
   type ConnectorResources,
   type ResourceOperations,
-} from '../../kit/resources.js';
-import { requireAccess } from '../access.js';
+} from '../../kit/resources/resources.js';
+import { requireAccess } from '../requests/access.js';
 import type { GcpConfig } from '../config.js';
 import { projectDeclarations } from '../emulator/projects.js';
 import { invalidArgument } from '../errors.js';
 import { brokerErrorOf, publishForAdmin } from '../publisher/admin-publish.js';
 import { PUBLISHER_OPERATIONS } from '../publisher/operations/index.js';
 import { previewPublish } from '../publisher/preview.js';
-import { resourceName, type Collection } from '../resource-names.js';
-import { prefixOfKey } from '../../kit/namespaces.js';
+import { resourceName, type Collection } from '../names/resource-names.js';
+import { prefixOfKey } from '../../kit/access/namespaces.js';
 import { gcpResources } from '../resources.js';
 import type { GcpServices } from '../services.js';
 import { SUBSCRIBER_OPERATIONS } from '../subscriber/operations/index.js';

@@ -1,7 +1,7 @@
 import * as v from 'valibot';
 import { PLAIN_NAME, writtenAs, type Form, type MapForm } from '../../kit/files/form.js';
-import { declarationsSetting } from '../../kit/shapes/settings.js';
-import { filledText, openStructure, tableOf } from '../../kit/shapes/shapes.js';
+import { declarationsSetting } from '../../kit/schemas/settings.js';
+import { filledText, openStructure, tableOf } from '../../kit/schemas/shapes.js';
 
 type Json = string | number | boolean | null | Json[] | { [name: string]: Json };
 

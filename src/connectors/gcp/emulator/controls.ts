@@ -1,7 +1,7 @@
 import type { ConnectorContext } from '../../kit/connector.js';
-import { status } from '../../kit/grpc-status.js';
-import type { HeadRequest } from '../../kit/head-step.js';
-import type { Actor, ConnectorResources } from '../../kit/resources.js';
+import { status } from '../../kit/grpc/status-codes.js';
+import type { HeadRequest } from '../../kit/http/head-step.js';
+import type { Actor, ConnectorResources } from '../../kit/resources/resources.js';
 import { statusOf } from '../errors.js';
 import type { Page } from '../rest/gateway.js';
 import { replyError } from '../rest/responses.js';

@@ -1,5 +1,5 @@
 import type { Access } from '../../../core/access/resource.js';
-import type { Collection } from '../resource-names.js';
+import type { Collection } from '../names/resource-names.js';
 
 /** What a permission of Google's stands for here; `sight`: any right will do. */
 export type Meaning = Access | 'sight';

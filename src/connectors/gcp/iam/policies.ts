@@ -4,8 +4,8 @@ import type { Broker } from '../../../core/broker-api.js';
 import type { Change } from '../../../core/registry/types.js';
 import { invalidArgument } from '../errors.js';
 import { POLICY_KIND } from '../registry/records.js';
-import { missingResource, type Collection } from '../resource-names.js';
-import { KINDS, type Projects } from '../projects.js';
+import { missingResource, type Collection } from '../names/resource-names.js';
+import { KINDS, type Projects } from '../names/projects.js';
 import { PolicySchema, type Policy } from '../wire/gen/google/iam/v1/policy_pb.js';
 
 /** The etag of a policy that nobody set, as Google's. */

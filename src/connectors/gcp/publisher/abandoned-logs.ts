@@ -4,7 +4,7 @@ import type { ChannelName } from '../../../core/channel-name.js';
 import { BrokerError } from '../../../core/errors.js';
 import { TOPIC_KIND } from '../registry/records.js';
 import { LOG_RETENTION_MS } from '../registry/topic-rules.js';
-import { topicChannel, topicIdOfChannel } from '../resource-names.js';
+import { topicChannel, topicIdOfChannel } from '../names/resource-names.js';
 import type { GcpServices } from '../services.js';
 
 type Services = Pick<GcpServices, 'catalog' | 'config'>;

@@ -2,7 +2,7 @@ import { inSlices } from '../../../base/slices.js';
 import { GCP_LIMITS } from '../config.js';
 import type { TopicInfo } from '../registry/records.js';
 import { retentionMs } from '../registry/topic-rules.js';
-import { topicChannel } from '../resource-names.js';
+import { topicChannel } from '../names/resource-names.js';
 import type { GcpServices } from '../services.js';
 
 type Services = Pick<GcpServices, 'catalog' | 'clock' | 'placement' | 'snapshots'>;

@@ -1,10 +1,10 @@
 import { create, fromBinary, toBinary } from '@bufbuild/protobuf';
 import { BrokerError, type ErrorKind } from '../../../core/errors.js';
-import type { PublishRequest, PublishResult, TopicMessage } from '../../kit/resources.js';
-import { requireAccess } from '../access.js';
+import type { PublishRequest, PublishResult, TopicMessage } from '../../kit/resources/resources.js';
+import { requireAccess } from '../requests/access.js';
 import { GCP_LIMITS } from '../config.js';
 import { GCP_STATUS, invalidArgument, StatusError } from '../errors.js';
-import { ORDERING_KEY_TAG } from '../message-mapping.js';
+import { ORDERING_KEY_TAG } from '../messages/message-mapping.js';
 import type { GcpServices } from '../services.js';
 import { PublishRequestSchema, PublishResponseSchema } from '../wire/gen/google/pubsub/v1/pubsub_pb.js';
 import { decodePublishRequest, type PublishRequestView } from '../wire/publish.js';

@@ -1,5 +1,5 @@
 import { logRetentionMs } from '../registry/topic-rules.js';
-import { topicChannel } from '../resource-names.js';
+import { topicChannel } from '../names/resource-names.js';
 import type { GcpServices } from '../services.js';
 
 /** Sees to it that the log of a topic keeps its messages as long as it must. Without a bound it keeps them for good. */

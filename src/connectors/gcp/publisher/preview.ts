@@ -1,11 +1,11 @@
 import { ByteWriter } from '../../../base/bytes.js';
 import { encodeMessage, MessageView } from '../../../core/message-codec.js';
-import type { Destination, PublishRequest, TopicMessage } from '../../kit/resources.js';
-import { requireAccess } from '../access.js';
-import { filterExplainer } from '../filter.js';
-import { GCP_PROTOCOL, messageAttributes, outgoingMessages, translateOrigin } from '../message-mapping.js';
+import type { Destination, PublishRequest, TopicMessage } from '../../kit/resources/resources.js';
+import { requireAccess } from '../requests/access.js';
+import { filterExplainer } from '../messages/filter.js';
+import { GCP_PROTOCOL, messageAttributes, outgoingMessages, translateOrigin } from '../messages/message-mapping.js';
 import { routeOf } from '../registry/catalog.js';
-import { subscriptionChannel } from '../resource-names.js';
+import { subscriptionChannel } from '../names/resource-names.js';
 import type { GcpServices } from '../services.js';
 import type { PublishedMessage } from '../wire/publish.js';
 import { brokerErrorOf, requestOf } from './admin-publish.js';

@@ -6,10 +6,10 @@ import type { Consumer, Delivery, Settlement, SettleReport } from '../../../core
 import type { OutgoingHttp, PostOutcome } from '../../kit/outgoing/http-client.js';
 import { endpointName, postDetails } from '../../kit/outgoing/post-events.js';
 import type { HandedMessage } from '../extensions.js';
-import { reportHanded, TRANSFORM_REPORTS } from '../message-events.js';
-import { prepareDelivery, refusalOf } from '../prepare-delivery.js';
+import { reportHanded, TRANSFORM_REPORTS } from '../messages/message-events.js';
+import { prepareDelivery, refusalOf } from '../messages/prepare-delivery.js';
 import type { SubscriptionInfo } from '../registry/records.js';
-import { subscriptionChannel } from '../resource-names.js';
+import { subscriptionChannel } from '../names/resource-names.js';
 import type { GcpServices } from '../services.js';
 import { PUSH_LIMITS } from './limits.js';
 import { pushRequest } from './push-request.js';

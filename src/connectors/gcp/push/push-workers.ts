@@ -5,7 +5,7 @@ import { OutgoingHttp } from '../../kit/outgoing/http-client.js';
 import type { SubscriptionInfo } from '../registry/records.js';
 import type { GcpServices } from '../services.js';
 import { isHeldByTransforms } from '../transforms/transforms-off.js';
-import { subscriptionTarget } from '../routing.js';
+import { subscriptionTarget } from '../requests/routing.js';
 import { isPush } from './push-endpoint.js';
 import { PushPump, type PushContext, type PushCounters } from './push-pump.js';
 import { PUSH_LIMITS } from './limits.js';

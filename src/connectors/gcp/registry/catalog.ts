@@ -6,10 +6,10 @@ import type { FanOutTarget } from '../../../core/log-types.js';
 import type { StoredMessage } from '../../../core/message.js';
 import type { Placement } from '../../../core/ports/placement.js';
 import type { RegistryEntry } from '../../../core/registry/types.js';
-import { compileFilter, filterExplainer } from '../filter.js';
-import { messageAttributes, messageOrderingKey } from '../message-mapping.js';
-import { orderingKeySuffix, missingResource, subscriptionChannel, topicChannel } from '../resource-names.js';
-import { Projects } from '../projects.js';
+import { compileFilter, filterExplainer } from '../messages/filter.js';
+import { messageAttributes, messageOrderingKey } from '../messages/message-mapping.js';
+import { orderingKeySuffix, missingResource, subscriptionChannel, topicChannel } from '../names/resource-names.js';
+import { Projects } from '../names/projects.js';
 import { CreationTimes } from './creation-times.js';
 import {
   SUBSCRIPTION_KIND,

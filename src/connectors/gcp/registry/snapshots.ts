@@ -2,8 +2,8 @@ import type { Clock } from '../../../base/clock.js';
 import type { Broker } from '../../../core/broker-api.js';
 import type { Change, RegistryEntry, RegistryIndex } from '../../../core/registry/types.js';
 import { forgetPolicy } from '../iam/policies.js';
-import { missingResource } from '../resource-names.js';
-import { Projects } from '../projects.js';
+import { missingResource } from '../names/resource-names.js';
+import { Projects } from '../names/projects.js';
 import {
   SNAPSHOT_KIND,
   SNAPSHOT_PART_KIND,

@@ -2,11 +2,11 @@ import { create } from '@bufbuild/protobuf';
 import { DurationSchema, type Duration } from '@bufbuild/protobuf/wkt';
 import type { QueueSettings } from '../../../core/queue-types.js';
 import { GCP_LIMITS } from '../config.js';
-import { checkDuration, durationMs, RETENTION_SECONDS_MAX, RETENTION_SECONDS_MIN } from '../durations.js';
+import { checkDuration, durationMs, RETENTION_SECONDS_MAX, RETENTION_SECONDS_MIN } from '../requests/durations.js';
 import { badAckDeadline, invalidArgument } from '../errors.js';
-import { compileFilter } from '../filter.js';
-import { checkLabels } from '../labels.js';
-import { HASHED_KEY_MARK, KEY_MARK } from '../resource-names.js';
+import { compileFilter } from '../messages/filter.js';
+import { checkLabels } from '../requests/labels.js';
+import { HASHED_KEY_MARK, KEY_MARK } from '../names/resource-names.js';
 import {
   DeadLetterPolicySchema,
   ExpirationPolicySchema,

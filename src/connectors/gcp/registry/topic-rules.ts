@@ -1,6 +1,6 @@
-import { checkDuration, durationMs, RETENTION_SECONDS_MAX, RETENTION_SECONDS_MIN } from '../durations.js';
+import { checkDuration, durationMs, RETENTION_SECONDS_MAX, RETENTION_SECONDS_MIN } from '../requests/durations.js';
 import { invalidArgument } from '../errors.js';
-import { checkLabels } from '../labels.js';
+import { checkLabels } from '../requests/labels.js';
 import type { Subscription, Topic } from '../wire/gen/google/pubsub/v1/pubsub_pb.js';
 
 /** How long the log of a topic keeps what was published, when nobody asks for more: snapshots live that long. */

@@ -6,12 +6,12 @@ import {
   type DescService,
   type Message,
 } from '@bufbuild/protobuf';
-import type { ServiceHandlers, UnaryHandler } from '../../kit/grpc-call.js';
-import { defineService, type AnyMessageCodec } from '../../kit/grpc-service.js';
-import { status, type GrpcStatus } from '../../kit/grpc-status.js';
-import type { HeadRequest } from '../../kit/head-step.js';
-import { whenRefused, type CredentialCheck } from '../../kit/identity.js';
-import type { WholeRequest } from '../../kit/whole-request.js';
+import type { ServiceHandlers, UnaryHandler } from '../../kit/grpc/service-calls.js';
+import { defineService, type AnyMessageCodec } from '../../kit/grpc/service-definition.js';
+import { status, type GrpcStatus } from '../../kit/grpc/status-codes.js';
+import type { HeadRequest } from '../../kit/http/head-step.js';
+import { whenRefused, type CredentialCheck } from '../../kit/access/identity.js';
+import type { WholeRequest } from '../../kit/http/whole-request.js';
 import { statusOf } from '../errors.js';
 import { decodedBody, isEncoded, payloadTooLarge, type BodyOptions } from './request-body.js';
 import { readRestRequest } from './request-reader.js';

@@ -7,7 +7,7 @@ import {
   type JsonValue,
 } from '@bufbuild/protobuf';
 import { isObject } from '../../../base/json.js';
-import type { FieldViolation } from './json-fault.js';
+import type { FieldViolation } from './json-problem.js';
 
 /** Levels of a request's JSON; no request of the API has more than a few. */
 const DEPTH_MAX = 64;

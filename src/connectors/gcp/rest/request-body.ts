@@ -1,8 +1,8 @@
 import { OVER_BUDGET_TEXT, type BodyBudget } from '../../../base/body-budget.js';
 import { inflate, InflateError } from '../../kit/bodies/inflate.js';
-import { status } from '../../kit/grpc-status.js';
-import type { HeadRequest } from '../../kit/head-step.js';
-import type { WholeRequest } from '../../kit/whole-request.js';
+import { status } from '../../kit/grpc/status-codes.js';
+import type { HeadRequest } from '../../kit/http/head-step.js';
+import type { WholeRequest } from '../../kit/http/whole-request.js';
 import { invalidArgument, StatusError } from '../errors.js';
 import { replyError } from './responses.js';
 

@@ -10,7 +10,7 @@ import { jsonLimitFault, type JsonLimits } from '../../../base/json-limits.js';
 import { isObject } from '../../../base/json.js';
 import { invalidArgument } from '../errors.js';
 import { checkMessageJson, fieldNamed } from './json-check.js';
-import { badJson, type FieldViolation } from './json-fault.js';
+import { badJson, type FieldViolation } from './json-problem.js';
 import { toStrictJson } from './lenient-json.js';
 
 /** What an HTTP request says, apart from its method. */

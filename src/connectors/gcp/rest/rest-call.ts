@@ -1,7 +1,7 @@
-import type { UnaryCall } from '../../kit/grpc-call.js';
+import type { UnaryCall } from '../../kit/grpc/service-calls.js';
 import type { CallMetadata } from '../../kit/grpc/handlers.js';
-import type { GrpcStatus } from '../../kit/grpc-status.js';
-import type { WholeRequest } from '../../kit/whole-request.js';
+import type { GrpcStatus } from '../../kit/grpc/status-codes.js';
+import type { WholeRequest } from '../../kit/http/whole-request.js';
 import { statusOf } from '../errors.js';
 import { replyError } from './responses.js';
 

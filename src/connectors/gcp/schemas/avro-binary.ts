@@ -2,7 +2,7 @@ import type { StepBudget } from '../../../base/step-budget.js';
 import type { AvroNode } from './avro-node.js';
 import { SCHEMA_LIMITS } from './limits.js';
 import type { MessageData } from './message-data.js';
-import { SchemaFault } from './schema-fault.js';
+import { SchemaFault } from './schema-error.js';
 
 /** A long has 64 bits, seven a byte. */
 const VARINT_BYTES_MAX = 10;

@@ -9,7 +9,7 @@ import { resolutionFault } from './avro-resolution.js';
 import type { CompiledSchema, DataEncoding, SchemaOrigin } from './compiled-schema.js';
 import { SCHEMA_LIMITS } from './limits.js';
 import { type MessageData } from './message-data.js';
-import { faultOf, SchemaFault } from './schema-fault.js';
+import { faultOf, SchemaFault } from './schema-error.js';
 
 /**
  * Compiles an Avro definition (Avro 1.11); throws `SchemaFault`. The library only checks the definition and resolves its

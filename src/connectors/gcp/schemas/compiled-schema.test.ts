@@ -4,7 +4,7 @@ import { StepBudget, StepLimitError } from '../../../base/step-budget.js';
 import { Schema_Type } from '../wire/gen/google/pubsub/v1/schema_pb.js';
 import { compileSchema, type DataEncoding } from './compiled-schema.js';
 import { MessageData } from './message-data.js';
-import { SchemaFault } from './schema-fault.js';
+import { SchemaFault } from './schema-error.js';
 
 const avro = (schema: unknown) =>
   compileSchema(Schema_Type.AVRO, typeof schema === 'string' ? schema : JSON.stringify(schema));

@@ -2,7 +2,7 @@ import { SCHEMA_LIMITS } from './limits.js';
 import { Encoding, Schema_Type } from '../wire/gen/google/pubsub/v1/schema_pb.js';
 import { compileAvro } from './avro-schema.js';
 import type { MessageData } from './message-data.js';
-import { SchemaFault } from './schema-fault.js';
+import { SchemaFault } from './schema-error.js';
 import { compileDescriptorSet, compileProtobuf } from './protobuf-schema.js';
 import type { DefinitionRecord } from './records.js';
 

@@ -7,7 +7,7 @@ import {
 } from '@bufbuild/protobuf/wkt';
 import { SCHEMA_LIMITS } from './limits.js';
 import type { CompiledRecord } from './records.js';
-import { SchemaFault } from './schema-fault.js';
+import { SchemaFault } from './schema-error.js';
 
 /** The root message of a `compiled_proto_schema`. The set may leave out the `wellKnown` files, and may list its files in any order. */
 export function rootMessageOf(

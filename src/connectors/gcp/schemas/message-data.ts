@@ -2,7 +2,7 @@ import { isUtf8 } from 'node:buffer';
 import { isJsonTooDeep, JSON_DEPTH_MAX } from '../../../base/json-depth.js';
 import { StepBudget } from '../../../base/step-budget.js';
 import { SCHEMA_LIMITS } from './limits.js';
-import { faultOf, SchemaFault } from './schema-fault.js';
+import { faultOf, SchemaFault } from './schema-error.js';
 
 /** The budget for validating this many bytes of messages against all candidate revisions. */
 export function validationBudget(bytes: number): StepBudget {

@@ -5,7 +5,7 @@ import { FieldDescriptorProto_Label } from '@bufbuild/protobuf/wkt';
 import type { StepBudget } from '../../../base/step-budget.js';
 import { SCHEMA_LIMITS } from './limits.js';
 import type { MessageData } from './message-data.js';
-import { SchemaFault } from './schema-fault.js';
+import { SchemaFault } from './schema-error.js';
 
 const VARINT_BYTES_MAX = 10;
 /** Steps to check that a string with non-ASCII bytes is UTF-8, and to track the required fields of one message. */

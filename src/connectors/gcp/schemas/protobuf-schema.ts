@@ -25,7 +25,7 @@ import { checkProtobufBinary, isRequired } from './protobuf-binary.js';
 import { chargeProtobufJson } from './protobuf-json-cost.js';
 import { fileDescriptor } from './protobuf-descriptor.js';
 import type { CompiledRecord } from './records.js';
-import { faultOf, SchemaFault } from './schema-fault.js';
+import { faultOf, SchemaFault } from './schema-error.js';
 
 /** Definitions that every definition may import. */
 const WELL_KNOWN: ReadonlyMap<string, DescFile> = new Map(

@@ -1,6 +1,6 @@
 import { create } from '@bufbuild/protobuf';
 import { timestampFromMs } from '@bufbuild/protobuf/wkt';
-import { resourceName } from '../resource-names.js';
+import { resourceName } from '../names/resource-names.js';
 import { Schema_Type, SchemaSchema, type Schema } from '../wire/gen/google/pubsub/v1/schema_pb.js';
 import type { DefinitionRecord, RevisionRecord, SchemaInfo } from './records.js';
 

@@ -1,6 +1,6 @@
 import type { DeadLetterRouter } from '../../../core/queue-types.js';
-import { deliveredFields, GCP_PROTOCOL } from '../message-mapping.js';
-import { parseResourceName, topicChannel } from '../resource-names.js';
+import { deliveredFields, GCP_PROTOCOL } from '../messages/message-mapping.js';
+import { parseResourceName, topicChannel } from '../names/resource-names.js';
 import type { GcpServices } from '../services.js';
 import { decodeMessageFields, encodeMessageFields } from '../wire/message-fields.js';
 

@@ -3,10 +3,10 @@ import type { MessageRef } from '../../../core/browse-types.js';
 import { groupChannelOf } from '../../../core/group-names.js';
 import type { OutgoingMessage } from '../../../core/message.js';
 import { precondition } from '../errors.js';
-import { compileFilter } from '../filter.js';
-import { deliveredFields, GCP_PROTOCOL } from '../message-mapping.js';
+import { compileFilter } from '../messages/filter.js';
+import { deliveredFields, GCP_PROTOCOL } from '../messages/message-mapping.js';
 import type { SubscriptionInfo } from '../registry/records.js';
-import { orderingKeySuffix, subscriptionChannel, topicChannel } from '../resource-names.js';
+import { orderingKeySuffix, subscriptionChannel, topicChannel } from '../names/resource-names.js';
 import { decodeMessageFields } from '../wire/message-fields.js';
 
 /*

@@ -1,10 +1,10 @@
 import type { Change } from '../../../core/registry/types.js';
 import { GCP_LIMITS } from '../config.js';
-import { durationMs } from '../durations.js';
+import { durationMs } from '../requests/durations.js';
 import { ACTIVITY_KIND, type SubscriptionInfo } from '../registry/records.js';
 import { isPush } from '../registry/subscription-rules.js';
 import type { GcpServices } from '../services.js';
-import { subscriptionTarget } from '../routing.js';
+import { subscriptionTarget } from '../requests/routing.js';
 import { removalOf } from './subscription-changes.js';
 
 /** How much of the last use a restart may forget. */

@@ -1,17 +1,17 @@
 import { realTime, type Timer } from '../../../base/clock.js';
 import type { BrokerError } from '../../../core/errors.js';
 import type { Consumer, Delivery } from '../../../core/queue-types.js';
-import type { BidiCall } from '../../kit/grpc-call.js';
+import type { BidiCall } from '../../kit/grpc/service-calls.js';
 import { GCP_LIMITS } from '../config.js';
 import { resourceNotFound, statusOf, STREAM_CLOSED } from '../errors.js';
 import type { HandedMessage } from '../extensions.js';
-import { hasTransforms } from '../prepare-delivery.js';
+import { hasTransforms } from '../messages/prepare-delivery.js';
 import type { GcpServices } from '../services.js';
 import type { StreamingPullRequestView } from '../wire/streaming-pull.js';
 import type { CreditHolder } from './held-deliveries.js';
 import { encodeDeliveries, transformed } from './received.js';
 import type { LiveSubscription, SubscriptionStream } from './subscriptions.js';
-import { reportHanded } from '../message-events.js';
+import { reportHanded } from '../messages/message-events.js';
 
 export type StreamingPullCall = BidiCall<StreamingPullRequestView, Buffer>;
 

@@ -1,13 +1,13 @@
 import type { Delivery } from '../../../core/queue-types.js';
 import { GCP_LIMITS } from '../config.js';
 import type { HandedMessage } from '../extensions.js';
-import { prepareDelivery, refusalOf } from '../prepare-delivery.js';
-import { deliveredFields } from '../message-mapping.js';
+import { prepareDelivery, refusalOf } from '../messages/prepare-delivery.js';
+import { deliveredFields } from '../messages/message-mapping.js';
 import type { GcpServices } from '../services.js';
 import { encodeReceivedMessages, receivedLength, type ReceivedParts } from '../wire/received-messages.js';
 import { settle } from './settle.js';
 import type { LiveSubscription } from './subscriptions.js';
-import { TRANSFORM_REPORTS } from '../message-events.js';
+import { TRANSFORM_REPORTS } from '../messages/message-events.js';
 
 /** Deliveries and what they are handed out as. */
 export interface Transformed {

@@ -1,10 +1,10 @@
 import type { ChannelName } from '../../../core/channel-name.js';
 import type { LeaseToken, Settlement, SettleRequest, SettleResult } from '../../../core/queue-types.js';
-import { status } from '../../kit/grpc-status.js';
+import { status } from '../../kit/grpc/status-codes.js';
 import { GCP_LIMITS } from '../config.js';
 import { badAckDeadline, badAckId, invalidArgument, shortAckDeadline, StatusError } from '../errors.js';
 import type { GcpServices } from '../services.js';
-import { statusWithInfo } from '../status-details.js';
+import { statusWithInfo } from '../requests/status-details.js';
 import { ackIdCount, ackIdText, type AckIdList } from '../wire/acknowledge.js';
 import { readAckId } from '../wire/ack-id.js';
 import type { LiveSubscription } from './subscriptions.js';

@@ -1,6 +1,6 @@
 import type { Broker } from '../../../core/broker-api.js';
 import type { Change } from '../../../core/registry/types.js';
-import { requireRedirection } from '../access.js';
+import { requireRedirection } from '../requests/access.js';
 import { runChecks } from '../extensions.js';
 import { forgetPolicy } from '../iam/policies.js';
 import { keepLog } from '../publisher/log-retention.js';
@@ -11,7 +11,7 @@ import {
   withResource,
 } from '../registry/records.js';
 import { checkSubscription, queueSettings, withDefaults } from '../registry/subscription-rules.js';
-import { subscriptionChannel } from '../resource-names.js';
+import { subscriptionChannel } from '../names/resource-names.js';
 import type { GcpServices } from '../services.js';
 import { type Subscription } from '../wire/gen/google/pubsub/v1/pubsub_pb.js';
 

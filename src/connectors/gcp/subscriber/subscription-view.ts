@@ -1,5 +1,5 @@
 import type { SubscriptionInfo } from '../registry/records.js';
-import { resourceName } from '../resource-names.js';
+import { resourceName } from '../names/resource-names.js';
 import type { GcpServices } from '../services.js';
 import type { Subscription, Topic } from '../wire/gen/google/pubsub/v1/pubsub_pb.js';
 

@@ -10,7 +10,7 @@ import { detachedFault, notPullable, resourceNotFound } from '../errors.js';
 import type { Catalog } from '../registry/catalog.js';
 import type { SubscriptionInfo } from '../registry/records.js';
 import { isPush } from '../registry/subscription-rules.js';
-import { subscriptionChannel } from '../resource-names.js';
+import { subscriptionChannel } from '../names/resource-names.js';
 import { ackIdSeed } from '../wire/ack-id.js';
 import { encodeSubscriptionProperties } from '../wire/received-messages.js';
 import { HeldDeliveries, type CreditHolder } from './held-deliveries.js';

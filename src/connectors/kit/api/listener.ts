@@ -4,11 +4,11 @@ import type { FastifyInstance } from 'fastify';
 import { nextTurn } from '../../../base/turn.js';
 import type { Clock } from '../../../base/clock.js';
 import type { Log } from '../../../base/log.js';
-import { browserGuard, type BrowserSettings, type GetKind } from '../browser-guard.js';
+import { browserGuard, type BrowserSettings, type GetKind } from '../browser-guard/guard.js';
 import { headRequestOf } from '../browser-guard/node-request.js';
 import { loadFastifyInSteps } from './fastify.js';
-import { TcpListener } from '../tcp-listener.js';
-import type { TlsSource } from '../tls-gate.js';
+import { TcpListener } from '../net/tcp-listener.js';
+import type { TlsSource } from '../net/tls-gate.js';
 
 const HTTP_LIMITS = { requestTimeout: 60_000, keepAliveTimeout: 72_000, maxHeaderSize: 32 * 1024 };
 

@@ -7,7 +7,7 @@ import {
   WIRE_LENGTH,
   WIRE_VARINT,
 } from '../../../base/protobuf/tags.js';
-import { GrpcFault, status } from '../grpc-status.js';
+import { GrpcFault, status } from '../grpc/status-codes.js';
 
 /** Messages inside each other; protobuf's own default. */
 const DEPTH_MAX = 100;

@@ -1,5 +1,5 @@
-import { isLoopbackHost } from '../loopback.js';
-import type { HeadRequest } from '../head-step.js';
+import { isLoopbackHost } from '../net/loopback.js';
+import type { HeadRequest } from '../http/head-step.js';
 import { originOf, type PageOrigin } from './origins.js';
 
 /** Programs whose User-Agent begins like a browser's. */

@@ -1,5 +1,5 @@
 import type * as v from 'valibot';
-import { isTable, readShape, type Table } from '../shapes/read.js';
+import { isTable, readShape, type Table } from '../schemas/read.js';
 import { formOf, plainNamesOf, type ChoiceForm, type Form, type ListForm, type MapForm } from './form.js';
 import type { Path, Problem } from './problem.js';
 import { asBoolean, asNumber, asText, asUntyped, Unquoted } from './scalars.js';

@@ -1,5 +1,5 @@
 import { JSON_DEPTH_MAX } from '../../../base/json-depth.js';
-import { isTable } from '../shapes/read.js';
+import { isTable } from '../schemas/read.js';
 import { ContentError } from './problem.js';
 import { Unquoted } from './scalars.js';
 

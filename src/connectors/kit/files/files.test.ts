@@ -1,7 +1,7 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { temporaryFolder } from '../../../../test/support/folder.js';
+import { temporaryFolder } from '../../../../test/support/harness/folder.js';
 import { conform } from './conform.js';
 import { decodeText } from './encoding.js';
 import { parseJson } from './json.js';

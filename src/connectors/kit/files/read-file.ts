@@ -1,6 +1,6 @@
 import { isUtf8 } from 'node:buffer';
 import { closeSync, openSync, readSync } from 'node:fs';
-import { reasonOf } from '../../../base/file-fault.js';
+import { reasonOf } from '../../../base/file-error.js';
 import { decodeText } from './encoding.js';
 import { ContentError } from './problem.js';
 

@@ -1,4 +1,4 @@
-import { isTable } from '../shapes/read.js';
+import { isTable } from '../schemas/read.js';
 import type { Path, Problem } from './problem.js';
 import { Unquoted } from './scalars.js';
 

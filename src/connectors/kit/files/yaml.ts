@@ -12,7 +12,7 @@ import {
   type YAMLMap,
 } from 'yaml';
 import { isJsonTooDeep } from '../../../base/json-depth.js';
-import { isTable, type Table } from '../shapes/read.js';
+import { isTable, type Table } from '../schemas/read.js';
 import { checkNesting, nestingError } from './expansion.js';
 import { tryJson, withoutJsonComments } from './json.js';
 import { ContentError, lineAt, pastingError, type Path } from './problem.js';

@@ -1,5 +1,5 @@
 import { GrowingBuffer } from '../../../base/growing-buffer.js';
-import { status } from '../grpc-status.js';
+import { status } from './status-codes.js';
 import { DEFAULT_FRAME_BYTES } from '../http2/protocol.js';
 import { Call } from './call.js';
 import type { BidiCall, StreamCallEvent } from './handlers.js';

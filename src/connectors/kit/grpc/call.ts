@@ -1,6 +1,6 @@
 import { OVER_BUDGET_TEXT, type BodyClaim, type BodySender } from '../../../base/body-budget.js';
 import { inflate, InflateError } from '../bodies/inflate.js';
-import { GrpcFault, status, type GrpcStatus } from '../grpc-status.js';
+import { GrpcFault, status, type GrpcStatus } from './status-codes.js';
 import { fieldOf, type RequestHead } from '../http2/request-head.js';
 import type { Http2Stream, StreamServer } from '../http2/stream.js';
 import type { CallContext } from './context.js';

@@ -1,5 +1,5 @@
 import { GrowingBuffer } from '../../../base/growing-buffer.js';
-import type { GrpcStatus } from '../grpc-status.js';
+import type { GrpcStatus } from './status-codes.js';
 import type { Http2Stream, StreamServer } from '../http2/stream.js';
 import { statusOnly } from './header-blocks.js';
 

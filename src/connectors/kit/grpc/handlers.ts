@@ -1,4 +1,4 @@
-import type { GrpcStatus } from '../grpc-status.js';
+import type { GrpcStatus } from './status-codes.js';
 
 /** The request's header fields, and who sends it. */
 export interface CallMetadata {

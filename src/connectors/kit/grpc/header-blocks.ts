@@ -1,4 +1,4 @@
-import { status, type GrpcStatus } from '../grpc-status.js';
+import { status, type GrpcStatus } from './status-codes.js';
 import { encodeHeaders } from '../http2/hpack-encoder.js';
 
 const RESPONSE_FIELDS = [

@@ -1,5 +1,5 @@
 import { GrowingBuffer } from '../../../base/growing-buffer.js';
-import { GrpcFault, status } from '../grpc-status.js';
+import { GrpcFault, status } from './status-codes.js';
 
 /** Flag and length before each message. */
 export const MESSAGE_HEAD_BYTES = 5;

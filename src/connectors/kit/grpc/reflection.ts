@@ -1,9 +1,9 @@
 import { create, toBinary, type DescFile, type MessageInitShape } from '@bufbuild/protobuf';
 import { FileDescriptorProtoSchema } from '@bufbuild/protobuf/wkt';
 import { nestedTypes } from '@bufbuild/protobuf/reflect';
-import { FlowWriter } from '../grpc-call.js';
-import { protobufCodec, requestCodec, type ServiceDefinition } from '../grpc-service.js';
-import { status, type StatusCode } from '../grpc-status.js';
+import { FlowWriter } from './service-calls.js';
+import { protobufCodec, requestCodec, type ServiceDefinition } from './service-definition.js';
+import { status, type StatusCode } from './status-codes.js';
 import {
   file_grpc_reflection_v1_reflection,
   ServerReflectionRequestSchema,

@@ -1,4 +1,4 @@
-import { GrpcFault, status } from '../grpc-status.js';
+import { GrpcFault, status } from './status-codes.js';
 import { Call } from './call.js';
 import type { ServerStreamCall, StreamCallEvent, UnaryCall } from './handlers.js';
 import { Listeners } from './listeners.js';

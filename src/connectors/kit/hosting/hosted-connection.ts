@@ -1,11 +1,11 @@
 import type { Socket } from 'node:net';
 import { realTime, type Timer } from '../../../base/clock.js';
-import type { ClientConnection } from '../client-connection.js';
-import type { ProtocolClient } from '../clients.js';
+import type { ClientConnection } from '../net/client-connection.js';
+import type { ProtocolClient } from '../access/clients.js';
 import type { ConnectorContext } from '../connector.js';
-import { ANONYMOUS, clientIdOf, watchShown } from '../identity.js';
-import type { PeerConnection } from '../tcp-listener.js';
-import { peerNameOf } from '../tls-gate.js';
+import { ANONYMOUS, clientIdOf, watchShown } from '../access/identity.js';
+import type { PeerConnection } from '../net/tcp-listener.js';
+import { peerNameOf } from '../net/tls-gate.js';
 import type { Session, SessionContext } from './protocol.js';
 
 /** With authentication, a connection that has not logged in after this long is closed. */

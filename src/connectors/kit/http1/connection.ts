@@ -4,7 +4,7 @@ import type { BodyBudget, BodyClaim, BodySender } from '../../../base/body-budge
 import { HttpExchange } from './exchange.js';
 import type { Detached, ExchangeConnection } from './exchange.js';
 import type { HttpLimits } from './limits.js';
-import { Outbox } from './outbox.js';
+import { Outbox } from './response-buffer.js';
 import { HttpRefusal } from './refusal.js';
 import type { RefusalStatus } from './refusal.js';
 import { RequestParser } from './request-parser.js';

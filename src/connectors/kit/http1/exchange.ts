@@ -1,6 +1,6 @@
 import type { IncomingHttpHeaders } from 'node:http';
 import type { Socket } from 'node:net';
-import type { WholeRequest } from '../whole-request.js';
+import type { WholeRequest } from '../http/whole-request.js';
 import { Pieces } from './pieces.js';
 import type { RequestHead } from './request-head.js';
 

@@ -3,7 +3,7 @@ import { realTime, type Clock, type Timer } from '../../../base/clock.js';
 import type { Log } from '../../../base/log.js';
 import { nextTurn } from '../../../base/turn.js';
 import { BodyBudget } from '../../../base/body-budget.js';
-import { replyOverBudget, type HeadStep } from '../head-step.js';
+import { replyOverBudget, type HeadStep } from '../http/head-step.js';
 import { Http1Connection } from './connection.js';
 import type { ConnectionHost } from './connection.js';
 import type { HttpExchange } from './exchange.js';

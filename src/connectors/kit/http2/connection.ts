@@ -19,7 +19,7 @@ import { HeaderBlocks, type HeaderBlock } from './header-blocks.js';
 import { HpackDecoder, type HeaderList } from './hpack-decoder.js';
 import { KeepAlive } from './keep-alive.js';
 import type { Http2Limits } from './limits.js';
-import { Outbox } from './outbox.js';
+import { Outbox } from './frame-buffer.js';
 import { readSettings } from './peer-settings.js';
 import {
   ConnectionError,

@@ -1,7 +1,7 @@
 import { encodeRstStream, encodeWindowUpdate, writeFrameHead } from './frames.js';
 import { withTableSizeUpdate } from './hpack-encoder.js';
 import type { Http2Limits } from './limits.js';
-import type { Outbox } from './outbox.js';
+import type { Outbox } from './frame-buffer.js';
 import {
   DEFAULT_FRAME_BYTES,
   ErrorCode,

@@ -1,5 +1,5 @@
 import * as v from 'valibot';
-import { setting } from '../shapes/settings.js';
+import { setting } from '../schemas/settings.js';
 import { parseAllowList } from './allow-list.js';
 
 /** Which hosts the broker may call; `who` has them called. */

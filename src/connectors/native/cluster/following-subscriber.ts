@@ -1,8 +1,8 @@
 import type { Timer } from '../../../base/clock.js';
 import type { ChannelName } from '../../../core/channel-name.js';
 import { BrokerError } from '../../../core/errors.js';
-import type { ServerStreamCall } from '../../kit/grpc-call.js';
-import { status, type GrpcStatus } from '../../kit/grpc-status.js';
+import type { ServerStreamCall } from '../../kit/grpc/service-calls.js';
+import { status, type GrpcStatus } from '../../kit/grpc/status-codes.js';
 import type { StreamCallEvent } from '../../kit/grpc/handlers.js';
 import { Listeners } from '../../kit/grpc/listeners.js';
 import { TEXTS } from '../error-texts.js';

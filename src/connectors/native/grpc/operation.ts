@@ -1,5 +1,5 @@
-import type { AnyHandler, UnaryCall } from '../../kit/grpc-call.js';
-import type { AnyMessageCodec, CallKind, MessageCodec } from '../../kit/grpc-service.js';
+import type { AnyHandler, UnaryCall } from '../../kit/grpc/service-calls.js';
+import type { AnyMessageCodec, CallKind, MessageCodec } from '../../kit/grpc/service-definition.js';
 import { nativeStatus } from '../errors.js';
 import type { ClientService } from '../service.js';
 import { requestCodec, type CountingCodec } from './request-codec.js';

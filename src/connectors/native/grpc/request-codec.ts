@@ -1,7 +1,7 @@
 import { TooManyFields } from '../../../base/protobuf/reader.js';
 import { tooManyFieldsText } from '../../kit/bodies/protobuf-limits.js';
-import type { MessageCodec } from '../../kit/grpc-service.js';
-import { GrpcFault, status } from '../../kit/grpc-status.js';
+import type { MessageCodec } from '../../kit/grpc/service-definition.js';
+import { GrpcFault, status } from '../../kit/grpc/status-codes.js';
 import { NATIVE_LIMITS } from '../limits.js';
 
 /** A message type whose decoder can count fields. */

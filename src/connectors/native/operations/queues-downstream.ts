@@ -1,8 +1,8 @@
 import type { ChannelName } from '../../../core/channel-name.js';
 import type { Delivery } from '../../../core/queue-types.js';
 import { dropsConnection } from '../../../core/ports/faults.js';
-import { FlowWriter, type BidiCall } from '../../kit/grpc-call.js';
-import type { GrpcStatus } from '../../kit/grpc-status.js';
+import { FlowWriter, type BidiCall } from '../../kit/grpc/service-calls.js';
+import type { GrpcStatus } from '../../kit/grpc/status-codes.js';
 import { OWN_TEXTS, TEXTS } from '../error-texts.js';
 import { nativeStatus, nativeText } from '../errors.js';
 import { NATIVE_LIMITS } from '../limits.js';

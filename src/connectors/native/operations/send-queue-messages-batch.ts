@@ -1,4 +1,4 @@
-import { status } from '../../kit/grpc-status.js';
+import { status } from '../../kit/grpc/status-codes.js';
 import { TEXTS } from '../error-texts.js';
 import { CallFault } from '../errors.js';
 import { sendQueueMessages } from '../queues/enqueue.js';

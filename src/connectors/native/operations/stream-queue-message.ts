@@ -4,7 +4,7 @@ import { BrokerError } from '../../../core/errors.js';
 import type { Delivery, Settlement } from '../../../core/queue-types.js';
 import { afterJump, type Timer } from '../../../base/clock.js';
 import { dropsConnection } from '../../../core/ports/faults.js';
-import { FlowWriter, type BidiCall } from '../../kit/grpc-call.js';
+import { FlowWriter, type BidiCall } from '../../kit/grpc/service-calls.js';
 import { TEXTS } from '../error-texts.js';
 import { nativeStatus, nativeText } from '../errors.js';
 import { NATIVE_LIMITS } from '../limits.js';

@@ -1,6 +1,6 @@
 import type { ChannelName } from '../../../core/channel-name.js';
 import type { LiveRequest } from '../../../core/live/types.js';
-import type { ServerStreamCall } from '../../kit/grpc-call.js';
+import type { ServerStreamCall } from '../../kit/grpc/service-calls.js';
 import { CallFault } from '../errors.js';
 import { outgoingRequest } from '../live-mapping.js';
 import { subscribeFault } from '../rules.js';

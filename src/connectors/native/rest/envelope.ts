@@ -1,4 +1,4 @@
-import { status, type GrpcStatus, type StatusCode } from '../../kit/grpc-status.js';
+import { status, type GrpcStatus, type StatusCode } from '../../kit/grpc/status-codes.js';
 import { writeJson } from '../wire/json-text.js';
 
 /** What every answer but a router's is wrapped in. */

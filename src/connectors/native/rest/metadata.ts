@@ -1,5 +1,5 @@
 import type { CallMetadata } from '../../kit/grpc/handlers.js';
-import type { HttpExchange } from '../../kit/http-listener.js';
+import type { HttpExchange } from '../../kit/http/http-listener.js';
 
 /** Who sends an HTTP request, as operations look at it. */
 export class RestMetadata implements CallMetadata {

@@ -1,6 +1,6 @@
 import type { WebSocket } from 'ws';
-import { status, type GrpcStatus } from '../../kit/grpc-status.js';
-import type { BidiCall, ServerStreamCall } from '../../kit/grpc-call.js';
+import { status, type GrpcStatus } from '../../kit/grpc/status-codes.js';
+import type { BidiCall, ServerStreamCall } from '../../kit/grpc/service-calls.js';
 import type { CallMetadata, StreamCallEvent } from '../../kit/grpc/handlers.js';
 import { TEXTS } from '../error-texts.js';
 import { NATIVE_LIMITS } from '../limits.js';

@@ -1,7 +1,7 @@
-import type { UnaryCall } from '../../kit/grpc-call.js';
-import type { GrpcStatus } from '../../kit/grpc-status.js';
+import type { UnaryCall } from '../../kit/grpc/service-calls.js';
+import type { GrpcStatus } from '../../kit/grpc/status-codes.js';
 import type { CallMetadata } from '../../kit/grpc/handlers.js';
-import type { HttpExchange } from '../../kit/http-listener.js';
+import type { HttpExchange } from '../../kit/http/http-listener.js';
 import type { JsonType } from '../wire/json.js';
 import type { Fields } from '../wire/protobuf.js';
 import { envelope, httpStatus } from './envelope.js';

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { message, named, Partitions } from '../../../../test/support/neighbouring-brokers.js';
+import { message, named, Partitions } from '../../../../test/support/core/peer-brokers.js';
 import type { BrowsedMessage, BrowsePage, MessageState, TakeOrder, TakeOutcome } from '../../browse-types.js';
 import { LONGEST_PAUSE_MS } from '../../outbox/outbox.js';
 

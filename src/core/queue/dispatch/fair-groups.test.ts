@@ -1,7 +1,7 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import { ManualClock } from '../../../base/clock.js';
 import { silentLog } from '../../../base/log.js';
-import { randomFrom } from '../../../../test/support/random.js';
+import { randomFrom } from '../../../../test/support/harness/random.js';
 import { MemoryJournal } from '../../../journal/memory/index.js';
 import type { OpenBroker } from '../../broker.js';
 import { openBroker } from '../../broker.js';

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { Journeys } from '../../../../test/support/journeys.js';
-import { message, named, Partitions } from '../../../../test/support/neighbouring-brokers.js';
+import { Journeys } from '../../../../test/support/console/journeys.js';
+import { message, named, Partitions } from '../../../../test/support/core/peer-brokers.js';
 import { BULK_EVENTS_MAX } from './reporting.js';
 
 const ACK = { settlement: { kind: 'ack' }, durable: true } as const;

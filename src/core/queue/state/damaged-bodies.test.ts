@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { drain, SimulatedStore, STORE_DIRECTORY } from '../../../../test/support/simulated-store.js';
+import { drain, SimulatedStore, STORE_DIRECTORY } from '../../../../test/support/simulated/store.js';
 import { repairStore, verifyStore } from '../../../journal/disk/index.js';
 import { createMemoryJournal } from '../../../journal/memory/index.js';
 import { openBroker, type OpenBroker } from '../../broker.js';

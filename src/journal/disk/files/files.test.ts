@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
-import { temporaryFolder } from '../../../../test/support/folder.js';
+import { temporaryFolder } from '../../../../test/support/harness/folder.js';
 import { STEP_BYTES, writeWhole } from './files.js';
 import { nodeFiles } from './node-files.js';
 

@@ -1,5 +1,5 @@
 import { join } from 'node:path';
-import { reasonOf } from '../../../base/file-fault.js';
+import { reasonOf } from '../../../base/file-error.js';
 import { BrokerError } from '../../../core/errors.js';
 import type { FileLayer, StoreFile } from './file-layer.js';
 import { TEMPORARY_SUFFIX } from '../layout.js';

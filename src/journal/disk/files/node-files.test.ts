@@ -1,7 +1,7 @@
 import { existsSync, mkdirSync, statSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { temporaryFolder } from '../../../../test/support/folder.js';
+import { temporaryFolder } from '../../../../test/support/harness/folder.js';
 import { nodeFiles } from './node-files.js';
 
 let folder: ReturnType<typeof temporaryFolder>;

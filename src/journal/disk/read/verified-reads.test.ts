@@ -1,7 +1,7 @@
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { TestStore } from '../../../../test/support/disk-store.js';
-import { randomFrom } from '../../../../test/support/random.js';
-import { seedOr } from '../../../../test/support/switches.js';
+import { TestStore } from '../../../../test/support/core/disk-store.js';
+import { randomFrom } from '../../../../test/support/harness/random.js';
+import { seedOr } from '../../../../test/support/harness/switches.js';
 import { unpackFolder } from '../../../../test/upgrade/archive.js';
 import { DamagedBytes, ENTRY_HEADER_BYTES } from '../../../core/ports/journal.js';
 import type { Journal } from '../../../core/ports/journal.js';

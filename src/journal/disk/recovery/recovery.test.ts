@@ -2,7 +2,7 @@ import { rmSync, truncateSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { ENTRY_HEADER_BYTES } from '../../../core/ports/journal.js';
-import { entryOf, RecordingLog, TestStore } from '../../../../test/support/disk-store.js';
+import { entryOf, RecordingLog, TestStore } from '../../../../test/support/core/disk-store.js';
 
 let store: TestStore;
 

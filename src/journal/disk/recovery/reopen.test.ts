@@ -1,5 +1,5 @@
 import { expect, it, onTestFinished } from 'vitest';
-import { temporaryFolder } from '../../../../test/support/folder.js';
+import { temporaryFolder } from '../../../../test/support/harness/folder.js';
 import { SystemClock } from '../../../base/clock.js';
 import { silentLog } from '../../../base/log.js';
 import { openBroker, type OpenBroker } from '../../../core/broker.js';

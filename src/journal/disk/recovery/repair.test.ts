@@ -1,7 +1,7 @@
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { TestStore } from '../../../../test/support/disk-store.js';
+import { TestStore } from '../../../../test/support/core/disk-store.js';
 import { repairStore, verifyStore } from '../index.js';
 import { nodeFiles } from '../files/node-files.js';
 

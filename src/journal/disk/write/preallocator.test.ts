@@ -1,6 +1,6 @@
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { FailingFiles } from '../../../../test/support/failing-files.js';
-import { entryOf, TestStore } from '../../../../test/support/disk-store.js';
+import { FailingFiles } from '../../../../test/support/core/failing-files.js';
+import { entryOf, TestStore } from '../../../../test/support/core/disk-store.js';
 import { nodeFiles } from '../files/node-files.js';
 import { verifyStore } from '../recovery/verify.js';
 

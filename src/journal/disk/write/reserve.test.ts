@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import { ManualClock } from '../../../base/clock.js';
 import type { Journal } from '../../../core/ports/journal.js';
-import { entryOf, RecordingLog } from '../../../../test/support/disk-store.js';
-import { SimulatedDisk } from '../../../../test/support/simulated-disk.js';
+import { entryOf, RecordingLog } from '../../../../test/support/core/disk-store.js';
+import { SimulatedDisk } from '../../../../test/support/simulated/disk.js';
 import { openDiskJournal } from '../index.js';
 
 const directory = '/store';

@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, expect, it } from 'vitest';
-import { entryOf, TestStore, type OpenStore } from '../../../../test/support/disk-store.js';
+import { entryOf, TestStore, type OpenStore } from '../../../../test/support/core/disk-store.js';
 import { nextTurn } from '../../../base/turn.js';
 import type { FileLayer } from '../files/file-layer.js';
 import { nodeFiles } from '../files/node-files.js';

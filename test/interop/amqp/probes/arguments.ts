@@ -1,6 +1,6 @@
 import type { FieldValue } from '../../../../src/connectors/amqp/wire/field-table.js';
 import { EMPTY_TABLE } from '../../../../src/connectors/amqp/wire/field-table.js';
-import { table } from '../../../support/raw-amqp.js';
+import { table } from '../../../support/clients/raw-amqp.js';
 import { bindTo, each, text } from './probe.js';
 import type { Probe } from './probe.js';
 

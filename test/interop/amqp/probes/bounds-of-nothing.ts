@@ -1,6 +1,6 @@
 import type { FieldTable } from '../../../../src/connectors/amqp/wire/field-table.js';
-import type { RawAmqp } from '../../../support/raw-amqp.js';
-import { table } from '../../../support/raw-amqp.js';
+import type { RawAmqp } from '../../../support/clients/raw-amqp.js';
+import { table } from '../../../support/clients/raw-amqp.js';
 import { until } from './probe.js';
 import type { Probe } from './probe.js';
 

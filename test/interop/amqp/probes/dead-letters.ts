@@ -1,5 +1,5 @@
 import type { FieldValue } from '../../../../src/connectors/amqp/wire/field-table.js';
-import { table } from '../../../support/raw-amqp.js';
+import { table } from '../../../support/clients/raw-amqp.js';
 import { headers, list, text, until, wait } from './probe.js';
 import type { Probe } from './probe.js';
 

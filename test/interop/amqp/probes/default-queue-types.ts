@@ -1,5 +1,5 @@
 import type { MethodArgs } from '../../../../src/connectors/amqp/wire/methods.js';
-import { table } from '../../../support/raw-amqp.js';
+import { table } from '../../../support/clients/raw-amqp.js';
 import { each } from './probe.js';
 import type { Probe, ProbeTools } from './probe.js';
 

@@ -1,4 +1,4 @@
-import { table } from '../../../support/raw-amqp.js';
+import { table } from '../../../support/clients/raw-amqp.js';
 import { until } from './probe.js';
 import type { Probe } from './probe.js';
 

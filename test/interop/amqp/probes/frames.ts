@@ -1,5 +1,5 @@
-import { contentFrames, frame, methodFrame, table } from '../../../support/raw-amqp.js';
-import type { RawAmqp } from '../../../support/raw-amqp.js';
+import { contentFrames, frame, methodFrame, table } from '../../../support/clients/raw-amqp.js';
+import type { RawAmqp } from '../../../support/clients/raw-amqp.js';
 import { EMPTY_TABLE } from '../../../../src/connectors/amqp/wire/field-table.js';
 import { alone, bindTo, counted, reopened } from './probe.js';
 import type { Probe } from './probe.js';

@@ -1,4 +1,4 @@
-import type { RawAmqp } from '../../../support/raw-amqp.js';
+import type { RawAmqp } from '../../../support/clients/raw-amqp.js';
 import { each } from './probe.js';
 import type { Probe, ProbeTools } from './probe.js';
 

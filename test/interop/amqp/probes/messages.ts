@@ -1,5 +1,5 @@
 import { EMPTY_TABLE } from '../../../../src/connectors/amqp/wire/field-table.js';
-import { contentFrames, frame, methodFrame, RawAmqp, table } from '../../../support/raw-amqp.js';
+import { contentFrames, frame, methodFrame, RawAmqp, table } from '../../../support/clients/raw-amqp.js';
 import { each, reopened } from './probe.js';
 import type { Probe } from './probe.js';
 

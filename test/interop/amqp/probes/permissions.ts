@@ -1,5 +1,5 @@
-import type { RawAmqp } from '../../../support/raw-amqp.js';
-import { table } from '../../../support/raw-amqp.js';
+import type { RawAmqp } from '../../../support/clients/raw-amqp.js';
+import { table } from '../../../support/clients/raw-amqp.js';
 import { bindTo, each } from './probe.js';
 import type { Probe, ProbeTools } from './probe.js';
 

@@ -1,6 +1,6 @@
 import { EMPTY_TABLE } from '../../../../src/connectors/amqp/wire/field-table.js';
 import type { FieldValue } from '../../../../src/connectors/amqp/wire/field-table.js';
-import { RawAmqp } from '../../../support/raw-amqp.js';
+import { RawAmqp } from '../../../support/clients/raw-amqp.js';
 
 /** What a probe does and reports; it begins with an open connection and channel 1. */
 export type Probe = (one: RawAmqp, more: ProbeTools) => Promise<readonly string[]>;

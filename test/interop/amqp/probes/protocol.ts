@@ -1,4 +1,4 @@
-import { contentFrames, frame, methodFrame } from '../../../support/raw-amqp.js';
+import { contentFrames, frame, methodFrame } from '../../../support/clients/raw-amqp.js';
 import { alone } from './probe.js';
 import type { Probe } from './probe.js';
 

@@ -1,4 +1,4 @@
-import { RawAmqp, table } from '../../../support/raw-amqp.js';
+import { RawAmqp, table } from '../../../support/clients/raw-amqp.js';
 import { each, reopened, until } from './probe.js';
 import type { Probe } from './probe.js';
 

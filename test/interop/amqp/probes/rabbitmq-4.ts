@@ -1,4 +1,4 @@
-import { contentFrames, methodFrame, RawAmqp, table } from '../../../support/raw-amqp.js';
+import { contentFrames, methodFrame, RawAmqp, table } from '../../../support/clients/raw-amqp.js';
 import { alone, counted, each, headers, list, until } from './probe.js';
 import type { Probe } from './probe.js';
 

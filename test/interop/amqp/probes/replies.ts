@@ -1,4 +1,4 @@
-import type { RawAmqp } from '../../../support/raw-amqp.js';
+import type { RawAmqp } from '../../../support/clients/raw-amqp.js';
 import { alone, bindTo, each, reopened } from './probe.js';
 import type { Probe } from './probe.js';
 

@@ -1,5 +1,5 @@
-import { frame, methodFrame, table } from '../../../support/raw-amqp.js';
-import type { RawAmqp } from '../../../support/raw-amqp.js';
+import { frame, methodFrame, table } from '../../../support/clients/raw-amqp.js';
+import type { RawAmqp } from '../../../support/clients/raw-amqp.js';
 import { alone, bindTo, counted, each, headers, reopened, text } from './probe.js';
 import type { Probe } from './probe.js';
 

@@ -1,5 +1,5 @@
 import { EMPTY_TABLE } from '../../../../src/connectors/amqp/wire/field-table.js';
-import { table } from '../../../support/raw-amqp.js';
+import { table } from '../../../support/clients/raw-amqp.js';
 import { alone, bindTo, each, headers, list, text, wait } from './probe.js';
 import type { Probe } from './probe.js';
 

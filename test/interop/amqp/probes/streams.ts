@@ -1,5 +1,5 @@
 import type { FieldValue } from '../../../../src/connectors/amqp/wire/field-table.js';
-import { RawAmqp, table } from '../../../support/raw-amqp.js';
+import { RawAmqp, table } from '../../../support/clients/raw-amqp.js';
 import { each, text } from './probe.js';
 import type { Probe } from './probe.js';
 

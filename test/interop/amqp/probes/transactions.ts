@@ -1,5 +1,5 @@
-import { table } from '../../../support/raw-amqp.js';
-import type { RawAmqp } from '../../../support/raw-amqp.js';
+import { table } from '../../../support/clients/raw-amqp.js';
+import type { RawAmqp } from '../../../support/clients/raw-amqp.js';
 import { each, reopened } from './probe.js';
 import type { Probe } from './probe.js';
 

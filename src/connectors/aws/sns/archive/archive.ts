@@ -5,7 +5,7 @@ import type { Change } from '../../../../core/registry/types.js';
 import type { AwsConfig } from '../../config.js';
 import { archiveChannel } from '../../names.js';
 import { contentOf, webhookCopy } from '../../webhooks/webhook-copy.js';
-import { AttributeFault } from '../attribute-fault.js';
+import { AttributeFault } from '../attribute-error.js';
 import type { Content } from '../publishing/publication.js';
 
 /** A FIFO topic's archive is a log of its published messages, kept for the days in its ArchivePolicy. */

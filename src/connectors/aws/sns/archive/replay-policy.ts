@@ -1,5 +1,5 @@
 import { tryParseBoundedObject } from '../../../../base/json-depth.js';
-import { AttributeFault } from '../attribute-fault.js';
+import { AttributeFault } from '../attribute-error.js';
 
 /** `Pending`: not started. `Completed`: everything was replayed. `Failed`: the archive no longer exists. */
 export type ReplayStatus = 'Pending' | 'In progress' | 'Completed' | 'Failed';

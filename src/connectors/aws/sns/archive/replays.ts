@@ -1,6 +1,6 @@
 import { SNS_FAULTS } from '../../errors.js';
 import type { AwsServices } from '../../operation.js';
-import { AwsFault } from '../../wire/fault.js';
+import { AwsFault } from '../../wire/error.js';
 import { isUnderWay } from './replay-policy.js';
 import { ReplayRun } from './replay-run.js';
 import type { SubscriptionRecord } from '../subscriptions/subscription.js';

@@ -1,8 +1,8 @@
-import { topicResource } from '../../access.js';
+import { topicResource } from '../../access/requirements.js';
 import { invalidSnsParameter } from '../../errors.js';
-import { attributeTexts } from '../../event-views.js';
+import { attributeTexts } from '../../messages/event-views.js';
 import { topicArn } from '../../names.js';
-import { configFor, keyOf, namespaceOf } from '../../namespaces.js';
+import { configFor, keyOf, namespaceOf } from '../../namespaces/namespaces.js';
 import type { AwsServices } from '../../operation.js';
 import { handshakeOf, handshakeText } from '../../webhooks/handshakes.js';
 import type { MessageAttribute } from '../../wire/message-attributes.js';

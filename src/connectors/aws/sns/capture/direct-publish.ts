@@ -1,6 +1,6 @@
 import { invalidSnsParameter, SNS_FAULTS } from '../../errors.js';
 import type { Call } from '../../operation.js';
-import { AwsFault } from '../../wire/fault.js';
+import { AwsFault } from '../../wire/error.js';
 import { findEndpoint, isEnabled } from '../mobile-push/platform-registry.js';
 import { readPublication, textFor } from '../publishing/publication.js';
 import { reportPublished, reportTopicDrop } from '../publishing/publish-events.js';

@@ -1,6 +1,6 @@
 import { invalidSnsParameter, SNS_FAULTS } from '../../errors.js';
 import type { AwsServices } from '../../operation.js';
-import { AwsFault } from '../../wire/fault.js';
+import { AwsFault } from '../../wire/error.js';
 import { findEndpoint } from '../mobile-push/platform-registry.js';
 import { isPhoneNumber, withoutSeparators } from '../sms/phone-numbers.js';
 import type { Recipient } from './capture.js';

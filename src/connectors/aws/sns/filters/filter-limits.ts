@@ -1,5 +1,5 @@
 import { SNS_FAULTS } from '../../errors.js';
-import { AwsFault } from '../../wire/fault.js';
+import { AwsFault } from '../../wire/error.js';
 import type { TopicRegistry } from '../topics/topic-registry.js';
 
 const TOPIC_POLICIES_MAX = 200;

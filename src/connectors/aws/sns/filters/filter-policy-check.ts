@@ -1,7 +1,7 @@
 import { isIP } from 'node:net';
 import { isJsonTooDeep } from '../../../../base/json-depth.js';
 import { isObject, tryParseJson } from '../../../../base/json.js';
-import { AttributeFault } from '../attribute-fault.js';
+import { AttributeFault } from '../attribute-error.js';
 import { alternativesOf } from './filter-policy.js';
 import type { FilterScope } from './filter-policy.js';
 

@@ -1,12 +1,12 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { MessageAttribute } from '../../wire/message-attributes.js';
-import { AttributeFault } from '../attribute-fault.js';
+import { AttributeFault } from '../attribute-error.js';
 import { checkFilterPolicy } from './filter-policy-check.js';
 import { compileFilter } from './filter-policy.js';
 import type { FilterScope } from './filter-policy.js';
 import { FilterValues } from './filter-values.js';
-import { flatten, reference, type Json } from '../../../../../test/support/filter-reference.js';
+import { flatten, reference, type Json } from '../../../../../test/support/core/filter-reference.js';
 
 function passes(
   policy: Json,

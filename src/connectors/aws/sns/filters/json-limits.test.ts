@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { AttributeFault } from '../attribute-fault.js';
+import { AttributeFault } from '../attribute-error.js';
 import { checkFilterPolicy } from './filter-policy-check.js';
 import { compileFilter } from './filter-policy.js';
 import { FilterValues } from './filter-values.js';

@@ -1,8 +1,8 @@
 import type { Change } from '../../../../core/registry/types.js';
 import { invalidSnsParameter } from '../../errors.js';
-import { optionalText } from '../../input.js';
-import type { Input } from '../../input.js';
-import { keyOf } from '../../namespaces.js';
+import { optionalText } from '../../requests/input.js';
+import type { Input } from '../../requests/input.js';
+import { keyOf } from '../../namespaces/namespaces.js';
 import { operation, retriedOperation } from '../../operation.js';
 import type { Operation } from '../../operation.js';
 import { entryMap, memberList, scalar, scalars, structure } from '../../wire/shape.js';

@@ -1,6 +1,6 @@
 import { invalidSnsParameter } from '../../errors.js';
-import { optionalText, textMapOf } from '../../input.js';
-import type { Input } from '../../input.js';
+import { optionalText, textMapOf } from '../../requests/input.js';
+import type { Input } from '../../requests/input.js';
 import { operation, retriedOperation } from '../../operation.js';
 import type { Operation } from '../../operation.js';
 import { entryMap, memberList, scalar, scalars, structure } from '../../wire/shape.js';

@@ -1,12 +1,12 @@
 import type { RegistryEntry, RegistryIndex } from '../../../../core/registry/types.js';
 import type { AwsConfig } from '../../config.js';
 import { SNS_FAULTS } from '../../errors.js';
-import { optionalText, textMapOf } from '../../input.js';
-import type { Input } from '../../input.js';
+import { optionalText, textMapOf } from '../../requests/input.js';
+import type { Input } from '../../requests/input.js';
 import { topicArn } from '../../names.js';
-import { keyOfArn } from '../../namespaces.js';
+import { keyOfArn } from '../../namespaces/namespaces.js';
 import type { AwsServices, Call } from '../../operation.js';
-import { AwsFault } from '../../wire/fault.js';
+import { AwsFault } from '../../wire/error.js';
 import { resourceOf } from '../arn.js';
 
 /** Keys are the end of the ARN with `|` for `/`, which ends a namespace in a key: `app|{platform}|{name}`. */

@@ -1,5 +1,5 @@
 import { invalidSnsParameter } from '../../errors.js';
-import { optionalText, textsOf } from '../../input.js';
+import { optionalText, textsOf } from '../../requests/input.js';
 import { topicArn } from '../../names.js';
 import { operation } from '../../operation.js';
 import { memberList, scalar, structure } from '../../wire/shape.js';

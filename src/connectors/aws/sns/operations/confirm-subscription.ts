@@ -1,14 +1,14 @@
 import type { Change } from '../../../../core/registry/types.js';
 import { invalidSnsParameter, SNS_FAULTS } from '../../errors.js';
-import { optionalText } from '../../input.js';
-import type { Input } from '../../input.js';
+import { optionalText } from '../../requests/input.js';
+import type { Input } from '../../requests/input.js';
 import { deliveryChannel, topicArn } from '../../names.js';
-import { keyOfArn } from '../../namespaces.js';
+import { keyOfArn } from '../../namespaces/namespaces.js';
 import { retriedOperation } from '../../operation.js';
 import type { AwsConfig } from '../../config.js';
 import type { Call } from '../../operation.js';
 import { DELIVERY_QUEUE } from '../../webhooks/delivery-queue.js';
-import { AwsFault } from '../../wire/fault.js';
+import { AwsFault } from '../../wire/error.js';
 import { scalars } from '../../wire/shape.js';
 import type { SubscriptionRecord } from '../subscriptions/subscription.js';
 import { findToken, isTokenForm } from '../subscriptions/tokens.js';

@@ -1,8 +1,8 @@
 import type { Change } from '../../../../core/registry/types.js';
 import { invalidSnsParameter } from '../../errors.js';
-import { optionalText, textMapOf } from '../../input.js';
+import { optionalText, textMapOf } from '../../requests/input.js';
 import { isSameAttribute, ledgerChannel, topicArn } from '../../names.js';
-import { keyOf } from '../../namespaces.js';
+import { keyOf } from '../../namespaces/namespaces.js';
 import { retriedOperation } from '../../operation.js';
 import type { Call } from '../../operation.js';
 import { entryMap, memberList, scalar, scalars, structure } from '../../wire/shape.js';

@@ -2,7 +2,7 @@ import type { Change } from '../../../../core/registry/types.js';
 import { SNS_FAULTS } from '../../errors.js';
 import { deliveryChannel, ledgerChannel } from '../../names.js';
 import { retriedOperation } from '../../operation.js';
-import { AwsFault } from '../../wire/fault.js';
+import { AwsFault } from '../../wire/error.js';
 import { scalar, structure } from '../../wire/shape.js';
 import { resourceKeyOf } from '../arn.js';
 import { replayChanges } from '../archive/replay-progress.js';

@@ -1,8 +1,8 @@
 import { SNS_FAULTS } from '../../errors.js';
 import { shownAttributes, topicArn } from '../../names.js';
-import { namespaceOf } from '../../namespaces.js';
+import { namespaceOf } from '../../namespaces/namespaces.js';
 import { operation } from '../../operation.js';
-import { AwsFault } from '../../wire/fault.js';
+import { AwsFault } from '../../wire/error.js';
 import { entryMap, scalar, structure } from '../../wire/shape.js';
 import { subscriptionKeyOf } from '../arn.js';
 import { effectiveSubscriptionPolicy } from '../subscriptions/delivery-policy.js';

@@ -1,9 +1,9 @@
-import { topicResource } from '../../access.js';
+import { topicResource } from '../../access/requirements.js';
 import { operation } from '../../operation.js';
 import { scalar, structure } from '../../wire/shape.js';
 import { snsPage } from '../paging.js';
 import { subscriptionItem, subscriptionList } from '../subscriptions/subscription-shape.js';
-import { isOwnKey } from '../../namespaces.js';
+import { isOwnKey } from '../../namespaces/namespaces.js';
 
 /** ListSubscriptions: all of the account's subscriptions, 100 per page. */
 export const listSubscriptions = operation({

@@ -1,6 +1,6 @@
-import { topicResource } from '../../access.js';
+import { topicResource } from '../../access/requirements.js';
 import { topicArn } from '../../names.js';
-import { isOwnKey, keyOf } from '../../namespaces.js';
+import { isOwnKey, keyOf } from '../../namespaces/namespaces.js';
 import { operation } from '../../operation.js';
 import { memberList, scalar, scalars, structure } from '../../wire/shape.js';
 import { snsPage } from '../paging.js';

@@ -1,10 +1,10 @@
-import { BATCH_ENTRIES_MAX, failedEntry } from '../../batch.js';
-import type { BatchEntry, FailedEntry } from '../../batch.js';
+import { BATCH_ENTRIES_MAX, failedEntry } from '../../requests/batch.js';
+import type { BatchEntry, FailedEntry } from '../../requests/batch.js';
 import { faultOf, missingParameter, SNS_FAULTS } from '../../errors.js';
-import { listOf, optionalText, structureOf } from '../../input.js';
-import type { Input } from '../../input.js';
+import { listOf, optionalText, structureOf } from '../../requests/input.js';
+import type { Input } from '../../requests/input.js';
 import { operation } from '../../operation.js';
-import { AwsFault } from '../../wire/fault.js';
+import { AwsFault } from '../../wire/error.js';
 import { memberList, scalar, scalars, structure } from '../../wire/shape.js';
 import { topicOf } from '../arn.js';
 import { deliver } from '../publishing/fan-out.js';

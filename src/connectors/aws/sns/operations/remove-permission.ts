@@ -1,5 +1,5 @@
 import { invalidSnsParameter } from '../../errors.js';
-import { optionalText } from '../../input.js';
+import { optionalText } from '../../requests/input.js';
 import { operation } from '../../operation.js';
 import { scalars } from '../../wire/shape.js';
 import { topicOf } from '../arn.js';

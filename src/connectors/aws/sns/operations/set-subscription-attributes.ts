@@ -1,9 +1,9 @@
 import { SNS_FAULTS } from '../../errors.js';
-import { optionalText } from '../../input.js';
+import { optionalText } from '../../requests/input.js';
 import { queueChannel } from '../../names.js';
 import { deadLetterArnOf, storedQueueKey } from '../subscriptions/subscription.js';
 import { retriedOperation } from '../../operation.js';
-import { AwsFault } from '../../wire/fault.js';
+import { AwsFault } from '../../wire/error.js';
 import { scalars } from '../../wire/shape.js';
 import { subscriptionKeyOf } from '../arn.js';
 import { checkFilterCount } from '../filters/filter-limits.js';

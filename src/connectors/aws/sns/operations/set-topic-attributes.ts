@@ -1,4 +1,4 @@
-import { optionalText } from '../../input.js';
+import { optionalText } from '../../requests/input.js';
 import { operation } from '../../operation.js';
 import { scalar, structure } from '../../wire/shape.js';
 import { topicOf } from '../arn.js';

@@ -1,8 +1,8 @@
 import type { Change } from '../../../../core/registry/types.js';
 import { invalidSnsParameter } from '../../errors.js';
-import { optionalText, textMapOf } from '../../input.js';
+import { optionalText, textMapOf } from '../../requests/input.js';
 import { deliveryChannel, FIFO_SUFFIX, isSameAttribute, queueNameOfArn, topicArn } from '../../names.js';
-import { creatorRegion } from '../../namespaces.js';
+import { creatorRegion } from '../../namespaces/namespaces.js';
 import { retriedOperation } from '../../operation.js';
 import type { Call } from '../../operation.js';
 import { functionNameOfArn, LAMBDA } from '../../triggers/function-arn.js';

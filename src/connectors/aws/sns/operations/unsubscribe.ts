@@ -1,9 +1,9 @@
 import type { Change } from '../../../../core/registry/types.js';
 import { SNS_FAULTS } from '../../errors.js';
-import { topicResource } from '../../access.js';
+import { topicResource } from '../../access/requirements.js';
 import { deliveryChannel } from '../../names.js';
 import { retriedOperation } from '../../operation.js';
-import { AwsFault } from '../../wire/fault.js';
+import { AwsFault } from '../../wire/error.js';
 import { scalars } from '../../wire/shape.js';
 import { subscriptionKeyOf } from '../arn.js';
 import { replayChanges } from '../archive/replay-progress.js';

@@ -1,4 +1,4 @@
-import { textsOf } from '../../input.js';
+import { textsOf } from '../../requests/input.js';
 import { operation } from '../../operation.js';
 import { memberList, scalar, structure } from '../../wire/shape.js';
 import { taggedTopic, updateTopic } from '../topics/update-topic.js';

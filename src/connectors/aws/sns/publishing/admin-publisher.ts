@@ -1,9 +1,9 @@
 import { BrokerError } from '../../../../core/errors.js';
-import type { PublishRequest, PublishResult } from '../../../kit/resources.js';
-import { requireAccess } from '../../access.js';
-import { BATCH_ENTRIES_MAX } from '../../batch.js';
-import { brokerErrorOf, inProcessCall, servicesOfKey } from '../../in-process-call.js';
-import type { Input } from '../../input.js';
+import type { PublishRequest, PublishResult } from '../../../kit/resources/resources.js';
+import { requireAccess } from '../../access/requirements.js';
+import { BATCH_ENTRIES_MAX } from '../../requests/batch.js';
+import { brokerErrorOf, inProcessCall, servicesOfKey } from '../../requests/in-process-call.js';
+import type { Input } from '../../requests/input.js';
 import { topicArn } from '../../names.js';
 import type { AwsServices } from '../../operation.js';
 import { deliver } from './fan-out.js';

@@ -1,8 +1,8 @@
 import type { AwsConfig } from '../../config.js';
 import { SNS_FAULTS } from '../../errors.js';
-import { optionalStructure, optionalText, structureOf } from '../../input.js';
-import type { Input } from '../../input.js';
-import { AwsFault } from '../../wire/fault.js';
+import { optionalStructure, optionalText, structureOf } from '../../requests/input.js';
+import type { Input } from '../../requests/input.js';
+import { AwsFault } from '../../wire/error.js';
 import type { MessageAttribute } from '../../wire/message-attributes.js';
 import { fromBase64 } from '../../wire/text.js';
 

@@ -1,8 +1,8 @@
 import { MessageEvents } from '../../../../core/ports/observer.js';
 import { endpointName } from '../../../kit/outgoing/post-events.js';
-import type { Destination, Preview } from '../../../kit/resources.js';
-import { requireAccess } from '../../access.js';
-import { brokerErrorOf, inProcessCall, servicesOfKey } from '../../in-process-call.js';
+import type { Destination, Preview } from '../../../kit/resources/resources.js';
+import { requireAccess } from '../../access/requirements.js';
+import { brokerErrorOf, inProcessCall, servicesOfKey } from '../../requests/in-process-call.js';
 import { ledgerChannel, queueChannel, topicArn } from '../../names.js';
 import type { AwsServices } from '../../operation.js';
 import type { Topic } from '../topics/topic-registry.js';

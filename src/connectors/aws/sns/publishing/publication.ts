@@ -1,10 +1,10 @@
 import { tryParseObject } from '../../../../base/json.js';
 import { invalidSnsParameter } from '../../errors.js';
-import { optionalText } from '../../input.js';
-import type { Input } from '../../input.js';
+import { optionalText } from '../../requests/input.js';
+import type { Input } from '../../requests/input.js';
 import type { Call } from '../../operation.js';
 import { contentDedupId } from '../../sqs/messages/outgoing-message.js';
-import { traceOf } from '../../trace.js';
+import { traceOf } from '../../messages/trace.js';
 import { attributeSize } from '../../wire/message-attributes.js';
 import type { MessageAttribute } from '../../wire/message-attributes.js';
 import { entryMap, scalar, scalars } from '../../wire/shape.js';

@@ -1,8 +1,8 @@
 import type { Provenance } from '../../../../core/message.js';
 import { newEvent, type EventDetails, type EventDraft } from '../../../../core/ports/observer.js';
 import { endpointName } from '../../../kit/outgoing/post-events.js';
-import { topicResource } from '../../access.js';
-import { attributeTexts } from '../../event-views.js';
+import { topicResource } from '../../access/requirements.js';
+import { attributeTexts } from '../../messages/event-views.js';
 import { queueChannel } from '../../names.js';
 import type { AwsServices } from '../../operation.js';
 import type { Subscription } from '../subscriptions/subscription.js';

@@ -1,4 +1,4 @@
-import { topicResource } from '../../access.js';
+import { topicResource } from '../../access/requirements.js';
 import type { Call } from '../../operation.js';
 import type { Topic } from '../topics/topic-registry.js';
 

@@ -1,7 +1,7 @@
 import { isUtf8 } from 'node:buffer';
 import { BrokerError } from '../../../../core/errors.js';
-import type { TopicMessage } from '../../../kit/resources.js';
-import type { Input } from '../../input.js';
+import type { TopicMessage } from '../../../kit/resources/resources.js';
+import type { Input } from '../../requests/input.js';
 import { ATTRIBUTE_TAG, attributeOfTag, isSystemTag, SYSTEM_TAGS } from '../../sqs/messages/message-tags.js';
 import type { Topic } from '../topics/topic-registry.js';
 

@@ -1,6 +1,6 @@
 import type { OutgoingMessage, Tags } from '../../../../core/message.js';
 import { deliveryChannel, queueChannel, topicArn } from '../../names.js';
-import { configFor } from '../../namespaces.js';
+import { configFor } from '../../namespaces/namespaces.js';
 import type { AwsServices } from '../../operation.js';
 import { ATTRIBUTES_MAX } from '../../sqs/messages/message-attributes.js';
 import { SYSTEM_TAGS } from '../../sqs/messages/message-tags.js';

@@ -1,10 +1,10 @@
-import { nameOfKey } from '../../../kit/namespaces.js';
+import { nameOfKey } from '../../../kit/access/namespaces.js';
 import { SNS_FAULTS } from '../../errors.js';
-import { textMapOf, textsOf } from '../../input.js';
-import { keyOf } from '../../namespaces.js';
+import { textMapOf, textsOf } from '../../requests/input.js';
+import { keyOf } from '../../namespaces/namespaces.js';
 import { operation, retriedOperation } from '../../operation.js';
 import type { AwsServices, Operation } from '../../operation.js';
-import { AwsFault } from '../../wire/fault.js';
+import { AwsFault } from '../../wire/error.js';
 import { entryMap, memberList, scalar, scalars, structure } from '../../wire/shape.js';
 import { requireCapturing } from '../capture/capture.js';
 import { registryPage } from '../paging.js';

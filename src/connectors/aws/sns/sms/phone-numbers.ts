@@ -1,8 +1,8 @@
 import { invalidSnsParameter } from '../../errors.js';
-import { optionalText } from '../../input.js';
-import type { Input } from '../../input.js';
+import { optionalText } from '../../requests/input.js';
+import type { Input } from '../../requests/input.js';
 import { NO_REGION } from '../../namespaces/schema.js';
-import { keyOf } from '../../namespaces.js';
+import { keyOf } from '../../namespaces/namespaces.js';
 import type { AwsServices } from '../../operation.js';
 
 /** A phone number that has opted out, keyed by `phoneKey`. */

@@ -1,9 +1,9 @@
-import { nameOfKey } from '../../../kit/namespaces.js';
+import { nameOfKey } from '../../../kit/access/namespaces.js';
 import { SNS_FAULTS } from '../../errors.js';
-import { optionalText } from '../../input.js';
+import { optionalText } from '../../requests/input.js';
 import { operation, retriedOperation } from '../../operation.js';
 import type { Call, Operation } from '../../operation.js';
-import { AwsFault } from '../../wire/fault.js';
+import { AwsFault } from '../../wire/error.js';
 import { memberList, scalar, scalars, structure } from '../../wire/shape.js';
 import { capture, recipientFault, requireCapturing } from '../capture/capture.js';
 import { registryPage } from '../paging.js';

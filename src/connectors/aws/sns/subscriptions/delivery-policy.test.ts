@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { AttributeFault } from '../attribute-fault.js';
+import { AttributeFault } from '../attribute-error.js';
 import {
   deliveryPolicy,
   effectiveSubscriptionPolicy,

@@ -1,5 +1,5 @@
 import { tryParseBoundedObject } from '../../../../base/json-depth.js';
-import { AttributeFault } from '../attribute-fault.js';
+import { AttributeFault } from '../attribute-error.js';
 
 /** How failed deliveries to an endpoint are retried: AWS's `healthyRetryPolicy`. Delays are in seconds. */
 export interface RetryPolicy {

@@ -2,7 +2,7 @@ import { tryParseBoundedObject } from '../../../../base/json-depth.js';
 import { invalidSnsParameter } from '../../errors.js';
 import { FIFO_SUFFIX, queueNameOfArn } from '../../names.js';
 import { LAMBDA } from '../../triggers/function-arn.js';
-import { AttributeFault, faultsWith } from '../attribute-fault.js';
+import { AttributeFault, faultsWith } from '../attribute-error.js';
 import { readSubscriptionDeliveryPolicy } from './delivery-policy.js';
 import { checkFilterPolicy } from '../filters/filter-policy-check.js';
 import { readReplayPolicy } from '../archive/replay-policy.js';

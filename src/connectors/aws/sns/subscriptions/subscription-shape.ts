@@ -1,6 +1,6 @@
-import { shownUrl } from '../../../kit/resources.js';
+import { shownUrl } from '../../../kit/resources/resources.js';
 import { shownArns, topicArn } from '../../names.js';
-import { namespaceOf } from '../../namespaces.js';
+import { namespaceOf } from '../../namespaces/namespaces.js';
 import type { AwsConfig } from '../../config.js';
 import { memberList, scalar, scalars, structure } from '../../wire/shape.js';
 import type { Subscription } from './subscription.js';

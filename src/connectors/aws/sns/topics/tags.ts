@@ -1,7 +1,7 @@
 import { invalidSnsParameter, SNS_FAULTS } from '../../errors.js';
-import { listOf, optionalText, structureOf } from '../../input.js';
-import type { Input } from '../../input.js';
-import { AwsFault } from '../../wire/fault.js';
+import { listOf, optionalText, structureOf } from '../../requests/input.js';
+import type { Input } from '../../requests/input.js';
+import { AwsFault } from '../../wire/error.js';
 
 const TAGS_MAX = 50;
 const KEY_CHARS_MAX = 128;

@@ -1,9 +1,9 @@
 import { invalidSnsParameter } from '../../errors.js';
 import { FIFO_SUFFIX, shownAttributes, topicArn } from '../../names.js';
-import { namespaceOf } from '../../namespaces.js';
+import { namespaceOf } from '../../namespaces/namespaces.js';
 import type { AwsConfig } from '../../config.js';
 import { archivedMs, readArchivePolicy } from '../archive/archive.js';
-import { AttributeFault, faultsWith } from '../attribute-fault.js';
+import { AttributeFault, faultsWith } from '../attribute-error.js';
 import {
   effectiveTopicPolicy,
   readTopicDeliveryPolicy,

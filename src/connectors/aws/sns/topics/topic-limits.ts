@@ -1,6 +1,6 @@
 import type { Broker } from '../../../../core/broker-api.js';
 import { invalidSnsParameter, SNS_FAULTS } from '../../errors.js';
-import { AwsFault } from '../../wire/fault.js';
+import { AwsFault } from '../../wire/error.js';
 
 /** AWS's limits for an account. */
 const STANDARD_TOPICS_MAX = 100_000;

@@ -1,10 +1,10 @@
 import { isJsonTooDeep, JSON_DEPTH_MAX, tryParseBoundedObject } from '../../../../base/json-depth.js';
 import { invalidSnsParameter } from '../../errors.js';
 import { topicArn } from '../../names.js';
-import { namespaceOf } from '../../namespaces.js';
+import { namespaceOf } from '../../namespaces/namespaces.js';
 import type { AwsConfig } from '../../config.js';
-import { allowStatement, statementsOf, type Permission, type PolicyJson } from '../../policy-statements.js';
-import { AttributeFault } from '../attribute-fault.js';
+import { allowStatement, statementsOf, type Permission, type PolicyJson } from '../../access/policy-statements.js';
+import { AttributeFault } from '../attribute-error.js';
 
 const POLICY_BYTES_MAX = 30_720;
 const STATEMENTS_MAX = 100;

@@ -1,7 +1,7 @@
 import { retryOnConflict } from '../../../../core/registry/conflicts.js';
 import { SNS_FAULTS } from '../../errors.js';
 import type { Call } from '../../operation.js';
-import { AwsFault } from '../../wire/fault.js';
+import { AwsFault } from '../../wire/error.js';
 import { archiveChanges } from '../archive/archive.js';
 import { resourceKeyOf } from '../arn.js';
 import { TOPIC_KIND } from './topic-registry.js';

@@ -1,6 +1,6 @@
 import { invalidParameterValue } from '../../errors.js';
-import { optionalStructure, optionalText, structureOf } from '../../input.js';
-import type { Input } from '../../input.js';
+import { optionalStructure, optionalText, structureOf } from '../../requests/input.js';
+import type { Input } from '../../requests/input.js';
 import { fromBase64, isLegalText } from '../../wire/text.js';
 import type { MessageAttribute } from '../../wire/message-attributes.js';
 

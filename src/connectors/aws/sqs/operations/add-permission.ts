@@ -1,7 +1,7 @@
 import { invalidValue, missingParameter, SQS_FAULTS } from '../../errors.js';
-import { textsOf } from '../../input.js';
+import { textsOf } from '../../requests/input.js';
 import { operation } from '../../operation.js';
-import { AwsFault } from '../../wire/fault.js';
+import { AwsFault } from '../../wire/error.js';
 import { flatList, scalar, structure } from '../../wire/shape.js';
 import { readLabel, withStatement } from '../queues/access-policy.js';
 import { mergeChecked } from '../queues/queue-attributes.js';

@@ -1,5 +1,5 @@
 import { missingParameter } from '../../errors.js';
-import { optionalText } from '../../input.js';
+import { optionalText } from '../../requests/input.js';
 import { operation } from '../../operation.js';
 import { scalar, structure } from '../../wire/shape.js';
 import { readMoveTaskHandle, resourceNotFound } from '../redrive/move-task-handle.js';

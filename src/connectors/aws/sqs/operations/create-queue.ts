@@ -1,13 +1,13 @@
 import type { Change } from '../../../../core/registry/types.js';
 import type { QueueSettings } from '../../../../core/queue-types.js';
 import { SQS_FAULTS } from '../../errors.js';
-import { optionalText, textMapOf } from '../../input.js';
+import { optionalText, textMapOf } from '../../requests/input.js';
 import { FIFO_SUFFIX, isSameAttribute, queueChannel } from '../../names.js';
-import { creatorRegion, keyOf } from '../../namespaces.js';
+import { creatorRegion, keyOf } from '../../namespaces/namespaces.js';
 import { retriedOperation } from '../../operation.js';
 import type { Call } from '../../operation.js';
 import { queueUrl } from '../../urls.js';
-import { AwsFault } from '../../wire/fault.js';
+import { AwsFault } from '../../wire/error.js';
 import { flatMap, scalar, structure } from '../../wire/shape.js';
 import { requireRested } from '../queues/deleted-queues.js';
 import {

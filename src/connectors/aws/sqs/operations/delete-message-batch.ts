@@ -1,5 +1,5 @@
-import { batchJson } from '../../batch.js';
-import type { BatchResult } from '../../batch.js';
+import { batchJson } from '../../requests/batch.js';
+import type { BatchResult } from '../../requests/batch.js';
 import { operation } from '../../operation.js';
 import { flatList, scalar, scalars, structure } from '../../wire/shape.js';
 import { deleteAll } from '../receiving/deletion.js';

@@ -1,9 +1,9 @@
 import { SQS_FAULTS } from '../../errors.js';
-import { textsOf } from '../../input.js';
+import { textsOf } from '../../requests/input.js';
 import { queueArn, shownAttributes } from '../../names.js';
 import { operation } from '../../operation.js';
 import type { AwsServices } from '../../operation.js';
-import { AwsFault } from '../../wire/fault.js';
+import { AwsFault } from '../../wire/error.js';
 import { flatList, flatMap, scalar, structure } from '../../wire/shape.js';
 import { effectiveAttributes, isQueueAttributeName } from '../queues/queue-attributes.js';
 import { queueOf } from '../queues/queue-registry.js';

@@ -1,9 +1,9 @@
 import { missingParameter, queueDoesNotExist } from '../../errors.js';
-import { optionalText } from '../../input.js';
+import { optionalText } from '../../requests/input.js';
 import { operation } from '../../operation.js';
 import { queueUrl } from '../../urls.js';
 import { scalar, structure } from '../../wire/shape.js';
-import { keyOf } from '../../namespaces.js';
+import { keyOf } from '../../namespaces/namespaces.js';
 
 /** GetQueueUrl: the URL of a queue by name, with the host the client used. */
 export const getQueueUrl = operation({

@@ -1,7 +1,7 @@
 import { invalidParameterValue } from '../../errors.js';
 import { queueChannel } from '../../names.js';
 import { operation } from '../../operation.js';
-import { pageOf } from '../../paging.js';
+import { pageOf } from '../../requests/paging.js';
 import { queueUrl } from '../../urls.js';
 import { flatList, scalar, structure } from '../../wire/shape.js';
 import { readPaging } from '../paging.js';

@@ -1,5 +1,5 @@
 import { invalidValue, missingParameter } from '../../errors.js';
-import { optionalInteger, optionalText } from '../../input.js';
+import { optionalInteger, optionalText } from '../../requests/input.js';
 import { queueArn } from '../../names.js';
 import { operation } from '../../operation.js';
 import { flatList, scalar, scalars, structure } from '../../wire/shape.js';

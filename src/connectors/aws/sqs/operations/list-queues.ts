@@ -1,9 +1,9 @@
 import { invalidParameterValue } from '../../errors.js';
-import { optionalText } from '../../input.js';
+import { optionalText } from '../../requests/input.js';
 import { queueChannel } from '../../names.js';
-import { isOwnKey, keyOf } from '../../namespaces.js';
+import { isOwnKey, keyOf } from '../../namespaces/namespaces.js';
 import { operation } from '../../operation.js';
-import { pageOf } from '../../paging.js';
+import { pageOf } from '../../requests/paging.js';
 import { queueUrl } from '../../urls.js';
 import { flatList, scalar, structure } from '../../wire/shape.js';
 import { readPaging } from '../paging.js';

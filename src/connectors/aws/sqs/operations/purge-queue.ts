@@ -1,6 +1,6 @@
 import { SQS_FAULTS } from '../../errors.js';
 import { operation } from '../../operation.js';
-import { AwsFault } from '../../wire/fault.js';
+import { AwsFault } from '../../wire/error.js';
 import { queueOf } from '../queues/queue-registry.js';
 import { queueUrlOnly } from '../shapes.js';
 

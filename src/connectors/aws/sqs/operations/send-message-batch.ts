@@ -1,9 +1,9 @@
-import { batchJson, batchResult, failedEntry, readBatch } from '../../batch.js';
-import type { BatchEntry, BatchResult, FailedEntry } from '../../batch.js';
+import { batchJson, batchResult, failedEntry, readBatch } from '../../requests/batch.js';
+import type { BatchEntry, BatchResult, FailedEntry } from '../../requests/batch.js';
 import { faultOf, invalidParameterValue, SQS_FAULTS } from '../../errors.js';
 import { operation } from '../../operation.js';
 import type { Call } from '../../operation.js';
-import { AwsFault } from '../../wire/fault.js';
+import { AwsFault } from '../../wire/error.js';
 import { flatList, scalar, structure } from '../../wire/shape.js';
 import {
   checkMessage,

@@ -1,7 +1,7 @@
 import { missingParameter, SQS_FAULTS } from '../../errors.js';
-import { textMapOf } from '../../input.js';
+import { textMapOf } from '../../requests/input.js';
 import { operation } from '../../operation.js';
-import { AwsFault } from '../../wire/fault.js';
+import { AwsFault } from '../../wire/error.js';
 import { flatMap, scalar, structure } from '../../wire/shape.js';
 import { checkAttributes, mergeAttributes } from '../queues/queue-attributes.js';
 import { updateQueue } from '../queues/update-queue.js';

@@ -1,5 +1,5 @@
 import { invalidParameterValue, invalidValue, missingParameter } from '../../errors.js';
-import { optionalInteger, optionalText } from '../../input.js';
+import { optionalInteger, optionalText } from '../../requests/input.js';
 import { queueArn } from '../../names.js';
 import { operation } from '../../operation.js';
 import { scalar, structure } from '../../wire/shape.js';

@@ -1,5 +1,5 @@
 import { missingParameter } from '../../errors.js';
-import { textMapOf } from '../../input.js';
+import { textMapOf } from '../../requests/input.js';
 import { operation } from '../../operation.js';
 import { scalar, structure } from '../../wire/shape.js';
 import { checkTags, tagMap } from '../queues/queue-tags.js';

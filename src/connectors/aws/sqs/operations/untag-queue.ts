@@ -1,5 +1,5 @@
 import { invalidParameterValue } from '../../errors.js';
-import { textsOf } from '../../input.js';
+import { textsOf } from '../../requests/input.js';
 import { operation } from '../../operation.js';
 import { flatList, scalar, structure } from '../../wire/shape.js';
 import { updateQueue } from '../queues/update-queue.js';

@@ -1,9 +1,9 @@
 import { invalidValue, missingParameter } from '../../errors.js';
-import { optionalText } from '../../input.js';
-import type { Input } from '../../input.js';
+import { optionalText } from '../../requests/input.js';
+import type { Input } from '../../requests/input.js';
 import { queueArn } from '../../names.js';
 import type { AwsConfig } from '../../config.js';
-import { allowStatement, statementsOf, type Permission, type PolicyJson } from '../../policy-statements.js';
+import { allowStatement, statementsOf, type Permission, type PolicyJson } from '../../access/policy-statements.js';
 import { checkStatements } from './queue-attributes.js';
 import type { Queue } from './queue-registry.js';
 

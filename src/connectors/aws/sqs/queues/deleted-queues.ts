@@ -1,9 +1,9 @@
 import { logRefusal } from '../../../../base/refusal-log.js';
 import type { Change } from '../../../../core/registry/types.js';
-import { readPage } from '../../../kit/listing.js';
+import { readPage } from '../../../kit/resources/listing.js';
 import { SQS_FAULTS } from '../../errors.js';
 import type { AwsServices } from '../../operation.js';
-import { AwsFault } from '../../wire/fault.js';
+import { AwsFault } from '../../wire/error.js';
 
 /** Registry kind for recently deleted queues, keyed by name, whose names cannot be reused yet. */
 export const DELETED_KIND = 'aws.deleted-queue';

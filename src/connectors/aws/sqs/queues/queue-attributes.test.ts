@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { AwsFault } from '../../wire/fault.js';
+import { AwsFault } from '../../wire/error.js';
 import { checkAttributes, effectiveAttributes, mergeAttributes, settingsOf } from './queue-attributes.js';
 
 function code(run: () => unknown): string {

@@ -3,8 +3,8 @@ import { tryParseJson } from '../../../../base/json.js';
 import type { QueueSettings } from '../../../../core/queue-types.js';
 import { invalidParameterValue, SQS_FAULTS } from '../../errors.js';
 import { GROUP_MARK, queueChannel, queueNameOfArn } from '../../names.js';
-import { prefixOfKey } from '../../../kit/namespaces.js';
-import { AwsFault } from '../../wire/fault.js';
+import { prefixOfKey } from '../../../kit/access/namespaces.js';
+import { AwsFault } from '../../wire/error.js';
 import { readRedriveAllowPolicy, readRedrivePolicy } from '../redrive/redrive-policy.js';
 
 /** How long a deduplication id is remembered. */

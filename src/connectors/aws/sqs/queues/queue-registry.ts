@@ -1,7 +1,7 @@
 import type { Broker } from '../../../../core/broker-api.js';
 import type { ChannelName } from '../../../../core/channel-name.js';
 import { missingParameter, queueDoesNotExist } from '../../errors.js';
-import { optionalText } from '../../input.js';
+import { optionalText } from '../../requests/input.js';
 import { queueChannel } from '../../names.js';
 import { queueKeyOfUrl } from '../../urls.js';
 import type { Call } from '../../operation.js';

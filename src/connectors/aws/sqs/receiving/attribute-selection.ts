@@ -1,5 +1,5 @@
 import { SQS_FAULTS } from '../../errors.js';
-import { AwsFault } from '../../wire/fault.js';
+import { AwsFault } from '../../wire/error.js';
 import type { MessageAttribute } from '../../wire/message-attributes.js';
 import { isQueueAttributeName } from '../queues/queue-attributes.js';
 

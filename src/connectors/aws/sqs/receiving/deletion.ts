@@ -1,6 +1,6 @@
 import { invalidValue } from '../../errors.js';
 import type { Call } from '../../operation.js';
-import type { AwsFault } from '../../wire/fault.js';
+import type { AwsFault } from '../../wire/error.js';
 import type { Queue } from '../queues/queue-registry.js';
 import type { Receipt } from './receipt.js';
 

@@ -1,9 +1,9 @@
-import { batchResult, failedEntry, readBatch } from '../../batch.js';
-import type { BatchResult, FailedEntry } from '../../batch.js';
+import { batchResult, failedEntry, readBatch } from '../../requests/batch.js';
+import type { BatchResult, FailedEntry } from '../../requests/batch.js';
 import { faultOf, SQS_FAULTS } from '../../errors.js';
-import type { Input } from '../../input.js';
+import type { Input } from '../../requests/input.js';
 import type { Call } from '../../operation.js';
-import type { AwsFault } from '../../wire/fault.js';
+import type { AwsFault } from '../../wire/error.js';
 
 /** Reads a batch and acts on its valid entries; an invalid one fails alone. `act` returns faults by index. */
 export async function runReceiptBatch<T>(

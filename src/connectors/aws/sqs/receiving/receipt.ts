@@ -1,12 +1,12 @@
 import { SQS_FAULTS } from '../../errors.js';
 import { missingParameter } from '../../errors.js';
-import { optionalText } from '../../input.js';
-import type { Input } from '../../input.js';
+import { optionalText } from '../../requests/input.js';
+import type { Input } from '../../requests/input.js';
 import { GROUP_MARK } from '../../names.js';
 import type { Call } from '../../operation.js';
 import type { LeaseToken } from '../../../../core/queue-types.js';
 import type { ChannelName } from '../../../../core/channel-name.js';
-import { AwsFault } from '../../wire/fault.js';
+import { AwsFault } from '../../wire/error.js';
 import { decodeReceiptHandle } from '../../wire/receipt-handle.js';
 import type { Queue } from '../queues/queue-registry.js';
 

@@ -1,7 +1,7 @@
 import type { Delivery } from '../../../../core/queue-types.js';
 import type { Pieces } from '../../../kit/http1/pieces.js';
 import { groupOfChannel, queueArnOfChannel } from '../../names.js';
-import { keyOfArn } from '../../namespaces.js';
+import { keyOfArn } from '../../namespaces/namespaces.js';
 import type { AwsConfig } from '../../config.js';
 import { attributesMd5 } from '../../wire/message-attributes.js';
 import type { MessageAttribute } from '../../wire/message-attributes.js';

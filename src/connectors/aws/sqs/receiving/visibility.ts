@@ -1,9 +1,9 @@
 import type { Settlement } from '../../../../core/queue-types.js';
 import { invalidValue, missingParameter } from '../../errors.js';
-import type { Input } from '../../input.js';
-import { optionalInteger } from '../../input.js';
+import type { Input } from '../../requests/input.js';
+import { optionalInteger } from '../../requests/input.js';
 import type { Call } from '../../operation.js';
-import type { AwsFault } from '../../wire/fault.js';
+import type { AwsFault } from '../../wire/error.js';
 import { mayLeavePartition } from './last-delivery.js';
 import type { Queue } from '../queues/queue-registry.js';
 import { readReceipt } from './receipt.js';

@@ -3,7 +3,7 @@ import { invalidParameterValue, SQS_FAULTS } from '../../errors.js';
 import { queueKeyOfArn } from '../../names.js';
 import type { AwsConfig } from '../../config.js';
 import type { Call } from '../../operation.js';
-import { AwsFault } from '../../wire/fault.js';
+import { AwsFault } from '../../wire/error.js';
 import type { Queue } from '../queues/queue-registry.js';
 
 const HANDLE_CHARS_MAX = 2_048;

@@ -1,8 +1,8 @@
 import { tryParseBoundedObject } from '../../../../base/json-depth.js';
 import { invalidValue, queueDoesNotExist } from '../../errors.js';
 import { queueNameOfArn } from '../../names.js';
-import { keyOfArn } from '../../namespaces.js';
-import { prefixOfKey } from '../../../kit/namespaces.js';
+import { keyOfArn } from '../../namespaces/namespaces.js';
+import { prefixOfKey } from '../../../kit/access/namespaces.js';
 import type { AwsConfig } from '../../config.js';
 import type { Queue, QueueRegistry } from '../queues/queue-registry.js';
 

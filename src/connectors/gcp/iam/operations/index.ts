@@ -1,4 +1,4 @@
-import { retried, type Operations } from '../../unary.js';
+import { retried, type Operations } from '../../requests/unary.js';
 import { getIamPolicy } from './get-iam-policy.js';
 import { setIamPolicy } from './set-iam-policy.js';
 import { testIamPermissions } from './test-iam-permissions.js';

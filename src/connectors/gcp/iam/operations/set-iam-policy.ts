@@ -1,6 +1,6 @@
-import { status } from '../../../kit/grpc-status.js';
+import { status } from '../../../kit/grpc/status-codes.js';
 import { invalidArgument, StatusError } from '../../errors.js';
-import { masked } from '../../field-mask.js';
+import { masked } from '../../requests/field-mask.js';
 import type { GcpServices } from '../../services.js';
 import type { SetIamPolicyRequest } from '../../wire/gen/google/iam/v1/iam_policy_pb.js';
 import { PolicySchema, type Policy } from '../../wire/gen/google/iam/v1/policy_pb.js';

@@ -1,5 +1,5 @@
 import { create } from '@bufbuild/protobuf';
-import { may, sees } from '../../access.js';
+import { may, sees } from '../../requests/access.js';
 import type { GcpServices } from '../../services.js';
 import {
   TestIamPermissionsResponseSchema,

@@ -10,8 +10,8 @@ import {
   type SubscriptionInfo,
 } from '../../registry/records.js';
 import { queueSettings } from '../../registry/subscription-rules.js';
-import { DELETED_TOPIC, subscriptionChannel } from '../../resource-names.js';
-import { nameOfKey } from '../../../kit/namespaces.js';
+import { DELETED_TOPIC, subscriptionChannel } from '../../names/resource-names.js';
+import { nameOfKey } from '../../../kit/access/namespaces.js';
 import type { GcpServices } from '../../services.js';
 import {
   DeadLetterPolicySchema,

@@ -1,6 +1,6 @@
 import { create } from '@bufbuild/protobuf';
 import { SUBSCRIPTION_KIND, withResource } from '../../registry/records.js';
-import { subscriptionChannel } from '../../resource-names.js';
+import { subscriptionChannel } from '../../names/resource-names.js';
 import type { GcpServices } from '../../services.js';
 import {
   DetachSubscriptionResponseSchema,

@@ -1,5 +1,5 @@
-import { resourceName, parseResourceName } from '../../resource-names.js';
-import { noteProject } from '../../project-hint.js';
+import { resourceName, parseResourceName } from '../../names/resource-names.js';
+import { noteProject } from '../../names/project-hint.js';
 import type { GcpServices } from '../../services.js';
 import type { GetTopicRequest, Topic } from '../../wire/gen/google/pubsub/v1/pubsub_pb.js';
 

@@ -1,4 +1,4 @@
-import { retried, type Operations } from '../../unary.js';
+import { retried, type Operations } from '../../requests/unary.js';
 import { createTopic } from './create-topic.js';
 import { deleteTopic } from './delete-topic.js';
 import { detachSubscription } from './detach-subscription.js';

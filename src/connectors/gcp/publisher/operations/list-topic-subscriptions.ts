@@ -1,6 +1,6 @@
 import { create } from '@bufbuild/protobuf';
-import { pageOfListing } from '../../paging.js';
-import { parseResourceName, subscriptionChannel } from '../../resource-names.js';
+import { pageOfListing } from '../../requests/paging.js';
+import { parseResourceName, subscriptionChannel } from '../../names/resource-names.js';
 import type { GcpServices } from '../../services.js';
 import {
   ListTopicSubscriptionsResponseSchema,

@@ -1,7 +1,7 @@
 import { create } from '@bufbuild/protobuf';
-import { pageOfListing } from '../../paging.js';
+import { pageOfListing } from '../../requests/paging.js';
 import { TOPIC_KIND, topicInfo } from '../../registry/records.js';
-import { parseProject, resourceName, topicChannel } from '../../resource-names.js';
+import { parseProject, resourceName, topicChannel } from '../../names/resource-names.js';
 import type { GcpServices } from '../../services.js';
 import {
   ListTopicsResponseSchema,

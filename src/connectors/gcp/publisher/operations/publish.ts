@@ -1,7 +1,7 @@
-import { reportDroppedByTopic } from '../../message-events.js';
-import { outgoingMessages, type PublishBatch } from '../../message-mapping.js';
+import { reportDroppedByTopic } from '../../messages/message-events.js';
+import { outgoingMessages, type PublishBatch } from '../../messages/message-mapping.js';
 import type { TopicInfo } from '../../registry/records.js';
-import { topicChannel } from '../../resource-names.js';
+import { topicChannel } from '../../names/resource-names.js';
 import type { GcpServices } from '../../services.js';
 import { encodePublishResponse, type PublishedMessage, type PublishRequestView } from '../../wire/publish.js';
 import { checkRequest } from '../publish-checks.js';

@@ -1,9 +1,9 @@
 import { invalidArgument } from '../../errors.js';
 import { runChecks } from '../../extensions.js';
-import { masked } from '../../field-mask.js';
+import { masked } from '../../requests/field-mask.js';
 import { TOPIC_KIND, topicRecord } from '../../registry/records.js';
 import { checkRegions, checkTopic } from '../../registry/topic-rules.js';
-import { parseResourceName, resourceName } from '../../resource-names.js';
+import { parseResourceName, resourceName } from '../../names/resource-names.js';
 import type { GcpServices } from '../../services.js';
 import {
   TopicSchema,

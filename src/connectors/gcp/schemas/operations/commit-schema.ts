@@ -2,11 +2,11 @@ import { nextTurn } from '../../../../base/turn.js';
 import { invalidArgument } from '../../errors.js';
 import type { CommitSchemaRequest, Schema } from '../../wire/gen/google/pubsub/v1/schema_pb.js';
 import type { CompiledSchema } from '../compiled-schema.js';
-import { compileRequested, definitionOf } from '../faults.js';
+import { compileRequested, definitionOf } from '../problems.js';
 import { parseSchemaName } from '../names.js';
 import type { SchemaInfo } from '../records.js';
 import { addRevision, requestSchema, type SchemaServices } from '../revisions.js';
-import { SchemaFault } from '../schema-fault.js';
+import { SchemaFault } from '../schema-error.js';
 import { schemaView } from '../views.js';
 
 /** Adds a revision. It must be of the schema's type and compatible with all revisions there are; it may say the same. */

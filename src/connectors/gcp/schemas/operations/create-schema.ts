@@ -1,8 +1,8 @@
 import { creationFault, resourceExists } from '../../errors.js';
-import { checkNewSchemaId, parseProject } from '../../resource-names.js';
-import { noteProject } from '../../project-hint.js';
+import { checkNewSchemaId, parseProject } from '../../names/resource-names.js';
+import { noteProject } from '../../names/project-hint.js';
 import type { CreateSchemaRequest, Schema } from '../../wire/gen/google/pubsub/v1/schema_pb.js';
-import { compileRequested, definitionOf } from '../faults.js';
+import { compileRequested, definitionOf } from '../problems.js';
 import { newRevision, putDefinition, putSchema, requestSchema, type SchemaServices } from '../revisions.js';
 import { schemaView } from '../views.js';
 

@@ -4,7 +4,7 @@ import type { Change, RegistryIndex } from '../../../../core/registry/types.js';
 import { TOPIC_KIND, topicInfo, topicRecord, type TopicInfo } from '../../registry/records.js';
 import type { DeleteSchemaRequest } from '../../wire/gen/google/pubsub/v1/schema_pb.js';
 import { DELETED_SCHEMA, parseSchemaName } from '../names.js';
-import { nameOfKey } from '../../../kit/namespaces.js';
+import { nameOfKey } from '../../../kit/access/namespaces.js';
 import { DEFINITION_KIND, definitionKey, SCHEMA_KIND, type SchemaInfo } from '../records.js';
 import type { SchemaServices } from '../revisions.js';
 

@@ -1,4 +1,4 @@
-import { retried, type Operations } from '../../unary.js';
+import { retried, type Operations } from '../../requests/unary.js';
 import { commitSchema } from './commit-schema.js';
 import { createSchema } from './create-schema.js';
 import { deleteSchema } from './delete-schema.js';

@@ -1,5 +1,5 @@
 import { create } from '@bufbuild/protobuf';
-import { pageOf } from '../../paging.js';
+import { pageOf } from '../../requests/paging.js';
 import {
   ListSchemaRevisionsResponseSchema,
   SchemaView,

@@ -1,6 +1,6 @@
 import { create } from '@bufbuild/protobuf';
 import { badArgument } from '../../errors.js';
-import { parseProject } from '../../resource-names.js';
+import { parseProject } from '../../names/resource-names.js';
 import {
   ValidateMessageResponseSchema,
   type ValidateMessageRequest,
@@ -8,7 +8,7 @@ import {
 } from '../../wire/gen/google/pubsub/v1/schema_pb.js';
 import type { CompiledSchema } from '../compiled-schema.js';
 import { dataEncoding } from '../compiled-schema.js';
-import { compileRequested, dataFault, invalidData } from '../faults.js';
+import { compileRequested, dataFault, invalidData } from '../problems.js';
 import { MessageData } from '../message-data.js';
 import { parseSchemaName } from '../names.js';
 import { definitionKey } from '../records.js';

@@ -1,11 +1,11 @@
 import { create } from '@bufbuild/protobuf';
-import { parseProject } from '../../resource-names.js';
+import { parseProject } from '../../names/resource-names.js';
 import {
   ValidateSchemaResponseSchema,
   type ValidateSchemaRequest,
   type ValidateSchemaResponse,
 } from '../../wire/gen/google/pubsub/v1/schema_pb.js';
-import { compileRequested } from '../faults.js';
+import { compileRequested } from '../problems.js';
 import { requestSchema } from '../revisions.js';
 import type { SchemaServices } from '../revisions.js';
 

@@ -1,8 +1,8 @@
 import { create } from '@bufbuild/protobuf';
 import { timestampFromMs } from '@bufbuild/protobuf/wkt';
-import { requireAccess } from '../../access.js';
+import { requireAccess } from '../../requests/access.js';
 import { creationFault, detachedFault, precondition, resourceExists } from '../../errors.js';
-import { checkLabels } from '../../labels.js';
+import { checkLabels } from '../../requests/labels.js';
 import { snapshotResource } from '../../registry/records.js';
 import { SNAPSHOT_LIFE_MS } from '../../registry/snapshots.js';
 import {
@@ -11,9 +11,9 @@ import {
   resourceName,
   subscriptionChannel,
   topicChannel,
-} from '../../resource-names.js';
-import { noteProject } from '../../project-hint.js';
-import { nameOfKey } from '../../../kit/namespaces.js';
+} from '../../names/resource-names.js';
+import { noteProject } from '../../names/project-hint.js';
+import { nameOfKey } from '../../../kit/access/namespaces.js';
 import type { GcpServices } from '../../services.js';
 import {
   SnapshotSchema,

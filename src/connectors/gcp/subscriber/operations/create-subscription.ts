@@ -9,9 +9,9 @@ import {
   resourceName,
   subscriptionChannel,
   topicChannel,
-} from '../../resource-names.js';
-import { noteProject } from '../../project-hint.js';
-import { nameOfKey } from '../../../kit/namespaces.js';
+} from '../../names/resource-names.js';
+import { noteProject } from '../../names/project-hint.js';
+import { nameOfKey } from '../../../kit/access/namespaces.js';
 import type { GcpServices } from '../../services.js';
 import type { Subscription } from '../../wire/gen/google/pubsub/v1/pubsub_pb.js';
 import { withTopicRetention } from '../subscription-view.js';

@@ -1,4 +1,4 @@
-import { parseResourceName, resourceName } from '../../resource-names.js';
+import { parseResourceName, resourceName } from '../../names/resource-names.js';
 import type { GcpServices } from '../../services.js';
 import type { GetSnapshotRequest, Snapshot } from '../../wire/gen/google/pubsub/v1/pubsub_pb.js';
 

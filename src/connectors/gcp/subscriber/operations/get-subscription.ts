@@ -1,5 +1,5 @@
-import { parseResourceName } from '../../resource-names.js';
-import { noteProject } from '../../project-hint.js';
+import { parseResourceName } from '../../names/resource-names.js';
+import { noteProject } from '../../names/project-hint.js';
 import type { GcpServices } from '../../services.js';
 import type { GetSubscriptionRequest, Subscription } from '../../wire/gen/google/pubsub/v1/pubsub_pb.js';
 import { shownSubscription } from '../subscription-view.js';

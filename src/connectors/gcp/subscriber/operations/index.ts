@@ -1,4 +1,4 @@
-import { retried, type Operations, type StreamOperations } from '../../unary.js';
+import { retried, type Operations, type StreamOperations } from '../../requests/unary.js';
 import { acknowledge } from './acknowledge.js';
 import { createSnapshot } from './create-snapshot.js';
 import { createSubscription } from './create-subscription.js';

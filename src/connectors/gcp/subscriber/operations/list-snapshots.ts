@@ -1,7 +1,7 @@
 import { create } from '@bufbuild/protobuf';
 import type { ChannelName } from '../../../../core/channel-name.js';
-import { pageOfListing } from '../../paging.js';
-import { parseProject, resourceName } from '../../resource-names.js';
+import { pageOfListing } from '../../requests/paging.js';
+import { parseProject, resourceName } from '../../names/resource-names.js';
 import type { GcpServices } from '../../services.js';
 import {
   ListSnapshotsResponseSchema,

@@ -1,7 +1,7 @@
 import { create } from '@bufbuild/protobuf';
-import { pageOfListing } from '../../paging.js';
+import { pageOfListing } from '../../requests/paging.js';
 import { SUBSCRIPTION_KIND, subscriptionInfo } from '../../registry/records.js';
-import { parseProject, subscriptionChannel } from '../../resource-names.js';
+import { parseProject, subscriptionChannel } from '../../names/resource-names.js';
 import type { GcpServices } from '../../services.js';
 import {
   ListSubscriptionsResponseSchema,

@@ -6,7 +6,7 @@ import { routeOf } from '../../registry/catalog.js';
 import type { SnapshotInfo, SubscriptionInfo } from '../../registry/records.js';
 import { retentionMs } from '../../registry/topic-rules.js';
 import { runsHave } from '../../registry/unacked.js';
-import { topicChannel } from '../../resource-names.js';
+import { topicChannel } from '../../names/resource-names.js';
 import type { GcpServices } from '../../services.js';
 import {
   SeekResponseSchema,

@@ -1,4 +1,4 @@
-import { requireAccess } from '../../access.js';
+import { requireAccess } from '../../requests/access.js';
 import { GCP_LIMITS } from '../../config.js';
 import { badAckDeadline, invalidArgument, statusOf } from '../../errors.js';
 import type { GcpServices } from '../../services.js';

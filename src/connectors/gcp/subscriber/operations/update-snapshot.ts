@@ -1,10 +1,10 @@
 import { timestampMs } from '@bufbuild/protobuf/wkt';
 import { invalidArgument } from '../../errors.js';
-import { masked } from '../../field-mask.js';
-import { checkLabels } from '../../labels.js';
+import { masked } from '../../requests/field-mask.js';
+import { checkLabels } from '../../requests/labels.js';
 import { SNAPSHOT_KIND, snapshotResource } from '../../registry/records.js';
 import { SNAPSHOT_LIFE_MS } from '../../registry/snapshots.js';
-import { parseResourceName, resourceName } from '../../resource-names.js';
+import { parseResourceName, resourceName } from '../../names/resource-names.js';
 import type { GcpServices } from '../../services.js';
 import {
   SnapshotSchema,

@@ -1,6 +1,6 @@
 import { invalidArgument } from '../../errors.js';
-import { masked } from '../../field-mask.js';
-import { parseResourceName, resourceName } from '../../resource-names.js';
+import { masked } from '../../requests/field-mask.js';
+import { parseResourceName, resourceName } from '../../names/resource-names.js';
 import type { GcpServices } from '../../services.js';
 import {
   SubscriptionSchema,

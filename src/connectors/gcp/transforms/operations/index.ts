@@ -1,4 +1,4 @@
-import type { Operations } from '../../unary.js';
+import type { Operations } from '../../requests/unary.js';
 import type { TransformServices } from '../services.js';
 import { testMessageTransforms } from './test-message-transforms.js';
 import { validateMessageTransform } from './validate-message-transform.js';

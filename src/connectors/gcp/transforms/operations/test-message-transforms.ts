@@ -1,7 +1,7 @@
 import { create, type MessageInitShape } from '@bufbuild/protobuf';
-import { status } from '../../../kit/grpc-status.js';
+import { status } from '../../../kit/grpc/status-codes.js';
 import { badArgument, invalidArgument } from '../../errors.js';
-import { parseProject } from '../../resource-names.js';
+import { parseProject } from '../../names/resource-names.js';
 import type { MessageTransform, PubsubMessage } from '../../wire/gen/google/pubsub/v1/pubsub_pb.js';
 import {
   TestMessageTransformsResponseSchema,

@@ -1,6 +1,6 @@
 import { create } from '@bufbuild/protobuf';
 import { badArgument } from '../../errors.js';
-import { parseProject } from '../../resource-names.js';
+import { parseProject } from '../../names/resource-names.js';
 import {
   ValidateMessageTransformResponseSchema,
   type ValidateMessageTransformRequest,

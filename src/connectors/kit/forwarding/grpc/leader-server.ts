@@ -1,6 +1,6 @@
 import { BrokerError } from '../../../../core/errors.js';
 import type { NodeStream, Placement, RoutingTarget } from '../../../../core/ports/placement.js';
-import { GrpcFault, type GrpcStatus } from '../../grpc-status.js';
+import { GrpcFault, type GrpcStatus } from '../../grpc/status-codes.js';
 import type { ForwardedHandlers } from '../forwarder.js';
 import type { Bidi, RoutedMethod, RoutingOptions, Subscription } from './methods.js';
 import { RecordStream } from './record-stream.js';

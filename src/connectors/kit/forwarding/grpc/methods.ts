@@ -1,8 +1,8 @@
 import type { RoutingTarget } from '../../../../core/ports/placement.js';
 import type { ConnectorContext } from '../../connector.js';
-import type { AnyHandler, BidiCall, ServerStreamCall, ServiceHandlers, UnaryCall } from '../../grpc-call.js';
-import type { MethodDefinition, ServiceDefinition } from '../../grpc-service.js';
-import type { GrpcStatus } from '../../grpc-status.js';
+import type { AnyHandler, BidiCall, ServerStreamCall, ServiceHandlers, UnaryCall } from '../../grpc/service-calls.js';
+import type { MethodDefinition, ServiceDefinition } from '../../grpc/service-definition.js';
+import type { GrpcStatus } from '../../grpc/status-codes.js';
 
 export type Unary = UnaryCall<unknown, unknown>;
 export type Subscription = ServerStreamCall<unknown, unknown>;

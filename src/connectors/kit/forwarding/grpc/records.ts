@@ -1,5 +1,5 @@
 import type { RoutingTarget } from '../../../../core/ports/placement.js';
-import type { GrpcStatus, StatusCode } from '../../grpc-status.js';
+import type { GrpcStatus, StatusCode } from '../../grpc/status-codes.js';
 import type { CallMetadata } from '../../grpc/handlers.js';
 
 /* The encoding of forwarded gRPC calls: records of a kind, a length and a payload. Nodes of different releases exchange these bytes. */

@@ -3,12 +3,12 @@ import { describe, expect, it } from 'vitest';
 import { silentLog } from '../../../../base/log.js';
 import { channelName } from '../../../../core/channel-name.js';
 import { BrokerError } from '../../../../core/errors.js';
-import { FakeSites } from '../../../../../test/support/fake-sites.js';
-import type { ServiceHandlers } from '../../grpc-call.js';
-import type { ServiceDefinition } from '../../grpc-service.js';
-import { GrpcFault, status, type GrpcStatus } from '../../grpc-status.js';
+import { FakeSites } from '../../../../../test/support/cluster/fake-placement.js';
+import type { ServiceHandlers } from '../../grpc/service-calls.js';
+import type { ServiceDefinition } from '../../grpc/service-definition.js';
+import { GrpcFault, status, type GrpcStatus } from '../../grpc/status-codes.js';
 import type { CallMetadata } from '../../grpc/handlers.js';
-import { NO_IDENTITY, type Identity } from '../../identity.js';
+import { NO_IDENTITY, type Identity } from '../../access/identity.js';
 import { RoutedCalls } from './index.js';
 import { ROUTED_LIMITS, type Bidi, type Unary } from './methods.js';
 

@@ -1,7 +1,7 @@
 import { BrokerError } from '../../../../core/errors.js';
 import type { Placement, RoutingTarget } from '../../../../core/ports/placement.js';
-import type { GrpcStatus } from '../../grpc-status.js';
-import { clientIdOf } from '../../identity.js';
+import type { GrpcStatus } from '../../grpc/status-codes.js';
+import { clientIdOf } from '../../access/identity.js';
 import { Forwarder } from '../forwarder.js';
 import { forwardStream } from './forwarded-stream.js';
 import { HeldCall } from './held-call.js';

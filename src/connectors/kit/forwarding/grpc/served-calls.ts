@@ -1,4 +1,4 @@
-import type { GrpcStatus } from '../../grpc-status.js';
+import type { GrpcStatus } from '../../grpc/status-codes.js';
 import type { CallMetadata, StreamCallEvent } from '../../grpc/handlers.js';
 import { Listeners } from '../../grpc/listeners.js';
 import { Inbox } from './inbox.js';

@@ -1,0 +1,13 @@
+import { expect, it } from 'vitest';
+import { isNetworkFault } from './connect-errors.js';
+
+it.each([
+  ['ENOTFOUND', true],
+  ['EAI_AGAIN', true],
+  ['EHOSTUNREACH', true],
+  ['CERT_HAS_EXPIRED', false],
+  ['ERR_TLS_CERT_ALTNAME_INVALID', false],
+])('an error caused by %s is a network fault: %s', (code, expected) => {
+  const cause = Object.assign(new Error(code), { code });
+  expect(isNetworkFault(new Error('cannot connect', { cause }))).toBe(expected);
+});

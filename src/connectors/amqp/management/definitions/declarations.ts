@@ -1,0 +1,43 @@
+import type { Table } from '../../../kit/schemas/read.js';
+import type { Binding } from '../../topology/types.js';
+import type { InProcessClient } from '../in-process-client.js';
+import { fieldTable, flagOr, read, textOr } from '../json-input.js';
+
+/* Declares what a request, or an entry of a definitions file, describes. */
+
+const COMMON = { ticket: 0, nowait: true };
+const LIFETIME = { durable: flagOr(true), auto_delete: flagOr(false), arguments: fieldTable };
+
+export function declareQueue(client: InProcessClient, queue: string, values: Table): Promise<void> {
+  const { auto_delete: autoDelete, ...rest } = read(values, LIFETIME);
+  return client.call('queue.declare', {
+    ...COMMON,
+    ...rest,
+    queue,
+    autoDelete,
+    passive: false,
+    exclusive: false,
+  });
+}
+
+export function declareExchange(client: InProcessClient, exchange: string, values: Table): Promise<void> {
+  const { auto_delete: autoDelete, ...rest } = read(values, {
+    type: textOr('direct'),
+    internal: flagOr(false),
+    ...LIFETIME,
+  });
+  return client.call('exchange.declare', { ...COMMON, ...rest, exchange, autoDelete, passive: false });
+}
+
+/** Returns the key and the arguments of the binding. */
+export async function declareBinding(
+  client: InProcessClient,
+  { source, destination: { kind, name } }: Pick<Binding, 'source' | 'destination'>,
+  values: Table,
+): Promise<Pick<Binding, 'routingKey' | 'arguments'>> {
+  const given = read(values, { routing_key: textOr(''), arguments: fieldTable });
+  const args = { ...COMMON, routingKey: given.routing_key, arguments: given.arguments };
+  if (kind === 'queue') await client.call('queue.bind', { ...args, queue: name, exchange: source });
+  else await client.call('exchange.bind', { ...args, destination: name, source });
+  return args;
+}

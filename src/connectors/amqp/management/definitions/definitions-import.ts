@@ -1,0 +1,290 @@
+import { setImmediate } from 'node:timers/promises';
+import * as v from 'valibot';
+import { isObject } from '../../../../base/json.js';
+import type { Table } from '../../../kit/schemas/read.js';
+import { isPluginKey } from '../../mapping/policy-definition.js';
+import { isArgumentOf, queueTypeOf } from '../../mapping/queue-type.js';
+import { EXCHANGE_TYPES } from '../../topology/types.js';
+import type { Vhost } from '../../topology/vhost.js';
+import { ReplyError } from '../../wire/reply.js';
+import type { Api } from '../api.js';
+import { declareBinding, declareExchange, declareQueue } from './declarations.js';
+import { dryRunOf } from './dry-run.js';
+import { HttpError, httpErrorOf } from '../http-error.js';
+import type { InProcessClient } from '../in-process-client.js';
+import { fieldTable, object, objectOrEmpty, read, tagList, text } from '../json-input.js';
+import { keepAsker, keepVhost, SALT_BYTES, type Caller } from '../known-users.js';
+import { limitValues } from '../routes/limits.js';
+import { isKnownComponent, putGlobalParameter, putParameter } from '../routes/parameters.js';
+import { policyOf } from '../routes/policies.js';
+import { requirePolicyAccess } from '../redirection.js';
+import { TOPIC_PATTERNS } from '../routes/topic-permissions.js';
+import { userOf } from '../routes/users.js';
+import { aboutOf, PATTERNS } from '../routes/vhosts.js';
+
+/** A dry run never waits for the store, so it lets other work run after this many entries. */
+const ENTRIES_PER_TICK = 200;
+const LOGGED_ENTRIES_MAX = 100;
+
+/** An entry of a definitions file, or a part of one, that was not imported. */
+export interface Skipped {
+  readonly kind: 'queue' | 'exchange' | 'binding' | 'policy' | 'parameter';
+  readonly vhost: string;
+  readonly name: string;
+  readonly reason: string;
+}
+
+/**
+ * Imports a definitions file, into the virtual host `only` if that is given. A dry run comes first, so a file with an invalid entry
+ * changes nothing. Entries that exist and are the same are left alone.
+ */
+export async function importDefinitions(
+  api: Api,
+  caller: Caller,
+  file: Table,
+  only?: string,
+): Promise<readonly Skipped[]> {
+  await new Import(dryRunOf(api), caller, file, only).run('nothing was imported');
+  const skipped = await new Import(api, caller, file, only).run(
+    'the entries before it were imported. Import the file again to complete it',
+  );
+  if (skipped.length > 0)
+    api.context.log.warn(
+      'Ignored unsupported parameters or other entries in the imported RabbitMQ definitions',
+      {
+        count: skipped.length,
+        skipped: skipped.slice(0, LOGGED_ENTRIES_MAX),
+      },
+    );
+  return skipped;
+}
+
+class Import {
+  readonly #api: Api;
+  readonly #caller: Caller;
+  readonly #file: Table;
+  readonly #only: string | undefined;
+  /** The virtual hosts that this import has stored. */
+  readonly #vhosts = new Map<string, Vhost>();
+  readonly #skipped: Skipped[] = [];
+  /** The skipped exchanges, each as the JSON of its virtual host and name. */
+  readonly #skippedExchanges = new Set<string>();
+
+  constructor(api: Api, caller: Caller, file: Table, only: string | undefined) {
+    this.#api = api;
+    this.#caller = caller;
+    this.#file = file;
+    this.#only = only;
+  }
+
+  /** `outcome` ends the message of an error. */
+  async run(outcome: string): Promise<readonly Skipped[]> {
+    for (const [section, importOne] of this.#steps()) {
+      for (const [index, item] of entriesOf(this.#file, section).entries()) {
+        if (index % ENTRIES_PER_TICK === ENTRIES_PER_TICK - 1) await setImmediate();
+        try {
+          await importOne(item, index);
+        } catch (caught) {
+          throw this.#errorOf(caught, section, item, outcome);
+        }
+      }
+    }
+    return this.#skipped;
+  }
+
+  /** Each section comes after those that it depends on. Policies come before queues, so that they apply from the first message. */
+  #steps(): readonly (readonly [
+    section: string,
+    importOne: (item: Table, index: number) => Promise<unknown>,
+  ])[] {
+    const api = this.#api;
+    const ofVhost = [
+      ['policies', (item: Table) => this.#policy(item)],
+      ['parameters', (item: Table) => this.#parameter(item)],
+      ['exchanges', (item: Table) => this.#exchange(item)],
+      ['queues', (item: Table) => this.#queue(item)],
+      ['bindings', (item: Table) => this.#binding(item)],
+    ] as const;
+    if (this.#only !== undefined) return ofVhost;
+    const grantee = { user: text, vhost: text };
+    return [
+      ['vhosts', (item) => this.#storeVhost(textOf(item, 'name'), item)],
+      ...ofVhost,
+      ['global_parameters', (item) => putGlobalParameter(api, textOf(item, 'name'), item)],
+      ['permissions', (item) => api.users.putPermission(read(item, { ...grantee, ...PATTERNS }))],
+      ['topic_permissions', (item) => api.users.topics.put(read(item, { ...grantee, ...TOPIC_PATTERNS }))],
+      // Last, because passwords are checked as soon as there is a user.
+      ['users', (item, index) => this.#user(item, index === 0)],
+    ];
+  }
+
+  #errorOf(caught: unknown, section: string, values: Table, outcome: string): HttpError {
+    // A missing queue or exchange is a mistake in the file, not a wrong URL.
+    const isMissing = caught instanceof ReplyError && caught.code === 404;
+    const { status, word, message } = isMissing
+      ? new HttpError(400, 'bad_request', caught.replyText)
+      : httpErrorOf(caught);
+    const name =
+      [values['name'], values['source'], values['user']].find((one) => typeof one === 'string') ?? '';
+    return new HttpError(status, word, `${section} '${name}': ${message.trimEnd()}; ${outcome}`, {
+      cause: caught,
+    });
+  }
+
+  #skip(kind: Skipped['kind'], item: Table, name: string, reason: string): void {
+    this.#skipped.push({ kind, vhost: this.#only ?? textOf({ vhost: '/', ...item }, 'vhost'), name, reason });
+  }
+
+  async #storeVhost(name: string, item: Table = {}): Promise<Vhost> {
+    const vhost = await keepVhost(this.#api, this.#caller, { name, ...aboutOf(this.#api, item) });
+    this.#vhosts.set(name, vhost);
+    return vhost;
+  }
+
+  /** The virtual host of an entry. It is created if the file does not list it. */
+  async #vhost(item: Table): Promise<Vhost> {
+    if (this.#only !== undefined) return this.#api.vhost(this.#only, this.#caller.identity);
+    const name = textOf(item, 'vhost');
+    return this.#vhosts.get(name) ?? this.#storeVhost(name);
+  }
+
+  async #client(item: Table): Promise<InProcessClient> {
+    const vhost = await this.#vhost(item);
+    const { identity } = this.#caller;
+    return this.#only === undefined
+      ? this.#api.freeClient(vhost, identity)
+      : this.#api.client(vhost, identity);
+  }
+
+  async #user(item: Table, isFirst: boolean): Promise<void> {
+    const { context, users } = this.#api;
+    // The caller keeps access if nobody in the file could manage users.
+    if (
+      isFirst &&
+      !context.access.enforced &&
+      !entriesOf(this.#file, 'users').some((one) =>
+        read(one, { tags: tagList }).tags.includes('administrator'),
+      )
+    )
+      await keepAsker(this.#api, this.#caller);
+    // RabbitMQ before 3.6 hashed with MD5, and did not say so.
+    const isMd5 = /^3\.[0-5]\./.test(String(this.#file['rabbit_version']));
+    const values = { ...(isMd5 && { hashing_algorithm: 'rabbit_password_hashing_md5' }), ...item };
+    const user = userOf(textOf(item, 'name'), values, context.ids.bytes(SALT_BYTES));
+    const { limits } = item;
+    await context.limits.put('user', user.name, limitValues('user', isObject(limits) ? limits : {}));
+    await users.putUser(user);
+  }
+
+  /** The keys of plug-ins are left out. A policy that has no other keys is skipped. */
+  async #policy(item: Table): Promise<void> {
+    const name = textOf(item, 'name');
+    const { definition } = item;
+    const foreign = isObject(definition) ? Object.keys(definition).filter(isPluginKey) : [];
+    const rest = isObject(definition) ? without(definition, foreign) : definition;
+    if (foreign.length > 0) {
+      const isEmpty = Object.keys(rest ?? {}).length === 0;
+      this.#skip(
+        'policy',
+        item,
+        name,
+        `unsupported keys: ${foreign.join(', ')}${isEmpty ? '' : '; the rest of the policy was imported'}`,
+      );
+      if (isEmpty) return;
+    }
+    const policy = policyOf(name, { ...item, definition: rest }, 'user');
+    const { access, topology } = this.#api.context;
+    const vhost = await this.#vhost(item);
+    requirePolicyAccess(access, this.#caller.identity, vhost, policy);
+    await topology.policies.put(vhost, 'user', policy);
+  }
+
+  async #parameter(item: Table): Promise<void> {
+    const [component, name] = [textOf(item, 'component'), textOf(item, 'name')];
+    if (isKnownComponent(component))
+      await putParameter(this.#api, await this.#vhost(item), { component, name, values: item });
+    else this.#skip('parameter', item, name, `unsupported component: ${component}`);
+  }
+
+  async #exchange(item: Table): Promise<void> {
+    const name = textOf(item, 'name');
+    if (name === '') return;
+    const client = await this.#client(item);
+    if (name.startsWith('amq.')) {
+      if (!client.vhost.exchanges.has(name))
+        this.#skip('exchange', item, name, 'the prefix amq. is reserved');
+      return;
+    }
+    const type = textOf(item, 'type');
+    const table = item['arguments'];
+    const pluginType = [type, isObject(table) ? table['x-delayed-type'] : undefined].find(isPluginType);
+    if (pluginType !== undefined) {
+      this.#skippedExchanges.add(JSON.stringify([client.vhost.name, name]));
+      this.#skip('exchange', item, name, `unsupported exchange type: ${pluginType}`);
+      return;
+    }
+    await declareExchange(client, name, item);
+  }
+
+  async #queue(item: Table): Promise<void> {
+    const name = textOf(item, 'name');
+    if (name.startsWith('amq.')) {
+      this.#skip('queue', item, name, 'the prefix amq. is reserved');
+      return;
+    }
+    const client = await this.#client(item);
+    // Older versions of RabbitMQ let queues have the arguments of other queue types, and its import still does.
+    const { arguments: given } = read(item, { arguments: objectOrEmpty });
+    const type = queueTypeOf(read(item, { arguments: fieldTable }).arguments);
+    const foreign =
+      'x-queue-type' in given ? Object.keys(given).filter((key) => !isArgumentOf(type, key)) : [];
+    if (foreign.length > 0)
+      this.#skip(
+        'queue',
+        item,
+        name,
+        `not for ${type} queues: ${foreign.join(', ')}; the queue was imported without them`,
+      );
+    await declareQueue(client, name, { ...item, arguments: without(given, foreign) });
+  }
+
+  async #binding(item: Table): Promise<void> {
+    const [source, destination] = [textOf(item, 'source'), textOf(item, 'destination')];
+    // Every queue is bound to the default exchange already.
+    if (source === '') return;
+    const client = await this.#client(item);
+    const { vhost } = client;
+    const toQueue = textOf(item, 'destination_type') === 'queue';
+    const isSkipped = (exchange: string): boolean =>
+      exchange.startsWith('amq.')
+        ? !vhost.exchanges.has(exchange)
+        : this.#skippedExchanges.has(JSON.stringify([vhost.name, exchange]));
+    if (isSkipped(source) || (toQueue ? destination.startsWith('amq.') : isSkipped(destination))) {
+      const missing = isSkipped(source) ? source : destination;
+      this.#skip('binding', item, `${source} -> ${destination}`, `'${missing}' was not imported`);
+      return;
+    }
+    await declareBinding(
+      client,
+      { source, destination: { kind: toQueue ? 'queue' : 'exchange', name: destination } },
+      item,
+    );
+  }
+}
+
+/** The exchange types of plug-ins begin with `x-`. Any other unknown type is a mistake. */
+export function isPluginType(type: unknown): type is string {
+  return typeof type === 'string' && type.startsWith('x-') && !EXCHANGE_TYPES.some((known) => known === type);
+}
+
+function entriesOf(file: Table, section: string): readonly Table[] {
+  return read(file, { [section]: v.nullish(v.array(object, 'is not a list of objects'), []) })[section] ?? [];
+}
+
+function textOf(item: Table, field: string): string {
+  return read(item, { [field]: text })[field] ?? '';
+}
+
+function without(values: Table, keys: readonly string[]): Table {
+  return Object.fromEntries(Object.entries(values).filter(([key]) => !keys.includes(key)));
+}

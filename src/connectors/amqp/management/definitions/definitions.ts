@@ -1,0 +1,160 @@
+import { readFile } from 'node:fs/promises';
+import type { Table } from '../../../kit/schemas/read.js';
+import { FREE_ACCESS } from '../../access/access-policy.js';
+import type { LocalAccess } from '../../access/local-access.js';
+import type { ConnectionContext } from '../../connection/context.js';
+import { tableToJson } from '../../mapping/json-headers.js';
+import type { Vhost } from '../../topology/vhost.js';
+import { Api } from '../api.js';
+import { readDefinitions, uploadedFile } from './definitions-file.js';
+import { importDefinitions, type Skipped } from './definitions-import.js';
+import { globalParameters, parametersOf } from '../routes/parameters.js';
+import { policiesOf } from '../routes/policies.js';
+import type { ApiAnswer, ApiCall, Route } from '../routes/route.js';
+import { adminRoute } from '../routes/route.js';
+import { aboutJson } from '../routes/vhosts.js';
+import type { Json } from '../views/views.js';
+
+/** Proxies and clients limit the size of headers. */
+const SKIPPED_HEADER_CHARS_MAX = 3000;
+
+/** Export and import of definitions files in RabbitMQ's format. */
+export function definitionRoutes(api: Api): readonly Route[] {
+  const vhostOf = (call: ApiCall): Vhost => api.vhost(call.parameters[0], call.identity);
+  const parse: Route['parse'] = async (body, type) => parseFile(api, await uploadedFile(body, type));
+  const upload = async (call: ApiCall, vhost?: Vhost): Promise<ApiAnswer> =>
+    reportOf(await importDefinitions(api, call, call.body, vhost?.name));
+  return [
+    adminRoute('GET', 'definitions', () => ({ body: exportAll(api) })),
+    adminRoute('GET', 'definitions/:', (call) => ({
+      body: { ...head(api), ...partsOf(api, vhostOf(call), false) },
+    })),
+    { ...adminRoute('POST', 'definitions', (call) => upload(call)), parse },
+    { ...adminRoute('POST', 'definitions/:', (call) => upload(call, vhostOf(call))), parse },
+  ];
+}
+
+/** Imports the definitions file and the inline definitions of the configuration. Whoever wrote that may do everything. */
+export async function importAtStart(context: ConnectionContext, users: LocalAccess): Promise<void> {
+  const { definitionsFile: path, inlineDefinitions } = context.config;
+  const api = new Api({ ...context, access: FREE_ACCESS }, users, () => []);
+  const caller = { identity: { user: '', tags: ['administrator'] }, password: undefined };
+  const load = async (place: string, read: () => Buffer | Promise<Buffer>): Promise<void> => {
+    try {
+      await importDefinitions(api, caller, parseFile(api, await read()));
+    } catch (cause) {
+      throw new Error(`${place}: ${cause instanceof Error ? cause.message : String(cause)}`, { cause });
+    }
+  };
+  if (path !== '') await load(`CONNECTORS_AMQP_DEFINITIONS_FILE (${path})`, () => readFile(path));
+  for (const [index, definitions] of inlineDefinitions.entries())
+    await load(`connectors.amqp.inlineDefinitions[${index}]`, () => Buffer.from(JSON.stringify(definitions)));
+}
+
+function parseFile(api: Api, file: Buffer): Table {
+  const { values, warnings } = readDefinitions(file);
+  if (warnings.length > 0)
+    api.context.log.warn('RabbitMQ definitions have keys that look misspelt', { warnings });
+  return values;
+}
+
+/** A header lists what was skipped. So does the body, unless only parameters were: scripts expect 204 for such files. */
+function reportOf(skipped: readonly Skipped[]): ApiAnswer {
+  if (skipped.length === 0) return {};
+  const list = skipped.map(({ kind, name, reason }) => `${kind} '${name}' (${reason})`).join(', ');
+  const printable = list.slice(0, SKIPPED_HEADER_CHARS_MAX).replace(/[^ -~]/g, '?');
+  const headers = { 'x-polymq-skipped': `${skipped.length}: ${printable}` };
+  return skipped.every(({ kind }) => kind === 'parameter') ? { headers } : { headers, body: { skipped } };
+}
+
+function head(api: Api): Json {
+  const { serverVersion } = api.context.config;
+  return {
+    rabbit_version: serverVersion,
+    rabbitmq_version: serverVersion,
+    product_name: 'RabbitMQ',
+    product_version: serverVersion,
+  };
+}
+
+function exportAll(api: Api): Json {
+  const { limits, topology } = api.context;
+  const parts = topology.vhosts.map((vhost) => partsOf(api, vhost, true));
+  const joined = (name: keyof Parts): readonly Json[] => parts.flatMap((part) => part[name]);
+  return {
+    ...head(api),
+    // Users of the configuration have no hash that could be carried anywhere.
+    users: api.users.users
+      .filter(({ passwordHash }) => passwordHash !== '')
+      .map(({ name, passwordHash, hashing, tags }) => ({
+        name,
+        password_hash: passwordHash,
+        hashing_algorithm: hashing,
+        tags: [...tags],
+        limits: limits.of('user', name)?.values ?? {},
+      })),
+    vhosts: topology.vhosts.map(({ name }) => {
+      const about = aboutJson(topology.aboutVhost(name));
+      return { name, ...about, metadata: about };
+    }),
+    permissions: api.users.permissions,
+    topic_permissions: api.users.topics.all,
+    parameters: joined('parameters'),
+    global_parameters: globalParameters(api),
+    policies: joined('policies'),
+    queues: joined('queues'),
+    exchanges: joined('exchanges'),
+    bindings: joined('bindings'),
+  };
+}
+
+interface Parts {
+  readonly parameters: readonly Json[];
+  readonly policies: readonly Json[];
+  readonly queues: readonly Json[];
+  readonly exchanges: readonly Json[];
+  readonly bindings: readonly Json[];
+}
+
+/** What is there for everybody, transient or not, as RabbitMQ's files have it; exclusive queues belong to connections. */
+function partsOf(api: Api, vhost: Vhost, named: boolean): Parts {
+  const place = named ? { vhost: vhost.name } : {};
+  const queues = [...vhost.queues.values()].filter(({ owner }) => owner === undefined);
+  const exchanges = [...vhost.exchanges.values()].filter(({ name }) => !name.startsWith('amq.'));
+  const bindings = [...vhost.exchanges.keys()].flatMap((source) =>
+    [...vhost.bindingsFrom(source)].filter(
+      ({ destination: { kind, name } }) => kind === 'exchange' || vhost.queues.get(name)?.owner === undefined,
+    ),
+  );
+  const unplaced = (one: Json): Json =>
+    named ? one : Object.fromEntries(Object.entries(one).filter(([key]) => key !== 'vhost'));
+  return {
+    parameters: parametersOf(api, vhost).map(unplaced),
+    policies: policiesOf(vhost, 'user').map(unplaced),
+    queues: queues.map(({ name, type, durable, autoDelete, arguments: table }) => ({
+      name,
+      ...place,
+      durable,
+      auto_delete: autoDelete,
+      type,
+      arguments: tableToJson(table),
+    })),
+    exchanges: exchanges.map(({ name, type, durable, autoDelete, internal, arguments: table }) => ({
+      name,
+      ...place,
+      type,
+      durable,
+      auto_delete: autoDelete,
+      internal,
+      arguments: tableToJson(table),
+    })),
+    bindings: bindings.map(({ source, destination, routingKey, arguments: table }) => ({
+      source,
+      ...place,
+      destination: destination.name,
+      destination_type: destination.kind,
+      routing_key: routingKey,
+      arguments: tableToJson(table),
+    })),
+  };
+}

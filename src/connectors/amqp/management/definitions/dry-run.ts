@@ -1,0 +1,64 @@
+import { silentLog } from '../../../../base/log.js';
+import type { Broker } from '../../../../core/broker-api.js';
+import { REGISTRY_VALUE_BYTES_MAX } from '../../../../core/registry/change-steps.js';
+import type { Change, RegistryView } from '../../../../core/registry/types.js';
+import { Limits } from '../../access/limits.js';
+import { LocalAccess } from '../../access/local-access.js';
+import { QueueChannelMapping } from '../../mapping/queue-channel.js';
+import { Topology } from '../../topology/topology.js';
+import { Api } from '../api.js';
+
+type Watcher = Parameters<RegistryView['watch']>[1];
+
+/**
+ * A copy of the API's topology, users and limits that stores nothing. Operations on it are checked by the same rules as real ones, and
+ * see each other's results.
+ */
+export function dryRunOf({ context, listeners }: Api): Api {
+  const { config } = context;
+  const broker = withoutWrites(context.broker);
+  const mapping = new QueueChannelMapping({ defaultVhost: config.defaultVhost, strict: config.strictNames });
+  const clock = { now: () => context.clock.now(), after: () => ({ cancel: () => undefined }) };
+  const topology = new Topology(broker, mapping, clock, () => undefined);
+  const limits = new Limits(broker, () => []);
+  const users = new LocalAccess(broker, config.users);
+  for (const part of [topology, limits, users]) part.start();
+  // Transient queues and exchanges are not in the registry.
+  for (const { name, exchanges, queues } of context.topology.vhosts) {
+    const copy = topology.knownVhost(name) ?? topology.openVhost(name);
+    for (const exchange of exchanges.values()) copy.putExchange(exchange);
+    for (const queue of queues.values()) copy.putQueue(queue);
+  }
+  return new Api({ ...context, broker, topology, limits, log: silentLog }, users, listeners);
+}
+
+/** Reads from the broker. A change goes only to those who watch the returned broker's registry. */
+function withoutWrites(broker: Broker): Broker {
+  const watchers: { readonly kind: string; readonly seen: Watcher }[] = [];
+  const watch: RegistryView['watch'] = (kind, seen) => {
+    watchers.push({ kind, seen });
+    return () => undefined;
+  };
+  const notify = (change: Change): number => {
+    if (change.do !== 'put' && change.do !== 'remove') return 0;
+    const entry = change.do === 'put' ? { ...change, version: 1 } : undefined;
+    if (JSON.stringify(entry?.value ?? '').length > REGISTRY_VALUE_BYTES_MAX)
+      throw new RangeError(`the definition is larger than ${REGISTRY_VALUE_BYTES_MAX} bytes`);
+    for (const { kind, seen } of watchers) if (kind === change.kind) seen(change.key, entry);
+    return 1;
+  };
+  return overriding(broker, {
+    registry: overriding(broker.registry, { watch }),
+    change: (changes) => Promise.resolve(changes.map(notify)),
+    refresh: () => undefined,
+  });
+}
+
+function overriding<T extends object>(target: T, overrides: Partial<T>): T {
+  return new Proxy(target, {
+    get(_, key): unknown {
+      const value: unknown = Reflect.get(key in overrides ? overrides : target, key);
+      return typeof value === 'function' ? value.bind(target) : value;
+    },
+  });
+}

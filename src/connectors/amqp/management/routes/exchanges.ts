@@ -1,0 +1,117 @@
+import * as v from 'valibot';
+import type { Binding, Exchange } from '../../topology/types.js';
+import type { Vhost } from '../../topology/vhost.js';
+import type { Api } from '../api.js';
+import { declareExchange } from '../definitions/declarations.js';
+import { badRequest, notFound } from '../http-error.js';
+import { object, read, shortText, text, textOr } from '../json-input.js';
+import { listedBindings, pagedResources } from '../views/lists.js';
+import { propertiesOf } from '../views/message-properties.js';
+import type { ApiAnswer, ApiCall, Route } from './route.js';
+import { route } from './route.js';
+import { sortedByName, sortedExchanges } from '../views/sorted-resources.js';
+import { defaultBinding, type Json } from '../views/views.js';
+
+interface ExchangeRow {
+  readonly name: string;
+  readonly vhost: Vhost;
+  /** Undefined: the default exchange. */
+  readonly exchange: Exchange | undefined;
+}
+
+/** Exchanges: list, look, declare, delete, publish. */
+export function exchangeRoutes(api: Api): readonly Route[] {
+  const { views } = api;
+  const view = ({ vhost, exchange }: ExchangeRow): Json =>
+    exchange === undefined ? views.defaultExchange(vhost) : views.exchange(vhost, exchange);
+  const all = (call: ApiCall, vhosts: readonly Vhost[]): ApiAnswer => {
+    const rows: ExchangeRow[] = [];
+    for (const vhost of sortedByName(vhosts)) {
+      rows.push({ name: '', vhost, exchange: undefined });
+      for (const exchange of sortedExchanges(vhost))
+        if (api.seesResource(vhost, call.identity, exchange.name))
+          rows.push({ name: exchange.name, vhost, exchange });
+    }
+    return { body: pagedResources(rows, view, call.query) };
+  };
+  const bindings = (call: ApiCall, side: 'source' | 'destination'): ApiAnswer => {
+    const { vhost, name } = exchangeOf(api, call);
+    const found: readonly Binding[] =
+      side === 'destination'
+        ? [...vhost.bindingsTo({ kind: 'exchange', name })]
+        : name === ''
+          ? [...vhost.queues.values()].map(defaultBinding)
+          : [...vhost.bindingsFrom(name)];
+    return {
+      body: listedBindings(
+        found
+          .filter((binding) => api.seesBinding(vhost, call.identity, binding))
+          .map((binding) => views.binding(vhost, binding)),
+        call.query,
+      ),
+    };
+  };
+  return [
+    route('GET', 'exchanges', (call) => all(call, api.vhosts(call.identity))),
+    route('GET', 'exchanges/:', (call) => all(call, [api.vhost(call.parameters[0], call.identity)])),
+    route('GET', 'exchanges/:/:', (call) => {
+      const { vhost, exchange } = exchangeOf(api, call);
+      const view = exchange === undefined ? views.defaultExchange(vhost) : views.exchange(vhost, exchange);
+      return { body: { ...view, incoming: [], outgoing: [] } };
+    }),
+    route('PUT', 'exchanges/:/:', (call) => declare(api, call)),
+    route('DELETE', 'exchanges/:/:', async (call) => {
+      const { vhost, name } = exchangeOf(api, call);
+      const ifUnused = call.query.get('if-unused') === 'true';
+      await api
+        .client(vhost, call.identity)
+        .call('exchange.delete', { ticket: 0, exchange: name, ifUnused, nowait: true });
+      return {};
+    }),
+    route('GET', 'exchanges/:/:/bindings/source', (call) => bindings(call, 'source')),
+    route('GET', 'exchanges/:/:/bindings/destination', (call) => bindings(call, 'destination')),
+    route('POST', 'exchanges/:/:/publish', (call) => publish(api, call)),
+  ];
+}
+
+/** The default exchange goes by `amq.default`, because its name would be an empty segment. */
+function exchangeOf(
+  api: Api,
+  call: ApiCall,
+): { readonly vhost: Vhost; readonly name: string; readonly exchange: Exchange | undefined } {
+  const [vhostName, given = ''] = call.parameters;
+  const vhost = api.vhost(vhostName, call.identity);
+  const name = given === 'amq.default' ? '' : given;
+  const exchange = vhost.exchanges.get(name);
+  if (exchange === undefined && name !== '') throw notFound();
+  if (!api.seesResource(vhost, call.identity, name)) throw notFound();
+  return { vhost, name, exchange };
+}
+
+async function declare(api: Api, call: ApiCall): Promise<ApiAnswer> {
+  const [vhostName, name = ''] = call.parameters;
+  const vhost = api.vhost(vhostName, call.identity);
+  const known = vhost.exchanges.has(name);
+  await declareExchange(api.client(vhost, call.identity), name, call.body);
+  return { status: known ? 204 : 201 };
+}
+
+async function publish(api: Api, call: ApiCall): Promise<ApiAnswer> {
+  const { vhost, name } = exchangeOf(api, call);
+  const given = read(call.body, {
+    payload_encoding: textOr('string'),
+    payload: text,
+    routing_key: shortText,
+    properties: v.fallback(object, {}),
+  });
+  const encoding = given.payload_encoding;
+  if (encoding !== 'string' && encoding !== 'base64') throw badRequest(`unsupported encoding: ${encoding}`);
+  const body = Buffer.from(given.payload, encoding === 'base64' ? 'base64' : 'utf8');
+  if (body.length > api.context.config.maxMessageSize)
+    throw badRequest('the payload is too large: see CONNECTORS_AMQP_MAX_MESSAGE_SIZE');
+  const outcome = await api
+    .client(vhost, call.identity)
+    .publish(name, given.routing_key, propertiesOf(given.properties), body);
+  if (!outcome.stored) throw badRequest('rejected');
+  return { body: { routed: outcome.routed } };
+}

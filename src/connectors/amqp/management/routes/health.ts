@@ -1,0 +1,89 @@
+import { X509Certificate } from 'node:crypto';
+import { realTime } from '../../../../base/clock.js';
+import type { Api } from '../api.js';
+import { badRequest } from '../http-error.js';
+import { route, type ApiAnswer, type ApiCall, type Route } from './route.js';
+import { NODE, type Json } from '../views/views.js';
+
+const DAY_MS = 86_400_000;
+const DAYS_OF_UNIT: ReadonlyMap<string, number> = new Map([
+  ['days', 1],
+  ['weeks', 7],
+  ['months', 365 / 12],
+  ['years', 365],
+]);
+
+const OK = { body: { status: 'ok' } };
+
+/** RabbitMQ's health checks. Those about mirrors, quorums and stopped virtual hosts pass: there are none here. */
+export function healthRoutes(api: Api): readonly Route[] {
+  return [
+    route('GET', 'health/checks/alarms', () => alarms(api)),
+    route('GET', 'health/checks/local-alarms', () => alarms(api)),
+    route('GET', 'health/checks/certificate-expiration/:/:', (call) => certificateExpiration(api, call)),
+    route('GET', 'health/checks/port-listener/:', (call) => {
+      const port = Number(call.parameters[0]);
+      const open = api.listeners().some((listener) => listener.port === port);
+      return open
+        ? { body: { status: 'ok', port } }
+        : failed({
+            reason: 'No active listener',
+            missing: port,
+            ports: api.listeners().map((one) => one.port),
+          });
+    }),
+    route('GET', 'health/checks/protocol-listener/:', (call) => {
+      const [protocol = ''] = call.parameters;
+      const names = api.listeners().map(({ name }) => protocolOf(name));
+      // Also as `amqp091`, which is what newer tools call it.
+      const wanted = /^amqp(091|0-9-1)?$/.test(protocol) ? 'amqp' : protocol.replace('amqp/ssl', 'amqps');
+      return names.includes(wanted)
+        ? { body: { status: 'ok', protocol } }
+        : failed({ reason: 'No active listener', missing: protocol, protocols: names });
+    }),
+    route('GET', 'health/checks/virtual-hosts', () => OK),
+    route('GET', 'health/checks/node-is-mirror-sync-critical', () => OK),
+    route('GET', 'health/checks/node-is-quorum-critical', () => OK),
+    route('GET', 'health/checks/ready-to-serve-clients', () => OK),
+    route('GET', 'healthchecks/node', () => OK),
+  ];
+}
+
+/** The answer of a check that did not pass. */
+export function failed(body: Json): ApiAnswer {
+  return { status: 503, body: { status: 'failed', ...body } };
+}
+
+/** What RabbitMQ calls the protocol of a listener. */
+export function protocolOf(name: string): string {
+  return name === 'amqp-management' ? 'http' : name;
+}
+
+/** What would keep publishers waiting now. */
+function alarms(api: Api): ApiAnswer {
+  const raised = api.context.broker.shortages().map((resource) => ({ node: NODE, resource }));
+  return raised.length === 0
+    ? OK
+    : failed({ reason: 'There are alarms in effect in the cluster', alarms: raised });
+}
+
+function certificateExpiration(api: Api, { parameters: [count = '', unit = ''] }: ApiCall): ApiAnswer {
+  const days = DAYS_OF_UNIT.get(unit.toLowerCase());
+  if (!/^\d+$/.test(count)) throw badRequest('Invalid expiration value.');
+  if (days === undefined) throw badRequest('Time unit not recognized. Use: days, weeks, months, years.');
+  const { tls, clock } = api.context;
+  if (tls === undefined) return OK;
+  const expiry = new Date(new X509Certificate(tls.credentials.certificate).validTo);
+  if (expiry.getTime() > realTime(clock).now() + Number(count) * days * DAY_MS) return OK;
+  const expired = api
+    .listeners()
+    .filter(({ name }) => name !== 'amqp')
+    .map(({ name, host, port }) => ({
+      node: NODE,
+      protocol: protocolOf(name),
+      interface: host,
+      port,
+      certfile_expires_on: [expiry.toISOString()],
+    }));
+  return failed({ reason: 'Certificates expiring', expired });
+}

@@ -1,0 +1,179 @@
+import { EXCHANGE_TYPES } from '../../topology/types.js';
+import type { Vhost } from '../../topology/vhost.js';
+import { requirePermission } from '../../channel/checks.js';
+import type { Api } from '../api.js';
+import { declareQueue } from '../definitions/declarations.js';
+import { failed, healthRoutes, protocolOf } from './health.js';
+import { notFound } from '../http-error.js';
+import { read, text } from '../json-input.js';
+import { listed } from '../views/lists.js';
+import { CLUSTER_NAME, clusterName, putGlobalParameter } from './parameters.js';
+import type { ApiAnswer, ApiCall, Route } from './route.js';
+import { adminRoute, route } from './route.js';
+import type { Json } from '../views/views.js';
+import { depthOf, statsOf } from '../views/totals.js';
+import { NODE } from '../views/views.js';
+
+/** Queue of the aliveness test. */
+const TEST_QUEUE = 'aliveness-test';
+
+/** RabbitMQ's flags for the features that exist here. NServiceBus does not start without `stream_queue`. */
+const FEATURE_FLAGS = Object.entries({
+  implicit_default_bindings: 'Every queue is bound to the default exchange',
+  quorum_queue: 'Quorum queues',
+  stream_queue: 'Streams',
+  user_limits: 'Limits on the connections and channels of a user',
+  virtual_host_metadata: 'Descriptions and tags of virtual hosts',
+}).map(([name, desc]) => ({
+  name,
+  desc,
+  doc_url: '',
+  state: 'enabled',
+  stability: 'required',
+  provided_by: 'rabbit',
+}));
+
+/** The broker as a whole: overview, node, health. */
+export function overviewRoutes(api: Api): readonly Route[] {
+  return [
+    route('GET', 'overview', (call) => ({ body: overview(api, call) })),
+    route('GET', 'cluster-name', () => ({ body: { name: clusterName(api) } })),
+    adminRoute('PUT', 'cluster-name', async ({ body }) => {
+      await putGlobalParameter(api, CLUSTER_NAME, { value: read(body, { name: text }).name });
+      return {};
+    }),
+    route('GET', 'nodes', (call) => {
+      api.requireMonitor(call.identity);
+      return { body: listed([node(api)], call.query) };
+    }),
+    route('GET', 'nodes/:', (call) => {
+      api.requireMonitor(call.identity);
+      if (call.parameters[0] !== NODE) throw notFound();
+      return { body: node(api) };
+    }),
+    route('GET', 'extensions', () => ({ body: [{ javascript: 'dispatcher.js' }] })),
+    route('GET', 'feature-flags', () => ({ body: FEATURE_FLAGS })),
+    route('GET', 'deprecated-features', () => ({ body: [] })),
+    route('GET', 'deprecated-features/used', () => ({ body: [] })),
+    route('GET', 'auth', () => ({ body: { oauth_enabled: false } })),
+    route('GET', 'auth/attempts/:', () => ({ body: [] })),
+    route('GET', 'aliveness-test/:', (call) => aliveness(api, call)),
+    ...healthRoutes(api),
+    route('GET', 'rebalance/queues', () => ({ body: {} })),
+  ];
+}
+
+/** Declares a queue, publishes to it, takes the message again. */
+async function aliveness(api: Api, call: ApiCall): Promise<ApiAnswer> {
+  const vhost = api.vhost(call.parameters[0], call.identity);
+  const client = api.client(vhost, call.identity);
+  requirePermission(client, 'read', 'queue', TEST_QUEUE);
+  await declareQueue(client, TEST_QUEUE, { durable: false });
+  const queue = vhost.queues.get(TEST_QUEUE);
+  if (queue === undefined) throw notFound();
+  await client.publish('', TEST_QUEUE, {}, Buffer.from('test_message'));
+  const taken = await api.context.broker.receive({
+    channel: queue.channel,
+    max: 1,
+    waitMs: 1000,
+    handOut: { kind: 'auto' },
+  });
+  return taken.length > 0
+    ? { body: { status: 'ok' } }
+    : failed({ reason: 'the test message was published but not received' });
+}
+
+function overview(api: Api, { identity }: ApiCall): Json {
+  const { context, views } = api;
+  const vhosts = api.vhosts(identity);
+  const connections = views.connections().filter((info) => api.seesConnection(info, identity));
+  const seen = <T extends { readonly name: string }>(vhost: Vhost, all: Iterable<T>): readonly T[] =>
+    [...all].filter(({ name }) => api.seesResource(vhost, identity, name));
+  const queues = vhosts.flatMap((vhost) =>
+    seen(vhost, vhost.queues.values()).map((queue) => views.queue(vhost, queue)),
+  );
+  const { serverVersion } = context.config;
+  return {
+    management_version: serverVersion,
+    rates_mode: 'basic',
+    product_name: 'RabbitMQ',
+    product_version: serverVersion,
+    rabbitmq_version: serverVersion,
+    polymq_version: context.version,
+    cluster_name: clusterName(api),
+    erlang_version: '26.0',
+    erlang_full_version: `Polymq ${context.version}`,
+    release_series_support_status: 'supported',
+    disable_stats: false,
+    enable_queue_totals: false,
+    is_op_policy_updating_enabled: false,
+    exchange_types: EXCHANGE_TYPES.map((name) => ({ name, description: '', enabled: true })),
+    message_stats: statsOf(queues),
+    churn_rates: {},
+    queue_totals: depthOf(queues),
+    object_totals: {
+      channels: connections.reduce((total, { session }) => total + session.channels.count, 0),
+      connections: connections.length,
+      consumers: queues.reduce((total, queue) => total + Number(queue['consumers']), 0),
+      exchanges: vhosts.reduce((total, vhost) => total + seen(vhost, vhost.exchanges.values()).length + 1, 0),
+      queues: queues.length,
+    },
+    statistics_db_event_queue: 0,
+    ...(api.monitors(identity) ? place(api) : {}),
+  };
+}
+
+function place(api: Api): Json {
+  const listeners = api.listeners().map(({ name, host, port }) => ({
+    node: NODE,
+    protocol: protocolOf(name),
+    ip_address: host,
+    port,
+    socket_opts: {},
+  }));
+  return { node: NODE, listeners, contexts: [] };
+}
+
+function node(api: Api): Json {
+  const { clock, version, config } = api.context;
+  const short = api.context.broker.shortages();
+  const memory = process.memoryUsage.rss();
+  return {
+    name: NODE,
+    type: 'disc',
+    running: true,
+    being_drained: false,
+    rates_mode: 'basic',
+    uptime: clock.now() - api.startedAt,
+    run_queue: 0,
+    processors: 1,
+    os_pid: String(process.pid),
+    mem_used: memory,
+    mem_limit: 0,
+    mem_alarm: short.includes('memory'),
+    mem_calculation_strategy: 'rss',
+    disk_free: 0,
+    disk_free_limit: 0,
+    disk_free_alarm: short.includes('disk'),
+    fd_total: 0,
+    fd_used: 0,
+    sockets_total: config.maxConnections,
+    sockets_used: api.context.connections.size,
+    proc_total: 0,
+    proc_used: 0,
+    partitions: [],
+    cluster_links: [],
+    enabled_plugins: [
+      'rabbitmq_management',
+      'rabbitmq_delayed_message_exchange',
+      'rabbitmq_consistent_hash_exchange',
+    ],
+    applications: [{ name: 'polymq', description: 'Polymq', version }],
+    auth_mechanisms: [],
+    exchange_types: EXCHANGE_TYPES.map((name) => ({ name, description: '', enabled: true })),
+    contexts: [],
+    config_files: [],
+    log_files: [],
+    db_dir: '',
+  };
+}

@@ -1,0 +1,139 @@
+import * as v from 'valibot';
+import { isJsonTooDeep } from '../../../../base/json-depth.js';
+import { isObject } from '../../../../base/json.js';
+import { requireRegex } from '../../../../base/regex/bounded-regex.js';
+import { readShape, type Table } from '../../../kit/schemas/read.js';
+import { definitionFault, erlangTerm } from '../../mapping/policy-definition.js';
+import type { Policy, PolicySide } from '../../topology/policy-set.js';
+import { APPLY_TO } from '../../topology/policy-set.js';
+import type { PolicyDefinition } from '../../topology/types.js';
+import type { Vhost } from '../../topology/vhost.js';
+import type { Identity } from '../../access/access-policy.js';
+import type { Api } from '../api.js';
+import { badRequest, notFound } from '../http-error.js';
+import { listed } from '../views/lists.js';
+import { requirePolicyAccess } from '../redirection.js';
+import type { ApiAnswer, ApiCall, Route } from './route.js';
+import { route } from './route.js';
+import type { Json } from '../views/views.js';
+
+/** Policies, of users and of operators: list, look, set, take away. */
+export function policyRoutes(api: Api): readonly Route[] {
+  return [...routesOf(api, 'policies', 'user'), ...routesOf(api, 'operator-policies', 'operator')];
+}
+
+function routesOf(api: Api, path: string, side: PolicySide): readonly Route[] {
+  const list = (call: ApiCall, vhosts: readonly Vhost[]): ApiAnswer => ({
+    body: listed(
+      vhosts.flatMap((vhost) => policiesOf(vhost, side)),
+      call.query,
+    ),
+  });
+  return [
+    route('GET', path, (call) => list(call, api.vhosts(call.identity))),
+    route('GET', `${path}/:`, (call) => list(call, [api.vhost(call.parameters[0], call.identity)])),
+    route('GET', `${path}/:/:`, (call) => {
+      const { vhost, policy } = known(api, side, call);
+      return { body: policyJson(vhost.name, policy) };
+    }),
+    route('PUT', `${path}/:/:`, async (call) => {
+      const { vhost, name } = place(api, side, call);
+      const status = vhost.policies.get(side, name) === undefined ? 201 : 204;
+      const policy = policyOf(name, call.body, side);
+      requirePolicyAccess(api.context.access, call.identity, vhost, policy);
+      await api.context.topology.policies.put(vhost, side, policy);
+      return { status };
+    }),
+    route('DELETE', `${path}/:/:`, async (call) => {
+      place(api, side, call);
+      const { vhost, policy } = known(api, side, call);
+      await api.context.topology.policies.remove(vhost, side, policy.name);
+      return {};
+    }),
+  ];
+}
+
+function place(api: Api, side: PolicySide, call: ApiCall): { readonly vhost: Vhost; readonly name: string } {
+  requireMaker(api, side, call.identity);
+  const [vhostName, name = ''] = call.parameters;
+  return { vhost: api.vhost(vhostName, call.identity), name };
+}
+
+/** Users' policies are for policymakers, operators' for administrators. */
+function requireMaker(api: Api, side: PolicySide, identity: Identity): void {
+  if (side === 'user' && identity.tags.includes('policymaker')) return;
+  api.requireAdministrator(identity);
+}
+
+function known(
+  api: Api,
+  side: PolicySide,
+  call: ApiCall,
+): { readonly vhost: Vhost; readonly policy: Policy } {
+  const [vhostName, name = ''] = call.parameters;
+  const vhost = api.vhost(vhostName, call.identity);
+  const policy = vhost.policies.get(side, name);
+  if (policy === undefined) throw notFound();
+  return { vhost, policy };
+}
+
+export function policiesOf(vhost: Vhost, side: PolicySide): readonly Json[] {
+  return vhost.policies.all(side).map((policy) => policyJson(vhost.name, policy));
+}
+
+function policyJson(vhost: string, { name, pattern, applyTo, definition, priority }: Policy): Json {
+  return { vhost, name, pattern, 'apply-to': applyTo, definition, priority };
+}
+
+const wrongPriority = ({ input }: { readonly input: unknown }): string =>
+  `priority should be a number, actually was ${erlangTerm(input)}`;
+
+const POLICY = v.object({
+  pattern: v.string(({ input }) => `pattern should be a binary but was ${erlangTerm(input)}`),
+  definition: v.pipe(
+    // Command-line tools write JSON as text.
+    v.lazy((value) =>
+      typeof value === 'string' && !isJsonTooDeep(value)
+        ? v.pipe(v.string(), v.parseJson({}, `definition is not valid JSON: ${value}`))
+        : v.unknown(),
+    ),
+    v.custom<Table>(isObject, 'definition is not an object'),
+  ),
+  priority: v.pipe(
+    v.nullish(
+      v.custom(
+        (value) =>
+          (typeof value === 'string' || typeof value === 'number') && /^-?\d{1,16}$/.test(String(value)),
+        wrongPriority,
+      ),
+      0,
+    ),
+    v.transform(Number),
+  ),
+  'apply-to': v.nullish(
+    v.picklist(
+      APPLY_TO,
+      ({ input }) => `apply-to '${String(input)}' unrecognised; should be one of ${APPLY_TO.join(', ')}`,
+    ),
+    'all',
+  ),
+});
+
+/** The policy in a request or a definitions file. Throws a 400 error with RabbitMQ's text. */
+export function policyOf(name: string, values: Table, side: PolicySide): Policy {
+  const missing = ['pattern', 'definition'].filter((key) => values[key] === undefined);
+  if (missing.length > 0) throw badRequest(`[${missing.map((key) => `{key_missing,${key}}`).join(',')}]`);
+  const result = readShape(POLICY, values);
+  if ('faults' in result) throw refused(result.faults[0].text);
+  const { pattern, definition, priority, 'apply-to': applyTo } = result.value;
+  try {
+    requireRegex(pattern);
+  } catch (caught) {
+    throw refused(`pattern should be regular expression but is invalid: ${(caught as Error).message}`);
+  }
+  const fault = definitionFault(definition, side === 'operator');
+  if (fault !== undefined) throw refused(fault);
+  return { name, pattern, definition: definition as PolicyDefinition, priority, applyTo };
+}
+
+const refused = (why: string): Error => badRequest(`Validation failed\n\n${why}\n`);

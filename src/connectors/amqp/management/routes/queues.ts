@@ -1,0 +1,194 @@
+import { isUtf8 } from 'node:buffer';
+import * as v from 'valibot';
+import type { Delivery } from '../../../../core/queue-types.js';
+import { foreignParts } from '../../mapping/foreign-message.js';
+import { tableToJson } from '../../mapping/json-headers.js';
+import { decodeRoute, partsOf, type MessageParts } from '../../mapping/message-origin.js';
+import type { Queue } from '../../topology/types.js';
+import type { Vhost } from '../../topology/vhost.js';
+import { requirePermission } from '../../channel/checks.js';
+import { recount } from '../../channel/remote-queue.js';
+import { decodeProperties } from '../../wire/properties.js';
+import type { Api } from '../api.js';
+import { declareQueue } from '../definitions/declarations.js';
+import { badRequest, notFound } from '../http-error.js';
+import { flagOr, read, text, textOr, wholeNumber } from '../json-input.js';
+import { listedBindings, pagedResources } from '../views/lists.js';
+import { propertiesToJson } from '../views/message-properties.js';
+import type { ApiAnswer, ApiCall, Route } from './route.js';
+import { route } from './route.js';
+import { sortedByName, sortedQueues } from '../views/sorted-resources.js';
+import type { Json } from '../views/views.js';
+import { defaultBinding } from '../views/views.js';
+
+/** Messages one request may take. */
+const GET_COUNT_MAX = 10_000;
+const FRAME_MAX = 131_072;
+
+/** Queues: list, look, declare, delete, purge, get. */
+export function queueRoutes(api: Api): readonly Route[] {
+  const { views } = api;
+  const all = (call: ApiCall, vhosts: readonly Vhost[]): ApiAnswer => {
+    const served = views.servedAlone();
+    const rows: { readonly name: string; readonly vhost: Vhost; readonly queue: Queue }[] = [];
+    for (const vhost of sortedByName(vhosts)) {
+      for (const queue of sortedQueues(vhost))
+        if (api.seesResource(vhost, call.identity, queue.name)) rows.push({ name: queue.name, vhost, queue });
+    }
+    return {
+      body: pagedResources(
+        rows,
+        ({ vhost, queue }) => views.queue(vhost, queue, served.get(queue)),
+        call.query,
+      ),
+    };
+  };
+  return [
+    route('GET', 'queues', (call) => all(call, api.vhosts(call.identity))),
+    route('GET', 'queues/:', (call) => all(call, [api.vhost(call.parameters[0], call.identity)])),
+    route('GET', 'queues/:/:', (call) => {
+      const { vhost, queue } = queueOf(api, call);
+      return {
+        body: { ...views.queue(vhost, queue, views.servedAlone().get(queue)), ...details(api, queue) },
+      };
+    }),
+    route('PUT', 'queues/:/:', (call) => declare(api, call)),
+    route('DELETE', 'queues/:/:', async (call) => {
+      const { vhost, queue } = queueOf(api, call);
+      await api.client(vhost, call.identity).call('queue.delete', {
+        ticket: 0,
+        queue: queue.name,
+        ifUnused: call.query.get('if-unused') === 'true',
+        ifEmpty: call.query.get('if-empty') === 'true',
+        nowait: true,
+      });
+      return {};
+    }),
+    route('GET', 'queues/:/:/bindings', (call) => {
+      const { vhost, queue } = queueOf(api, call);
+      const bindings = [defaultBinding(queue), ...vhost.bindingsTo({ kind: 'queue', name: queue.name })];
+      return {
+        body: listedBindings(
+          bindings
+            .filter((binding) => api.seesBinding(vhost, call.identity, binding))
+            .map((binding) => views.binding(vhost, binding)),
+          call.query,
+        ),
+      };
+    }),
+    route('DELETE', 'queues/:/:/contents', async (call) => {
+      const { vhost, queue } = queueOf(api, call);
+      await api
+        .client(vhost, call.identity)
+        .call('queue.purge', { ticket: 0, queue: queue.name, nowait: true });
+      return {};
+    }),
+    route('POST', 'queues/:/:/actions', (call) => {
+      queueOf(api, call);
+      const { action } = read(call.body, { action: text });
+      if (action === 'sync' || action === 'cancel_sync') return {};
+      throw badRequest(`unknown action: ${action}`);
+    }),
+    route('POST', 'queues/:/:/get', (call) => get(api, call)),
+  ];
+}
+
+function queueOf(api: Api, call: ApiCall): { readonly vhost: Vhost; readonly queue: Queue } {
+  const [vhostName, name = ''] = call.parameters;
+  const vhost = api.vhost(vhostName, call.identity);
+  const queue = vhost.queues.get(name);
+  if (queue === undefined || !api.seesResource(vhost, call.identity, name)) throw notFound();
+  return { vhost, queue };
+}
+
+function details(api: Api, queue: Queue): Json {
+  const { views } = api;
+  return {
+    consumer_details: views
+      .consumers()
+      .filter(({ consumer }) => consumer.options.queue === queue)
+      .map((place) => views.consumer(place)),
+    deliveries: [],
+    incoming: [],
+  };
+}
+
+async function declare(api: Api, call: ApiCall): Promise<ApiAnswer> {
+  const [vhostName, name = ''] = call.parameters;
+  const vhost = api.vhost(vhostName, call.identity);
+  const known = vhost.queues.has(name);
+  api.warnIgnored(call.body, 'node');
+  await declareQueue(api.client(vhost, call.identity), name, call.body);
+  return { status: known ? 204 : 201 };
+}
+
+const ACK_MODES = ['ack_requeue_true', 'ack_requeue_false', 'reject_requeue_true', 'reject_requeue_false'];
+const GET_FIELDS = {
+  count: v.nullish(wholeNumber, 1),
+  encoding: textOr('auto'),
+  truncate: v.nullish(wholeNumber, Number.MAX_SAFE_INTEGER),
+  ackmode: v.optional(text),
+  /** Tools for RabbitMQ before 3.7 send this in place of `ackmode`. */
+  requeue: flagOr(true),
+};
+
+async function get(api: Api, call: ApiCall): Promise<ApiAnswer> {
+  const { vhost, queue } = queueOf(api, call);
+  const { count, encoding, truncate, ackmode, requeue } = read(call.body, GET_FIELDS);
+  const mode = ackmode ?? `ack_requeue_${String(requeue)}`;
+  if (!ACK_MODES.includes(mode)) throw badRequest(`unknown ackmode: ${mode}`);
+  if (queue.type === 'stream') throw badRequest('basic.get not supported by stream queues');
+  const client = api.client(vhost, call.identity);
+  requirePermission(client, 'read', 'queue', queue.name);
+  const { broker } = api.context;
+  const deliveries = await broker.receive({
+    channel: queue.channel,
+    consumer: call.identity.user,
+    max: Math.min(count, GET_COUNT_MAX),
+    waitMs: 0,
+    handOut: { kind: 'lease', leaseMs: 0 },
+  });
+  await recount(broker, [queue.channel]);
+  const left = broker.queueStats(queue.channel)?.ready ?? 0;
+  const body = deliveries.map((delivery, i) => {
+    const parts = partsOf(delivery.message) ?? foreignParts(delivery.message, queue.name, FRAME_MAX);
+    vhost.tracer?.delivered(
+      { number: 1, host: client },
+      { ...parts, body: delivery.message.body },
+      queue,
+      delivery.redelivered,
+    );
+    return {
+      ...messageJson(delivery, parts, { encoding, truncate }),
+      message_count: left + deliveries.length - i - 1,
+    };
+  });
+  const settlement = mode.endsWith('requeue_true')
+    ? ({ kind: 'nack', to: 'origin' } as const)
+    : mode.startsWith('ack')
+      ? ({ kind: 'ack' } as const)
+      : ({ kind: 'reject' } as const);
+  if (deliveries.length > 0) await broker.settle({ tokens: deliveries, settlement });
+  return { body };
+}
+
+function messageJson(
+  delivery: Delivery,
+  parts: MessageParts,
+  how: { readonly encoding: string; readonly truncate: number },
+): Json {
+  const { exchange, routingKey } = decodeRoute(parts.route);
+  const properties = decodeProperties(parts.properties);
+  const { body } = delivery.message;
+  const shown = Buffer.from(body.buffer, body.byteOffset, Math.min(body.length, how.truncate));
+  const asText = how.encoding === 'auto' && isUtf8(shown);
+  return {
+    payload_bytes: body.length,
+    redelivered: delivery.redelivered,
+    exchange,
+    routing_key: routingKey,
+    properties: propertiesToJson(properties, properties.headers && tableToJson(properties.headers)),
+    payload: shown.toString(asText ? 'utf8' : 'base64'),
+    payload_encoding: asText ? 'string' : 'base64',
+  };
+}

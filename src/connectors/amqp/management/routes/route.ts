@@ -1,0 +1,42 @@
+import type { Table } from '../../../kit/schemas/read.js';
+import type { Identity } from '../../access/access-policy.js';
+
+/** One request of the management API. */
+export interface ApiCall {
+  readonly identity: Identity;
+  readonly password: string;
+  /** The decoded path segments that the route has `:` for. */
+  readonly parameters: readonly string[];
+  readonly query: URLSearchParams;
+  /** Not validated yet: see `read`. */
+  readonly body: Table;
+  readonly headers: { readonly reason: string | undefined };
+}
+
+/** `status` absent: 200, or 204 without a body. */
+export interface ApiAnswer {
+  readonly status?: number;
+  readonly body?: unknown;
+  readonly headers?: Readonly<Record<string, string>>;
+}
+
+type Handler = (call: ApiCall) => ApiAnswer | Promise<ApiAnswer>;
+
+export interface Route {
+  readonly method: string;
+  /** Segments below `/api`; `:` is any one. */
+  readonly path: readonly string[];
+  readonly handler: Handler;
+  /** Other users get 401 before the body is read. */
+  readonly forAdministrators?: boolean;
+  /** Default: the body is a JSON object in UTF-8. */
+  readonly parse?: (body: Buffer, contentType: string | undefined) => Table | Promise<Table>;
+}
+
+export function route(method: string, path: string, handler: Handler): Route {
+  return { method, path: path.split('/'), handler };
+}
+
+export function adminRoute(method: string, path: string, handler: Handler): Route {
+  return { ...route(method, path, handler), forAdministrators: true };
+}

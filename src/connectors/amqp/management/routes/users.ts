@@ -1,0 +1,98 @@
+import type { Table } from '../../../kit/schemas/read.js';
+import type { UserRecord } from '../../access/local-access.js';
+import { DEFAULT_HASHING, hashPassword, isKnownHashing } from '../../access/password.js';
+import type { Api } from '../api.js';
+import { badRequest, notFound } from '../http-error.js';
+import { read, tagList, textOr } from '../json-input.js';
+import { listed } from '../views/lists.js';
+import type { ApiAnswer, ApiCall, Route } from './route.js';
+import {
+  SALT_BYTES,
+  keepUser,
+  knowsUser,
+  permissionsSeenBy,
+  userSeenBy,
+  usersSeenBy,
+} from '../known-users.js';
+import { adminRoute, route } from './route.js';
+import type { Json } from '../views/views.js';
+
+/** Users: list, look, make, remove. */
+export function userRoutes(api: Api): readonly Route[] {
+  return [
+    route('GET', 'whoami', ({ identity }) => ({
+      body: { name: identity.user, tags: [...identity.tags], is_internal_user: true },
+    })),
+    adminRoute('GET', 'users', (call) => ({
+      body: listed(
+        usersSeenBy(api, call).map((user) => userJson(api, user)),
+        call.query,
+      ),
+    })),
+    adminRoute('GET', 'users/without-permissions', (call) => {
+      const permissions = permissionsSeenBy(api, call);
+      const without = usersSeenBy(api, call).filter(
+        ({ name }) => !permissions.some(({ user }) => user === name),
+      );
+      return { body: without.map((user) => userJson(api, user)) };
+    }),
+    adminRoute('GET', 'users/:', (call) => ({ body: userJson(api, userNamed(api, call)) })),
+    adminRoute('PUT', 'users/:', (call) => putUser(api, call)),
+    adminRoute('DELETE', 'users/:', (call) => removeUser(api, call)),
+  ];
+}
+
+function userJson(api: Api, { name, passwordHash, hashing, tags }: UserRecord): Json {
+  return {
+    name,
+    password_hash: passwordHash,
+    hashing_algorithm: hashing === '' ? DEFAULT_HASHING : hashing,
+    tags: [...tags],
+    limits: api.context.limits.of('user', name)?.values ?? {},
+  };
+}
+
+function userNamed(api: Api, call: ApiCall): UserRecord {
+  const user = userSeenBy(api, call, call.parameters[0] ?? '');
+  if (user === undefined) throw notFound();
+  return user;
+}
+
+/** A user from what a request or a definitions file says: a password, or the hash of one. */
+export function userOf(name: string, values: Table, salt: Uint8Array): UserRecord {
+  const { tags } = read(values, { tags: tagList });
+  if (name === '' || Buffer.byteLength(name) > 255)
+    throw badRequest('a user name must be 1 to 255 bytes long');
+  if (typeof values['password'] === 'string') {
+    return { name, passwordHash: hashPassword(values['password'], salt), hashing: DEFAULT_HASHING, tags };
+  }
+  const { hashing_algorithm: hashing, password_hash: passwordHash } = read(values, {
+    hashing_algorithm: textOr(DEFAULT_HASHING),
+    password_hash: textOr(''),
+  });
+  if (!isKnownHashing(hashing)) throw badRequest(`unknown hashing_algorithm: ${hashing}`);
+  if (!/^[A-Za-z0-9+/]*={0,2}$/.test(passwordHash) || passwordHash.length % 4 !== 0) {
+    throw badRequest('password_hash is not base64');
+  }
+  return { name, passwordHash, hashing, tags };
+}
+
+async function putUser(api: Api, call: ApiCall): Promise<ApiAnswer> {
+  const [name = ''] = call.parameters;
+  const known = knowsUser(api, call, name);
+  api.warnIgnored(call.body, 'limits');
+  await keepUser(api, call, userOf(name, call.body, api.context.ids.bytes(SALT_BYTES)));
+  return { status: known ? 204 : 201 };
+}
+
+/** Without any user nobody is checked: the last one stays. */
+async function removeUser(api: Api, call: ApiCall): Promise<ApiAnswer> {
+  const { name } = userNamed(api, call);
+  if (!api.context.access.enforced || api.users.userCount === 1)
+    throw badRequest(
+      'the last user cannot be removed: without any user, passwords would no longer be checked',
+    );
+  await api.users.removeUser(name);
+  await api.context.limits.put('user', name, {});
+  return {};
+}

@@ -1,0 +1,149 @@
+import { isObject } from '../../../../base/json.js';
+import type { Table } from '../../../kit/schemas/read.js';
+import { QUEUE_TYPES } from '../../mapping/queue-type.js';
+import type { VhostRecord } from '../../topology/records.js';
+import type { Vhost } from '../../topology/vhost.js';
+import { ReplyError } from '../../wire/reply.js';
+import type { Api } from '../api.js';
+import { Firehose } from '../firehose.js';
+import { badRequest, notFound } from '../http-error.js';
+import { flagOr, read, tagList, text, textOr } from '../json-input.js';
+import { keepVhost, knowsUser, permissionsSeenBy } from '../known-users.js';
+import { listedPermissions, paged } from '../views/lists.js';
+import type { ApiAnswer, ApiCall, Route } from './route.js';
+import { adminRoute, route } from './route.js';
+import { depthOf, statsOf } from '../views/totals.js';
+import { NODE } from '../views/views.js';
+import type { Json } from '../views/views.js';
+
+export const PATTERNS = { configure: text, write: text, read: text };
+
+/** Virtual hosts: list, look, make, remove. */
+export function vhostRoutes(api: Api): readonly Route[] {
+  return [
+    route('GET', 'vhosts', (call) => ({
+      body: paged(
+        api.vhosts(call.identity).map((vhost) => vhostJson(api, call, vhost)),
+        call.query,
+      ),
+    })),
+    route('GET', 'vhosts/:', (call) => ({
+      body: vhostJson(api, call, api.vhost(call.parameters[0], call.identity)),
+    })),
+    adminRoute('PUT', 'vhosts/:', async (call) => {
+      const [name = ''] = call.parameters;
+      const known = api.context.topology.knownVhost(name) !== undefined;
+      const isTracing = api.context.topology.knownVhost(name)?.tracer !== undefined;
+      const { tracing } = read(call.body, { tracing: flagOr(isTracing) });
+      const vhost = await keepVhost(api, call, { name, ...aboutOf(api, call.body) });
+      vhost.tracer = tracing ? (vhost.tracer ?? new Firehose(api.context, vhost, call.identity)) : undefined;
+      return { status: known ? 204 : 201 };
+    }),
+    adminRoute('DELETE', 'vhosts/:', (call) => removeVhost(api, call)),
+  ];
+}
+
+/** Permissions of users in virtual hosts: list, look, set, take away. */
+export function permissionRoutes(api: Api): readonly Route[] {
+  const { users } = api;
+  const permissions = (
+    call: ApiCall,
+    filter: (of: { readonly user: string; readonly vhost: string }) => boolean,
+  ): ApiAnswer => ({
+    body: listedPermissions(
+      permissionsSeenBy(api, call)
+        .filter(filter)
+        .map((record) => ({ ...record })),
+      call.query,
+    ),
+  });
+  return [
+    adminRoute('GET', 'permissions', (call) => permissions(call, () => true)),
+    adminRoute('GET', 'users/:/permissions', (call) =>
+      permissions(call, ({ user }) => user === call.parameters[0]),
+    ),
+    adminRoute('GET', 'vhosts/:/permissions', (call) =>
+      permissions(call, ({ vhost }) => vhost === call.parameters[0]),
+    ),
+    adminRoute('GET', 'permissions/:/:', (call) => {
+      const [vhost, user] = call.parameters;
+      const found = permissionsSeenBy(api, call).find(
+        (record) => record.user === user && record.vhost === vhost,
+      );
+      if (found === undefined) throw notFound();
+      return { body: found };
+    }),
+    adminRoute('PUT', 'permissions/:/:', async (call) => {
+      const [vhost = '', user = ''] = call.parameters;
+      api.vhost(vhost, call.identity);
+      if (!knowsUser(api, call, user)) throw notFound();
+      await users.putPermission({ user, vhost, ...read(call.body, PATTERNS) });
+      return { status: 201 };
+    }),
+    adminRoute('DELETE', 'permissions/:/:', async ({ parameters: [vhost = '', user = ''] }) => {
+      await users.removePermission(user, vhost);
+      return {};
+    }),
+  ];
+}
+
+/** The metadata of a virtual host in a request or a definitions file: in the object itself, or under `metadata`. */
+export function aboutOf(api: Api, values: Table): Omit<VhostRecord, 'name'> {
+  const given = { ...(isObject(values['metadata']) ? values['metadata'] : {}), ...values };
+  api.warnIgnored(given, 'protected_from_deletion');
+  // RabbitMQ's tools send `undefined` for no type, and before 3.12 they call the field `defaultqueuetype`.
+  const { defaultqueuetype } = read(given, { defaultqueuetype: textOr('') });
+  const type = read(given, { default_queue_type: textOr(defaultqueuetype) }).default_queue_type;
+  const defaultQueueType = QUEUE_TYPES.find((one) => one === type);
+  if (defaultQueueType === undefined && type !== '' && type !== 'undefined')
+    throw badRequest('invalid_queue_type');
+  return {
+    ...(('description' in given || 'tags' in given) &&
+      read(given, { description: textOr(''), tags: tagList })),
+    ...(defaultQueueType && { defaultQueueType }),
+  };
+}
+
+/** What is noted of a virtual host, by the API's names. */
+export function aboutJson({
+  description = '',
+  tags = [],
+  defaultQueueType,
+}: Omit<VhostRecord, 'name'>): Json {
+  return { description, tags: [...tags], ...(defaultQueueType && { default_queue_type: defaultQueueType }) };
+}
+
+function vhostJson(api: Api, { identity }: ApiCall, vhost: Vhost): Json {
+  const { name } = vhost;
+  const about = api.context.topology.aboutVhost(name);
+  const queues = [...vhost.queues.values()]
+    .filter((queue) => api.seesResource(vhost, identity, queue.name))
+    .map((queue) => api.views.queue(vhost, queue));
+  return {
+    name,
+    default_queue_type: api.context.config.defaultQueueType,
+    ...aboutJson(about),
+    metadata: aboutJson(about),
+    tracing: vhost.tracer !== undefined,
+    cluster_state: { [NODE]: 'running' },
+    ...depthOf(queues),
+    message_stats: statsOf(queues),
+  };
+}
+
+async function removeVhost(api: Api, call: ApiCall): Promise<ApiAnswer> {
+  const vhost = api.vhost(call.parameters[0], call.identity);
+  if (vhost.name === '/') throw badRequest("vhost '/' cannot be removed");
+  for (const { session } of api.views.connections()) {
+    if (session.vhost === vhost) {
+      session.closeConnection(new ReplyError(320, `vhost '${vhost.name}' is deleted`), undefined);
+    }
+  }
+  await api.context.topology.deleteVhost(vhost);
+  await api.context.limits.put('vhost', vhost.name, {});
+  for (const { user } of api.users.permissions.filter((one) => one.vhost === vhost.name)) {
+    await api.users.removePermission(user, vhost.name);
+  }
+  await api.users.topics.removeAll((one) => one.vhost === vhost.name);
+  return {};
+}

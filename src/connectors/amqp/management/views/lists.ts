@@ -1,0 +1,193 @@
+import { BoundedRegex, listBudget } from '../../../../base/regex/bounded-regex.js';
+import { StepLimitError } from '../../../../base/step-budget.js';
+import { HttpError, badRequest } from '../http-error.js';
+import type { Json } from './views.js';
+
+const PAGE_SIZE_DEFAULT = 100;
+const PAGE_SIZE_MAX = 500;
+const COLUMN_PARTS_MAX = 200;
+/** Expressions of clients are compiled: longer ones are refused. */
+const EXPRESSION_CHARS_MAX = 200;
+
+/** What lists are ordered by where nothing else says it, or behind what does. */
+const ORDER = ['vhost', 'name'];
+const ORDER_OF_BINDINGS = [
+  'vhost',
+  'source',
+  'destination_type',
+  'destination',
+  'routing_key',
+  'properties_key',
+];
+const ORDER_OF_PERMISSIONS = ['vhost', 'user', 'exchange'];
+
+interface Named {
+  readonly name?: unknown;
+}
+
+/** An item, or, as in RabbitMQ, an empty list where it has none of the columns. */
+type Row = Json | readonly never[];
+
+/** A list as a client asked for it: `sort` and `sort_reverse` order, `columns` choose fields. Most know no pages, as in RabbitMQ. */
+export function listed(items: readonly Json[], query: URLSearchParams): readonly Row[] {
+  return columnsOf(sort(items, query, ORDER), query);
+}
+
+export function listedBindings(items: readonly Json[], query: URLSearchParams): readonly Row[] {
+  return columnsOf(sort(items, query, ORDER_OF_BINDINGS), query);
+}
+
+export function listedPermissions(items: readonly Json[], query: URLSearchParams): readonly Row[] {
+  return columnsOf(sort(items, query, ORDER_OF_PERMISSIONS), query);
+}
+
+/** A list that has pages, too: with `page`, and `page_size`, `name` filters (`use_regex`) and one page is shown. */
+export function paged(items: readonly Json[], query: URLSearchParams): unknown {
+  return pageOfSorted(sort(items, query, ORDER), (item) => item, query);
+}
+
+/** Likewise for resources that are sorted by virtual host and name. Unless another order is asked for, only one page of views is built. */
+export function pagedResources<T extends Named>(
+  sorted: readonly T[],
+  view: (resource: T) => Json,
+  query: URLSearchParams,
+): unknown {
+  if (!['', 'vhost'].includes(query.get('sort') ?? '')) return paged(sorted.map(view), query);
+  return pageOfSorted(query.get('sort_reverse') === 'true' ? [...sorted].reverse() : sorted, view, query);
+}
+
+function pageOfSorted<T extends Named>(
+  sorted: readonly T[],
+  view: (item: T) => Json,
+  query: URLSearchParams,
+): unknown {
+  const page = pageOf(query);
+  if (page === undefined) return columnsOf(sorted.map(view), query);
+  const { number, size } = page;
+  const filtered = filter(sorted, query);
+  const before = (number - 1) * size;
+  if (before > filtered.length) {
+    const text = `Page out of range, page: ${number} page size: ${size}, len: ${filtered.length}`;
+    throw new HttpError(400, 'page_out_of_range', text);
+  }
+  const cut = filtered.slice(before, before + size);
+  return {
+    filtered_count: filtered.length,
+    item_count: cut.length,
+    items: columnsOf(cut.map(view), query),
+    page: number,
+    page_count: Math.ceil(filtered.length / size),
+    page_size: size,
+    total_count: sorted.length,
+  };
+}
+
+function pageOf(query: URLSearchParams): { readonly number: number; readonly size: number } | undefined {
+  const [page, pageSize] = [query.get('page'), query.get('page_size')];
+  if (page === null) return undefined;
+  const number = whole(page);
+  const size = pageSize === null ? PAGE_SIZE_DEFAULT : whole(pageSize);
+  if (number >= 1 && size >= 1 && size <= PAGE_SIZE_MAX) return { number, size };
+  const text = `Invalid pagination parameters: page number ${number}, page size ${pageSize === null ? 'undefined' : size}`;
+  throw new HttpError(400, 'invalid_pagination_parameters', text);
+}
+
+function whole(text: string): number {
+  if (!/^\d{1,9}$/.test(text)) throw invalidPages();
+  return Number(text);
+}
+
+function invalidPages(): HttpError {
+  return badRequest('Pagination parameters are invalid');
+}
+
+/** In either case, letters great and small are the same. */
+function filter<T extends Named>(items: readonly T[], query: URLSearchParams): readonly T[] {
+  const name = query.get('name') ?? '';
+  if (name === '') return items;
+  if (query.get('use_regex') !== 'true') {
+    return items.filter((item) => String(item.name).toLowerCase().includes(name.toLowerCase()));
+  }
+  if (name.length > EXPRESSION_CHARS_MAX)
+    throw badRequest(
+      `the name filter is too long: a regular expression may have at most ${EXPRESSION_CHARS_MAX} characters`,
+    );
+  const expression = expressionOf(name);
+  const budget = listBudget(items.length);
+  try {
+    return items.filter((item) => expression.testWithin(String(item.name), budget));
+  } catch (caught) {
+    if (!(caught instanceof StepLimitError)) throw caught;
+    throw badRequest(`the name filter is too complex: ${caught.message}`);
+  }
+}
+
+function expressionOf(text: string): BoundedRegex {
+  try {
+    return new BoundedRegex(text, 'i', 'pcre');
+  } catch {
+    throw invalidPages();
+  }
+}
+
+function sort(items: readonly Json[], query: URLSearchParams, order: readonly string[]): readonly Json[] {
+  const by = query.get('sort') ?? '';
+  const paths = [...(by === '' ? [] : [by]), ...order].map((column) => column.split('.'));
+  const keyed = items.map((item) => ({ item, keys: paths.map((path) => at(item, path)) }));
+  keyed.sort((a, b) => compareKeys(a.keys, b.keys));
+  const sorted = keyed.map(({ item }) => item);
+  return query.get('sort_reverse') === 'true' ? sorted.reverse() : sorted;
+}
+
+function compareKeys(a: readonly unknown[], b: readonly unknown[]): number {
+  for (let i = 0; i < a.length; i++) {
+    const order = compare(a[i] ?? 0, b[i] ?? 0);
+    if (order !== 0) return order;
+  }
+  return 0;
+}
+
+/** Erlang's order of terms: numbers, then booleans, then texts. What is not there is a 0. */
+function compare(a: unknown, b: unknown): number {
+  if (typeof a === 'number' && typeof b === 'number') return a - b;
+  const kinds = rank(a) - rank(b);
+  if (kinds !== 0) return kinds;
+  return Buffer.compare(Buffer.from(String(a)), Buffer.from(String(b)));
+}
+
+function rank(value: unknown): number {
+  if (typeof value === 'number') return 0;
+  return typeof value === 'boolean' ? 1 : typeof value === 'object' ? 2 : 3;
+}
+
+function at(item: unknown, path: readonly string[]): unknown {
+  let value = item;
+  for (const part of path) {
+    if (typeof value !== 'object' || value === null || !Object.hasOwn(value, part)) return undefined;
+    value = (value as Json)[part];
+  }
+  return value;
+}
+
+function columnsOf(items: readonly Json[], query: URLSearchParams): readonly Row[] {
+  const columns = query.get('columns') ?? '';
+  if (columns === '') return items;
+  if (columns.split(/[,.]/).length > COLUMN_PARTS_MAX) {
+    throw badRequest(
+      `columns may have at most ${COLUMN_PARTS_MAX} names, counting each part of a dotted path`,
+    );
+  }
+  const paths = columns.split(',').map((column) => column.split('.'));
+  return items.map((item) => {
+    const out: Record<string, unknown> = {};
+    for (const path of paths) put(out, path, at(item, path));
+    return Object.keys(out).length === 0 ? [] : out;
+  });
+}
+
+function put(out: Record<string, unknown>, path: readonly string[], value: unknown): void {
+  if (value === undefined) return;
+  let into = out;
+  for (const part of path.slice(0, -1)) into = (into[part] ??= {}) as Record<string, unknown>;
+  into[path.at(-1) ?? ''] = value;
+}

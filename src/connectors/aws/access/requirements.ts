@@ -1,0 +1,185 @@
+import { tryParseObject } from '../../../base/json.js';
+import type { Access, AccessDenied } from '../../../core/access/resource.js';
+import type { Client } from '../../../core/access/gatekeeper.js';
+import type { ChannelName } from '../../../core/channel-name.js';
+import type { AwsConfig } from '../config.js';
+import { FAULT_OF_KIND, type Service } from '../errors.js';
+import type { Input } from '../requests/input.js';
+import type { AwsServices } from '../operation.js';
+import { queueArn, queueKeyOfArn, SQS_PREFIX, topicArn } from '../names.js';
+import { queueKeyOfUrl } from '../urls.js';
+import { keyOf, keyOfArn } from '../namespaces/namespaces.js';
+import { AwsFault } from '../wire/error.js';
+
+/** `sight`: any right to it will do. `open`: it names nothing, shows nothing, or filters what it shows. */
+type Needed = Access | 'sight' | 'open';
+
+/** What each operation needs on its queue or topic. An operation that is not here needs everything: `write`. */
+const SQS_NEEDS: Readonly<Record<string, Needed>> = {
+  ChangeMessageVisibility: 'read',
+  ChangeMessageVisibilityBatch: 'read',
+  // Creating needs `write`, which the broker asks for; finding out that it is there does not.
+  CreateQueue: 'sight',
+  DeleteMessage: 'read',
+  DeleteMessageBatch: 'read',
+  GetQueueAttributes: 'sight',
+  GetQueueUrl: 'sight',
+  ListDeadLetterSourceQueues: 'sight',
+  ListMessageMoveTasks: 'sight',
+  ListQueueTags: 'sight',
+  ListQueues: 'open',
+  PurgeQueue: 'read',
+  ReceiveMessage: 'read',
+  StartMessageMoveTask: 'read',
+};
+
+const SNS_NEEDS: Readonly<Record<string, Needed>> = {
+  // The token in it was sent to the endpoint alone.
+  ConfirmSubscription: 'open',
+  GetDataProtectionPolicy: 'sight',
+  GetSubscriptionAttributes: 'sight',
+  GetTopicAttributes: 'sight',
+  ListSubscriptions: 'open',
+  ListSubscriptionsByTopic: 'sight',
+  ListTagsForResource: 'sight',
+  ListTopics: 'open',
+  SetSubscriptionAttributes: 'read',
+  Subscribe: 'read',
+  // Deliveries carry a link that ends the subscription; where a signature is wanted, the operation asks for it.
+  Unsubscribe: 'open',
+};
+
+/** The name under which rules are about a topic, which has no channel of its own. */
+export function topicResource(name: string): ChannelName {
+  return `sns.${name}` as ChannelName;
+}
+
+/** What a call is for. */
+export interface Asked {
+  /** The call's own, which say what namespace its names are in. */
+  readonly services: Pick<AwsServices, 'config' | 'queues'>;
+  readonly service: Service;
+  readonly operation: string;
+  readonly input: Input;
+  readonly path: string;
+}
+
+/** Throws AccessDenied unless the client may do what it asks for. Parameters that are no good are left to the operation. */
+export function requireAccess(client: Client, asked: Asked): void {
+  if (asked.service === 'sqs') requireSqs(client, asked);
+  else if (asked.service === 'sns') requireSns(client, asked);
+}
+
+function requireSqs(client: Client, asked: Asked): void {
+  const name = queueUsedBy(asked);
+  requireQueue(client, SQS_NEEDS[asked.operation] ?? 'write', name);
+  if (asked.operation !== 'StartMessageMoveTask') return;
+  requireQueue(client, 'write', name);
+  requireQueue(client, 'write', queueKeyOfArn(asked.services.config, text(asked.input, 'DestinationArn')));
+}
+
+/** The queue that the operation works on. A JSON request may carry any other parameter, which the operation ignores. */
+function queueUsedBy({ services, operation, input, path }: Asked): string | undefined {
+  const { config } = services;
+  switch (operation) {
+    case 'CreateQueue':
+      return keyOf(config, text(input, 'QueueName'));
+    case 'GetQueueUrl':
+      return keyOf(config, text(input, 'QueueName'), { accountId: text(input, 'QueueOwnerAWSAccountId') });
+    case 'ListMessageMoveTasks':
+    case 'StartMessageMoveTask':
+      return queueKeyOfArn(config, text(input, 'SourceArn'));
+    case 'CancelMessageMoveTask':
+      return sourceOfTask(config, text(input, 'TaskHandle'));
+    default: {
+      const url = input['QueueUrl'];
+      return queueKeyOfUrl(services, typeof url === 'string' ? url : path);
+    }
+  }
+}
+
+function requireSns(client: Client, asked: Asked): void {
+  const { operation, input } = asked;
+  const { config } = asked.services;
+  const needed = SNS_NEEDS[operation] ?? 'write';
+  if (needed === 'open') return;
+  requireOne(client, needed, topicResource(topicUsedBy(asked)));
+  // The subscriber must be allowed to write where the topic's messages go, because publishers are not checked for that.
+  if (operation === 'Subscribe') {
+    requireQueue(client, 'write', queueKeyOfArn(config, text(input, 'Endpoint')));
+    requireRedriveTarget(client, config, text((input['Attributes'] ?? {}) as Input, 'RedrivePolicy'));
+  } else if (operation === 'SetSubscriptionAttributes' && text(input, 'AttributeName') === 'RedrivePolicy') {
+    requireRedriveTarget(client, config, text(input, 'AttributeValue'));
+  }
+}
+
+/** The topic that the operation works on; '' for operations on the account. */
+function topicUsedBy({ services: { config }, operation, input }: Asked): string {
+  const topicIn = (parameter: string): string => keyOfArn(config, text(input, parameter)).split(':')[0] ?? '';
+  switch (operation) {
+    case 'CreateTopic':
+      return keyOf(config, text(input, 'Name'));
+    case 'GetDataProtectionPolicy':
+    case 'ListTagsForResource':
+    case 'PutDataProtectionPolicy':
+    case 'TagResource':
+    case 'UntagResource':
+      return topicIn('ResourceArn');
+    case 'GetSubscriptionAttributes':
+    case 'SetSubscriptionAttributes':
+      return topicIn('SubscriptionArn');
+    case 'Publish':
+      // The operation refuses a request that has both.
+      return topicIn('TopicArn') || topicIn('TargetArn');
+    default:
+      return topicIn('TopicArn');
+  }
+}
+
+function requireRedriveTarget(client: Client, config: AwsConfig, policy: string): void {
+  const target = tryParseObject(policy)?.['deadLetterTargetArn'];
+  if (typeof target === 'string') requireQueue(client, 'write', queueKeyOfArn(config, target));
+}
+
+function requireQueue(client: Client, needed: Needed, name: string | undefined): void {
+  if (name === undefined || name === '') return;
+  requireOne(client, needed, (SQS_PREFIX + name) as ChannelName);
+}
+
+function requireOne(client: Client, needed: Needed, channel: ChannelName): void {
+  if (needed === 'open') return;
+  if (needed !== 'sight') client.require('queue', needed, channel);
+  else if (!client.sees('queue', channel)) client.require('queue', 'read', channel);
+}
+
+function text(input: Input, name: string): string {
+  const value = input[name];
+  return typeof value === 'string' ? value : '';
+}
+
+/** The queue a move task's handle is about (see `sqs/redrive/move-task-handle.ts`). */
+function sourceOfTask(config: AwsConfig, handle: string): string | undefined {
+  if (handle === '') return undefined;
+  const arn = tryParseObject(Buffer.from(handle, 'base64').toString('utf8'))?.['sourceArn'];
+  return typeof arn === 'string' ? queueKeyOfArn(config, arn) : undefined;
+}
+
+/** The refusal in IAM's words. */
+export function accessFault(
+  denied: AccessDenied,
+  { service, operation }: Pick<Asked, 'service' | 'operation'>,
+  config: AwsConfig,
+): AwsFault {
+  const { channel } = denied.requirement;
+  const resource = channel.startsWith(SQS_PREFIX)
+    ? queueArn(config, channel.slice(SQS_PREFIX.length))
+    : topicArn(config, channel.replace(/^sns\./, ''));
+  // SQS writes actions in lower case, SNS the service in capitals.
+  const action = service === 'sns' ? `SNS:${operation}` : `${service}:${operation.toLowerCase()}`;
+  const user = `arn:aws:iam::${config.accountId}:user/${denied.clientId}`;
+  return new AwsFault(
+    FAULT_OF_KIND[service].forbidden,
+    `User: ${user} is not authorized to perform: ${action} on resource: ${resource} because no identity-based policy ` +
+      `allows the ${action} action`,
+  );
+}

@@ -1,0 +1,27 @@
+import type { SavedResources } from '../../kit/connector.js';
+import type { AwsServices } from '../operation.js';
+import type { SubscriptionRecord } from '../sns/subscriptions/subscription.js';
+import { SUBSCRIPTION_KIND } from '../sns/topics/topic-registry.js';
+import { SIGNING_KIND } from '../webhooks/signing.js';
+
+/** A reset keeps the signing key, which endpoints cache, and the confirmations of the subscriptions that it returns to. */
+export function saveResources({ broker, moveTasks }: AwsServices): SavedResources {
+  const pending = broker.registry
+    .list<SubscriptionRecord>(SUBSCRIPTION_KIND)
+    .filter(({ value }) => value.pendingToken !== undefined);
+  const confirmed = new Map<string, SubscriptionRecord | undefined>(
+    pending.map(({ key }) => [key, undefined]),
+  );
+  broker.registry.watch(SUBSCRIPTION_KIND, (key, entry) => {
+    const record = entry?.value as SubscriptionRecord | undefined;
+    if (confirmed.has(key) && record?.pendingToken === undefined)
+      confirmed.set(key, confirmed.get(key) ?? record);
+  });
+  return {
+    restore: () => moveTasks.stop(),
+    revise: (kind, key, { saved, current }) => {
+      if (kind === SIGNING_KIND) return current;
+      return kind === SUBSCRIPTION_KIND && saved !== undefined ? (confirmed.get(key) ?? saved) : saved;
+    },
+  };
+}

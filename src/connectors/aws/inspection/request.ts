@@ -1,0 +1,16 @@
+import type { Call } from '../operation.js';
+import type { Exchange } from '../requests/request-call.js';
+
+/** A request for one of the routes under `/_aws/`. It is authenticated, and its handler checks the access rules. */
+export interface DeveloperRequest {
+  readonly exchange: Exchange;
+  readonly requestId: string;
+  /** From the URL and from a form body. */
+  readonly parameters: ReadonlyMap<string, string>;
+  /** The caller and its services. Its `input` is empty. */
+  readonly call: Call;
+}
+
+export function replyJson({ exchange }: DeveloperRequest, status: number, json: object): void {
+  exchange.reply(status, ['Content-Type', 'application/json'], JSON.stringify(json));
+}

@@ -1,0 +1,102 @@
+import { requireAccess } from '../access/requirements.js';
+import { isJsonRequest } from '../access/early-authentication.js';
+import { COMMON_FAULTS, queueDoesNotExist, SQS_FAULTS } from '../errors.js';
+import { optionalText } from '../requests/input.js';
+import { inProcessCall } from '../requests/in-process-call.js';
+import { configFor } from '../namespaces/namespaces.js';
+import { receiveMessage } from '../sqs/operations/receive-message.js';
+import { queueOf } from '../sqs/queues/queue-registry.js';
+import { listMessages } from '../sqs/receiving/list-messages.js';
+import { AwsFault, faultSide } from '../wire/error.js';
+import { parseJsonInput } from '../wire/json.js';
+import { acceptsJson } from '../wire/query-json.js';
+import { jsonRequest } from '../wire/request.js';
+import type { Shape } from '../wire/shape.js';
+import { writeXmlAnswer } from '../wire/xml.js';
+import { replyJson } from './request.js';
+import type { DeveloperRequest } from './request.js';
+
+const NAMESPACE = 'http://queue.amazonaws.com/doc/2012-11-05/';
+const { name: OPERATION, output } = receiveMessage;
+
+/** `/_aws/sqs/messages`: answers like ReceiveMessage, but with all messages, and leaves them as they are. */
+export async function showMessages(request: DeveloperRequest, ...path: string[]): Promise<void> {
+  const { exchange, requestId } = request;
+  const isJsonProtocol = isJsonRequest(exchange);
+  if (!isJsonProtocol && acceptsJson(exchange.header('accept'))) return showAsJson(request, path);
+  const result = await messagesOf(request, path);
+  const [type, text] = isJsonProtocol
+    ? ['application/x-amz-json-1.0', JSON.stringify(result)]
+    : ['text/xml', writeXmlAnswer({ operation: OPERATION, namespace: NAMESPACE, requestId, output, result })];
+  exchange.reply(200, ['Content-Type', type, 'x-amzn-RequestId', requestId], text);
+}
+
+/** LocalStack's JSON is its XML document, converted element by element. That holds for errors too. */
+async function showAsJson(request: DeveloperRequest, path: readonly string[]): Promise<void> {
+  const { requestId: RequestId } = request;
+  try {
+    const ReceiveMessageResult = asElement(await messagesOf(request, path), output);
+    const response = { '@xmlns': NAMESPACE, ReceiveMessageResult, ResponseMetadata: { RequestId } };
+    replyJson(request, 200, { ReceiveMessageResponse: response });
+  } catch (fault) {
+    if (!(fault instanceof AwsFault)) throw fault;
+    const error = { Type: faultSide(fault), Code: fault.kind.code, Message: fault.queryMessage };
+    replyJson(request, fault.kind.status, {
+      ErrorResponse: { '@xmlns': NAMESPACE, Error: error, RequestId },
+    });
+  }
+}
+
+/** An element that occurs once is an object, one that is repeated is an array, and an empty one is null. */
+function asElement(value: unknown, shape: Shape | undefined): unknown {
+  if (shape?.kind !== 'structure') return value;
+  const children: Record<string, unknown> = {};
+  for (const [name, field] of shape.entries) {
+    const part = (value as Record<string, object | undefined>)[name];
+    if (part === undefined) continue;
+    if (field.kind === 'scalar' || field.kind === 'structure') {
+      children[name] = asElement(part, field);
+      continue;
+    }
+    const items = Object.entries(part).map(([key, item]) =>
+      field.kind === 'list'
+        ? asElement(item, field.item)
+        : { Name: key, Value: asElement(item, field.value) },
+    );
+    if (items.length > 0) children[field.flat ?? name] = items.length === 1 ? items[0] : items;
+  }
+  return Object.keys(children).length === 0 ? null : children;
+}
+
+async function messagesOf(request: DeveloperRequest, path: readonly string[]): Promise<object> {
+  const { call, parameters } = request;
+  const [region, accountId, name] = path;
+  const services = { ...call.services, config: configFor(call.services.config, { region, accountId }) };
+  const input = { QueueUrl: queueUrlOf(request, name) };
+  if (call.client !== undefined)
+    requireAccess(call.client, { services, service: 'sqs', operation: OPERATION, input, path: '/' });
+  const queue = queueOf(inProcessCall(services, call.senderId, input));
+  const isOn = (option: string): boolean => /^(true|1)$/i.test(parameters.get(option) ?? '');
+  const shown = { invisible: isOn('ShowInvisible'), delayed: isOn('ShowDelayed') };
+  return { Messages: await listMessages(services, queue, shown) };
+}
+
+/** The queue in the path, or else in the parameter QueueUrl. Throws if an SDK asks for another operation. */
+function queueUrlOf({ exchange, parameters }: DeveloperRequest, nameInPath: string | undefined): string {
+  const target = isJsonRequest(exchange) ? exchange.header('x-amz-target') : undefined;
+  const operation = target === undefined ? parameters.get('Action') : jsonRequest(target).operation;
+  if (operation !== undefined && operation !== OPERATION)
+    throw new AwsFault(COMMON_FAULTS.invalidRequest, 'This endpoint only accepts ReceiveMessage calls');
+  if (nameInPath !== undefined) return nameInPath;
+  const input = target === undefined ? {} : parseJsonInput(exchange.body)?.input;
+  if (input === undefined)
+    throw new AwsFault(COMMON_FAULTS.serialization, 'The request body is not a JSON structure.');
+  const url = optionalText(input, 'QueueUrl') ?? parameters.get('QueueUrl') ?? '';
+  if (url === '') throw queueDoesNotExist();
+  if (/^https?:\/\/[^/]*(\/[^/]*\/?)?$/.test(url))
+    throw new AwsFault(
+      SQS_FAULTS.invalidAddress,
+      `The address ${url.slice(0, 200)} is not valid for this endpoint.`,
+    );
+  return url;
+}

@@ -1,0 +1,44 @@
+import type { ChannelName } from '../../../core/channel-name.js';
+import { NO_TAGS, type Tags } from '../../../core/message.js';
+import { PLAIN_VIEW, type ProtocolView } from '../../../core/ports/observer.js';
+import { SYSTEM_TAGS } from '../sqs/messages/message-tags.js';
+import { sqsViewOf } from '../sqs/messages/sqs-view.js';
+import type { MessageAttribute } from '../wire/message-attributes.js';
+import { isBodyOnly } from '../wire/origin.js';
+
+/** How SQS queues appear in message events. */
+export const SQS_VIEW: ProtocolView = {
+  ...PLAIN_VIEW,
+  idOf: (message) =>
+    message.origin?.protocol === 'aws' ? message.id : (message.tags.get(SYSTEM_TAGS.messageId) ?? message.id),
+  contentOf(message) {
+    const { origin } = message;
+    if (origin?.protocol === 'aws' && isBodyOnly(origin.bytes))
+      return { body: message.body, attributes: NO_TAGS };
+    const view = sqsViewOf(message);
+    // The body of another protocol's message may reach SQS clients in base64.
+    const body = view.hasPlainId ? message.body : Buffer.from(view.body);
+    return { body, attributes: attributeTexts(view.attributes?.() ?? []) };
+  },
+  leaseTerm: 'visibility timeout',
+  deliveryLimitTerm: 'maxReceiveCount',
+};
+
+/** The name of a subscription's delivery queue: its topic's channel, then `.s.` and its id. */
+const DELIVERY_QUEUE = /^(.+)\.s\.[^.]+$/;
+
+/** Of the internal channels of SNS, only the delivery queues have events, which are reported on their topic. */
+export const SNS_VIEW: ProtocolView = {
+  ...SQS_VIEW,
+  resourceOf: (channel) => DELIVERY_QUEUE.exec(channel)?.[1] as ChannelName | undefined,
+};
+
+/** Message attributes by name, with binary values in base64. */
+export function attributeTexts(attributes: readonly MessageAttribute[]): Tags {
+  return new Map(
+    attributes.map(({ name, value }) => [
+      name,
+      typeof value === 'string' ? value : Buffer.from(value).toString('base64'),
+    ]),
+  );
+}

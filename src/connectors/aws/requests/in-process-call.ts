@@ -1,0 +1,50 @@
+import { BrokerError } from '../../../core/errors.js';
+import type { Actor } from '../../kit/resources/resources.js';
+import { requireAccess } from '../access/requirements.js';
+import { SNS_FAULTS, SQS_FAULTS } from '../errors.js';
+import type { Input } from './input.js';
+import type { AwsServices, Call, Operation } from '../operation.js';
+import { AwsFault } from '../wire/error.js';
+import { configOfKey } from '../namespaces/namespaces.js';
+
+/** A call that comes from this process instead of an HTTP request. The caller has checked the permissions. */
+export function inProcessCall(services: AwsServices, senderId: string, input: Input): Call {
+  return {
+    services,
+    client: undefined,
+    input,
+    senderId,
+    signed: true,
+    origin: services.origin(),
+    path: '/',
+    header: () => undefined,
+    whileConnected: (work) => work(new AbortController().signal),
+  };
+}
+
+/** Runs one operation with the permission checks that the endpoint makes. */
+export type Run = (actor: Actor, operation: Operation, input: Input) => Promise<unknown>;
+
+export function runnerOf(services: AwsServices, service: 'sqs' | 'sns'): Run {
+  return async ({ client, senderId }, operation, input) => {
+    if (client !== undefined)
+      requireAccess(client, { services, service, operation: operation.name, input, path: '/' });
+    // As in the endpoint, SNS works with the connector's own broker.
+    const own = client === undefined || service === 'sns' ? services : { ...services, broker: client.broker };
+    return operation.run({ ...inProcessCall(own, senderId, input), client });
+  };
+}
+
+/** The services for calls in the namespace of the resource with this key. */
+export function servicesOfKey(services: AwsServices, key: string): AwsServices {
+  return { ...services, config: configOfKey(services.config, key) };
+}
+
+export function brokerErrorOf(caught: unknown): BrokerError {
+  if (!(caught instanceof AwsFault)) return BrokerError.from(caught);
+  const { kind, message, senderFault } = caught;
+  if (kind === SQS_FAULTS.queueDoesNotExist || kind === SNS_FAULTS.notFound)
+    return new BrokerError('not-found', message);
+  if (kind === SQS_FAULTS.queueNameExists) return new BrokerError('already-exists', message);
+  return new BrokerError(senderFault ? 'invalid-argument' : 'unavailable', message);
+}

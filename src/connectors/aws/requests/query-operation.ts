@@ -1,0 +1,53 @@
+import { COMMON_FAULTS } from '../errors.js';
+import type { Service } from '../errors.js';
+import type { Operation } from '../operation.js';
+import type { Exchange } from './request-call.js';
+import { SNS_OPERATIONS } from '../sns/operations/index.js';
+import { SQS_OPERATIONS } from '../sqs/operations/index.js';
+import { STS_OPERATIONS } from '../sts/operations/index.js';
+import { AwsFault } from '../wire/error.js';
+import { readQuery } from '../wire/query.js';
+import { pathOf, QUEUE_PATH } from '../wire/request.js';
+import type { QueryRequest, RequestHead } from '../wire/request.js';
+
+/** Operations that are asked of the endpoint, not of a queue's own URL. */
+const NOT_ON_QUEUE_PATH: ReadonlySet<string> = new Set(['CreateQueue', 'ListQueues']);
+
+const OPERATIONS: Readonly<Record<Service, ReadonlyMap<string, Operation>>> = {
+  sqs: SQS_OPERATIONS,
+  sns: SNS_OPERATIONS,
+  sts: STS_OPERATIONS,
+};
+
+/** Whether the request has no signature and its operation needs none: the links in what SNS posts are such. */
+export function mayComeUnsigned(
+  { service, operation: name, parameters }: QueryRequest,
+  exchange: Exchange,
+): boolean {
+  const operation = OPERATIONS[service].get(name);
+  if (operation?.allowsUnsigned === undefined) return false;
+  if (exchange.header('authorization') !== undefined || parameters.has('X-Amz-Signature')) return false;
+  return operation.allowsUnsigned(readQuery(parameters, operation.input));
+}
+
+export function headOf(exchange: Exchange): RequestHead {
+  return {
+    url: exchange.url,
+    host: exchange.header('host'),
+    contentType: exchange.header('content-type'),
+    authorization: exchange.header('authorization'),
+  };
+}
+
+/** The operation that a request of the Query protocol names. Throws InvalidAction. */
+export function findOperation({ service, operation: name }: QueryRequest, exchange: Exchange): Operation {
+  const operation = OPERATIONS[service].get(name);
+  const onQueue = service === 'sqs' && QUEUE_PATH.test(pathOf(exchange.url));
+  if (operation === undefined || (onQueue && NOT_ON_QUEUE_PATH.has(name))) {
+    throw new AwsFault(
+      COMMON_FAULTS.invalidAction,
+      `The action ${name.slice(0, 100)} is not valid for this endpoint.`,
+    );
+  }
+  return operation;
+}

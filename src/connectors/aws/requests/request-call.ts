@@ -1,0 +1,66 @@
+import type { Client } from '../../../core/access/gatekeeper.js';
+import type { ForwardedExchange } from '../../kit/forwarding/http.js';
+import type { HttpExchange } from '../../kit/http/http-listener.js';
+import { isSecure } from '../../kit/net/tls-gate.js';
+import type { Input } from './input.js';
+import type { AwsServices, Call } from '../operation.js';
+import { originOf } from '../urls.js';
+import type { OwnPlace } from '../urls.js';
+
+/** A client's request: received by this node, or forwarded by another one. */
+export type Exchange = HttpExchange | ForwardedExchange;
+
+/** What a request needs of the endpoint while it runs. */
+export interface CallHost {
+  readonly place: () => OwnPlace;
+  /** Runs work with a signal that fires when the client leaves or the connector drains. */
+  whileConnected<T>(exchange: Exchange, work: (signal: AbortSignal) => Promise<T>): Promise<T>;
+}
+
+/** What of a call the endpoint has found out. */
+export type CallParts = Omit<Call, 'origin' | 'header' | 'whileConnected'>;
+
+/**
+ * A request on its way through its operation. A class, not an object with a getter: each of those would have a shape of its own, and
+ * all that look into one would be slow.
+ */
+export class RequestCall implements Call {
+  readonly services: AwsServices;
+  readonly client: Client | undefined;
+  readonly input: Input;
+  readonly hasPlainStrings: boolean | undefined;
+  readonly senderId: string;
+  readonly signed: boolean;
+  readonly path: string;
+  readonly #host: CallHost;
+  readonly #exchange: Exchange;
+
+  constructor(host: CallHost, exchange: Exchange, parts: CallParts) {
+    this.#host = host;
+    this.#exchange = exchange;
+    this.services = parts.services;
+    this.client = parts.client;
+    this.input = parts.input;
+    this.hasPlainStrings = parts.hasPlainStrings;
+    this.senderId = parts.senderId;
+    this.signed = parts.signed;
+    this.path = parts.path;
+  }
+
+  get origin(): string {
+    const exchange = this.#exchange;
+    if ('forwarded' in exchange) return exchange.forwarded.origin;
+    return originOf(this.#host.place(), {
+      header: (name) => exchange.header(name),
+      encrypted: isSecure(exchange.socket),
+    });
+  }
+
+  header(name: string): string | undefined {
+    return this.#exchange.header(name);
+  }
+
+  whileConnected<T>(work: (signal: AbortSignal) => Promise<T>): Promise<T> {
+    return this.#host.whileConnected(this.#exchange, work);
+  }
+}

@@ -1,0 +1,79 @@
+import type { ChannelName } from '../../../core/channel-name.js';
+import type { StoredMessage } from '../../../core/message.js';
+import {
+  PLAIN_VIEW,
+  type EventDetails,
+  type MessageContent,
+  type ProtocolView,
+} from '../../../core/ports/observer.js';
+import type { Delivery, SettleReport } from '../../../core/queue-types.js';
+import type { HandedMessage } from '../extensions.js';
+import { GCP_PROTOCOL, MESSAGE_ID_TAG, messageFields } from './message-mapping.js';
+import type { GcpServices } from '../services.js';
+import { decodeMessageFields } from '../wire/message-fields.js';
+import type { PublishedMessage } from '../wire/publish.js';
+
+/** How topics and subscriptions appear in message events. */
+export const GCP_VIEW: ProtocolView = {
+  ...PLAIN_VIEW,
+  idOf,
+  contentOf: (message) => contentOf({ data: message.body, fields: messageFields(message, 0) }),
+  hasTopics: true,
+  leaseTerm: 'ack deadline',
+  deliveryLimitTerm: 'maxDeliveryAttempts',
+};
+
+/** What the settlements mean with which a subscription's transform keeps a message from its subscribers. */
+export const TRANSFORM_REPORTS: Readonly<Record<'drop' | 'refuse', SettleReport>> = {
+  drop: { event: 'dropped', reason: "the subscription's transform dropped it" },
+  refuse: { reason: "the subscription's transform failed" },
+};
+
+function idOf(message: StoredMessage): string {
+  const { origin } = message;
+  return origin?.protocol === GCP_PROTOCOL
+    ? decodeMessageFields(origin.bytes).messageId
+    : (message.tags.get(MESSAGE_ID_TAG) ?? message.id);
+}
+
+function contentOf({ data, fields }: HandedMessage): MessageContent {
+  return { body: data, attributes: decodeMessageFields(fields).attributes };
+}
+
+/** Reports a delivery that the connector made as an intermediary: a push, or the result of a transform. */
+export function reportHanded(
+  { events, clock, broker }: GcpServices,
+  delivery: Delivery,
+  handed: HandedMessage | undefined,
+  details: EventDetails,
+): void {
+  const place = events.isObserved ? events.placeNamed(broker.baseOf(delivery.channel)) : undefined;
+  if (place === undefined) return;
+  const { resource, view } = place;
+  events.report({
+    event: 'delivered',
+    at: clock.now(),
+    resource,
+    messageId: view.idOf(delivery.message),
+    attempt: delivery.receiveCount,
+    content: () => (handed === undefined ? view.contentOf(delivery.message) : contentOf(handed)),
+    ...details,
+  });
+}
+
+/** Reports a message that got an id and was then dropped by its topic's transform. */
+export function reportDroppedByTopic(
+  { events, clock, client }: GcpServices,
+  resource: ChannelName,
+  messageId: string,
+  { data, attributes }: PublishedMessage,
+): void {
+  const text = (bytes: Uint8Array): string => Buffer.from(bytes).toString();
+  const content = (): MessageContent => ({
+    body: data,
+    attributes: new Map(attributes.map(({ key, value }) => [text(key), text(value)])),
+  });
+  const shared = { at: clock.now(), resource, resourceKind: 'log', messageId } as const;
+  events.report({ ...shared, event: 'published', client: client?.clientId, content });
+  events.report({ ...shared, event: 'dropped', reason: "the topic's transform dropped it" });
+}

@@ -1,0 +1,56 @@
+import { expect, it } from 'vitest';
+import { ManualClock } from '../../../base/clock.js';
+import { SeededIds } from '../../../base/ids.js';
+import { BrokerError } from '../../../core/errors.js';
+import type { Change, RegistryEntry, RegistryView } from '../../../core/registry/types.js';
+import { MessageIdBlocks } from './message-id-blocks.js';
+import { MessageIds } from './message-ids.js';
+
+/** A registry of one entry, whose changes take a while. */
+class Store {
+  isDown = false;
+  #entry: RegistryEntry | undefined;
+  readonly registry = { get: () => this.#entry } as unknown as RegistryView;
+
+  async change([change]: readonly Change[]): Promise<readonly number[]> {
+    await Promise.resolve();
+    if (this.isDown || change?.do !== 'put') throw new BrokerError('unavailable', 'no home');
+    const version = this.#entry?.version ?? 0;
+    if (change.expected !== version) throw new BrokerError('precondition', 'another version');
+    this.#entry = { ...change, version: version + 1 };
+    return [version + 1];
+  }
+}
+
+it('nodes that mint in the same millisecond have ids of their own, rising, behind those of one machine', async () => {
+  const clock = new ManualClock();
+  const before = new MessageIds(clock, new SeededIds(1)).next();
+  const store = new Store();
+  const minted = await Promise.all(
+    Array.from({ length: 12 }, async () => {
+      const ids = new MessageIdBlocks(store, clock, 10);
+      const own: string[] = [];
+      for (let i = 0; i < 35; i++) {
+        await ids.ready(1);
+        own.push(ids.next());
+      }
+      return own;
+    }),
+  );
+  expect(new Set(minted.flat()).size).toBe(12 * 35);
+  expect(minted.flat().filter((id) => !/^\d{17}$/.test(id) || id <= before)).toEqual([]);
+  for (const own of minted) expect([...own].sort()).toEqual(own);
+});
+
+it('without a home a node uses up its block, and has no ids until there is one again', async () => {
+  const store = new Store();
+  const ids = new MessageIdBlocks(store, new ManualClock(), 4);
+  await ids.ready(1);
+  store.isDown = true;
+  for (let i = 0; i < 4; i++) ids.next();
+  expect(() => ids.next()).toThrow('has not reserved message IDs');
+  await expect(ids.ready(1)).rejects.toMatchObject({ kind: 'unavailable' });
+  store.isDown = false;
+  await ids.ready(1);
+  expect(ids.next()).toMatch(/^\d{17}$/);
+});

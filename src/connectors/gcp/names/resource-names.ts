@@ -1,0 +1,156 @@
+import { createHash } from 'node:crypto';
+import { percentDecode, percentEncode } from '../../../base/percent.js';
+import { channelName, channelNameFault, type ChannelName } from '../../../core/channel-name.js';
+import { invalidArgument, resourceNotFound } from '../errors.js';
+import { keyPrefix, nameOfKey, prefixOfKey } from '../../kit/access/namespaces.js';
+
+/**
+ * Names of Pub/Sub resources and the channels behind them. The topic with the key `t` is the log `gcp.{t}`, and the
+ * subscription with the key `s` is the queue `gcp.sub.{s}`. `Projects` decides which key a name has.
+ */
+
+export type Collection = 'topics' | 'subscriptions' | 'snapshots' | 'schemas';
+
+export interface ResourceName {
+  readonly project: string;
+  readonly id: string;
+}
+
+/** What a subscription's topic field says when the topic is gone. */
+export const DELETED_TOPIC = '_deleted-topic_';
+
+/** Marks of a subscription's per-key channels; reserved in subscription ids. */
+export const KEY_MARK = '.k.';
+export const HASHED_KEY_MARK = '.h.';
+
+/** Topic ids must not begin with it: it is the name space of the subscriptions' queues. */
+const SUBSCRIPTION_PREFIX = 'sub.';
+
+/** Longest part of a channel name behind the subscription's own; longer encoded keys are hashed. Keeps ack ids short. */
+const KEY_SUFFIX_BYTES_MAX = 120;
+
+const PROJECT = /^[A-Za-z0-9][A-Za-z0-9._:-]*$/;
+const ID = /^[A-Za-z][A-Za-z0-9\-_.~+%]{2,254}$/;
+const PROJECT_CHARS_MAX = 255;
+const ESCAPED_DOT = '%2E';
+
+/** Reads `projects/{p}/{collection}/{id}`; throws `invalid-argument`. */
+export function parseResourceName(name: string, collection: Collection): ResourceName {
+  const parts = name.split('/');
+  const [root, project, kind, id] = parts;
+  if (
+    parts.length !== 4 ||
+    root !== 'projects' ||
+    kind !== collection ||
+    project === undefined ||
+    id === undefined ||
+    !isProject(project)
+  ) {
+    throw invalidName(name, collection);
+  }
+  return { project, id };
+}
+
+/** Reads `projects/{p}`; throws `invalid-argument`. */
+export function parseProject(name: string): string {
+  const [root, project, ...rest] = name.split('/');
+  if (root !== 'projects' || project === undefined || rest.length > 0 || !isProject(project)) {
+    throw invalidArgument(`Invalid project name given (name=${name}).`);
+  }
+  return project;
+}
+
+/** The full name of a resource: in the project that its key names, if any, and otherwise in `project`. */
+export function resourceName(project: string, collection: Collection, key: string): string {
+  const own = prefixOfKey(key).slice(1, -1).replaceAll(ESCAPED_DOT, '.');
+  return `projects/${own || project}/${collection}/${nameOfKey(key)}`;
+}
+
+/** What the keys of a project start with. It must not contain the marks of ordering keys. */
+export function projectPrefix(project: string): string {
+  return keyPrefix(project.replace(/\.(?=[kh]\.)/g, ESCAPED_DOT));
+}
+
+/** Checks an id that is about to be created; throws `invalid-argument`. */
+export function checkNewTopicId(name: string, id: string): void {
+  checkId(name, 'topics', id);
+  if (id.startsWith(SUBSCRIPTION_PREFIX)) {
+    throw invalidArgument(`Invalid resource name given (name=${name}): a topic id cannot begin with "sub.".`);
+  }
+}
+
+/** Checks an id that is about to be created; throws `invalid-argument`. */
+export function checkNewSubscriptionId(name: string, id: string): void {
+  checkId(name, 'subscriptions', id);
+  if (id.includes(KEY_MARK) || id.includes(HASHED_KEY_MARK)) {
+    throw invalidArgument(
+      `Invalid resource name given (name=${name}): a subscription id cannot contain ".k." or ".h.".`,
+    );
+  }
+}
+
+/** Checks an id that is about to be created; throws `invalid-argument`. */
+export function checkNewSnapshotId(name: string, id: string): void {
+  checkId(name, 'snapshots', id);
+}
+
+/** Checks an id that is about to be created; throws `invalid-argument`. */
+export function checkNewSchemaId(name: string, id: string): void {
+  checkId(name, 'schemas', id);
+}
+
+/** Why there is no such resource: there could never be, which is `invalid-argument`, or there is not, `not-found`. */
+export function missingResource(name: string, collection: Collection, key: string): Error {
+  const id = nameOfKey(key);
+  return isPossibleId(id) || id === DELETED_TOPIC ? resourceNotFound(id) : invalidName(name, collection);
+}
+
+export function topicChannel(id: string): ChannelName {
+  return channelName(`gcp.${id}`);
+}
+
+/** The id of the topic that would have this log. Undefined for a log of another protocol. */
+export function topicIdOfChannel(channel: ChannelName): string | undefined {
+  return channel.startsWith('gcp.') ? channel.slice('gcp.'.length) : undefined;
+}
+
+export function subscriptionChannel(id: string): ChannelName {
+  return channelName(`gcp.${SUBSCRIPTION_PREFIX}${id}`);
+}
+
+/** What the channel of an ordering key has behind the subscription's channel. */
+export function orderingKeySuffix(key: string): string {
+  const suffix = KEY_MARK + percentEncode(key);
+  if (suffix.length <= KEY_SUFFIX_BYTES_MAX) return suffix;
+  return HASHED_KEY_MARK + createHash('sha256').update(key, 'utf8').digest('hex');
+}
+
+/** The ordering key that a channel of the subscription stands for, or ''. A hashed key cannot be recovered. */
+export function orderingKeyOfChannel(subscriptionId: string, channel: string): string {
+  const prefix = `gcp.${SUBSCRIPTION_PREFIX}${subscriptionId}${KEY_MARK}`;
+  if (!channel.startsWith(prefix)) return '';
+  const key = channel.slice(prefix.length);
+  // A group whose name was taken has `%` appended. A sender may also have left the key unencoded.
+  return percentDecode(key.replace(/%+$/, '')) ?? key;
+}
+
+function checkId(name: string, collection: Collection, id: string): void {
+  if (!isPossibleId(id)) throw invalidName(name, collection);
+  const fault = channelNameFault(`gcp.${id}`);
+  if (fault !== undefined) throw invalidArgument(`Invalid resource name given (name=${name}): ${fault}.`);
+}
+
+function isPossibleId(id: string): boolean {
+  return ID.test(id) && !id.startsWith('goog');
+}
+
+function isProject(project: string): boolean {
+  return project.length <= PROJECT_CHARS_MAX && PROJECT.test(project);
+}
+
+function invalidName(name: string, collection: Collection): Error {
+  return invalidArgument(
+    `Invalid [${collection}] name: (name=${name}). Refer to ` +
+      'https://cloud.google.com/pubsub/docs/pubsub-basics#resource_names for more information.',
+  );
+}

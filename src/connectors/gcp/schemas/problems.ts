@@ -1,0 +1,70 @@
+import { StepLimitError } from '../../../base/step-budget.js';
+import { invalidArgument } from '../errors.js';
+import { status } from '../../kit/grpc/status-codes.js';
+import { statusWithInfo } from '../requests/status-details.js';
+import type { Schema } from '../wire/gen/google/pubsub/v1/schema_pb.js';
+import { compileRecord, type CompiledSchema, type DataEncoding } from './compiled-schema.js';
+import type { MessageData } from './message-data.js';
+import type { DefinitionRecord } from './records.js';
+import { SchemaFault } from './schema-error.js';
+
+/** What is stored of a schema in a request. */
+export function definitionOf({ definition, configuration }: Schema): DefinitionRecord {
+  if (configuration.case === undefined) return { definition };
+  const { rootMessage, compiledBytes } = configuration.value;
+  return {
+    definition,
+    compiled: { rootMessage, compiledBytes: Buffer.from(compiledBytes).toString('base64') },
+  };
+}
+
+/** Understands the definition of a request; throws `invalid-argument`. */
+export function compileRequested(schema: Schema): CompiledSchema {
+  try {
+    return compileRecord(schema.type, definitionOf(schema), 'request');
+  } catch (caught) {
+    if (!(caught instanceof SchemaFault)) throw caught;
+    throw invalidArgument(`Invalid schema definition: ${caught.message}.`);
+  }
+}
+
+/** Validates data. Returns why it does not fit the schema; throws `invalid-argument` when the step budget is used up. */
+export function dataFault(
+  schema: CompiledSchema,
+  data: MessageData,
+  encoding: DataEncoding,
+): string | undefined {
+  try {
+    schema.check(data, encoding);
+    return undefined;
+  } catch (caught) {
+    if (caught instanceof SchemaFault) return caught.message;
+    if (!(caught instanceof StepLimitError)) throw caught;
+    throw invalidArgument(
+      `Cannot validate the messages against their schema: ${caught.message}. Send fewer or smaller messages in one request, or allow fewer revisions.`,
+    );
+  }
+}
+
+const FORMATS = { AVRO: 'AVRO', PROTOCOL_BUFFER: 'PROTO' } as const;
+
+/** How data that is none of its schema is refused, with Google's sentence and reason. */
+export function invalidData(parts: {
+  readonly schema: CompiledSchema;
+  readonly encoding: DataEncoding;
+  readonly fault: string;
+  /** '' = the schema is no stored one. */
+  readonly revisionInfo: string;
+}): Error {
+  const { schema, encoding, fault, revisionInfo } = parts;
+  return statusWithInfo(
+    status.INVALID_ARGUMENT,
+    'Invalid data in message: Message failed schema validation.',
+    [
+      {
+        reason: `INVALID_${encoding}_${FORMATS[schema.type]}_MESSAGE`,
+        metadata: { message: `Message failed schema validation: ${fault}.`, revisionInfo },
+      },
+    ],
+  );
+}

@@ -1,0 +1,82 @@
+import type { Broker } from '../../../core/broker-api.js';
+import type { Faults } from '../../../core/faults/faults.js';
+import type { Consumer, ConsumeRequest } from '../../../core/queue-types.js';
+
+type FaultyCalls = Pick<Broker, 'send' | 'append' | 'receive' | 'consume' | 'settle'>;
+
+/** The same broker, except that the test API's faults apply to sends, receives, consumers and acknowledgements. */
+export function withFaults(broker: Broker, faults: Faults): Broker {
+  const methods = new Map<PropertyKey, unknown>(Object.entries(faultyCalls(broker, faults)));
+  return new Proxy(broker, {
+    get(target, name): unknown {
+      const known = methods.get(name);
+      if (known !== undefined) return known;
+      const value: unknown = Reflect.get(target, name);
+      if (typeof value !== 'function') return value;
+      // Methods use private fields, which a proxy does not have.
+      return methods.set(name, value.bind(target)).get(name);
+    },
+  });
+}
+
+function faultyCalls(broker: Broker, faults: Faults): FaultyCalls {
+  const { calls } = faults;
+  return {
+    send: (messages, options) => {
+      if (!faults.isActive) return broker.send(messages, options);
+      const subjects = messages.map(({ channel, id }) => ({ resource: channel, messageId: id }));
+      return calls.run(
+        { operation: 'send', subjects },
+        () => broker.send(messages, options),
+        (outcomes) =>
+          outcomes.flatMap((one) => (one.ok ? [{ resource: one.channel, messageId: one.id }] : [])),
+      );
+    },
+    append: (events, options) => {
+      if (!faults.isActive) return broker.append(events, options);
+      const subjects = events.map(
+        ({ channel, id }) => ({ resource: channel, messageId: id, resourceKind: 'log' }) as const,
+      );
+      return calls.run(
+        { operation: 'send', subjects },
+        () => broker.append(events, options),
+        (results) => subjects.map((subject, i) => ({ ...subject, messageId: results[i]?.id })),
+      );
+    },
+    receive: (request) => calls.receive(broker, request),
+    consume: (request) => consume(broker, faults, request),
+    settle: (request) =>
+      request.settlement.kind === 'ack'
+        ? calls.acknowledge(request.tokens, () => broker.settle(request))
+        : broker.settle(request),
+  };
+}
+
+/** A `disconnect` fault cancels the consumer, with the fault as the reason. */
+function consume(broker: Broker, { calls }: Faults, request: ConsumeRequest): Consumer {
+  let consumer: Consumer | undefined;
+  const stopListening = calls.listen({ resource: request.channel }, (fault) => {
+    consumer?.cancel();
+    request.onCancel(fault);
+  });
+  const onCancel: ConsumeRequest['onCancel'] = (reason) => {
+    stopListening();
+    request.onCancel(reason);
+  };
+  try {
+    const started = (consumer = broker.consume({ ...request, onCancel }));
+    return {
+      get active() {
+        return started.active;
+      },
+      grant: (messages, bytes) => started.grant(messages, bytes),
+      cancel() {
+        stopListening();
+        started.cancel();
+      },
+    };
+  } catch (error) {
+    stopListening();
+    throw error;
+  }
+}

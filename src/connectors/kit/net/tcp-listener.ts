@@ -1,0 +1,190 @@
+import type { EventEmitter } from 'node:events';
+import { createServer } from 'node:net';
+import type { AddressInfo, Server, Socket } from 'node:net';
+import { realTime, type Clock } from '../../../base/clock.js';
+import { deferred } from '../../../base/deferred.js';
+import type { Log } from '../../../base/log.js';
+import { logRefusal } from '../../../base/refusal-log.js';
+import { within } from '../../../base/within.js';
+import { bind } from './bind.js';
+import { peerAddress, type ClientConnection } from './client-connection.js';
+import { TlsGate, type TlsSource } from './tls-gate.js';
+
+/** Emitted on an admitted socket whose way is about to end: its peer is drained, and nobody else. */
+export const LEAVING = Symbol('leaving');
+
+/** One client of a TCP listener: what the listener needs to drain and stop it. */
+export interface PeerConnection {
+  /** Tells the peer to go and lets what runs end; the socket closes when that is done. */
+  drain(): void;
+  /** Closes the socket at once. */
+  destroy(): void;
+  /** What the list of connections shows of it. */
+  describe?(): Partial<Pick<ClientConnection, 'user' | 'name' | 'consumes'>>;
+}
+
+export interface TcpListenerOptions {
+  readonly host: string;
+  /** 0 = a free one. */
+  readonly port: number;
+  /** Further ports that serve the same. */
+  readonly extraPorts?: readonly number[] | undefined;
+  /** Open sockets; more are closed as they come. 0 = no bound. */
+  readonly connectionsMax: number;
+  /** The setting that `connectionsMax` comes from, if any. */
+  readonly connectionsSetting?: string | undefined;
+  /** Turns on TCP keep-alive probes. */
+  readonly keepAlive?: boolean;
+  readonly clock: Clock;
+  readonly log: Log;
+  /** Connections begin with a TLS handshake. `protocols` are offered by ALPN. */
+  readonly tls?: { readonly source: TlsSource; readonly protocols: readonly string[] } | undefined;
+  /** Takes over a new socket, with Nagle's algorithm off. It must not throw. */
+  readonly accept: (socket: Socket) => PeerConnection;
+}
+
+/** A bound TCP port and the connections it accepted. `start`, `drain` and `stop` are idempotent. */
+export class TcpListener {
+  readonly #options: TcpListenerOptions;
+  #servers: readonly Server[] = [];
+  readonly #gate: TlsGate | undefined;
+  readonly #peers = new Map<Socket, PeerConnection>();
+  readonly #accepted = new WeakMap<Socket, Pick<ClientConnection, 'id' | 'connectedAt'>>();
+  /** Resolves when the last connection closes during a drain or a stop. */
+  readonly #idle = deferred<undefined>();
+  #draining = false;
+  acceptedConnections = 0;
+  refusedConnections = 0;
+
+  constructor(options: TcpListenerOptions) {
+    this.#options = options;
+    const { tls, clock, log } = options;
+    if (tls !== undefined) {
+      this.#gate = new TlsGate({
+        ...tls,
+        clock: realTime(clock),
+        log,
+        admitted: (socket) => this.#open(socket),
+      });
+    }
+  }
+
+  get connections(): number {
+    return this.#peers.size;
+  }
+
+  /** The open connections. Closing one cuts its socket. */
+  *list(protocol: string): Iterable<ClientConnection> {
+    for (const [socket, peer] of this.#peers) {
+      const accepted = this.#accepted.get(socket);
+      if (accepted === undefined || socket.destroyed) continue;
+      yield {
+        ...accepted,
+        protocol,
+        peer: peerAddress(socket.remoteAddress, socket.remotePort),
+        bytesIn: socket.bytesRead,
+        bytesOut: socket.bytesWritten,
+        consumes: [],
+        ...peer.describe?.(),
+        close: () => peer.destroy(),
+      };
+    }
+  }
+
+  /** Binds the port; rejects when it cannot. Resolves with the bound port. */
+  async start(): Promise<number> {
+    if (this.#servers.length === 0) {
+      const { host, port, extraPorts = [], keepAlive = false, log } = this.#options;
+      const create = (): Server =>
+        createServer({ noDelay: true, keepAlive }, (socket) => this.#onConnection(socket));
+      for (const one of new Set([port, ...extraPorts]))
+        this.#servers = [...this.#servers, ...(await bind(create, host, one))];
+      // Without a listener, a failing accept (out of file descriptors) would end the process.
+      for (const server of this.#servers)
+        server.on('error', (error) => log.error('TCP listener failed', { error }));
+    }
+    return this.address.port;
+  }
+
+  /** The bound address. Only after `start`. */
+  get address(): AddressInfo {
+    const address = this.#servers[0]?.address() ?? null;
+    if (address === null || typeof address === 'string') throw new Error('The listener is not bound');
+    return address;
+  }
+
+  /** Serves a connection that another node accepted, behind its TLS, and drains it on `LEAVING`. */
+  admit(socket: Socket): void {
+    this.serve(socket);
+    (socket as EventEmitter).once(LEAVING, () => this.#peers.get(socket)?.drain());
+  }
+
+  /** Like `admit`, but ignores `LEAVING`. */
+  serve(socket: Socket): void {
+    if (this.#isFull()) this.#turnAway(socket);
+    else this.#open(socket);
+  }
+
+  /** Gives the port back; connections stay. */
+  unbind(): void {
+    for (const server of this.#servers) server.close();
+    this.#servers = [];
+  }
+
+  /** Accepts nothing new, drains every peer and resolves when all are gone, at the latest after `graceMs`. */
+  async drain(graceMs: number): Promise<void> {
+    this.#stopAccepting();
+    if (this.#peers.size === 0) return;
+    const gone = within(this.#options.clock, graceMs, this.#idle.promise);
+    for (const peer of [...this.#peers.values()]) peer.drain();
+    await gone;
+  }
+
+  /** Closes the port and every socket; resolves when all are closed. */
+  async stop(): Promise<void> {
+    this.#stopAccepting();
+    if (this.#peers.size === 0) return;
+    for (const peer of [...this.#peers.values()]) peer.destroy();
+    await this.#idle.promise;
+  }
+
+  #stopAccepting(): void {
+    this.#draining = true;
+    this.unbind();
+    this.#gate?.stop();
+  }
+
+  #onConnection(socket: Socket): void {
+    if (this.#isFull()) this.#turnAway(socket);
+    else if (this.#gate !== undefined) this.#gate.admit(socket);
+    else this.#open(socket);
+  }
+
+  /** Whether a new connection must be refused. Logs that. */
+  #isFull(): boolean {
+    const { connectionsMax, connectionsSetting } = this.#options;
+    if (connectionsMax === 0 || this.#peers.size + (this.#gate?.pending ?? 0) < connectionsMax) return false;
+    if (connectionsSetting !== undefined)
+      logRefusal(this.#options, connectionsSetting, `${connectionsMax} connections are open already`);
+    return true;
+  }
+
+  #turnAway(socket: Socket): void {
+    this.refusedConnections++;
+    socket.destroy();
+  }
+
+  #open(socket: Socket): void {
+    if (this.#draining) {
+      this.#turnAway(socket);
+      return;
+    }
+    const connectedAt = realTime(this.#options.clock).now();
+    this.#accepted.set(socket, { id: ++this.acceptedConnections, connectedAt });
+    this.#peers.set(socket, this.#options.accept(socket));
+    socket.once('close', () => {
+      this.#peers.delete(socket);
+      if (this.#draining && this.#peers.size === 0) this.#idle.resolve(undefined);
+    });
+  }
+}

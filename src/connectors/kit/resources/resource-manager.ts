@@ -1,0 +1,196 @@
+import type { Client } from '../../../core/access/gatekeeper.js';
+import type { ChannelName } from '../../../core/channel-name.js';
+import { BrokerError } from '../../../core/errors.js';
+import type { Placement } from '../../../core/ports/placement.js';
+import type { ChannelPrefix, PrefixFinder } from '../channel-prefixes.js';
+import { readPage } from './listing.js';
+import type {
+  Actor,
+  ConnectorResources,
+  Definition,
+  PublishRequest,
+  PublishResult,
+  Resource,
+  ResourceCollection,
+  ResourceOperations,
+} from './resources.js';
+import { readShape } from '../schemas/read.js';
+
+/** Says which resource is meant. */
+type ResourceKey = Pick<Resource, 'kind' | 'id'>;
+
+interface ResourceQuery {
+  /** Absent: all kinds. */
+  readonly kind?: string | undefined;
+  /** The `next` of the previous page. */
+  readonly after?: string | undefined;
+  readonly max: number;
+}
+
+/** How messages name a resource: `SQS queue 'orders'`. */
+export function labelOf({ type, name }: Resource): string {
+  return `${type} '${name}'`;
+}
+
+/** Whether the access rules let the client know of the resource. */
+export function isVisible(resource: Resource, client: Client | undefined): boolean {
+  if (client === undefined) return true;
+  return resource.isVisibleTo?.(client) ?? client.sees(resource.usesLog ? 'log' : 'queue', resource.channel);
+}
+
+/** The resources of all connectors. Its methods throw only BrokerError. */
+export class ResourceManager {
+  readonly prefixes: readonly ChannelPrefix[];
+  readonly prefixOf: PrefixFinder;
+  readonly #connectors: readonly ConnectorResources[];
+  readonly #placement: Placement | undefined;
+
+  constructor(
+    connectors: readonly ConnectorResources[],
+    { prefixes, prefixOf }: Pick<ResourceManager, 'prefixes' | 'prefixOf'>,
+    placement?: Placement,
+  ) {
+    this.prefixes = prefixes;
+    this.prefixOf = prefixOf;
+    this.#connectors = connectors;
+    this.#placement = placement;
+  }
+
+  /** A manager that has these resources too. */
+  with(more: ConnectorResources): ResourceManager {
+    return new ResourceManager([...this.#connectors, more], this, this.#placement);
+  }
+
+  /** In alphabetical order. */
+  get kinds(): readonly string[] {
+    return this.#connectors.flatMap(({ collections }) => collections.map(({ kind }) => kind)).sort();
+  }
+
+  collection(kind: string): ResourceCollection {
+    for (const { collections } of this.#connectors)
+      for (const collection of collections) if (collection.kind === kind) return collection;
+    const text = `There are no resources of the kind '${kind}'. The kinds are: ${this.kinds.join(', ')}.`;
+    throw new BrokerError('invalid-argument', text);
+  }
+
+  /** The resource that a channel name stands for, whoever may see it. Aliases are not followed. */
+  find(channel: ChannelName): Resource | undefined {
+    return this.#connectors.map((one) => one.find(channel)).find((found) => found !== undefined);
+  }
+
+  /** One page of the resources that the client may see, by kind and id. `next` is set when more follow. */
+  list(
+    client: Client | undefined,
+    { kind, after = '', max }: ResourceQuery,
+  ): { readonly resources: readonly Resource[]; readonly next: string | undefined } {
+    const collections = (kind === undefined ? this.kinds : [kind]).map((one) => this.collection(one));
+    const { items, lastKey } = readPage(
+      {
+        *from(cursor) {
+          for (const collection of collections) {
+            const start = cursorOf({ kind: collection.kind, id: '' });
+            if (cursor.startsWith(start)) yield* collection.list(cursor.slice(start.length));
+            else if (start > cursor) yield* collection.list('');
+          }
+        },
+        keyOf: cursorOf,
+        includes: (resource: Resource) => isVisible(resource, client),
+      },
+      after,
+      max,
+    );
+    return { resources: items, next: lastKey };
+  }
+
+  /** Throws `not-found`, also for a resource that the client may not see. */
+  get(client: Client | undefined, { kind, id }: ResourceKey): Resource {
+    const resource = this.collection(kind).get(id);
+    if (resource !== undefined && isVisible(resource, client)) return resource;
+    throw new BrokerError('not-found', `There is no ${kind} '${id}'.`);
+  }
+
+  create(actor: Actor, kind: string, given: unknown): Promise<Resource> {
+    return this.#change(kind, async (operations) => {
+      const definition = readDefinition(kind, operations, given);
+      await operations.create(actor, definition);
+      return this.get(undefined, { kind, id: operations.idOf(definition) ?? '' });
+    });
+  }
+
+  /** Sets the fields of the definition that `changes` lists. */
+  update(actor: Actor, key: ResourceKey, changes: Definition): Promise<Resource> {
+    return this.#change(key.kind, async (operations) => {
+      const resource = this.get(actor.client, key);
+      const refusal = (what: string): BrokerError =>
+        new BrokerError('invalid-argument', `Cannot change ${what}. Delete it and create it again.`);
+      if (operations.update === undefined) throw refusal(labelOf(resource));
+      const { definition: current } = resource.describe();
+      const given = { ...changes };
+      for (const field of operations.keyFields ?? ['name']) {
+        if (field in changes && changes[field] !== current[field])
+          throw refusal(`the ${field} of ${labelOf(resource)}`);
+        given[field] = current[field];
+      }
+      await operations.update(actor, key.id, readDefinition(key.kind, operations, given));
+      return this.get(undefined, key);
+    });
+  }
+
+  async delete(actor: Actor, key: ResourceKey): Promise<void> {
+    await this.#change(key.kind, (operations) => operations.delete(actor, this.get(actor.client, key)));
+  }
+
+  /** Throws unless the client can publish to the resource through this node. */
+  publisherOf(client: Client, resource: Resource): NonNullable<ResourceCollection['publish']> {
+    client.require(resource.usesLog ? 'log' : 'queue', 'write', resource.channel);
+    const { publish, operations } = this.collection(resource.kind);
+    if (publish !== undefined) return publish;
+    throw cannotPublish(
+      resource,
+      operations === undefined ? notRunning() : new BrokerError('invalid-argument', 'It takes no messages.'),
+    );
+  }
+
+  /** An error in the result names the resource. */
+  async publish(request: PublishRequest): Promise<PublishResult> {
+    const { ids, error } = await this.publisherOf(request.client, request.resource)(request);
+    return error === undefined ? { ids } : { ids, error: cannotPublish(request.resource, error) };
+  }
+
+  async #change<T>(kind: string, change: (operations: ResourceOperations) => Promise<T>): Promise<T> {
+    const collection = this.collection(kind);
+    // Operations check the registry before they change it, and only there is it never behind.
+    if (this.#placement?.isHere('home') === false) {
+      const text = 'Resources can be changed only on the node that leads the controller partition.';
+      throw new BrokerError('unavailable', text);
+    }
+    if (collection.operations === undefined) throw notRunning();
+    try {
+      return await change(collection.operations);
+    } catch (caught) {
+      const connector = this.#connectors.find(({ collections }) => collections.includes(collection));
+      throw connector?.brokerErrorOf?.(caught) ?? BrokerError.from(caught);
+    }
+  }
+}
+
+export function cannotPublish(resource: Resource, cause: BrokerError): BrokerError {
+  return new BrokerError(cause.kind, `Cannot publish to ${labelOf(resource)}: ${cause.message}`, { cause });
+}
+
+/** The separator sorts before every character of a kind, so cursors have the order of kinds. */
+function cursorOf({ kind, id }: ResourceKey): string {
+  return `${kind},${id}`;
+}
+
+function readDefinition(kind: string, { schema }: ResourceOperations, given: unknown): Definition {
+  const read = readShape(schema, given);
+  if ('value' in read) return read.value;
+  const [{ path, text }] = read.faults;
+  throw new BrokerError('invalid-argument', `Invalid ${kind}: ${path.join('.') || 'the definition'} ${text}`);
+}
+
+export function notRunning(): BrokerError {
+  const reason = 'Its connector is not running on this node. Enable it, or wait until the node has started.';
+  return new BrokerError('unavailable', reason);
+}

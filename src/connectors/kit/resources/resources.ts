@@ -1,0 +1,309 @@
+import type * as v from 'valibot';
+import type { Client } from '../../../core/access/gatekeeper.js';
+import type { ChannelName } from '../../../core/channel-name.js';
+import { BrokerError } from '../../../core/errors.js';
+import type { Tags } from '../../../core/message.js';
+import type { MessageFormat } from './message-format.js';
+import type { RegistryEntry, RegistryIndex, RegistryView } from '../../../core/registry/types.js';
+import { readPage } from './listing.js';
+import { nameOfKey } from '../access/namespaces.js';
+import type { KindDescription } from './resource-kinds.js';
+
+/** How many registry entries `each` reads at a time. */
+const ENTRIES_PER_READ = 200;
+
+/** A connector's queues, topics and the like, in its users' terms. `ResourceManager` joins those of all connectors. */
+export interface ConnectorResources {
+  readonly collections: readonly ResourceCollection[];
+  /** The resource that a channel name stands for. Aliases are not followed. */
+  find(channel: ChannelName): Resource | undefined;
+  /** Converts what the protocol's operations throw. Absent: they throw BrokerError. */
+  readonly brokerErrorOf?: ((caught: unknown) => BrokerError) | undefined;
+}
+
+/** All resources of one kind. Reading works from the store alone and checks no permissions. */
+export interface ResourceCollection {
+  /** Unique among all connectors, such as `sqs-queue`. */
+  readonly kind: string;
+  /** In code unit order of their ids, starting at `from` or earlier. */
+  list(from: string): Iterable<Resource>;
+  /**
+   * All of them in any order. Resources may be created and deleted while the iteration is paused. It yields undefined
+   * for each channel that it skips, so that the caller can pause in between. Absent: `list` allows changes.
+   */
+  readonly each?: () => Iterable<Resource | undefined>;
+  get(id: string): Resource | undefined;
+  /**
+   * Its resources that may have a link of this relation to `target`, found without reading all of them. It may return more than
+   * those. Absent: all are read.
+   */
+  readonly linkedTo?: (relation: ResourceLink['relation'], target: Resource) => Iterable<Resource>;
+  readonly description?: KindDescription;
+  /** Absent while the connector is not running on this node. */
+  readonly operations?: ResourceOperations | undefined;
+  /** Absent for a kind that takes no messages, and where publishing needs a connector that is not running on this node. */
+  readonly publish?: Publish | undefined;
+  /** Absent: a published message goes to the resource itself. */
+  readonly preview?: Preview | undefined;
+  /** The resources that their clients know by this name. Absent: at most the one whose channel is its prefix and the name. */
+  readonly named?: (name: string) => Iterable<Resource>;
+  /** Whether `publish` reads `delayMs`. */
+  readonly takesDelay?: boolean;
+  /** How its queues show and redrive messages. Absent: as native queues do. */
+  readonly format?: MessageFormat;
+}
+
+export interface Resource {
+  readonly kind: string;
+  /** Unique within the kind. */
+  readonly id: string;
+  /** The protocol's own term, such as `SQS queue` or `Pub/Sub topic`. */
+  readonly type: string;
+  /** The name that the protocol's clients use. */
+  readonly name: string;
+  /** Its name in access rules and, unless it is a `route`, in the admin API. */
+  readonly channel: ChannelName;
+  /**
+   * A `topic` is published to, a `queue` is sent to, and an `internal` queue holds the connector's own state. A `route`, such as an
+   * exchange or a binding, only passes messages on and has no channel of its own.
+   */
+  readonly role: 'topic' | 'queue' | 'internal' | 'route';
+  /** The resource is stored in the log of this name. */
+  readonly usesLog: boolean;
+  /** Of a topic: its messages can carry the native API's metadata. */
+  readonly keepsMetadata?: boolean;
+  /** Present when the resource depends on the queue of this name: a sentence that says how to delete the resource. */
+  readonly queueDeletion?: string;
+  /** Absent: a client sees the resource if it has any right to its channel. */
+  readonly isVisibleTo?: (client: Client) => boolean;
+  /** Computed on demand, because most callers need only the names. */
+  describe(): ResourceDetails;
+  /** Its part in the topology, which is cheaper to get than the details. Absent: it has only the links of its details. */
+  readonly routing?: () => ResourceRouting;
+}
+
+export interface ResourceRouting {
+  readonly links: readonly ResourceLink[];
+  /** The filter or binding key that selects its messages. */
+  readonly filter?: string | undefined;
+  /** Where the broker itself delivers its messages. */
+  readonly endpoints?: readonly Endpoint[];
+  /** The broker created it, so it is left out of the topology while it is unused. */
+  readonly isBuiltIn?: boolean;
+}
+
+/** A destination outside the broker. */
+export interface Endpoint {
+  readonly kind: 'endpoint' | 'function';
+  /** An address without its password, or a function's name. */
+  readonly name: string;
+  readonly relation: 'push' | 'trigger';
+}
+
+/** A URL with its password hidden. */
+export function shownUrl(url: string): string {
+  return url.replace(/^(https?:\/\/[^/?#@:]*):[^/?#]*@/, '$1:****@');
+}
+
+/** A resource's settings, in the form that declares it in the configuration file. */
+export type Definition = Readonly<Record<string, unknown>>;
+
+export interface ResourceDetails {
+  readonly definition: Definition;
+  /** What clients address it by besides its name, such as `arn` and `url`. */
+  readonly addresses?: Readonly<Record<string, string>>;
+  readonly links: readonly ResourceLink[];
+}
+
+/** Points to another resource, which need not exist: messages come from a `source` and go to the others. */
+export interface ResourceLink {
+  readonly relation: 'source' | 'target' | 'dead-letter' | 'alternate';
+  readonly kind: string;
+  readonly id: string;
+}
+
+/** One link, or none if there is no id. */
+export function linkTo(
+  relation: ResourceLink['relation'],
+  kind: string,
+  id: string | undefined,
+): readonly ResourceLink[] {
+  return id === undefined ? [] : [{ relation, kind, id }];
+}
+
+/** On whose behalf an operation runs. */
+export interface Actor {
+  /** Whose permissions are checked. Undefined for the broker's own configuration, which may do everything. */
+  readonly client: Client | undefined;
+  /** Recorded as the sender, where the protocol has one. */
+  readonly senderId: string;
+}
+
+/** Calls the operations that a client on the wire calls, with the same validation and permission checks. */
+export interface ResourceOperations<D extends Definition = Definition> {
+  readonly schema: v.GenericSchema<unknown, D>;
+  /** The fields of a definition that say which resource it is, which `update` cannot change. Default: `name`. */
+  readonly keyFields?: readonly string[];
+  /** The id of the resource that a definition describes. Undefined while the server has yet to assign it. */
+  idOf(definition: D): string | undefined;
+  /** If the resource exists, the protocol decides whether that is an error. */
+  create(actor: Actor, definition: D): Promise<unknown>;
+  /** Sets what the definition lists and leaves the rest. Absent: the protocol cannot change such a resource. */
+  update?(actor: Actor, id: string, definition: D): Promise<unknown>;
+  delete(actor: Actor, resource: Resource): Promise<unknown>;
+}
+
+/** A message for a resource, in no particular protocol's form. */
+export interface TopicMessage {
+  readonly body: Uint8Array;
+  /** Become the message's attributes or headers. */
+  readonly tags: Tags;
+  readonly metadata?: string | undefined;
+  /** The message group or ordering key. */
+  readonly groupId?: string | undefined;
+  readonly deduplicationId?: string | undefined;
+  /** Read only by resources that route by key, such as exchanges. */
+  readonly routingKey?: string | undefined;
+  readonly delayMs?: number | undefined;
+  /**
+   * Set for a message that is moved out of a queue, and unique to its place there. A topic that deduplicates uses it in place of
+   * the message's original id, which would get the message dropped as a duplicate of itself.
+   */
+  readonly moveId?: string | undefined;
+  /** Set for a message that was saved from a queue and is being restored. Its attributes are in `tags`. */
+  readonly saved?: SavedFields | undefined;
+}
+
+/** What `ShownMessage` had besides the body and the attributes' texts. A protocol reads the properties that it knows. */
+export interface SavedFields {
+  /** The `protocol` of the queue's `MessageFormat`. Absent in files of older versions, and in those written by hand. */
+  readonly protocol?: string | undefined;
+  readonly messageId?: string | undefined;
+  readonly attributeTypes: Tags;
+  readonly properties: Readonly<Record<string, string>>;
+  readonly encodedProperties?: string | undefined;
+  readonly routingKey?: string | undefined;
+}
+
+export interface PublishRequest extends Actor {
+  readonly client: Client;
+  readonly resource: Resource;
+  readonly messages: readonly TopicMessage[];
+}
+
+/** Messages are published in order, up to the first one that fails. */
+export interface PublishResult {
+  /** One id for each message that was published. */
+  readonly ids: readonly string[];
+  /** Why the next message was not published. Absent when all were. */
+  readonly error?: BrokerError;
+}
+
+/** Publishes as a client of the protocol would, with the same checks. */
+export type Publish = (request: PublishRequest) => Promise<PublishResult>;
+
+/** A place that a message could go to. */
+export interface Destination {
+  /** A queue, a log, or the name of an exchange in access rules. */
+  readonly channel?: ChannelName | undefined;
+  /** Names a destination that has no channel. */
+  readonly endpoint?: string | undefined;
+  /** The subscription or exchange that leads there. */
+  readonly via?: string | undefined;
+  /** Why the message does not go there. Absent: it does. */
+  readonly reason?: string | undefined;
+}
+
+/** Says where `Publish` would put a message, with the same checks, and stores nothing. Rejects with BrokerError. */
+export type Preview = (request: PublishRequest, message: TopicMessage) => Promise<readonly Destination[]>;
+
+/** Publishes one message at a time. `publishOne` returns the message's id. */
+export async function publishEach(
+  messages: readonly TopicMessage[],
+  publishOne: (message: TopicMessage) => Promise<string>,
+  brokerErrorOf = (caught: unknown): BrokerError => BrokerError.from(caught),
+): Promise<PublishResult> {
+  const ids: string[] = [];
+  try {
+    for (const message of messages) ids.push(await publishOne(message));
+    return { ids };
+  } catch (caught) {
+    return { ids, error: brokerErrorOf(caught) };
+  }
+}
+
+/** Throws `invalid-argument` for a message that has a group or a deduplication id. `what` names resources that have neither. */
+export function rejectGroups(what: string, { groupId, deduplicationId }: TopicMessage): void {
+  if ((groupId ?? deduplicationId) === undefined) return;
+  const reason = `${what} have no message groups (--group) and no deduplication (--dedup-id).`;
+  throw new BrokerError('invalid-argument', reason);
+}
+
+/** For each relation that a kind of resource has: an index that groups them by the linked resource's id, without its namespace. */
+export type LinkIndexes = Readonly<Partial<Record<ResourceLink['relation'], RegistryIndex>>>;
+
+/** Defines one of `LinkIndexes`. `idOf` must depend on nothing but the entry. */
+// eslint-disable-next-line @typescript-eslint/no-unnecessary-type-parameters -- as in `RegistryView`, the caller names the type of its records
+export function linkIndex<T>(
+  kind: string,
+  idOf: (record: T, key: string) => string | undefined,
+): RegistryIndex {
+  return {
+    kind,
+    groupOf({ key, value }) {
+      const id = idOf(value as T, key);
+      return id === undefined ? undefined : nameOfKey(id);
+    },
+  };
+}
+
+/** The reading half of a collection whose resources are the registry's entries of one kind, with their keys as ids. */
+// eslint-disable-next-line @typescript-eslint/no-unnecessary-type-parameters -- as in `RegistryView`, the caller names the type of its records
+export function registryCollection<T>(
+  registry: RegistryView,
+  registryKind: string,
+  resourceOf: (id: string, record: T) => Resource,
+  links?: LinkIndexes,
+): Pick<ResourceCollection, 'list' | 'each' | 'get' | 'linkedTo'> {
+  const entries = {
+    from: (key: string) => registry.scan<T>(registryKind, key),
+    keyOf: ({ key }: { readonly key: string }) => key,
+  };
+  return {
+    *each() {
+      for (let after = ''; ;) {
+        const { items, lastKey } = readPage<RegistryEntry<T>>(entries, after, ENTRIES_PER_READ);
+        for (const { key, value } of items) yield resourceOf(key, value);
+        if (lastKey === undefined) return;
+        after = lastKey;
+      }
+    },
+    *list(from) {
+      for (const { key, value } of registry.scan<T>(registryKind, from)) yield resourceOf(key, value);
+    },
+    get(id) {
+      const entry = registry.get<T>(registryKind, id);
+      return entry && resourceOf(id, entry.value);
+    },
+    ...(links !== undefined && {
+      *linkedTo(relation, { id }) {
+        const index = links[relation];
+        // The entries are read at once, because the caller may pause between resources.
+        const found = index === undefined ? [] : [...registry.scanGroup<T>(index, nameOfKey(id))];
+        for (const { key, value } of found) yield resourceOf(key, value);
+      },
+    }),
+  };
+}
+
+/** Adds what a running connector can do, by kind, to the resources that are read from the store. */
+export function withOperations(
+  stored: ConnectorResources,
+  brokerErrorOf: ConnectorResources['brokerErrorOf'],
+  byKind: Readonly<
+    Record<string, Pick<ResourceCollection, 'operations' | 'publish' | 'preview' | 'takesDelay'>>
+  >,
+): ConnectorResources {
+  const collections = stored.collections.map((one) => ({ ...one, ...byKind[one.kind] }));
+  return { ...stored, collections, brokerErrorOf };
+}

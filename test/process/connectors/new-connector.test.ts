@@ -1,0 +1,119 @@
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { afterAll, describe, expect, it, onTestFinished, vi } from 'vitest';
+import { startPolymq, type RunningBroker } from '../../../src/app/index.js';
+import { configFrom, readConfig, unknownVariables } from '../../../src/app/read-config.js';
+import { exportStore, importStore } from '../../../src/app/store/stopped-store.js';
+import { SystemClock } from '../../../src/base/clock.js';
+import { SystemIds } from '../../../src/base/ids.js';
+import { silentLog } from '../../../src/base/log.js';
+import { runCli } from '../../support/broker/cli.js';
+import { temporaryFolder } from '../../support/harness/folder.js';
+import { askLines, linesConfig } from '../../support/lines-connector/client.js';
+import type { LinesConfig } from '../../support/lines-connector/config.js';
+import { getJson, listResources, ResourceClient } from '../../support/clients/resources.js';
+
+// The one line that adds the connector to the list.
+vi.mock('../../../src/app/connector-list.js', async (original) => ({
+  CONNECTORS: [
+    ...(await original<{ CONNECTORS: readonly unknown[] }>()).CONNECTORS,
+    (await import('../../support/lines-connector/descriptor.js')).linesDescriptor,
+  ],
+}));
+
+const folder = temporaryFolder();
+afterAll(() => folder.remove());
+
+const INBOX = { name: 'inbox', note: 'first' };
+
+async function start(store: string, lines: Partial<LinesConfig>): Promise<RunningBroker> {
+  const running = await startPolymq({
+    config: { ...linesConfig(lines), store: { path: join(folder.path, store) } },
+  });
+  onTestFinished(() => running.stop(0));
+  return running;
+}
+
+describe('a connector that is added to the list', () => {
+  const read = (environment: Record<string, string>, all = false) =>
+    readConfig({ flags: new Map(), environment, all });
+
+  it('is configured by the file, the environment and --all', async () => {
+    const file = join(folder.path, 'polymq.yaml');
+    writeFileSync(file, 'connectors:\n  lines:\n    port: 7001\n    boxes: [{ name: inbox, note: first }]\n');
+    const environment = { POLYMQ_CONFIG: file, CONNECTORS_LINES_ENABLE: 'true' };
+    expect((await read(environment)).config.connectors).toHaveProperty('lines', {
+      enable: true,
+      port: 7001,
+      connectionsMax: 1000,
+      boxes: [INBOX],
+    });
+    expect((await read({})).config.connectors).toHaveProperty('lines.enable', false);
+    expect((await read({}, true)).config.connectors).toHaveProperty('lines.enable', true);
+    expect(unknownVariables({ ...environment, CONNECTORS_LINES_PROT: '1' })).toEqual([
+      'CONNECTORS_LINES_PROT',
+    ]);
+  });
+
+  it('has its port checked against the others', async () => {
+    await expect(read({ CONNECTORS_LINES_ENABLE: 'true', CONNECTORS_LINES_PORT: '8080' })).rejects.toThrow(
+      'CONNECTORS_LINES_PORT: port 8080 is already used by API_PORT',
+    );
+  });
+
+  it('appears in /ready, the resource list and the command line, with what it declares', async () => {
+    const running = await start('served', { enable: true, boxes: [INBOX] });
+    expect((await getJson(running, '/ready'))['addresses']).toContainEqual(running.address('lines'));
+    expect(await listResources(running, 'lines-box')).toEqual([
+      {
+        kind: 'lines-box',
+        id: 'inbox',
+        type: 'Lines box',
+        name: 'inbox',
+        channel: 'lines.inbox',
+        definition: INBOX,
+        links: [],
+      },
+    ]);
+    expect(await listResources(running, 'native-queue')).toEqual([]);
+    expect((await runCli(running, ['send', 'lines.inbox', 'hello'])).error).toBe('');
+    expect(await askLines(running, 'TAKE inbox', 'DONE')).toMatch(/^OK hello /);
+    expect((await runCli(running, ['queues', 'delete', 'lines.inbox'])).error).toContain(
+      "belongs to Lines box 'inbox'",
+    );
+    await (await ResourceClient.of(running)).delete('lines-box', 'inbox');
+    expect(await askLines(running, 'PUT inbox word red')).toMatch(/^ERROR not-found/);
+  });
+
+  it('stops the start with the place of a declaration that fails', async () => {
+    await expect(start('refused', { enable: true, boxes: [{ name: 'a b', note: '' }] })).rejects.toThrow(
+      'lines cannot start: connectors.lines.boxes[0] (a b): ',
+    );
+  });
+
+  it('keeps its resources and messages through an export and an import', async () => {
+    const source = await start('source', { enable: true, boxes: [INBOX] });
+    expect(await askLines(source, 'PUT inbox word red')).toMatch(/^OK /);
+    await source.stop();
+    const file = join(folder.path, 'export');
+    const partsOf = (store: string) => ({
+      config: configFrom({ store: { path: join(folder.path, store) } }),
+      clock: new SystemClock(),
+      ids: new SystemIds(),
+      log: silentLog,
+    });
+    await exportStore(partsOf('source'), file);
+    await importStore(partsOf('target'), file);
+
+    const disabled = await start('target', { enable: false });
+    expect(await listResources(disabled, 'lines-box')).toMatchObject([{ definition: INBOX }]);
+    await expect((await ResourceClient.of(disabled)).delete('lines-box', 'inbox')).rejects.toThrow(
+      'connector is not running',
+    );
+    await disabled.stop();
+
+    const target = await start('target', { enable: true, boxes: [{ ...INBOX, note: 'second' }] });
+    expect(await listResources(target, 'lines-box')).toMatchObject([{ definition: { note: 'second' } }]);
+    expect(await askLines(target, 'TAKE inbox', 'DONE')).toMatch(/^OK word /);
+  });
+});

@@ -1,0 +1,106 @@
+import { join } from 'node:path';
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import type { OpenBroker } from '../../../src/core/broker.js';
+import { temporaryFolder } from '../../support/harness/folder.js';
+import { HeapCensus, heapSnapshotFlags } from '../../support/broker/heap-census.js';
+import { EVERY_LISTENER, spawnBroker, type BrokerProcess } from '../../support/broker/process.js';
+import { startServer } from '../../support/broker/server.js';
+import { AMQP_LIVES } from './amqp-lives.js';
+import { AWS_LIVES } from './aws-lives.js';
+import { NATIVE_LIVES } from './native-lives.js';
+import { PUBSUB_LIVES } from './pubsub-lives.js';
+import { Rig } from './rig.js';
+
+const LIVES = Object.entries({ ...AWS_LIVES, ...PUBSUB_LIVES, ...AMQP_LIVES, ...NATIVE_LIVES });
+/** Each life runs this often in a round. Code may remember the last name or two, but what is kept for each one is a leak. */
+const REPEATS = 10;
+const MARK = 'mortal';
+const DAY_MS = 24 * 3600 * 1000;
+
+/** What outlives a resource on purpose. Each has a named limit. */
+const KEPT_ON_PURPOSE = [
+  // The last sequence of 10,000 deleted queues, so that an old receipt cannot match a message of a new queue.
+  'Directory.retired',
+  // 4,096 recent names, for the hint about namespaces.
+  'FIRST_USERS',
+  // Ten minutes of rates, in real time.
+  'History.',
+  'Object.counters > Object.published',
+  // The last sample of 20,000 things that RabbitMQ's management API has shown.
+  'Rates.#samples',
+  // V8's feedback for its compiler.
+  'feedback_cell',
+  // The journal's cache of recent bytes.
+  'RecentBytes.',
+  // Google's client leaves a connection open, whose header table has 4 KiB.
+  'HeaderTable.',
+];
+/** The empty path holds Node's own objects, such as pending writes. */
+const isLeak = (path: string) => path !== '' && !KEPT_ON_PURPOSE.some((part) => path.includes(part));
+
+const folder = temporaryFolder();
+const heapFile = join(folder.path, 'broker.heapsnapshot');
+const store = join(folder.path, 'store');
+let broker: BrokerProcess;
+let rig: Rig;
+let first: HeapCensus;
+let second: HeapCensus;
+
+async function round(number: number): Promise<HeapCensus> {
+  for (let i = 0; i < REPEATS; i++)
+    await Promise.all(LIVES.map(([kind, life]) => life(rig, `${MARK}-${kind}-${number}-${i}`)));
+  // Other protocols can read a deleted Pub/Sub topic's messages for 7 days, and an SNS token can restore a subscription for 2.
+  await rig.http('api', 'POST', '/api/v1/test/clock', { advanceMs: 8 * DAY_MS });
+  await rig.http('api', 'GET', '/metrics');
+  return HeapCensus.of(broker, heapFile);
+}
+
+beforeAll(async () => {
+  broker = await spawnBroker({
+    folder: store,
+    nodeFlags: heapSnapshotFlags(heapFile),
+    environment: { ...EVERY_LISTENER, TEST_API_ENABLE: 'true', CONNECTORS_AWS_CAPTURE_DELIVERIES: 'true' },
+  });
+  rig = new Rig(broker);
+  await rig.start();
+  first = await round(1);
+  second = await round(2);
+});
+
+afterAll(async () => {
+  rig.stop();
+  await broker.kill();
+  folder.remove();
+});
+
+describe('after every kind of resource and connection was created, used and deleted', () => {
+  it('the heap has none of their names', () => {
+    const holders = second.holdersOf((label) => label.includes(`${MARK}-`));
+    expect([...holders].filter(([path, count]) => count >= REPEATS && isLeak(path))).toEqual([]);
+  });
+
+  it('the heap has no more objects than after the round before', () => {
+    const hasGrown = (label: string) =>
+      (second.counts.get(label) ?? 0) - (first.counts.get(label) ?? 0) >= REPEATS;
+    const before = first.holdersOf(hasGrown);
+    const growth = [...second.holdersOf(hasGrown)].map(
+      ([path, count]) => [path, count - (before.get(path) ?? 0)] as const,
+    );
+    // Code that is loaded late adds objects once, but a leak adds them in both rounds.
+    const leaks = growth.filter(
+      ([path, more]) => Math.min(more, before.get(path) ?? 0) >= REPEATS && isLeak(path),
+    );
+    expect(leaks).toEqual([]);
+  });
+
+  it('the store has no queue, log, alias or definition of theirs', async () => {
+    await broker.kill('SIGTERM');
+    const running = await startServer({ folder: store, connectors: [], alone: true });
+    const stored = running.broker as OpenBroker;
+    const all = [...stored.queues(''), ...stored.logs(''), ...stored.aliases(), ...stored.records()];
+    const { messages } = stored.figures();
+    await running.stop();
+    expect(all.filter((one) => JSON.stringify(one).includes(`${MARK}-`))).toEqual([]);
+    expect(messages).toBe(0);
+  });
+});

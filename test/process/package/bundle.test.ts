@@ -1,0 +1,100 @@
+import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
+import { run } from '../../install/project.js';
+import { buildInto } from '../../support/broker/built-package.js';
+import { temporaryFolder } from '../../support/harness/folder.js';
+import { spawnBroker, type BrokerProcess } from '../../support/broker/process.js';
+
+/** Without the bundle, a start loads hundreds of files. */
+const START_FILES_MAX = 50;
+
+/** Prints the URLs of all files that the process has loaded, when it exits. */
+const LIST_FILES = `
+import { Session } from 'node:inspector';
+process.on('exit', () => {
+  const session = new Session();
+  session.connect();
+  session.on('Debugger.scriptParsed', ({ params }) => params.url.startsWith('file:') && console.error(params.url));
+  session.post('Debugger.enable');
+});`;
+
+const project = temporaryFolder();
+let installed: string;
+let broker: BrokerProcess | undefined;
+beforeAll(async () => {
+  installed = await buildInto(project.path);
+});
+afterEach(() => broker?.kill());
+afterAll(() => project.remove());
+
+async function start(args: readonly string[]): Promise<BrokerProcess> {
+  return (broker = await spawnBroker({
+    folder: join(project.path, 'data'),
+    main: join(installed, 'dist/app/main.js'),
+    args,
+    environment: { STORE_ENGINE: 'memory', CONNECTORS_AMQP_MANAGEMENT_PORT: '0' },
+    nodeFlags: ['--import', `data:text/javascript,${encodeURIComponent(LIST_FILES)}`],
+  }));
+}
+
+async function filesOfStart(args: readonly string[]): Promise<readonly string[]> {
+  const started = await start(args);
+  await started.kill('SIGTERM');
+  return started.errorOutput().match(/^file:.*/gm) ?? [];
+}
+
+describe('the bundled command', () => {
+  it.each(['--all', '--profile=dev'])('starts with %s from a few files of the bundle', async (flag) => {
+    const files = await filesOfStart([flag]);
+    expect(files.filter((file) => !file.includes('/dist/bundle/'))).toEqual([
+      expect.stringMatching(/dist\/app\/main\.js$/),
+    ]);
+    expect(files.length).toBeLessThanOrEqual(START_FILES_MAX);
+  });
+
+  it('does not load the connectors that are off', async () => {
+    const files = await filesOfStart(['--connectors-amqp-enable']);
+    const code = files.map((file) => readFileSync(new URL(file), 'utf8')).join();
+    const found = ['Amqp', 'Aws', 'Gcp', 'Native'].filter((name) =>
+      code.includes(`function create${name}Connector`),
+    );
+    expect(found).toEqual(['Amqp']);
+  });
+
+  it('finds the files and libraries that it loads on first use', async () => {
+    const api = `http://127.0.0.1:${(await start(['--all'])).port('api')}`;
+    for (const path of ['/metrics', '/api/v1/queues', '/api/v1/openapi.json'])
+      expect((await fetch(api + path)).status, path).toBe(200);
+  });
+});
+
+describe('the bundle', () => {
+  it('has no chunk that fails to load, and keeps the names of classes', async () => {
+    const chunks = readdirSync(join(installed, 'dist/bundle')).filter((name) => name.endsWith('.js'));
+    const script = `for (const name of ${JSON.stringify(chunks)})
+      for (const value of Object.values(await import('polymq/dist/bundle/' + name)))
+        if (value?.prototype instanceof Error) console.log(value.name);`;
+    writeFileSync(join(project.path, 'chunks.mjs'), script);
+    const names = (await run(project.path, [process.execPath, 'chunks.mjs'])).out.split('\n');
+    expect(names).toContain('BrokerError');
+    expect(names.filter((name) => name.includes('$'))).toEqual([]);
+  });
+
+  it("runs a test broker without changing V8's flags", async () => {
+    const script = `import { cachedDataVersionTag } from 'node:v8'; import { startTestBroker } from 'polymq/testing';
+      const before = cachedDataVersionTag();
+      const mq = await startTestBroker();
+      await (await fetch(mq.env.POLYMQ_API + '/api/v1/resources')).text();
+      await mq.stop();
+      console.log(cachedDataVersionTag() === before);`;
+    writeFileSync(join(project.path, 'flags.mjs'), script);
+    expect((await run(project.path, [process.execPath, 'flags.mjs'])).out).toBe('true\n');
+  });
+
+  it('comes with the licence notices of its libraries', () => {
+    const notices = readFileSync(join(installed, 'dist/bundle/LICENSES.txt'), 'utf8');
+    for (const name of ['@bufbuild/protobuf', 'commander', 'pino', 'sonic-boom', 'valibot'])
+      expect(notices).toContain(`==== ${name} `);
+  });
+});

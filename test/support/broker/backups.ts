@@ -1,0 +1,32 @@
+import { Readable } from 'node:stream';
+import { expect } from 'vitest';
+import { runProgram } from '../../../src/app/cli/program.js';
+import type { RunningBroker } from '../../../src/app/index.js';
+import { SystemClock } from '../../../src/base/clock.js';
+import type { Broker } from '../../../src/core/broker-api.js';
+import { channelName } from '../../../src/core/channel-name.js';
+import { startServer } from './server.js';
+
+/** Imports a backup into a new store, and starts a broker on it. */
+export async function restore(file: string, connectors: readonly 'aws'[] = []): Promise<RunningBroker> {
+  const folder = `${file}.store`;
+  let error = '';
+  await runProgram(['store', 'import', file], {
+    environment: { STORE_PATH: folder },
+    out: () => undefined,
+    error: (text) => (error += text),
+    input: () => Readable.from([]),
+    clock: new SystemClock(),
+  });
+  expect(error).toBe('');
+  return startServer({ connectors, folder, alone: true });
+}
+
+/** The bodies of a queue's messages, in any state. */
+export async function bodiesIn(broker: Broker, queue: string): Promise<string[]> {
+  const states = ['ready', 'delayed', 'in-flight'] as const;
+  const messages = await Promise.all(
+    states.map((state) => broker.peek(channelName(queue), 100_000, { state })),
+  );
+  return messages.flat().map(({ message }) => Buffer.from(message.body).toString());
+}

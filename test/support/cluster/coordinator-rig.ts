@@ -1,0 +1,59 @@
+import { silentLog } from '../../../src/base/log.js';
+import type { Claim, Coordinator } from '../../../src/cluster/contract.js';
+import { startCoordinator } from '../../../src/cluster/nats/coordinator.js';
+import { randomFrom } from '../harness/random.js';
+import { SimulatedBucket, SimulatedBucketClient } from '../simulated/bucket.js';
+import { ProcessClock, SimulatedTime, type ClockFaults } from '../simulated/time.js';
+
+export const times = { leaseMs: 1000, beatMs: 200 };
+
+/** Members on machines of their own. */
+export class Rig {
+  readonly time = new SimulatedTime();
+  readonly bucket = new SimulatedBucket();
+
+  async member(id: string, faults: ClockFaults = { wallOffsetMs: 0, rate: 1 }): Promise<Member> {
+    const clock = new ProcessClock(this.time, faults);
+    const parts = { time: this.time, own: clock, random: randomFrom(1) };
+    const client = new SimulatedBucketClient(this.bucket, parts);
+    const { monotonicMs } = clock;
+    const coordinator = await this.finish(
+      startCoordinator(client.access, { id, times, clock, monotonicMs, log: silentLog }),
+    );
+    return { clock, client, coordinator, faults };
+  }
+
+  async finish<T>(work: Promise<T>): Promise<T> {
+    const state = { isDone: false };
+    const watched = work.finally(() => (state.isDone = true));
+    watched.catch(() => undefined);
+    while (!state.isDone) await this.pass(1);
+    return watched;
+  }
+
+  async pass(ms: number): Promise<void> {
+    const until = this.time.now + ms;
+    do await new Promise((resolve) => setImmediate(resolve));
+    while (this.time.step(until));
+  }
+
+  async claim({ coordinator }: Member): Promise<Claim | undefined> {
+    return this.finish(coordinator.claim('p'));
+  }
+
+  /** As soon as it can be had. */
+  async claimInTime(member: Member): Promise<Claim> {
+    for (;;) {
+      const claim = await this.claim(member);
+      if (claim !== undefined) return claim;
+      await this.pass(20);
+    }
+  }
+}
+
+export interface Member {
+  readonly clock: ProcessClock;
+  readonly client: SimulatedBucketClient;
+  readonly coordinator: Coordinator;
+  readonly faults: ClockFaults;
+}

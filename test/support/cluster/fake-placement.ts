@@ -1,0 +1,101 @@
+import { BrokerError } from '../../../src/core/errors.js';
+import type { NodeStream, Placement, TargetHandlers } from '../../../src/core/ports/placement.js';
+
+/** One direction of a stream. */
+class Pipe {
+  readonly #chunks: (Uint8Array | undefined)[] = [];
+  #wake: () => void = () => undefined;
+  #isBroken = false;
+
+  push(chunk: Uint8Array | undefined): void {
+    this.#chunks.push(chunk);
+    this.#wake();
+  }
+
+  break(): void {
+    this.#isBroken = true;
+    this.#wake();
+  }
+
+  async read(): Promise<Uint8Array | undefined> {
+    while (this.#chunks.length === 0 && !this.#isBroken)
+      await new Promise<void>((wake) => (this.#wake = wake));
+    if (this.#isBroken) throw new BrokerError('unavailable', 'the stream broke');
+    return this.#chunks.shift();
+  }
+}
+
+function endOf(from: Pipe, to: Pipe): NodeStream {
+  return {
+    write: (chunk) => {
+      to.push(Buffer.from(chunk));
+      return Promise.resolve();
+    },
+    read: () => from.read(),
+    end: () => to.push(undefined),
+    abort: () => {
+      from.break();
+      to.break();
+    },
+  };
+}
+
+/** The placements of nodes in one process, of which one has every site. */
+export class FakeSites {
+  /** What `current` says. */
+  current: Promise<void> | undefined;
+  /** Streams whose server is not done with them. */
+  streamsServed = 0;
+  #owner: string;
+  readonly #handlers = new Map<string, TargetHandlers>();
+  readonly #watchers = new Set<() => void>();
+  readonly #streams: NodeStream[] = [];
+
+  constructor(owner: string) {
+    this.#owner = owner;
+  }
+
+  moveTo(node: string): void {
+    this.#owner = node;
+    for (const seen of this.#watchers) seen();
+  }
+
+  breakStreams(): void {
+    for (const stream of this.#streams) stream.abort();
+  }
+
+  placementOf(node: string): Placement {
+    const isHere = (): boolean => this.#owner === node;
+    return {
+      isHere,
+      owns: isHere,
+      watch: (seen) => {
+        this.#watchers.add(seen);
+        return () => this.#watchers.delete(seen);
+      },
+      current: () => this.current,
+      serve: (_, handlers) => {
+        this.#handlers.set(node, handlers);
+        return () => this.#handlers.delete(node);
+      },
+      call: async (_, __, body, signal = new AbortController().signal) =>
+        isHere() ? 'here' : this.#server().call(body, signal),
+      open: () => Promise.resolve(isHere() ? 'here' : this.#open()),
+    };
+  }
+
+  #server(): Required<TargetHandlers> {
+    return this.#handlers.get(this.#owner) as Required<TargetHandlers>;
+  }
+
+  #open(): NodeStream {
+    const [there, back] = [new Pipe(), new Pipe()];
+    const stream = endOf(back, there);
+    this.#streams.push(stream);
+    this.streamsServed++;
+    void this.#server()
+      .stream(endOf(there, back))
+      .finally(() => this.streamsServed--);
+    return stream;
+  }
+}

@@ -1,0 +1,149 @@
+import { ManualClock } from '../../../src/base/clock.js';
+import { deferred, type Deferred } from '../../../src/base/deferred.js';
+import { silentLog, type Log } from '../../../src/base/log.js';
+import { nextTurn } from '../../../src/base/turn.js';
+import type { Bus, BusStream } from '../../../src/cluster/contract.js';
+import type { Partition } from '../../../src/cluster/partitions/partition.js';
+import type { LinkLimits } from '../../../src/cluster/remote/limits.js';
+import { Links } from '../../../src/cluster/remote/links.js';
+import { servePartitions } from '../../../src/cluster/remote/partition-server.js';
+import { attachPartition } from '../../../src/cluster/remote/remote-partition.js';
+import { openBroker, type OpenBroker } from '../../../src/core/broker.js';
+import type { Translator } from '../../../src/core/message.js';
+import { createMemoryJournal } from '../../../src/journal/memory/index.js';
+import { MemoryBus } from './memory-bus.js';
+
+/** Enough turns for everything that is under way between two nodes in memory. */
+export async function quiet(): Promise<void> {
+  for (let turn = 0; turn < 12; turn++) await nextTurn();
+}
+
+/** A node with links, whose writing can be held up and whose streams can be cut. */
+export class LinkedNode {
+  readonly links: Links;
+  /** Bytes of each chunk it wrote. */
+  readonly chunks: number[] = [];
+  readonly streams: BusStream[] = [];
+  readonly errors: string[] = [];
+  readonly log: Log = {
+    ...silentLog,
+    error: (message) => void this.errors.push(message),
+    child: () => this.log,
+  };
+  readonly id: string;
+  #held: Deferred<void> | undefined;
+
+  constructor(id: string, world: LinkedWorld, limits: Partial<LinkLimits>) {
+    this.id = id;
+    const inner = new MemoryBus({ id }, world.net);
+    const bus: Bus = {
+      request: (member, service, body) => inner.request(member, service, body),
+      open: async (member, service) => this.#watched(await inner.open(member, service)),
+      serve: (service, handlers) =>
+        inner.serve(service, {
+          stream: async (from, stream) => handlers.stream?.(from, this.#watched(stream)),
+        }),
+      close: () => inner.close(),
+    };
+    this.links = new Links({ bus, clock: world.clock, log: this.log, limits });
+  }
+
+  /** Returns how to let it write again. */
+  hold(): () => void {
+    const held = (this.#held = deferred());
+    return () => {
+      this.#held = undefined;
+      held.resolve();
+    };
+  }
+
+  cut(): void {
+    for (const stream of this.streams) stream.abort();
+  }
+
+  #watched(stream: BusStream): BusStream {
+    this.streams.push(stream);
+    return {
+      write: async (chunk) => {
+        if (this.#held !== undefined) await this.#held.promise;
+        this.chunks.push(chunk.length);
+        await stream.write(chunk);
+      },
+      read: () => stream.read(),
+      end: () => stream.end(),
+      abort: () => stream.abort(),
+    };
+  }
+}
+
+export class LinkedWorld {
+  readonly clock = new ManualClock();
+  readonly net = new Map<string, MemoryBus>();
+
+  node(id: string, limits: Partial<LinkLimits> = {}): LinkedNode {
+    return new LinkedNode(id, this, limits);
+  }
+}
+
+const TRANSLATE: Translator = (origin) => ({ tags: new Map([['origin', Buffer.from(origin).toString()]]) });
+
+/** A broker on a memory journal as a partition that ends when it is told to. */
+export interface TestPartition extends Partition {
+  readonly broker: OpenBroker;
+  readonly letters: Uint8Array[];
+  end(): void;
+}
+
+export async function testPartition(clock: ManualClock): Promise<TestPartition> {
+  const broker = await openBroker({ journal: createMemoryJournal({}), clock, log: silentLog });
+  broker.registerTranslator('test', TRANSLATE);
+  const ended = deferred<undefined>();
+  const letters: Uint8Array[] = [];
+  return {
+    broker,
+    letters,
+    ended: ended.promise,
+    end: () => ended.resolve(undefined),
+    send: (messages, options) => broker.send(messages, options),
+    receive: (request) => broker.receive(request),
+    consume: (request) => broker.consume(request),
+    settle: (request) => broker.settle(request),
+    peek: (channel, max) => broker.peek(channel, max),
+    browse: (request) => broker.browse(request),
+    take: (request) => broker.take(request),
+    purge: (channel, scope) => broker.purge(channel, scope),
+    append: (events, options) => broker.append(events, options),
+    subscribe: (request) => broker.subscribe(request),
+    readLog: (request) => broker.readLog(request),
+    stats: async (channels) => ({
+      queues: channels.flatMap((channel) => broker.queueStats(channel) ?? []),
+      logs: channels.flatMap((channel) => broker.logStats(channel) ?? []),
+    }),
+    acceptOutboxMessages: async (bytes) => void letters.push(bytes),
+  };
+}
+
+export interface AttachedPair {
+  readonly world: LinkedWorld;
+  readonly owner: LinkedNode;
+  readonly caller: LinkedNode;
+  /** Partition 1, as its owner has it. */
+  readonly local: TestPartition;
+  /** The same from the caller. */
+  readonly remote: Partition;
+  readonly attach: (from: LinkedNode, partition?: number) => Promise<Partition>;
+  readonly stopServing: () => void;
+}
+
+export async function attachedPair(limits: Partial<LinkLimits> = {}): Promise<AttachedPair> {
+  const world = new LinkedWorld();
+  const owner = world.node('owner', limits);
+  const caller = world.node('caller', limits);
+  const local = await testPartition(world.clock);
+  const partitionOf = (partition: number): Partition | undefined => (partition === 1 ? local : undefined);
+  const stopServing = servePartitions({ links: owner.links, partitionOf, log: owner.log });
+  const translators = new Map([['test', TRANSLATE]]);
+  const attach = ({ links }: LinkedNode, partition = 1): Promise<Partition> =>
+    attachPartition({ links, member: owner, partition, translators });
+  return { world, owner, caller, local, remote: await attach(caller), attach, stopServing };
+}

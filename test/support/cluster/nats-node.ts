@@ -1,0 +1,36 @@
+import { onTestFinished } from 'vitest';
+import { startPolymq, type ConfigOverrides, type RunningBroker } from '../../../src/app/index.js';
+import type { StartOptions } from '../../../src/app/start.js';
+import type { Log, LogFields } from '../../../src/base/log.js';
+
+export type NatsSettings = NonNullable<ConfigOverrides['nats']>;
+
+/** Starts a node without connectors, by default with one partition and one replica. It is stopped when the test ends. */
+export async function startNatsNode(
+  nats: NatsSettings,
+  options: Pick<StartOptions, 'log' | 'limits'> = {},
+): Promise<RunningBroker> {
+  const node = await startPolymq({
+    config: {
+      host: '127.0.0.1',
+      api: { port: 0 },
+      grpc: { enable: false },
+      rest: { enable: false },
+      store: { engine: 'nats' },
+      nats: { replicas: 1, partitions: 1, ...nats },
+    },
+    ...options,
+  });
+  onTestFinished(() => node.stop(0));
+  return node;
+}
+
+/** A log that collects its warnings and errors, each as its message followed by its fields in JSON. */
+export function warningLog(): Log & { readonly lines: readonly string[] } {
+  const lines: string[] = [];
+  const keep = (message: string, fields?: LogFields): void =>
+    void lines.push(`${message} ${JSON.stringify(fields ?? {})}`);
+  const ignore = (): void => undefined;
+  const log = { lines, debug: ignore, info: ignore, warn: keep, error: keep, child: (): Log => log };
+  return log;
+}

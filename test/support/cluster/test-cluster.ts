@@ -1,0 +1,309 @@
+import { createHash } from 'node:crypto';
+import { setTimeout } from 'node:timers/promises';
+import { jetstreamManager } from '@nats-io/jetstream';
+import { connect } from '@nats-io/transport-node';
+import { ClusterRoot } from '../../../src/app/cluster/root.js';
+import type { Broker } from '../../../src/core/broker-api.js';
+import type { LiveStats } from '../../../src/core/live/types.js';
+import { CONTROLLER } from '../../../src/core/ports/peer-partitions.js';
+import type { RoutingTarget } from '../../../src/core/ports/placement.js';
+import { SystemClock } from '../../../src/base/clock.js';
+import { SystemIds } from '../../../src/base/ids.js';
+import type { Log } from '../../../src/base/log.js';
+import type { Address } from '../../../src/connectors/kit/connector.js';
+import { configFrom, type ConfigOverrides } from '../../../src/app/read-config.js';
+import {
+  createInstance,
+  startPolymq,
+  type Instance,
+  type RunningBroker,
+  type StartOptions,
+} from '../../../src/app/start.js';
+import { startLoadBalancer, type LoadBalancer } from './load-balancer.js';
+
+/** What `npm run test:cluster` passes to the tests, as JSON in POLYMQ_TEST_CLUSTER. */
+export interface TestCluster {
+  readonly url: string;
+  readonly partitions?: number | undefined;
+  readonly balanced?: boolean | undefined;
+}
+
+const asked = JSON.parse(process.env['POLYMQ_TEST_CLUSTER'] ?? '{}') as Partial<TestCluster>;
+
+/** Where NATS listens when the tests run against a cluster. */
+export const clusterUrl = asked.url;
+
+/** Of the clusters that tests start, unless they say otherwise: home, and two for each node that takes any. */
+const PARTITIONS = asked.partitions ?? 5;
+
+/** Clients come through a load balancer, each connection to the next node, instead of all to the one that owns nothing. */
+export const isBalanced = asked.balanced === true;
+
+/** Ports from the system, whatever the configuration says. */
+const FREE_PORTS: ConfigOverrides = {
+  api: { port: 0 },
+  grpc: { port: 0 },
+  rest: { port: 0 },
+  connectors: {
+    aws: { port: 0 },
+    pubSub: { port: 0 },
+    amqp: { port: 0, tlsPort: 0, managementPort: 0, webSocketPort: 0 },
+  },
+};
+
+interface Standby {
+  readonly instance: Pick<Instance, 'stop' | 'reload'>;
+  /** With several partitions. */
+  readonly running?: RunningBroker;
+  readonly addresses: readonly Address[];
+  readonly address: (listener: string) => Address;
+}
+
+/** A node that owns nothing, and behind it the owner of home and a third node, which has its share where there are several partitions. */
+export interface ForwardedBroker extends RunningBroker {
+  readonly owner: RunningBroker;
+  /** With several partitions: all three, this one first. */
+  readonly nodes: readonly RunningBroker[];
+  readonly third: Standby;
+}
+
+/** The name of the cluster that is started for a folder. */
+export function nameOfCluster(folder: string): string {
+  return `t${createHash('sha256').update(folder).digest('hex').slice(0, 16)}`;
+}
+
+/** Deletes the streams of a folder's cluster: NATS takes ever longer to make one, the more it has. */
+export async function removeCluster(folder: string, natsUrl: string): Promise<void> {
+  const nc = await connect({ servers: natsUrl.split(',') });
+  try {
+    const { streams } = await jetstreamManager(nc, { timeout: 30_000 });
+    const own: string[] = [];
+    for await (const name of streams.names()) if (name.includes(nameOfCluster(folder))) own.push(name);
+    for (const name of own) await streams.delete(name);
+  } finally {
+    await nc.close();
+  }
+}
+
+/**
+ * Three nodes of one cluster in this process, as if they were one broker: the owner's state, and the ports of the second node, which
+ * owns nothing and forwards what comes. `folder` names the cluster, so that a restart finds what was there.
+ */
+export async function startForwarded(
+  options: StartOptions,
+  folder: string,
+  natsUrl: string,
+): Promise<ForwardedBroker> {
+  const name = nameOfCluster(folder);
+  const config = { ...options.config, store: { ...options.config?.store, engine: 'nats' as const } };
+  const nats = { partitions: PARTITIONS, ...options.config?.nats, url: natsUrl, name };
+  const clusterClock = new SystemClock();
+  if (nats.partitions > 1) return startSpread({ ...options, clusterClock, config: { ...config, nats } });
+  const owner = await startPolymq({ ...options, clusterClock, config: { ...withFreePorts(config), nats } });
+  const others: Standby[] = [];
+  // The owner first, so that clients hear its goodbye; the others are about to take over then.
+  const stop = async (graceMs?: number): Promise<void> => {
+    await owner.stop(graceMs);
+    await Promise.all(others.map(({ instance }) => instance.stop(0)));
+  };
+  try {
+    for (const own of [config, withFreePorts(config)])
+      others.push(await startStandby({ ...options, clusterClock, config: { ...own, nats } }));
+  } catch (error) {
+    await stop(0);
+    throw error;
+  }
+  const [second, third] = others as [Standby, Standby];
+  return {
+    owner,
+    nodes: [],
+    broker: owner.broker,
+    config: owner.config,
+    get phase() {
+      return owner.phase;
+    },
+    addresses: second.addresses,
+    address: second.address,
+    third,
+    stop,
+    ended: owner.ended,
+    reload: () => {
+      owner.reload();
+      for (const { instance } of others) instance.reload();
+    },
+  };
+}
+
+/** Home and another node share the partitions; clients come to a gateway. */
+async function startSpread(
+  options: StartOptions & { readonly config: ConfigOverrides },
+): Promise<ForwardedBroker> {
+  const { config } = options;
+  const started: RunningBroker[] = [];
+  const balancers: LoadBalancer[] = [];
+  const stop = async (graceMs?: number): Promise<void> => {
+    for (const balancer of balancers) balancer.close();
+    await Promise.all(started.map((node) => node.stop(graceMs)));
+  };
+  const start = async (own: ConfigOverrides): Promise<RunningBroker> => {
+    const node = await startPolymq({ ...options, config: own });
+    started.push(node);
+    return node;
+  };
+  try {
+    const owner = await start(withFreePorts(config));
+    const third = await start(withFreePorts(config));
+    const gateway = await start({ ...config, nats: { ...config.nats, gateway: true } });
+    await balanced([owner, third]);
+    const nodes = [gateway, owner, third];
+    const addresses: Address[] = [];
+    for (const address of gateway.addresses) {
+      // Health and metrics are each node's own.
+      const ports =
+        isBalanced && address.name !== 'api' && nodes.map((node) => node.address(address.name).port);
+      const balancer = ports === false ? undefined : await startLoadBalancer(ports);
+      if (balancer !== undefined) balancers.push(balancer);
+      addresses.push({ ...address, port: balancer?.port ?? address.port });
+    }
+    return {
+      owner,
+      nodes,
+      broker: countedAtOwners(nodes),
+      config: owner.config,
+      get phase() {
+        return gateway.phase;
+      },
+      addresses,
+      address: (listener) => addresses.find(({ name }) => name === listener) ?? gateway.address(listener),
+      third: {
+        instance: third,
+        running: third,
+        addresses: third.addresses,
+        address: (name) => third.address(name),
+      },
+      stop,
+      ended: owner.ended,
+      reload: () => nodes.forEach((node) => node.reload()),
+    };
+  } catch (error) {
+    await stop(0);
+    throw error;
+  }
+}
+
+/** Resolves when these nodes own all partitions between them, in shares that differ by one at most. */
+export async function balanced(nodes: readonly RunningBroker[]): Promise<void> {
+  const { partitions } = (nodes[0] as RunningBroker).config.nats;
+  for (let tries = 0; tries < 3_000; tries++) {
+    const shares = nodes.map(
+      (node) => partitionsOf(node).filter((partition) => partition !== CONTROLLER).length,
+    );
+    const isEven = Math.max(...shares) - Math.min(...shares) <= 1;
+    if (isEven && shares.reduce((sum, share) => sum + share) === partitions - 1) return;
+    await setTimeout(10);
+  }
+  throw new Error('the partitions are not shared evenly');
+}
+
+export function partitionsOf(node: RunningBroker): readonly number[] {
+  return node instanceof ClusterRoot ? node.partitions : [];
+}
+
+/** The first node's broker; what only a channel's owner can say at once is asked of that. */
+export function countedAtOwners(nodes: readonly Pick<RunningBroker, 'broker' | 'placement'>[]): Broker {
+  const { broker } = nodes[0] as RunningBroker;
+  const at = (site: RoutingTarget): Broker =>
+    nodes.find(({ placement }) => placement?.owns(site))?.broker ?? broker;
+  const local: Partial<Broker> = {
+    queueStats: (queue) => at({ queue }).queueStats(queue),
+    logStats: (log) => at({ log }).logStats(log),
+    remembers: (queue, id) => at({ queue }).remembers(queue, id),
+    holds: (token) => at({ queue: token.channel }).holds(token),
+    sequenceAt: (log, time) => at({ log }).sequenceAt(log, time),
+    copiesLeft: (queue, log) => at({ queue }).copiesLeft(queue, log),
+    trimConsumed: (log, time) => at({ log }).trimConsumed(log, time),
+    shortages: () => at('home').shortages(),
+    ...(isBalanced && { live: overlaid(broker.live, { figures: () => liveFigures(nodes) }) }),
+  };
+  return overlaid(broker, local);
+}
+
+/** Of all nodes. Subscribers are not a number while some node has not heard of all. */
+function liveFigures(nodes: readonly Pick<RunningBroker, 'broker'>[]): LiveStats {
+  const all = nodes.map(({ broker }) => broker.live.figures());
+  const sum = (key: keyof LiveStats): number => all.reduce((total, one) => total + one[key], 0);
+  const isKnown = all.every((one) => one.subscribers + one.subscribersElsewhere === sum('subscribers'));
+  const subscribers = isKnown ? sum('subscribers') : NaN;
+  return {
+    ...(all[0] as LiveStats),
+    subscribers,
+    pendingRequests: sum('pendingRequests'),
+    published: sum('published'),
+  };
+}
+
+function overlaid<T extends object>(base: T, local: Partial<T>): T {
+  return new Proxy(base, {
+    get: (target, name) => {
+      const value: unknown = Reflect.get(local, name) ?? Reflect.get(target, name);
+      return typeof value === 'function' ? value.bind(target) : value;
+    },
+  });
+}
+
+async function startStandby(
+  options: StartOptions & { readonly clusterClock: SystemClock },
+): Promise<Standby> {
+  const { config = {}, clusterClock, clock = clusterClock, ids = new SystemIds() } = options;
+  const { log, addresses: said } = standbyLog();
+  const instance = createInstance({ config: configFrom(config), clock, clusterClock, ids, log });
+  const addresses = await Promise.race([
+    said,
+    instance.start().then(() => Promise.reject(new Error('a later node became the owner'))),
+  ]);
+  const address = (listener: string): Address => {
+    const found = addresses.find(({ name }) => name === listener);
+    if (found === undefined) throw new Error(`no listener ${listener}`);
+    return found;
+  };
+  return { instance, addresses, address };
+}
+
+function withFreePorts(config: ConfigOverrides): ConfigOverrides {
+  const { connectors } = config;
+  return {
+    ...config,
+    ...FREE_PORTS,
+    grpc: { ...config.grpc, port: 0 },
+    rest: { ...config.rest, port: 0 },
+    connectors: {
+      ...connectors,
+      aws: { ...connectors?.aws, port: 0 },
+      pubSub: { ...connectors?.pubSub, port: 0 },
+      amqp: { ...connectors?.amqp, ...FREE_PORTS.connectors?.amqp },
+    },
+  };
+}
+
+/** A log that waits for the line with which a standby names its ports. */
+function standbyLog(): { readonly log: Log; readonly addresses: Promise<readonly Address[]> } {
+  let found: (addresses: readonly Address[]) => void = () => undefined;
+  const addresses = new Promise<readonly Address[]>((resolve) => (found = resolve));
+  const log: Log = {
+    debug: () => undefined,
+    info: (message, fields) => {
+      if (message !== 'standby') return;
+      const byName = fields?.['addresses'] as Readonly<Record<string, string>>;
+      found(
+        Object.entries(byName).map(([name, text]) => {
+          const [host = '', port] = text.split(':');
+          return { name, host, port: Number(port) };
+        }),
+      );
+    },
+    warn: () => undefined,
+    error: () => undefined,
+    child: () => log,
+  };
+  return { log, addresses };
+}

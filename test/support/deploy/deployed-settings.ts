@@ -1,0 +1,33 @@
+import { expect } from 'vitest';
+import { plannedListeners } from '../../../src/app/serving/listeners.js';
+import { readConfig } from '../../../src/app/read-config.js';
+import { SETTINGS, type Config } from '../../../src/app/settings.js';
+import type { TlsSource } from '../../../src/connectors/kit/net/tls-gate.js';
+
+/** Variables that the program reads although they are not settings. */
+const OTHER_VARIABLES = ['POLYMQ_CONFIG', 'POLYMQ_API'];
+
+/**
+ * The configuration that a deployment file's variables give. Fails the test when one is not a setting or has a value that the broker
+ * refuses. `file` stands in for the configuration file that POLYMQ_CONFIG names on the target machine.
+ */
+export async function deployedConfig(
+  variables: Readonly<Record<string, string>>,
+  { all = false, file = '' } = {},
+): Promise<Config> {
+  const known = new Set([...SETTINGS.map(({ environment }) => environment), ...OTHER_VARIABLES]);
+  expect(Object.keys(variables).filter((name) => !known.has(name))).toEqual([]);
+  return (await readConfig({ flags: new Map(), environment: variables, file, all })).config;
+}
+
+/** The ports that a broker with this configuration opens, in ascending order. */
+export function openPorts(config: Config): readonly number[] {
+  const { allowPlain, certFilename } = config.security;
+  // Only the presence of TLS and `allowPlain` decide which ports are open.
+  const tls = certFilename === '' ? undefined : ({ allowPlain } as TlsSource);
+  return ascending([config.api.port, ...plannedListeners(config, tls).map(({ port }) => port)]);
+}
+
+export function ascending(numbers: readonly number[]): readonly number[] {
+  return numbers.toSorted((a, b) => a - b);
+}

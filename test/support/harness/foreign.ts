@@ -1,0 +1,168 @@
+import { spawnSync } from 'node:child_process';
+import { existsSync } from 'node:fs';
+import { delimiter, join } from 'node:path';
+import { MAVEN_REPOSITORY, TESTING_EXAMPLES } from '../deploy/testing-examples.js';
+
+/** Where `npm run test:setup` puts the programs that do not come from Debian. */
+export const TOOLS = join(import.meta.dirname, '../../../.cache/tools');
+
+/** The Windows build of Node.js, which the tests run under Wine. */
+export const WINDOWS_NODE = join(TOOLS, 'windows/package/bin/node.exe');
+
+/** The NATS release that tests use by default. `npm run test:setup` builds it from its Go module. */
+export const CURRENT_NATS = {
+  version: '2.14.10',
+  path: join(TOOLS, 'nats', process.platform === 'win32' ? 'nats-server.exe' : 'nats-server'),
+} as const;
+
+/** A client or server that is not an npm package: where it is, or undefined. */
+export interface ForeignTool {
+  readonly name: string;
+  readonly found: string | undefined;
+  /** Debian packages that bring it. */
+  readonly debianPackages: readonly string[];
+}
+
+const known = new Map<string, string | undefined>();
+
+function once(key: string, look: () => string | undefined): string | undefined {
+  if (!known.has(key)) known.set(key, look());
+  return known.get(key);
+}
+
+/**
+ * The Python that has `module`, or undefined. Debian's packages belong to /usr/bin/python3, which is often not the first
+ * `python3` of the path.
+ */
+export function pythonWith(module: string): string | undefined {
+  return once(`python:${module}`, () =>
+    ['python3', '/usr/bin/python3'].find(
+      (python) =>
+        spawnSync(python, ['-c', `import ${module}`], { stdio: 'ignore', timeout: 20_000 }).status === 0,
+    ),
+  );
+}
+
+/** The Ruby that has a library; Debian's belong to /usr/bin/ruby. */
+export function rubyWith(library: string): string | undefined {
+  return once(`ruby:${library}`, () =>
+    ['/usr/bin/ruby', 'ruby'].find(
+      (ruby) =>
+        spawnSync(ruby, ['-e', `require '${library}'`], { stdio: 'ignore', timeout: 20_000 }).status === 0,
+    ),
+  );
+}
+
+/** The PHP that has a library of Debian's, by its folder in /usr/share/php. */
+export function phpWith(library: string): string | undefined {
+  return once(`php:${library}`, () =>
+    existsSync(join('/usr/share/php', library, 'autoload.php')) ? program('php') : undefined,
+  );
+}
+
+/** librabbitmq's command line tools. */
+export function amqpTools(): string | undefined {
+  return program('amqp-publish', '');
+}
+
+/** Go, if the modules of examples/testing/go have been downloaded. */
+export function goWithAwsSdk(): string | undefined {
+  return once('go:aws-sdk', () => {
+    const go = program('go', 'version');
+    const options = { cwd: join(TESTING_EXAMPLES, 'go'), env: { ...process.env, GOPROXY: 'off' } };
+    return go !== undefined && spawnSync(go, ['mod', 'download'], options).status === 0 ? go : undefined;
+  });
+}
+
+/** Maven, if the libraries of examples/testing/junit have been downloaded. JUnit's launcher is the last of them. */
+export function mavenWithJunit(): string | undefined {
+  const launcher = join(MAVEN_REPOSITORY, 'org/junit/platform/junit-platform-launcher');
+  return existsSync(launcher) ? program('mvn', '') : undefined;
+}
+
+/** The current NATS server if it has been built, otherwise the one on `PATH`. */
+export function natsServer(): string | undefined {
+  return existsSync(CURRENT_NATS.path) ? CURRENT_NATS.path : program('nats-server');
+}
+
+/** The NATS server on `PATH`, if it is 2.9: the oldest supported release, and the one in Debian 12. */
+export function oldNatsServer(): string | undefined {
+  const path = program('nats-server');
+  return path !== undefined && natsVersion(path)?.startsWith('2.9.') === true ? path : undefined;
+}
+
+/** The version of the NATS server at `path`, such as `2.9.10`. */
+export function natsVersion(path: string): string | undefined {
+  return once(`nats-version:${path}`, () => {
+    if (!existsSync(path)) return undefined;
+    const { stdout } = spawnSync(path, ['--version'], { encoding: 'utf8', timeout: 20_000 });
+    return /v(\d+\.\d+\.\d+)/.exec(stdout)?.[1];
+  });
+}
+
+/** Path of a program, or undefined when it is missing or does not start. */
+export function program(name: string, versionFlag = '--version'): string | undefined {
+  return once(`program:${name}`, () => {
+    const folders = [...(process.env['PATH'] ?? '').split(delimiter), join(TOOLS, 'bin')];
+    const file = process.platform === 'win32' ? `${name}.exe` : name;
+    const path = folders.map((folder) => join(folder, file)).find((candidate) => existsSync(candidate));
+    if (path === undefined) return undefined;
+    const works =
+      versionFlag === '' || spawnSync(path, [versionFlag], { stdio: 'ignore', timeout: 20_000 }).status === 0;
+    return works ? path : undefined;
+  });
+}
+
+/** Everything foreign that some test can use. */
+export function foreignTools(): readonly ForeignTool[] {
+  return [
+    { name: 'pika', found: pythonWith('pika'), debianPackages: ['python3-pika'] },
+    { name: 'kombu', found: pythonWith('kombu'), debianPackages: ['python3-kombu'] },
+    { name: 'Celery', found: pythonWith('celery'), debianPackages: ['python3-celery'] },
+    { name: 'bunny', found: rubyWith('bunny'), debianPackages: ['ruby-bunny'] },
+    { name: 'php-amqplib', found: phpWith('PhpAmqpLib'), debianPackages: ['php-amqplib', 'php-cli'] },
+    { name: 'amqp-tools', found: amqpTools(), debianPackages: ['amqp-tools'] },
+    { name: 'boto3', found: pythonWith('boto3'), debianPackages: ['python3-boto3'] },
+    {
+      name: 'kombu over SQS',
+      found: pythonWith('boto3, pycurl, kombu.transport.SQS'),
+      debianPackages: ['python3-kombu', 'python3-boto3', 'python3-pycurl'],
+    },
+    {
+      name: 'pytest',
+      found: pythonWith('pytest, boto3'),
+      debianPackages: ['python3-pytest', 'python3-boto3'],
+    },
+    { name: 'AWS SDK for Go', found: goWithAwsSdk(), debianPackages: [] },
+    { name: 'JUnit', found: mavenWithJunit(), debianPackages: [] },
+    { name: 'AWS CLI', found: program('aws'), debianPackages: ['awscli'] },
+    { name: 'NATS server', found: natsServer(), debianPackages: ['nats-server'] },
+    { name: 'NATS server 2.9', found: oldNatsServer(), debianPackages: ['nats-server'] },
+    { name: 'h2spec', found: program('h2spec'), debianPackages: [] },
+    { name: 'Chromium', found: program('chromium'), debianPackages: ['chromium'] },
+    // Not started to ask its version: that takes Erlang seconds.
+    { name: 'RabbitMQ', found: program('rabbitmq-server', ''), debianPackages: ['rabbitmq-server'] },
+    { name: 'promtool', found: program('promtool'), debianPackages: ['prometheus'] },
+    { name: 'BusyBox', found: program('busybox', 'true'), debianPackages: ['busybox'] },
+    { name: 'Wine', found: program('wine', ''), debianPackages: ['wine', 'wine64'] },
+    { name: 'systemd-analyze', found: program('systemd-analyze'), debianPackages: ['systemd'] },
+    { name: 'ip and tc', found: program('tc', '-V'), debianPackages: ['iproute2'] },
+    { name: 'Docker Compose', found: program('docker-compose', 'version'), debianPackages: [] },
+    { name: 'Helm', found: program('helm', 'version'), debianPackages: [] },
+    {
+      name: 'Node.js for Windows',
+      found: existsSync(WINDOWS_NODE) ? WINDOWS_NODE : undefined,
+      debianPackages: [],
+    },
+  ];
+}
+
+export function missingDebianPackages(): readonly string[] {
+  const missing = foreignTools().filter((tool) => tool.found === undefined);
+  return [...new Set(missing.flatMap((tool) => tool.debianPackages))];
+}
+
+/** Something was installed: what was missing may be there now. */
+export function lookAgain(): void {
+  known.clear();
+}

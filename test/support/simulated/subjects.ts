@@ -1,0 +1,119 @@
+import type { SubjectListener, Subjects } from '../../../src/cluster/nats/subjects.js';
+import type { Random } from '../harness/random.js';
+import { ProcessClock, type SimulatedTime } from './time.js';
+
+const SLOW_MS_MAX = 300;
+/** What a listener finds who has kept bytes that were only lent. */
+const OVERWRITTEN = 0xdd;
+
+/** The process at one end of a connection. */
+export interface Client {
+  readonly name: string;
+  readonly clock: ProcessClock;
+  /** Nothing comes through, in either direction. */
+  readonly isSevered: boolean;
+}
+
+interface Subscriber {
+  readonly prefix: string;
+  readonly client: Client;
+  readonly listener: SubjectListener;
+  pendingBytes: number;
+  /** When the last message of each publisher comes. */
+  readonly lastAt: Map<Client, number>;
+}
+
+/** Core NATS in virtual time: in order between two connections, late by chance, and lost without a word. */
+export class SimulatedSubjects {
+  /** Share of the messages that are lost, and of those that take long and hold up what is behind them. */
+  lost = 0;
+  slow = 0;
+  /** The most that was on its way to one subscriber: a server cuts off whom too much waits for. */
+  pendingBytesMax = 0;
+  /** By then all has come that was published so far. */
+  lastArrivalAt = 0;
+  readonly #time: SimulatedTime;
+  readonly #random: Random;
+  readonly #delayMsMax: number;
+  #subscribers: Subscriber[] = [];
+  readonly #severed = new Set<string>();
+  readonly #disconnects = new Map<Client, () => void>();
+
+  constructor(time: SimulatedTime, random: Random, delayMsMax: number) {
+    this.#time = time;
+    this.#random = random;
+    this.#delayMsMax = delayMsMax;
+  }
+
+  /** As when the route between their servers is down: neither is told. */
+  sever(one: string, other: string): void {
+    this.#severed.add(`${one} ${other}`).add(`${other} ${one}`);
+  }
+
+  /** Nothing is lost from one to the other, and nothing comes for so long. */
+  holdUp(from: Client, to: Client, ms: number): void {
+    for (const { client, lastAt } of this.#subscribers)
+      if (client === to) lastAt.set(from, Math.max(lastAt.get(from) ?? 0, this.#time.now + ms));
+  }
+
+  heal(): void {
+    this.#severed.clear();
+  }
+
+  /** The client's latest connection notices that it broke. */
+  disconnect(client: Client): void {
+    client.clock.input(() => this.#disconnects.get(client)?.());
+  }
+
+  /** Subjects that are listened to end in `>`. */
+  connect(client: Client = { name: '', clock: new ProcessClock(this.#time), isSevered: false }): Subjects {
+    let subscriber: Subscriber | undefined;
+    return {
+      payloadBytesMax: 64 * 1024,
+      listen: (subject, listener) => {
+        subscriber = { prefix: subject.slice(0, -1), client, listener, pendingBytes: 0, lastAt: new Map() };
+        this.#subscribers.push(subscriber);
+        this.#disconnects.set(client, () => listener.broke());
+      },
+      publish: (subject, head, payload, reply) => {
+        if (client.isSevered || client.clock.ended) return;
+        if (this.#carry(client, subject, Buffer.concat([head, payload])) || reply === undefined) return;
+        this.#carry(client, reply, undefined);
+      },
+      flush: () => new Promise<void>((resolve) => client.clock.after(1, resolve)),
+      close: () => {
+        this.#subscribers = this.#subscribers.filter((one) => one !== subscriber);
+        return Promise.resolve();
+      },
+    };
+  }
+
+  /** False: nobody listens. Without `data` it is the server's word that nobody listened to another. */
+  #carry(from: Client, subject: string, data: Buffer | undefined): boolean {
+    const random = this.#random;
+    const bytes = data?.length ?? 0;
+    const delayMs = random.below(this.slow > 0 && random.chance(this.slow) ? SLOW_MS_MAX : this.#delayMsMax);
+    const to = this.#subscribers.find(
+      ({ prefix, client }) => subject.startsWith(prefix) && !client.clock.ended,
+    );
+    if (to === undefined) return false;
+    const arrivesAt = Math.max(to.lastAt.get(from) ?? 0, this.#time.now + 1 + delayMs);
+    to.lastAt.set(from, arrivesAt);
+    this.lastArrivalAt = Math.max(this.lastArrivalAt, arrivesAt);
+    if (random.chance(this.lost)) return true;
+    to.pendingBytes += bytes;
+    this.pendingBytesMax = Math.max(this.pendingBytesMax, to.pendingBytes);
+    this.#time.at(arrivesAt, () => {
+      const { client } = to;
+      to.pendingBytes -= bytes;
+      if (client.isSevered || (this.#severed.size > 0 && this.#severed.has(`${from.name} ${client.name}`)))
+        return;
+      client.clock.input(() => {
+        if (data === undefined) to.listener.unheard(subject);
+        else to.listener.message(data);
+        data?.fill(OVERWRITTEN);
+      });
+    });
+    return true;
+  }
+}

@@ -1,0 +1,76 @@
+import { afterEach, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
+import { temporaryFolder } from '../../support/harness/folder.js';
+import { freePort } from '../../support/harness/free-port.js';
+import { natsMissing, startNats, type NatsServers } from '../../support/cluster/nats-server.js';
+import { spawnBroker, type BrokerProcess } from '../../support/broker/process.js';
+
+const PATIENTLY = { timeout: 60_000 };
+
+const get = (node: BrokerProcess, path: string): Promise<Response> =>
+  fetch(`http://127.0.0.1:${node.port('api')}${path}`);
+const status = async (node: BrokerProcess, path: string): Promise<number> => (await get(node, path)).status;
+
+describe.skipIf(natsMissing !== undefined).each([1, 3])(
+  'GET /ready/consumers in a cluster with %i partition(s)',
+  (partitions) => {
+    let nats: NatsServers;
+    beforeEach(async () => {
+      nats = await startNats();
+    });
+    afterEach(() => nats.stop());
+
+    async function startNode(line: 'ready' | 'standby', settings = {}): Promise<BrokerProcess> {
+      const folder = temporaryFolder();
+      onTestFinished(() => folder.remove());
+      const node = await spawnBroker({
+        folder: folder.path,
+        // With several partitions no node is a standby.
+        line: partitions > 1 ? 'ready' : line,
+        args: ['--rest-enable'],
+        environment: {
+          STORE_ENGINE: 'nats',
+          NATS_URL: nats.url,
+          NATS_REPLICAS: '1',
+          NATS_PARTITIONS: String(partitions),
+          // A node that loses NATS opens its API port again, and has to get the same one.
+          API_PORT: String(await freePort()),
+          ...settings,
+        },
+      });
+      onTestFinished(async () => {
+        await node.kill();
+      });
+      return node;
+    }
+
+    it('stays 200 on every node during a memory alarm', async () => {
+      const alarm = { STORE_MEMORY_MAX_BYTES: '10000' };
+      const first = await startNode('ready', alarm);
+      const sent = await fetch(`http://127.0.0.1:${first.port('api')}/api/v1/queues/orders/messages`, {
+        method: 'POST',
+        headers: { 'content-type': 'application/json' },
+        body: JSON.stringify({ messages: Array.from({ length: 500 }, () => ({ body: 'hello' })) }),
+      });
+      expect(sent.ok, await sent.text()).toBe(true);
+      expect(await status(first, '/ready')).toBe(503);
+      expect(await status(first, '/ready/consumers')).toBe(200);
+
+      const second = await startNode('standby', alarm);
+      for (const node of [first, second])
+        await expect.poll(() => status(node, '/ready/consumers'), PATIENTLY).toBe(200);
+    });
+
+    it('answers 503 while NATS is unreachable, and 200 when it is back', async () => {
+      const node = await startNode('ready');
+      expect(await status(node, '/ready/consumers')).toBe(200);
+      await nats.kill(0);
+      await expect.poll(() => status(node, '/ready/consumers'), PATIENTLY).toBe(503);
+      // The node gives up its leadership and waits for NATS.
+      await expect
+        .poll(async () => (await get(node, '/ready/consumers')).json(), PATIENTLY)
+        .toMatchObject({ ready: false, phase: 'starting' });
+      await nats.restart(0);
+      await expect.poll(() => status(node, '/ready/consumers'), PATIENTLY).toBe(200);
+    });
+  },
+);

@@ -1,0 +1,81 @@
+import { connect } from 'amqplib';
+import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
+import { ClusterRoot } from '../../../src/app/cluster/root.js';
+import { deferred } from '../../../src/base/deferred.js';
+import { CONTROLLER } from '../../../src/core/ports/peer-partitions.js';
+import { JetStreamJournal } from '../../../src/journal/jetstream/journal.js';
+import { partitionsOf, startForwarded, type ForwardedBroker } from '../../support/cluster/test-cluster.js';
+import { temporaryFolder } from '../../support/harness/folder.js';
+import { natsMissing, startNats, type NatsServers } from '../../support/cluster/nats-server.js';
+
+const on = { enable: true, port: 0 };
+const GRACE_MS = 600_000;
+
+describe.skipIf(natsMissing !== undefined)('home that is asked to stop serves the other nodes', () => {
+  let nats: NatsServers;
+  let folder: ReturnType<typeof temporaryFolder>;
+  let nodes: ForwardedBroker;
+  const over = { current: deferred<undefined>() };
+  beforeEach(async () => {
+    [nats, folder, over.current] = [await startNats(), temporaryFolder(), deferred()];
+  });
+  afterEach(async () => {
+    over.current.resolve(undefined);
+    await nodes.stop(0);
+    await nats.stop();
+    folder.remove();
+  });
+
+  async function start(partitions: number): Promise<void> {
+    const config = { host: '127.0.0.1', api: { port: 0 }, connectors: { aws: on, amqp: on } };
+    const limits = { checkpointEveryCommits: 20 };
+    nodes = await startForwarded(
+      { config: { ...config, nats: { replicas: 1, partitions } }, limits },
+      folder.path,
+      nats.url,
+    );
+    const status = `http://127.0.0.1:${nodes.owner.address('api').port}/api/v1/cluster`;
+    await expect.poll(async () => (await fetch(status)).text(), { timeout: 30_000 }).toContain('"standby"');
+  }
+
+  /** Each confirmed before the next, through another node. */
+  async function publish(count: number): Promise<void> {
+    const connection = await connect(`amqp://127.0.0.1:${nodes.address('amqp').port}`, { noDelay: true });
+    const channel = await connection.createConfirmChannel();
+    await channel.assertQueue('q');
+    for (let i = 0; i < count; i++) {
+      channel.sendToQueue('q', Buffer.from('x'), { persistent: true });
+      await channel.waitForConfirms();
+    }
+    await connection.close();
+  }
+
+  it.each([1, 3])('until its checkpoint is written, with %i partition(s)', async (partitions) => {
+    await start(partitions);
+    const write = vi.spyOn(JetStreamJournal.prototype, 'writeCheckpoint');
+    write.mockReturnValueOnce(over.current.promise);
+    await publish(30);
+    expect(write).toHaveBeenCalledOnce();
+    const stopped = nodes.owner.stop(GRACE_MS);
+    await expect
+      .poll(() => partitionsOf(nodes.owner).filter((one) => one !== CONTROLLER), { timeout: 30_000 })
+      .toEqual([]);
+    await publish(100);
+    expect(nodes.owner.phase).toBe('draining');
+    over.current.resolve(undefined);
+    await stopped;
+  });
+
+  it('until its own clients of the other protocols are gone', async () => {
+    await start(3);
+    const { owner } = nodes;
+    const aws = (owner instanceof ClusterRoot ? owner.connectors : []).find(({ name }) => name === 'aws');
+    const drain = vi.spyOn(aws!, 'drain').mockReturnValue(over.current.promise);
+    const stopped = nodes.owner.stop(GRACE_MS);
+    await expect.poll(() => drain, { timeout: 30_000 }).toHaveBeenCalled();
+    await publish(1);
+    over.current.resolve(undefined);
+    await stopped;
+    expect(drain).toHaveBeenCalledOnce();
+  });
+});

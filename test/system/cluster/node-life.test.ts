@@ -1,0 +1,142 @@
+import { spawnSync } from 'node:child_process';
+import { once } from 'node:events';
+import { existsSync } from 'node:fs';
+import { connect as dial, type Socket } from 'node:net';
+import { join } from 'node:path';
+import { connect } from 'amqplib';
+import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { temporaryFolder } from '../../support/harness/folder.js';
+import { freePort } from '../../support/harness/free-port.js';
+import { natsMissing, startNats, type NatsServers } from '../../support/cluster/nats-server.js';
+import { programArguments, spawnBroker, type BrokerProcess } from '../../support/broker/process.js';
+
+const PATIENTLY = { timeout: 60_000 };
+const CREATE = 'Action=CreateQueue&QueueName=late';
+
+/** A request that the owner has begun to read: all but its body. */
+async function halfRequest(node: BrokerProcess): Promise<Socket> {
+  const socket = dial(node.port('aws'), '127.0.0.1').on('error', () => undefined);
+  socket.write(
+    `POST / HTTP/1.1\r\nhost: a\r\nexpect: 100-continue\r\ncontent-length: ${CREATE.length}\r\n\r\n`,
+  );
+  await once(socket, 'data');
+  return socket;
+}
+
+const ask = (node: BrokerProcess, path: string): Promise<Response> =>
+  fetch(`http://127.0.0.1:${node.port('api')}${path}`);
+
+describe.skipIf(natsMissing !== undefined).each([1, 3])(
+  'a node of a cluster with %i partition(s)',
+  (partitions) => {
+    let nats: NatsServers;
+    let folder: ReturnType<typeof temporaryFolder>;
+    const nodes: BrokerProcess[] = [];
+    beforeEach(async () => {
+      nats = await startNats();
+      folder = temporaryFolder();
+    });
+    afterEach(async () => {
+      await Promise.all(nodes.splice(0).map((one) => one.kill()));
+      await nats.stop();
+      folder.remove();
+    });
+
+    const cluster = () => ({
+      STORE_ENGINE: 'nats',
+      NATS_URL: nats.url,
+      NATS_REPLICAS: '1',
+      NATS_PARTITIONS: String(partitions),
+    });
+
+    async function node(
+      line: 'ready' | 'standby',
+      more: Record<string, string> = {},
+    ): Promise<BrokerProcess> {
+      // A grace that no test outlasts: whoever waits for its end fails.
+      const environment = { ...cluster(), SHUTDOWN_GRACE_MS: '600000', ...more };
+      const args = ['--connectors-aws-enable', '--connectors-amqp-enable'];
+      // Among several partitions every node serves.
+      const started = await spawnBroker({
+        folder: folder.path,
+        line: partitions > 1 ? 'ready' : line,
+        args,
+        environment,
+      });
+      nodes.push(started);
+      return started;
+    }
+
+    it('that forwards answers running calls before it stops, and its clients alone are told to go', async () => {
+      await node('ready');
+      const [standby, other] = await Promise.all([node('standby'), node('standby')]);
+      const stays = await connect(`amqp://127.0.0.1:${other.port('amqp')}`);
+      const goes = await connect(`amqp://127.0.0.1:${standby.port('amqp')}`);
+      const told = new Promise((resolve) => goes.on('error', () => undefined).once('close', resolve));
+      const request = await halfRequest(standby);
+      const exited = standby.kill('SIGTERM');
+      expect(await told).toMatchObject({ code: 320 });
+      expect((await ask(standby, '/ready')).status).toBe(503);
+      request.write(CREATE);
+      expect((await request.toArray()).join('')).toMatch(
+        /^HTTP.1.1 200.*Connection: close.*late<.QueueUrl>/s,
+      );
+      expect(await exited).toEqual({ code: 0, signal: null });
+      await stays.createChannel();
+      await stays.close();
+    });
+
+    it('that owns the channels lets no client hold up their hand-over', async () => {
+      // On a slow machine, a node that stalls for longer than its lease would leave the cluster.
+      const lease = { NATS_LEASE_MS: '15000' };
+      const owner = await node('ready', lease);
+      await node('standby', lease);
+      await expect
+        .poll(async () => (await ask(owner, '/api/v1/cluster')).text(), PATIENTLY)
+        .toContain('standby');
+      const request = await halfRequest(owner);
+      const rest = request.toArray().catch(() => []);
+      expect(await owner.kill('SIGTERM')).toEqual({ code: 0, signal: null });
+      // Not the 408 of a request that was waited for to its end.
+      expect(await rest).toEqual([]);
+    });
+
+    it('whose port is taken ends and says so', async () => {
+      const owner = await node('ready');
+      const second = node('standby', { CONNECTORS_AWS_PORT: String(owner.port('aws')) });
+      const said = await second.then(() => 'it waits', String);
+      expect(said).toContain('EADDRINUSE');
+      expect(said).not.toContain('Failed to follow the journal');
+    });
+
+    it('is alive and not ready while NATS is gone, and serves when it is back', async () => {
+      const owner = await node('ready', { API_PORT: String(await freePort()) });
+      await nats.kill(0);
+      await expect
+        .poll(async () => (await ask(owner, '/ready')).json(), PATIENTLY)
+        .toMatchObject({ ready: false, reasons: ['NATS does not answer'] });
+      expect((await ask(owner, '/health')).status).toBe(200);
+      await nats.restart(0);
+      await expect
+        .poll(async () => (await ask(owner, '/ready')).json(), PATIENTLY)
+        .toMatchObject({ ready: true, phase: 'serving' });
+    });
+
+    it('with fewer partitions than the cluster has ends and says so', async () => {
+      await node('ready', { NATS_PARTITIONS: String(partitions + 1) });
+      const said = await node('standby').then(() => 'it serves', String);
+      expect(said).toContain(`NATS_PARTITIONS: the cluster polymq has ${partitions + 1} partitions`);
+    });
+
+    it('exports nothing under a name that no cluster has', () => {
+      const file = join(folder.path, 'backup.polymq');
+      const env = { ...process.env, ...cluster(), NATS_NAME: 'mistyped' };
+      const run = spawnSync(process.execPath, [...programArguments(), 'store', 'export', file], {
+        env,
+        encoding: 'utf8',
+      });
+      expect(run.stderr).toContain('NATS_NAME: there is no cluster named mistyped');
+      expect([run.status, existsSync(file)]).toEqual([1, false]);
+    });
+  },
+);

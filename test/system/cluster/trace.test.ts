@@ -1,0 +1,58 @@
+import { expect, it } from 'vitest';
+import { runCli } from '../../support/broker/cli.js';
+import { startForwarded } from '../../support/cluster/test-cluster.js';
+import { temporaryFolder } from '../../support/harness/folder.js';
+import { natsMissing, startNats } from '../../support/cluster/nats-server.js';
+import { SdkClients } from '../../support/clients/sdk-clients.js';
+import { queueArn } from '../../interop/aws/sns-rig.js';
+
+/** Enough for every partition to get one. */
+const QUEUES = ['a', 'b', 'c', 'd', 'e'];
+
+it.skipIf(natsMissing !== undefined)(
+  'turns tracing on for a whole cluster, and shows one journey through every node',
+  async () => {
+    const [folder, nats] = [temporaryFolder(), await startNats()];
+    const off = { enable: false };
+    const connectors = { aws: { enable: true, port: 0 }, gcp: { enable: true }, pubSub: { port: 0 } };
+    const config = {
+      host: '127.0.0.1',
+      api: { port: 0 },
+      grpc: off,
+      rest: off,
+      connectors,
+      nats: { replicas: 1 },
+    };
+    const cluster = await startForwarded({ config }, folder.path, nats.url);
+    const sdk = new SdkClients(cluster);
+    try {
+      expect(await runCli(cluster, ['trace', '--enable', '--channel', 'sns.*'])).toMatchObject({
+        code: 0,
+        error: '',
+      });
+      const topic = await sdk.topics.create({}, 'news');
+      const urls = await Promise.all(QUEUES.map((name) => sdk.queues.create({}, name)));
+      for (const name of QUEUES)
+        await sdk.topics.subscribe(topic, queueArn(name), { RawMessageDelivery: 'true' });
+      const { MessageId = '' } = await sdk.topics.publish(topic, 'hello');
+      for (const url of urls) await sdk.queues.receive(url, { WaitTimeSeconds: 20 });
+
+      const expected = [
+        'published sns.news',
+        ...QUEUES.flatMap((name) => [`enqueued sqs.${name}`, `delivered sqs.${name}`]),
+      ];
+      for (const node of cluster.nodes) {
+        const lines = (await runCli(node, ['trace', MessageId, '--json'])).out.trim().split('\n');
+        const events = lines.map((line) => JSON.parse(line) as { event: string; resource: string });
+        expect(events.map(({ event, resource }) => `${event} ${resource}`).sort()).toEqual(
+          expected.toSorted(),
+        );
+      }
+    } finally {
+      await sdk.close();
+      await cluster.stop(0);
+      await nats.stop();
+      folder.remove();
+    }
+  },
+);

@@ -1,0 +1,34 @@
+import { connect, type NatsConnection } from '@nats-io/transport-node';
+import { afterAll, beforeAll, describe } from 'vitest';
+import { SystemClock } from '../../../src/base/clock.js';
+import { journalNames, openJetStreamJournal, openNatsStream } from '../../../src/journal/jetstream/index.js';
+import { natsMissing, startNats, type NatsServers } from '../../support/cluster/nats-server.js';
+import type { BrokerHarness } from '../../contract/broker-fixture.js';
+import { JOURNAL, lasting } from '../../contract/broker-harnesses.js';
+import { brokerContract } from '../../contract/broker.contract.js';
+
+async function jetStream(nc: NatsConnection, partition: number): Promise<BrokerHarness> {
+  const names = journalNames('contract', partition);
+  const streamOf = (name: string, subject: string) =>
+    openNatsStream({ nc, clock: new SystemClock(), name, subject, replicas: 1 });
+  const stream = await streamOf(names.stream, names.all);
+  const checkpoints = await streamOf(names.checkpoints, names.allCheckpoints);
+  const options = { ...JOURNAL, names, stream, checkpoints, monotonicMs: () => performance.now() };
+  // A later claim fences the broker before.
+  return lasting({ open: (claim) => openJetStreamJournal({ ...options, claim }) });
+}
+
+describe.skipIf(natsMissing !== undefined)('on a NATS server', () => {
+  let nats: NatsServers;
+  let nc: NatsConnection;
+  let partitions = 0;
+  beforeAll(async () => {
+    nats = await startNats();
+    nc = await connect({ servers: nats.url });
+  });
+  afterAll(async () => {
+    await nc.close();
+    await nats.stop();
+  });
+  brokerContract('JetStream journal', () => jetStream(nc, partitions++));
+});

@@ -1,0 +1,55 @@
+import { connect } from 'amqplib';
+import { describe, expect, it, onTestFinished } from 'vitest';
+import { silentLog, type Log } from '../../../src/base/log.js';
+import { channelName } from '../../../src/core/channel-name.js';
+import { startForwarded } from '../../support/cluster/test-cluster.js';
+import { natsMissing, startNats } from '../../support/cluster/nats-server.js';
+import { startSlowLink } from '../../support/cluster/slow-link.js';
+
+const MIB = 1 << 20;
+const BODY = Buffer.alloc(MIB / 16);
+
+async function publish(port: number, messages: number): Promise<void> {
+  const connection = await connect(`amqp://127.0.0.1:${port}`);
+  connection.on('error', () => undefined);
+  const channel = await connection.createConfirmChannel();
+  await channel.assertQueue('q', { durable: true });
+  for (let i = 0; i < messages; i++) channel.sendToQueue('q', BODY, { persistent: true });
+  await channel.waitForConfirms();
+  await connection.close();
+}
+
+describe.skipIf(natsMissing !== undefined)('when NATS takes less than clients send', () => {
+  it.each([
+    { node: 'the owner', clients: 1, mibEach: 8, mibPerSecond: 1.75 },
+    { node: 'another node', clients: 32, mibEach: 0.5, mibPerSecond: 3 },
+  ])(
+    '$clients at $node wait: nobody is cut off or deposed, and all is stored once',
+    async ({ node, clients, mibEach, mibPerSecond }) => {
+      const nats = await startNats();
+      onTestFinished(() => nats.stop());
+      const link = await startSlowLink(nats.url, mibPerSecond * MIB);
+      onTestFinished(() => link.stop());
+      const troubles: string[] = [];
+      const note = (message: string): void => void troubles.push(message);
+      const log: Log = { ...silentLog, warn: note, error: note, child: () => log };
+      const connectors = { amqp: { enable: true, port: 0 } };
+      const config = { host: '127.0.0.1', api: { port: 0 }, connectors, nats: { replicas: 1 } } as const;
+      const nodes = await startForwarded({ config, log }, node, link.url);
+      onTestFinished(() => nodes.stop(0));
+      // All nodes share the one link.
+      await nodes.third.instance.stop(0);
+      void nodes.ended.then(note);
+
+      const { port } = (node === 'the owner' ? nodes.owner : nodes).address('amqp');
+      const messages = (mibEach * MIB) / BODY.length;
+      await Promise.race([
+        nodes.ended,
+        Promise.all(Array.from({ length: clients }, () => publish(port, messages))),
+      ]);
+      // Each node warns at start that it cannot check sync_interval.
+      expect(troubles.filter((message) => !message.includes('sync_interval'))).toEqual([]);
+      expect(nodes.broker.queueStats(channelName('amqp.default.q'))?.ready).toBe(clients * messages);
+    },
+  );
+});
