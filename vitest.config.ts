@@ -1,4 +1,4 @@
-import { existsSync, readdirSync, readFileSync } from 'node:fs';
+import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { defineConfig } from 'vitest/config';
 import { BaseSequencer, type TestSpecification } from 'vitest/node';
@@ -32,26 +32,9 @@ const NOT_ASKED_FOR = [
   ...(WITH_SDKS ? [] : ['aws/other-sdks', 'native/python-sdk', 'gcp/google-clients']),
   ...(hasProvider('registry.terraform.io/hashicorp/aws') ? [] : ['aws/terraform']),
   ...(hasProvider('terraform-provider-google') ? [] : ['gcp/terraform']),
-].map((name) => `test/interop/${name}.test.ts`);
+].map((name) => `test/system/clients/${name}.test.ts`);
 
-/** The helpers through which a test finds a program other than Node.js. */
-const FOREIGN_IMPORT =
-  /\/(foreign|foreign-clients|client-scenarios|nats-server|rabbitmq|emulator|gcloud)\.js';/;
-
-/** The test files in these folders that need such a program, which puts them in the system suite. */
-function foreignIn(...folders: string[]): string[] {
-  const at = (path: string): string => join(import.meta.dirname, path);
-  return folders
-    .flatMap((folder) =>
-      readdirSync(at(folder), { recursive: true, encoding: 'utf8' }).map(
-        (name) => `${folder}/${name.replaceAll('\\', '/')}`,
-      ),
-    )
-    .filter((path) => path.endsWith('.test.ts') && FOREIGN_IMPORT.test(readFileSync(at(path), 'utf8')));
-}
-
-const foreignClients = foreignIn('test/interop', 'test/cross');
-const foreignServers = foreignIn('test/contract', 'test/system', 'test/upgrade');
+const FOREIGN_CLIENTS = 'test/system/clients/*/*.test.ts';
 
 /** The long simulations. `npm run test:system` runs them beside the other projects, at a low priority. */
 const SEEDS = ['test/simulation/**/seeds*.test.ts'];
@@ -63,9 +46,9 @@ const LONG = [
   'fault/kill',
   'install/package',
   'install/windows',
-  'interop/amqp/rabbitmq',
-  'system/through-another-node',
-  'system/node-life',
+  'system/clients/amqp/rabbitmq',
+  'system/cluster/through-another-node',
+  'system/cluster/node-life',
   'fault/cluster/cluster',
 ].map((name) => `test/${name}.test.ts`);
 
@@ -110,20 +93,19 @@ export default defineConfig({
         name: 'fast:unit',
         ...quick,
         include: ['{src,web}/**/*.test.ts', 'test/{contract,property,repository}/**/*.test.ts'],
-        exclude: [...ALONE, ...foreignServers],
+        exclude: ALONE,
         isolate: false,
       },
       {
         name: 'fast:process',
         ...real,
-        include: ['test/{system,upgrade,fuzz}/**/*.test.ts', ...ALONE],
-        exclude: foreignServers,
+        include: ['test/{process,upgrade,fuzz}/**/*.test.ts', ...ALONE],
       },
       {
         name: 'fast:clients',
         ...clients,
         include: ['test/{interop,cross}/**/*.test.ts'],
-        exclude: [...ALONE, ...foreignClients],
+        exclude: ALONE,
       },
       {
         name: 'system:simulation',
@@ -136,11 +118,12 @@ export default defineConfig({
       {
         name: 'system:process',
         ...real,
-        include: ['test/{fault,install}/**/*.test.ts', ...foreignServers],
+        include: ['test/{fault,install,system}/**/*.test.ts'],
+        exclude: [FOREIGN_CLIENTS],
         // Tests download nothing: `npm run test:setup` has filled npm's cache.
         env: { ...shared.env, npm_config_offline: 'true' },
       },
-      { name: 'system:clients', ...clients, include: foreignClients, exclude: NOT_ASKED_FOR },
+      { name: 'system:clients', ...clients, include: [FOREIGN_CLIENTS], exclude: NOT_ASKED_FOR },
     ].map((test) => ({ test })),
   },
 });

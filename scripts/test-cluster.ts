@@ -8,7 +8,7 @@ import type { TestCluster } from '../test/support/cluster/test-cluster.js';
 import { natsMissing, startNats } from '../test/support/cluster/nats-server.js';
 
 const root = join(import.meta.dirname, '..');
-const DEFAULT_PATHS = ['test/interop', 'test/cross'];
+const DEFAULT_PATHS = ['test/interop', 'test/cross', 'test/system/clients'];
 
 if (natsMissing !== undefined) {
   console.log(`skipped: ${natsMissing}`);

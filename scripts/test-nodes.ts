@@ -13,7 +13,7 @@ const CORE = [
   'test/property/',
   'test/simulation/seeds-first-half',
   'test/cross/any-to-any',
-  'test/system/serve',
+  'test/process/lifecycle/serve',
 ];
 const FEW = { POLYMQ_TEST_SCALE: '0.1' };
 

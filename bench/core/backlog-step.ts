@@ -53,7 +53,7 @@ async function open(folder: string, count: number, drain: boolean): Promise<void
   const start = performance.now();
   const broker = await openStore(folder);
   const queue = channelName('bench');
-  const first = await broker.receive({ channel: queue, max: 1, waitMs: 0, handOut: LEASE });
+  const first = await broker.receive({ channel: queue, max: 1, waitMs: 0, dispatchMode: LEASE });
   const firstDeliveryMs = performance.now() - start;
   if (first.length !== 1) throw new Error('there is no first message');
   const bytesPerMessage = (heldBytes() - before) / count;
@@ -70,7 +70,7 @@ async function open(folder: string, count: number, drain: boolean): Promise<void
             channel: queue,
             max: RECEIVE_MAX,
             waitMs: 0,
-            handOut: LEASE,
+            dispatchMode: LEASE,
           });
           if (deliveries.length === 0) return;
           for (const { message: stored } of deliveries) {

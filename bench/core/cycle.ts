@@ -65,7 +65,7 @@ async function cycleRun(job: CoreJob, seconds: number) {
         channel: queue,
         max: RECEIVE_MAX,
         waitMs: 50,
-        handOut: { kind: 'lease', leaseMs: LEASE_MS },
+        dispatchMode: { kind: 'lease', leaseMs: LEASE_MS },
       });
       if (deliveries.length === 0) continue;
       for (const { message: stored } of deliveries) ledger.receive(readSequence(stored.body, 0));

@@ -82,7 +82,7 @@ async function spreadRun(job: CoreJob, layout: Layout): Promise<number> {
             channel,
             max: RECEIVE_MAX,
             waitMs: 0,
-            handOut: { kind: 'lease', leaseMs: 60_000 },
+            dispatchMode: { kind: 'lease', leaseMs: 60_000 },
           });
           if (deliveries.length === 0) break;
           for (const { message: stored } of deliveries) ledger.receive(readSequence(stored.body, 0));

@@ -2,7 +2,6 @@ import type { Clock } from '../base/clock.js';
 import type { IdSource } from '../base/ids.js';
 import type { Log } from '../base/log.js';
 import type { Address } from '../connectors/kit/connector.js';
-import type { Broker } from '../core/broker-api.js';
 import type { CoreLimits } from '../core/core-context.js';
 import { BrokerError } from '../core/errors.js';
 import type { Journal } from '../core/ports/journal.js';
@@ -10,10 +9,11 @@ import type { MessageEvents } from '../core/ports/observer.js';
 import type { Placement } from '../core/ports/placement.js';
 import type { Phase } from '../ops/health.js';
 import type { TestApi } from '../ops/test-api/test-api.js';
+import type { PublicBroker } from './released-names.js';
 import type { Config } from './settings.js';
 
 export interface RunningBroker {
-  readonly broker: Broker;
+  readonly broker: PublicBroker;
   /** What happens to messages on this node. */
   readonly events: MessageEvents;
   /** In a cluster with several partitions: tells which channels this node leads. */

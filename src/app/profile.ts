@@ -41,7 +41,7 @@ function devVariableSource(environment: Environment): Source {
     },
     nameOf: ({ devVariable, environment: own }, [index = 0] = []) =>
       namesSet(devVariable, environment)[Number(index)] ?? own,
-    faults: [],
+    problems: [],
   };
 }
 

@@ -6,7 +6,7 @@ import type { ImportRequest } from './import/imports.js';
 import { valueAt } from './serving/connectors.js';
 import { memoryDefaults } from './process/memory-limit.js';
 import { profileSources } from './profile.js';
-import { CONNECTOR_SWITCHES, crossFaults, SETTINGS, settingsSchema, type Config } from './settings.js';
+import { CONNECTOR_SWITCHES, crossProblems, SETTINGS, settingsSchema, type Config } from './settings.js';
 
 export interface ConfigInput {
   /** Values from the command line, by setting key. */
@@ -94,8 +94,8 @@ export function unknownVariables(environment: ConfigInput['environment']): reado
 }
 
 function checked(loaded: Loaded<Config>): Loaded<Config> {
-  const faults = crossFaults(loaded.config);
-  if (faults.length > 0) throw new ConfigError(faults);
+  const problems = crossProblems(loaded.config);
+  if (problems.length > 0) throw new ConfigError(problems);
   return loaded;
 }
 

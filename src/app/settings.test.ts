@@ -152,13 +152,13 @@ describe('reading the configuration', () => {
           () => 'it was taken',
           (error: unknown) => String(error),
         );
-      const faults = [
+      const problems = [
         await named({ environment: { [environment]: bad } }),
         await named({ flags: new Map([[key, bad]]) }),
       ];
-      expect(faults[0]).toContain(`ConfigError: ${environment}: must be `);
-      expect(faults[1]).toContain(`ConfigError: ${flag}: must be `);
-      if (secret) expect(faults.join()).not.toContain('hunter2');
+      expect(problems[0]).toContain(`ConfigError: ${environment}: must be `);
+      expect(problems[1]).toContain(`ConfigError: ${flag}: must be `);
+      if (secret) expect(problems.join()).not.toContain('hunter2');
     },
   );
 

@@ -72,79 +72,86 @@ function merged(first: SettingsSchema, second: SettingsSchema): SettingsSchema {
 }
 
 /** Errors in the combination of settings, one line each. */
-export function crossFaults(config: Config): readonly string[] {
-  const connectorFaults = enabledConnectors(config).flatMap((descriptor) => descriptor.check?.(config) ?? []);
-  return [...portFaults(config), ...securityFaults(config), ...connectorFaults, ...natsFaults(config)];
+export function crossProblems(config: Config): readonly string[] {
+  const connectorProblems = enabledConnectors(config).flatMap(
+    (descriptor) => descriptor.check?.(config) ?? [],
+  );
+  return [
+    ...portProblems(config),
+    ...securityProblems(config),
+    ...connectorProblems,
+    ...natsProblems(config),
+  ];
 }
 
-function portFaults(config: Config): string[] {
+function portProblems(config: Config): string[] {
   const taken = new Map<number, string>();
-  const faults: string[] = [];
+  const problems: string[] = [];
   for (const { setting, port } of portSettings(config)) {
     if (port === 0) continue;
     const holder = taken.get(port);
     if (holder === undefined) taken.set(port, setting);
     else
-      faults.push(`${setting}: port ${port} is already used by ${holder}. Give each listener its own port`);
+      problems.push(`${setting}: port ${port} is already used by ${holder}. Give each listener its own port`);
   }
-  return faults;
+  return problems;
 }
 
-function natsFaults({ nats, store, initScripts, testApi }: Config): string[] {
-  const faults: string[] = [];
+function natsProblems({ nats, store, initScripts, testApi }: Config): string[] {
+  const problems: string[] = [];
   if (store.engine === 'nats' && testApi.enable)
-    faults.push(
+    problems.push(
       'TEST_API_ENABLE: the test API is not available in a cluster, because it resets and moves the clock of one node only. Set TEST_API_ENABLE=false, or use the memory or disk engine',
     );
   if (store.engine === 'nats' && hasInitScripts(initScripts))
-    faults.push(
+    problems.push(
       'INIT_SCRIPTS_PATH: init scripts are not available in a cluster, where every node would run them. Declare the resources in the configuration file',
     );
   // The client would ignore them, and addresses appear in logs.
   if (nats.url.includes('@'))
-    faults.push(
+    problems.push(
       'NATS_URL: must not contain a user name or a password. Put them in NATS_USER and NATS_PASSWORD',
     );
   if (nats.gateway && nats.partitions === 1)
-    faults.push(
+    problems.push(
       'NATS_GATEWAY: a gateway node needs more than one partition. Raise NATS_PARTITIONS, or turn NATS_GATEWAY off',
     );
   if (nats.user !== '' && nats.token !== '')
-    faults.push(
+    problems.push(
       'NATS_USER, NATS_TOKEN: both are set, but NATS accepts only one way to log in. Remove one of them',
     );
   if ((nats.certFilename === '') !== (nats.keyFilename === ''))
-    faults.push(
+    problems.push(
       'NATS_CERT_FILENAME, NATS_KEY_FILENAME: only one is set. Set both the client certificate and its private key',
     );
-  return faults;
+  return problems;
 }
 
 /** Settings that the enabled security features need but do not have. */
-function securityFaults({ security, authentication, authorization }: Config): string[] {
-  const faults: string[] = [];
+function securityProblems({ security, authentication, authorization }: Config): string[] {
+  const problems: string[] = [];
   const given = (...texts: readonly string[]): boolean => texts.some((text) => text !== '');
   const certificate = given(security.certFilename, security.certData);
   if (certificate !== given(security.keyFilename, security.keyData)) {
-    faults.push(
+    problems.push(
       'SECURITY_CERT_FILENAME, SECURITY_KEY_FILENAME: only one is set. TLS needs both the certificate and its private key',
     );
   }
   if (given(security.caFilename, security.caData) && !certificate) {
-    faults.push(
+    problems.push(
       'SECURITY_CA_FILENAME: client certificates can only be checked over TLS. Set SECURITY_CERT_FILENAME and SECURITY_KEY_FILENAME too',
     );
   }
   const { key, filePath } = authentication.jwtConfig;
   if (authentication.enable && !given(key, filePath)) {
-    faults.push(
+    problems.push(
       'AUTHENTICATION_JWT_CONFIG_KEY: authentication is enabled, but there is no key to verify tokens with. Set this or AUTHENTICATION_JWT_CONFIG_FILE_PATH',
     );
   }
   if (authorization.enable && !given(authorization.policyData, authorization.filePath)) {
-    faults.push(
+    problems.push(
       'AUTHORIZATION_FILE_PATH: authorization is enabled, but there is no access policy. Set this or AUTHORIZATION_POLICY_DATA',
     );
   }
-  return faults;
+  return problems;
 }

@@ -3,7 +3,6 @@ import { deferred } from '../base/deferred.js';
 import type { Address } from '../connectors/kit/connector.js';
 import type { InitProgress } from '../connectors/kit/lifetime.js';
 import { openBroker, type OpenBroker } from '../core/broker.js';
-import type { Broker } from '../core/broker-api.js';
 import type { Journal } from '../core/ports/journal.js';
 import type { MessageEvents } from '../core/ports/observer.js';
 import { hasInitScripts } from '../ops/config/init-scripts.js';
@@ -14,6 +13,7 @@ import { coreLimits } from './core-limits.js';
 import { started, type Instance, type InstanceParts, type RunningBroker } from './instance.js';
 import { openJournal } from './store/journal.js';
 import { Lifecycle, type Stage } from './serving/lifecycle.js';
+import { withReleasedNames, type PublicBroker } from './released-names.js';
 import { Serving, type ApiSources } from './serving/serving.js';
 import type { Config } from './settings.js';
 
@@ -57,8 +57,8 @@ export class SingleNodeRoot implements Instance, RunningBroker {
     );
   }
 
-  get broker(): Broker {
-    return started(this.#broker);
+  get broker(): PublicBroker {
+    return withReleasedNames(started(this.#broker));
   }
 
   get events(): MessageEvents {

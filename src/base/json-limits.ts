@@ -31,7 +31,7 @@ const CLOSE_OBJECT = 0x7d;
  * Scans JSON text before it is parsed, without allocating. Returns a sentence for the client that names the exceeded limit, or
  * undefined. Whether the text is well formed is left to the parser.
  */
-export function jsonLimitFault(text: string, limits: JsonLimits): string | undefined {
+export function jsonLimitProblem(text: string, limits: JsonLimits): string | undefined {
   if (text.length <= UNSCANNED_CHARS_MAX) return undefined;
   const { valuesMax, containersMax, itemsMax = valuesMax } = limits;
   // The common request: too short for its items to matter, and with too few brackets to be deep.

@@ -19,8 +19,8 @@ it("carries what events need from a node without partitions to the queue's leade
     message('q', 'b', { id: 'b', provenance }),
     message('q', 'c', { id: 'c' }),
   ]);
-  const handOut = { kind: 'lease', leaseMs: 600_000 } as const;
-  const tokens = await broker.receive({ channel, max: 1, waitMs: 0, handOut, consumer: 'worker' });
+  const dispatchMode = { kind: 'lease', leaseMs: 600_000 } as const;
+  const tokens = await broker.receive({ channel, max: 1, waitMs: 0, dispatchMode, consumer: 'worker' });
   await broker.settle({
     tokens,
     settlement: { kind: 'ack' },

@@ -186,7 +186,7 @@ describe('calls', () => {
       'd1',
     ]);
     const taken = await Promise.all(
-      [a, b].map((channel) => broker.receive({ channel, max: 5, waitMs: 0, handOut: LEASE })),
+      [a, b].map((channel) => broker.receive({ channel, max: 5, waitMs: 0, dispatchMode: LEASE })),
     );
     const [one, four, two] = taken.flat() as [Delivery, Delivery, Delivery];
     const stale = ({ channel, sequence }: Delivery) => ({ channel, sequence, attempt: 9 });
@@ -209,7 +209,7 @@ describe('calls', () => {
     const [, , { broker }] = await threeNodes();
     await broker.send([to(a, '1'), to(b, '2')], { createMissing: true });
     const taken = await Promise.all(
-      [a, b].map((channel) => broker.receive({ channel, max: 1, waitMs: 0, handOut: LEASE })),
+      [a, b].map((channel) => broker.receive({ channel, max: 1, waitMs: 0, dispatchMode: LEASE })),
     );
     const inFlight = async (): Promise<unknown> => {
       await broker.refresh([a, b]);
@@ -272,7 +272,7 @@ describe('when partitions move', () => {
     const consumer = broker.consume({
       channel,
       credit: 3,
-      handOut: LEASE,
+      dispatchMode: LEASE,
       onDeliveries,
       onCancel: (why) => cancels.push(why),
     });

@@ -9,6 +9,7 @@ import { LiveService } from '../core/live/live-service.js';
 import type { Journal } from '../core/ports/journal.js';
 import type { MessageEvents } from '../core/ports/observer.js';
 import { CONTROLLER, type PeerPartitions } from '../core/ports/peer-partitions.js';
+import { ON_CONTROLLER } from '../core/ports/placement.js';
 import { Catalog, knownBy } from './catalog/catalog.js';
 import { CatalogAccess } from './catalog/catalog-access.js';
 import type { Bus, Coordinator, MemberAbout } from './contract.js';
@@ -287,7 +288,7 @@ export class ClusterNode {
       deliver: (target, letters) => this.#routes.run(target, (one) => one.acceptOutboxMessages(letters)),
       createOnController: async (queues) => {
         await access.change(
-          queues.map((channel) => ({ do: 'create-queue', channel, ifMissing: true, at: 'home' })),
+          queues.map((channel) => ({ do: 'create-queue', channel, ifMissing: true, at: ON_CONTROLLER })),
         );
       },
       memoryBytes: () => {

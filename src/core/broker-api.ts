@@ -54,7 +54,7 @@ export interface Broker {
   /** Stores a batch as one atomic entry, and resolves when it is durable. Outcomes are in batch order. */
   send(messages: readonly OutgoingMessage[], options?: SendOptions): Promise<readonly SendOutcome[]>;
   /** The current resource alarms. Empty while sends are accepted. */
-  shortages(): readonly ResourceAlarm[];
+  resourceAlarms(): readonly ResourceAlarm[];
   receive(request: ReceiveRequest): Promise<readonly Delivery[]>;
   /** Throws `not-found`, `forbidden` (exclusive). */
   consume(request: ConsumeRequest): Consumer;
@@ -78,7 +78,7 @@ export interface Broker {
    * Resolves when the dead letters of earlier settlements, sends and expiries have reached the queue, or when
    * that fails or times out. Returns undefined if none are pending, which is the usual case.
    */
-  lettersInto(channel: ChannelName): Promise<void> | undefined;
+  pendingDeadLetters(channel: ChannelName): Promise<void> | undefined;
   /**
    * Resolves when `queueStats` and `logStats` are current for these names; undefined if they are, as on a
    * single node. For another node's channel they give exact settings and the last refreshed counts, if any.

@@ -219,7 +219,7 @@ export class BrokerLife {
       damagedMessages: queues.damaged,
       deletedQueueEvents: queues.directory.deletedQueueEvents,
       shortage: this.queues.admission.shortage(),
-      alarms: this.queues.admission.shortages(),
+      alarms: this.queues.admission.resourceAlarms(),
       outage: this.#outage(),
     };
   }

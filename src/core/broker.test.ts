@@ -71,14 +71,14 @@ describe('bounds of the core', () => {
     expect(second).toMatchObject({ ok: false, error: { kind: 'limit' } });
     expect(await kindOf(broker.append([message('e', on('one'))], { createMissing: true }))).toBe('ok');
     expect(await kindOf(broker.append([message('e', on('two'))], { createMissing: true }))).toBe('limit');
-    const receive = { channel: on('q.g.z'), max: 1, handOut: lease };
+    const receive = { channel: on('q.g.z'), max: 1, dispatchMode: lease };
     const waiting = broker.receive({ ...receive, waitMs: 1000 });
     expect(await kindOf(broker.receive({ ...receive, waitMs: 1000 }))).toBe('limit');
     expect(await kindOf(broker.receive({ ...receive, waitMs: 0, max: 0 }))).toBe('invalid-argument');
     const consume = {
       channel: queue,
       credit: 0,
-      handOut: lease,
+      dispatchMode: lease,
       onDeliveries: () => undefined,
       onCancel: () => undefined,
     };
@@ -97,7 +97,7 @@ describe('bounds of the core', () => {
     await broker.change([{ do: 'create-queue', channel: queue }]);
     await broker.send([message('1')]);
     expect(await kindOf(broker.send([message('2')]))).toBe('unavailable');
-    await broker.receive({ channel: queue, max: 1, waitMs: 0, handOut: { kind: 'auto' } });
+    await broker.receive({ channel: queue, max: 1, waitMs: 0, dispatchMode: { kind: 'auto' } });
     expect(await kindOf(broker.send([message('2')]))).toBe('ok');
   });
 
@@ -113,10 +113,10 @@ describe('bounds of the core', () => {
     );
     expect(await kindOf(broker.append([message('x', on('none'))]))).toBe('not-found');
     expect(await kindOf(broker.peek(on('none'), 1))).toBe('not-found');
-    expect(await kindOf(broker.receive({ channel: on('none'), max: 1, waitMs: 0, handOut: lease }))).toBe(
-      'not-found',
-    );
-    const made = { channel: on('made'), max: 1, waitMs: 0, handOut: lease, createMissing: true };
+    expect(
+      await kindOf(broker.receive({ channel: on('none'), max: 1, waitMs: 0, dispatchMode: lease })),
+    ).toBe('not-found');
+    const made = { channel: on('made'), max: 1, waitMs: 0, dispatchMode: lease, createMissing: true };
     expect(await broker.receive(made)).toEqual([]);
     expect(broker.queues('m')).toEqual(['made']);
     expect(await broker.purge(on('q.g.none'), { ready: true, delayed: true, inFlight: true })).toEqual({
@@ -224,7 +224,7 @@ describe('changes', () => {
     const { broker, faults } = world;
     await broker.change([{ do: 'create-queue', channel: queue }]);
     await broker.send([message('1')]);
-    const tokens = await broker.receive({ channel: queue, max: 1, waitMs: 0, handOut: lease });
+    const tokens = await broker.receive({ channel: queue, max: 1, waitMs: 0, dispatchMode: lease });
     faults.holdCommits = true;
     const creating = kindOf(broker.change([{ do: 'create-queue', channel: on('late') }]));
     await new Promise<void>((resolve) => void setImmediate(resolve));
@@ -257,7 +257,7 @@ describe('a broker', () => {
     const ids: string[] = [];
     for (const name of ['q.g.a', 'other.g.a', 'q', 'q.g.b', 'other.g.a', 'other', 'q.g.a']) {
       const [sent] = await world.broker.send([message('x', on(name))]);
-      const receive = { channel: on(name), max: 1, waitMs: 0, handOut: { kind: 'auto' } } as const;
+      const receive = { channel: on(name), max: 1, waitMs: 0, dispatchMode: { kind: 'auto' } } as const;
       const [read] = await world.broker.receive(receive);
       expect(sent?.ok && sent.id).toBe(read?.message.id);
       ids.push(read!.message.id);
@@ -274,7 +274,12 @@ describe('a broker', () => {
       { do: 'create-queue', channel: on('dead') },
     ]);
     await world.broker.send([{ ...message('x'), policy: { expirationMs: 500 } }]);
-    await world.broker.receive({ channel: queue, max: 1, waitMs: 0, handOut: { kind: 'lease', leaseMs: 0 } });
+    await world.broker.receive({
+      channel: queue,
+      max: 1,
+      waitMs: 0,
+      dispatchMode: { kind: 'lease', leaseMs: 0 },
+    });
     await world.journal.flush();
     world = await open({}, world, 600);
     world.broker.registerRouter('r', (rest) => [{ channel: on(rest) }]);
@@ -291,7 +296,7 @@ describe('a broker', () => {
       { do: 'create-queue', channel: on('other') },
     ]);
     await broker.send(['1', '2', '3', '4', '5'].map((body) => ({ ...message(body), dedupId: body })));
-    const d = await broker.receive({ channel: queue, max: 4, waitMs: 0, handOut: lease });
+    const d = await broker.receive({ channel: queue, max: 4, waitMs: 0, dispatchMode: lease });
     await broker.settle({ tokens: [d[0]!], settlement: { kind: 'extend', leaseMs: 5000 } });
     await broker.settle({ tokens: [d[1]!], settlement: { kind: 'nack', to: 'tail' } });
     await broker.settle({

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { CHANNEL_NAME_BYTES_MAX, channelName, channelNameFault } from './channel-name.js';
+import { CHANNEL_NAME_BYTES_MAX, channelName, channelNameProblem } from './channel-name.js';
 import { BrokerError } from './errors.js';
 
 describe('channel name', () => {
@@ -17,8 +17,8 @@ describe('channel name', () => {
     }
   });
 
-  it('is refused with its fault', () => {
-    const faults: [string, RegExp][] = [
+  it('is refused with its problem', () => {
+    const problems: [string, RegExp][] = [
       ['', /empty/],
       ['a.', /end with/],
       ['a b', /white space/],
@@ -31,8 +31,8 @@ describe('channel name', () => {
       ['x'.repeat(CHANNEL_NAME_BYTES_MAX + 1), /at most/],
       ['é'.repeat(CHANNEL_NAME_BYTES_MAX / 2 + 1), /at most/],
     ];
-    for (const [name, fault] of faults) {
-      expect(channelNameFault(name)).toMatch(fault);
+    for (const [name, problem] of problems) {
+      expect(channelNameProblem(name)).toMatch(problem);
       expect(() => channelName(name)).toThrow(BrokerError);
     }
   });

@@ -20,7 +20,7 @@ export function isInternal(name: string): boolean {
 const ILLEGAL = /[\s\u0000-\u001f\u007f*>;]/u;
 
 /** Why `name` is no channel name, or undefined when it is one. */
-export function channelNameFault(name: string): string | undefined {
+export function channelNameProblem(name: string): string | undefined {
   if (name === '') return 'a channel name cannot be empty';
   if (name.endsWith('.')) return 'a channel name cannot end with "."';
   if (ILLEGAL.test(name)) {
@@ -33,10 +33,10 @@ export function channelNameFault(name: string): string | undefined {
   return undefined;
 }
 
-/** Checks a name; throws `invalid-argument` naming the fault. */
+/** Checks a name; throws `invalid-argument` naming the problem. */
 export function channelName(name: string): ChannelName {
-  const fault = channelNameFault(name);
-  if (fault !== undefined) throw new BrokerError('invalid-argument', fault);
+  const problem = channelNameProblem(name);
+  if (problem !== undefined) throw new BrokerError('invalid-argument', problem);
   return name as ChannelName;
 }
 

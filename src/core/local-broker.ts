@@ -76,8 +76,8 @@ export class LocalBroker implements OpenBroker {
     return (this.#outboxPort ?? this.#queues).send(messages, options);
   }
 
-  shortages(): readonly ResourceAlarm[] {
-    return this.#queues.admission.shortages();
+  resourceAlarms(): readonly ResourceAlarm[] {
+    return this.#queues.admission.resourceAlarms();
   }
 
   remembers(channel: ChannelName, dedupId: string): boolean {
@@ -125,8 +125,8 @@ export class LocalBroker implements OpenBroker {
     return this.#queues.purge(channel, scope);
   }
 
-  lettersInto(channel: ChannelName): Promise<void> | undefined {
-    return this.#queues.lettersInto(channel);
+  pendingDeadLetters(channel: ChannelName): Promise<void> | undefined {
+    return this.#queues.deadLettersInto(channel);
   }
 
   refresh(): undefined {

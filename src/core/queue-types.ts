@@ -170,7 +170,7 @@ export interface SendOptions {
 export type ResourceAlarm = 'disk' | 'memory';
 
 /** `auto` removes messages on dispatch. A lease lasts `leaseMs`; 0 = until settled or until a restart. */
-export type HandOut = { readonly kind: 'auto' } | { readonly kind: 'lease'; readonly leaseMs: number };
+export type DispatchMode = { readonly kind: 'auto' } | { readonly kind: 'lease'; readonly leaseMs: number };
 
 /** Who takes deliveries, as message events name it. */
 export interface Receiver {
@@ -190,7 +190,7 @@ export interface ReceiveRequest extends Receiver {
   readonly maxBytes?: number;
   /** Longest wait for a message to become ready; 0 = answer at once. */
   readonly waitMs: number;
-  readonly handOut: HandOut;
+  readonly dispatchMode: DispatchMode;
   /** Most messages of one group in one answer. Absent: no separate limit. */
   readonly perSubChannelMax?: number;
   /**
@@ -207,7 +207,7 @@ export interface ReceiveRequest extends Receiver {
 
 export interface ConsumeRequest extends Receiver {
   readonly channel: ChannelName;
-  readonly handOut: HandOut;
+  readonly dispatchMode: DispatchMode;
   /** Initial credit in messages. `grant` adds more. */
   readonly credit: number;
   /** Initial credit in body bytes. One larger message is allowed while any is left. Absent: no limit. */

@@ -30,7 +30,7 @@ describe('a broker that may not be the owner any more', () => {
 
   const send = (body: string): Promise<unknown> => broker.send([{ channel, body: Buffer.from(body) }]);
   const receive = (waitMs = 0): Promise<readonly Delivery[]> =>
-    broker.receive({ channel, max: 1, waitMs, handOut: lease });
+    broker.receive({ channel, max: 1, waitMs, dispatchMode: lease });
   const unavailable = { kind: 'unavailable' };
 
   it('does not call it damage when a body is gone that its successor may have discarded', async () => {
@@ -75,7 +75,7 @@ describe('a broker that may not be the owner any more', () => {
 
   it('does later what holders decided whose leases have no end, for they may never come again', async () => {
     const endless = { kind: 'lease', leaseMs: 0 } as const;
-    const held = await broker.receive({ channel, max: 2, waitMs: 0, handOut: endless });
+    const held = await broker.receive({ channel, max: 2, waitMs: 0, dispatchMode: endless });
     leadership.held = false;
     const settle = (token: Delivery | undefined, settlement: Settlement): Promise<unknown> =>
       expect(broker.settle({ tokens: [token!], settlement })).rejects.toMatchObject(unavailable);
@@ -93,7 +93,7 @@ describe('a broker that may not be the owner any more', () => {
     const taken: string[] = [];
     const consumer = broker.consume({
       channel,
-      handOut: lease,
+      dispatchMode: lease,
       credit: 0,
       onDeliveries: (deliveries) =>
         taken.push(...deliveries.map((one) => Buffer.from(one.message.body).toString())),
@@ -158,7 +158,7 @@ describe('a broker that may not be the owner any more', () => {
     const taken: string[] = [];
     broker.consume({
       channel,
-      handOut: { kind: 'auto' },
+      dispatchMode: { kind: 'auto' },
       credit: 1,
       onDeliveries: (deliveries) =>
         taken.push(...deliveries.map((one) => Buffer.from(one.message.body).toString())),

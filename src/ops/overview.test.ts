@@ -23,8 +23,8 @@ describe('the overview', () => {
         { channel, body: Buffer.from('z'), policy: { delayMs: 1000 } },
       ]);
     }
-    const handOut = { kind: 'lease', leaseMs: 1000 } as const;
-    const tokens = await broker.receive({ channel: 'a' as ChannelName, max: 2, waitMs: 0, handOut });
+    const dispatchMode = { kind: 'lease', leaseMs: 1000 } as const;
+    const tokens = await broker.receive({ channel: 'a' as ChannelName, max: 2, waitMs: 0, dispatchMode });
     await broker.settle({ tokens: tokens.slice(0, 1), settlement: { kind: 'ack' } });
     const connector = { name: 'aws', status: () => ({ connections: 7, counters: {} }) };
     expect(await overviewOf({ ...NO_SOURCES, connectors: () => [connector] }, broker)).toMatchObject({

@@ -71,8 +71,8 @@ export class Fixture {
   }
 
   receive(more: Partial<ReceiveRequest> = {}): Promise<readonly Delivery[]> {
-    const handOut = { kind: 'lease', leaseMs: 30_000 } as const;
-    return this.broker.receive({ channel: queue, max: 10, waitMs: 0, handOut, ...more });
+    const dispatchMode = { kind: 'lease', leaseMs: 30_000 } as const;
+    return this.broker.receive({ channel: queue, max: 10, waitMs: 0, dispatchMode, ...more });
   }
 
   /** What is ready, from the front. */

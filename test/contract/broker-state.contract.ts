@@ -214,7 +214,7 @@ export function stateContract(f: Fixture): void {
     it('gives back leases without an end, counted', async () => {
       await f.create(queue);
       await f.send('1');
-      await f.receive({ handOut: { kind: 'lease', leaseMs: 0 } });
+      await f.receive({ dispatchMode: { kind: 'lease', leaseMs: 0 } });
       await f.send('2');
       f.broker = await f.harness.crash();
       expect((await f.receive()).map((d) => [text(d), d.receiveCount])).toEqual([
@@ -230,7 +230,7 @@ export function stateContract(f: Fixture): void {
         message('2', { policy: { delayMs: 1000, expirationMs: 5000 } }),
         message('3', { priority: 2 }),
       ]);
-      await f.receive({ max: 1, handOut: { kind: 'lease', leaseMs: 500 } });
+      await f.receive({ max: 1, dispatchMode: { kind: 'lease', leaseMs: 500 } });
       await f.broker.checkpoint();
       await f.send('4');
       f.broker = await f.harness.crash();

@@ -50,7 +50,7 @@ export function brokerContract(name: string, factory: () => Promise<BrokerHarnes
       it('lets a late holder acknowledge what nobody holds, whoever had it since', async () => {
         await f.create(queue);
         await f.send('1', '2');
-        const lease = { handOut: { kind: 'lease', leaseMs: 1000 } } as const;
+        const lease = { dispatchMode: { kind: 'lease', leaseMs: 1000 } } as const;
         const late = async (token: LeaseToken | undefined): Promise<readonly number[]> =>
           (await f.broker.settle({ tokens: [token!], settlement: { kind: 'ack' }, late: true })).refused;
         const [one, two] = await f.receive(lease);
@@ -74,7 +74,7 @@ export function brokerContract(name: string, factory: () => Promise<BrokerHarnes
         await f.create(queue);
         await f.create(other);
         await f.send('1');
-        const [token] = await f.receive({ handOut: { kind: 'lease', leaseMs: 1000 } });
+        const [token] = await f.receive({ dispatchMode: { kind: 'lease', leaseMs: 1000 } });
         f.harness.clock.advance(1100);
         await f.broker.send([message('first', { channel: other })]);
         // It stands behind all others with the second number of its queue by now, and goes.
@@ -89,7 +89,7 @@ export function brokerContract(name: string, factory: () => Promise<BrokerHarnes
       it('hands a message to one holder, again when its lease ends, and forgets it when it is acknowledged', async () => {
         await f.create(queue);
         await f.send('1');
-        const [first] = await f.receive({ handOut: { kind: 'lease', leaseMs: 1000 } });
+        const [first] = await f.receive({ dispatchMode: { kind: 'lease', leaseMs: 1000 } });
         expect(await f.receive()).toEqual([]);
         f.harness.clock.advance(1100);
         const [second] = await f.receive();
@@ -237,7 +237,7 @@ export function brokerContract(name: string, factory: () => Promise<BrokerHarnes
         const consumer = f.broker.consume({
           channel: queue,
           credit: 3,
-          handOut: { kind: 'auto' },
+          dispatchMode: { kind: 'auto' },
           onDeliveries: (all) => got.push(...all.map(text)),
           onCancel: () => undefined,
         });
@@ -284,7 +284,7 @@ export function brokerContract(name: string, factory: () => Promise<BrokerHarnes
         const consumer = f.broker.consume({
           channel: queue,
           credit: 0,
-          handOut: { kind: 'auto' },
+          dispatchMode: { kind: 'auto' },
           onDeliveries: (deliveries) => taken.push(...deliveries.map(text)),
           onCancel: () => undefined,
         });
@@ -335,7 +335,7 @@ export function brokerContract(name: string, factory: () => Promise<BrokerHarnes
         await f.broker.send(texts.map((body) => message(body, { policy: { delayMs: 500 } })));
         await f.broker.send(texts.map((body) => message(body, { policy: { expirationMs: 500 } })));
         f.harness.clock.advance(500);
-        await f.broker.lettersInto(dead);
+        await f.broker.pendingDeadLetters(dead);
         expect((await f.receive({ max: 20 })).map(text)).toEqual(texts);
         expect((await f.receive({ channel: dead, max: 20 })).map(text)).toEqual(texts);
       });
@@ -417,7 +417,7 @@ export function brokerContract(name: string, factory: () => Promise<BrokerHarnes
             channel: queue,
             credit: 2,
             priority,
-            handOut: { kind: 'auto' },
+            dispatchMode: { kind: 'auto' },
             onDeliveries: (deliveries) => got.push(...deliveries.map((d) => who + text(d))),
             onCancel: () => got.push(`${who} cancelled`),
           });
@@ -439,7 +439,7 @@ export function brokerContract(name: string, factory: () => Promise<BrokerHarnes
         const request = {
           channel: queue,
           credit: 1,
-          handOut: { kind: 'auto' } as const,
+          dispatchMode: { kind: 'auto' } as const,
           onDeliveries: () => undefined,
           onCancel: () => undefined,
         };

@@ -65,8 +65,8 @@ describe('metrics for alerts', { timeout: 120_000 }, () => {
       3, 3,
     ]);
 
-    const handOut = { kind: 'lease', leaseMs: HOUR_MS } as const;
-    const tokens = await broker.receive({ channel: orders, max: 1, waitMs: 0, handOut });
+    const dispatchMode = { kind: 'lease', leaseMs: HOUR_MS } as const;
+    const tokens = await broker.receive({ channel: orders, max: 1, waitMs: 0, dispatchMode });
     expect([await hours('queue_oldest_message_age_seconds'), await hours('queue_idle_seconds')]).toEqual([
       3, 0,
     ]);

@@ -20,7 +20,7 @@ const deadLetter = {
 } as const;
 
 const receive = (broker: Broker, channel = source, waitMs = 600_000): Promise<readonly Delivery[]> =>
-  broker.receive({ channel, max: 2, waitMs, handOut: { kind: 'lease', leaseMs: 600_000 } });
+  broker.receive({ channel, max: 2, waitMs, dispatchMode: { kind: 'lease', leaseMs: 600_000 } });
 
 /** Sends a message and returns its third delivery, which is the last allowed one. */
 async function lastDelivery(broker: Broker): Promise<readonly Delivery[]> {

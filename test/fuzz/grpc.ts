@@ -1,5 +1,5 @@
 import { deepEqual, ok } from 'node:assert/strict';
-import { GrpcFault } from '../../src/connectors/kit/grpc/status-codes.js';
+import { GrpcError } from '../../src/connectors/kit/grpc/status-codes.js';
 import { MessageReader, type Compression } from '../../src/connectors/kit/grpc/message-reader.js';
 import { attempt, type FuzzCase } from './mutator.js';
 
@@ -18,7 +18,7 @@ function read(pieces: readonly Buffer[], compression: Compression): Outcome {
     MESSAGE_BYTES_MAX,
   );
   for (const piece of pieces) {
-    if (attempt(GrpcFault, () => reader.push(piece)) instanceof GrpcFault)
+    if (attempt(GrpcError, () => reader.push(piece)) instanceof GrpcError)
       return { messages, end: 'refused' };
     ok(reader.heldBytes <= MESSAGE_BYTES_MAX);
   }

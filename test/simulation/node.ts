@@ -185,7 +185,7 @@ export class NodeProcess extends BaseProcess {
       channel: queue as ChannelName,
       credit: max,
       early: true,
-      handOut: { kind: 'lease', leaseMs },
+      dispatchMode: { kind: 'lease', leaseMs },
       onDeliveries: (deliveries) => {
         try {
           found.push(...this.#dispatched(deliveries, epoch));
@@ -223,7 +223,7 @@ export class NodeProcess extends BaseProcess {
         channel: queue as ChannelName,
         max,
         waitMs,
-        handOut: { kind: 'lease', leaseMs },
+        dispatchMode: { kind: 'lease', leaseMs },
       });
       return this.#dispatched(deliveries, epoch);
     }

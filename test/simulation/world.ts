@@ -115,7 +115,7 @@ export class World extends BaseWorld<NodeProcess> {
   }
 
   async #take({ broker, epoch }: Serving, queue: ChannelName, into: Set<string>): Promise<void> {
-    const request = { max: 10, waitMs: 0, handOut: { kind: 'lease', leaseMs: 60_000 } } as const;
+    const request = { max: 10, waitMs: 0, dispatchMode: { kind: 'lease', leaseMs: 60_000 } } as const;
     for (;;) {
       const found = await this.finish(broker.receive({ ...request, channel: queue }));
       if (found.length === 0) return;

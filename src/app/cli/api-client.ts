@@ -7,7 +7,7 @@ import * as v from 'valibot';
 import { tryParseJson } from '../../base/json.js';
 import { decryptKey } from '../../connectors/kit/files/private-key.js';
 import { FileError, readPemFile } from '../../connectors/kit/files/read-file.js';
-import { connectionHint, plainReason, type ConnectionFault } from './connection-hints.js';
+import { connectionHint, plainReason, type ConnectionFailure } from './connection-hints.js';
 import { CommandFailure, EXIT, type Terminal } from './output.js';
 
 /** The help does not show their values. */
@@ -101,7 +101,7 @@ export class ApiClient {
     try {
       createSecureContext(this.#tls);
     } catch (error) {
-      const why = plainReason(error as ConnectionFault);
+      const why = plainReason(error as ConnectionFailure);
       throw new CommandFailure(EXIT.usage, [
         `Cannot set up TLS with the files given in --ca, --cert and --key: ${why}`,
       ]);
@@ -211,16 +211,16 @@ export class ApiClient {
   #brokenOff(error: unknown): CommandFailure {
     const { api } = this.#options;
     return new CommandFailure(EXIT.failed, [
-      `Lost the connection to ${api}: ${plainReason(error as ConnectionFault)}`,
+      `Lost the connection to ${api}: ${plainReason(error as ConnectionFailure)}`,
     ]);
   }
 
   #silence(error: unknown): CommandFailure {
-    const fault = error as ConnectionFault;
+    const problem = error as ConnectionFailure;
     const { api } = this.#options;
-    const hint = connectionHint(api, fault);
+    const hint = connectionHint(api, problem);
     return new CommandFailure(EXIT.failed, [
-      `No response from ${api}: ${plainReason(fault)}`,
+      `No response from ${api}: ${plainReason(problem)}`,
       ...(hint === undefined ? [] : [hint]),
     ]);
   }

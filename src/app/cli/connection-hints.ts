@@ -1,6 +1,6 @@
 /** Hints for failed connections, because the errors of OpenSSL and the operating system rarely say what to do. */
 
-export interface ConnectionFault {
+export interface ConnectionFailure {
   readonly message: string;
   readonly code?: string | undefined;
 }
@@ -14,14 +14,14 @@ const NO_KNOWN_AUTHORITY: ReadonlySet<string> = new Set([
 ]);
 
 /** The first line of what went wrong, without the places in OpenSSL's sources. */
-export function plainReason({ message, code }: ConnectionFault): string {
+export function plainReason({ message, code }: ConnectionFailure): string {
   if (message === '') return code ?? 'unknown reason';
   const tls = /SSL routines:[^:]*:([^:]+)/.exec(message)?.[1];
   return tls ?? message.split('\n', 1)[0] ?? message;
 }
 
 /** Undefined when there is no hint for this failure. */
-export function connectionHint(api: string, { message, code = '' }: ConnectionFault): string | undefined {
+export function connectionHint(api: string, { message, code = '' }: ConnectionFailure): string | undefined {
   if (code === 'ECONNREFUSED')
     return 'Check that the broker is running and that --api (POLYMQ_API) points to its API port.';
   if (NO_KNOWN_AUTHORITY.has(code))

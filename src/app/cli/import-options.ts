@@ -43,7 +43,7 @@ export function importRequestOf(command: Command, environment: Environment): Imp
     return value === '' ? undefined : value;
   };
   const lambdaEndpoint = flags.lambdaEndpoint ?? variable('_LAMBDA_ENDPOINT');
-  if (lambdaEndpoint !== undefined && 'faults' in readShape(httpUrl, lambdaEndpoint))
+  if (lambdaEndpoint !== undefined && 'problems' in readShape(httpUrl, lambdaEndpoint))
     throw new CommandFailure(EXIT.usage, ['--lambda-endpoint must be an http or https URL']);
   // A comma that no name follows is part of a value.
   const pairs = flags.parameter ?? variable('_PARAMETERS')?.split(/,\s*(?=[^,=]+=)/) ?? [];

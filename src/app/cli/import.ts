@@ -21,7 +21,7 @@ export function importCommand(program: Command, terminal: Terminal): void {
       terminal.out(yamlOf(values));
       for (const note of notes) terminal.error(`polymq: ${note}\n`);
     } catch (error) {
-      throw error instanceof ConfigError ? new CommandFailure(EXIT.usage, error.faults) : error;
+      throw error instanceof ConfigError ? new CommandFailure(EXIT.usage, error.problems) : error;
     }
   });
 }

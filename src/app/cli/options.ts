@@ -62,7 +62,7 @@ function variableWarnings({ environment }: Terminal): readonly ConfigWarning[] {
   }));
 }
 
-/** The configuration a command was given. Rejects with CommandFailure with one line per fault. */
+/** The configuration a command was given. Rejects with CommandFailure with one line per problem. */
 export async function configOf(command: Command, terminal: Terminal): Promise<Loaded<Config>> {
   const given = command.opts<Record<string, unknown>>();
   const flags = new Map<string, unknown>();
@@ -82,6 +82,6 @@ export async function configOf(command: Command, terminal: Terminal): Promise<Lo
     if (!(error instanceof ConfigError)) throw error;
     // A misspelt variable is often the reason why a required setting is missing.
     const warnings = variableWarnings(terminal).map(({ message }) => `warning: ${message}`);
-    throw new CommandFailure(EXIT.usage, [...error.faults, ...warnings]);
+    throw new CommandFailure(EXIT.usage, [...error.problems, ...warnings]);
   }
 }

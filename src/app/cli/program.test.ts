@@ -102,7 +102,7 @@ describe('what people use', () => {
 });
 
 describe('polymq serve', () => {
-  it('refuses a bad configuration before anything starts, one line per fault', async () => {
+  it('refuses a bad configuration before anything starts, one line per problem', async () => {
     const { code, error } = await run(['serve', '--api-port', 'x'], { STORE_SYNC: 'never' });
     expect(code).toBe(2);
     expect(error.split('\n')).toEqual([

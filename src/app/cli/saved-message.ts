@@ -54,7 +54,7 @@ export function readSavedMessage(line: string, number: number, warn: (text: stri
     Object.fromEntries(given.filter(([name]) => Object.hasOwn(FIELDS, name))),
   );
   if (!('value' in read))
-    throw unreadable(number, `${read.faults[0].path.join('.')}: ${read.faults[0].text}`);
+    throw unreadable(number, `${read.problems[0].path.join('.')}: ${read.problems[0].text}`);
   const { body, bodyEncoding, groupId, routingKey, tags, metadata, clientId, ...rest } = read.value;
   const types = new Map(Object.entries(rest.attributeTypes ?? {}));
   const saved = {

@@ -50,8 +50,8 @@ export function tailCommand(program: Command, terminal: Terminal): void {
     .option('--json', 'print each event with all its fields, as one JSON object per line')
     .action(async (channel: string) => {
       const options = command.opts<TailOptions>();
-      const fault = faultOf(channel, options);
-      if (fault !== undefined) throw new CommandFailure(EXIT.usage, [fault]);
+      const problem = faultOf(channel, options);
+      if (problem !== undefined) throw new CommandFailure(EXIT.usage, [problem]);
       const api = new ApiClient(command);
       if (options.events !== true) await warnOfNamesakes(api, terminal, channel);
       if (options.events === true) await tailEvents(api, terminal, { channel, options });

@@ -51,8 +51,8 @@ export function traceCommand(program: Command, terminal: Terminal): void {
     .option('--disable', 'turn tracing off')
     .action(async (messageId: string | undefined) => {
       const options = command.opts<TraceOptions>();
-      const fault = usageFault(messageId, options);
-      if (fault !== undefined) throw new CommandFailure(EXIT.usage, [fault]);
+      const problem = usageProblem(messageId, options);
+      if (problem !== undefined) throw new CommandFailure(EXIT.usage, [problem]);
       const api = new ApiClient(command);
       if (messageId !== undefined) await printJourney(api, terminal, messageId, options);
       else if (options.enable === true || options.disable === true) await setRule(api, terminal, options);
@@ -66,7 +66,7 @@ function share(text: string): number {
   throw new InvalidArgumentError('It must be a number from 0 to 1.');
 }
 
-function usageFault(messageId: string | undefined, options: TraceOptions): string | undefined {
+function usageProblem(messageId: string | undefined, options: TraceOptions): string | undefined {
   const { channel, lines, follow, enable, disable, sampleRate } = options;
   const listed = enable === true ? undefined : channel;
   if ([messageId, listed, enable, disable].filter((given) => given !== undefined).length !== 1)

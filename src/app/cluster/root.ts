@@ -9,7 +9,6 @@ import { ControllerElection } from '../../cluster/partitions/controller-election
 import type { Opened } from '../../cluster/partitions/replica.js';
 import type { Address, Connector } from '../../connectors/kit/connector.js';
 import { openBroker } from '../../core/broker.js';
-import type { Broker } from '../../core/broker-api.js';
 import { BrokerError } from '../../core/errors.js';
 import type { MessageEvents } from '../../core/ports/observer.js';
 import type { Placement } from '../../core/ports/placement.js';
@@ -24,6 +23,7 @@ import {
   type RunningBroker,
 } from '../instance.js';
 import { Lifecycle, type Stage } from '../serving/lifecycle.js';
+import { withReleasedNames, type PublicBroker } from '../released-names.js';
 import { Serving } from '../serving/serving.js';
 import type { Config } from '../settings.js';
 import { leaderSources, nodeSources } from './api-sources.js';
@@ -97,8 +97,8 @@ export class ClusterRoot implements Instance, RunningBroker {
     );
   }
 
-  get broker(): Broker {
-    return started(this.#node ?? this.#controller).broker;
+  get broker(): PublicBroker {
+    return withReleasedNames(started(this.#node ?? this.#controller).broker);
   }
 
   get placement(): Placement | undefined {

@@ -25,7 +25,7 @@ const send = (server: RunningBroker, body = Buffer.from('hello')): Promise<unkno
   server.broker.send([{ channel, body }], { createMissing: true });
 
 const receive = (server: RunningBroker): Promise<readonly unknown[]> =>
-  server.broker.receive({ channel, max: 100, waitMs: 0, handOut: { kind: 'auto' } });
+  server.broker.receive({ channel, max: 100, waitMs: 0, dispatchMode: { kind: 'auto' } });
 
 describe('GET /ready/consumers on a single node', () => {
   it('answers 200 with the same fields as /ready when nothing is wrong', async () => {

@@ -1,5 +1,6 @@
 import type { RestoreRouting, TargetOf } from '../../cluster/transfer/index.js';
 import type { RegistryView } from '../../core/registry/types.js';
+import { ON_CONTROLLER } from '../../core/ports/placement.js';
 import { CONTROLLER_PREFIXES, DESCRIPTORS, registerTranslators } from '../serving/connectors.js';
 
 // Only export and import load this module. They need every connector, because a store can hold the data of a disabled one.
@@ -10,7 +11,7 @@ export function targetsBy(registry: RegistryView): TargetOf {
   const rules = STORED.flatMap((stored) => stored.placement?.(registry) ?? []);
   return (kind, name) =>
     CONTROLLER_PREFIXES.some((prefix) => name.startsWith(prefix))
-      ? 'home'
+      ? ON_CONTROLLER
       : rules.map((rule) => rule(kind, name)).find((site) => site !== undefined);
 }
 

@@ -2,7 +2,7 @@ import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { MessageChannel, Worker } from 'node:worker_threads';
 import { parseExactJson, stringifyExactJson } from '../../base/exact-json.js';
-import { plainDataFault, queryFault } from '../../ops/test-api/plain-data.js';
+import { plainDataProblem, queryProblem } from '../../ops/test-api/plain-data.js';
 import type { Answer, Call } from './thread.js';
 
 const THREAD_FILE = join(dirname(fileURLToPath(import.meta.url)), 'thread.js');
@@ -60,7 +60,7 @@ export class Connection {
   async call<Result>(method: Call['method'], input?: unknown): Promise<Result> {
     if (this.#ended !== undefined) throw new Error(this.#ended);
     const isQuery = method === 'waitForMessage' || method === 'expectNoMessage';
-    const fault = isQuery ? queryFault(input) : plainDataFault(input);
+    const fault = isQuery ? queryProblem(input) : plainDataProblem(input);
     if (fault !== undefined) throw new TypeError(fault);
     const id = ++this.#lastId;
     this.#channel.port1.postMessage(stringifyExactJson({ id, method, input } satisfies Call));

@@ -77,7 +77,7 @@ export async function startHostedBroker(options: unknown) {
 function configOf(options: unknown): Config {
   const read = readShape(optionsShape, options);
   if (!('value' in read))
-    throw new TypeError(`startTestBroker: ${[...read.faults[0].path, read.faults[0].text].join(' ')}`);
+    throw new TypeError(`startTestBroker: ${[...read.problems[0].path, read.problems[0].text].join(' ')}`);
   const { config = {} } = read.value;
   const given =
     typeof config === 'string'

@@ -12,8 +12,8 @@ import {
 
 /** The bytes are not a valid protobuf message. */
 export class MalformedMessage extends Error {
-  constructor(fault: string) {
-    super(`malformed protobuf message: ${fault}`);
+  constructor(problem: string) {
+    super(`malformed protobuf message: ${problem}`);
     this.name = 'MalformedMessage';
   }
 }

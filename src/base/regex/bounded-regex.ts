@@ -70,7 +70,7 @@ function readPcre(source: string, flags: string): Expression {
 /** A regular expression whose matching is bounded by a step budget, for patterns or texts that clients choose. */
 export class BoundedRegex {
   /** Why the expression is too complex to run, if it is. Matching it then exceeds every budget. */
-  readonly fault: string | undefined;
+  readonly problem: string | undefined;
   readonly unsupported: Expression['unsupported'];
   readonly #flags: string;
   readonly #parsed: Parsed | undefined;
@@ -82,12 +82,12 @@ export class BoundedRegex {
     this.#flags = expression.flags;
     this.#parsed = expression.parsed;
     this.unsupported = expression.unsupported;
-    this.fault = faultOf(expression);
+    this.problem = faultOf(expression);
   }
 
   /** Throws `StepLimitError` when the budget is used up. */
   testWithin(text: string, budget: StepBudget): boolean {
-    if (this.#parsed === undefined || this.fault !== undefined) throw new StepLimitError(budget.limit);
+    if (this.#parsed === undefined || this.problem !== undefined) throw new StepLimitError(budget.limit);
     return matches((this.#program ??= compile(this.#parsed, this.#flags)), text, budget);
   }
 
@@ -104,12 +104,12 @@ export class BoundedRegex {
 
 /** Checks a PCRE pattern that is about to be stored. Throws SyntaxError if it is invalid, unsupported or exceeds a limit. */
 export function requireRegex(source: string): void {
-  const { fault, unsupported } =
+  const { problem, unsupported } =
     source.length > REGEX_LIMITS.charsMax
-      ? { fault: `it has more than ${REGEX_LIMITS.charsMax} characters`, unsupported: undefined }
+      ? { problem: `it has more than ${REGEX_LIMITS.charsMax} characters`, unsupported: undefined }
       : new BoundedRegex(source, '', 'pcre');
   if (unsupported !== undefined) throw unsupported;
-  if (fault !== undefined) throw new SyntaxError(`Regular expression is too complex: ${fault}`);
+  if (problem !== undefined) throw new SyntaxError(`Regular expression is too complex: ${problem}`);
 }
 
 /** The budget for matching one expression against this many names. */

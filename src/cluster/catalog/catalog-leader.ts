@@ -4,6 +4,7 @@ import type { ChannelName } from '../../core/channel-name.js';
 import { BrokerError } from '../../core/errors.js';
 import { CONTROLLER } from '../../core/ports/peer-partitions.js';
 import type { Change, RegistryEntry } from '../../core/registry/types.js';
+import { ON_CONTROLLER } from '../../core/ports/placement.js';
 import { recordFact, type Catalog, type Fact } from './catalog.js';
 import { CatalogFollowers, type CatalogFollowersParts } from './catalog-followers.js';
 import { Placing } from './placing.js';
@@ -94,7 +95,8 @@ export class CatalogLeader {
     return changes.flatMap((change): readonly string[] => {
       if (change.do === 'set-alias' || change.do === 'remove-alias') return [ALIASES];
       if (!isChannelChange(change)) return [];
-      const at = 'at' in change && change.at !== 'home' ? Object.values<ChannelName>(change.at ?? {}) : [];
+      const at =
+        'at' in change && change.at !== ON_CONTROLLER ? Object.values<ChannelName>(change.at ?? {}) : [];
       return [change.channel, ...at].map((name) => this.#catalog.resolve(name));
     });
   }

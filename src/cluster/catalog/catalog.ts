@@ -1,7 +1,7 @@
 import type { Log } from '../../base/log.js';
 import type { ChannelName } from '../../core/channel-name.js';
 import { CONTROLLER, type PeerPartitions } from '../../core/ports/peer-partitions.js';
-import type { RoutingTarget } from '../../core/ports/placement.js';
+import { ON_CONTROLLER, type RoutingTarget } from '../../core/ports/placement.js';
 import { AliasTable } from '../../core/queue/state/alias-table.js';
 import { RegistryStore } from '../../core/registry/registry-store.js';
 import { queueOfGroup, resolveAlias, type AliasedNames } from '../../core/group-names.js';
@@ -75,7 +75,7 @@ export class Catalog {
   }
 
   partitionOf(target: RoutingTarget): number {
-    if (target === 'home') return CONTROLLER;
+    if (target === ON_CONTROLLER) return CONTROLLER;
     const record = 'queue' in target ? this.find('queue', target.queue) : this.find('log', target.log);
     return record?.partition ?? CONTROLLER;
   }

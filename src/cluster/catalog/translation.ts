@@ -3,7 +3,7 @@ import { channelName, type ChannelName } from '../../core/channel-name.js';
 import { BrokerError } from '../../core/errors.js';
 import { DEFAULT_LOG_SETTINGS, INHERITED_LOG_SETTINGS, type LogSettings } from '../../core/log-types.js';
 import { CONTROLLER } from '../../core/ports/peer-partitions.js';
-import type { RoutingTarget } from '../../core/ports/placement.js';
+import { ON_CONTROLLER, type RoutingTarget } from '../../core/ports/placement.js';
 import { DEFAULT_QUEUE_SETTINGS, type QueueSettings } from '../../core/queue-types.js';
 import type { Change } from '../../core/registry/types.js';
 import type { Catalog } from './catalog.js';
@@ -79,7 +79,7 @@ export class Translation {
     // A non-durable queue stays on the controller: it would be lost whenever its partition moved.
     const isInMemory = 'durable' in settings && !settings.durable;
     const at =
-      isInMemory || controllerPrefixes.some((prefix) => name.startsWith(prefix)) ? 'home' : change.at;
+      isInMemory || controllerPrefixes.some((prefix) => name.startsWith(prefix)) ? ON_CONTROLLER : change.at;
     const partition = at === undefined ? placing.choose(channelName(name)) : this.#partitionOf(at);
     this.#made[kind].set(channelName(name), partition);
     placing.count(partition, 1);
@@ -89,7 +89,7 @@ export class Translation {
   }
 
   #partitionOf(target: RoutingTarget): number {
-    if (target === 'home') return CONTROLLER;
+    if (target === ON_CONTROLLER) return CONTROLLER;
     const { catalog } = this.#parts;
     const made =
       'queue' in target

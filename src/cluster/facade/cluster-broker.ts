@@ -97,8 +97,8 @@ export class ClusterBroker implements Broker {
   }
 
   /** Returns the alarms of the controller partition, because the callers keep their channels there. */
-  shortages(): readonly queues.ResourceAlarm[] {
-    return this.#parts.own.get(CONTROLLER)?.broker.shortages() ?? [];
+  resourceAlarms(): readonly queues.ResourceAlarm[] {
+    return this.#parts.own.get(CONTROLLER)?.broker.resourceAlarms() ?? [];
   }
 
   receive({ createMissing, ...request }: queues.ReceiveRequest): Promise<readonly queues.Delivery[]> {
@@ -170,11 +170,11 @@ export class ClusterBroker implements Broker {
     return this.#at(QUEUES, channel, (partition) => partition.purge(channel, scope));
   }
 
-  lettersInto(channel: ChannelName): Promise<void> | undefined {
+  pendingDeadLetters(channel: ChannelName): Promise<void> | undefined {
     const own = this.ownerOf('queue', channel) ?? this.ownerOf('log', channel);
     return own === undefined
       ? this.refresh([channel])?.catch(() => undefined)
-      : own.broker.lettersInto(channel);
+      : own.broker.pendingDeadLetters(channel);
   }
 
   refresh(channels: readonly ChannelName[]): Promise<void> | undefined {

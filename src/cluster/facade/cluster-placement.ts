@@ -3,7 +3,13 @@ import type { Clock } from '../../base/clock.js';
 import type { Log } from '../../base/log.js';
 import { BrokerError } from '../../core/errors.js';
 import { CONTROLLER } from '../../core/ports/peer-partitions.js';
-import type { NodeStream, Placement, RoutingTarget, TargetHandlers } from '../../core/ports/placement.js';
+import {
+  ON_CONTROLLER,
+  type NodeStream,
+  type Placement,
+  type RoutingTarget,
+  type TargetHandlers,
+} from '../../core/ports/placement.js';
 import { fromAnotherNode, type CatalogAccess } from '../catalog/catalog-access.js';
 import type { Bus, Member } from '../contract.js';
 import { HOLD_MS, pause } from '../held-calls.js';
@@ -51,7 +57,7 @@ export class ClusterPlacement implements Placement {
     const { access, broker, own } = this.#parts;
     const number = access.catalog.partitionOf(target);
     if (number === CONTROLLER) return this.leads && own.get(CONTROLLER) !== undefined && access.isCurrent;
-    if (target === 'home' || !access.isCurrent) return false;
+    if (target === ON_CONTROLLER || !access.isCurrent) return false;
     const partition =
       'queue' in target ? broker.ownerOf('queue', target.queue) : broker.ownerOf('log', target.log);
     return partition?.claim.held === true;
@@ -144,12 +150,12 @@ export class ClusterPlacement implements Placement {
    */
   #awaitCatalog(target: RoutingTarget): Promise<unknown> | undefined {
     const { access } = this.#parts;
-    return access.current() ?? (target === 'home' ? access.confirmed() : undefined);
+    return access.current() ?? (target === ON_CONTROLLER ? access.confirmed() : undefined);
   }
 
   async #answer(bytes: Uint8Array, signal: AbortSignal): Promise<Uint8Array> {
     const { service, target, body } = decode(bytes);
-    if (target === 'home') await this.#parts.access.confirmed();
+    if (target === ON_CONTROLLER) await this.#parts.access.confirmed();
     const answer = this.isHere(target) ? this.#services.get(service)?.call?.(body, signal) : undefined;
     if (answer === undefined) throw new NotHere();
     return answer;

@@ -1,6 +1,6 @@
 import type { ConnectionOptions } from '@nats-io/transport-node';
 import { NodeTransport } from '@nats-io/transport-node/lib/node_transport.js';
-import { isNetworkFault } from './connect-errors.js';
+import { isNetworkProblem } from './connect-errors.js';
 import type { KnownServer } from './server-pool.js';
 import { NO_TLS, offersTls, type TlsPolicy } from './tls.js';
 
@@ -60,19 +60,19 @@ NodeTransport.prototype.connect = async function (server: KnownServer, options: 
     const reason = /^-ERR '(.*)'/m.exec(Buffer.from(bytes).toString('latin1'))?.[1];
     if (reason !== undefined) handshake.outcome.refusal = reason;
   };
-  const noteFault = (error: unknown): void => {
-    if (!isNetworkFault(error)) handshake.outcome.fault = error;
+  const noteProblem = (error: unknown): void => {
+    if (!isNetworkProblem(error)) handshake.outcome.fault = error;
   };
   // A refusal comes instead of the greeting, with it, or as the first answer.
   await connect
     .call(this, server, handshakeFirst ? secure : plain)
     .catch((error: unknown) => {
-      noteFault(error);
+      noteProblem(error);
       throw error;
     })
     .finally(() => this.yields.forEach(findRefusal));
   // With TLS 1.3, a server refuses the client's certificate after the handshake.
-  this.socket.once('error', noteFault);
+  this.socket.once('error', noteProblem);
   this.socket.once('data', findRefusal);
   if (handshake.batchesWrites) batchWrites(this);
 };

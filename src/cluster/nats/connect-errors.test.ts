@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { isNetworkFault } from './connect-errors.js';
+import { isNetworkProblem } from './connect-errors.js';
 
 it.each([
   ['ENOTFOUND', true],
@@ -9,5 +9,5 @@ it.each([
   ['ERR_TLS_CERT_ALTNAME_INVALID', false],
 ])('an error caused by %s is a network fault: %s', (code, expected) => {
   const cause = Object.assign(new Error(code), { code });
-  expect(isNetworkFault(new Error('cannot connect', { cause }))).toBe(expected);
+  expect(isNetworkProblem(new Error('cannot connect', { cause }))).toBe(expected);
 });

@@ -20,11 +20,11 @@ const NETWORK_CODES: ReadonlySet<unknown> = new Set([
 ]);
 
 /** Whether an attempt failed because nothing answered, as opposed to an answer that refuses the login or breaks TLS. */
-export function isNetworkFault(error: unknown): boolean {
+export function isNetworkProblem(error: unknown): boolean {
   if (!(error instanceof Error)) return error === undefined;
   const { code } = error as NodeJS.ErrnoException;
   if (typeof code === 'string') return NETWORK_CODES.has(code);
-  if (error.cause !== undefined) return isNetworkFault(error.cause);
+  if (error.cause !== undefined) return isNetworkProblem(error.cause);
   return error instanceof ConnectionError || error instanceof TimeoutError;
 }
 
@@ -40,7 +40,7 @@ export function expectsTlsFirst(host: string, port: number, timeoutMs: number): 
     socket.on('secureConnect', () => end(true)).on('timeout', () => end(false));
     // A server that has woken up meanwhile sends its greeting in plaintext.
     socket.on('error', (error: Error) =>
-      end(!isNetworkFault(error) && !error.message.includes('wrong version number')),
+      end(!isNetworkProblem(error) && !error.message.includes('wrong version number')),
     );
   });
 }

@@ -10,7 +10,7 @@ import type { Log } from '../../base/log.js';
 import { BrokerError } from '../../core/errors.js';
 import { NatsUnreachable } from '../join.js';
 import { handshakeOptions, type Handshake, type HandshakeOutcome } from './client-transport.js';
-import { expectsTlsFirst, isNetworkFault } from './connect-errors.js';
+import { expectsTlsFirst, isNetworkProblem } from './connect-errors.js';
 import { reconnectToLeastRecent, type KnownServer } from './server-pool.js';
 import { tlsPolicyOf, type TlsSettings } from './tls.js';
 
@@ -94,7 +94,7 @@ async function firstAttemptFailure(
 ): Promise<BrokerError> {
   const why = (reason = BrokerError.from(cause).message): string =>
     `no NATS server of ${servers.join(', ')} can be used: ${reason}`;
-  if (refusal !== undefined || fault !== undefined || !isNetworkFault(cause))
+  if (refusal !== undefined || fault !== undefined || !isNetworkProblem(cause))
     return new BrokerError('precondition', why(), { cause });
   if (silent && (await expectsTlsFirst(silent.hostname, silent.port, NATS_CONNECTION_LIMITS.timeoutMs))) {
     const reason = `${silent.listen} expects TLS before its greeting. For servers with handshake_first, set NATS_TLS_HANDSHAKE_FIRST=true`;

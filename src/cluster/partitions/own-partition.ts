@@ -199,7 +199,7 @@ export class OwnPartition implements Partition, Opened {
   stats(channels: readonly ChannelName[]): Promise<ChannelStats> {
     const { broker } = this;
     const read = async (): Promise<ChannelStats> => {
-      await Promise.all(channels.flatMap((name) => broker.lettersInto(name) ?? []));
+      await Promise.all(channels.flatMap((name) => broker.pendingDeadLetters(name) ?? []));
       if (!this.claim.held) throw notOwner();
       return {
         queues: channels.flatMap((name) => broker.queueStats(name, true) ?? []),

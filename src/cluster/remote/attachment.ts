@@ -4,7 +4,7 @@ import type { Log } from '../../base/log.js';
 import { NumberMap } from '../../base/number-map.js';
 import { BrokerError } from '../../core/errors.js';
 import type { Translators } from '../../core/message-codec.js';
-import type { HandOut, LeaseToken, Settlement } from '../../core/queue-types.js';
+import type { DispatchMode, LeaseToken, Settlement } from '../../core/queue-types.js';
 import type { Member } from '../contract.js';
 import { NotHere } from '../partitions/partition.js';
 import { readDeliveries, type Reading, type RemoteDelivery } from './answer-codec.js';
@@ -93,8 +93,8 @@ export class Attachment implements SessionListener, Reading {
   }
 
   /** Deliveries are about to reach their holder: see `leaseMsOf`. */
-  handOn(deliveries: RemoteDelivery[], handOut: HandOut): void {
-    if (handOut.kind !== 'auto') return;
+  handOn(deliveries: RemoteDelivery[], dispatchMode: DispatchMode): void {
+    if (dispatchMode.kind !== 'auto') return;
     for (const delivery of deliveries) delivery.leaseEndsAt = undefined;
     this.#settle(deliveries, ACK);
   }

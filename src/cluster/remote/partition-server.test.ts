@@ -4,7 +4,7 @@ import { deferred } from '../../base/deferred.js';
 import { silentLog } from '../../base/log.js';
 import type { ChannelName } from '../../core/channel-name.js';
 import type { BrokerError } from '../../core/errors.js';
-import type { ConsumeRequest, Delivery, HandOut } from '../../core/queue-types.js';
+import type { ConsumeRequest, Delivery, DispatchMode } from '../../core/queue-types.js';
 import { NotHere, type Partition } from '../partitions/partition.js';
 import { EndlessLeases } from './endless-leases.js';
 import { PARTITION_LIMITS, type LinkLimits } from './limits.js';
@@ -15,8 +15,8 @@ const timed = { kind: 'lease', leaseMs: 30_000 } as const;
 const endless = { kind: 'lease', leaseMs: 0 } as const;
 const auto = { kind: 'auto' } as const;
 const failureOf = (call: Promise<unknown>): Promise<unknown> => call.catch((caught: unknown) => caught);
-const take = (p: Partition, max: number, handOut: HandOut = timed) =>
-  p.receive({ channel, max, waitMs: 0, handOut });
+const take = (p: Partition, max: number, dispatchMode: DispatchMode = timed) =>
+  p.receive({ channel, max, waitMs: 0, dispatchMode });
 const counted = (list: readonly Delivery[]): string[] =>
   list.map((one) => `${String(Buffer.from(one.message.body))}${one.receiveCount}`);
 
@@ -37,7 +37,7 @@ function consume(p: Partition, more: Partial<ConsumeRequest> = {}) {
   const cancels: BrokerError[] = [];
   const consumer = p.consume({
     channel,
-    handOut: endless,
+    dispatchMode: endless,
     credit: Infinity,
     onDeliveries: (deliveries) => void got.push(...deliveries),
     onCancel: (reason) => void cancels.push(reason),
@@ -93,7 +93,7 @@ describe('a consumer on another node', () => {
       ends.push(deliveries[0]?.leaseEndsAt);
       throw new Error('a bug');
     };
-    consume(remote, { handOut: auto, onDeliveries });
+    consume(remote, { dispatchMode: auto, onDeliveries });
     await fill(['a']);
     await quiet();
     await fill(['b']);
@@ -103,19 +103,22 @@ describe('a consumer on another node', () => {
     expect(stats()).toMatchObject({ ready: 0, inFlight: 0, acknowledged: 2 });
   });
 
-  it.each([auto, endless, timed])('loses nothing when its cancel crosses deliveries: %o', async (handOut) => {
-    const { remote, local, owner, fill, stats } = await start();
-    const { consumer, got, cancels } = consume(remote, { handOut });
-    await quiet();
-    const release = owner.hold();
-    await fill(['a', 'b']);
-    expect(stats()?.inFlight).toBe(2);
-    consumer.cancel();
-    release();
-    await quiet();
-    expect([got, cancels, stats()?.consumers]).toEqual([[], [], 0]);
-    expect(counted(await take(local, 9))).toEqual(['a1', 'b1']);
-  });
+  it.each([auto, endless, timed])(
+    'loses nothing when its cancel crosses deliveries: %o',
+    async (dispatchMode) => {
+      const { remote, local, owner, fill, stats } = await start();
+      const { consumer, got, cancels } = consume(remote, { dispatchMode });
+      await quiet();
+      const release = owner.hold();
+      await fill(['a', 'b']);
+      expect(stats()?.inFlight).toBe(2);
+      consumer.cancel();
+      release();
+      await quiet();
+      expect([got, cancels, stats()?.consumers]).toEqual([[], [], 0]);
+      expect(counted(await take(local, 9))).toEqual(['a1', 'b1']);
+    },
+  );
 
   it.each([
     ['large', 10_000, 1_000, 250],
@@ -138,7 +141,13 @@ describe('a receive on another node that is given up', () => {
   it('waits no longer at the owner', async () => {
     const { remote, stats } = await start();
     const caller = new AbortController();
-    const waiting = remote.receive({ channel, max: 1, waitMs: 9_000, handOut: timed, signal: caller.signal });
+    const waiting = remote.receive({
+      channel,
+      max: 1,
+      waitMs: 9_000,
+      dispatchMode: timed,
+      signal: caller.signal,
+    });
     await quiet();
     expect(stats()?.waiters).toBe(1);
     caller.abort();
@@ -147,12 +156,12 @@ describe('a receive on another node that is given up', () => {
     expect(stats()?.waiters).toBe(0);
   });
 
-  it.each([auto, timed])('gives back uncounted what was on its way: %o', async (handOut) => {
+  it.each([auto, timed])('gives back uncounted what was on its way: %o', async (dispatchMode) => {
     const { remote, local, owner, fill, stats } = await start();
     await fill(['a']);
     const release = owner.hold();
     const caller = new AbortController();
-    const waiting = remote.receive({ channel, max: 1, waitMs: 0, handOut, signal: caller.signal });
+    const waiting = remote.receive({ channel, max: 1, waitMs: 0, dispatchMode, signal: caller.signal });
     await quiet();
     expect(stats()?.inFlight).toBe(1);
     caller.abort();
@@ -171,7 +180,7 @@ describe('a partition that ends', () => {
     const made = remote.acceptOutboxMessages(Buffer.from('x'));
     const { cancels } = consume(remote);
     const next = failureOf(remote.subscribe({ channel: log, start: { from: 'new' } }).next(1));
-    const waiting = remote.receive({ channel, max: 1, waitMs: 9_000, handOut: timed });
+    const waiting = remote.receive({ channel, max: 1, waitMs: 9_000, dispatchMode: timed });
     await quiet();
     const order: unknown[] = [];
     const send = (n: number): Promise<unknown> =>
@@ -230,7 +239,10 @@ describe('a link that breaks', () => {
     const { remote, local, caller, stats } = await start();
     const { cancels } = consume(remote);
     const subscription = remote.subscribe({ channel: log, start: { from: 'new' } });
-    const calls = [subscription.next(1), remote.receive({ channel, max: 1, waitMs: 9_000, handOut: timed })];
+    const calls = [
+      subscription.next(1),
+      remote.receive({ channel, max: 1, waitMs: 9_000, dispatchMode: timed }),
+    ];
     const failures = Promise.all(calls.map(failureOf));
     await quiet();
     expect(stats()).toMatchObject({ consumers: 1, waiters: 1 });

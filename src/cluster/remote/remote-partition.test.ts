@@ -9,7 +9,7 @@ import type { ChannelName } from '../../core/channel-name.js';
 import { BrokerError } from '../../core/errors.js';
 import { MessageView } from '../../core/message-codec.js';
 import type { OutgoingMessage } from '../../core/message.js';
-import type { Delivery, HandOut } from '../../core/queue-types.js';
+import type { Delivery, DispatchMode } from '../../core/queue-types.js';
 import { NotHere, type Partition } from '../partitions/partition.js';
 
 const [channel, other, log, missing] = ['q', 'other', 'log', 'missing'] as [
@@ -20,8 +20,8 @@ const [channel, other, log, missing] = ['q', 'other', 'log', 'missing'] as [
 ];
 const lease = { kind: 'lease', leaseMs: 30_000 } as const;
 const message = (text: string, to = channel): OutgoingMessage => ({ channel: to, body: Buffer.from(text) });
-const take = (p: Partition, max: number, handOut: HandOut = lease, from = channel) =>
-  p.receive({ channel: from, max, waitMs: 0, handOut });
+const take = (p: Partition, max: number, dispatchMode: DispatchMode = lease, from = channel) =>
+  p.receive({ channel: from, max, waitMs: 0, dispatchMode });
 const FULL: OutgoingMessage = {
   ...message('full'),
   id: 'own',
@@ -91,17 +91,17 @@ const SCRIPTS: Record<string, Script> = {
     await p.send([message('a'), FULL, message('b'), message('c'), message('1', group), message('2', group)]);
     await note(take(p, 1));
     await note(take(p, 1, { kind: 'auto' }));
-    await note(p.receive({ channel, max: 9, waitMs: 0, handOut: lease, inFlightMax: 1 }));
-    await note(p.receive({ channel, max: 9, waitMs: -0.5, handOut: lease, maxBytes: 1 }));
-    await note(p.receive({ channel, max: Infinity, waitMs: 1e30, handOut: lease, perSubChannelMax: 1 }));
+    await note(p.receive({ channel, max: 9, waitMs: 0, dispatchMode: lease, inFlightMax: 1 }));
+    await note(p.receive({ channel, max: 9, waitMs: -0.5, dispatchMode: lease, maxBytes: 1 }));
+    await note(p.receive({ channel, max: Infinity, waitMs: 1e30, dispatchMode: lease, perSubChannelMax: 1 }));
     await note(take(p, 0));
     await note(take(p, 1, lease, missing));
-    await note(p.receive({ channel: missing, max: 1, waitMs: 0, handOut: lease, createMissing: true }));
+    await note(p.receive({ channel: missing, max: 1, waitMs: 0, dispatchMode: lease, createMissing: true }));
     const waiting = p.receive({
       channel: other,
       max: 1,
       waitMs: 1000,
-      handOut: { kind: 'lease', leaseMs: 0 },
+      dispatchMode: { kind: 'lease', leaseMs: 0 },
     });
     await p.send([message('awaited', other)]);
     await note(waiting);

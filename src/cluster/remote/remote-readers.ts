@@ -11,7 +11,7 @@ import type { ConsumerTerms } from './served-consumer.js';
 import { writeNumber, writeValue } from './values.js';
 
 export function receive(attachment: Attachment, request: ReceiveRequest): Promise<readonly Delivery[]> {
-  const { signal, handOut } = request;
+  const { signal, dispatchMode } = request;
   if (signal?.aborted === true && !attachment.isEnded) return Promise.resolve([]);
   let isAnswered = false;
   const answer = attachment.call<readonly Delivery[]>(
@@ -21,11 +21,11 @@ export function receive(attachment: Attachment, request: ReceiveRequest): Promis
       isAnswered = true;
       const deliveries = readDeliveries(r, attachment);
       // What cannot be acknowledged any more comes again from the next owner.
-      if (signal?.aborted === true || (handOut.kind === 'auto' && attachment.isEnded)) {
+      if (signal?.aborted === true || (dispatchMode.kind === 'auto' && attachment.isEnded)) {
         attachment.giveBack(deliveries);
         return [];
       }
-      attachment.handOn(deliveries, handOut);
+      attachment.handOn(deliveries, dispatchMode);
       return deliveries;
     },
   );
@@ -65,7 +65,7 @@ export class RemoteConsumer implements Consumer, ConsumerEar {
     this.#isActive = request.single !== true;
     const terms: ConsumerTerms = {
       channel: request.channel,
-      leaseMs: leaseMsOf(request.handOut),
+      leaseMs: leaseMsOf(request.dispatchMode),
       credit: request.credit,
       creditBytes: request.creditBytes ?? Infinity,
       priority: request.priority ?? 0,
@@ -98,7 +98,7 @@ export class RemoteConsumer implements Consumer, ConsumerEar {
   }
 
   deliver(deliveries: RemoteDelivery[]): void {
-    this.#attachment.handOn(deliveries, this.#request.handOut);
+    this.#attachment.handOn(deliveries, this.#request.dispatchMode);
     this.#attachment.guarded(() => this.#request.onDeliveries(deliveries));
   }
 

@@ -1,7 +1,7 @@
 import type { ByteReader, ByteWriter } from '../../base/bytes.js';
 import type { ChannelName } from '../../core/channel-name.js';
 import type {
-  HandOut,
+  DispatchMode,
   LeaseToken,
   ReceiveRequest,
   SendOptions,
@@ -67,8 +67,8 @@ export function readSendOptions(r: ByteReader, names: NamesIn): SendOptions {
  * Nothing is removed as it leaves the owner: it might meet a cancel, or a link that breaks. What is to be handed out `auto` is leased
  * without an end, and acknowledged by the node that hands it on.
  */
-export function leaseMsOf(handOut: HandOut): number {
-  return handOut.kind === 'auto' ? 0 : handOut.leaseMs;
+export function leaseMsOf(dispatchMode: DispatchMode): number {
+  return dispatchMode.kind === 'auto' ? 0 : dispatchMode.leaseMs;
 }
 
 export function writeReceive(w: ByteWriter, names: NamesOut, request: ReceiveRequest): void {
@@ -76,7 +76,7 @@ export function writeReceive(w: ByteWriter, names: NamesOut, request: ReceiveReq
   writeNumber(w, request.max);
   writeNumber(w, Math.min(request.maxBytes ?? Infinity, PARTITION_LIMITS.answerBytesMax));
   writeNumber(w, request.waitMs);
-  writeNumber(w, leaseMsOf(request.handOut));
+  writeNumber(w, leaseMsOf(request.dispatchMode));
   w.u8(request.createMissing === true ? 1 : 0);
   writeNumber(w, request.perSubChannelMax);
   writeNumber(w, request.inFlightMax);
@@ -91,7 +91,7 @@ export function readReceive(r: ByteReader, names: NamesIn): Mutable<ReceiveReque
     max: readNumber(r),
     maxBytes: readNumber(r),
     waitMs: readNumber(r),
-    handOut: { kind: 'lease', leaseMs: readNumber(r) },
+    dispatchMode: { kind: 'lease', leaseMs: readNumber(r) },
     createMissing: r.u8() === 1,
     signal: undefined,
   };

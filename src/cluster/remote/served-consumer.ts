@@ -86,7 +86,7 @@ export class ServedConsumer {
     try {
       this.#consumer = host.partition.consume({
         ...rest,
-        handOut: { kind: 'lease', leaseMs },
+        dispatchMode: { kind: 'lease', leaseMs },
         credit: hasRoom ? this.#messages.pass() : 0,
         creditBytes: hasRoom ? this.#bytes.pass() : 0,
         onDeliveries: (deliveries) => this.#deliver(deliveries),

@@ -11,6 +11,7 @@ import { putEntry } from '../../core/recovery/state-copy.js';
 import { emptyState, recoveredState, type StoppedParts } from '../../core/recovery/stopped-state.js';
 import { CONTROLLER } from '../../core/ports/peer-partitions.js';
 import type { RegistryView } from '../../core/registry/types.js';
+import { ON_CONTROLLER } from '../../core/ports/placement.js';
 import { FIRST_CHANNEL_ID } from '../catalog/records.js';
 import {
   catalogOf,
@@ -70,7 +71,7 @@ export async function importCluster(
     putEntry(whole, { ...FIRST_CHANNEL_ID, version: 1, value: whole.queues.channels.ids.next });
     if (stores.length === 1) return [whole];
     const states = stores.map(emptyState);
-    spread(whole, states, { targetOf: allInFirst ? () => 'home' : targetsBy(whole.registry), ids });
+    spread(whole, states, { targetOf: allInFirst ? () => ON_CONTROLLER : targetsBy(whole.registry), ids });
     return states;
   });
 }

@@ -48,7 +48,7 @@ function fillOutbox(
       channel: SOURCE,
       max,
       waitMs: 0,
-      handOut: { kind: 'lease', leaseMs: 1000 },
+      dispatchMode: { kind: 'lease', leaseMs: 1000 },
     });
     await broker.settle({ tokens, settlement });
     while (broker.figures().letters < max) await nextTurn();
@@ -120,8 +120,10 @@ describe('outbox messages that are pending when a cluster is exported', () => {
 
   it('are delivered without ending a message lease, however long ago the cluster stopped', async () => {
     const store = await cluster();
-    const handOut = { kind: 'lease', leaseMs: 1000 } as const;
-    await store.serve(AT.source, (broker) => broker.receive({ channel: SOURCE, max: 1, waitMs: 0, handOut }));
+    const dispatchMode = { kind: 'lease', leaseMs: 1000 } as const;
+    await store.serve(AT.source, (broker) =>
+      broker.receive({ channel: SOURCE, max: 1, waitMs: 0, dispatchMode }),
+    );
     await fillOutbox(store, 1, { kind: 'reject' });
     store.time.advance(60_000);
     expect(await exported(store)).toEqual({ source: 'cd', target: 'b', subscription: '' });

@@ -13,7 +13,7 @@ import {
 } from '../../core/recovery/state-copy.js';
 import type { Position } from '../../core/ports/journal.js';
 import { CONTROLLER } from '../../core/ports/peer-partitions.js';
-import type { RoutingTarget } from '../../core/ports/placement.js';
+import { ON_CONTROLLER, type RoutingTarget } from '../../core/ports/placement.js';
 import type { GroupedQueue } from '../../core/queue/state/grouped-queue.js';
 import {
   RECORD_KINDS,
@@ -62,10 +62,10 @@ function nameOf(channel: Channel): readonly [ChannelKind, ChannelName] {
  */
 function partitionsOf(whole: PartitionState, count: number, targetOf: TargetOf): Map<Channel, number> {
   const channels = [...whole.logs.byId.values(), ...groupedQueuesOf(whole)];
-  const groups = new Groups<Channel | 'home'>();
+  const groups = new Groups<Channel | typeof ON_CONTROLLER>();
   for (const channel of channels) {
     const target = targetOf(...nameOf(channel));
-    if (target !== undefined) groups.join(channel, channelAt(whole, target) ?? 'home');
+    if (target !== undefined) groups.join(channel, channelAt(whole, target) ?? ON_CONTROLLER);
   }
   for (const [alias, name] of whole.queues.channels.aliases) {
     const [queue, target] = [channelAt(whole, { queue: name }), targetOf('queue', alias as ChannelName)];
@@ -75,7 +75,7 @@ function partitionsOf(whole: PartitionState, count: number, targetOf: TargetOf):
     if (queue !== undefined && beside !== undefined) groups.join(queue, beside);
   }
   for (const [groupedQueue, log] of holdersOfCopies(whole)) groups.join(groupedQueue, log);
-  const ofGroups = new Map([[groups.of('home'), CONTROLLER]]);
+  const ofGroups = new Map([[groups.of(ON_CONTROLLER), CONTROLLER]]);
   const sizes = Array.from({ length: count }, (_, partition) => (partition === CONTROLLER ? Infinity : 0));
   const partitions = new Map<Channel, number>();
   for (const channel of channels) {
@@ -89,7 +89,7 @@ function partitionsOf(whole: PartitionState, count: number, targetOf: TargetOf):
 }
 
 function channelAt({ queues, logs }: PartitionState, target: RoutingTarget): Channel | undefined {
-  if (target === 'home') return undefined;
+  if (target === ON_CONTROLLER) return undefined;
   return 'log' in target ? logs.find(target.log) : queues.channels.find(target.queue)?.groupedQueue;
 }
 

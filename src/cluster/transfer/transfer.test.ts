@@ -24,7 +24,7 @@ function take(broker: Broker, channel: string, max = 100): Promise<readonly Deli
     channel: on(channel),
     max,
     waitMs: 0,
-    handOut: { kind: 'lease', leaseMs: HOUR_MS },
+    dispatchMode: { kind: 'lease', leaseMs: HOUR_MS },
   });
 }
 
@@ -61,13 +61,13 @@ async function machine(): Promise<StoppedJournals> {
     await send(broker, 'plain', 'later', { policy: { delayMs: HOUR_MS } });
     await send(broker, 'plain', 'mortal', { policy: { expirationMs: HOUR_MS, maxReceiveCount: 2 } });
     for (const group of 'aabbcc') await send(broker, `fifo.g.${group}`, group);
-    const handOut = { kind: 'lease', leaseMs: HOUR_MS } as const;
+    const dispatchMode = { kind: 'lease', leaseMs: HOUR_MS } as const;
     const [held] = await broker.receive({
       channel: on('fifo'),
       max: 2,
       perSubChannelMax: 1,
       waitMs: 0,
-      handOut,
+      dispatchMode,
     });
     await broker.settle({ tokens: [held!], settlement: { kind: 'nack', to: 'origin', delayMs: 9000 } });
     const shared = { channel: on('twin'), body: Buffer.from('shared') };

@@ -3,7 +3,7 @@ import type { ConnectorDescriptor } from '../kit/descriptor.js';
 import { replacing } from '../kit/schemas/settings.js';
 import { awsConfigSchema } from './config.js';
 import { namespaceSettings } from '../kit/access/namespaces.js';
-import { triggerFaults, triggerSettings } from './triggers/schema.js';
+import { triggerProblems, triggerSettings } from './triggers/schema.js';
 
 const settings = v.object({
   namespaces: namespaceSettings,
@@ -27,7 +27,7 @@ export const awsDescriptor: ConnectorDescriptor<typeof settings> = {
           'CONNECTORS_AWS_CAPTURE_DELIVERIES: captures are not available in a cluster, because each node would keep its own. Set CONNECTORS_AWS_CAPTURE_DELIVERIES=false, or use the memory or disk engine',
         ]
       : []),
-    ...triggerFaults({ functions, triggers }, aws.webhookAllow),
+    ...triggerProblems({ functions, triggers }, aws.webhookAllow),
   ],
   listeners: ({ connectors: { aws } }) => [
     { name: 'aws', port: aws.port, variable: 'CONNECTORS_AWS_PORT', alpn: ['http/1.1'], tryAgain },

@@ -3,7 +3,7 @@ import { BrokerError } from '../../core/errors.js';
 import type { ErrorKind } from '../../core/errors.js';
 import { faultOf } from './errors.js';
 import type { Service } from './errors.js';
-import { AwsFault } from './wire/error.js';
+import { AwsError } from './wire/error.js';
 
 describe('what a kind of the core says on the wire', () => {
   it.each<[Service, ErrorKind, string, number]>([
@@ -44,7 +44,7 @@ describe('what a kind of the core says on the wire', () => {
     const fault = faultOf('sqs', new BrokerError('not-found', 'x'));
     expect(fault.message).toBe('The specified queue does not exist.');
     expect(fault.queryMessage).toBe('The specified queue does not exist for this wsdl version.');
-    const own = new AwsFault(fault.kind, 'mine');
+    const own = new AwsError(fault.kind, 'mine');
     expect(faultOf('sns', own)).toBe(own);
   });
 });

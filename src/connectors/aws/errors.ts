@@ -1,6 +1,6 @@
 import { BrokerError } from '../../core/errors.js';
 import type { ErrorKind } from '../../core/errors.js';
-import { AwsFault } from './wire/error.js';
+import { AwsError } from './wire/error.js';
 import type { FaultKind } from './wire/error.js';
 
 function modelled(type: string, code: string, status = 400): FaultKind {
@@ -16,7 +16,7 @@ function sqs(name: string, status = 400): FaultKind {
 }
 
 /** Errors both services share: the framework's own. */
-export const COMMON_FAULTS = {
+export const COMMON_ERRORS = {
   accessDenied: common('AccessDeniedException', 'AccessDenied', 403),
   internalFailure: common('InternalFailure', 'InternalFailure', 500),
   incompleteSignature: common('IncompleteSignatureException', 'IncompleteSignature', 400),
@@ -37,7 +37,7 @@ export const COMMON_FAULTS = {
   unrecognizedClient: common('UnrecognizedClientException', 'InvalidClientTokenId', 403),
 } as const;
 
-export const SQS_FAULTS = {
+export const SQS_ERRORS = {
   batchEntryIdsNotDistinct: sqs('BatchEntryIdsNotDistinct'),
   batchRequestTooLong: sqs('BatchRequestTooLong'),
   emptyBatchRequest: sqs('EmptyBatchRequest'),
@@ -56,7 +56,7 @@ export const SQS_FAULTS = {
   tooManyEntriesInBatchRequest: sqs('TooManyEntriesInBatchRequest'),
 } as const;
 
-export const SNS_FAULTS = {
+export const SNS_ERRORS = {
   authorizationError: modelled('AuthorizationErrorException', 'AuthorizationError', 403),
   batchEntryIdsNotDistinct: modelled('BatchEntryIdsNotDistinctException', 'BatchEntryIdsNotDistinct'),
   batchRequestTooLong: modelled('BatchRequestTooLongException', 'BatchRequestTooLong'),
@@ -89,79 +89,79 @@ export type Service = 'sqs' | 'sns' | 'sts';
 /** What each service says for a kind of the core. `unavailable` and `draining` are answers every SDK tries again. */
 export const FAULT_OF_KIND: Readonly<Record<Service, Readonly<Record<ErrorKind, FaultKind>>>> = {
   sqs: {
-    'not-found': SQS_FAULTS.queueDoesNotExist,
-    'already-exists': SQS_FAULTS.queueNameExists,
-    'invalid-argument': COMMON_FAULTS.invalidParameterValue,
+    'not-found': SQS_ERRORS.queueDoesNotExist,
+    'already-exists': SQS_ERRORS.queueNameExists,
+    'invalid-argument': COMMON_ERRORS.invalidParameterValue,
     // A concurrent change won; the same call may win next time.
-    precondition: COMMON_FAULTS.serviceUnavailable,
-    'lease-lost': SQS_FAULTS.receiptHandleIsInvalid,
-    limit: SQS_FAULTS.overLimit,
-    forbidden: COMMON_FAULTS.accessDenied,
-    unauthenticated: COMMON_FAULTS.unrecognizedClient,
-    unavailable: COMMON_FAULTS.serviceUnavailable,
-    draining: COMMON_FAULTS.serviceUnavailable,
-    internal: COMMON_FAULTS.internalFailure,
+    precondition: COMMON_ERRORS.serviceUnavailable,
+    'lease-lost': SQS_ERRORS.receiptHandleIsInvalid,
+    limit: SQS_ERRORS.overLimit,
+    forbidden: COMMON_ERRORS.accessDenied,
+    unauthenticated: COMMON_ERRORS.unrecognizedClient,
+    unavailable: COMMON_ERRORS.serviceUnavailable,
+    draining: COMMON_ERRORS.serviceUnavailable,
+    internal: COMMON_ERRORS.internalFailure,
   },
   sns: {
-    'not-found': SNS_FAULTS.notFound,
-    'already-exists': SNS_FAULTS.invalidParameter,
-    'invalid-argument': SNS_FAULTS.invalidParameter,
-    precondition: COMMON_FAULTS.serviceUnavailable,
-    'lease-lost': SNS_FAULTS.invalidParameter,
-    limit: SNS_FAULTS.throttled,
-    forbidden: SNS_FAULTS.authorizationError,
-    unauthenticated: COMMON_FAULTS.unrecognizedClient,
-    unavailable: COMMON_FAULTS.serviceUnavailable,
-    draining: COMMON_FAULTS.serviceUnavailable,
-    internal: SNS_FAULTS.internalError,
+    'not-found': SNS_ERRORS.notFound,
+    'already-exists': SNS_ERRORS.invalidParameter,
+    'invalid-argument': SNS_ERRORS.invalidParameter,
+    precondition: COMMON_ERRORS.serviceUnavailable,
+    'lease-lost': SNS_ERRORS.invalidParameter,
+    limit: SNS_ERRORS.throttled,
+    forbidden: SNS_ERRORS.authorizationError,
+    unauthenticated: COMMON_ERRORS.unrecognizedClient,
+    unavailable: COMMON_ERRORS.serviceUnavailable,
+    draining: COMMON_ERRORS.serviceUnavailable,
+    internal: SNS_ERRORS.internalError,
   },
   // Its one operation asks nothing of the core.
   sts: {
-    'not-found': COMMON_FAULTS.invalidParameterValue,
-    'already-exists': COMMON_FAULTS.invalidParameterValue,
-    'invalid-argument': COMMON_FAULTS.invalidParameterValue,
-    precondition: COMMON_FAULTS.serviceUnavailable,
-    'lease-lost': COMMON_FAULTS.invalidParameterValue,
-    limit: COMMON_FAULTS.serviceUnavailable,
-    forbidden: COMMON_FAULTS.accessDenied,
-    unauthenticated: COMMON_FAULTS.unrecognizedClient,
-    unavailable: COMMON_FAULTS.serviceUnavailable,
-    draining: COMMON_FAULTS.serviceUnavailable,
-    internal: COMMON_FAULTS.internalFailure,
+    'not-found': COMMON_ERRORS.invalidParameterValue,
+    'already-exists': COMMON_ERRORS.invalidParameterValue,
+    'invalid-argument': COMMON_ERRORS.invalidParameterValue,
+    precondition: COMMON_ERRORS.serviceUnavailable,
+    'lease-lost': COMMON_ERRORS.invalidParameterValue,
+    limit: COMMON_ERRORS.serviceUnavailable,
+    forbidden: COMMON_ERRORS.accessDenied,
+    unauthenticated: COMMON_ERRORS.unrecognizedClient,
+    unavailable: COMMON_ERRORS.serviceUnavailable,
+    draining: COMMON_ERRORS.serviceUnavailable,
+    internal: COMMON_ERRORS.internalFailure,
   },
 };
 
 /** Whatever was caught, as a fault of the service. What an internal error says stays inside. */
-export function faultOf(service: Service, caught: unknown): AwsFault {
-  if (caught instanceof AwsFault) return caught;
+export function faultOf(service: Service, caught: unknown): AwsError {
+  if (caught instanceof AwsError) return caught;
   const error = BrokerError.from(caught);
   const kind = FAULT_OF_KIND[service][error.kind];
   if (service === 'sqs' && error.kind === 'not-found') return queueDoesNotExist();
-  return new AwsFault(
+  return new AwsError(
     kind,
     error.kind === 'internal' ? 'The request failed on the server side.' : error.message,
   );
 }
 
-export function queueDoesNotExist(): AwsFault {
+export function queueDoesNotExist(): AwsError {
   const text = 'The specified queue does not exist';
-  return new AwsFault(SQS_FAULTS.queueDoesNotExist, `${text}.`, `${text} for this wsdl version.`);
+  return new AwsError(SQS_ERRORS.queueDoesNotExist, `${text}.`, `${text} for this wsdl version.`);
 }
 
-export function missingParameter(name: string): AwsFault {
-  return new AwsFault(COMMON_FAULTS.missingParameter, `The request must contain the parameter ${name}.`);
+export function missingParameter(name: string): AwsError {
+  return new AwsError(COMMON_ERRORS.missingParameter, `The request must contain the parameter ${name}.`);
 }
 
-export function invalidParameterValue(message: string): AwsFault {
-  return new AwsFault(COMMON_FAULTS.invalidParameterValue, message);
+export function invalidParameterValue(message: string): AwsError {
+  return new AwsError(COMMON_ERRORS.invalidParameterValue, message);
 }
 
 /** SQS's usual sentence for one wrong value. */
-export function invalidValue(value: string, parameter: string, reason: string): AwsFault {
+export function invalidValue(value: string, parameter: string, reason: string): AwsError {
   return invalidParameterValue(`Value ${value} for parameter ${parameter} is invalid. Reason: ${reason}`);
 }
 
 /** SNS's usual sentence: `Invalid parameter: …`. */
-export function invalidSnsParameter(what: string): AwsFault {
-  return new AwsFault(SNS_FAULTS.invalidParameter, `Invalid parameter: ${what}`);
+export function invalidSnsParameter(what: string): AwsError {
+  return new AwsError(SNS_ERRORS.invalidParameter, `Invalid parameter: ${what}`);
 }

@@ -69,7 +69,7 @@ export function resourceExists(id: string): BrokerError {
 }
 
 /** What a failed creation says: that another one was faster is no news about registry versions. */
-export function creationFault(caught: unknown, id: string): unknown {
+export function creationError(caught: unknown, id: string): unknown {
   return caught instanceof BrokerError && caught.kind === 'already-exists' ? resourceExists(id) : caught;
 }
 
@@ -86,7 +86,7 @@ export function notPullable(): BrokerError {
   return precondition('This method is not supported for this subscription type.');
 }
 
-export function detachedFault(): BrokerError {
+export function detachedError(): BrokerError {
   return precondition('The subscription is detached from its topic.');
 }
 

@@ -2,7 +2,7 @@ import { status } from '@grpc/grpc-js';
 import { describe, expect, it } from 'vitest';
 import { BrokerError, type ErrorKind } from '../../core/errors.js';
 import { TEXTS } from './error-texts.js';
-import { CallFault, NATIVE_STATUS, nativeStatus, nativeText } from './errors.js';
+import { CallError, NATIVE_STATUS, nativeStatus, nativeText } from './errors.js';
 
 describe('errors of the native API', () => {
   it.each<[ErrorKind, status, string]>([
@@ -26,7 +26,7 @@ describe('errors of the native API', () => {
   });
 
   it('says bad input in the words of the contract', () => {
-    expect(nativeStatus(CallFault.input(TEXTS.clientId))).toMatchObject({
+    expect(nativeStatus(CallError.input(TEXTS.clientId))).toMatchObject({
       code: status.INTERNAL,
       details: 'Error 101: invalid clientID value, cannot be empty',
     });

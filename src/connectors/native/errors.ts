@@ -23,24 +23,24 @@ export const NATIVE_STATUS: GrpcErrorTable = {
 };
 
 /** A call that ends with this status: bad input in the contract's words, or what the contract wants instead. */
-export class CallFault extends Error {
+export class CallError extends Error {
   readonly status: GrpcStatus;
 
   constructor(answer: GrpcStatus) {
     super(answer.details);
-    this.name = 'CallFault';
+    this.name = 'CallError';
     this.status = answer;
   }
 
   /** Bad input: INTERNAL with the contract's text. */
-  static input(text: string): CallFault {
-    return new CallFault({ code: status.INTERNAL, details: text });
+  static input(text: string): CallError {
+    return new CallError({ code: status.INTERNAL, details: text });
   }
 }
 
 /** The status for whatever was caught. */
 export function nativeStatus(caught: unknown): GrpcStatus {
-  if (caught instanceof CallFault) return caught.status;
+  if (caught instanceof CallError) return caught.status;
   if (caught instanceof AccessDenied) return { code: status.PERMISSION_DENIED, details: TEXTS.accessDenied };
   const answer = grpcStatus(caught, NATIVE_STATUS);
   if (answer.code === status.UNAUTHENTICATED) return { ...answer, details: TEXTS.unauthenticated };

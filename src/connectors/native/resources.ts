@@ -16,7 +16,7 @@ import {
   type ResourceOperations,
 } from '../kit/resources/resources.js';
 import { filledText, structure } from '../kit/schemas/shapes.js';
-import { createChannel, deleteChannel, ManagementFault } from './channels/manage-channels.js';
+import { createChannel, deleteChannel, ManagementError } from './channels/manage-channels.js';
 import { outgoingOf } from './restore.js';
 import type { NativeService } from './service.js';
 
@@ -107,7 +107,7 @@ export function runningResources(
 }
 
 function brokerErrorOf(caught: unknown): BrokerError {
-  return caught instanceof ManagementFault
+  return caught instanceof ManagementError
     ? new BrokerError('invalid-argument', caught.message)
     : BrokerError.from(caught);
 }

@@ -1,15 +1,15 @@
 import { describe, expect, it } from 'vitest';
 import { TEXTS } from './error-texts.js';
 import {
-  ackAllFault,
-  eventFault,
-  getFault,
-  queueMessageFault,
-  receiveFault,
-  requestFault,
-  responseFault,
-  subscribeFault,
-  streamRequestFault,
+  ackAllProblem,
+  eventProblem,
+  getProblem,
+  queueMessageProblem,
+  receiveProblem,
+  requestProblem,
+  responseProblem,
+  subscribeProblem,
+  streamRequestProblem,
 } from './rules.js';
 import {
   AckAllQueueMessagesRequest,
@@ -52,7 +52,7 @@ describe('events', () => {
     [{ channel: 'a/b:%2E' }, undefined],
     [{}, undefined],
   ])('%j', (change, text) => {
-    expect(eventFault(made(Event, { ...good, ...change }))).toBe(text);
+    expect(eventProblem(made(Event, { ...good, ...change }))).toBe(text);
   });
 });
 
@@ -71,7 +71,7 @@ describe('subscriptions to an Events Store channel', () => {
     [{ eventsStoreType: EventsStoreType.startAtTimeDelta, eventsStoreValue: 1n }, undefined],
     [{}, undefined],
   ])('%o', (change, text) => {
-    expect(subscribeFault(made(Subscribe, { ...good, ...change, subscribeType: 2 }), [2])).toBe(text);
+    expect(subscribeProblem(made(Subscribe, { ...good, ...change, subscribeType: 2 }), [2])).toBe(text);
   });
 });
 
@@ -93,7 +93,7 @@ describe('live subscriptions', () => {
     [{}, TEXTS.subscribeType],
   ])('%o', (change, text) => {
     const subscribe = made(Subscribe, { clientId: 'c', channel: 'a', ...change });
-    expect(subscribeFault(subscribe, [1, 3, 4])).toBe(text);
+    expect(subscribeProblem(subscribe, [1, 3, 4])).toBe(text);
   });
 });
 
@@ -116,17 +116,17 @@ describe('requests', () => {
     [{ requestType: 1, cacheKey: 'k' }, undefined],
     [{ body: undefined, metadata: 'm' }, undefined],
   ])('%o', (change, text) => {
-    expect(requestFault(made(Request, { ...good, ...change }))).toBe(text);
+    expect(requestProblem(made(Request, { ...good, ...change }))).toBe(text);
   });
 
   it('are answered with a client, an address and an id', () => {
     const answer = { clientId: 'c', replyChannel: 'r', requestId: 'i' };
-    const fault = (change: object) => responseFault(made(Response, { ...answer, ...change }));
-    expect(fault({})).toBeUndefined();
-    expect(fault({ clientId: '' })).toBe(TEXTS.clientId);
-    expect(fault({ replyChannel: '' })).toBe(TEXTS.channelEmpty);
-    expect(fault({ replyChannel: 'a >' })).toBe(TEXTS.whiteSpace);
-    expect(fault({ requestId: '' })).toBe(TEXTS.requestId);
+    const problem = (change: object) => responseProblem(made(Response, { ...answer, ...change }));
+    expect(problem({})).toBeUndefined();
+    expect(problem({ clientId: '' })).toBe(TEXTS.clientId);
+    expect(problem({ replyChannel: '' })).toBe(TEXTS.channelEmpty);
+    expect(problem({ replyChannel: 'a >' })).toBe(TEXTS.whiteSpace);
+    expect(problem({ requestId: '' })).toBe(TEXTS.requestId);
   });
 });
 
@@ -152,7 +152,7 @@ describe('queue messages', () => {
     [{ policy: { delaySeconds: 43_200, expirationSeconds: 43_200, maxReceiveCount: 1024 } }, undefined],
     [{}, undefined],
   ])('%j', (change, text) => {
-    expect(queueMessageFault(made(QueueMessage, { ...good, ...change }))).toBe(text);
+    expect(queueMessageProblem(made(QueueMessage, { ...good, ...change }))).toBe(text);
   });
 
   it('may come without a policy', () => {
@@ -172,15 +172,15 @@ describe('receiving', () => {
     [{ waitTimeSeconds: 3601 }, TEXTS.waitTimeout],
     [{ waitTimeSeconds: 3600, maxNumberOfMessages: 1024 }, undefined],
   ])('%j', (change, text) => {
-    expect(receiveFault(made(ReceiveQueueMessagesRequest, { ...good, ...change }))).toBe(text);
+    expect(receiveProblem(made(ReceiveQueueMessagesRequest, { ...good, ...change }))).toBe(text);
   });
 
   it('checks AckAll and Get alike', () => {
     expect(
-      ackAllFault(made(AckAllQueueMessagesRequest, { clientId: 'c', channel: 'a', waitTimeSeconds: 3601 })),
+      ackAllProblem(made(AckAllQueueMessagesRequest, { clientId: 'c', channel: 'a', waitTimeSeconds: 3601 })),
     ).toBe(TEXTS.waitTimeout);
-    expect(getFault(made(QueuesDownstreamRequest, { channel: 'a' }))).toBe(TEXTS.clientId);
-    expect(getFault(made(QueuesDownstreamRequest, { clientId: 'c', channel: 'a*' }))).toBe(TEXTS.queueName);
+    expect(getProblem(made(QueuesDownstreamRequest, { channel: 'a' }))).toBe(TEXTS.clientId);
+    expect(getProblem(made(QueuesDownstreamRequest, { clientId: 'c', channel: 'a*' }))).toBe(TEXTS.queueName);
   });
 });
 
@@ -209,6 +209,6 @@ describe('requests of a StreamQueueMessage stream', () => {
     [{ requestType: StreamRequestType.ackMessage, refSequence: 1 }, undefined],
     [{ requestType: StreamRequestType.ackMessage, refSequence: 1, clientId: '' }, undefined],
   ])('%j', (request, text) => {
-    expect(streamRequestFault(made(StreamQueueMessagesRequest, { clientId, ...request }))).toBe(text);
+    expect(streamRequestProblem(made(StreamQueueMessagesRequest, { clientId, ...request }))).toBe(text);
   });
 });

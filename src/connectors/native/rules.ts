@@ -1,5 +1,5 @@
-import { channelNameFault } from '../../core/channel-name.js';
-import { patternFault } from '../../core/live/subject-trie.js';
+import { channelNameProblem } from '../../core/channel-name.js';
+import { patternProblem } from '../../core/live/subject-trie.js';
 import { TEXTS } from './error-texts.js';
 import { NATIVE_LIMITS } from './limits.js';
 import { RequestType } from './live-mapping.js';
@@ -20,11 +20,11 @@ import {
 } from './wire/messages.js';
 
 /**
- * The contract's checks of what clients send. Each gives the text of the first fault, in the order the contract looks for
+ * The contract's checks of what clients send. Each gives the text of the first problem, in the order the contract looks for
  * them, or undefined. Names are stricter than the contract in what no client uses: white space of every kind, control
  * characters and `;` are refused too.
  */
-type Fault = string | undefined;
+type Problem = string | undefined;
 
 const within = (value: number, max: number): boolean => value >= 0 && value <= max;
 
@@ -32,61 +32,61 @@ function isEmpty(message: { readonly metadata: string; readonly body: Uint8Array
   return message.metadata === '' && message.body.byteLength === 0;
 }
 
-/** Events and requests have a text for each fault of a name. */
-export function channelFault(name: string, wildcardsAllowed = false): Fault {
+/** Events and requests have a text for each problem of a name. */
+export function channelProblem(name: string, wildcardsAllowed = false): Problem {
   if (name === '') return TEXTS.channelEmpty;
   if (name.endsWith('.')) return TEXTS.trailingDot;
   if (/\s/u.test(name)) return TEXTS.whiteSpace;
-  if (/[*>]/.test(name)) return wildcardsAllowed ? patternFault(name) : TEXTS.wildcards;
-  return channelNameFault(name);
+  if (/[*>]/.test(name)) return wildcardsAllowed ? patternProblem(name) : TEXTS.wildcards;
+  return channelNameProblem(name);
 }
 
 /** Queues have one text for all of them. */
-export function queueNameFault(name: string): Fault {
-  return channelNameFault(name) === undefined ? undefined : TEXTS.queueName;
+export function queueNameProblem(name: string): Problem {
+  return channelNameProblem(name) === undefined ? undefined : TEXTS.queueName;
 }
 
-export function eventFault(event: Event): Fault {
+export function eventProblem(event: Event): Problem {
   if (event.clientId === '') return TEXTS.clientId;
-  const fault = channelFault(event.channel);
-  if (fault !== undefined) return fault;
+  const problem = channelProblem(event.channel);
+  if (problem !== undefined) return problem;
   return isEmpty(event) ? TEXTS.messageEmpty : undefined;
 }
 
 /** Every kind of subscription; what it means by its type comes first. */
-export function subscribeFault(subscribe: Subscribe, types: readonly number[]): Fault {
+export function subscribeProblem(subscribe: Subscribe, types: readonly number[]): Problem {
   if (!types.includes(subscribe.subscribeType)) return TEXTS.subscribeType;
   switch (subscribe.subscribeType) {
     case SubscribeType.events:
-      return eventsSubscriptionFault(subscribe);
+      return eventsSubscriptionProblem(subscribe);
     case SubscribeType.eventsStore:
-      return storeSubscriptionFault(subscribe);
+      return storeSubscriptionProblem(subscribe);
     default:
-      return subscribe.clientId === '' ? TEXTS.clientId : channelFault(subscribe.channel);
+      return subscribe.clientId === '' ? TEXTS.clientId : channelProblem(subscribe.channel);
   }
 }
 
-export function requestFault(request: Request): Fault {
+export function requestProblem(request: Request): Problem {
   const { requestType } = request;
   if (requestType !== RequestType.command && requestType !== RequestType.query) return TEXTS.requestType;
   if (request.clientId === '') return TEXTS.clientId;
-  const fault = channelFault(request.channel);
-  if (fault !== undefined) return fault;
+  const problem = channelProblem(request.channel);
+  if (problem !== undefined) return problem;
   if (isEmpty(request)) return TEXTS.requestEmpty;
   if (request.timeoutMs <= 0) return TEXTS.requestTimeoutValue;
   const isCached = requestType === RequestType.query && request.cacheKey !== '';
   return isCached && request.cacheTtlSeconds <= 0 ? TEXTS.cacheTtl : undefined;
 }
 
-export function responseFault(response: Response): Fault {
+export function responseProblem(response: Response): Problem {
   if (response.clientId === '') return TEXTS.clientId;
-  return channelFault(response.replyChannel) ?? (response.requestId === '' ? TEXTS.requestId : undefined);
+  return channelProblem(response.replyChannel) ?? (response.requestId === '' ? TEXTS.requestId : undefined);
 }
 
-function storeSubscriptionFault(subscribe: Subscribe): Fault {
+function storeSubscriptionProblem(subscribe: Subscribe): Problem {
   if (subscribe.clientId === '') return TEXTS.clientId;
-  const fault = channelFault(subscribe.channel);
-  if (fault !== undefined) return fault;
+  const problem = channelProblem(subscribe.channel);
+  if (problem !== undefined) return problem;
   const isPositive = subscribe.eventsStoreValue > 0n;
   switch (subscribe.eventsStoreType) {
     case EventsStoreType.startNewOnly:
@@ -104,79 +104,79 @@ function storeSubscriptionFault(subscribe: Subscribe): Fault {
   }
 }
 
-function eventsSubscriptionFault(subscribe: Subscribe): Fault {
+function eventsSubscriptionProblem(subscribe: Subscribe): Problem {
   if (subscribe.clientId === '') return TEXTS.clientId;
-  const fault = channelFault(subscribe.channel, true);
-  if (fault !== undefined) return fault;
+  const problem = channelProblem(subscribe.channel, true);
+  if (problem !== undefined) return problem;
   return subscribe.eventsStoreType === EventsStoreType.undefined ? undefined : TEXTS.notEventStore;
 }
 
-export function queueMessageFault(message: QueueMessage): Fault {
+export function queueMessageProblem(message: QueueMessage): Problem {
   if (message.clientId === '') return TEXTS.clientId;
-  const fault = queueNameFault(message.channel);
-  if (fault !== undefined) return fault;
+  const problem = queueNameProblem(message.channel);
+  if (problem !== undefined) return problem;
   if (isEmpty(message)) return TEXTS.messageEmpty;
-  return message.policy === undefined ? undefined : policyFault(message.policy);
+  return message.policy === undefined ? undefined : policyProblem(message.policy);
 }
 
-function policyFault(policy: QueueMessagePolicy): Fault {
+function policyProblem(policy: QueueMessagePolicy): Problem {
   if (!within(policy.expirationSeconds, NATIVE_LIMITS.expirationSecondsMax)) return TEXTS.expiration;
   if (!within(policy.maxReceiveCount, NATIVE_LIMITS.receiveCountMax)) return TEXTS.maxReceiveCount;
   if (!within(policy.delaySeconds, NATIVE_LIMITS.delaySecondsMax)) return TEXTS.delay;
-  return policy.maxReceiveQueue === '' ? undefined : queueNameFault(policy.maxReceiveQueue);
+  return policy.maxReceiveQueue === '' ? undefined : queueNameProblem(policy.maxReceiveQueue);
 }
 
-export function receiveFault(request: ReceiveQueueMessagesRequest): Fault {
-  const fault = consumerFault(request);
-  if (fault !== undefined) return fault;
+export function receiveProblem(request: ReceiveQueueMessagesRequest): Problem {
+  const problem = consumerProblem(request);
+  if (problem !== undefined) return problem;
   const count = request.maxNumberOfMessages;
   if (count < 1 || count > NATIVE_LIMITS.messagesPerReceiveMax) return TEXTS.maxMessages;
-  return waitFault(request.waitTimeSeconds);
+  return waitProblem(request.waitTimeSeconds);
 }
 
-export function ackAllFault(request: AckAllQueueMessagesRequest): Fault {
-  return consumerFault(request) ?? waitFault(request.waitTimeSeconds);
+export function ackAllProblem(request: AckAllQueueMessagesRequest): Problem {
+  return consumerProblem(request) ?? waitProblem(request.waitTimeSeconds);
 }
 
-export function getFault(request: QueuesDownstreamRequest): Fault {
-  return consumerFault(request);
+export function getProblem(request: QueuesDownstreamRequest): Problem {
+  return consumerProblem(request);
 }
 
 /**
  * Checks of every request of a StreamQueueMessage stream; the state of the stream is looked at after them. Only receiving
  * asks for a client id: clients settle under the id of the message's sender, which other protocols may not have.
  */
-export function streamRequestFault(request: StreamQueueMessagesRequest): Fault {
+export function streamRequestProblem(request: StreamQueueMessagesRequest): Problem {
   switch (request.requestType) {
     case StreamRequestType.receiveMessage:
       return (
-        consumerFault(request) ??
-        visibilityFault(request.visibilitySeconds) ??
-        waitFault(request.waitTimeSeconds)
+        consumerProblem(request) ??
+        visibilityProblem(request.visibilitySeconds) ??
+        waitProblem(request.waitTimeSeconds)
       );
     case StreamRequestType.ackMessage:
     case StreamRequestType.rejectMessage:
       return request.refSequence === 0 ? TEXTS.ackSequence : undefined;
     case StreamRequestType.modifyVisibility:
-      return visibilityFault(request.visibilitySeconds);
+      return visibilityProblem(request.visibilitySeconds);
     case StreamRequestType.resendMessage:
-      return queueNameFault(request.channel);
+      return queueNameProblem(request.channel);
     case StreamRequestType.sendModifiedMessage:
       if (request.modifiedMessage === undefined) return TEXTS.queueMessage;
-      return queueMessageFault(request.modifiedMessage);
+      return queueMessageProblem(request.modifiedMessage);
     default:
       return TEXTS.streamRequestType;
   }
 }
 
-function consumerFault(request: { readonly clientId: string; readonly channel: string }): Fault {
-  return request.clientId === '' ? TEXTS.clientId : queueNameFault(request.channel);
+function consumerProblem(request: { readonly clientId: string; readonly channel: string }): Problem {
+  return request.clientId === '' ? TEXTS.clientId : queueNameProblem(request.channel);
 }
 
-function waitFault(seconds: number): Fault {
+function waitProblem(seconds: number): Problem {
   return within(seconds, NATIVE_LIMITS.waitSecondsMax) ? undefined : TEXTS.waitTimeout;
 }
 
-function visibilityFault(seconds: number): Fault {
+function visibilityProblem(seconds: number): Problem {
   return within(seconds, NATIVE_LIMITS.visibilitySecondsMax) ? undefined : TEXTS.visibility;
 }

@@ -78,12 +78,12 @@ describe('a client behind a policy', () => {
   const lease = { channel: name('jobs'), sequence: 1, attempt: 1 };
   const reads: Readonly<Record<string, (client: Client) => unknown>> = {
     receive: ({ broker }) =>
-      broker.receive({ channel: name('jobs'), max: 1, waitMs: 0, handOut: { kind: 'auto' } }),
+      broker.receive({ channel: name('jobs'), max: 1, waitMs: 0, dispatchMode: { kind: 'auto' } }),
     consume: ({ broker }) =>
       broker.consume({
         channel: name('jobs'),
         credit: 1,
-        handOut: { kind: 'auto' },
+        dispatchMode: { kind: 'auto' },
         onDeliveries: () => undefined,
         onCancel: () => undefined,
       }),
@@ -201,7 +201,7 @@ describe('a client behind a policy', () => {
       channel: name('f'),
       max: 1,
       waitMs: 0,
-      handOut: { kind: 'lease', leaseMs: 0 },
+      dispatchMode: { kind: 'lease', leaseMs: 0 },
     });
     await expect(
       own.settle({ tokens, settlement: { kind: 'move', channel: name('secret') } }),
@@ -312,7 +312,7 @@ describe('a client behind a policy', () => {
     reader.broker.consume({
       channel: name('jobs'),
       credit: 10,
-      handOut: { kind: 'auto' },
+      dispatchMode: { kind: 'auto' },
       onDeliveries: (deliveries) => void heard.push(deliveries.length),
       onCancel: (reason) => void ends.push(reason),
     });
@@ -337,7 +337,7 @@ describe('a client behind a policy', () => {
       new AccessPolicy([...RULES, { clientId: 'reader', channel: 'f', kinds: ['log'], accesses: ['read'] }]),
     );
     const { broker: reader } = client('reader');
-    const wanted = { channel: name('jobs'), max: 1, handOut: { kind: 'auto' } } as const;
+    const wanted = { channel: name('jobs'), max: 1, dispatchMode: { kind: 'auto' } } as const;
     const waiting = outcome(() => reader.receive({ ...wanted, waitMs: 60_000 }));
     const subscription = reader.subscribe({ channel: name('f'), start: { from: 'new' } });
     const next = outcome(() => subscription.next(1));
@@ -354,7 +354,7 @@ describe('a client behind a policy', () => {
     await broker.change([{ do: 'create-queue', channel: name('jobs') }]);
     const { broker: reader } = client('reader');
     const gone = new AbortController();
-    const wanted = { channel: name('jobs'), max: 1, handOut: { kind: 'auto' }, waitMs: 60_000 } as const;
+    const wanted = { channel: name('jobs'), max: 1, dispatchMode: { kind: 'auto' }, waitMs: 60_000 } as const;
     const waiting = reader.receive({ ...wanted, signal: gone.signal });
     gone.abort();
     expect(await waiting).toEqual([]);

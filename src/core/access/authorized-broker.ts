@@ -92,8 +92,8 @@ export class AuthorizedBroker implements Broker {
     });
   }
 
-  shortages(): readonly ResourceAlarm[] {
-    return this.#broker.shortages();
+  resourceAlarms(): readonly ResourceAlarm[] {
+    return this.#broker.resourceAlarms();
   }
 
   /** What is refused, by place; undefined when nothing is. */
@@ -166,9 +166,9 @@ export class AuthorizedBroker implements Broker {
     return this.#broker.purge(channel, scope);
   }
 
-  lettersInto(channel: ChannelName): Promise<void> | undefined {
+  pendingDeadLetters(channel: ChannelName): Promise<void> | undefined {
     this.#requireSight('queue', channel);
-    return this.#broker.lettersInto(channel);
+    return this.#broker.pendingDeadLetters(channel);
   }
 
   refresh(channels: readonly ChannelName[]): Promise<void> | undefined {

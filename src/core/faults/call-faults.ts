@@ -93,19 +93,19 @@ export class CallFaults {
   }
 
   async receive(broker: Receiver, request: ReceiveRequest): Promise<readonly Delivery[]> {
-    const { channel: resource, handOut } = request;
+    const { channel: resource, dispatchMode } = request;
     const call = { operation: 'receive', subjects: [{ resource }] } as const;
     const refusal = this.choose(call, BEFORE_THE_WORK);
     if (refusal !== undefined) throw this.report(refusal, call.subjects);
     const deliveries = await (request.waitMs > 0 ? this.#longPoll(broker, request) : broker.receive(request));
     // Messages that are removed on delivery would be lost with the response.
-    if (deliveries.length === 0 || handOut.kind === 'auto') return deliveries;
+    if (deliveries.length === 0 || dispatchMode.kind === 'auto') return deliveries;
     const lost = this.choose(call, ['lose-response']);
     if (lost === undefined) return deliveries;
     lost.deliveries = deliveries;
     this.report(lost, deliveries.map(this.#parts.subjectOf));
     // A lease without a deadline ends with its connection, but the connector never learns of these.
-    if (handOut.leaseMs === 0)
+    if (dispatchMode.leaseMs === 0)
       await broker.settle({
         tokens: deliveries,
         settlement: { kind: 'nack', to: 'origin', uncounted: true },

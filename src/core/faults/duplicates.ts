@@ -49,10 +49,10 @@ export class Duplicates {
       const one = { ...content, bodies: bodies.slice(i, i + 1) };
       if (reason === undefined) return grant([slot], one);
       // Automatic acknowledgement would remove the message.
-      const isAutomatic = request.handOut.kind === 'auto';
+      const isAutomatic = request.dispatchMode.kind === 'auto';
       const granted = grant(
         [slot],
-        isAutomatic ? { ...one, request: { ...request, handOut: UNTIL_SETTLED } } : one,
+        isAutomatic ? { ...one, request: { ...request, dispatchMode: UNTIL_SETTLED } } : one,
       );
       const subject = reports.subjectOf(slot);
       for (const delivery of granted)

@@ -2,14 +2,14 @@ import type { Clock } from '../../base/clock.js';
 import type { IdSource } from '../../base/ids.js';
 import type { Log } from '../../base/log.js';
 import type { Scheduler, Timeouts } from '../../base/scheduler.js';
-import { channelNameFault, type ChannelName } from '../channel-name.js';
+import { channelNameProblem, type ChannelName } from '../channel-name.js';
 import { BrokerError } from '../errors.js';
 import type { LivePeers } from '../ports/live-peers.js';
 import { addedUp } from './activities.js';
 import { PeerLink } from './peer-link.js';
 import { Requests } from './requests.js';
 import { LiveRouter } from './router.js';
-import { isWild, patternFault } from './subject-trie.js';
+import { isWild, patternProblem } from './subject-trie.js';
 import type {
   EventSubscribeRequest,
   LiveActivity,
@@ -73,7 +73,7 @@ export class LiveService implements LiveTraffic {
   }
 
   subscribe({ pattern, group, sink }: EventSubscribeRequest): LiveSubscription {
-    const fault = patternFault(pattern);
+    const fault = patternProblem(pattern);
     if (fault !== undefined) throw new BrokerError('invalid-argument', fault);
     const real = isWild(pattern) ? pattern : this.#options.resolve(pattern as ChannelName);
     return this.#router.subscribe({ kind: 'events', pattern: real, group, sink });
@@ -140,7 +140,7 @@ export class LiveService implements LiveTraffic {
   }
 
   #channel(name: ChannelName): ChannelName {
-    const fault = channelNameFault(name);
+    const fault = channelNameProblem(name);
     if (fault !== undefined) throw new BrokerError('invalid-argument', fault);
     return this.#options.resolve(name);
   }

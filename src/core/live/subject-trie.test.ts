@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { isWild, patternFault, SubjectTrie } from './subject-trie.js';
+import { isWild, patternProblem, SubjectTrie } from './subject-trie.js';
 
 /** The rules as the contract tells them, token by token. */
 function matches(pattern: string, subject: string): boolean {
@@ -66,11 +66,11 @@ describe('SubjectTrie', () => {
 
 describe('patterns', () => {
   it.each(['a', 'a.*', '*', '>', 'a.>', '*.*.c', 'a.*.>'])('%s is one', (each) => {
-    expect(patternFault(each)).toBeUndefined();
+    expect(patternProblem(each)).toBeUndefined();
   });
 
   it.each(['', 'a*', 'a.b>', '>.a', 'a.>.b', 'a b', 'a.', 'a.**', '**', 'a;b'])('"%s" is none', (each) => {
-    expect(patternFault(each)).toBeDefined();
+    expect(patternProblem(each)).toBeDefined();
   });
 
   it('are wild when they hold a wildcard', () => {

@@ -1,4 +1,4 @@
-import { channelNameFault } from '../channel-name.js';
+import { channelNameProblem } from '../channel-name.js';
 
 const ONE = '*';
 const REST = '>';
@@ -99,12 +99,12 @@ export function isWild(pattern: string): boolean {
 }
 
 /** Why `pattern` is none, or undefined when it is one: wildcards must be whole tokens, and `>` the last. */
-export function patternFault(pattern: string): string | undefined {
+export function patternProblem(pattern: string): string | undefined {
   const tokens = pattern.split('.');
   for (const [place, token] of tokens.entries()) {
     const isWhole = token === ONE || (token === REST && place === tokens.length - 1);
     if (!isWhole && isWild(token))
       return 'a wildcard must be a whole dot-separated token, and ">" must be the last token';
   }
-  return channelNameFault(pattern.replace(/[*>]/g, 'x'));
+  return channelNameProblem(pattern.replace(/[*>]/g, 'x'));
 }

@@ -1,6 +1,6 @@
 import { DeadlineHeap } from '../../base/deadline-heap.js';
 import type { ChannelName } from '../channel-name.js';
-import { channelNameFault, isInternal } from '../channel-name.js';
+import { channelNameProblem, isInternal } from '../channel-name.js';
 import { NOT_HELD_RETRY_MS, type CoreContext } from '../core-context.js';
 import { BrokerError } from '../errors.js';
 import type { OutgoingMessage } from '../message.js';
@@ -78,7 +78,7 @@ export class LogService {
 
   /** Creates a log in memory. The caller journals it. */
   create(name: ChannelName, settings: LogSettings): EventLog {
-    const fault = channelNameFault(name);
+    const fault = channelNameProblem(name);
     if (fault !== undefined) throw new BrokerError('invalid-argument', fault);
     if (this.byId.size >= this.#core.limits.queuesMax)
       throw new BrokerError(

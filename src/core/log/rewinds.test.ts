@@ -139,7 +139,7 @@ describe('rewinding a queue', () => {
     const settings = { durable: false, deadLetter };
     await world.broker.change([{ do: 'create-queue', channel: memory, settings }]);
     await world.broker.send([{ channel: memory, body: Buffer.from('letter') }]);
-    const tokens = await world.broker.receive({ channel: memory, max: 1, waitMs: 0, handOut: lease });
+    const tokens = await world.broker.receive({ channel: memory, max: 1, waitMs: 0, dispatchMode: lease });
     world.faults.failNextGroup = new BrokerError('unavailable', 'no disk');
     await world.broker.settle({ tokens, settlement: { kind: 'reject' } });
     await turn();
@@ -151,7 +151,12 @@ describe('rewinding a queue', () => {
 
   it('gives what nobody had room for one number, which its acknowledgement is known by after a start', async () => {
     const world = await new World().open();
-    const nobody = { credit: 0, handOut: lease, onDeliveries: () => undefined, onCancel: () => undefined };
+    const nobody = {
+      credit: 0,
+      dispatchMode: lease,
+      onDeliveries: () => undefined,
+      onCancel: () => undefined,
+    };
     const consumer = world.broker.consume({ channel: queue, early: true, ...nobody });
     await turn();
     world.faults.holdCommits = true;

@@ -22,7 +22,12 @@ describe('a wide rewind', () => {
       if (turns % 20 !== 0) continue;
       // What others ask for is done in the turn it is asked in.
       await world.broker.send([{ channel: on('other'), body: Buffer.from('x') }]);
-      const [other] = await world.broker.receive({ channel: on('other'), max: 1, waitMs: 0, handOut: lease });
+      const [other] = await world.broker.receive({
+        channel: on('other'),
+        max: 1,
+        waitMs: 0,
+        dispatchMode: lease,
+      });
       expect(await world.broker.settle({ tokens: [other!], settlement: { kind: 'ack' } })).toEqual({
         refused: [],
       });

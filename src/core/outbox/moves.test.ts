@@ -100,7 +100,7 @@ describe('dead letters for other partitions', () => {
       const onDeliveries = ({ length }: readonly unknown[]): void => void (delivered += length);
       const consumer = {
         credit: 10,
-        handOut: { kind: 'auto' },
+        dispatchMode: { kind: 'auto' },
         onDeliveries,
         onCancel: () => undefined,
       } as const;

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { CUT, message, named, Partitions, WORKING } from '../../../test/support/core/peer-brokers.js';
-import { channelNameFault } from '../channel-name.js';
+import { channelNameProblem } from '../channel-name.js';
 import type { SendResult } from '../queue-types.js';
 import { decodeBatch } from './outbox-messages.js';
 import { BATCH_BYTES_MAX, BATCH_MESSAGES_MAX } from './outbox.js';
@@ -161,7 +161,7 @@ describe('a partition that is away', () => {
     await p.pass(500);
     expect([await p.bodies('far'), p.at(1).figures().letters]).toEqual([['a'], 0]);
     expect([p.at(1).queues(''), p.at(2).logs(''), p.at(2).figures().logs]).toEqual([['near'], [], 0]);
-    expect(channelNameFault(';outbox.2')).toBeDefined();
+    expect(channelNameProblem(';outbox.2')).toBeDefined();
   });
 
   it('holds up nobody once the broker drains', async () => {
@@ -219,7 +219,7 @@ describe('partitions of one cluster', () => {
     const own = p.at(1).memoryBytes;
     p.otherBytes = 100_001 - own;
     await expect(p.at(1).send([message('q', 'm')])).rejects.toMatchObject({ kind: 'unavailable' });
-    expect([p.at(1).shortages(), p.at(1).figures().memoryBytes]).toEqual([['memory'], own]);
+    expect([p.at(1).resourceAlarms(), p.at(1).figures().memoryBytes]).toEqual([['memory'], own]);
     p.otherBytes--;
     expect(await p.at(1).send([message('q', 'm')])).toMatchObject([{ ok: true }]);
   });

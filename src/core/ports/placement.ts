@@ -1,10 +1,14 @@
 import type { ChannelName } from '../channel-name.js';
 
+/** The routing target of the controller partition. Nodes send this value to each other, so it cannot change. */
+export const ON_CONTROLLER = 'home';
+
 /**
- * Selects a partition: the one that stores a channel, or `home`, the controller partition. A channel is named as clients name it, so
+ * Selects a partition: the one that stores a channel, or `ON_CONTROLLER`, the controller partition. A channel is named as clients name it, so
  * it may be an alias or a message group. A channel that does not exist selects the controller.
  */
-export type RoutingTarget = 'home' | { readonly queue: ChannelName } | { readonly log: ChannelName };
+export type RoutingTarget =
+  typeof ON_CONTROLLER | { readonly queue: ChannelName } | { readonly log: ChannelName };
 
 /** A two-way stream of chunks between two nodes, with credit-based flow control in each direction. */
 export interface NodeStream {

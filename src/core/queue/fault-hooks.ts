@@ -1,12 +1,19 @@
 import type { ChannelName } from '../channel-name.js';
 import type { OutgoingMessage } from '../message.js';
-import type { Delivery, HandOut, LeaseToken, Receiver, SendOutcome, Settlement } from '../queue-types.js';
+import type {
+  Delivery,
+  DispatchMode,
+  LeaseToken,
+  Receiver,
+  SendOutcome,
+  Settlement,
+} from '../queue-types.js';
 import type { GroupedQueue, Queue } from './state/grouped-queue.js';
 
 /** The bodies to deliver, and the request that takes them. */
 export interface GrantContent {
   readonly bodies: readonly Uint8Array[];
-  readonly request: Receiver & { readonly handOut: HandOut };
+  readonly request: Receiver & { readonly dispatchMode: DispatchMode };
 }
 
 /** Turns picked messages into deliveries. */

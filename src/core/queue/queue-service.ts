@@ -232,7 +232,7 @@ export class QueueService {
     return Promise.reject(notOwner());
   }
 
-  lettersInto(name: ChannelName): Promise<void> | undefined {
+  deadLettersInto(name: ChannelName): Promise<void> | undefined {
     const queue = this.channels.find(name);
     return this.pendingDeadLetters.awaited(queue?.groupedQueue ?? this.channels.resolve(name));
   }

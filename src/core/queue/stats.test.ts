@@ -22,7 +22,7 @@ it.each([3, 100])(
       channel: channelName('q.g.0'),
       max: 1,
       waitMs: 0,
-      handOut: { kind: 'lease', leaseMs: 1000 },
+      dispatchMode: { kind: 'lease', leaseMs: 1000 },
     });
     expect({ ...broker.queueStats(channel) }).toMatchObject({ firstSequence: 2, lastSequence: count });
   },

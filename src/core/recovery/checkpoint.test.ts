@@ -70,7 +70,7 @@ describe('a checkpoint', () => {
       const again = createMemoryJournal({ image: journal.image() });
       const reopened = await openBroker({ journal: again, clock, log: silentLog });
       const lease = { kind: 'lease', leaseMs: 0 } as const;
-      const found = await reopened.receive({ channel, max: count + 1, waitMs: 0, handOut: lease });
+      const found = await reopened.receive({ channel, max: count + 1, waitMs: 0, dispatchMode: lease });
       expect(found.map(({ message }) => Buffer.from(message.body).toString())).toEqual(bodies);
       await reopened.close();
     },
@@ -80,7 +80,7 @@ describe('a checkpoint', () => {
     const clock = new ManualClock();
     const journal = createMemoryJournal({});
     const lease = { kind: 'lease', leaseMs: 60_000 } as const;
-    const request = { channel, max: 1, waitMs: 0, handOut: lease };
+    const request = { channel, max: 1, waitMs: 0, dispatchMode: lease };
     const first = await openBroker({ journal, clock, log: silentLog });
     await first.change([{ do: 'create-queue', channel }]);
     await first.send([{ channel, body: Buffer.from('old') }]);

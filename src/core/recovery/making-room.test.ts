@@ -28,7 +28,7 @@ it('what was consumed is given up when the store is nearly full, however little 
     channel: QUEUE,
     max: MESSAGES - 1,
     waitMs: 0,
-    handOut: { kind: 'auto' },
+    dispatchMode: { kind: 'auto' },
   });
   expect(taken).toHaveLength(MESSAGES - 1);
   await turns();

@@ -131,7 +131,7 @@ it('opens a checkpoint that was taken while an acknowledged early delivery was n
   const bodies: string[] = [];
   broker.consume({
     channel: QUEUE,
-    handOut: { kind: 'auto' },
+    dispatchMode: { kind: 'auto' },
     credit: 1,
     early: true,
     onDeliveries: (deliveries) =>

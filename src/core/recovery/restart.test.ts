@@ -80,8 +80,8 @@ describe('bytes that something refers to', () => {
 });
 
 describe('what was handed out before a crash', () => {
-  const handOut = { kind: 'lease', leaseMs: 60_000 } as const;
-  const request = { channel, max: 10, waitMs: 0, handOut };
+  const dispatchMode = { kind: 'lease', leaseMs: 60_000 } as const;
+  const request = { channel, max: 10, waitMs: 0, dispatchMode };
 
   it.each([true, false])(
     'settles no later message, whatever the disk forgot (durable: %s)',
@@ -110,7 +110,7 @@ describe('what was handed out before a crash', () => {
 });
 
 describe('the id of a sub-channel that went', () => {
-  const handOut = { kind: 'auto' } as const;
+  const dispatchMode = { kind: 'auto' } as const;
   const [first, second, log] = ['first', 'second', 'log'] as ChannelName[];
   const message = (name: string) => ({ channel: name as ChannelName, body: Buffer.from('x') });
 
@@ -128,7 +128,7 @@ describe('the id of a sub-channel that went', () => {
     ]);
     broker.setFanOut(log!, [{ queue: second!, route: () => 'second.g.a' as ChannelName }]);
     await broker.send([message('first.g.a')]);
-    await broker.receive({ channel: first!, max: 1, waitMs: 0, handOut });
+    await broker.receive({ channel: first!, max: 1, waitMs: 0, dispatchMode });
     journal.faults.holdCommits = true;
     const deleted = durable ? broker.change([{ do: 'delete-queue', channel: second! }]) : undefined;
     await nextTurn();

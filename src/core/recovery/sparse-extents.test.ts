@@ -45,7 +45,7 @@ async function takeMost(broker: OpenBroker, left = 2): Promise<void> {
       channel,
       max: 100,
       waitMs: 0,
-      handOut: { kind: 'lease', leaseMs: 1e9 },
+      dispatchMode: { kind: 'lease', leaseMs: 1e9 },
     });
     await broker.settle({
       tokens: [...tokens.slice(0, 10), ...tokens.slice(10 + left)],
@@ -61,7 +61,7 @@ async function passBy(broker: OpenBroker): Promise<void> {
   const channel = 'passing' as ChannelName;
   await broker.change([{ do: 'create-queue', channel, settings: {}, ifMissing: true }]);
   for (let i = 0; i < 200; i++) await broker.send([{ channel, body: Buffer.alloc(BODY_BYTES, i) }]);
-  await broker.receive({ channel, max: 200, waitMs: 0, handOut: { kind: 'auto' } });
+  await broker.receive({ channel, max: 200, waitMs: 0, dispatchMode: { kind: 'auto' } });
 }
 
 const extentsOf = (journal: MemoryJournal): number[] => [...journal.extents()];
@@ -140,8 +140,8 @@ describe('an extent with bodies that many subscriptions share', () => {
     await passBy(broker);
     const channel = 'last' as ChannelName;
     await broker.send([{ channel, body: Buffer.alloc(1) }], { createMissing: true });
-    const handOut = { kind: 'lease', leaseMs: 0 } as const;
-    const tokens = await broker.receive({ channel, max: 1, waitMs: 0, handOut });
+    const dispatchMode = { kind: 'lease', leaseMs: 0 } as const;
+    const tokens = await broker.receive({ channel, max: 1, waitMs: 0, dispatchMode });
     const append = journal.append.bind(journal);
     let copies = -1;
     journal.append = (entry, forced) => {

@@ -1,4 +1,4 @@
-import { channelNameFault } from '../channel-name.js';
+import { channelNameProblem } from '../channel-name.js';
 import type { ChannelName } from '../channel-name.js';
 import type { CoreContext } from '../core-context.js';
 import { BrokerError } from '../errors.js';
@@ -105,8 +105,8 @@ export class ChangeSteps {
   }
 
   #checkNew(name: ChannelName, ifMissing: boolean, found: unknown): void {
-    const fault = channelNameFault(name);
-    if (fault !== undefined) throw new BrokerError('invalid-argument', fault);
+    const problem = channelNameProblem(name);
+    if (problem !== undefined) throw new BrokerError('invalid-argument', problem);
     if (found !== undefined && !ifMissing)
       throw new BrokerError('already-exists', `Channel '${name}' already exists`);
   }
@@ -118,8 +118,8 @@ export class ChangeSteps {
         'already-exists',
         `'${alias}' is already an alias of '${known}'. Remove that alias first.`,
       );
-    const fault = channelNameFault(alias) ?? channelNameFault(channel);
-    if (fault !== undefined) throw new BrokerError('invalid-argument', fault);
+    const problem = channelNameProblem(alias) ?? channelNameProblem(channel);
+    if (problem !== undefined) throw new BrokerError('invalid-argument', problem);
     const { byName, groupedQueueOf } = {
       byName: this.#core.queues.byName,
       groupedQueueOf: this.#core.queues.directory.groupedQueueOf(alias),

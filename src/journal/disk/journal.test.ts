@@ -158,7 +158,7 @@ describe('a full disk', () => {
     await expect
       .poll(() => {
         open.clock.advance(1000);
-        return open.shortages;
+        return open.resourceAlarms;
       })
       .toBeGreaterThan(1);
     files.freeBytes = 1000;

@@ -86,7 +86,7 @@ export function readBody<S extends v.GenericSchema>(
 ): v.InferOutput<S> {
   const read = readShape(shape, body ?? {});
   if ('value' in read) return read.value;
-  const [{ path, text }] = read.faults;
+  const [{ path, text }] = read.problems;
   throw new BrokerError('invalid-argument', `${path.length === 0 ? name : path.join('.')}: ${text}`);
 }
 

@@ -90,13 +90,13 @@ function topicMessageOf({ message, channel, sequence, enqueuedAt }: Delivery): T
 }
 
 function lease(broker: Broker, channel: ChannelName, max: number): Promise<readonly Delivery[]> {
-  const handOut = { kind: 'lease', leaseMs: MOVE_LEASE_MS } as const;
+  const dispatchMode = { kind: 'lease', leaseMs: MOVE_LEASE_MS } as const;
   return broker.receive({
     channel,
     max,
     waitMs: 0,
     maxBytes: ANSWER_BYTES_MAX,
-    handOut,
+    dispatchMode,
     isIntermediary: true,
   });
 }

@@ -4,7 +4,7 @@ import { labelOf } from '../../connectors/kit/resources/resource-manager.js';
 import { oneOf, structure, whole } from '../../connectors/kit/schemas/shapes.js';
 import { channelName, type ChannelName } from '../../core/channel-name.js';
 import { BrokerError } from '../../core/errors.js';
-import type { Delivery, HandOut } from '../../core/queue-types.js';
+import type { Delivery, DispatchMode } from '../../core/queue-types.js';
 import type { ApiClients } from './clients.js';
 import { deleteQueue } from './delete-queue.js';
 import { leaseMs, receiptOf, settleRoute } from './leases.js';
@@ -154,7 +154,7 @@ function removalRoutes(app: FastifyInstance, context: Context): void {
   const { clients } = context;
   app.post<OfChannel>('/api/v1/queues/:channel/receive', async (request) => {
     const { max, waitMs, leaseMs: ms } = readBody(receiveBody, request.body);
-    const handOut: HandOut = ms === undefined ? { kind: 'auto' } : { kind: 'lease', leaseMs: ms };
+    const dispatchMode: DispatchMode = ms === undefined ? { kind: 'auto' } : { kind: 'lease', leaseMs: ms };
     const channel = await existing(context, request, request.params.channel);
     const gone = new AbortController();
     const wanted = {
@@ -168,7 +168,7 @@ function removalRoutes(app: FastifyInstance, context: Context): void {
     const deliveries = await clients.wait(
       request,
       () => gone.abort(),
-      () => clients.brokerOf(request).receive({ ...wanted, handOut }),
+      () => clients.brokerOf(request).receive({ ...wanted, dispatchMode }),
     );
     return { messages: deliveries.map(deliveryJson) };
   });

@@ -1,6 +1,6 @@
 import type { FastifyInstance } from 'fastify';
 import type { BodyBudget } from '../../base/body-budget.js';
-import { jsonLimitFault, type JsonLimits } from '../../base/json-limits.js';
+import { jsonLimitProblem, type JsonLimits } from '../../base/json-limits.js';
 import { countRequestBodies } from '../../connectors/kit/api/body-budget.js';
 import { BrokerError } from '../../core/errors.js';
 
@@ -11,7 +11,7 @@ const JSON_LIMITS: JsonLimits = { valuesMax: 110_000, containersMax: 10_000, ite
 export function limitRequestBodies(app: FastifyInstance, bodies: BodyBudget | undefined): void {
   const parse = app.getDefaultJsonParser('error', 'error');
   app.addContentTypeParser<string>('application/json', { parseAs: 'string' }, (request, text, done) => {
-    const fault = jsonLimitFault(text, JSON_LIMITS);
+    const fault = jsonLimitProblem(text, JSON_LIMITS);
     if (fault === undefined) void parse(request, text, done);
     else done(new BrokerError('invalid-argument', fault));
   });

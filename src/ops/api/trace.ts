@@ -4,7 +4,7 @@ import type { Clock } from '../../base/clock.js';
 import { tryParseJson } from '../../base/json.js';
 import { filledList, structure } from '../../connectors/kit/schemas/shapes.js';
 import type { Client } from '../../core/access/gatekeeper.js';
-import { CHANNEL_NAME_BYTES_MAX, channelNameFault, type ChannelName } from '../../core/channel-name.js';
+import { CHANNEL_NAME_BYTES_MAX, channelNameProblem, type ChannelName } from '../../core/channel-name.js';
 import { BrokerError } from '../../core/errors.js';
 import { sampleRate } from '../config/trace.js';
 import type { TraceRule } from '../trace/selection.js';
@@ -74,7 +74,7 @@ export function traceRoutes(app: FastifyInstance, clients: ApiClients, traces: T
 
 /** Events are reported under the channel behind an alias. */
 function realName(channel: string, client: Client): string {
-  return channelNameFault(channel) === undefined ? client.broker.baseOf(channel as ChannelName) : channel;
+  return channelNameProblem(channel) === undefined ? client.broker.baseOf(channel as ChannelName) : channel;
 }
 
 function cursorOf(text: string | undefined): TraceCursor | undefined {

@@ -61,7 +61,7 @@ function faultsOf(given: Given): readonly string[] {
   try {
     load(given);
   } catch (error) {
-    if (error instanceof ConfigError) return error.faults;
+    if (error instanceof ConfigError) return error.problems;
     throw error;
   }
   return [];
@@ -139,7 +139,7 @@ describe('a group with a second place', () => {
     expect(load({ yaml: `${yaml}grpc:\n  port: 9\n` }).config.grpc).toEqual({ port: 9, bodyLimit: 8 });
   });
 
-  it('is named in faults as it was written', () => {
+  it('is named in problems as it was written', () => {
     expect(faultsOf({ environment: { CONNECTORS_GRPC_PORT: 'x' } })[0]).toMatch(/^CONNECTORS_GRPC_PORT: /);
     expect(faultsOf({ yaml: 'connectors:\n  grpc:\n    port: x\n' })[0]).toMatch(
       /^connectors\.grpc\.port \(polymq\.yaml:3\): /,
@@ -207,7 +207,7 @@ describe('declarations', () => {
   });
 });
 
-describe('faults', () => {
+describe('problems', () => {
   it.each(['abc', '70000', '-1', '1.5', '0x10', 'NaN'])('refuses port %j and names the variable', (text) => {
     expect(faultsOf({ environment: { CONNECTORS_AWS_PORT: text } })).toEqual([
       `CONNECTORS_AWS_PORT: must be a whole number (0–65535), not "${text}"`,
@@ -244,7 +244,7 @@ describe('faults', () => {
     expect(config.connectors.aws.accountId).toBe('000000000123');
   });
 
-  it('lists all faults at once', () => {
+  it('lists all problems at once', () => {
     expect(faultsOf({ environment: { CONNECTORS_AWS_PORT: 'x', LOG_FORMAT: 'xml' } })).toEqual([
       'CONNECTORS_AWS_PORT: must be a whole number (0–65535), not "x"',
       expect.stringMatching(/^LOG_FORMAT: /),

@@ -4,14 +4,16 @@ import { readValue } from './read-value.js';
 import { settingsOf, type Group } from './setting.js';
 import type { Source, SourceName } from './source.js';
 
-/** The configuration cannot be used: one line per fault, each naming its setting. */
+/** The configuration cannot be used: one line per problem, each naming its setting. */
 export class ConfigError extends Error {
+  readonly problems: readonly string[];
+  /** The older name of `problems`. */
   readonly faults: readonly string[];
 
-  constructor(faults: readonly string[]) {
-    super(faults.join('\n'));
+  constructor(failures: readonly string[]) {
+    super(failures.join('\n'));
     this.name = 'ConfigError';
-    this.faults = faults;
+    this.problems = this.faults = failures;
   }
 }
 
@@ -23,9 +25,9 @@ export interface Loaded<T> {
   readonly warnings: readonly string[];
 }
 
-/** Reads every setting from the first source that has it, checks all, and throws ConfigError with every fault found. */
+/** Reads every setting from the first source that has it, checks all, and throws ConfigError with every problem found. */
 export function loadConfig<S extends Group>(schema: S, sources: readonly Source[]): Loaded<v.InferOutput<S>> {
-  const faults = sources.flatMap((source) => source.faults);
+  const failures = sources.flatMap((source) => source.problems);
   const warnings: string[] = [];
   const origins = new Map<string, SourceName>();
   const values: Record<string, unknown> = {};
@@ -37,16 +39,16 @@ export function loadConfig<S extends Group>(schema: S, sources: readonly Source[
       early.length > 0 ? { value: undefined, problems: early } : readValue(setting, source?.valueOf(setting));
     for (const { path, text, isWarning } of problems) {
       const line = `${source?.nameOf(setting, path) ?? setting.environment}: ${text}`;
-      (isWarning === true ? warnings : faults).push(line);
+      (isWarning === true ? warnings : failures).push(line);
     }
     place(values, setting.path, value);
   }
-  if (faults.length > 0) throw new ConfigError(faults);
+  if (failures.length > 0) throw new ConfigError(failures);
 
   // Rules between settings, which single values cannot break.
   const whole = readShape(schema, values);
-  if ('faults' in whole)
-    throw new ConfigError(whole.faults.map(({ path, text }) => `${path.join('.')}: ${text}`));
+  if ('problems' in whole)
+    throw new ConfigError(whole.problems.map(({ path, text }) => `${path.join('.')}: ${text}`));
   return { config: whole.value, origins, warnings };
 }
 

@@ -11,7 +11,7 @@ export interface Source {
   /** Problems that the source itself finds in the setting's value, such as a variable that is not set. */
   problemsOf?(setting: Setting): readonly Problem[];
   /** Errors that concern no single setting: bad syntax, unknown keys. */
-  readonly faults: readonly string[];
+  readonly problems: readonly string[];
 }
 
 export type SourceName = 'flag' | 'environment' | 'file' | 'import' | 'dev profile' | 'default';
@@ -22,7 +22,7 @@ export function flagSource(values: ReadonlyMap<string, unknown>): Source {
     name: 'flag',
     valueOf: (setting) => values.get(setting.key),
     nameOf: (setting, path = []) => setting.flag + textOfPath(path),
-    faults: [],
+    problems: [],
   };
 }
 
@@ -32,7 +32,7 @@ export function valuesSource(name: SourceName, values: ReadonlyMap<string, unkno
     name,
     valueOf: (setting) => values.get(setting.key),
     nameOf: (setting, path = []) => setting.key + textOfPath(path),
-    faults: [],
+    problems: [],
   };
 }
 
@@ -53,6 +53,6 @@ export function environmentSource(environment: Readonly<Record<string, string | 
     name: 'environment',
     valueOf: (setting) => environment[nameOf(setting) ?? ''],
     nameOf: (setting, path = []) => (nameOf(setting) ?? setting.environment) + textOfPath(path),
-    faults: [],
+    problems: [],
   };
 }

@@ -32,12 +32,12 @@ export function yamlSource(
   const place = (path: Path): string => fileAndLine(file, document.lineOf(path) ?? 1);
   const keys = new SettingKeys(settings);
   const entries = new Map<string, Entry>();
-  const faults: string[] = [];
+  const problems: string[] = [];
   const visit = (group: unknown, above: Path): void => {
     if (group === undefined || group === null) return;
     if (!isTable(group)) {
       const name = above.length === 0 ? 'the file' : above.join('.');
-      faults.push(
+      problems.push(
         `${place(above)}: ${name} must hold settings, one "name: value" on each line, with a space after the colon`,
       );
       return;
@@ -48,13 +48,13 @@ export function yamlSource(
       if (keys.isSetting(key)) entries.set(key, { path, ...expandVariables(value, environment) });
       else if (keys.isGroup(key)) visit(value, path);
       else if (above.length > 0 || !isHolder(name, document, keys))
-        faults.push(`${place(path)}: ${unknownKey(above, name, value, keys)}`);
+        problems.push(`${place(path)}: ${unknownKey(above, name, value, keys)}`);
     }
   };
   visit(document.value, []);
-  const hint = faults.length > 0 ? importHintOf(file, text) : undefined;
+  const hint = problems.length > 0 ? importHintOf(file, text) : undefined;
   if (hint !== undefined && !hasGroups(document.value, keys)) return sourceWithout([hint]);
-  if (faults.length > 0 && entries.size === 0 && !hasGroups(document.value, keys)) {
+  if (problems.length > 0 && entries.size === 0 && !hasGroups(document.value, keys)) {
     const other = otherFormatOf(text, 'configuration');
     if (other !== undefined) return sourceWithout([`${file}: ${other}`]);
   }
@@ -73,20 +73,20 @@ export function yamlSource(
       const key = keyOf(setting);
       return `${key}${textOfPath(path)} (${place([...(entries.get(key)?.path ?? []), ...path])})`;
     },
-    faults,
+    problems,
   };
 }
 
 /** A file with a syntax error. If it belongs to another tool, that is the more likely cause. */
-function unusable(fault: string, file: string, text: string): Source {
+function unusable(problem: string, file: string, text: string): Source {
   const hint = importHintOf(file, text);
   if (hint !== undefined) return sourceWithout([hint]);
   const other = otherFormatOf(text, 'configuration');
-  return sourceWithout(other === undefined ? [fault] : [fault, `${file}: ${other}`]);
+  return sourceWithout(other === undefined ? [problem] : [problem, `${file}: ${other}`]);
 }
 
-function sourceWithout(faults: readonly string[]): Source {
-  return { name: 'file', valueOf: () => undefined, nameOf: ({ key }) => key, faults };
+function sourceWithout(problems: readonly string[]): Source {
+  return { name: 'file', valueOf: () => undefined, nameOf: ({ key }) => key, problems };
 }
 
 function hasGroups(value: unknown, keys: SettingKeys): boolean {

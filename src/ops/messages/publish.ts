@@ -1,4 +1,8 @@
-import { cannotPublish, labelOf, type ResourceManager } from '../../connectors/kit/resources/resource-manager.js';
+import {
+  cannotPublish,
+  labelOf,
+  type ResourceManager,
+} from '../../connectors/kit/resources/resource-manager.js';
 import type {
   Actor,
   Destination,

@@ -1,4 +1,5 @@
 import { BrokerError } from '../../core/errors.js';
+import { ON_CONTROLLER } from '../../core/ports/placement.js';
 import type { PublishCall } from '../messages/publish.js';
 import type { Caller, ResourceRequest, ResourceServiceParts } from './types.js';
 
@@ -24,7 +25,7 @@ export class ResourceService {
 
   async run(caller: Caller, request: Request): Promise<unknown> {
     const answer = await this.#parts.placement
-      ?.call(SERVICE, 'home', encode([caller, request]))
+      ?.call(SERVICE, ON_CONTROLLER, encode([caller, request]))
       .catch((error: unknown) => {
         // The leader may be of a release without this service. This node then knows all but AMQP's transient resources.
         if (READS.has(request.do) && error instanceof BrokerError && error.kind === 'unavailable')

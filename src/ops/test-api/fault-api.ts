@@ -1,6 +1,6 @@
 import * as v from 'valibot';
 import { oneOf, structure, whole } from '../../connectors/kit/schemas/shapes.js';
-import { channelNameFault } from '../../core/channel-name.js';
+import { channelNameProblem } from '../../core/channel-name.js';
 import { BrokerError } from '../../core/errors.js';
 import type { Faults } from '../../core/faults/faults.js';
 import {
@@ -58,7 +58,7 @@ export class FaultApi {
 
 /** What is wrong with the combination of fields, if anything. */
 function problemOf({ channel, kind, probability, seed, operation, delayMs }: FaultInput): string | undefined {
-  const nameProblem = channelNameFault(channel.replaceAll('*', 'x'));
+  const nameProblem = channelNameProblem(channel.replaceAll('*', 'x'));
   if (nameProblem !== undefined)
     return `channel: must be a channel name, in which * stands for any text, but ${nameProblem}`;
   if (seed !== undefined && probability === undefined) return 'seed: applies only with a probability';

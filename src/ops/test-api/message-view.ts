@@ -1,7 +1,7 @@
 import { isUtf8 } from 'node:buffer';
 import { parseExactJson } from '../../base/exact-json.js';
 import { isJsonTooDeep } from '../../base/json-depth.js';
-import { jsonLimitFault } from '../../base/json-limits.js';
+import { jsonLimitProblem } from '../../base/json-limits.js';
 import { isTable, type Table } from '../../connectors/kit/schemas/read.js';
 import type { MessageContent } from '../../core/ports/observer.js';
 import { TEST_API_LIMITS } from './requests.js';
@@ -102,7 +102,7 @@ function roundedJsonOf(text: string): unknown {
 export function boundedJsonOf(text: string, parse: (text: string) => unknown = parseExactJson): unknown {
   const isLong = text.length > EXACT_LENGTH_MAX;
   return parsed(text, parse, () =>
-    isLong ? jsonLimitFault(text, JSON_LIMITS) !== undefined : isJsonTooDeep(text),
+    isLong ? jsonLimitProblem(text, JSON_LIMITS) !== undefined : isJsonTooDeep(text),
   );
 }
 

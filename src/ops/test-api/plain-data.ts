@@ -9,12 +9,12 @@ const SCALARS = ['String', 'Number', 'BigInt', 'Boolean', 'Date', 'Null'];
 const OPTIONS = ['timeoutMs', 'count'];
 
 /** Why JSON cannot carry a value. It would drop a function, write NaN as null, and turn a regular expression or a Map into `{}`. */
-export function plainDataFault(value: unknown): string | undefined {
+export function plainDataProblem(value: unknown): string | undefined {
   return faultIn(value, [], () => true);
 }
 
-/** Like `plainDataFault`, but also refuses undefined. JSON would drop such a condition, and what remains matches other messages. */
-export function queryFault(query: unknown): string | undefined {
+/** Like `plainDataProblem`, but also refuses undefined. JSON would drop such a condition, and what remains matches other messages. */
+export function queryProblem(query: unknown): string | undefined {
   if (query === null) return 'The conditions are null. Give an object, such as { channel: "sqs.orders" }.';
   return faultIn(
     query,

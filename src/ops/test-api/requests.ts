@@ -3,7 +3,7 @@ import { filledText, oneOf, structure, tableOf, whole } from '../../connectors/k
 import { BrokerError } from '../../core/errors.js';
 import { MESSAGE_EVENT_KINDS } from '../../core/ports/observer.js';
 import { readBody } from '../api/message-json.js';
-import { queryFault } from './plain-data.js';
+import { queryProblem } from './plain-data.js';
 
 export const TEST_API_LIMITS = {
   /** The longest single jump: a year. */
@@ -54,7 +54,7 @@ export function readRequest<S extends v.GenericSchema>(shape: S, input: unknown)
 
 /** Like `readRequest`, for the conditions of a wait, in which no value may be undefined. */
 export function readQuery(shape: typeof waitRequest, input: unknown): MessageQuery {
-  const fault = queryFault(input);
+  const fault = queryProblem(input);
   if (fault !== undefined) throw new BrokerError('invalid-argument', fault);
   return readRequest(shape, input);
 }

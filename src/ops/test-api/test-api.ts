@@ -149,7 +149,7 @@ export class TestApi {
     const { broker } = this.#parts;
     await nextTurn();
     await broker.flush();
-    await Promise.all(broker.queues('').flatMap((name) => broker.lettersInto(name) ?? []));
+    await Promise.all(broker.queues('').flatMap((name) => broker.pendingDeadLetters(name) ?? []));
     await nextTurn();
   }
 

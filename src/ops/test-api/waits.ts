@@ -3,7 +3,7 @@ import { globMatcher } from '../../base/glob.js';
 import type { MovableClock } from '../../base/movable-clock.js';
 import type { ResourceManager } from '../../connectors/kit/resources/resource-manager.js';
 import type { Broker } from '../../core/broker-api.js';
-import { channelNameFault, type ChannelName } from '../../core/channel-name.js';
+import { channelNameProblem, type ChannelName } from '../../core/channel-name.js';
 import { BrokerError } from '../../core/errors.js';
 import type { Tracer } from '../trace/tracer.js';
 import { Backlog, type BusyQueue } from './backlog.js';
@@ -216,7 +216,7 @@ export class Waits {
         'Cannot wait for messages, because tracing is off. Set TRACE_ENABLE=true.',
       );
     const { channel } = query;
-    const fault = channel && channelNameFault(channel.replaceAll('*', 'x'));
+    const fault = channel && channelNameProblem(channel.replaceAll('*', 'x'));
     if (fault !== undefined)
       throw new BrokerError(
         'invalid-argument',

@@ -106,7 +106,7 @@ describe('the topology', () => {
       channel: 'sqs.work' as ChannelName,
       max: 1,
       waitMs: 0,
-      handOut: { kind: 'auto' },
+      dispatchMode: { kind: 'auto' },
     });
     expect(problemsOf(await api.topology())).not.toHaveProperty(['sqs-queue:work']);
     await tick(360_000);
@@ -127,7 +127,7 @@ describe('the history', () => {
       channel,
       max: 10,
       waitMs: 0,
-      handOut: { kind: 'lease', leaseMs: 0 },
+      dispatchMode: { kind: 'lease', leaseMs: 0 },
     });
     await running.broker.settle({ tokens: tokens.slice(5), settlement: { kind: 'ack' } });
     await tick();

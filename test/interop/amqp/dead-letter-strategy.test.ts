@@ -282,9 +282,9 @@ describe('the x-death header', () => {
     await declareDelays('work');
     await publish('one', 'again');
     await pass(500);
-    const handOut = { kind: 'lease', leaseMs: 0 } as const;
+    const dispatchMode = { kind: 'lease', leaseMs: 0 } as const;
     const channel = channelName('amqp.default.work');
-    const tokens = await server.broker.receive({ channel, max: 1, waitMs: 0, handOut });
+    const tokens = await server.broker.receive({ channel, max: 1, waitMs: 0, dispatchMode });
     const settlement = { kind: 'move', channel: channelName('amqp.default.one') } as const;
     await server.broker.settle({ tokens, settlement });
     await pass(500);

@@ -37,7 +37,7 @@ describe('the tag amqp.message-id', () => {
       channel: channelName(`amqp.default.${queue}`),
       max: 10,
       waitMs: 10_000,
-      handOut: { kind: 'lease', leaseMs: 0 },
+      dispatchMode: { kind: 'lease', leaseMs: 0 },
     });
 
   const tagsOf = (deliveries: readonly Delivery[]): (string | undefined)[] =>

@@ -149,8 +149,8 @@ describe('a message group on a standard queue', () => {
     await queues.send(url, 'c');
     expect([await count(url, ''), await count(url, 'Delayed')]).toEqual(['3', '1']);
     const channel = 'sqs.whole' as ChannelName;
-    const handOut = { kind: 'lease', leaseMs: 1_000 } as const;
-    const deliveries = await server.broker.receive({ channel, max: 10, waitMs: 0, handOut });
+    const dispatchMode = { kind: 'lease', leaseMs: 1_000 } as const;
+    const deliveries = await server.broker.receive({ channel, max: 10, waitMs: 0, dispatchMode });
     const texts = deliveries.map(({ message }) => Buffer.from(message.body).toString());
     expect(texts.toSorted()).toEqual(['a', 'b', 'c']);
     await pass(clock, 6_000);

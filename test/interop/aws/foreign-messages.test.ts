@@ -22,7 +22,7 @@ async function take(channel: string) {
     channel: channelName(channel),
     max: 1,
     waitMs: 0,
-    handOut: { kind: 'auto' },
+    dispatchMode: { kind: 'auto' },
   });
   if (delivery === undefined) throw new Error('nothing there');
   return delivery.message;

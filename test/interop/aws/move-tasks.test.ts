@@ -89,7 +89,7 @@ describe('message move tasks', () => {
     await sqs.send(new SendMessageCommand({ QueueUrl: 'work', MessageBody: 'late' }));
     journal.faults.holdCommits = true;
     await sqs.send(new ReceiveMessageCommand({ QueueUrl: 'work', VisibilityTimeout: 0 }));
-    const asked = [vi.spyOn(broker, 'lettersInto'), vi.spyOn(broker, 'queueStats')];
+    const asked = [vi.spyOn(broker, 'pendingDeadLetters'), vi.spyOn(broker, 'queueStats')];
     const started = start();
     await expect.poll(() => asked.some(({ mock }) => mock.calls.length > 0), { timeout: 30_000 }).toBe(true);
     journal.faults.holdCommits = false;

@@ -80,7 +80,10 @@ const REPORTS: readonly Report[] = [
     'the whole language of filters is read',
     'google-cloud-go 9015, 14497',
     ['src/connectors/gcp/messages/filter.test.ts', 'means what its parts mean'],
-    ['src/connectors/gcp/messages/filter.test.ts', 'whatever the text, is compiled or refused with invalid-argument'],
+    [
+      'src/connectors/gcp/messages/filter.test.ts',
+      'whatever the text, is compiled or refused with invalid-argument',
+    ],
   ],
   [
     'a filter never changes',

@@ -377,7 +377,7 @@ describe('dead letters', () => {
         channel,
         max: 1,
         waitMs: 0,
-        handOut: { kind: 'lease', leaseMs: 0 },
+        dispatchMode: { kind: 'lease', leaseMs: 0 },
       });
       await broker.settle({ tokens, settlement: { kind: 'nack', to: 'tail' }, durable: true });
       const [letter] = await filled('native-dlq', 1);

@@ -64,8 +64,8 @@ describe('the code of a hosted protocol', () => {
     await askLines(first, 'MAKE a', 'PUT a word red');
     const [box, other] = [channelName('lines.a'), channelName('other')];
     await first.broker.change([{ do: 'create-queue', channel: other }]);
-    const handOut = { kind: 'lease', leaseMs: 1000 } as const;
-    const tokens = await first.broker.receive({ channel: box, max: 1, waitMs: 0, handOut });
+    const dispatchMode = { kind: 'lease', leaseMs: 1000 } as const;
+    const tokens = await first.broker.receive({ channel: box, max: 1, waitMs: 0, dispatchMode });
     await first.broker.settle({ tokens, settlement: { kind: 'move', channel: other }, durable: true });
     await new AdminApi(first).call('DELETE', 'resources/lines-box/a');
     await first.stop();

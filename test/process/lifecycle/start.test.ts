@@ -108,7 +108,7 @@ describe('startPolymq', () => {
       channel: queue,
       max: 1,
       waitMs: 60_000,
-      handOut: { kind: 'auto' },
+      dispatchMode: { kind: 'auto' },
       createMissing: true,
     });
     await server.stop();

@@ -63,7 +63,12 @@ describe('polymq backup', () => {
       await server.broker.send([
         { channel: ORDERS, body: Buffer.from('later'), policy: { delayMs: 3_600_000 } },
       ]);
-      const received = await server.broker.receive({ channel: ORDERS, max: 2, waitMs: 0, handOut: LEASE });
+      const received = await server.broker.receive({
+        channel: ORDERS,
+        max: 2,
+        waitMs: 0,
+        dispatchMode: LEASE,
+      });
       await server.broker.settle({ tokens: received.slice(0, 1), settlement: { kind: 'ack' } });
 
       expect(await runCli(server, ['backup', file])).toMatchObject({
@@ -98,7 +103,7 @@ describe('polymq backup', () => {
       for (let i = 0; load.isOn; i++) {
         await send(server, `${worker}-${i}`);
         confirmed.push(`${worker}-${i}`);
-        const acks = await broker.receive({ channel: ORDERS, max: 1, waitMs: 0, handOut: LEASE });
+        const acks = await broker.receive({ channel: ORDERS, max: 1, waitMs: 0, dispatchMode: LEASE });
         await broker.send(
           acks.map(({ message }) => ({ channel: moved, body: message.body })),
           { acks },

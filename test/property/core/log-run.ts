@@ -262,8 +262,8 @@ export class LogRun {
   }
 
   async #take(max: number): Promise<void> {
-    const handOut = { kind: 'auto' } as const;
-    const taken = await this.#broker.receive({ channel: TARGET, max, waitMs: 0, handOut });
+    const dispatchMode = { kind: 'auto' } as const;
+    const taken = await this.#broker.receive({ channel: TARGET, max, waitMs: 0, dispatchMode });
     for (const { message } of taken) {
       const text = textOf(message.body);
       if (!this.#copies.delete(text)) expect.fail(`${text} was copied twice, or never`);

@@ -8,7 +8,7 @@ import { BrokerError } from '../../../src/core/errors.js';
 import type {
   Consumer,
   Delivery,
-  HandOut,
+  DispatchMode,
   QueueSettings,
   Settlement,
 } from '../../../src/core/queue-types.js';
@@ -276,7 +276,7 @@ export class PromisesRun {
     if (!auto) this.#deliveries.push(...deliveries);
   }
 
-  #handOut({ pick, flag }: PromiseStep): HandOut {
+  #dispatchMode({ pick, flag }: PromiseStep): DispatchMode {
     if (flag) return { kind: 'lease', leaseMs: 0 };
     return pick % 3 === 0 ? { kind: 'auto' } : { kind: 'lease', leaseMs: 200 };
   }
@@ -284,16 +284,16 @@ export class PromisesRun {
   #consume(channel: ChannelName, step: PromiseStep): void {
     if (!this.#stays(channel)) return;
     const life = this.#life;
-    const handOut = this.#handOut(step);
+    const dispatchMode = this.#dispatchMode(step);
     const newest = new Map<string, number>();
     this.#consumers.push(
       this.#broker.consume({
         channel,
-        handOut,
+        dispatchMode,
         credit: 2 * step.count,
         early: step.pick % 8 !== 0,
         onDeliveries: (deliveries) => {
-          if (life === this.#life) this.#take(deliveries, handOut.kind === 'auto', newest);
+          if (life === this.#life) this.#take(deliveries, dispatchMode.kind === 'auto', newest);
         },
         onCancel: () => undefined,
       }),
@@ -302,12 +302,12 @@ export class PromisesRun {
 
   #receive(channel: ChannelName, step: PromiseStep): void {
     const life = this.#life;
-    const handOut = this.#handOut(step);
-    const received = this.#broker.receive({ channel, max: step.count, waitMs: 0, handOut });
+    const dispatchMode = this.#dispatchMode(step);
+    const received = this.#broker.receive({ channel, max: step.count, waitMs: 0, dispatchMode });
     this.#expect('a receive', received);
     received.then(
       (deliveries) => {
-        if (life === this.#life) this.#take(deliveries, handOut.kind === 'auto');
+        if (life === this.#life) this.#take(deliveries, dispatchMode.kind === 'auto');
       },
       () => undefined,
     );

@@ -172,7 +172,7 @@ export class QueueRun extends QueueRig {
         channel: step.channel as ChannelName,
         max: step.max,
         waitMs: step.waitMs,
-        handOut: step.leaseMs < 0 ? { kind: 'auto' } : { kind: 'lease', leaseMs: step.leaseMs },
+        dispatchMode: step.leaseMs < 0 ? { kind: 'auto' } : { kind: 'lease', leaseMs: step.leaseMs },
         signal: abort.signal,
         ...(step.maxBytes > 0 && { maxBytes: step.maxBytes }),
         ...(step.perSubChannelMax > 0 && { perSubChannelMax: step.perSubChannelMax }),
@@ -222,7 +222,7 @@ export class QueueRun extends QueueRig {
       channel: step.channel as ChannelName,
       credit: step.credit,
       priority: step.priority,
-      handOut: step.leaseMs < 0 ? { kind: 'auto' } : { kind: 'lease', leaseMs: step.leaseMs },
+      dispatchMode: step.leaseMs < 0 ? { kind: 'auto' } : { kind: 'lease', leaseMs: step.leaseMs },
       onDeliveries: (deliveries) => {
         consuming.credit -= deliveries.length;
         expect(consuming.credit).toBeGreaterThanOrEqual(0);

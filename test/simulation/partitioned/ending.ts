@@ -165,8 +165,8 @@ export class Ending {
     const { ledger } = this.#world;
     const { broker } = this.#requireLeaderOf(channel).node;
     for (let count = 0; ;) {
-      const handOut = { kind: 'lease', leaseMs: 60_000 } as const;
-      const tokens = await broker.receive({ channel, max: 1000, waitMs: 0, handOut });
+      const dispatchMode = { kind: 'lease', leaseMs: 60_000 } as const;
+      const tokens = await broker.receive({ channel, max: 1000, waitMs: 0, dispatchMode });
       if (tokens.length === 0) return count;
       const keys = tokens.map(keyOf);
       for (const key of keys) this.#left.add(key);

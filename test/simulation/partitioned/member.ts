@@ -58,7 +58,7 @@ export class Member {
     this.#consumer ??= broker.consume({
       channel: TAP,
       credit: 1,
-      handOut: { kind: 'auto' },
+      dispatchMode: { kind: 'auto' },
       onDeliveries: (deliveries) => (this.tapped += deliveries.length),
       onCancel: (reason) => this.cancelled(reason),
     });

@@ -78,7 +78,12 @@ export class Remakes {
    */
   async #sendThroughOutbox(id: string): Promise<string | undefined> {
     this.#calls.supervise(this.#send(id, [SPARE, AGAIN]));
-    const request = { channel: SPARE, max: 100, waitMs: PAUSE_MS_MAX, handOut: { kind: 'auto' } } as const;
+    const request = {
+      channel: SPARE,
+      max: 100,
+      waitMs: PAUSE_MS_MAX,
+      dispatchMode: { kind: 'auto' },
+    } as const;
     const found = await this.#calls.make(await this.#calls.anyMember(), `receive of ${SPARE}`, (broker) =>
       broker.receive(request),
     );

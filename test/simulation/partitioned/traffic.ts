@@ -141,7 +141,12 @@ export class Traffic {
   async hold(): Promise<void> {
     const { random } = this.#world;
     const member = await this.#calls.anyMember();
-    const request = { channel: this.#anyOf([PLAIN, ON_CONTROLLER]), max: 3, waitMs: 200, handOut: ENDLESS };
+    const request = {
+      channel: this.#anyOf([PLAIN, ON_CONTROLLER]),
+      max: 3,
+      waitMs: 200,
+      dispatchMode: ENDLESS,
+    };
     const found = await this.#calls.make(member, `hold of ${request.channel}`, (broker) =>
       broker.receive(request),
     );
@@ -167,12 +172,12 @@ export class Traffic {
     settlement: Settlement,
     from?: ChannelName,
   ): Promise<void> {
-    const handOut = { kind: 'lease', leaseMs: 1000 } as const;
+    const dispatchMode = { kind: 'lease', leaseMs: 1000 } as const;
     const found = await this.#receive({
       channel: from ?? this.#anyOf(SENT_TO),
       max: 2,
       waitMs: 100,
-      handOut,
+      dispatchMode,
     });
     const [keys, tokens] = [found.map(keyOf), found.map(tokenOf)];
     if (keys.length > 0 && (await change())) await this.#settleSo(keys, tokens, settlement);
@@ -240,9 +245,9 @@ export class Traffic {
     return random.chance(0.6) ? { kind: 'nack', to: 'origin' } : { kind: 'extend', leaseMs: 300 };
   }
 
-  #terms(): { channel: ChannelName; handOut: { kind: 'lease'; leaseMs: number } } {
+  #terms(): { channel: ChannelName; dispatchMode: { kind: 'lease'; leaseMs: number } } {
     const leaseMs = 100 + this.#world.random.below(700);
-    return { channel: this.#anyOf(TAKEN_FROM), handOut: { kind: 'lease', leaseMs } };
+    return { channel: this.#anyOf(TAKEN_FROM), dispatchMode: { kind: 'lease', leaseMs } };
   }
 
   #channelsOf(queue: ChannelName): readonly ChannelName[] {

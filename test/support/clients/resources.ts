@@ -1,7 +1,11 @@
 import { vi } from 'vitest';
 import type { RunningBroker } from '../../../src/app/index.js';
 import { ResourceManager } from '../../../src/connectors/kit/resources/resource-manager.js';
-import type { PublishResult, Resource, TopicMessage } from '../../../src/connectors/kit/resources/resources.js';
+import type {
+  PublishResult,
+  Resource,
+  TopicMessage,
+} from '../../../src/connectors/kit/resources/resources.js';
 import type { Client } from '../../../src/core/access/gatekeeper.js';
 import { urlOf } from '../broker/server.js';
 

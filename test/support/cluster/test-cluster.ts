@@ -222,7 +222,7 @@ export function countedAtOwners(nodes: readonly Pick<RunningBroker, 'broker' | '
     sequenceAt: (log, time) => at({ log }).sequenceAt(log, time),
     copiesLeft: (queue, log) => at({ queue }).copiesLeft(queue, log),
     trimConsumed: (log, time) => at({ log }).trimConsumed(log, time),
-    shortages: () => at('home').shortages(),
+    resourceAlarms: () => at('home').resourceAlarms(),
     ...(isBalanced && { live: overlaid(broker.live, { figures: () => liveFigures(nodes) }) }),
   };
   return overlaid(broker, local);

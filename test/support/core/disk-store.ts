@@ -42,7 +42,7 @@ export class OpenStore {
   readonly lost: Position[] = [];
   committedBelow = 0;
   /** How often space was said to be short. */
-  shortages = 0;
+  resourceAlarms = 0;
   /** Runs inside the report of a loss, where the core may append, too. */
   onLost = (): void => undefined;
 
@@ -107,7 +107,7 @@ export class TestStore {
         store.onLost();
       },
       lacksSpace: () => {
-        store.shortages += 1;
+        store.resourceAlarms += 1;
       },
     });
     return store;

@@ -85,8 +85,8 @@ export class Partitions {
   }
 
   take(name: string, max = 100): Promise<readonly Delivery[]> {
-    const handOut = { kind: 'lease', leaseMs: 0 } as const;
-    return this.of(name).receive({ channel: named(name), max, waitMs: 0, handOut });
+    const dispatchMode = { kind: 'lease', leaseMs: 0 } as const;
+    return this.of(name).receive({ channel: named(name), max, waitMs: 0, dispatchMode });
   }
 
   async bodies(name: string): Promise<string[]> {

@@ -81,7 +81,7 @@ export class World {
   }
 
   receive(max = 100): Promise<readonly Delivery[]> {
-    return this.broker.receive({ channel: queue, max, waitMs: 0, handOut: lease, perSubChannelMax: 1 });
+    return this.broker.receive({ channel: queue, max, waitMs: 0, dispatchMode: lease, perSubChannelMax: 1 });
   }
 
   rewind(more: Partial<RewindRequest>): ReturnType<OpenBroker['rewind']> {

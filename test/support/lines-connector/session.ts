@@ -95,8 +95,14 @@ class Requests {
       }
       case 'TAKE': {
         const channel = box(client, 'read', name);
-        const handOut = { kind: 'lease', leaseMs: LOAN_MS } as const;
-        [this.#taken] = await broker.receive({ channel, consumer: clientId, max: 1, waitMs: 0, handOut });
+        const dispatchMode = { kind: 'lease', leaseMs: LOAN_MS } as const;
+        [this.#taken] = await broker.receive({
+          channel,
+          consumer: clientId,
+          max: 1,
+          waitMs: 0,
+          dispatchMode,
+        });
         const message = this.#taken?.message;
         return message
           ? [Buffer.from(message.body).toString('latin1'), message.tags.get('colour') ?? '']

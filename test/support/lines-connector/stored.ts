@@ -1,7 +1,11 @@
 import type { StoredData } from '../../../src/connectors/kit/descriptor.js';
-import { registryCollection, type ConnectorResources } from '../../../src/connectors/kit/resources/resources.js';
+import {
+  registryCollection,
+  type ConnectorResources,
+} from '../../../src/connectors/kit/resources/resources.js';
 import { channelName, type ChannelName } from '../../../src/core/channel-name.js';
 import type { Translator } from '../../../src/core/message.js';
+import { ON_CONTROLLER } from '../../../src/core/ports/placement.js';
 import type { Change, RegistryView } from '../../../src/core/registry/types.js';
 
 export const BOX_KIND = 'lines.box';
@@ -11,7 +15,7 @@ export const boxChannel = (name: string): ChannelName => channelName(PREFIX + na
 
 /** Fails with `already-exists` if the name is taken, also by a native queue. */
 export const boxCreation = (name: string, note: string): readonly Change[] => [
-  { do: 'create-queue', channel: boxChannel(name), at: 'home' },
+  { do: 'create-queue', channel: boxChannel(name), at: ON_CONTROLLER },
   { do: 'put', kind: BOX_KIND, key: name, value: { note }, expected: 0 },
 ];
 
@@ -41,5 +45,6 @@ export function boxResources(registry: RegistryView): ConnectorResources {
 export const stored: StoredData = {
   translators: { lines: translate },
   resources: ({ registry }) => boxResources(registry),
-  placement: (registry) => (_kind, channel) => (boxResources(registry).find(channel) ? 'home' : undefined),
+  placement: (registry) => (_kind, channel) =>
+    boxResources(registry).find(channel) ? ON_CONTROLLER : undefined,
 };

@@ -91,7 +91,12 @@ export async function drain(broker: OpenBroker, channel: ChannelName, most = Inf
   const bodies: string[] = [];
   while (bodies.length < most) {
     const max = Math.min(10, most - bodies.length);
-    const tokens = await broker.receive({ channel, max, waitMs: 0, handOut: { kind: 'lease', leaseMs: 0 } });
+    const tokens = await broker.receive({
+      channel,
+      max,
+      waitMs: 0,
+      dispatchMode: { kind: 'lease', leaseMs: 0 },
+    });
     if (tokens.length === 0) break;
     bodies.push(...tokens.map(({ message }) => Buffer.from(message.body).toString()));
     await broker.settle({ tokens, settlement: { kind: 'ack' } });

@@ -4,7 +4,13 @@ import { chromium, type Browser, type Locator, type Page } from 'playwright-core
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
 import { channelName } from '../../../src/core/channel-name.js';
 import { useSecuredServer } from '../../interop/security/secured-server.js';
-import { consoleViews, DESKTOP, PHONE, showView, type ConsoleView } from '../../support/console/console-pages.js';
+import {
+  consoleViews,
+  DESKTOP,
+  PHONE,
+  showView,
+  type ConsoleView,
+} from '../../support/console/console-pages.js';
 import { program } from '../../support/harness/foreign.js';
 import { urlOf, useServer } from '../../support/broker/server.js';
 import { Shop, SHOP_CONFIG } from '../../support/console/shop.js';

@@ -50,7 +50,7 @@ describe.skipIf(natsMissing !== undefined)('a backup of a running cluster', () =
                 channel,
                 max: 5,
                 waitMs: 100,
-                handOut: { kind: 'lease', leaseMs: 600_000 },
+                dispatchMode: { kind: 'lease', leaseMs: 600_000 },
               });
               if (tokens.length === 0) continue;
               const policy = { maxReceiveCount: 1, maxReceiveQueue: after(index + 1) };

@@ -93,12 +93,12 @@ describe.skipIf(natsMissing !== undefined)('AMQP queues that are aliases of chan
     const leaving = new AbortController();
     const channel = await open();
     await channel.assertQueue('idle', { expires: 500 });
-    const handOut = { kind: 'auto' } as const;
+    const dispatchMode = { kind: 'auto' } as const;
     const waiting = nodes.broker.receive({
       channel: far,
       max: 1,
       waitMs: 20_000,
-      handOut,
+      dispatchMode,
       signal: leaving.signal,
     });
     const isThere = (): boolean =>

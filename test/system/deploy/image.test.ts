@@ -7,7 +7,13 @@ import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vites
 import { TestAuthority, writePems } from '../../support/harness/certificates.js';
 import { deployedConfig, openPorts } from '../../support/deploy/deployed-settings.js';
 import { spawnDev } from '../../support/broker/dev.js';
-import { buildStages, isIgnored, parseStages, type Image, type Instruction } from '../../support/deploy/dockerfile.js';
+import {
+  buildStages,
+  isIgnored,
+  parseStages,
+  type Image,
+  type Instruction,
+} from '../../support/deploy/dockerfile.js';
 import { temporaryFolder } from '../../support/harness/folder.js';
 import { program } from '../../support/harness/foreign.js';
 import { freePort } from '../../support/harness/free-port.js';

@@ -4,7 +4,12 @@ import { root, run } from '../../install/project.js';
 import { temporaryFolder } from '../../support/harness/folder.js';
 import { goWithAwsSdk, mavenWithJunit, pythonWith } from '../../support/harness/foreign.js';
 import { EVERY_LISTENER, spawnBroker } from '../../support/broker/process.js';
-import { BUILD_ENVIRONMENT, GO_TEST, MAVEN_TEST, TESTING_EXAMPLES } from '../../support/deploy/testing-examples.js';
+import {
+  BUILD_ENVIRONMENT,
+  GO_TEST,
+  MAVEN_TEST,
+  TESTING_EXAMPLES,
+} from '../../support/deploy/testing-examples.js';
 
 const TIMEOUT_MS = 300_000;
 

@@ -13,7 +13,12 @@ import type { ChannelName } from '../../../src/core/channel-name.js';
 import { TestAuthority, writePems } from '../../support/harness/certificates.js';
 import { temporaryFolder } from '../../support/harness/folder.js';
 import { createOperator } from '../../support/cluster/nats-accounts.js';
-import { natsMissing, startNats, type NatsOptions, type NatsServers } from '../../support/cluster/nats-server.js';
+import {
+  natsMissing,
+  startNats,
+  type NatsOptions,
+  type NatsServers,
+} from '../../support/cluster/nats-server.js';
 
 type NatsAccess = NonNullable<ConfigOverrides['nats']>;
 

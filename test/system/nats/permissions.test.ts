@@ -8,7 +8,12 @@ import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'v
 import { channelName } from '../../../src/core/channel-name.js';
 import { balanced } from '../../support/cluster/test-cluster.js';
 import { startNatsNode, warningLog } from '../../support/cluster/nats-node.js';
-import { NATS_RELEASES, natsMissing, startNats, type NatsServers } from '../../support/cluster/nats-server.js';
+import {
+  NATS_RELEASES,
+  natsMissing,
+  startNats,
+  type NatsServers,
+} from '../../support/cluster/nats-server.js';
 
 const manual = readFileSync(join(import.meta.dirname, '../../../docs/cluster.md'), 'utf8');
 const DOCUMENTED = /^permissions \{$[^]*?^\}$/m.exec(manual)?.[0] ?? 'the manual has no permissions block';
@@ -51,7 +56,12 @@ describe.skipIf(natsMissing !== undefined)('a cluster with exactly the documente
       await first.stop(0);
 
       for (const channel of channels) {
-        const request = { channel, max: 10, waitMs: 0, handOut: { kind: 'lease', leaseMs: 60_000 } } as const;
+        const request = {
+          channel,
+          max: 10,
+          waitMs: 0,
+          dispatchMode: { kind: 'lease', leaseMs: 60_000 },
+        } as const;
         const received = await vi.waitFor(() => second.broker.receive(request), PATIENTLY);
         expect(Buffer.concat(received.map(({ message }) => message.body)).equals(Buffer.concat(bodies))).toBe(
           true,

@@ -5,7 +5,12 @@ import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
 import { SystemClock } from '../../../src/base/clock.js';
 import { openNatsStream } from '../../../src/journal/jetstream/index.js';
 import type { Expected, FencedStream } from '../../../src/journal/jetstream/stream.js';
-import { NATS_RELEASES, natsMissing, startNats, type NatsServers } from '../../support/cluster/nats-server.js';
+import {
+  NATS_RELEASES,
+  natsMissing,
+  startNats,
+  type NatsServers,
+} from '../../support/cluster/nats-server.js';
 
 const EACH = 10;
 const PATIENTLY = { timeout: 60_000 };

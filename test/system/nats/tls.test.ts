@@ -8,7 +8,12 @@ import { connectNats, dialServer } from '../../../src/cluster/nats/connection.js
 import { TestAuthority, writePems } from '../../support/harness/certificates.js';
 import { temporaryFolder } from '../../support/harness/folder.js';
 import { startNatsNode } from '../../support/cluster/nats-node.js';
-import { natsIsAtLeast, natsMissing, startNats, type NatsServers } from '../../support/cluster/nats-server.js';
+import {
+  natsIsAtLeast,
+  natsMissing,
+  startNats,
+  type NatsServers,
+} from '../../support/cluster/nats-server.js';
 
 const LOGIN = { user: 'poly', password: 'secret' };
 

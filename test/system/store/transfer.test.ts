@@ -44,7 +44,7 @@ const text = (one: { readonly message: { readonly body: Uint8Array } }): string 
 };
 
 function receive(broker: Broker, channel: ChannelName, max: number): Promise<readonly Delivery[]> {
-  return broker.receive({ channel, max, waitMs: 0, handOut: { kind: 'lease', leaseMs: 3_600_000 } });
+  return broker.receive({ channel, max, waitMs: 0, dispatchMode: { kind: 'lease', leaseMs: 3_600_000 } });
 }
 
 /** Something of everything a store can hold. */

@@ -132,8 +132,8 @@ export class AmqpChannel implements AckedChannel {
     if (queue.type === 'stream') {
       return new StreamReader(this.host, { ...common, sequence: consumer.streamSequence });
     }
-    const handOut = noAck ? ({ kind: 'auto' } as const) : ({ kind: 'lease', leaseMs: 0 } as const);
-    return broker.consume({ ...common, handOut, priority, exclusive, single, early: true });
+    const dispatchMode = noAck ? ({ kind: 'auto' } as const) : ({ kind: 'lease', leaseMs: 0 } as const);
+    return broker.consume({ ...common, dispatchMode, priority, exclusive, single, early: true });
   }
 
   /** Ends a consumer; its unacknowledged deliveries stay with the channel. */

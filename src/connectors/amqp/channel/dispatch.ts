@@ -41,7 +41,7 @@ export function runSettled(
     const change = lock === undefined ? undefined : topology.settles(lock);
     if (change !== undefined) return after(change, lettersArrived);
     const target = queue === undefined || lettersArrived ? undefined : vhost.queues.get(queue);
-    const letters = target === undefined ? undefined : broker.lettersInto(target.channel);
+    const letters = target === undefined ? undefined : broker.pendingDeadLetters(target.channel);
     if (letters !== undefined) return after(letters, true);
     return operation.run(channel, method.args as never) ?? undefined;
   };

@@ -28,7 +28,7 @@ export async function tryConsuming(broker: Broker, channel: ChannelName, exclusi
     channel,
     exclusive,
     credit: 0,
-    handOut: { kind: 'lease', leaseMs: 0 },
+    dispatchMode: { kind: 'lease', leaseMs: 0 },
     onDeliveries: () => undefined,
     onCancel: (reason) => (refusal = reason),
   });

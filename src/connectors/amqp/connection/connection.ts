@@ -188,7 +188,7 @@ export class AmqpConnection implements PeerConnection, CommandSink, SessionLine,
     if (error.setting !== undefined) logRefusal(this.context, error.setting, error.message);
     const shape = error.culprit ?? (culprit === undefined ? { classId: 0, methodId: 0 } : shapeOf(culprit));
     this.#phase = 'closing';
-    // Publishes that were read before the fault stay published.
+    // Publishes that were read before the problem stay published.
     this.#session?.publisher.flush();
     this.out.writer.method(0, 'connection.close', {
       replyCode: error.code,
@@ -219,7 +219,7 @@ export class AmqpConnection implements PeerConnection, CommandSink, SessionLine,
       const rest = this.#phase === 'header' ? this.#onHeaderBytes(chunk) : chunk;
       if (rest !== undefined && rest.length > 0 && !this.#deaf) this.#parser.push(rest);
     } catch (caught) {
-      // A fault of the frames themselves: where the next one begins cannot be known any more.
+      // A problem of the frames themselves: where the next one begins cannot be known any more.
       this.#deaf = true;
       this.onFault(caught, undefined);
     }
@@ -231,7 +231,7 @@ export class AmqpConnection implements PeerConnection, CommandSink, SessionLine,
     }
   }
 
-  /** A fault that no channel took: the connection ends. */
+  /** A problem that no channel took: the connection ends. */
   onFault(caught: unknown, culprit?: MethodName): void {
     if (this.#phase === 'closing') return;
     const error = replyErrorOf(caught);

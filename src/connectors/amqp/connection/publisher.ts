@@ -306,7 +306,7 @@ export class Publisher {
 
   /** The reason for `connection.blocked` during a resource alarm. As in RabbitMQ, a publish that stores nothing blocks too. */
   #alarm(): string | undefined {
-    const short = this.#host.broker.shortages();
+    const short = this.#host.broker.resourceAlarms();
     return short.length === 0 ? undefined : `low on ${short.join(' & ')}`;
   }
 

@@ -132,7 +132,7 @@ class Conversion {
       arguments: table,
     });
     const read = readShape(exchangeDefinition, entry);
-    if ('faults' in read) return `${read.faults[0].path.join('.')} ${read.faults[0].text}`;
+    if ('problems' in read) return `${read.problems[0].path.join('.')} ${read.problems[0].text}`;
     const delayedType = read.value.arguments['x-delayed-type'];
     if (!EXCHANGE_TYPES.some((known) => known === read.value.type))
       return `unsupported exchange type ${read.value.type}`;
@@ -146,7 +146,7 @@ class Conversion {
   ): Table | string {
     const entry = withoutDefaults({ name, vhost, durable, autoDelete: auto_delete, arguments: table });
     const read = readShape(queueDefinition, entry);
-    if ('faults' in read) return `${read.faults[0].path.join('.')} ${read.faults[0].text}`;
+    if ('problems' in read) return `${read.problems[0].path.join('.')} ${read.problems[0].text}`;
     const queue = read.value;
     const given: Table = {
       ...((type === 'quorum' || type === 'stream') && { 'x-queue-type': type }),
@@ -188,7 +188,7 @@ class Conversion {
       arguments: table,
     });
     const read = readShape(bindingDefinition, entry);
-    if ('faults' in read) return `${read.faults[0].path.join('.')} ${read.faults[0].text}`;
+    if ('problems' in read) return `${read.problems[0].path.join('.')} ${read.problems[0].text}`;
     const binding = read.value;
     const ends = [
       ['exchange', binding.source],

@@ -1,6 +1,6 @@
 import * as v from 'valibot';
 import { isJsonTooDeep, JSON_DEPTH_MAX } from '../../../base/json-depth.js';
-import { jsonLimitFault, type JsonLimits } from '../../../base/json-limits.js';
+import { jsonLimitProblem, type JsonLimits } from '../../../base/json-limits.js';
 import { isObject, tryParseJson } from '../../../base/json.js';
 import { readShape, type Table } from '../../kit/schemas/read.js';
 import { tableFromJson } from '../mapping/json-headers.js';
@@ -13,8 +13,8 @@ const JSON_LIMITS: JsonLimits = { valuesMax: 10_000, containersMax: 10_000 };
 export function parseBody(body: Buffer): Table {
   if (body.length === 0) return {};
   const json = body.toString('utf8');
-  const fault = jsonLimitFault(json, JSON_LIMITS);
-  if (fault !== undefined) throw badRequest(fault);
+  const problem = jsonLimitProblem(json, JSON_LIMITS);
+  if (problem !== undefined) throw badRequest(problem);
   if (isJsonTooDeep(json)) throw badRequest(`the body is nested deeper than ${JSON_DEPTH_MAX} levels`);
   const value = tryParseJson(json);
   if (value === undefined) throw badRequest('the body is not JSON');
@@ -29,9 +29,9 @@ export function read<E extends v.ObjectEntries>(
 ): v.InferOutput<v.ObjectSchema<E, undefined>> {
   const result = readShape(v.object(entries), values);
   if ('value' in result) return result.value;
-  const [fault] = result.faults;
-  const name = String(fault.path[0]);
-  throw badRequest(values[name] === undefined ? `key_missing: ${name}` : `${name} ${fault.text}`);
+  const [problem] = result.problems;
+  const name = String(problem.path[0]);
+  throw badRequest(values[name] === undefined ? `key_missing: ${name}` : `${name} ${problem.text}`);
 }
 
 export const text = v.string('is not a string');

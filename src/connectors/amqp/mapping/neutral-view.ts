@@ -52,7 +52,7 @@ function readable(bytes: Uint8Array): Properties {
   try {
     return decodeProperties(bytes);
   } catch {
-    // A fault inside a nested header value, which the publish did not look into.
+    // A problem inside a nested header value, which the publish did not look into.
     return {};
   }
 }

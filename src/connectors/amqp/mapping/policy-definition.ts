@@ -83,7 +83,7 @@ export function isPluginKey(key: string): boolean {
 }
 
 /** What is wrong with a definition, in RabbitMQ's words; undefined when nothing is. */
-export function definitionFault(
+export function definitionProblem(
   definition: Readonly<Record<string, unknown>>,
   operator: boolean,
 ): string | undefined {

@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { channelNameFault } from '../../../core/channel-name.js';
+import { channelNameProblem } from '../../../core/channel-name.js';
 import { QueueChannelMapping } from './queue-channel.js';
 
 const strict = new QueueChannelMapping({ defaultVhost: 'default', strict: true });
@@ -47,7 +47,7 @@ describe('queue names', () => {
       fc.property(name, name, name, name, (vhostA, queueA, vhostB, queueB) => {
         const a = lenient.channelOf(lenient.vhostSegment(vhostA), queueA);
         const b = lenient.channelOf(lenient.vhostSegment(vhostB), queueB);
-        expect(channelNameFault(a)).toBeUndefined();
+        expect(channelNameProblem(a)).toBeUndefined();
         expect(a === b).toBe(vhostA === vhostB && queueA === queueB);
       }),
     );

@@ -1,4 +1,4 @@
-import { channelNameFault } from '../../../core/channel-name.js';
+import { channelNameProblem } from '../../../core/channel-name.js';
 import type { ChannelName } from '../../../core/channel-name.js';
 import { ReplyError } from '../wire/reply.js';
 
@@ -41,8 +41,8 @@ export class QueueChannelMapping {
     }
     if (this.#rules.strict) {
       // Else `a%2Eb` would have the queues of `a.b`.
-      const fault = vhost.includes('%2E') ? "contains '%2E'" : nameFault(vhost);
-      if (fault !== undefined) throw strictRefusal(402, `vhost name '${vhost}' ${fault}`);
+      const problem = vhost.includes('%2E') ? "contains '%2E'" : nameProblem(vhost);
+      if (problem !== undefined) throw strictRefusal(402, `vhost name '${vhost}' ${problem}`);
       return vhost.replaceAll('.', '%2E');
     }
     return encodeIllegal(vhost).replaceAll('.', '%2E');
@@ -52,8 +52,8 @@ export class QueueChannelMapping {
   channelOf(vhostSegment: string, queue: string): ChannelName {
     let segment = queue;
     if (this.#rules.strict) {
-      const fault = nameFault(queue);
-      if (fault !== undefined) throw strictRefusal(406, `queue name '${queue}' ${fault}`);
+      const problem = nameProblem(queue);
+      if (problem !== undefined) throw strictRefusal(406, `queue name '${queue}' ${problem}`);
     } else {
       segment = encodeIllegal(queue);
     }
@@ -65,8 +65,8 @@ export class QueueChannelMapping {
         `the channel name of the queue is longer than ${CHANNEL_CHARS_MAX} characters`,
       );
     }
-    const fault = channelNameFault(channel);
-    if (fault !== undefined) throw new ReplyError(406, fault);
+    const problem = channelNameProblem(channel);
+    if (problem !== undefined) throw new ReplyError(406, problem);
     return channel as ChannelName;
   }
 }
@@ -76,7 +76,7 @@ function strictRefusal(code: 402 | 406, reason: string): ReplyError {
   return new ReplyError(code, `${reason}; ${setting}=false allows it`, { setting });
 }
 
-function nameFault(name: string): string | undefined {
+function nameProblem(name: string): string | undefined {
   if (ILLEGAL.test(name)) return "contains one of ';', ':', '*', '>' or white space";
   if (name.endsWith('.')) return "ends with '.'";
   return undefined;

@@ -82,8 +82,8 @@ export function checkQueueType(table: FieldTable, context: QueueContext, queue: 
     if (isArgumentOf(type, name)) continue;
     throw new ReplyError(406, `invalid arg '${name}' ${subject} of queue type ${MODULES[type]}`);
   }
-  const fault = type === 'classic' ? undefined : faultOf(queue);
-  if (fault !== undefined) throw new ReplyError(406, `invalid property '${fault}' ${subject}`);
+  const problem = type === 'classic' ? undefined : faultOf(queue);
+  if (problem !== undefined) throw new ReplyError(406, `invalid property '${problem}' ${subject}`);
 }
 
 /** The property that only classic queues go with. */

@@ -14,9 +14,9 @@ export class StoredPattern {
       this.#warn = undefined;
       log.warn(message, { ...owner, reason });
     };
-    const { fault, unsupported } = this.#regex;
-    if (fault !== undefined)
-      this.#warn('An AMQP pattern is too complex and matches nothing. Simplify it', fault);
+    const { problem, unsupported } = this.#regex;
+    if (problem !== undefined)
+      this.#warn('An AMQP pattern is too complex and matches nothing. Simplify it', problem);
     else if (unsupported !== undefined)
       this.#warn('An AMQP pattern may not match what it does in RabbitMQ. Rewrite it', unsupported.message);
   }

@@ -5,6 +5,7 @@ import type { LogSettings } from '../../../core/log-types.js';
 import { DEFAULT_QUEUE_SETTINGS } from '../../../core/queue-types.js';
 import type { QueueSettings } from '../../../core/queue-types.js';
 import type { Change } from '../../../core/registry/types.js';
+import { ON_CONTROLLER } from '../../../core/ports/placement.js';
 import { isAtLeastOnce, queueSettings, streamSettings } from '../mapping/queue-arguments.js';
 import type { FieldTable } from '../wire/field-table.js';
 import { delayQueueChanges, delayQueueOf } from './stream-delays.js';
@@ -53,12 +54,12 @@ export function creationOf(
   if (of.type === 'stream') {
     const settings = logSettingsOf(vhost, name, of.effective);
     return [
-      { do: 'create-log', channel, settings, ifMissing: true, at: 'home' },
+      { do: 'create-log', channel, settings, ifMissing: true, at: ON_CONTROLLER },
       ...delayQueueChanges(broker, channel),
     ];
   }
   const settings = { ...settingsOf(vhost, name, of.effective), durable: isDurable(queue) };
-  return [{ do: 'create-queue', channel, settings, ifMissing: true, at: 'home' }];
+  return [{ do: 'create-queue', channel, settings, ifMissing: true, at: ON_CONTROLLER }];
 }
 
 /** Removes what `creationOf` made. */

@@ -96,7 +96,7 @@ function readable(bytes: Uint8Array): Properties {
   try {
     return decodeProperties(bytes);
   } catch {
-    // A fault inside a nested header value: the letter goes on without its properties rather than not at all.
+    // A problem inside a nested header value: the letter goes on without its properties rather than not at all.
     return {};
   }
 }

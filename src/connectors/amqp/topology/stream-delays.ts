@@ -4,6 +4,7 @@ import { channelName, type ChannelName } from '../../../core/channel-name.js';
 import type { OutgoingMessage } from '../../../core/message.js';
 import type { DeadLetterRouter } from '../../../core/queue-types.js';
 import type { Change } from '../../../core/registry/types.js';
+import { ON_CONTROLLER } from '../../../core/ports/placement.js';
 import { DELAY_QUEUE_SUFFIX } from '../mapping/event-view.js';
 import type { Queue } from './types.js';
 
@@ -27,7 +28,8 @@ export function delayQueueChanges(broker: Broker, stream: ChannelName): readonly
   const route = `${DUE_SCHEME}:${stream}`;
   const settings = { deadLetter: { target: { route }, reasons: ['expired' as const] } };
   const found = broker.queueStats(channel)?.settings;
-  if (found === undefined) return [{ do: 'create-queue', channel, settings, ifMissing: true, at: 'home' }];
+  if (found === undefined)
+    return [{ do: 'create-queue', channel, settings, ifMissing: true, at: ON_CONTROLLER }];
   return isDeepStrictEqual(found.deadLetter, settings.deadLetter)
     ? []
     : [{ do: 'update-queue', channel, settings }];

@@ -107,7 +107,7 @@ export class CommandReader implements FrameSink {
     if (channel !== 0) this.#fail(new ReplyError(505, 'type 8, all octets = <<>>'));
   }
 
-  /** Reports the first fault; from then on only methods of the connection itself are passed on (its close-ok). */
+  /** Reports the first problem; from then on only methods of the connection itself are passed on (its close-ok). */
   #fail(caught: unknown): void {
     if (this.#failed) return;
     this.stop();

@@ -28,7 +28,7 @@ export interface FrameSink {
 
 /**
  * Cuts a byte stream into frames. Method and header frames that arrive in parts are joined; body frames are passed on
- * piece by piece, so that a body is never copied here. Throws ReplyError on the first fault and must not be used after.
+ * piece by piece, so that a body is never copied here. Throws ReplyError on the first problem and must not be used after.
  */
 export class FrameParser {
   readonly #sink: FrameSink;

@@ -10,7 +10,7 @@ import { METHODS, methodNamed, shapeOf } from './methods.js';
 import { ReplyError } from './reply.js';
 import { anyTable } from '../../../../test/support/clients/amqp-tables.js';
 
-function fault(run: () => unknown): ReplyError {
+function problem(run: () => unknown): ReplyError {
   try {
     run();
   } catch (caught) {
@@ -128,16 +128,16 @@ describe('method codec', () => {
       arguments: EMPTY_TABLE,
     });
     for (let length = 0; length < bytes.length; length++) {
-      const error = fault(() => decodeMethod(bytes, 0, length));
+      const error = problem(() => decodeMethod(bytes, 0, length));
       expect([501, 502]).toContain(error.code);
       expect(error.hard).toBe(true);
     }
     const longer = Buffer.concat([bytes, Buffer.from([0])]);
-    expect(fault(() => decodeMethod(longer, 0, longer.length)).code).toBe(501);
+    expect(problem(() => decodeMethod(longer, 0, longer.length)).code).toBe(501);
   });
 
   it('names unknown methods in their refusal', () => {
-    const error = fault(() => decodeMethod(Buffer.from('003c03e7', 'hex'), 0, 4));
+    const error = problem(() => decodeMethod(Buffer.from('003c03e7', 'hex'), 0, 4));
     expect(error.culprit).toEqual({ classId: 60, methodId: 999 });
     expect(error.code).toBe(503);
     expect(methodNamed(60, 999)).toBeUndefined();
@@ -145,7 +145,7 @@ describe('method codec', () => {
   });
 
   it('refuses short strings that are not UTF-8', () => {
-    const error = fault(() => decodeMethod(Buffer.from('0014000a02c328', 'hex'), 0, 7));
+    const error = problem(() => decodeMethod(Buffer.from('0014000a02c328', 'hex'), 0, 7));
     expect(error.code).toBe(501);
     expect(error.replyText).toBe('FRAME_ERROR - Malformed UTF-8 in shortstr');
   });

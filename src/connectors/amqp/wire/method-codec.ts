@@ -27,7 +27,7 @@ export function decodeMethod(buffer: Buffer, start: number, end: number): Method
   return { name, args } as unknown as Method;
 }
 
-/** A frame that ends within its arguments is a fault of the frame, unlike a field table that is malformed. */
+/** A frame that ends within its arguments is a problem of the frame, unlike a field table that is malformed. */
 function readWhole(reader: WireReader, name: MethodName): Record<string, unknown> {
   try {
     return readArguments(reader, name);

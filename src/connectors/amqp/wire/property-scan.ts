@@ -22,7 +22,7 @@ const FLAG_TIMESTAMP = 0x0040;
 
 /**
  * Reads one property list; 502 when it is malformed. Values inside nested tables and arrays are passed over by their
- * length, so whoever decodes stored headers must still expect faults there.
+ * length, so whoever decodes stored headers must still expect problems there.
  */
 export function scanProperties(buffer: Buffer, start: number, end: number): PropertyScan {
   const reader = new WireReader(buffer, start, end);

@@ -2,7 +2,7 @@ import { createHmac, hash } from 'node:crypto';
 import { describe, expect, it } from 'vitest';
 import { ManualClock } from '../../../base/clock.js';
 import { Authentication } from './authentication.js';
-import { AwsFault } from '../wire/error.js';
+import { AwsError } from '../wire/error.js';
 import type { SignedRequest } from '../wire/sigv4.js';
 
 const NOW = Date.UTC(2026, 0, 2, 3, 4, 5);
@@ -67,7 +67,7 @@ function codeOf(request: SignedRequest, by = authentication()): string {
     by.check(request, 'sqs');
     return 'passed';
   } catch (error) {
-    if (error instanceof AwsFault) return `${error.kind.code} ${error.kind.status}`;
+    if (error instanceof AwsError) return `${error.kind.code} ${error.kind.status}`;
     throw error;
   }
 }

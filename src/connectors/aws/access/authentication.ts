@@ -1,7 +1,7 @@
 import { realTime, type Clock } from '../../../base/clock.js';
-import { COMMON_FAULTS } from '../errors.js';
+import { COMMON_ERRORS } from '../errors.js';
 import type { Service } from '../errors.js';
-import { AwsFault } from '../wire/error.js';
+import { AwsError } from '../wire/error.js';
 import { isSignedWith, readSignature, timeOf } from '../wire/sigv4.js';
 import type { Signature, SignedHead, SignedRequest } from '../wire/sigv4.js';
 import { signingKey } from '../wire/signing-key.js';
@@ -68,16 +68,16 @@ export class Authentication {
   ): { readonly signature: Signature; readonly secret: string } {
     const reading = readSignature(request);
     if (reading.kind === 'unsigned') {
-      throw new AwsFault(COMMON_FAULTS.missingAuthenticationToken, 'Request is missing Authentication Token');
+      throw new AwsError(COMMON_ERRORS.missingAuthenticationToken, 'Request is missing Authentication Token');
     }
     if (reading.kind === 'incomplete') {
-      throw new AwsFault(COMMON_FAULTS.incompleteSignature, reading.problem);
+      throw new AwsError(COMMON_ERRORS.incompleteSignature, reading.problem);
     }
     const { signature } = reading;
     const secret = this.#secrets.get(signature.accessKey);
     if (secret === undefined) {
-      throw new AwsFault(
-        COMMON_FAULTS.unrecognizedClient,
+      throw new AwsError(
+        COMMON_ERRORS.unrecognizedClient,
         'The security token included in the request is invalid.',
       );
     }
@@ -124,8 +124,8 @@ export class Authentication {
 }
 
 /** The JSON protocol calls it InvalidSignatureException. */
-function mismatch(message: string): AwsFault {
-  return new AwsFault(COMMON_FAULTS.signatureDoesNotMatch, message);
+function mismatch(message: string): AwsError {
+  return new AwsError(COMMON_ERRORS.signatureDoesNotMatch, message);
 }
 
 /** Unix ms as YYYYMMDD'T'HHMMSS'Z'. */

@@ -4,7 +4,7 @@ import type { Authentication } from './authentication.js';
 import type { Service } from '../errors.js';
 import { headOf } from '../requests/query-operation.js';
 import type { Exchange } from '../requests/request-call.js';
-import { AwsFault } from '../wire/error.js';
+import { AwsError } from '../wire/error.js';
 import { queryRequest } from '../wire/request.js';
 
 const NO_BODY = Buffer.alloc(0);
@@ -31,13 +31,13 @@ export function serviceToRefuse(exchange: Exchange): Service {
 export function checkSignatureHead(
   authentication: Authentication,
   exchange: HttpExchange,
-  refuse: (fault: AwsFault) => void,
+  refuse: (fault: AwsError) => void,
 ): void {
   const isJson = isJsonRequest(exchange);
   try {
     authentication.checkHead(exchange, isJson ? 'sqs' : undefined);
   } catch (caught) {
-    if (!(caught instanceof AwsFault)) throw caught;
+    if (!(caught instanceof AwsError)) throw caught;
     if (isJson) refuse(caught);
     else exchange.refuseAbove(ANONYMOUS_BODY_BYTES_MAX, () => refuse(caught));
   }

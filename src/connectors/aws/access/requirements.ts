@@ -9,7 +9,7 @@ import type { AwsServices } from '../operation.js';
 import { queueArn, queueKeyOfArn, SQS_PREFIX, topicArn } from '../names.js';
 import { queueKeyOfUrl } from '../urls.js';
 import { keyOf, keyOfArn } from '../namespaces/namespaces.js';
-import { AwsFault } from '../wire/error.js';
+import { AwsError } from '../wire/error.js';
 
 /** `sight`: any right to it will do. `open`: it names nothing, shows nothing, or filters what it shows. */
 type Needed = Access | 'sight' | 'open';
@@ -165,11 +165,11 @@ function sourceOfTask(config: AwsConfig, handle: string): string | undefined {
 }
 
 /** The refusal in IAM's words. */
-export function accessFault(
+export function accessError(
   denied: AccessDenied,
   { service, operation }: Pick<Asked, 'service' | 'operation'>,
   config: AwsConfig,
-): AwsFault {
+): AwsError {
   const { channel } = denied.requirement;
   const resource = channel.startsWith(SQS_PREFIX)
     ? queueArn(config, channel.slice(SQS_PREFIX.length))
@@ -177,7 +177,7 @@ export function accessFault(
   // SQS writes actions in lower case, SNS the service in capitals.
   const action = service === 'sns' ? `SNS:${operation}` : `${service}:${operation.toLowerCase()}`;
   const user = `arn:aws:iam::${config.accountId}:user/${denied.clientId}`;
-  return new AwsFault(
+  return new AwsError(
     FAULT_OF_KIND[service].forbidden,
     `User: ${user} is not authorized to perform: ${action} on resource: ${resource} because no identity-based policy ` +
       `allows the ${action} action`,

@@ -1,10 +1,10 @@
-import type { RoutingTarget } from '../../../core/ports/placement.js';
+import { ON_CONTROLLER, type RoutingTarget } from '../../../core/ports/placement.js';
 import type { Service } from '../errors.js';
 import { optionalInteger, optionalText } from '../requests/input.js';
 import { FIFO_SUFFIX } from '../names.js';
 import type { Call } from '../operation.js';
 import { queueOf } from '../sqs/queues/queue-registry.js';
-import { AwsFault } from '../wire/error.js';
+import { AwsError } from '../wire/error.js';
 
 /** Where a request must run in a cluster. */
 export interface Route {
@@ -16,7 +16,7 @@ export interface Route {
 /** Returns undefined if the request can run on any node. */
 type Rule = (call: Call) => Route | undefined;
 
-const CONTROLLER: Route = { target: 'home', isLongPoll: false };
+const CONTROLLER: Route = { target: ON_CONTROLLER, isLongPoll: false };
 const anywhere: Rule = () => undefined;
 
 /** These operations only read the registry, which every node has. */
@@ -51,7 +51,7 @@ export function routeOf(service: Service, operation: string, call: Call): Route 
     return rule(call);
   } catch (error) {
     // The operation will reject the request too, and it knows which of several errors to report.
-    if (error instanceof AwsFault) return undefined;
+    if (error instanceof AwsError) return undefined;
     throw error;
   }
 }

@@ -9,7 +9,13 @@ import {
 import { queueDoesNotExist } from '../errors.js';
 import { SYSTEM_TAGS } from '../sqs/messages/message-tags.js';
 import { checkMessage } from '../sqs/messages/outgoing-message.js';
-import { brokerErrorOf, inProcessCall, runnerOf, servicesOfKey, type Run } from '../requests/in-process-call.js';
+import {
+  brokerErrorOf,
+  inProcessCall,
+  runnerOf,
+  servicesOfKey,
+  type Run,
+} from '../requests/in-process-call.js';
 import type { Input } from '../requests/input.js';
 import { FIFO_SUFFIX, queueArn } from '../names.js';
 import { nameOfKey, prefixOfKey } from '../../kit/access/namespaces.js';

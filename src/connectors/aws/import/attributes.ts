@@ -1,7 +1,7 @@
 import { tryParseJson } from '../../../base/json.js';
 import { asBoolean, asNumber, asText } from '../../kit/files/scalars.js';
 import type { Table } from '../../kit/schemas/read.js';
-import { AwsFault } from '../wire/error.js';
+import { AwsError } from '../wire/error.js';
 
 const BOOLEANS = /^(Fifo(Queue|Topic)|ContentBasedDeduplication|RawMessageDelivery|SqsManagedSseEnabled)$/;
 const NUMBERS = /(Seconds|Size|Period|Timeout|Version)$/;
@@ -12,7 +12,7 @@ export function refusalOf(check: () => unknown): string | undefined {
     check();
     return undefined;
   } catch (error) {
-    if (!(error instanceof AwsFault)) throw error;
+    if (!(error instanceof AwsError)) throw error;
     return error.message;
   }
 }

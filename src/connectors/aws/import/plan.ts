@@ -79,7 +79,7 @@ export class Plan {
     const typed = name === 'port' ? (asNumber(value) ?? value) : asText(value);
     const read = readShape(awsConfigSchema.entries[name], typed ?? null);
     if ('value' in read) this.#settings.set(`connectors.aws.${name}`, read.value);
-    else this.skip(place, `it ${read.faults[0].text}`);
+    else this.skip(place, `it ${read.problems[0].text}`);
   }
 
   queue({ place, name, attributes = {}, tags = {} }: Definition): void {
@@ -137,7 +137,7 @@ export class Plan {
       this.skip(place, 'FIFO topics deliver only to queues, and only they deliver to FIFO queues');
       return;
     }
-    if (field === 'url' && 'faults' in readShape(httpUrl, endpoint)) {
+    if (field === 'url' && 'problems' in readShape(httpUrl, endpoint)) {
       this.skip(place, 'the endpoint is not an http or https URL');
       return;
     }
@@ -175,8 +175,8 @@ export class Plan {
       ...(isOff && { enabled: false }),
     });
     const read = readShape(triggerEntry, trigger);
-    if ('faults' in read) {
-      this.skip(place, `${read.faults[0].path.join('.')} ${read.faults[0].text}`.trim());
+    if ('problems' in read) {
+      this.skip(place, `${read.problems[0].path.join('.')} ${read.problems[0].text}`.trim());
       return;
     }
     try {

@@ -54,7 +54,7 @@ export class PlannedFunctions {
       );
       return false;
     }
-    if ('faults' in readShape(functionEntry, { name, endpoint })) {
+    if ('problems' in readShape(functionEntry, { name, endpoint })) {
       this.#notes.skip(place, `'${name}' is not a valid function name`);
       return false;
     }

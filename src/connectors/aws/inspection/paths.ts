@@ -1,5 +1,5 @@
-import { COMMON_FAULTS } from '../errors.js';
-import { AwsFault } from '../wire/error.js';
+import { COMMON_ERRORS } from '../errors.js';
+import { AwsError } from '../wire/error.js';
 import { pathOf } from '../wire/request.js';
 
 const RESERVED = /^\/+_(aws|localstack)\//;
@@ -10,13 +10,13 @@ export function isReservedPath(url: string): boolean {
 }
 
 /** The refusal of a request for a reserved path that nothing serves. */
-export function unservedPath(method: string, url: string, areRoutesOn: boolean): AwsFault {
+export function unservedPath(method: string, url: string, areRoutesOn: boolean): AwsError {
   const advice =
     areRoutesOn || !url.includes('/_aws/')
       ? 'Give clients an endpoint without a path.'
       : 'The routes under /_aws/ need `polymq dev` or CONNECTORS_AWS_DEVELOPER_ENDPOINTS=true.';
-  return new AwsFault(
-    COMMON_FAULTS.unknownOperation,
+  return new AwsError(
+    COMMON_ERRORS.unknownOperation,
     `Polymq does not serve ${method} ${pathOf(url).slice(0, 200)}. ${advice}`,
   );
 }

@@ -1,8 +1,8 @@
-import { COMMON_FAULTS } from '../errors.js';
+import { COMMON_ERRORS } from '../errors.js';
 import type { Call } from '../operation.js';
 import { headOf } from '../requests/query-operation.js';
 import type { Exchange } from '../requests/request-call.js';
-import { AwsFault } from '../wire/error.js';
+import { AwsError } from '../wire/error.js';
 import { pathOf, queryRequest } from '../wire/request.js';
 import { unservedPath } from './paths.js';
 import type { DeveloperRequest } from './request.js';
@@ -40,7 +40,7 @@ export async function serveDeveloperRoute(
     // Clients post JSON without saying so, and it is no form.
     const parameters = queryRequest(headOf(exchange), body[0] === JSON_START ? NO_BODY : body)?.parameters;
     if (parameters === undefined)
-      throw new AwsFault(COMMON_FAULTS.serialization, 'The request parameters are malformed.');
+      throw new AwsError(COMMON_ERRORS.serialization, 'The request parameters are malformed.');
     return serve({ exchange, requestId, parameters, call: callOf(parameters) }, ...match.slice(1));
   }
   throw unservedPath(method, url, true);

@@ -1,13 +1,13 @@
 import { requireAccess } from '../access/requirements.js';
 import { isJsonRequest } from '../access/early-authentication.js';
-import { COMMON_FAULTS, queueDoesNotExist, SQS_FAULTS } from '../errors.js';
+import { COMMON_ERRORS, queueDoesNotExist, SQS_ERRORS } from '../errors.js';
 import { optionalText } from '../requests/input.js';
 import { inProcessCall } from '../requests/in-process-call.js';
 import { configFor } from '../namespaces/namespaces.js';
 import { receiveMessage } from '../sqs/operations/receive-message.js';
 import { queueOf } from '../sqs/queues/queue-registry.js';
 import { listMessages } from '../sqs/receiving/list-messages.js';
-import { AwsFault, faultSide } from '../wire/error.js';
+import { AwsError, faultSide } from '../wire/error.js';
 import { parseJsonInput } from '../wire/json.js';
 import { acceptsJson } from '../wire/query-json.js';
 import { jsonRequest } from '../wire/request.js';
@@ -39,7 +39,7 @@ async function showAsJson(request: DeveloperRequest, path: readonly string[]): P
     const response = { '@xmlns': NAMESPACE, ReceiveMessageResult, ResponseMetadata: { RequestId } };
     replyJson(request, 200, { ReceiveMessageResponse: response });
   } catch (fault) {
-    if (!(fault instanceof AwsFault)) throw fault;
+    if (!(fault instanceof AwsError)) throw fault;
     const error = { Type: faultSide(fault), Code: fault.kind.code, Message: fault.queryMessage };
     replyJson(request, fault.kind.status, {
       ErrorResponse: { '@xmlns': NAMESPACE, Error: error, RequestId },
@@ -86,16 +86,16 @@ function queueUrlOf({ exchange, parameters }: DeveloperRequest, nameInPath: stri
   const target = isJsonRequest(exchange) ? exchange.header('x-amz-target') : undefined;
   const operation = target === undefined ? parameters.get('Action') : jsonRequest(target).operation;
   if (operation !== undefined && operation !== OPERATION)
-    throw new AwsFault(COMMON_FAULTS.invalidRequest, 'This endpoint only accepts ReceiveMessage calls');
+    throw new AwsError(COMMON_ERRORS.invalidRequest, 'This endpoint only accepts ReceiveMessage calls');
   if (nameInPath !== undefined) return nameInPath;
   const input = target === undefined ? {} : parseJsonInput(exchange.body)?.input;
   if (input === undefined)
-    throw new AwsFault(COMMON_FAULTS.serialization, 'The request body is not a JSON structure.');
+    throw new AwsError(COMMON_ERRORS.serialization, 'The request body is not a JSON structure.');
   const url = optionalText(input, 'QueueUrl') ?? parameters.get('QueueUrl') ?? '';
   if (url === '') throw queueDoesNotExist();
   if (/^https?:\/\/[^/]*(\/[^/]*\/?)?$/.test(url))
-    throw new AwsFault(
-      SQS_FAULTS.invalidAddress,
+    throw new AwsError(
+      SQS_ERRORS.invalidAddress,
       `The address ${url.slice(0, 200)} is not valid for this endpoint.`,
     );
   return url;

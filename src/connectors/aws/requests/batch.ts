@@ -1,7 +1,7 @@
 import { optionalText, listOf, structureOf } from './input.js';
 import type { Input } from './input.js';
 import { missingParameter } from '../errors.js';
-import { AwsFault } from '../wire/error.js';
+import { AwsError } from '../wire/error.js';
 import type { FaultKind } from '../wire/error.js';
 
 export const BATCH_ENTRIES_MAX = 10;
@@ -22,7 +22,7 @@ export interface FailedEntry {
 }
 
 /** The faults of one service for a batch as a whole. */
-export interface BatchFaults {
+export interface BatchErrors {
   readonly emptyBatchRequest: FaultKind;
   readonly tooManyEntriesInBatchRequest: FaultKind;
   readonly invalidBatchEntryId: FaultKind;
@@ -32,14 +32,14 @@ export interface BatchFaults {
 /** Reads and checks the entries of a batch: 1 to 10, with legal and distinct ids. `shape`: what an entry is called. */
 export function readBatch(
   input: Input,
-  { name, shape, faults }: { readonly name: string; readonly shape: string; readonly faults: BatchFaults },
+  { name, shape, faults }: { readonly name: string; readonly shape: string; readonly faults: BatchErrors },
 ): readonly BatchEntry[] {
   const list = listOf(input, name);
   if (list.length === 0) {
-    throw new AwsFault(faults.emptyBatchRequest, `There should be at least one ${shape} in the request.`);
+    throw new AwsError(faults.emptyBatchRequest, `There should be at least one ${shape} in the request.`);
   }
   if (list.length > BATCH_ENTRIES_MAX) {
-    throw new AwsFault(
+    throw new AwsError(
       faults.tooManyEntriesInBatchRequest,
       `Maximum number of entries per request are ${BATCH_ENTRIES_MAX}. You have sent ${list.length}.`,
     );
@@ -50,19 +50,19 @@ export function readBatch(
     const id = optionalText(entry, 'Id');
     if (id === undefined) throw missingParameter('Id');
     if (!ENTRY_ID.test(id)) {
-      throw new AwsFault(
+      throw new AwsError(
         faults.invalidBatchEntryId,
         'A batch entry id can only contain alphanumeric characters, hyphens and underscores. It can be at most 80 letters long.',
       );
     }
-    if (seen.includes(id)) throw new AwsFault(faults.batchEntryIdsNotDistinct, `Id ${id} repeated.`);
+    if (seen.includes(id)) throw new AwsError(faults.batchEntryIdsNotDistinct, `Id ${id} repeated.`);
     seen.push(id);
     return { id, input: entry };
   });
 }
 
-export function failedEntry(id: string, fault: AwsFault): FailedEntry {
-  return { Id: id, SenderFault: fault.senderFault, Code: fault.kind.code, Message: fault.message };
+export function failedEntry(id: string, fault: AwsError): FailedEntry {
+  return { Id: id, SenderFault: fault.senderProblem, Code: fault.kind.code, Message: fault.message };
 }
 
 /** What a batch of SQS answers. */

@@ -6,11 +6,11 @@ import type { HttpExchange } from '../../kit/http/http-listener.js';
 import { Lockstep } from '../../kit/http/lockstep.js';
 import { AccessDenied } from '../../../core/access/resource.js';
 import type { Broker } from '../../../core/broker-api.js';
-import { accessFault, requireAccess } from '../access/requirements.js';
+import { accessError, requireAccess } from '../access/requirements.js';
 import type { AwsRouting } from '../cluster/routing.js';
 import { isReservedPath, unservedPath } from '../inspection/paths.js';
 import { checkSignatureHead, isSmallForm, serviceToRefuse } from '../access/early-authentication.js';
-import { COMMON_FAULTS, faultOf, missingParameter } from '../errors.js';
+import { COMMON_ERRORS, faultOf, missingParameter } from '../errors.js';
 import type { Service } from '../errors.js';
 import type { AwsServices, Call, Operation } from '../operation.js';
 import { OperationDurations } from './operation-durations.js';
@@ -20,12 +20,12 @@ import type { CallHost, Exchange } from './request-call.js';
 import { SQS_OPERATIONS } from '../sqs/operations/index.js';
 import { getCallerIdentity } from '../sts/operations/get-caller-identity.js';
 import type { OwnPlace } from '../urls.js';
-import { AwsFault } from '../wire/error.js';
-import { JsonLimitError, parseJsonInput, queryErrorHeader, writeJsonFault } from '../wire/json.js';
+import { AwsError } from '../wire/error.js';
+import { JsonLimitError, parseJsonInput, queryErrorHeader, writeJsonError } from '../wire/json.js';
 import { readQuery } from '../wire/query.js';
-import { acceptsJson, writeQueryJsonAnswer, writeQueryJsonFault } from '../wire/query-json.js';
+import { acceptsJson, writeQueryJsonAnswer, writeQueryJsonError } from '../wire/query-json.js';
 import { accessKeyOf, jsonRequest, pathOf, queryRequest } from '../wire/request.js';
-import { writeXmlAnswer, writeXmlFault } from '../wire/xml.js';
+import { writeXmlAnswer, writeXmlError } from '../wire/xml.js';
 import { callerConfig, noteCaller } from '../namespaces/caller-namespace.js';
 
 const NAMESPACE: Readonly<Record<Service, string>> = {
@@ -132,8 +132,8 @@ export class AwsEndpoint implements CallHost {
   /** The body was larger than the listener takes. */
   refuseOversize(exchange: Exchange): void {
     const { bodyBytesMax } = this.#services.config;
-    const fault = new AwsFault(
-      COMMON_FAULTS.requestTooLarge,
+    const fault = new AwsError(
+      COMMON_ERRORS.requestTooLarge,
       `The request body is too large: the limit is ${bodyBytesMax} bytes (CONNECTORS_AWS_BODY_BYTES_MAX).`,
     );
     this.#refuse(exchange, fault, 'sqs');
@@ -141,14 +141,14 @@ export class AwsEndpoint implements CallHost {
 
   /** There is no memory for the body now. */
   refuseOverBudget(exchange: Exchange): void {
-    this.#refuse(exchange, new AwsFault(COMMON_FAULTS.serviceUnavailable, OVER_BUDGET_TEXT));
+    this.#refuse(exchange, new AwsError(COMMON_ERRORS.serviceUnavailable, OVER_BUDGET_TEXT));
   }
 
-  #refuse(exchange: Exchange, fault: AwsFault, service = serviceToRefuse(exchange)): void {
+  #refuse(exchange: Exchange, fault: AwsError, service = serviceToRefuse(exchange)): void {
     const requestId = this.#requestIdOf(exchange);
     if (exchange.header('x-amz-target') === undefined)
-      this.#queryFault(exchange, fault, { service, requestId });
-    else this.#jsonFault(exchange, fault, requestId);
+      this.#queryProblem(exchange, fault, { service, requestId });
+    else this.#jsonProblem(exchange, fault, requestId);
   }
 
   async #json(exchange: Exchange, target: string): Promise<void> {
@@ -160,14 +160,14 @@ export class AwsEndpoint implements CallHost {
       await this.#lockstep.step();
       const operation = service === undefined ? undefined : SQS_OPERATIONS.get(name);
       if (operation === undefined) {
-        throw new AwsFault(
-          COMMON_FAULTS.unknownOperation,
+        throw new AwsError(
+          COMMON_ERRORS.unknownOperation,
           `The operation ${name.slice(0, 100)} is not known.`,
         );
       }
       const request = parseJsonInput(exchange.body);
       if (request === undefined) {
-        throw new AwsFault(COMMON_FAULTS.serialization, 'The request body is not a JSON structure.');
+        throw new AwsError(COMMON_ERRORS.serialization, 'The request body is not a JSON structure.');
       }
       await this.#lockstep.step();
       const call = this.#call(exchange, { service: 'sqs', operation }, request);
@@ -181,7 +181,7 @@ export class AwsEndpoint implements CallHost {
       exchange.reply(200, ['Content-Type', JSON_TYPE, 'x-amzn-RequestId', requestId], text);
     } catch (error) {
       if (!droppedByFault(exchange, error))
-        this.#jsonFault(exchange, this.#faultOf(exchange, 'sqs', name, error), requestId);
+        this.#jsonProblem(exchange, this.#faultOf(exchange, 'sqs', name, error), requestId);
     }
   }
 
@@ -197,8 +197,8 @@ export class AwsEndpoint implements CallHost {
     const requestId = this.#requestIdOf(exchange);
     const request = queryRequest(headOf(exchange), exchange.body);
     if (request === undefined) {
-      const fault = new AwsFault(COMMON_FAULTS.serialization, 'The request parameters are malformed.');
-      this.#queryFault(exchange, fault, { service: 'sqs', requestId });
+      const fault = new AwsError(COMMON_ERRORS.serialization, 'The request parameters are malformed.');
+      this.#queryProblem(exchange, fault, { service: 'sqs', requestId });
       return;
     }
     const { service, operation: name } = request;
@@ -206,7 +206,7 @@ export class AwsEndpoint implements CallHost {
       const certificate = this.#services.signing.certificateAt(pathOf(exchange.url));
       if (certificate !== undefined) exchange.reply(200, ['Content-Type', PEM_TYPE], certificate);
       else if (exchange.method === 'POST')
-        this.#queryFault(exchange, missingParameter('Action'), { service, requestId });
+        this.#queryProblem(exchange, missingParameter('Action'), { service, requestId });
       else exchange.reply(404, ['Content-Type', XML_TYPE], '<UnknownOperationException/>');
       return;
     }
@@ -232,7 +232,7 @@ export class AwsEndpoint implements CallHost {
       exchange.reply(200, ['Content-Type', type, 'x-amzn-RequestId', requestId], text);
     } catch (error) {
       if (!droppedByFault(exchange, error))
-        this.#queryFault(exchange, this.#faultOf(exchange, service, name, error), { service, requestId });
+        this.#queryProblem(exchange, this.#faultOf(exchange, service, name, error), { service, requestId });
     }
   }
 
@@ -247,7 +247,7 @@ export class AwsEndpoint implements CallHost {
     try {
       authentication[how](exchange, service);
     } catch (caught) {
-      if (caught instanceof AwsFault)
+      if (caught instanceof AwsError)
         logRefusal(this.#services, 'CONNECTORS_AWS_CREDENTIALS', caught.message);
       throw caught;
     }
@@ -316,18 +316,18 @@ export class AwsEndpoint implements CallHost {
     }
   }
 
-  #faultOf(exchange: Exchange, service: Service, operation: string, error: unknown): AwsFault {
+  #faultOf(exchange: Exchange, service: Service, operation: string, error: unknown): AwsError {
     if (error instanceof AccessDenied)
-      return accessFault(error, { service, operation }, callerConfig(this.#services.config, { exchange }));
-    if (error instanceof JsonLimitError) return new AwsFault(COMMON_FAULTS.serialization, error.message);
+      return accessError(error, { service, operation }, callerConfig(this.#services.config, { exchange }));
+    if (error instanceof JsonLimitError) return new AwsError(COMMON_ERRORS.serialization, error.message);
     const fault = faultOf(service, error);
-    if (fault.kind === COMMON_FAULTS.internalFailure || fault.kind.status === 500) {
+    if (fault.kind === COMMON_ERRORS.internalFailure || fault.kind.status === 500) {
       this.#services.log.error('Internal error in an SQS or SNS request', { service, error });
     }
     return fault;
   }
 
-  #jsonFault(exchange: Exchange, fault: AwsFault, requestId: string): void {
+  #jsonProblem(exchange: Exchange, fault: AwsError, requestId: string): void {
     if (!('forwarded' in exchange)) this.#services.counters.faults++;
     const headers = [
       'Content-Type',
@@ -337,19 +337,19 @@ export class AwsEndpoint implements CallHost {
       'x-amzn-query-error',
       queryErrorHeader(fault),
     ];
-    exchange.reply(fault.kind.status, headers, writeJsonFault(fault));
+    exchange.reply(fault.kind.status, headers, writeJsonError(fault));
   }
 
-  #queryFault(
+  #queryProblem(
     exchange: Exchange,
-    fault: AwsFault,
+    fault: AwsError,
     { service, requestId }: { readonly service: Service; readonly requestId: string },
   ): void {
     if (!('forwarded' in exchange)) this.#services.counters.faults++;
     const isJson = acceptsJson(exchange.header('accept'));
     const text = isJson
-      ? writeQueryJsonFault(fault, requestId)
-      : writeXmlFault(fault, { namespace: NAMESPACE[service], requestId, detailed: service === 'sqs' });
+      ? writeQueryJsonError(fault, requestId)
+      : writeXmlError(fault, { namespace: NAMESPACE[service], requestId, detailed: service === 'sqs' });
     const type = isJson ? PLAIN_JSON_TYPE : XML_TYPE;
     exchange.reply(fault.kind.status, ['Content-Type', type, 'x-amzn-RequestId', requestId], text);
   }

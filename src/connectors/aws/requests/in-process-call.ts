@@ -1,10 +1,10 @@
 import { BrokerError } from '../../../core/errors.js';
 import type { Actor } from '../../kit/resources/resources.js';
 import { requireAccess } from '../access/requirements.js';
-import { SNS_FAULTS, SQS_FAULTS } from '../errors.js';
+import { SNS_ERRORS, SQS_ERRORS } from '../errors.js';
 import type { Input } from './input.js';
 import type { AwsServices, Call, Operation } from '../operation.js';
-import { AwsFault } from '../wire/error.js';
+import { AwsError } from '../wire/error.js';
 import { configOfKey } from '../namespaces/namespaces.js';
 
 /** A call that comes from this process instead of an HTTP request. The caller has checked the permissions. */
@@ -41,10 +41,10 @@ export function servicesOfKey(services: AwsServices, key: string): AwsServices {
 }
 
 export function brokerErrorOf(caught: unknown): BrokerError {
-  if (!(caught instanceof AwsFault)) return BrokerError.from(caught);
-  const { kind, message, senderFault } = caught;
-  if (kind === SQS_FAULTS.queueDoesNotExist || kind === SNS_FAULTS.notFound)
+  if (!(caught instanceof AwsError)) return BrokerError.from(caught);
+  const { kind, message, senderProblem } = caught;
+  if (kind === SQS_ERRORS.queueDoesNotExist || kind === SNS_ERRORS.notFound)
     return new BrokerError('not-found', message);
-  if (kind === SQS_FAULTS.queueNameExists) return new BrokerError('already-exists', message);
-  return new BrokerError(senderFault ? 'invalid-argument' : 'unavailable', message);
+  if (kind === SQS_ERRORS.queueNameExists) return new BrokerError('already-exists', message);
+  return new BrokerError(senderProblem ? 'invalid-argument' : 'unavailable', message);
 }

@@ -1,11 +1,11 @@
-import { COMMON_FAULTS, invalidParameterValue } from '../errors.js';
-import { AwsFault } from '../wire/error.js';
+import { COMMON_ERRORS, invalidParameterValue } from '../errors.js';
+import { AwsError } from '../wire/error.js';
 
 /** A request's structure, the same from either protocol, its types yet unchecked. */
 export type Input = Readonly<Record<string, unknown>>;
 
-function wrongType(name: string, expected: string): AwsFault {
-  return new AwsFault(COMMON_FAULTS.serialization, `The value of ${name} must be ${expected}.`);
+function wrongType(name: string, expected: string): AwsError {
+  return new AwsError(COMMON_ERRORS.serialization, `The value of ${name} must be ${expected}.`);
 }
 
 export function optionalText(input: Input, name: string): string | undefined {

@@ -1,11 +1,11 @@
-import { COMMON_FAULTS } from '../errors.js';
+import { COMMON_ERRORS } from '../errors.js';
 import type { Service } from '../errors.js';
 import type { Operation } from '../operation.js';
 import type { Exchange } from './request-call.js';
 import { SNS_OPERATIONS } from '../sns/operations/index.js';
 import { SQS_OPERATIONS } from '../sqs/operations/index.js';
 import { STS_OPERATIONS } from '../sts/operations/index.js';
-import { AwsFault } from '../wire/error.js';
+import { AwsError } from '../wire/error.js';
 import { readQuery } from '../wire/query.js';
 import { pathOf, QUEUE_PATH } from '../wire/request.js';
 import type { QueryRequest, RequestHead } from '../wire/request.js';
@@ -44,8 +44,8 @@ export function findOperation({ service, operation: name }: QueryRequest, exchan
   const operation = OPERATIONS[service].get(name);
   const onQueue = service === 'sqs' && QUEUE_PATH.test(pathOf(exchange.url));
   if (operation === undefined || (onQueue && NOT_ON_QUEUE_PATH.has(name))) {
-    throw new AwsFault(
-      COMMON_FAULTS.invalidAction,
+    throw new AwsError(
+      COMMON_ERRORS.invalidAction,
       `The action ${name.slice(0, 100)} is not valid for this endpoint.`,
     );
   }

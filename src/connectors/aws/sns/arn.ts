@@ -1,10 +1,10 @@
-import { invalidSnsParameter, SNS_FAULTS } from '../errors.js';
+import { invalidSnsParameter, SNS_ERRORS } from '../errors.js';
 import { optionalText } from '../requests/input.js';
 import type { Input } from '../requests/input.js';
 import { NO_REGION } from '../namespaces/schema.js';
 import { keyOfArn } from '../namespaces/namespaces.js';
 import type { Call } from '../operation.js';
-import { AwsFault } from '../wire/error.js';
+import { AwsError } from '../wire/error.js';
 import type { Topic } from './topics/topic-registry.js';
 
 const ARN_PARTS = 6;
@@ -38,7 +38,7 @@ export function resourceKeyOf(call: Call, input: Input, parameter: string): stri
 /** The topic a request names. Throws InvalidParameter and NotFound. */
 export function topicOf(call: Call, input: Input, parameter = 'TopicArn'): Topic {
   const topic = call.services.topics.find(resourceKeyOf(call, input, parameter));
-  if (topic === undefined) throw new AwsFault(SNS_FAULTS.notFound, 'Topic does not exist');
+  if (topic === undefined) throw new AwsError(SNS_ERRORS.notFound, 'Topic does not exist');
   return topic;
 }
 

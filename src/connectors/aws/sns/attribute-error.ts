@@ -1,14 +1,14 @@
 import { invalidSnsParameter } from '../errors.js';
 
 /** An invalid attribute value. The calling operation turns it into the error that the client sees. */
-export class AttributeFault extends Error {}
+export class AttributeError extends Error {}
 
-/** Calls `read` and converts an AttributeFault to InvalidParameter, with `prefix` before its message. */
+/** Calls `read` and converts an AttributeError to InvalidParameter, with `prefix` before its message. */
 export function faultsWith<T>(prefix: string, read: () => T): T {
   try {
     return read();
   } catch (error) {
-    if (error instanceof AttributeFault) throw invalidSnsParameter(prefix + error.message);
+    if (error instanceof AttributeError) throw invalidSnsParameter(prefix + error.message);
     throw error;
   }
 }

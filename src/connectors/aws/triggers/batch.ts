@@ -66,7 +66,7 @@ export class Batch {
       channel: this.#queue.channel,
       maxBytes: PAYLOAD_BYTES_MAX,
       inFlightMax: config.inFlightMax,
-      handOut: { kind: 'lease', leaseMs: 0 },
+      dispatchMode: { kind: 'lease', leaseMs: 0 },
       consumer: this.#consumer,
       isIntermediary: true,
     });

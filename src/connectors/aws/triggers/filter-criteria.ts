@@ -1,10 +1,10 @@
 import { tryParseBoundedObject } from '../../../base/json-depth.js';
 import { nextTurn } from '../../../base/turn.js';
-import { AttributeFault } from '../sns/attribute-error.js';
+import { AttributeError } from '../sns/attribute-error.js';
 import { checkFilterPolicy, LAMBDA_PATTERNS } from '../sns/filters/filter-policy-check.js';
 import { compileFilter, type FilterPolicy } from '../sns/filters/filter-policy.js';
 import { FILTER_STEPS_PER_TURN, FilterValues } from '../sns/filters/filter-values.js';
-import { AwsFault } from '../wire/error.js';
+import { AwsError } from '../wire/error.js';
 import type { TriggerSettings } from './schema.js';
 import type { SqsRecord } from './sqs-event.js';
 
@@ -29,7 +29,7 @@ export function recordFilter({ filterCriteria }: TriggerSettings, place: string)
       return policies.some((policy) => values.passes(policy, text));
     } catch (error) {
       // The message is too costly to match. It goes to the handler, because a message that does not match is deleted.
-      if (error instanceof AwsFault) return true;
+      if (error instanceof AwsError) return true;
       throw error;
     } finally {
       steps += text.length + values.stepsSpent;
@@ -41,7 +41,7 @@ function compile(pattern: string, place: string): FilterPolicy {
   try {
     return compileFilter(checkFilterPolicy(pattern, 'body', LAMBDA_PATTERNS) || '{}', 'body');
   } catch (error) {
-    if (!(error instanceof AttributeFault)) throw error;
+    if (!(error instanceof AttributeError)) throw error;
     throw new Error(`${place} is invalid: ${error.message.replace(/^FilterPolicy: /, '')}`, { cause: error });
   }
 }

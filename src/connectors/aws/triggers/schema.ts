@@ -84,7 +84,7 @@ export interface TriggerLists {
 }
 
 /** Errors in the combination of the lists and the allow-list, one line each. Host names are checked when the triggers start. */
-export function triggerFaults({ functions, triggers }: TriggerLists, allowList: string): readonly string[] {
+export function triggerProblems({ functions, triggers }: TriggerLists, allowList: string): readonly string[] {
   const allow = parseAllowList(allowList);
   const faults: string[] = [];
   const checkAddress = (place: string, url: string | undefined): void => {

@@ -24,7 +24,7 @@ export class Triggers {
   readonly #plans: TriggerPlan[] = [];
   #running: readonly QueueTrigger[] = [];
 
-  /** `lists` must have passed `triggerFaults`. Throws if a filter pattern is invalid. */
+  /** `lists` must have passed `triggerProblems`. Throws if a filter pattern is invalid. */
   constructor({ clock, log }: ConnectorContext, lists: TriggerLists, allowList: string) {
     const allow = parseAllowList(allowList);
     if (allow === undefined) throw new TypeError(`${ALLOW_SETTING} is not a valid allow-list`);

@@ -1,6 +1,7 @@
 import type { ChannelName } from '../../../core/channel-name.js';
 import { BrokerError } from '../../../core/errors.js';
 import type { Delivery } from '../../../core/queue-types.js';
+import { ON_CONTROLLER } from '../../../core/ports/placement.js';
 import { HANDSHAKE_CHANNEL, topicArn } from '../names.js';
 import { configFor } from '../namespaces/namespaces.js';
 import type { AwsServices } from '../operation.js';
@@ -37,7 +38,7 @@ export function mayHaveHandshakes({ broker }: WebhookServices): boolean {
 async function makeQueue(services: WebhookServices): Promise<void> {
   if (mayHaveHandshakes(services)) return;
   await services.broker.change([
-    { do: 'create-queue', channel: HANDSHAKE_CHANNEL, ifMissing: true, at: 'home' },
+    { do: 'create-queue', channel: HANDSHAKE_CHANNEL, ifMissing: true, at: ON_CONTROLLER },
   ]);
 }
 

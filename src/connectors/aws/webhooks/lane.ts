@@ -134,7 +134,7 @@ export class Lane {
         if (this.#isClosing()) return;
         this.#consumer = broker.consume({
           channel: this.#owner.channel,
-          handOut: { kind: 'lease', leaseMs: 0 },
+          dispatchMode: { kind: 'lease', leaseMs: 0 },
           credit: LANE_POSTS_MAX,
           consumer: this.#owner.endpoint,
           isIntermediary: true,

@@ -4,6 +4,7 @@ import type { Log } from '../../../base/log.js';
 import type { ChannelName } from '../../../core/channel-name.js';
 import type { OutgoingMessage } from '../../../core/message.js';
 import type { Delivery } from '../../../core/queue-types.js';
+import { ON_CONTROLLER } from '../../../core/ports/placement.js';
 import { parseAllowList } from '../../kit/outgoing/allow-list.js';
 import type { AllowList } from '../../kit/outgoing/allow-list.js';
 import { OutgoingHttp } from '../../kit/outgoing/http-client.js';
@@ -94,7 +95,7 @@ export class Webhooks {
   }
 
   /** Why an endpoint cannot be called at all; undefined when it may. Names are looked up when they are called. */
-  endpointFault(url: URL): string | undefined {
+  endpointProblem(url: URL): string | undefined {
     const host = url.hostname.replace(/^\[|\]$/g, '');
     return isIP(host) > 0 && !this.#allow.allowsAddress(host)
       ? "the address is not on the broker's allow-list (CONNECTORS_AWS_WEBHOOK_ALLOW)"
@@ -210,7 +211,13 @@ class SubscriptionLane implements LaneOwner {
     await signing.ready();
     if (broker.queueStats(this.channel) === undefined) {
       await broker.change([
-        { do: 'create-queue', channel: this.channel, settings: DELIVERY_QUEUE, ifMissing: true, at: 'home' },
+        {
+          do: 'create-queue',
+          channel: this.channel,
+          settings: DELIVERY_QUEUE,
+          ifMissing: true,
+          at: ON_CONTROLLER,
+        },
       ]);
     }
   }

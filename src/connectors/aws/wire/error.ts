@@ -11,25 +11,25 @@ export interface FaultKind {
 }
 
 /** An operation's refusal, ready for either protocol. */
-export class AwsFault extends Error {
+export class AwsError extends Error {
   readonly kind: FaultKind;
   /** Text of the Query protocol where it differs. */
   readonly queryMessage: string;
 
   constructor(kind: FaultKind, message: string, queryMessage = message) {
     super(message);
-    this.name = 'AwsFault';
+    this.name = 'AwsError';
     this.kind = kind;
     this.queryMessage = queryMessage;
   }
 
   /** Whether the sender is to blame; else it may try again. */
-  get senderFault(): boolean {
+  get senderProblem(): boolean {
     return this.kind.status < 500;
   }
 }
 
 /** `Sender` and `Receiver` of both protocols. */
-export function faultSide(fault: AwsFault): 'Sender' | 'Receiver' {
-  return fault.senderFault ? 'Sender' : 'Receiver';
+export function faultSide(fault: AwsError): 'Sender' | 'Receiver' {
+  return fault.senderProblem ? 'Sender' : 'Receiver';
 }

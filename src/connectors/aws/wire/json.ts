@@ -1,7 +1,7 @@
 import { isAscii, isUtf8 } from 'node:buffer';
-import { jsonLimitFault, type JsonLimits } from '../../../base/json-limits.js';
+import { jsonLimitProblem, type JsonLimits } from '../../../base/json-limits.js';
 import { tryParseObject } from '../../../base/json.js';
-import type { AwsFault } from './error.js';
+import type { AwsError } from './error.js';
 import { faultSide } from './error.js';
 
 const BACKSLASH = 0x5c;
@@ -29,7 +29,7 @@ export function parseJsonInput(body: Buffer): JsonInput | undefined {
 }
 
 function parseObject(text: string): Record<string, unknown> | undefined {
-  const fault = jsonLimitFault(text, JSON_LIMITS);
+  const fault = jsonLimitProblem(text, JSON_LIMITS);
   if (fault !== undefined) throw new JsonLimitError(fault);
   return tryParseObject(text);
 }
@@ -42,12 +42,12 @@ export function jsonString(text: string): string {
 }
 
 /** Body of a refusal in the JSON protocol. */
-export function writeJsonFault(fault: AwsFault): string {
+export function writeJsonError(fault: AwsError): string {
   const space = fault.kind.modelled ? 'com.amazonaws.sqs' : 'com.amazon.coral.service';
   return JSON.stringify({ __type: `${space}#${fault.kind.type}`, message: fault.message });
 }
 
 /** The header by which clients of both protocols see the same code. */
-export function queryErrorHeader(fault: AwsFault): string {
+export function queryErrorHeader(fault: AwsError): string {
   return `${fault.kind.code};${faultSide(fault)}`;
 }

@@ -1,4 +1,4 @@
-import type { AwsFault } from './error.js';
+import type { AwsError } from './error.js';
 import { faultSide } from './error.js';
 import type { MapShape, Shape, StructureShape } from './shape.js';
 import type { XmlAnswer } from './xml.js';
@@ -25,7 +25,7 @@ export function writeQueryJsonAnswer(answer: Omit<XmlAnswer, 'namespace'>): stri
   });
 }
 
-export function writeQueryJsonFault(fault: AwsFault, requestId: string): string {
+export function writeQueryJsonError(fault: AwsError, requestId: string): string {
   return JSON.stringify({
     Error: { Code: fault.kind.code, Message: fault.queryMessage, Type: faultSide(fault) },
     RequestId: requestId,

@@ -1,8 +1,8 @@
 import { XMLParser } from 'fast-xml-parser';
 import { describe, expect, it } from 'vitest';
-import { AwsFault } from './error.js';
+import { AwsError } from './error.js';
 import { entryMap, flatList, flatMap, memberList, scalar, scalars, structure } from './shape.js';
-import { escapeXml, writeXmlAnswer, writeXmlFault } from './xml.js';
+import { escapeXml, writeXmlAnswer, writeXmlError } from './xml.js';
 
 const answer = { operation: 'Op', namespace: 'urn:x', requestId: 'r-1' };
 
@@ -51,9 +51,9 @@ describe('XML of the Query protocol', () => {
   it('writes faults with the Query code, side and text', () => {
     const kind = { type: 'QueueDoesNotExist', code: 'AWS.X', status: 400, modelled: true };
     const sqs = { namespace: 'urn:x', requestId: 'r-1', detailed: true };
-    const text = writeXmlFault(new AwsFault(kind, 'json text', 'query <text>'), sqs);
+    const text = writeXmlError(new AwsError(kind, 'json text', 'query <text>'), sqs);
     expect(text).toContain('<Type>Sender</Type><Code>AWS.X</Code><Message>query &lt;text&gt;</Message>');
-    const receiver = writeXmlFault(new AwsFault({ ...kind, status: 503 }, 'm'), sqs);
+    const receiver = writeXmlError(new AwsError({ ...kind, status: 503 }, 'm'), sqs);
     expect(receiver).toContain('<Type>Receiver</Type>');
   });
 });

@@ -1,4 +1,4 @@
-import type { AwsFault } from './error.js';
+import type { AwsError } from './error.js';
 import { faultSide } from './error.js';
 import type { ListShape, MapShape, Shape, StructureShape } from './shape.js';
 
@@ -47,8 +47,8 @@ export function writeXmlAnswer(answer: XmlAnswer): string {
 }
 
 /** A refusal in the Query protocol. SQS has a detail in it, which is always empty; others have none. */
-export function writeXmlFault(
-  fault: AwsFault,
+export function writeXmlError(
+  fault: AwsError,
   {
     namespace,
     requestId,

@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto';
 import { percentDecode, percentEncode } from '../../../base/percent.js';
-import { channelName, channelNameFault, type ChannelName } from '../../../core/channel-name.js';
+import { channelName, channelNameProblem, type ChannelName } from '../../../core/channel-name.js';
 import { invalidArgument, resourceNotFound } from '../errors.js';
 import { keyPrefix, nameOfKey, prefixOfKey } from '../../kit/access/namespaces.js';
 
@@ -136,8 +136,8 @@ export function orderingKeyOfChannel(subscriptionId: string, channel: string): s
 
 function checkId(name: string, collection: Collection, id: string): void {
   if (!isPossibleId(id)) throw invalidName(name, collection);
-  const fault = channelNameFault(`gcp.${id}`);
-  if (fault !== undefined) throw invalidArgument(`Invalid resource name given (name=${name}): ${fault}.`);
+  const problem = channelNameProblem(`gcp.${id}`);
+  if (problem !== undefined) throw invalidArgument(`Invalid resource name given (name=${name}): ${problem}.`);
 }
 
 function isPossibleId(id: string): boolean {

@@ -3,7 +3,12 @@ import { encodeMessage, MessageView } from '../../../core/message-codec.js';
 import type { Destination, PublishRequest, TopicMessage } from '../../kit/resources/resources.js';
 import { requireAccess } from '../requests/access.js';
 import { filterExplainer } from '../messages/filter.js';
-import { GCP_PROTOCOL, messageAttributes, outgoingMessages, translateOrigin } from '../messages/message-mapping.js';
+import {
+  GCP_PROTOCOL,
+  messageAttributes,
+  outgoingMessages,
+  translateOrigin,
+} from '../messages/message-mapping.js';
 import { routeOf } from '../registry/catalog.js';
 import { subscriptionChannel } from '../names/resource-names.js';
 import type { GcpServices } from '../services.js';

@@ -23,10 +23,10 @@ export function checkRequest(request: PublishRequestView, bytesMax: number): voi
   }
 }
 
-function badCount(count: number, fault: 'small' | 'large', bound: number): Error {
-  const edge = fault === 'small' ? 'minimum' : 'maximum';
+function badCount(count: number, problem: 'small' | 'large', bound: number): Error {
+  const edge = problem === 'small' ? 'minimum' : 'maximum';
   return invalidArgument(
-    `The value for message_count is too ${fault}. You passed ${count} in the request, but the ${edge} value is ${bound}.`,
+    `The value for message_count is too ${problem}. You passed ${count} in the request, but the ${edge} value is ${bound}.`,
   );
 }
 

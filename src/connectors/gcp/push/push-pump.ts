@@ -112,7 +112,7 @@ export class PushPump {
       this.#credit = credit;
       this.#consumer = services.broker.consume({
         channel: subscriptionChannel(this.#info.id),
-        handOut: { kind: 'lease', leaseMs: this.#timeoutMs() + PUSH_LIMITS.leaseMarginMs },
+        dispatchMode: { kind: 'lease', leaseMs: this.#timeoutMs() + PUSH_LIMITS.leaseMarginMs },
         credit,
         creditBytes: Math.max(PUSH_LIMITS.bytesMax - this.#bytesUnderWay, 1),
         perSubChannelMax: 1,

@@ -8,7 +8,12 @@ import type { Placement } from '../../../core/ports/placement.js';
 import type { RegistryEntry } from '../../../core/registry/types.js';
 import { compileFilter, filterExplainer } from '../messages/filter.js';
 import { messageAttributes, messageOrderingKey } from '../messages/message-mapping.js';
-import { orderingKeySuffix, missingResource, subscriptionChannel, topicChannel } from '../names/resource-names.js';
+import {
+  orderingKeySuffix,
+  missingResource,
+  subscriptionChannel,
+  topicChannel,
+} from '../names/resource-names.js';
 import { Projects } from '../names/projects.js';
 import { CreationTimes } from './creation-times.js';
 import {

@@ -2,7 +2,12 @@ import { create } from '@bufbuild/protobuf';
 import { DurationSchema, type Duration } from '@bufbuild/protobuf/wkt';
 import type { QueueSettings } from '../../../core/queue-types.js';
 import { GCP_LIMITS } from '../config.js';
-import { checkDuration, durationMs, RETENTION_SECONDS_MAX, RETENTION_SECONDS_MIN } from '../requests/durations.js';
+import {
+  checkDuration,
+  durationMs,
+  RETENTION_SECONDS_MAX,
+  RETENTION_SECONDS_MIN,
+} from '../requests/durations.js';
 import { badAckDeadline, invalidArgument } from '../errors.js';
 import { compileFilter } from '../messages/filter.js';
 import { checkLabels } from '../requests/labels.js';

@@ -1,4 +1,9 @@
-import { checkDuration, durationMs, RETENTION_SECONDS_MAX, RETENTION_SECONDS_MIN } from '../requests/durations.js';
+import {
+  checkDuration,
+  durationMs,
+  RETENTION_SECONDS_MAX,
+  RETENTION_SECONDS_MIN,
+} from '../requests/durations.js';
 import { invalidArgument } from '../errors.js';
 import { checkLabels } from '../requests/labels.js';
 import type { Subscription, Topic } from '../wire/gen/google/pubsub/v1/pubsub_pb.js';

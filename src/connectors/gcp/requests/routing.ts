@@ -1,4 +1,4 @@
-import type { RoutingTarget } from '../../../core/ports/placement.js';
+import { ON_CONTROLLER, type RoutingTarget } from '../../../core/ports/placement.js';
 import type { RoutedService, TargetOf } from '../../kit/forwarding/grpc/methods.js';
 import type { Projects } from '../names/projects.js';
 import { subscriptionChannel } from '../names/resource-names.js';
@@ -44,7 +44,7 @@ export function gcpRouting(projects: Projects): Omit<RoutedService, 'definition'
     subscriptionTarget(projects.keyOf(subscription, 'subscriptions'));
   const targets: Record<string, TargetOf> = {};
   for (const method of AT_SUBSCRIPTION) targets[method] = atSubscription;
-  for (const method of AT_CONTROLLER) targets[method] = () => 'home';
+  for (const method of AT_CONTROLLER) targets[method] = () => ON_CONTROLLER;
   // As on a single node, a drain answers a waiting Pull with no messages.
   return { targets, waiting: new Set(['pull']), emptyAnswers: { pull: Buffer.alloc(0) } };
 }

@@ -82,7 +82,7 @@ class JsonChecker {
       default:
         if (!Array.isArray(json)) return this.#single(field, json, path);
         this.#violations.push(
-          payloadFault(
+          payloadProblem(
             path,
             `Unknown name "${field.name}"`,
             'Proto field is not repeating, cannot start list.',
@@ -129,7 +129,7 @@ class JsonChecker {
 
   #unknown(name: string, path: string): void {
     const where = path === '' ? `Unknown name "${name}"` : `Unknown name "${name}" at '${path}'`;
-    this.#violations.push(payloadFault(path, where, 'Cannot find field.'));
+    this.#violations.push(payloadProblem(path, where, 'Cannot find field.'));
   }
 
   #invalid(path: string, type: string, json: JsonValue): JsonValue {
@@ -150,7 +150,7 @@ function shown(json: JsonValue): string {
   }
 }
 
-function payloadFault(field: string, where: string, what: string): FieldViolation {
+function payloadProblem(field: string, where: string, what: string): FieldViolation {
   return { field, description: `Invalid JSON payload received. ${where}: ${what}` };
 }
 

@@ -6,7 +6,7 @@ import {
   type JsonValue,
   type Message,
 } from '@bufbuild/protobuf';
-import { jsonLimitFault, type JsonLimits } from '../../../base/json-limits.js';
+import { jsonLimitProblem, type JsonLimits } from '../../../base/json-limits.js';
 import { isObject } from '../../../base/json.js';
 import { invalidArgument } from '../errors.js';
 import { checkMessageJson, fieldNamed } from './json-check.js';
@@ -103,9 +103,9 @@ function parse(body: Uint8Array, limits: JsonLimits): JsonValue {
 }
 
 function requireLimits(text: string, limits: JsonLimits): void {
-  const fault = jsonLimitFault(text, limits);
-  if (fault !== undefined)
-    throw badJson([{ field: '', description: `Invalid JSON payload received. ${fault}` }]);
+  const problem = jsonLimitProblem(text, limits);
+  if (problem !== undefined)
+    throw badJson([{ field: '', description: `Invalid JSON payload received. ${problem}` }]);
 }
 
 /** `error` is what the strict parser said of the text. Its positions are the client's, so it is the one to report. */

@@ -2,12 +2,12 @@ import type { StepBudget } from '../../../base/step-budget.js';
 import type { AvroNode } from './avro-node.js';
 import { SCHEMA_LIMITS } from './limits.js';
 import type { MessageData } from './message-data.js';
-import { SchemaFault } from './schema-error.js';
+import { SchemaError } from './schema-error.js';
 
 /** A long has 64 bits, seven a byte. */
 const VARINT_BYTES_MAX = 10;
 
-/** Checks a value in Avro's binary encoding without building it; throws `SchemaFault`. */
+/** Checks a value in Avro's binary encoding without building it; throws `SchemaError`. */
 export function checkAvroBinary(type: AvroNode, data: MessageData): void {
   new Walk(data).all(type);
 }
@@ -24,13 +24,13 @@ class Walk {
 
   all(type: AvroNode): void {
     this.#value(type, 0);
-    if (this.#at < this.#data.length) throw new SchemaFault('the data continues after the end of the value');
+    if (this.#at < this.#data.length) throw new SchemaError('the data continues after the end of the value');
   }
 
   #value(type: AvroNode, depth: number): void {
     this.#budget.spend(1);
     if (depth > SCHEMA_LIMITS.avroBinaryDepthMax) {
-      throw new SchemaFault(`the data is nested deeper than ${SCHEMA_LIMITS.avroBinaryDepthMax} levels`);
+      throw new SchemaError(`the data is nested deeper than ${SCHEMA_LIMITS.avroBinaryDepthMax} levels`);
     }
     switch (type.typeName) {
       case 'null':
@@ -64,7 +64,7 @@ class Walk {
       case 'union': {
         const branch = type.types[this.#long()];
         if (branch === undefined)
-          throw new SchemaFault('the data selects a union branch that the schema does not have');
+          throw new SchemaError('the data selects a union branch that the schema does not have');
         this.#value(branch, depth);
         return;
       }
@@ -76,7 +76,7 @@ class Walk {
   #symbol(type: AvroNode): void {
     const index = this.#long();
     if (index < 0 || index >= type.symbols.size) {
-      throw new SchemaFault('the data selects an enum symbol that the schema does not have');
+      throw new SchemaError('the data selects an enum symbol that the schema does not have');
     }
   }
 
@@ -87,7 +87,7 @@ class Walk {
       const items = Math.abs(count);
       // Each takes a byte at least.
       if (items > this.#data.length - this.#at) {
-        throw new SchemaFault('the data declares more items than it contains');
+        throw new SchemaError('the data declares more items than it contains');
       }
       for (let left = items; left > 0; left--) {
         if (typeName === 'map') this.#skip(this.#long());
@@ -97,7 +97,7 @@ class Walk {
   }
 
   #skip(bytes: number): void {
-    if (bytes < 0 || bytes > this.#data.length - this.#at) throw new SchemaFault('the data is truncated');
+    if (bytes < 0 || bytes > this.#data.length - this.#at) throw new SchemaError('the data is truncated');
     this.#at += bytes;
   }
 
@@ -106,11 +106,11 @@ class Walk {
     let value = 0;
     for (let i = 0, scale = 1; i < VARINT_BYTES_MAX; i++, scale *= 128) {
       const byte = this.#data[this.#at];
-      if (byte === undefined) throw new SchemaFault('the data is truncated');
+      if (byte === undefined) throw new SchemaError('the data is truncated');
       this.#at++;
       value += (byte & 0x7f) * scale;
       if (byte < 0x80) return value % 2 === 0 ? value / 2 : -(value + 1) / 2;
     }
-    throw new SchemaFault('the data has a number of more than 64 bits');
+    throw new SchemaError('the data has a number of more than 64 bits');
   }
 }

@@ -13,19 +13,19 @@ const KEY_STEPS = 8;
  * Why a JSON value is not of the type in Avro's JSON encoding, or undefined: unions as `{"string": "x"}`, bytes as strings of
  * the characters U+0000 to U+00FF. Fields with a default may be missing; those the schema does not name are ignored.
  */
-export function avroJsonFault(type: AvroNode, value: unknown, budget: StepBudget): string | undefined {
-  return new Walk(budget, false).fault(type, value);
+export function avroJsonProblem(type: AvroNode, value: unknown, budget: StepBudget): string | undefined {
+  return new Walk(budget, false).problem(type, value);
 }
 
 /** The same for a field's default, where a union has a bare value of its first branch. */
-export function avroDefaultFault(type: AvroNode, value: unknown, budget: StepBudget): string | undefined {
-  return new Walk(budget, true).fault(type, value);
+export function avroDefaultProblem(type: AvroNode, value: unknown, budget: StepBudget): string | undefined {
+  return new Walk(budget, true).problem(type, value);
 }
 
 class Walk {
   readonly #budget: StepBudget;
   readonly #isDefault: boolean;
-  /** Keys from the top to the current value. After a fault it leads to the faulty value. */
+  /** Keys from the top to the current value. After a problem it leads to the faulty value. */
   readonly #path: (string | number)[] = [];
 
   constructor(budget: StepBudget, isDefault: boolean) {
@@ -33,19 +33,19 @@ class Walk {
     this.#isDefault = isDefault;
   }
 
-  fault(type: AvroNode, value: unknown): string | undefined {
-    const fault = this.#value(type, value);
-    if (fault === undefined || this.#path.length > SCHEMA_LIMITS.depthMax) return fault;
-    return `${this.#path.join('.') || 'the value'}: ${fault}`;
+  problem(type: AvroNode, value: unknown): string | undefined {
+    const problem = this.#value(type, value);
+    if (problem === undefined || this.#path.length > SCHEMA_LIMITS.depthMax) return problem;
+    return `${this.#path.join('.') || 'the value'}: ${problem}`;
   }
 
   #below(key: string | number, type: AvroNode, value: unknown): string | undefined {
     if (this.#path.push(key) > SCHEMA_LIMITS.depthMax) {
       return `the data is nested deeper than ${SCHEMA_LIMITS.depthMax} levels`;
     }
-    const fault = this.#value(type, value);
-    if (fault === undefined) this.#path.pop();
-    return fault;
+    const problem = this.#value(type, value);
+    if (problem === undefined) this.#path.pop();
+    return problem;
   }
 
   #value(type: AvroNode, value: unknown): string | undefined {
@@ -73,8 +73,8 @@ class Walk {
 
   #items(type: AvroNode, items: readonly unknown[]): string | undefined {
     for (let index = 0; index < items.length; index++) {
-      const fault = this.#below(index, type, items[index]);
-      if (fault !== undefined) return fault;
+      const problem = this.#below(index, type, items[index]);
+      if (problem !== undefined) return problem;
     }
     return undefined;
   }
@@ -88,8 +88,8 @@ class Walk {
       const field = type.fields.get(key);
       if (field !== undefined && field.defaultJson === undefined) required++;
       const inner = field?.type ?? type.types[0];
-      const fault = inner === undefined ? undefined : this.#below(key, inner, value[key]);
-      if (fault !== undefined) return fault;
+      const problem = inner === undefined ? undefined : this.#below(key, inner, value[key]);
+      if (problem !== undefined) return problem;
     }
     if (required === type.requiredCount) return undefined;
     this.#budget.spend(type.fields.size);

@@ -13,8 +13,12 @@ const PROMOTIONS: Readonly<Record<string, readonly string[]>> = {
 const PAIR_STEPS = 4;
 
 /** Why `reader` cannot read every value of `writer` under Avro's schema resolution, or undefined if it can. */
-export function resolutionFault(reader: AvroNode, writer: AvroNode, budget: StepBudget): string | undefined {
-  return new Resolution(budget).fault(reader, writer);
+export function resolutionProblem(
+  reader: AvroNode,
+  writer: AvroNode,
+  budget: StepBudget,
+): string | undefined {
+  return new Resolution(budget).problem(reader, writer);
 }
 
 class Resolution {
@@ -26,12 +30,12 @@ class Resolution {
     this.#budget = budget;
   }
 
-  fault(reader: AvroNode, writer: AvroNode): string | undefined {
+  problem(reader: AvroNode, writer: AvroNode): string | undefined {
     this.#budget.spend(PAIR_STEPS + reader.aliases.length);
     if (writer.typeName === 'union') {
       for (const branch of writer.types) {
-        const fault = this.fault(reader, branch);
-        if (fault !== undefined) return fault;
+        const problem = this.problem(reader, branch);
+        if (problem !== undefined) return problem;
       }
       return undefined;
     }
@@ -41,7 +45,7 @@ class Resolution {
       return this.#records.get(key);
     }
     if (reader.typeName === writer.typeName && reader.types.length > 0) {
-      return this.fault(reader.types[0] as AvroNode, writer.types[0] as AvroNode);
+      return this.problem(reader.types[0] as AvroNode, writer.types[0] as AvroNode);
     }
     return this.#reads(reader, writer)
       ? undefined
@@ -51,8 +55,8 @@ class Resolution {
   #reads(reader: AvroNode, writer: AvroNode): boolean {
     if (reader.typeName === 'union') {
       const sameName = reader.branches.get(writer.name ?? writer.typeName);
-      if (sameName !== undefined && this.fault(sameName, writer) === undefined) return true;
-      return reader.types.some((branch) => branch !== sameName && this.fault(branch, writer) === undefined);
+      if (sameName !== undefined && this.problem(sameName, writer) === undefined) return true;
+      return reader.types.some((branch) => branch !== sameName && this.problem(branch, writer) === undefined);
     }
     if (reader.typeName !== writer.typeName)
       return PROMOTIONS[reader.typeName]?.includes(writer.typeName) === true;
@@ -71,8 +75,8 @@ class Resolution {
       if (other !== undefined) return `the aliases of ${place} match several fields`;
       if (written === undefined && defaultJson === undefined)
         return `${place} is in only one revision and has no default`;
-      const fault = written === undefined ? undefined : this.fault(type, written.type);
-      if (fault !== undefined) return fault;
+      const problem = written === undefined ? undefined : this.problem(type, written.type);
+      if (problem !== undefined) return problem;
     }
     return undefined;
   }

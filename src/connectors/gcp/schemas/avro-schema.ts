@@ -3,16 +3,16 @@ import { isObject } from '../../../base/json.js';
 import { StepBudget } from '../../../base/step-budget.js';
 import { avro } from '../../kit/on-demand.js';
 import { checkAvroBinary } from './avro-binary.js';
-import { avroDefaultFault, avroJsonFault } from './avro-json.js';
+import { avroDefaultProblem, avroJsonProblem } from './avro-json.js';
 import { avroNodes, type AvroNode } from './avro-node.js';
-import { resolutionFault } from './avro-resolution.js';
+import { resolutionProblem } from './avro-resolution.js';
 import type { CompiledSchema, DataEncoding, SchemaOrigin } from './compiled-schema.js';
 import { SCHEMA_LIMITS } from './limits.js';
 import { type MessageData } from './message-data.js';
-import { faultOf, SchemaFault } from './schema-error.js';
+import { faultOf, SchemaError } from './schema-error.js';
 
 /**
- * Compiles an Avro definition (Avro 1.11); throws `SchemaFault`. The library only checks the definition and resolves its
+ * Compiles an Avro definition (Avro 1.11); throws `SchemaError`. The library only checks the definition and resolves its
  * names. It would expand shared records for defaults and data, at a cost that grows exponentially.
  */
 export function compileAvro(definition: string, origin: SchemaOrigin): CompiledSchema {
@@ -20,18 +20,18 @@ export function compileAvro(definition: string, origin: SchemaOrigin): CompiledS
   try {
     json = JSON.parse(definition);
   } catch (error) {
-    throw new SchemaFault(`the definition is not valid JSON: ${faultOf(error)}`);
+    throw new SchemaError(`the definition is not valid JSON: ${faultOf(error)}`);
   }
   checkDepth(json, 0);
   const size = { total: 0, nameChars: 0 };
   const bare = withoutDefaults(json, size);
   if (origin === 'request' && size.total > SCHEMA_LIMITS.avroSizeMax) {
-    throw new SchemaFault(
+    throw new SchemaError(
       `the definition has too many types, fields and symbols: its size is ${size.total}, and the limit is ${SCHEMA_LIMITS.avroSizeMax}`,
     );
   }
   if (origin === 'request' && size.nameChars > SCHEMA_LIMITS.nameCharsMax) {
-    throw new SchemaFault(`the definition has a name of more than ${SCHEMA_LIMITS.nameCharsMax} characters`);
+    throw new SchemaError(`the definition has a name of more than ${SCHEMA_LIMITS.nameCharsMax} characters`);
   }
   try {
     const options = { noAnonymousTypes: true, omitRecordMethods: true, wrapUnions: true };
@@ -39,7 +39,7 @@ export function compileAvro(definition: string, origin: SchemaOrigin): CompiledS
     if (origin === 'request') checkNodes(nodes);
     return new AvroSchema(nodes[0]);
   } catch (error) {
-    throw new SchemaFault(faultOf(error));
+    throw new SchemaError(faultOf(error));
   }
 }
 
@@ -56,30 +56,30 @@ class AvroSchema implements CompiledSchema {
       checkAvroBinary(this.#root, data);
       return;
     }
-    const fault = avroJsonFault(this.#root, data.json().value, data.budget);
-    if (fault !== undefined) throw new SchemaFault(fault);
+    const problem = avroJsonProblem(this.#root, data.json().value, data.budget);
+    if (problem !== undefined) throw new SchemaError(problem);
   }
 
   checkFollows(before: CompiledSchema): void {
-    if (!(before instanceof AvroSchema)) throw new SchemaFault('the earlier revision is not an Avro schema');
+    if (!(before instanceof AvroSchema)) throw new SchemaError('the earlier revision is not an Avro schema');
     const budget = new StepBudget(SCHEMA_LIMITS.definitionSteps);
-    let fault: string | undefined;
+    let problem: string | undefined;
     try {
       // Each must be able to read what the other wrote.
-      fault =
-        resolutionFault(this.#root, before.#root, budget) ??
-        resolutionFault(before.#root, this.#root, budget);
+      problem =
+        resolutionProblem(this.#root, before.#root, budget) ??
+        resolutionProblem(before.#root, this.#root, budget);
     } catch (error) {
-      fault = `the revisions cannot be compared: ${faultOf(error)}`;
+      problem = `the revisions cannot be compared: ${faultOf(error)}`;
     }
-    if (fault !== undefined) throw new SchemaFault(fault);
+    if (problem !== undefined) throw new SchemaError(problem);
   }
 }
 
 function checkDepth(value: unknown, depth: number): void {
   if (typeof value !== 'object' || value === null) return;
   if (depth > SCHEMA_LIMITS.depthMax) {
-    throw new SchemaFault(`the definition is nested deeper than ${SCHEMA_LIMITS.depthMax} levels`);
+    throw new SchemaError(`the definition is nested deeper than ${SCHEMA_LIMITS.depthMax} levels`);
   }
   for (const part of Object.values(value)) checkDepth(part, depth + 1);
 }
@@ -112,13 +112,13 @@ function checkNodes(nodes: readonly AvroNode[]): void {
   for (const node of nodes) {
     // A few bytes of data could stand for any number of such items.
     if (node.typeName === 'array' && node.types[0]?.isEmpty === true) {
-      throw new SchemaFault('arrays of items that encode to zero bytes, such as null, are not supported');
+      throw new SchemaError('arrays of items that encode to zero bytes, such as null, are not supported');
     }
     for (const [name, { type, defaultJson }] of node.fields) {
-      const fault = defaultJson === undefined ? undefined : avroDefaultFault(type, defaultJson, budget);
-      if (fault === undefined) continue;
+      const problem = defaultJson === undefined ? undefined : avroDefaultProblem(type, defaultJson, budget);
+      if (problem === undefined) continue;
       const hint = type.typeName === 'union' ? '; the default of a union must match its first branch' : '';
-      throw new SchemaFault(`the default of field '${name}' is invalid (${fault})${hint}`);
+      throw new SchemaError(`the default of field '${name}' is invalid (${problem})${hint}`);
     }
   }
 }

@@ -4,7 +4,7 @@ import { StepBudget, StepLimitError } from '../../../base/step-budget.js';
 import { Schema_Type } from '../wire/gen/google/pubsub/v1/schema_pb.js';
 import { compileSchema, type DataEncoding } from './compiled-schema.js';
 import { MessageData } from './message-data.js';
-import { SchemaFault } from './schema-error.js';
+import { SchemaError } from './schema-error.js';
 
 const avro = (schema: unknown) =>
   compileSchema(Schema_Type.AVRO, typeof schema === 'string' ? schema : JSON.stringify(schema));
@@ -15,7 +15,7 @@ type Compiled = ReturnType<typeof avro>;
 const ok = (schema: Compiled, data: string | Uint8Array, encoding: DataEncoding = 'JSON'): void =>
   schema.check(new MessageData(Buffer.from(data)), encoding);
 const no = (schema: Compiled, data: string | Uint8Array, encoding: DataEncoding = 'JSON'): void => {
-  expect(() => ok(schema, data, encoding)).toThrow(SchemaFault);
+  expect(() => ok(schema, data, encoding)).toThrow(SchemaError);
 };
 
 describe('Avro', () => {
@@ -115,7 +115,7 @@ describe('Avro', () => {
     `${'{"type":"array","items":'.repeat(200)}"int"${'}'.repeat(200)}`,
     `"${' '.repeat(310_000)}"`,
   ])('refuses a definition (%#)', (definition) => {
-    expect(() => avro(definition)).toThrow(SchemaFault);
+    expect(() => avro(definition)).toThrow(SchemaError);
   });
 
   it('lets a revision follow that both sides can read', () => {
@@ -123,10 +123,10 @@ describe('Avro', () => {
     avro(record({ name: 'a', type: 'int' }, { name: 'b', type: 'int', default: 0 })).checkFollows(first);
     expect(() =>
       avro(record({ name: 'a', type: 'int' }, { name: 'b', type: 'int' })).checkFollows(first),
-    ).toThrow(SchemaFault);
-    expect(() => avro(record({ name: 'a', type: 'string' })).checkFollows(first)).toThrow(SchemaFault);
+    ).toThrow(SchemaError);
+    expect(() => avro(record({ name: 'a', type: 'string' })).checkFollows(first)).toThrow(SchemaError);
     // A wider number is read back by the new side only.
-    expect(() => avro(record({ name: 'a', type: 'long' })).checkFollows(first)).toThrow(SchemaFault);
+    expect(() => avro(record({ name: 'a', type: 'long' })).checkFollows(first)).toThrow(SchemaError);
   });
 });
 
@@ -203,7 +203,7 @@ describe('Protocol Buffers', () => {
     'edition = "2023"; message A { int32 x = 1; }',
     `syntax = "proto3"; ${'message A { '.repeat(2000)}`,
   ])('refuses a definition (%#)', (definition) => {
-    expect(() => proto(definition)).toThrow(SchemaFault);
+    expect(() => proto(definition)).toThrow(SchemaError);
   });
 
   it('lets a revision add and remove optional fields only', () => {
@@ -238,11 +238,11 @@ it('ends on anything with a fault or without', () => {
             try {
               schema.check(new MessageData(Buffer.from(data)), encoding);
             } catch (caught) {
-              expect(caught).toBeInstanceOf(SchemaFault);
+              expect(caught).toBeInstanceOf(SchemaError);
             }
           }
         } catch (caught) {
-          expect(caught).toBeInstanceOf(SchemaFault);
+          expect(caught).toBeInstanceOf(SchemaError);
         }
       },
     ),
@@ -297,7 +297,7 @@ it('takes or refuses any data for schemas that are whole', () => {
         try {
           schema.check(new MessageData(bytes), encoding);
         } catch (caught) {
-          expect(caught).toBeInstanceOf(SchemaFault);
+          expect(caught).toBeInstanceOf(SchemaError);
         }
       },
     ),

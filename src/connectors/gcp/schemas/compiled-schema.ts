@@ -2,7 +2,7 @@ import { SCHEMA_LIMITS } from './limits.js';
 import { Encoding, Schema_Type } from '../wire/gen/google/pubsub/v1/schema_pb.js';
 import { compileAvro } from './avro-schema.js';
 import type { MessageData } from './message-data.js';
-import { SchemaFault } from './schema-error.js';
+import { SchemaError } from './schema-error.js';
 import { compileDescriptorSet, compileProtobuf } from './protobuf-schema.js';
 import type { DefinitionRecord } from './records.js';
 
@@ -15,36 +15,36 @@ export type SchemaOrigin = 'request' | 'store';
 /** A definition that was understood. Pure. */
 export interface CompiledSchema {
   readonly type: 'AVRO' | 'PROTOCOL_BUFFER';
-  /** Throws `SchemaFault` when the data is no value of the schema, and `StepLimitError` when its budget is used up. */
+  /** Throws `SchemaError` when the data is no value of the schema, and `StepLimitError` when its budget is used up. */
   check(data: MessageData, encoding: DataEncoding): void;
-  /** Throws `SchemaFault` when the schema cannot follow `before`, which is of the same type. */
+  /** Throws `SchemaError` when the schema cannot follow `before`, which is of the same type. */
   checkFollows(before: CompiledSchema): void;
 }
 
-/** Understands a revision's text or compiled schema; throws `SchemaFault`. */
+/** Understands a revision's text or compiled schema; throws `SchemaError`. */
 export function compileRecord(
   type: Schema_Type,
   { definition, compiled }: DefinitionRecord,
   origin: SchemaOrigin,
 ): CompiledSchema {
   if (compiled === undefined) return compileSchema(type, definition, origin);
-  if (definition !== '') throw new SchemaFault('set either definition or compiled_proto_schema, not both');
+  if (definition !== '') throw new SchemaError('set either definition or compiled_proto_schema, not both');
   if (type !== Schema_Type.PROTOCOL_BUFFER)
-    throw new SchemaFault('a compiled_proto_schema needs the type PROTOCOL_BUFFER');
+    throw new SchemaError('a compiled_proto_schema needs the type PROTOCOL_BUFFER');
   if (Buffer.byteLength(compiled.compiledBytes, 'base64') > SCHEMA_LIMITS.definitionBytesMax)
-    throw new SchemaFault(`compiled_bytes is larger than ${SCHEMA_LIMITS.definitionBytesMax} bytes`);
+    throw new SchemaError(`compiled_bytes is larger than ${SCHEMA_LIMITS.definitionBytesMax} bytes`);
   return compileDescriptorSet(compiled);
 }
 
-/** Understands a definition; throws `SchemaFault`. */
+/** Understands a definition; throws `SchemaError`. */
 export function compileSchema(
   type: Schema_Type,
   definition: string,
   origin: SchemaOrigin = 'request',
 ): CompiledSchema {
-  if (definition === '') throw new SchemaFault('the definition is empty');
+  if (definition === '') throw new SchemaError('the definition is empty');
   if (Buffer.byteLength(definition) > SCHEMA_LIMITS.definitionBytesMax) {
-    throw new SchemaFault(`the definition is larger than ${SCHEMA_LIMITS.definitionBytesMax} bytes`);
+    throw new SchemaError(`the definition is larger than ${SCHEMA_LIMITS.definitionBytesMax} bytes`);
   }
   switch (type) {
     case Schema_Type.AVRO:
@@ -52,7 +52,7 @@ export function compileSchema(
     case Schema_Type.PROTOCOL_BUFFER:
       return compileProtobuf(definition, origin);
     default:
-      throw new SchemaFault('the type must be AVRO or PROTOCOL_BUFFER');
+      throw new SchemaError('the type must be AVRO or PROTOCOL_BUFFER');
   }
 }
 

@@ -7,7 +7,7 @@ import {
 } from '@bufbuild/protobuf/wkt';
 import { SCHEMA_LIMITS } from './limits.js';
 import type { CompiledRecord } from './records.js';
-import { SchemaFault } from './schema-error.js';
+import { SchemaError } from './schema-error.js';
 
 /** The root message of a `compiled_proto_schema`. The set may leave out the `wellKnown` files, and may list its files in any order. */
 export function rootMessageOf(
@@ -16,11 +16,11 @@ export function rootMessageOf(
 ): DescMessage {
   const { file: files } = fromBinary(FileDescriptorSetSchema, Buffer.from(compiledBytes, 'base64'));
   if (files.some(({ syntax }) => syntax === 'editions'))
-    throw new SchemaFault('editions are not supported: use proto2 or proto3');
+    throw new SchemaError('editions are not supported: use proto2 or proto3');
   const messages = files.flatMap(({ messageType }) => withNested(messageType));
   const fields = messages.flatMap(({ field }) => field);
   if (files.length + messages.length + fields.length > SCHEMA_LIMITS.protobufStatementsMax)
-    throw new SchemaFault(
+    throw new SchemaError(
       `compiled_bytes has more than ${SCHEMA_LIMITS.protobufStatementsMax} files, messages and fields`,
     );
   // Only protoc fills these in.
@@ -31,7 +31,7 @@ export function rootMessageOf(
   const registry = createFileRegistry(all, (name) => wellKnown.get(name) ?? byName.get(name));
   const message = registry.getMessage(rootMessage.replace(/^\./, ''));
   if (message === undefined)
-    throw new SchemaFault(`compiled_bytes has no message with the full name '${rootMessage}' (root_message)`);
+    throw new SchemaError(`compiled_bytes has no message with the full name '${rootMessage}' (root_message)`);
   return message;
 }
 

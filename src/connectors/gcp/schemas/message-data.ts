@@ -2,7 +2,7 @@ import { isUtf8 } from 'node:buffer';
 import { isJsonTooDeep, JSON_DEPTH_MAX } from '../../../base/json-depth.js';
 import { StepBudget } from '../../../base/step-budget.js';
 import { SCHEMA_LIMITS } from './limits.js';
-import { faultOf, SchemaFault } from './schema-error.js';
+import { faultOf, SchemaError } from './schema-error.js';
 
 /** The budget for validating this many bytes of messages against all candidate revisions. */
 export function validationBudget(bytes: number): StepBudget {
@@ -13,28 +13,28 @@ export function validationBudget(bytes: number): StepBudget {
 export class MessageData {
   readonly bytes: Uint8Array;
   readonly budget: StepBudget;
-  #json: { readonly text: string; readonly value: unknown } | SchemaFault | undefined;
+  #json: { readonly text: string; readonly value: unknown } | SchemaError | undefined;
 
   constructor(bytes: Uint8Array, budget = validationBudget(bytes.length)) {
     this.bytes = bytes;
     this.budget = budget;
   }
 
-  /** Throws `SchemaFault` if the data is not JSON. */
+  /** Throws `SchemaError` if the data is not JSON. */
   json(): { readonly text: string; readonly value: unknown } {
     this.#json ??= parse(this.bytes);
-    if (this.#json instanceof SchemaFault) throw this.#json;
+    if (this.#json instanceof SchemaError) throw this.#json;
     return this.#json;
   }
 }
 
-function parse(bytes: Uint8Array): { readonly text: string; readonly value: unknown } | SchemaFault {
-  if (!isUtf8(bytes)) return new SchemaFault('the data is not valid UTF-8');
+function parse(bytes: Uint8Array): { readonly text: string; readonly value: unknown } | SchemaError {
+  if (!isUtf8(bytes)) return new SchemaError('the data is not valid UTF-8');
   const text = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength).toString();
-  if (isJsonTooDeep(text)) return new SchemaFault(`the data is nested deeper than ${JSON_DEPTH_MAX} levels`);
+  if (isJsonTooDeep(text)) return new SchemaError(`the data is nested deeper than ${JSON_DEPTH_MAX} levels`);
   try {
     return { text, value: JSON.parse(text) };
   } catch (error) {
-    return new SchemaFault(`the data is not valid JSON: ${faultOf(error)}`);
+    return new SchemaError(`the data is not valid JSON: ${faultOf(error)}`);
   }
 }

@@ -6,7 +6,7 @@ import type { Schema } from '../wire/gen/google/pubsub/v1/schema_pb.js';
 import { compileRecord, type CompiledSchema, type DataEncoding } from './compiled-schema.js';
 import type { MessageData } from './message-data.js';
 import type { DefinitionRecord } from './records.js';
-import { SchemaFault } from './schema-error.js';
+import { SchemaError } from './schema-error.js';
 
 /** What is stored of a schema in a request. */
 export function definitionOf({ definition, configuration }: Schema): DefinitionRecord {
@@ -23,13 +23,13 @@ export function compileRequested(schema: Schema): CompiledSchema {
   try {
     return compileRecord(schema.type, definitionOf(schema), 'request');
   } catch (caught) {
-    if (!(caught instanceof SchemaFault)) throw caught;
+    if (!(caught instanceof SchemaError)) throw caught;
     throw invalidArgument(`Invalid schema definition: ${caught.message}.`);
   }
 }
 
 /** Validates data. Returns why it does not fit the schema; throws `invalid-argument` when the step budget is used up. */
-export function dataFault(
+export function dataProblem(
   schema: CompiledSchema,
   data: MessageData,
   encoding: DataEncoding,
@@ -38,7 +38,7 @@ export function dataFault(
     schema.check(data, encoding);
     return undefined;
   } catch (caught) {
-    if (caught instanceof SchemaFault) return caught.message;
+    if (caught instanceof SchemaError) return caught.message;
     if (!(caught instanceof StepLimitError)) throw caught;
     throw invalidArgument(
       `Cannot validate the messages against their schema: ${caught.message}. Send fewer or smaller messages in one request, or allow fewer revisions.`,

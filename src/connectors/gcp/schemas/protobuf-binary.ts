@@ -5,7 +5,7 @@ import { FieldDescriptorProto_Label } from '@bufbuild/protobuf/wkt';
 import type { StepBudget } from '../../../base/step-budget.js';
 import { SCHEMA_LIMITS } from './limits.js';
 import type { MessageData } from './message-data.js';
-import { SchemaFault } from './schema-error.js';
+import { SchemaError } from './schema-error.js';
 
 const VARINT_BYTES_MAX = 10;
 /** Steps to check that a string with non-ASCII bytes is UTF-8, and to track the required fields of one message. */
@@ -34,7 +34,7 @@ const WIRE_TYPE_BY_NUMBER = [
 
 function wireTypeOf(tag: number): WireType {
   const wireType = WIRE_TYPE_BY_NUMBER[tag & 7];
-  if (wireType === undefined) throw new SchemaFault('the data has an invalid wire type');
+  if (wireType === undefined) throw new SchemaError('the data has an invalid wire type');
   return wireType;
 }
 
@@ -59,7 +59,7 @@ interface Presence {
 
 function checkRequired({ layout, fields }: Presence): void {
   const missing = layout.required.find(({ number }) => !fields.has(number));
-  if (missing !== undefined) throw new SchemaFault(`required field '${missing.name}' is not set`);
+  if (missing !== undefined) throw new SchemaError(`required field '${missing.name}' is not set`);
   for (const inner of fields.values()) if (inner !== undefined) checkRequired(inner);
 }
 
@@ -101,7 +101,7 @@ function fieldLayout(field: DescField): FieldLayout {
 }
 
 /**
- * Checks a message in the binary encoding without building it; throws `SchemaFault`. Building it would cost as much as its
+ * Checks a message in the binary encoding without building it; throws `SchemaError`. Building it would cost as much as its
  * type has fields, even for two bytes of data.
  */
 export function checkProtobufBinary(
@@ -128,13 +128,13 @@ class Walk {
   /** Reads fields up to `end`, or up to the end tag of the group with the number `group` if that is not 0. */
   message(layout: Layout, end: number, group: number, merged?: Presence): void {
     if (++this.#depth > 2 * SCHEMA_LIMITS.depthMax) {
-      throw new SchemaFault(`the data is nested deeper than ${2 * SCHEMA_LIMITS.depthMax} levels`);
+      throw new SchemaError(`the data is nested deeper than ${2 * SCHEMA_LIMITS.depthMax} levels`);
     }
     const presence = merged ?? this.#newPresence(layout);
     while (group !== 0 || this.#at < end) {
       const tag = this.#varint(end);
       const number = tag >>> 3;
-      if (number === 0 || tag >= 2 ** 32) throw new SchemaFault('the data has an invalid field number');
+      if (number === 0 || tag >= 2 ** 32) throw new SchemaError('the data has an invalid field number');
       const wireType = wireTypeOf(tag);
       if (wireType === WireType.EndGroup && number === group) break;
       const field = layout.fields.get(number);
@@ -158,7 +158,7 @@ class Walk {
     const wireType = wireTypeOf(tag);
     const isPacked = field?.isList === true && field.inner === undefined && field.wireType !== wireType;
     if (field !== undefined && wireType !== (isPacked ? WireType.LengthDelimited : field.wireType)) {
-      throw new SchemaFault(`field ${number} has the wrong wire type`);
+      throw new SchemaError(`field ${number} has the wrong wire type`);
     }
     if (wireType === WireType.StartGroup)
       this.message(field?.inner?.() ?? UNKNOWN_GROUP, end, number, merged);
@@ -181,7 +181,7 @@ class Walk {
     while (this.#at < end && (this.#bytes[this.#at] as number) < 0x80) this.#at++;
     if (this.#at === end) return;
     this.#budget.spend(UTF8_STEPS);
-    if (!isUtf8(this.#bytes.subarray(this.#at, end))) throw new SchemaFault('a string is not valid UTF-8');
+    if (!isUtf8(this.#bytes.subarray(this.#at, end))) throw new SchemaError('a string is not valid UTF-8');
   }
 
   #number(wireType: WireType, end: number): void {
@@ -189,11 +189,11 @@ class Walk {
     if (wireType === WireType.Varint) this.#varint(end);
     else if (wireType === WireType.Bit32) this.#at = this.#after(4, end);
     else if (wireType === WireType.Bit64) this.#at = this.#after(8, end);
-    else throw new SchemaFault('the data has an invalid wire type');
+    else throw new SchemaError('the data has an invalid wire type');
   }
 
   #after(length: number, end: number): number {
-    if (length > end - this.#at) throw new SchemaFault('the data is truncated');
+    if (length > end - this.#at) throw new SchemaError('the data is truncated');
     return this.#at + length;
   }
 
@@ -201,11 +201,11 @@ class Walk {
     this.#budget.spend(1);
     let value = 0;
     for (let i = 0, scale = 1; i < VARINT_BYTES_MAX; i++, scale *= 128) {
-      if (this.#at >= end) throw new SchemaFault('the data is truncated');
+      if (this.#at >= end) throw new SchemaError('the data is truncated');
       const byte = this.#bytes[this.#at++] as number;
       value += (byte & 0x7f) * scale;
       if (byte < 0x80) return value;
     }
-    throw new SchemaFault('the data has a number of more than 64 bits');
+    throw new SchemaError('the data has a number of more than 64 bits');
   }
 }

@@ -25,7 +25,7 @@ import { checkProtobufBinary, isRequired } from './protobuf-binary.js';
 import { chargeProtobufJson } from './protobuf-json-cost.js';
 import { fileDescriptor } from './protobuf-descriptor.js';
 import type { CompiledRecord } from './records.js';
-import { faultOf, SchemaFault } from './schema-error.js';
+import { faultOf, SchemaError } from './schema-error.js';
 
 /** Definitions that every definition may import. */
 const WELL_KNOWN: ReadonlyMap<string, DescFile> = new Map(
@@ -40,13 +40,13 @@ const WELL_KNOWN: ReadonlyMap<string, DescFile> = new Map(
   ].map((file) => [`${file.name}.proto`, file]),
 );
 
-/** Understands a Protocol Buffers definition of one message (proto2 or proto3); throws `SchemaFault`. */
+/** Understands a Protocol Buffers definition of one message (proto2 or proto3); throws `SchemaError`. */
 export function compileProtobuf(definition: string, origin: SchemaOrigin): CompiledSchema {
   if (origin === 'request') checkSize(definition);
   return new ProtobufSchema(() => messageOf(definition), definition.includes('required'));
 }
 
-/** Understands a `compiled_proto_schema`; throws `SchemaFault`. */
+/** Understands a `compiled_proto_schema`; throws `SchemaError`. */
 export function compileDescriptorSet(compiled: CompiledRecord): CompiledSchema {
   return new ProtobufSchema(() => rootMessageOf(compiled, WELL_KNOWN), true);
 }
@@ -59,12 +59,12 @@ function checkSize(definition: string): void {
   const code = definition.replace(NOT_CODE, ' ');
   const { protobufStatementsMax, nameCharsMax } = SCHEMA_LIMITS;
   if (Math.max(code.split(/[;,{]/).length - 1, code.split(/[=:]/).length / 2) > protobufStatementsMax) {
-    throw new SchemaFault(
+    throw new SchemaError(
       `the definition has more than ${protobufStatementsMax} fields, values, types and options`,
     );
   }
   if (code.split(/[^\w.]+/).some((name) => name.length > nameCharsMax)) {
-    throw new SchemaFault(`the definition has a name of more than ${nameCharsMax} characters`);
+    throw new SchemaError(`the definition has a name of more than ${nameCharsMax} characters`);
   }
 }
 
@@ -78,7 +78,7 @@ class ProtobufSchema implements CompiledSchema {
     try {
       this.#message = describe();
     } catch (error) {
-      throw error instanceof SchemaFault ? error : new SchemaFault(faultOf(error));
+      throw error instanceof SchemaError ? error : new SchemaError(faultOf(error));
     }
   }
 
@@ -95,18 +95,18 @@ class ProtobufSchema implements CompiledSchema {
       // Decoding does not mind missing required fields; encoding does.
       if (this.#mayRequireFields) toBinary(this.#message, message);
     } catch (error) {
-      throw new SchemaFault(faultOf(error));
+      throw new SchemaError(faultOf(error));
     }
   }
 
   checkFollows(before: CompiledSchema): void {
     if (!(before instanceof ProtobufSchema)) {
-      throw new SchemaFault('the earlier revision is not a Protocol Buffers schema');
+      throw new SchemaError('the earlier revision is not a Protocol Buffers schema');
     }
     try {
       checkMessageFollows(before.#message, this.#message, new Set());
     } catch (error) {
-      throw new SchemaFault(faultOf(error));
+      throw new SchemaError(faultOf(error));
     }
   }
 }
@@ -118,20 +118,20 @@ function messageOf(definition: string): DescMessage {
   const { root } = parsed;
   for (const path of [...imports, ...(parsed.weakImports ?? [])]) {
     const known = WELL_KNOWN.has(path) ? protobufjs().common.get(path) : null;
-    if (known?.nested === undefined) throw new SchemaFault(`'${path}' cannot be imported`);
+    if (known?.nested === undefined) throw new SchemaError(`'${path}' cannot be imported`);
     root.addJSON(known.nested);
   }
   root.resolveAll();
   const packageName = parsed.package ?? '';
   const own = packageName === '' ? root : root.lookup(packageName);
-  if (!(own instanceof protobufjs().Namespace)) throw new SchemaFault('the definition has no message');
+  if (!(own instanceof protobufjs().Namespace)) throw new SchemaError('the definition has no message');
   const file = fileDescriptor(own, { packageName, imports, syntax });
   const [message, ...others] = file.messageType;
-  if (message === undefined) throw new SchemaFault('the definition has no message');
-  if (others.length > 0) throw new SchemaFault('the definition has more than one top-level message');
+  if (message === undefined) throw new SchemaError('the definition has no message');
+  if (others.length > 0) throw new SchemaError('the definition has more than one top-level message');
   const registry = createFileRegistry(file, (name) => WELL_KNOWN.get(name));
   const described = registry.getMessage(packageName === '' ? message.name : `${packageName}.${message.name}`);
-  if (described === undefined) throw new SchemaFault('the definition has no message');
+  if (described === undefined) throw new SchemaError('the definition has no message');
   return described;
 }
 
@@ -140,7 +140,7 @@ const BEHIND_COMMENTS = /^(?:\s+|\/\/[^\n]*(?:\n|$)|\/\*[\s\S]*?\*\/)*/;
 /** The first statement says it; without one it is proto2. */
 function syntaxOf(definition: string): 'proto2' | 'proto3' {
   const start = definition.slice(BEHIND_COMMENTS.exec(definition)?.[0].length ?? 0);
-  if (/^edition\b/.test(start)) throw new SchemaFault('editions are not supported: use proto2 or proto3');
+  if (/^edition\b/.test(start)) throw new SchemaError('editions are not supported: use proto2 or proto3');
   return /^syntax\s*=\s*["']proto3["']/.test(start) ? 'proto3' : 'proto2';
 }
 
@@ -161,7 +161,7 @@ function checkMessageFollows(before: DescMessage, after: DescMessage, seen: Set<
 function checkOptional(field: DescField, change: string): void {
   const isOptional = field.fieldKind !== 'list' && field.fieldKind !== 'map' && !isRequired(field);
   if (!isOptional) {
-    throw new SchemaFault(
+    throw new SchemaError(
       `field '${field.name}' of ${field.parent.typeName} is not optional: it cannot be ${change}`,
     );
   }
@@ -169,7 +169,7 @@ function checkOptional(field: DescField, change: string): void {
 
 function checkFieldFollows(before: DescField, after: DescField, seen: Set<DescMessage>): void {
   if (before.name !== after.name || shapeOf(before) !== shapeOf(after)) {
-    throw new SchemaFault(`field ${after.number} of ${after.parent.typeName} cannot be changed`);
+    throw new SchemaError(`field ${after.number} of ${after.parent.typeName} cannot be changed`);
   }
   if (before.message !== undefined && after.message !== undefined) {
     checkMessageFollows(before.message, after.message, seen);

@@ -1,12 +1,12 @@
 /** What is wrong with a schema definition, or with data that a schema describes. */
-export class SchemaFault extends Error {
+export class SchemaError extends Error {
   constructor(message: string) {
     // A publish can produce one for each message and revision, and capturing the stack is most of the cost.
     const { stackTraceLimit } = Error;
     Error.stackTraceLimit = 0;
     super(message);
     Error.stackTraceLimit = stackTraceLimit;
-    this.name = 'SchemaFault';
+    this.name = 'SchemaError';
   }
 }
 

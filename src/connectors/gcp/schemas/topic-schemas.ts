@@ -8,7 +8,7 @@ import { attributeView } from '../wire/attribute-view.js';
 import type { AttributeView, PublishedMessage } from '../wire/publish.js';
 import type { CompiledSchema, DataEncoding } from './compiled-schema.js';
 import { dataEncoding } from './compiled-schema.js';
-import { dataFault, invalidData } from './problems.js';
+import { dataProblem, invalidData } from './problems.js';
 import { MessageData, validationBudget } from './message-data.js';
 import type { Projects } from '../names/projects.js';
 import { DELETED_SCHEMA, parseSchemaName } from './names.js';
@@ -89,7 +89,7 @@ function checked(
   const data = new MessageData(message.data, budget);
   let fault: string | undefined;
   for (const { schema, attributes } of candidates) {
-    const found = dataFault(schema, data, encoding);
+    const found = dataProblem(schema, data, encoding);
     if (found === undefined) {
       return { ...message, attributes: [...message.attributes.filter(isNotSchemaAttribute), ...attributes] };
     }

@@ -150,7 +150,7 @@ export class PullStream implements CreditHolder, SubscriptionStream {
     this.#creditBytes = Math.max(bytes, 0);
     this.#consumer = this.#services.broker.consume({
       channel: this.#subscription.name,
-      handOut: { kind: 'lease', leaseMs: this.#leaseMs },
+      dispatchMode: { kind: 'lease', leaseMs: this.#leaseMs },
       credit: this.#creditMessages,
       creditBytes: this.#creditBytes,
       perSubChannelMax: 1,

@@ -6,7 +6,7 @@ import { afterJump, type Clock } from '../../../base/clock.js';
 import { Scheduler, Timeouts } from '../../../base/scheduler.js';
 import type { BrokerError } from '../../../core/errors.js';
 import { GCP_LIMITS, type GcpConfig } from '../config.js';
-import { detachedFault, notPullable, resourceNotFound } from '../errors.js';
+import { detachedError, notPullable, resourceNotFound } from '../errors.js';
 import type { Catalog } from '../registry/catalog.js';
 import type { SubscriptionInfo } from '../registry/records.js';
 import { isPush } from '../registry/subscription-rules.js';
@@ -92,8 +92,8 @@ export class LiveSubscription {
 
   /** Throws `precondition` when it is not there to be pulled from. */
   requirePullable(): void {
-    const fault = pullFault(this.info);
-    if (fault !== undefined) throw fault;
+    const problem = pullProblem(this.info);
+    if (problem !== undefined) throw problem;
   }
 
   /** The channel behind its name. */
@@ -279,8 +279,8 @@ export class Subscriptions {
     if (live === undefined) return;
     if (info !== undefined && info.record.createdAt === live.info.record.createdAt) {
       live.info = info;
-      const fault = pullFault(info);
-      if (fault !== undefined) for (const stream of [...live.streams]) stream.end(fault);
+      const problem = pullProblem(info);
+      if (problem !== undefined) for (const stream of [...live.streams]) stream.end(problem);
       return;
     }
     this.#drop(live, resourceNotFound(id));
@@ -294,7 +294,7 @@ export class Subscriptions {
 }
 
 /** Why a subscription cannot be pulled from, if so. */
-function pullFault({ resource }: SubscriptionInfo): BrokerError | undefined {
-  if (resource.detached) return detachedFault();
+function pullProblem({ resource }: SubscriptionInfo): BrokerError | undefined {
+  if (resource.detached) return detachedError();
   return isPush(resource) ? notPullable() : undefined;
 }

@@ -61,7 +61,7 @@ let deadline = 0;
 let timedOut = false;
 const functions = new Map();
 
-// A fault of the user's code, after which the interpreter is still usable.
+// A problem of the user's code, after which the interpreter is still usable.
 class Failure extends Error {}
 
 function cached(cache, key, create, dispose) {

@@ -187,7 +187,7 @@ export class Sandbox {
     this.#next();
   }
 
-  /** Gives up the thread. The running job has failed, unless the thread never started: that is not the function's fault. */
+  /** Gives up the thread. The running job has failed, unless the thread never started: that is not the function's problem. */
   #lost(reason: string): void {
     const job = this.#running;
     if (this.#thread?.ready === true) job?.resolve({ kind: 'failed', reason });

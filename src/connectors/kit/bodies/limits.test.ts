@@ -5,32 +5,32 @@ import { describe, expect, it } from 'vitest';
 import { ManualClock } from '../../../base/clock.js';
 import { BodyBudget } from '../../../base/body-budget.js';
 import { inflate } from './inflate.js';
-import { closingQuote, jsonLimitFault } from '../../../base/json-limits.js';
+import { closingQuote, jsonLimitProblem } from '../../../base/json-limits.js';
 import { requireFewFields } from './protobuf-limits.js';
 
 describe('limits on JSON', () => {
-  const fault = (text: string): string | undefined =>
-    jsonLimitFault(text.padEnd(3000), { valuesMax: 500, containersMax: 200 });
+  const problem = (text: string): string | undefined =>
+    jsonLimitProblem(text.padEnd(3000), { valuesMax: 500, containersMax: 200 });
   const list = (item: string, count: number): string => `[${Array(count).fill(item).join()}]`;
 
   it('accept what is exactly at a limit and name the one that is exceeded', () => {
-    expect(fault(list('1', 500))).toBeUndefined();
-    expect(fault(list('1', 501))).toContain('more than 500 values');
-    expect(fault(list('{}', 199))).toBeUndefined();
-    expect(fault(list('{}', 200))).toContain('more than 200 objects and arrays');
-    expect(fault('['.repeat(100))).toBeUndefined();
-    expect(fault('['.repeat(101))).toContain('nested too deeply');
+    expect(problem(list('1', 500))).toBeUndefined();
+    expect(problem(list('1', 501))).toContain('more than 500 values');
+    expect(problem(list('{}', 199))).toBeUndefined();
+    expect(problem(list('{}', 200))).toContain('more than 200 objects and arrays');
+    expect(problem('['.repeat(100))).toBeUndefined();
+    expect(problem('['.repeat(101))).toContain('nested too deeply');
   });
 
   it('count the items of each array on their own', () => {
     const limits = { valuesMax: 5000, containersMax: 10, itemsMax: 1000 };
-    expect(jsonLimitFault(list(list('1', 1000), 2), limits)).toBeUndefined();
-    expect(jsonLimitFault(list(list('1', 1001), 2), limits)).toContain('1000 items in one array');
+    expect(jsonLimitProblem(list(list('1', 1000), 2), limits)).toBeUndefined();
+    expect(jsonLimitProblem(list(list('1', 1001), 2), limits)).toContain('1000 items in one array');
   });
 
   it('do not look into strings, whatever is escaped in them', () => {
-    expect(fault(JSON.stringify(['\\', `"${'[{,'.repeat(1000)}`]))).toBeUndefined();
-    expect(fault(`["\\\\",${'['.repeat(100)}`)).toContain('nested too deeply');
+    expect(problem(JSON.stringify(['\\', `"${'[{,'.repeat(1000)}`]))).toBeUndefined();
+    expect(problem(`["\\\\",${'['.repeat(100)}`)).toContain('nested too deeply');
   });
 });
 

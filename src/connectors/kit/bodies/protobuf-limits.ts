@@ -7,7 +7,7 @@ import {
   WIRE_LENGTH,
   WIRE_VARINT,
 } from '../../../base/protobuf/tags.js';
-import { GrpcFault, status } from '../grpc/status-codes.js';
+import { GrpcError, status } from '../grpc/status-codes.js';
 
 /** Messages inside each other; protobuf's own default. */
 const DEPTH_MAX = 100;
@@ -27,7 +27,7 @@ interface FieldLayout {
 const layouts = new WeakMap<DescMessage, Layout>();
 
 /**
- * Counts the fields of an encoded message at all levels, before anything is built from them. Throws GrpcFault when there are more
+ * Counts the fields of an encoded message at all levels, before anything is built from them. Throws GrpcError when there are more
  * than `fieldsMax`, and MalformedMessage when the bytes are malformed. A message of at most `fieldsMax` bytes is not scanned.
  */
 export function requireFewFields(schema: DescMessage, bytes: Uint8Array, fieldsMax: number): void {
@@ -50,7 +50,7 @@ class FieldCounter {
   }
 
   message(layout: Layout, depth: number): void {
-    if (depth > DEPTH_MAX) throw new GrpcFault(status.INVALID_ARGUMENT, 'The request is nested too deeply.');
+    if (depth > DEPTH_MAX) throw new GrpcError(status.INVALID_ARGUMENT, 'The request is nested too deeply.');
     const reader = this.#reader;
     for (let tag = reader.tag(); tag !== 0; tag = reader.tag()) this.#field(layout[tag >>> 3], tag, depth);
   }
@@ -74,7 +74,7 @@ class FieldCounter {
       this.#fields = Math.max(this.#fields, before + field.innerFieldsMin);
     }
     if (++this.#fields > this.#fieldsMax)
-      throw new GrpcFault(status.INVALID_ARGUMENT, tooManyFieldsText(this.#fieldsMax));
+      throw new GrpcError(status.INVALID_ARGUMENT, tooManyFieldsText(this.#fieldsMax));
   }
 }
 

@@ -28,7 +28,7 @@ export function readWritten<S extends v.GenericSchema>(
   const read = readShape(schema, value);
   if ('value' in read) return { value: errors.length === 0 ? read.value : undefined, problems };
   const reported = new Set(errors.map(({ path }) => JSON.stringify(path)));
-  const others = read.faults.filter(({ path }) => !reported.has(JSON.stringify(path)));
+  const others = read.problems.filter(({ path }) => !reported.has(JSON.stringify(path)));
   return { value: undefined, problems: [...problems, ...others] };
 }
 

@@ -103,7 +103,7 @@ export class BidiServerCall extends Call implements BidiCall<unknown, unknown> {
     if (this.#isDelivering) return;
     this.#isDelivering = true;
     try {
-      do this.#handOut();
+      do this.#dispatchMode();
       while (!this.isPaused && this.#readOn());
       this.chargeBudget(this.#inflatedBytes + (this.#unread?.length ?? 0));
       if (!this.isPaused || this.isEnded) this.#caughtUp();
@@ -114,7 +114,7 @@ export class BidiServerCall extends Call implements BidiCall<unknown, unknown> {
     }
   }
 
-  #handOut(): void {
+  #dispatchMode(): void {
     const waiting = this.#waiting;
     let taken = 0;
     for (; taken < waiting.length && !this.isPaused && !this.isEnded; taken++) {

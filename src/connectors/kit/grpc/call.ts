@@ -1,6 +1,6 @@
 import { OVER_BUDGET_TEXT, type BodyClaim, type BodySender } from '../../../base/body-budget.js';
 import { inflate, InflateError } from '../bodies/inflate.js';
-import { GrpcFault, status, type GrpcStatus } from './status-codes.js';
+import { GrpcError, status, type GrpcStatus } from './status-codes.js';
 import { fieldOf, type RequestHead } from '../http2/request-head.js';
 import type { Http2Stream, StreamServer } from '../http2/stream.js';
 import type { CallContext } from './context.js';
@@ -72,7 +72,7 @@ export abstract class Call implements StreamServer, CallMetadata, BodySender {
 
   /** Ends the call with an error for whatever was caught. */
   protected failWith(caught: unknown): void {
-    if (caught instanceof GrpcFault) {
+    if (caught instanceof GrpcError) {
       this.fail(caught.status);
       return;
     }
@@ -129,14 +129,14 @@ export abstract class Call implements StreamServer, CallMetadata, BodySender {
     this.#claim?.release();
   }
 
-  /** The inflated message, or undefined when `later` will get it or the call will fail. Throws GrpcFault. */
+  /** The inflated message, or undefined when `later` will get it or the call will fail. Throws GrpcError. */
   protected inflate(compressed: Buffer, later: (bytes: Buffer) => void): Buffer | undefined {
     const bytesMax = this.route.requestBytesMax;
     const faultOf = (caught: unknown): unknown => {
       if (!(caught instanceof InflateError)) return caught;
       if (caught.reason === 'too-large') return tooLarge(compressed.length, bytesMax, this.route.sizeSetting);
-      if (caught.reason === 'over-budget') return new GrpcFault(OVER_BUDGET.code, OVER_BUDGET.details);
-      return new GrpcFault(status.INTERNAL, 'Failed to decompress the message');
+      if (caught.reason === 'over-budget') return new GrpcError(OVER_BUDGET.code, OVER_BUDGET.details);
+      return new GrpcError(status.INTERNAL, 'Failed to decompress the message');
     };
     try {
       const bytes = inflate(compressed, {
@@ -154,13 +154,13 @@ export abstract class Call implements StreamServer, CallMetadata, BodySender {
     }
   }
 
-  /** The message as the method's request. Throws GrpcFault. */
+  /** The message as the method's request. Throws GrpcError. */
   protected decode(bytes: Buffer): unknown {
     try {
       return this.route.method.request.decode(bytes);
     } catch (caught) {
-      if (caught instanceof GrpcFault) throw caught;
-      throw new GrpcFault(status.INTERNAL, `Error deserializing request: ${textOf(caught)}`);
+      if (caught instanceof GrpcError) throw caught;
+      throw new GrpcError(status.INTERNAL, `Error deserializing request: ${textOf(caught)}`);
     }
   }
 
@@ -218,7 +218,7 @@ export abstract class Call implements StreamServer, CallMetadata, BodySender {
     context.heldBytes += bytes - this.#heldBytes;
     this.#heldBytes = bytes;
     if (bytes > 0 && context.heldBytes > context.heldBytesMax) {
-      throw new GrpcFault(
+      throw new GrpcError(
         status.RESOURCE_EXHAUSTED,
         'Too many partially received messages on one connection',
       );

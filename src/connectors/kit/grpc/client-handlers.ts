@@ -3,7 +3,14 @@ import type { BidiCall, BidiHandler, ServerStreamCall, ServiceHandlers, UnaryCal
 import type { ServiceDefinition } from './service-definition.js';
 import type { GrpcStatus } from './status-codes.js';
 import type { CallMetadata, StreamCallEvent } from './handlers.js';
-import { ANONYMOUS, clientIdOf, shownToken, watchShown, type Identity, type Shown } from '../access/identity.js';
+import {
+  ANONYMOUS,
+  clientIdOf,
+  shownToken,
+  watchShown,
+  type Identity,
+  type Shown,
+} from '../access/identity.js';
 import { TokenBoundCall } from './token-bound-call.js';
 
 export interface ClientHandlersOptions {

@@ -1,5 +1,5 @@
 import { GrowingBuffer } from '../../../base/growing-buffer.js';
-import { GrpcFault, status } from './status-codes.js';
+import { GrpcError, status } from './status-codes.js';
 
 /** Flag and length before each message. */
 export const MESSAGE_HEAD_BYTES = 5;
@@ -11,7 +11,7 @@ export interface MessageSink {
   message(bytes: Buffer, isCompressed: boolean): void;
 }
 
-/** Cuts a body into messages, however its pieces are cut up. Throws GrpcFault; the call is to end then. */
+/** Cuts a body into messages, however its pieces are cut up. Throws GrpcError; the call is to end then. */
 export class MessageReader {
   readonly #sink: MessageSink;
   readonly #compression: Compression;
@@ -69,10 +69,10 @@ export class MessageReader {
       this.#headBytes++;
     }
     if (this.#headBytes < MESSAGE_HEAD_BYTES) return at;
-    if (this.#head > 1) throw new GrpcFault(status.INTERNAL, `Unknown message flag ${this.#head}`);
+    if (this.#head > 1) throw new GrpcError(status.INTERNAL, `Unknown message flag ${this.#head}`);
     this.#isCompressed = this.#head === 1;
     if (this.#isCompressed && this.#compression === 'identity') {
-      throw new GrpcFault(status.INTERNAL, 'Received a compressed message without a grpc-encoding header');
+      throw new GrpcError(status.INTERNAL, 'Received a compressed message without a grpc-encoding header');
     }
     if (this.#length > this.#maxBytes) throw tooLarge(this.#length, this.#maxBytes, this.#sizeSetting);
     return at;
@@ -101,8 +101,8 @@ export class MessageReader {
   }
 }
 
-export function tooLarge(bytes: number, maxBytes: number, setting: string | undefined): GrpcFault {
-  return new GrpcFault(
+export function tooLarge(bytes: number, maxBytes: number, setting: string | undefined): GrpcError {
+  return new GrpcError(
     status.RESOURCE_EXHAUSTED,
     `Received message larger than max (${bytes} vs. ${maxBytes})${setting === undefined ? '' : `. See ${setting}`}`,
   );

@@ -1,4 +1,4 @@
-import { GrpcFault, status } from './status-codes.js';
+import { GrpcError, status } from './status-codes.js';
 import { Call } from './call.js';
 import type { ServerStreamCall, StreamCallEvent, UnaryCall } from './handlers.js';
 import { Listeners } from './listeners.js';
@@ -19,7 +19,7 @@ abstract class SingleRequestCall extends Call {
 
   message(bytes: Buffer, isCompressed: boolean): void {
     if (this.#bytes !== undefined)
-      throw new GrpcFault(status.UNIMPLEMENTED, 'This method accepts only one request message per call');
+      throw new GrpcError(status.UNIMPLEMENTED, 'This method accepts only one request message per call');
     this.#bytes = bytes;
     this.#isCompressed = isCompressed;
     const { context } = this;

@@ -32,12 +32,12 @@ export interface GrpcStatus {
 }
 
 /** A fault of a call that the transport itself finds. */
-export class GrpcFault extends Error {
+export class GrpcError extends Error {
   readonly status: GrpcStatus;
 
   constructor(code: StatusCode, details: string) {
     super(details);
-    this.name = 'GrpcFault';
+    this.name = 'GrpcError';
     this.status = { code, details };
   }
 }

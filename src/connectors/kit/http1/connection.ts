@@ -4,7 +4,7 @@ import type { BodyBudget, BodyClaim, BodySender } from '../../../base/body-budge
 import { HttpExchange } from './exchange.js';
 import type { Detached, ExchangeConnection } from './exchange.js';
 import type { HttpLimits } from './limits.js';
-import { Outbox } from './response-buffer.js';
+import { ResponseBuffer } from './response-buffer.js';
 import { HttpRefusal } from './refusal.js';
 import type { RefusalStatus } from './refusal.js';
 import { RequestParser } from './request-parser.js';
@@ -37,7 +37,7 @@ export class Http1Connection implements ExchangeConnection, BodySender {
   readonly #socket: Socket;
   readonly #host: ConnectionHost;
   readonly #parser: RequestParser;
-  readonly #outbox: Outbox;
+  readonly #outbox: ResponseBuffer;
   readonly #claim: BodyClaim;
   /** Exchanges in the order of their requests, the answered ones before which others wait included. */
   #first: HttpExchange | undefined;
@@ -75,7 +75,7 @@ export class Http1Connection implements ExchangeConnection, BodySender {
     this.#socket = socket;
     this.#host = host;
     this.#parser = new RequestParser(host.limits);
-    this.#outbox = new Outbox(socket);
+    this.#outbox = new ResponseBuffer(socket);
     this.#claim = host.bodies.claim(this);
     this.#since = host.clock.now();
     socket.allowHalfOpen = true;

@@ -1,7 +1,7 @@
 import type { Socket } from 'node:net';
 
 /** Answers of one turn: gathered, then written at once. */
-export class Outbox {
+export class ResponseBuffer {
   readonly #socket: Socket;
   #text = '';
   #isAscii = true;

@@ -19,7 +19,7 @@ import { HeaderBlocks, type HeaderBlock } from './header-blocks.js';
 import { HpackDecoder, type HeaderList } from './hpack-decoder.js';
 import { KeepAlive } from './keep-alive.js';
 import type { Http2Limits } from './limits.js';
-import { Outbox } from './frame-buffer.js';
+import { FrameBuffer } from './frame-buffer.js';
 import { readSettings } from './peer-settings.js';
 import {
   ConnectionError,
@@ -53,7 +53,7 @@ const DRAIN_PING = Buffer.from('draining', 'latin1');
 /** The server's side of one HTTP/2 connection (RFC 9113), after the preface. */
 export class Http2Connection implements FrameSink, StreamPort {
   readonly limits: Http2Limits;
-  readonly outbox: Outbox;
+  readonly outbox: FrameBuffer;
   readonly blocked = new Set<Http2Stream>();
   initialSendWindow = DEFAULT_WINDOW_BYTES;
   sendWindow = DEFAULT_WINDOW_BYTES;
@@ -84,7 +84,7 @@ export class Http2Connection implements FrameSink, StreamPort {
     this.#options = options;
     this.limits = limits;
     this.#socket = socket;
-    this.outbox = new Outbox(socket, () => this.#taken());
+    this.outbox = new FrameBuffer(socket, () => this.#taken());
     this.#parser = new FrameParser(this, limits.frameBytesMax);
     this.#headerBlocks = new HeaderBlocks(limits);
     this.#decoder = new HpackDecoder({
@@ -179,13 +179,13 @@ export class Http2Connection implements FrameSink, StreamPort {
       return;
     }
     if (!stream.received(flowBytes)) {
-      this.#fault(stream, ErrorCode.flowControlError);
+      this.#problem(stream, ErrorCode.flowControlError);
       return;
     }
     if (stream.bodyBytesLeft !== undefined) {
       stream.bodyBytesLeft -= piece.length;
       if (stream.bodyBytesLeft < 0 || (isEnd && stream.bodyBytesLeft > 0)) {
-        this.#fault(stream, ErrorCode.protocolError);
+        this.#problem(stream, ErrorCode.protocolError);
         return;
       }
     }
@@ -300,12 +300,12 @@ export class Http2Connection implements FrameSink, StreamPort {
 
   #trailers(stream: Http2Stream, block: HeaderBlock, list: HeaderList): void {
     if (stream.remoteEnded) {
-      this.#fault(stream, ErrorCode.streamClosed);
+      this.#problem(stream, ErrorCode.streamClosed);
       return;
     }
     const isShort = (stream.bodyBytesLeft ?? 0) > 0;
     if (!block.isEnd || isShort || block.isSelfDependent || !areRegular(list.fields)) {
-      this.#fault(stream, ErrorCode.protocolError);
+      this.#problem(stream, ErrorCode.protocolError);
       return;
     }
     stream.remoteEnded = true;
@@ -365,8 +365,8 @@ export class Http2Connection implements FrameSink, StreamPort {
     this.#expectNotIdle(clientStream(streamId));
     const stream = this.#streams.get(streamId);
     if (stream === undefined) return;
-    if (bytes === 0) this.#fault(stream, ErrorCode.protocolError);
-    else if (!stream.widen(bytes)) this.#fault(stream, ErrorCode.flowControlError);
+    if (bytes === 0) this.#problem(stream, ErrorCode.protocolError);
+    else if (!stream.widen(bytes)) this.#problem(stream, ErrorCode.flowControlError);
   }
 
   #expectNotIdle(streamId: number): void {
@@ -377,19 +377,19 @@ export class Http2Connection implements FrameSink, StreamPort {
 
   #strayData(streamId: number, stream: Http2Stream | undefined): void {
     this.#expectNotIdle(clientStream(streamId));
-    if (stream !== undefined) this.#fault(stream, ErrorCode.streamClosed);
+    if (stream !== undefined) this.#problem(stream, ErrorCode.streamClosed);
     else if (!this.#resetByUs.has(streamId)) this.#refuse(streamId, ErrorCode.streamClosed);
   }
 
   /** The peer broke the rules of one stream. */
-  #fault(stream: Http2Stream, code: number): void {
+  #problem(stream: Http2Stream, code: number): void {
     this.#countReset();
     stream.reset(code);
   }
 
   #faultOf(streamId: number, code: number): void {
     const stream = this.#streams.get(streamId);
-    if (stream !== undefined) this.#fault(stream, code);
+    if (stream !== undefined) this.#problem(stream, code);
     else this.#refuse(streamId, code);
   }
 

@@ -10,7 +10,7 @@ const spareBlocks: Buffer[] = [];
  * What a connection sends: gathered while a turn of the event loop runs, then written at once. Blocks come from a common
  * store and go back when the system has taken them, so that a connection at rest holds none.
  */
-export class Outbox {
+export class FrameBuffer {
   readonly #socket: Socket;
   readonly #onTaken: () => void;
   /** Blocks without room, and how far each is used; then the one that is being filled. */
@@ -138,6 +138,6 @@ export class Outbox {
   }
 }
 
-function flush(outbox: Outbox): void {
+function flush(outbox: FrameBuffer): void {
   outbox.flush();
 }

@@ -1,6 +1,6 @@
 const KEPT_MAX = 256;
 
-/** The last few streams that we reset: frames that the peer sent before it knew are no fault of its. */
+/** The last few streams that we reset: frames that the peer sent before it knew are no problem of its. */
 export class RecentIds {
   readonly #ids = new Set<number>();
 

@@ -1,7 +1,7 @@
 import { encodeRstStream, encodeWindowUpdate, writeFrameHead } from './frames.js';
 import { withTableSizeUpdate } from './hpack-encoder.js';
 import type { Http2Limits } from './limits.js';
-import type { Outbox } from './frame-buffer.js';
+import type { FrameBuffer } from './frame-buffer.js';
 import {
   DEFAULT_FRAME_BYTES,
   ErrorCode,
@@ -29,7 +29,7 @@ export interface StreamServer {
 /** What streams of one connection share. */
 export interface StreamPort {
   readonly limits: Http2Limits;
-  readonly outbox: Outbox;
+  readonly outbox: FrameBuffer;
   /** What the peer gives to new streams, and what is left of the whole connection's window. */
   initialSendWindow: number;
   sendWindow: number;

@@ -1,7 +1,7 @@
 import type { Client } from '../../../core/access/gatekeeper.js';
 import type { ChannelName } from '../../../core/channel-name.js';
 import { BrokerError } from '../../../core/errors.js';
-import type { Placement } from '../../../core/ports/placement.js';
+import { ON_CONTROLLER, type Placement } from '../../../core/ports/placement.js';
 import type { ChannelPrefix, PrefixFinder } from '../channel-prefixes.js';
 import { readPage } from './listing.js';
 import type {
@@ -160,7 +160,7 @@ export class ResourceManager {
   async #change<T>(kind: string, change: (operations: ResourceOperations) => Promise<T>): Promise<T> {
     const collection = this.collection(kind);
     // Operations check the registry before they change it, and only there is it never behind.
-    if (this.#placement?.isHere('home') === false) {
+    if (this.#placement?.isHere(ON_CONTROLLER) === false) {
       const text = 'Resources can be changed only on the node that leads the controller partition.';
       throw new BrokerError('unavailable', text);
     }
@@ -186,7 +186,7 @@ function cursorOf({ kind, id }: ResourceKey): string {
 function readDefinition(kind: string, { schema }: ResourceOperations, given: unknown): Definition {
   const read = readShape(schema, given);
   if ('value' in read) return read.value;
-  const [{ path, text }] = read.faults;
+  const [{ path, text }] = read.problems;
   throw new BrokerError('invalid-argument', `Invalid ${kind}: ${path.join('.') || 'the definition'} ${text}`);
 }
 

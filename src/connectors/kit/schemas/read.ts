@@ -1,26 +1,26 @@
 import * as v from 'valibot';
 
 /** What is wrong with a value, and where in it. */
-export interface ShapeFault {
+export interface ShapeProblem {
   readonly path: readonly (string | number)[];
   /** Goes on after the name of the place: `must be text, not a list`. Holds no text of the value, which may be a secret. */
   readonly text: string;
 }
 
 export type ShapeRead<T> =
-  { readonly value: T } | { readonly faults: readonly [ShapeFault, ...ShapeFault[]] };
+  { readonly value: T } | { readonly problems: readonly [ShapeProblem, ...ShapeProblem[]] };
 
-/** A value in its shape, with defaults filled in, or everything that is wrong with it: one fault a place. */
+/** A value in its shape, with defaults filled in, or everything that is wrong with it: one problem a place. */
 export function readShape<S extends v.GenericSchema>(shape: S, value: unknown): ShapeRead<v.InferOutput<S>> {
   const read = v.safeParse(shape, value, { abortPipeEarly: true, message: textOf });
   if (read.success) return { value: read.output };
   const [first, ...others] = read.issues;
-  return { faults: [faultOf(first), ...others.map(faultOf)] };
+  return { problems: [faultOf(first), ...others.map(faultOf)] };
 }
 
-function faultOf(issue: v.BaseIssue<unknown>): ShapeFault {
+function faultOf(issue: v.BaseIssue<unknown>): ShapeProblem {
   const path = (issue.path ?? []).map(({ key }) => key as string | number);
-  // A name that is too much is a fault of the structure that it is in.
+  // A name that is too much is a problem of the structure that it is in.
   return { path: isUnknownName(issue) ? path.slice(0, -1) : path, text: issue.message };
 }
 

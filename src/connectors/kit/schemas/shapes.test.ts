@@ -14,7 +14,7 @@ import {
 
 function faultsOf(shape: v.GenericSchema, value: unknown): readonly string[] {
   const read = readShape(shape, value);
-  return 'faults' in read ? read.faults.map(({ path, text }) => `${path.join('.')}: ${text}`) : [];
+  return 'problems' in read ? read.problems.map(({ path, text }) => `${path.join('.')}: ${text}`) : [];
 }
 
 const queue = structure({

@@ -2,7 +2,7 @@ import type { ChannelName } from '../../../core/channel-name.js';
 import { nativeText } from '../errors.js';
 import { nanoseconds } from '../queue-message-mapping.js';
 import { OWN_TEXTS } from '../error-texts.js';
-import { channelFault, queueNameFault } from '../rules.js';
+import { channelProblem, queueNameProblem } from '../rules.js';
 import type { ClientService, NativeService } from '../service.js';
 import type { OutgoingResponse, Request } from '../wire/messages.js';
 import { CHANNEL_KIND, channelKey, KIND_OF, isChannelType, type ChannelType } from './channel-types.js';
@@ -25,7 +25,7 @@ export async function manageChannels(service: ClientService, request: Request): 
     return answer(service, request, { executed: true, body });
   } catch (caught) {
     service.counters.requests_refused++;
-    const error = caught instanceof ManagementFault ? caught.message : nativeText(caught);
+    const error = caught instanceof ManagementError ? caught.message : nativeText(caught);
     // Older clients read a list whether it was executed or not, and end over a body that is no list.
     const body = request.metadata === LIST ? Buffer.from('[]') : undefined;
     return answer(service, request, { executed: false, error, body });
@@ -33,7 +33,7 @@ export async function manageChannels(service: ClientService, request: Request): 
 }
 
 /** A request that cannot be done as it is. */
-export class ManagementFault extends Error {}
+export class ManagementError extends Error {}
 
 type ManagementRequest = (
   service: ClientService,
@@ -46,7 +46,7 @@ const REQUESTS: Readonly<Record<string, ManagementRequest>> = {
   'delete-channel': (service, tags) => deleteChannel(service, typeOf(tags), tags.get('channel') ?? ''),
   [LIST]: async ({ channelLists }, tags) => {
     const list = await channelLists.list(typeOf(tags), tags.get('channel_search') ?? '');
-    if (typeof list === 'string') throw new ManagementFault(list);
+    if (typeof list === 'string') throw new ManagementError(list);
     return Buffer.from(JSON.stringify(list));
   },
 };
@@ -54,19 +54,19 @@ export const MANAGEMENT_REQUESTS: readonly string[] = Object.keys(REQUESTS);
 
 async function run(service: ClientService, { metadata, tags }: Request): Promise<Uint8Array | undefined> {
   const request = Object.hasOwn(REQUESTS, metadata) ? REQUESTS[metadata] : undefined;
-  if (request === undefined) throw new ManagementFault(OWN_TEXTS.managementUnknown);
+  if (request === undefined) throw new ManagementError(OWN_TEXTS.managementUnknown);
   return request(service, tags);
 }
 
 function typeOf(tags: ReadonlyMap<string, string>): ChannelType {
   const type = tags.get('channel_type') ?? '';
   if (isChannelType(type)) return type;
-  throw new ManagementFault(OWN_TEXTS.channelType);
+  throw new ManagementError(OWN_TEXTS.channelType);
 }
 
 function check(type: ChannelType, channel: string): ChannelName {
-  const fault = type === 'queues' ? queueNameFault(channel) : channelFault(channel);
-  if (fault !== undefined) throw new ManagementFault(fault);
+  const problem = type === 'queues' ? queueNameProblem(channel) : channelProblem(channel);
+  if (problem !== undefined) throw new ManagementError(problem);
   return channel as ChannelName;
 }
 
@@ -103,7 +103,7 @@ export async function deleteChannel(
   // First: what an alias stands for is told to who may delete it.
   client.require(KIND_OF[type], 'write', channel);
   const real = broker.resolve(channel);
-  if (prefixOf(real) !== undefined) throw new ManagementFault(OWN_TEXTS.foreignChannel(name));
+  if (prefixOf(real) !== undefined) throw new ManagementError(OWN_TEXTS.foreignChannel(name));
   switch (type) {
     case 'queues':
       await broker.change([{ do: 'delete-queue', channel }]);

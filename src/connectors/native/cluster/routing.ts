@@ -1,5 +1,5 @@
 import type { ChannelName } from '../../../core/channel-name.js';
-import type { RoutingTarget } from '../../../core/ports/placement.js';
+import { ON_CONTROLLER, type RoutingTarget } from '../../../core/ports/placement.js';
 import type { ConnectorContext } from '../../kit/connector.js';
 import type { MethodDefinition } from '../../kit/grpc/service-definition.js';
 import { RoutedCalls } from '../../kit/forwarding/grpc/index.js';
@@ -51,5 +51,5 @@ export class NativeRouting {
 
 function targetOfRequest({ channel, requestType, cacheKey }: Request): RoutingTarget | undefined {
   const isCached = requestType === RequestType.query && cacheKey !== '';
-  return isCached || channel === MANAGEMENT_CHANNEL ? 'home' : undefined;
+  return isCached || channel === MANAGEMENT_CHANNEL ? ON_CONTROLLER : undefined;
 }

@@ -1,7 +1,7 @@
 import { TooManyFields } from '../../../base/protobuf/reader.js';
 import { tooManyFieldsText } from '../../kit/bodies/protobuf-limits.js';
 import type { MessageCodec } from '../../kit/grpc/service-definition.js';
-import { GrpcFault, status } from '../../kit/grpc/status-codes.js';
+import { GrpcError, status } from '../../kit/grpc/status-codes.js';
 import { NATIVE_LIMITS } from '../limits.js';
 
 /** A message type whose decoder can count fields. */
@@ -19,7 +19,7 @@ export function requestCodec<T>(type: CountingCodec<T>): MessageCodec<T> {
         return type.decode(bytes, requestFieldsMax);
       } catch (caught) {
         if (!(caught instanceof TooManyFields)) throw caught;
-        throw new GrpcFault(status.RESOURCE_EXHAUSTED, tooManyFieldsText(caught.limit));
+        throw new GrpcError(status.RESOURCE_EXHAUSTED, tooManyFieldsText(caught.limit));
       }
     },
   };

@@ -1,6 +1,6 @@
 import type { ChannelName } from '../../../core/channel-name.js';
 import { nativeText } from '../errors.js';
-import { ackAllFault } from '../rules.js';
+import { ackAllProblem } from '../rules.js';
 import type { NativeService } from '../service.js';
 import type { AckAllQueueMessagesRequest, AckAllQueueMessagesResponse } from '../wire/messages.js';
 
@@ -13,10 +13,10 @@ export async function ackAllQueueMessages(
   request: AckAllQueueMessagesRequest,
 ): Promise<AckAllQueueMessagesResponse> {
   const { requestId } = request;
-  const fault = ackAllFault(request);
-  if (fault !== undefined) {
+  const problem = ackAllProblem(request);
+  if (problem !== undefined) {
     service.counters.requests_refused++;
-    return { requestId, isError: true, error: fault };
+    return { requestId, isError: true, error: problem };
   }
   const channel = request.channel as ChannelName;
   try {

@@ -7,7 +7,7 @@ import { OWN_TEXTS, TEXTS } from '../error-texts.js';
 import { nativeStatus, nativeText } from '../errors.js';
 import { NATIVE_LIMITS } from '../limits.js';
 import { deliveredQueueMessages } from '../queue-message-mapping.js';
-import { getFault } from '../rules.js';
+import { getProblem } from '../rules.js';
 import type { NativeService } from '../service.js';
 import {
   DownstreamType,
@@ -112,7 +112,7 @@ class DownstreamSession {
   async #get(request: QueuesDownstreamRequest): Promise<void> {
     const id = this.#service.ids.uuid();
     const head = { transactionId: id, refRequestId: request.requestId, requestType: DownstreamType.get };
-    const fault = getFault(request) ?? this.#refusal();
+    const fault = getProblem(request) ?? this.#refusal();
     if (fault !== undefined) {
       this.#service.counters.requests_refused++;
       this.#writer.write({ ...head, isError: true, error: fault });
@@ -153,7 +153,7 @@ class DownstreamSession {
       max: request.maxItems > 0 ? Math.min(request.maxItems, getItemsMax) : getItemsMax,
       maxBytes: responseBytes,
       waitMs: Math.min(Math.max(request.waitTimeoutMs, getWaitMsMin), getWaitMsMax),
-      handOut: request.autoAck ? { kind: 'auto' } : { kind: 'lease', leaseMs: 0 },
+      dispatchMode: request.autoAck ? { kind: 'auto' } : { kind: 'lease', leaseMs: 0 },
       createMissing: true,
       consumer: request.clientId,
       signal,

@@ -4,7 +4,7 @@ import { InjectedFault } from '../../../core/ports/faults.js';
 import { nativeText } from '../errors.js';
 import { NATIVE_LIMITS } from '../limits.js';
 import { deliveredQueueMessages } from '../queue-message-mapping.js';
-import { receiveFault } from '../rules.js';
+import { receiveProblem } from '../rules.js';
 import type { NativeService } from '../service.js';
 import type { ReceiveQueueMessagesRequest, ReceiveQueueMessagesResponse } from '../wire/messages.js';
 import type { Caller } from '../calls.js';
@@ -20,7 +20,7 @@ export async function receiveQueueMessages(
   caller: Caller,
 ): Promise<ReceiveQueueMessagesResponse> {
   const head = { requestId: request.requestId, isPeek: request.isPeek };
-  const fault = receiveFault(request);
+  const fault = receiveProblem(request);
   if (fault !== undefined) {
     service.counters.requests_refused++;
     return { ...head, isError: true, error: fault };
@@ -62,7 +62,7 @@ async function take(
       max: request.maxNumberOfMessages,
       maxBytes: NATIVE_LIMITS.responseBytes,
       waitMs: (request.waitTimeSeconds || NATIVE_LIMITS.waitSecondsDefault) * 1000,
-      handOut: { kind: 'auto' },
+      dispatchMode: { kind: 'auto' },
       createMissing: true,
       consumer: request.clientId,
       signal: wait.signal,

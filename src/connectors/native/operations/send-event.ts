@@ -1,7 +1,7 @@
-import { CallFault } from '../errors.js';
+import { CallError } from '../errors.js';
 import { outgoingEvent } from '../event-mapping.js';
 import { publishEvent } from '../events/publish-event.js';
-import { eventFault } from '../rules.js';
+import { eventProblem } from '../rules.js';
 import type { NativeService } from '../service.js';
 import type { Event, Result } from '../wire/messages.js';
 
@@ -10,10 +10,10 @@ import type { Event, Result } from '../wire/messages.js';
  * be it nobody. Faults are the call's status.
  */
 export async function sendEvent(service: NativeService, event: Event): Promise<Result> {
-  const fault = eventFault(event);
+  const fault = eventProblem(event);
   if (fault !== undefined) {
     service.counters.requests_refused++;
-    throw CallFault.input(fault);
+    throw CallError.input(fault);
   }
   if (!event.store) return publishEvent(service, event);
   const [stored] = await service.broker.append([outgoingEvent(event)], { createMissing: true });

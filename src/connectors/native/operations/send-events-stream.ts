@@ -6,7 +6,7 @@ import { nativeStatus, nativeText } from '../errors.js';
 import { outgoingEvent } from '../event-mapping.js';
 import { publishEvent } from '../events/publish-event.js';
 import { NATIVE_LIMITS } from '../limits.js';
-import { eventFault } from '../rules.js';
+import { eventProblem } from '../rules.js';
 import type { NativeService } from '../service.js';
 import type { Event, Result } from '../wire/messages.js';
 import { onOver } from '../calls.js';
@@ -65,7 +65,7 @@ class EventStream {
   }
 
   #take(event: Event): void {
-    const fault = eventFault(event);
+    const fault = eventProblem(event);
     if (fault !== undefined) {
       this.#service.counters.requests_refused++;
       this.#writer.write({ eventId: event.eventId, sent: false, error: fault });

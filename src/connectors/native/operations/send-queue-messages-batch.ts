@@ -1,6 +1,6 @@
 import { status } from '../../kit/grpc/status-codes.js';
 import { TEXTS } from '../error-texts.js';
-import { CallFault } from '../errors.js';
+import { CallError } from '../errors.js';
 import { sendQueueMessages } from '../queues/enqueue.js';
 import type { NativeService } from '../service.js';
 import type { QueueMessagesBatchRequest, QueueMessagesBatchResponse } from '../wire/messages.js';
@@ -13,7 +13,7 @@ export async function sendQueueMessagesBatch(
   service: NativeService,
   request: QueueMessagesBatchRequest,
 ): Promise<QueueMessagesBatchResponse> {
-  if (request.messages.length === 0) throw new CallFault({ code: status.UNKNOWN, details: TEXTS.batchEmpty });
+  if (request.messages.length === 0) throw new CallError({ code: status.UNKNOWN, details: TEXTS.batchEmpty });
   const results = await sendQueueMessages(service, request.messages);
   return {
     batchId: request.batchId,

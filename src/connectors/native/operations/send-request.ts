@@ -1,8 +1,8 @@
 import { BrokerError } from '../../../core/errors.js';
 import { TEXTS } from '../error-texts.js';
-import { CallFault } from '../errors.js';
+import { CallError } from '../errors.js';
 import { newRequest, outgoingResponse } from '../live-mapping.js';
-import { requestFault } from '../rules.js';
+import { requestProblem } from '../rules.js';
 import type { ClientService } from '../service.js';
 import type { OutgoingResponse, Request } from '../wire/messages.js';
 import type { Caller } from '../calls.js';
@@ -17,10 +17,10 @@ export async function sendRequest(
   request: Request,
   caller: Caller,
 ): Promise<OutgoingResponse> {
-  const fault = requestFault(request);
-  if (fault !== undefined) {
+  const problem = requestProblem(request);
+  if (problem !== undefined) {
     service.counters.requests_refused++;
-    throw CallFault.input(fault);
+    throw CallError.input(problem);
   }
   if (request.channel === MANAGEMENT_CHANNEL) return manageChannels(service, request);
   if (request.requestId === '') request.requestId = service.ids.uuid();
@@ -38,7 +38,7 @@ export async function sendRequest(
     if (reply !== undefined) return outgoingResponse(reply, request.requestId);
     if (service.sessions.draining) throw new BrokerError('draining', TEXTS.shutdown);
     if (!wait.isCancelled) service.counters.requests_timed_out++;
-    throw CallFault.input(TEXTS.requestTimeout);
+    throw CallError.input(TEXTS.requestTimeout);
   } finally {
     leave();
     caller.off('cancelled', end);

@@ -1,7 +1,7 @@
 import { nextTurn } from '../../../base/turn.js';
-import { CallFault } from '../errors.js';
+import { CallError } from '../errors.js';
 import { liveReply } from '../live-mapping.js';
-import { responseFault } from '../rules.js';
+import { responseProblem } from '../rules.js';
 import type { NativeService } from '../service.js';
 import type { Response } from '../wire/messages.js';
 
@@ -10,10 +10,10 @@ export async function sendResponse(
   service: NativeService,
   response: Response,
 ): Promise<Record<string, never>> {
-  const fault = responseFault(response);
-  if (fault !== undefined) {
+  const problem = responseProblem(response);
+  if (problem !== undefined) {
     service.counters.requests_refused++;
-    throw CallFault.input(fault);
+    throw CallError.input(problem);
   }
   service.broker.live.reply(response.replyChannel, liveReply(response));
   service.counters.responses_sent++;

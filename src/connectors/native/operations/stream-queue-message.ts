@@ -9,7 +9,7 @@ import { TEXTS } from '../error-texts.js';
 import { nativeStatus, nativeText } from '../errors.js';
 import { NATIVE_LIMITS } from '../limits.js';
 import { deliveredQueueMessage, outgoingQueueMessage } from '../queue-message-mapping.js';
-import { streamRequestFault } from '../rules.js';
+import { streamRequestProblem } from '../rules.js';
 import type { NativeService } from '../service.js';
 import {
   StreamRequestType,
@@ -71,10 +71,10 @@ class StreamSession {
 
   #handle(request: StreamQueueMessagesRequest): void {
     if (this.#isEnded) return;
-    const fault = streamRequestFault(request) ?? this.#stateFault(request);
-    if (fault !== undefined) {
+    const problem = streamRequestProblem(request) ?? this.#stateProblem(request);
+    if (problem !== undefined) {
       this.#service.counters.requests_refused++;
-      this.#refuse(request, fault);
+      this.#refuse(request, problem);
       return;
     }
     switch (request.requestType) {
@@ -103,7 +103,7 @@ class StreamSession {
   }
 
   /** What the state of the stream says against a request. */
-  #stateFault(request: StreamQueueMessagesRequest): string | undefined {
+  #stateProblem(request: StreamQueueMessagesRequest): string | undefined {
     const held = this.#held;
     switch (request.requestType) {
       case StreamRequestType.receiveMessage:
@@ -132,7 +132,7 @@ class StreamSession {
         channel: request.channel as ChannelName,
         max: 1,
         waitMs: (request.waitTimeSeconds || NATIVE_LIMITS.waitSecondsDefault) * 1000,
-        handOut: { kind: 'lease', leaseMs: visibilityMs },
+        dispatchMode: { kind: 'lease', leaseMs: visibilityMs },
         createMissing: true,
         consumer: request.clientId,
         signal: wait.signal,

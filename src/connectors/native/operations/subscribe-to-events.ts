@@ -2,9 +2,9 @@ import type { ChannelName } from '../../../core/channel-name.js';
 import type { LiveMessage } from '../../../core/live/types.js';
 import type { ServerStreamCall } from '../../kit/grpc/service-calls.js';
 import { onOver } from '../calls.js';
-import { CallFault, nativeStatus } from '../errors.js';
+import { CallError, nativeStatus } from '../errors.js';
 import { liveEventReceive } from '../live-mapping.js';
-import { subscribeFault } from '../rules.js';
+import { subscribeProblem } from '../rules.js';
 import type { ClientService, NativeService } from '../service.js';
 import { SubscribeType, type EventReceive, type Subscribe } from '../wire/messages.js';
 import { LiveSubscriber } from '../events/live-subscriber.js';
@@ -12,17 +12,17 @@ import { LiveSubscriber } from '../events/live-subscriber.js';
 type Call = ServerStreamCall<Subscribe, EventReceive>;
 
 /** What is wrong with a subscription to events, or undefined. */
-function eventsSubscribeFault(request: Subscribe): string | undefined {
-  return subscribeFault(request, [SubscribeType.events, SubscribeType.eventsStore]);
+function eventsSubscribeProblem(request: Subscribe): string | undefined {
+  return subscribeProblem(request, [SubscribeType.events, SubscribeType.eventsStore]);
 }
 
 /** SubscribeToEvents: live ones, or those of an Events Store channel. */
 export function subscribeToEvents(service: ClientService, call: Call): void {
   const { request } = call;
-  const fault = eventsSubscribeFault(request);
+  const fault = eventsSubscribeProblem(request);
   if (fault !== undefined) {
     service.counters.requests_refused++;
-    call.fail(CallFault.input(fault).status);
+    call.fail(CallError.input(fault).status);
   } else if (!passesFaults(service, call)) {
     service.counters.requests_refused++;
   } else if (request.subscribeType === SubscribeType.eventsStore) {

@@ -1,16 +1,16 @@
 import type { ChannelName } from '../../../core/channel-name.js';
 import type { LiveRequest } from '../../../core/live/types.js';
 import type { ServerStreamCall } from '../../kit/grpc/service-calls.js';
-import { CallFault } from '../errors.js';
+import { CallError } from '../errors.js';
 import { outgoingRequest } from '../live-mapping.js';
-import { subscribeFault } from '../rules.js';
+import { subscribeProblem } from '../rules.js';
 import type { NativeService } from '../service.js';
 import { SubscribeType, type OutgoingRequest, type Subscribe } from '../wire/messages.js';
 import { LiveSubscriber } from '../events/live-subscriber.js';
 
 /** What is wrong with a subscription to requests, or undefined. */
-function requestsSubscribeFault(request: Subscribe): string | undefined {
-  return subscribeFault(request, [SubscribeType.commands, SubscribeType.queries]);
+function requestsSubscribeProblem(request: Subscribe): string | undefined {
+  return subscribeProblem(request, [SubscribeType.commands, SubscribeType.queries]);
 }
 
 /** SubscribeToRequests: commands or queries as they come; SendResponse answers them, over whatever connection. */
@@ -19,10 +19,10 @@ export function subscribeToRequests(
   call: ServerStreamCall<Subscribe, OutgoingRequest>,
 ): void {
   const { request } = call;
-  const fault = requestsSubscribeFault(request);
-  if (fault !== undefined) {
+  const problem = requestsSubscribeProblem(request);
+  if (problem !== undefined) {
     service.counters.requests_refused++;
-    call.fail(CallFault.input(fault).status);
+    call.fail(CallError.input(problem).status);
     return;
   }
   const kind = request.subscribeType === SubscribeType.commands ? 'commands' : 'queries';

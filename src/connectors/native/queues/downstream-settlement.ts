@@ -4,7 +4,7 @@ import { InjectedFault } from '../../../core/ports/faults.js';
 import { OWN_TEXTS, TEXTS } from '../error-texts.js';
 import { nativeText } from '../errors.js';
 import { NATIVE_LIMITS } from '../limits.js';
-import { queueNameFault } from '../rules.js';
+import { queueNameProblem } from '../rules.js';
 import type { NativeService } from '../service.js';
 import { DownstreamType, type QueuesDownstreamRequest } from '../wire/messages.js';
 import { makeMoveTarget } from './move-target.js';
@@ -41,7 +41,7 @@ export function decisionOf(request: QueuesDownstreamRequest): Decision | string 
   const { verb, isRange } = kind;
   if (verb === 'requeue') {
     if (request.reQueueChannel === '') return TEXTS.requeueChannelEmpty;
-    const fault = queueNameFault(request.reQueueChannel);
+    const fault = queueNameProblem(request.reQueueChannel);
     if (fault !== undefined) return fault;
   }
   // The doubled "of" is the contract's.

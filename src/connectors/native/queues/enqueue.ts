@@ -2,7 +2,7 @@ import type { OutgoingMessage } from '../../../core/message.js';
 import { BrokerError } from '../../../core/errors.js';
 import { NATIVE_LIMITS } from '../limits.js';
 import { outgoingQueueMessage, sendFailure, sendResult } from '../queue-message-mapping.js';
-import { queueMessageFault } from '../rules.js';
+import { queueMessageProblem } from '../rules.js';
 import type { NativeService } from '../service.js';
 import type { QueueMessage, SendQueueMessageResult } from '../wire/messages.js';
 
@@ -22,13 +22,13 @@ export async function sendQueueMessages(
   const outgoing: OutgoingMessage[] = [];
   const places: number[] = [];
   for (const [place, message] of messages.entries()) {
-    const fault = queueMessageFault(message);
-    if (fault === undefined) {
+    const problem = queueMessageProblem(message);
+    if (problem === undefined) {
       outgoing.push(outgoingQueueMessage(message));
       places.push(place);
     } else {
       service.counters.requests_refused++;
-      results[place] = sendFailure(message, fault);
+      results[place] = sendFailure(message, problem);
     }
   }
   if (outgoing.length === 0) return results;

@@ -20,7 +20,7 @@ const STATUSES: Partial<Record<StatusCode, number>> = {
 };
 
 export function httpStatus({ code, details }: GrpcStatus): number {
-  // Bad input and faults of ours share a code in the contract.
+  // Bad input and problems of ours share a code in the contract.
   if (code === status.INTERNAL && /^internal error$/i.test(details)) return 500;
   return STATUSES[code] ?? 400;
 }

@@ -1,4 +1,4 @@
-import { jsonLimitFault } from '../../../base/json-limits.js';
+import { jsonLimitProblem } from '../../../base/json-limits.js';
 import { isObject } from '../../../base/json.js';
 import { DECODING_LIMITS } from './limits.js';
 import { protoFiles } from './descriptor.js';
@@ -75,8 +75,8 @@ export class JsonType<F extends Fields> {
   /** Throws JsonError for text that is no such message. Empty text is an empty one. */
   decode(text: string): Decoded<F> {
     if (text.trim() === '') return this.read({});
-    const fault = jsonLimitFault(text, DECODING_LIMITS.json);
-    if (fault !== undefined) throw new JsonError(fault);
+    const problem = jsonLimitProblem(text, DECODING_LIMITS.json);
+    if (problem !== undefined) throw new JsonError(problem);
     let parsed: JsonValue;
     try {
       parsed = parseJson(text);

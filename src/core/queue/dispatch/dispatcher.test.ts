@@ -44,7 +44,7 @@ function consumed(broker: OpenBroker): readonly string[] {
   broker.consume({
     channel: queue,
     credit: 5,
-    handOut: { kind: 'auto' },
+    dispatchMode: { kind: 'auto' },
     onDeliveries: (deliveries) => got.push(...texts(deliveries)),
     onCancel: () => undefined,
   });
@@ -79,7 +79,7 @@ describe('a life shorter than the way to the disk', () => {
 
   it('ends in the hands of whoever waits', async () => {
     const { broker, send } = await slow();
-    const receiving = broker.receive({ channel: queue, max: 1, waitMs: 60_000, handOut: lease });
+    const receiving = broker.receive({ channel: queue, max: 1, waitMs: 60_000, dispatchMode: lease });
     await send();
     expect(texts(await receiving)).toEqual(['brief']);
     const got = consumed(broker);
@@ -90,7 +90,7 @@ describe('a life shorter than the way to the disk', () => {
   it('is over when nobody does', async () => {
     const { broker, send } = await slow();
     await send();
-    expect(await broker.receive({ channel: queue, max: 1, waitMs: 0, handOut: lease })).toEqual([]);
+    expect(await broker.receive({ channel: queue, max: 1, waitMs: 0, dispatchMode: lease })).toEqual([]);
   });
 });
 
@@ -99,7 +99,9 @@ describe('bodies that have to be read', () => {
     const { broker } = await cold();
     await broker.send([message('1'), message('2'), message('3')]);
     expect(texts(await broker.peek(queue, 2))).toEqual(['1', '2']);
-    expect(texts(await broker.receive({ channel: queue, max: 1, waitMs: 0, handOut: lease }))).toEqual(['1']);
+    expect(texts(await broker.receive({ channel: queue, max: 1, waitMs: 0, dispatchMode: lease }))).toEqual([
+      '1',
+    ]);
     const got = consumed(broker);
     await turn();
     expect(got).toEqual(['2', '3']);
@@ -113,12 +115,12 @@ describe('bodies that have to be read', () => {
       channel: queue,
       max: 2,
       waitMs: 0,
-      handOut: lease,
+      dispatchMode: lease,
       signal: gone.signal,
     });
     gone.abort();
     expect(await receiving).toEqual([]);
-    const again = await broker.receive({ channel: queue, max: 2, waitMs: 0, handOut: lease });
+    const again = await broker.receive({ channel: queue, max: 2, waitMs: 0, dispatchMode: lease });
     expect(again.map((d) => [d.sequence, d.receiveCount])).toEqual([
       [1, 1],
       [2, 1],
@@ -128,7 +130,7 @@ describe('bodies that have to be read', () => {
   it('go back uncounted when a receiver that had waited for them gave up meanwhile', async () => {
     const { broker } = await cold();
     const gone = new AbortController();
-    const request = { channel: queue, max: 1, waitMs: 1000, handOut: lease };
+    const request = { channel: queue, max: 1, waitMs: 1000, dispatchMode: lease };
     const receiving = broker.receive({ ...request, signal: gone.signal });
     await broker.send([message('1')]).then(() => gone.abort());
     expect(await receiving).toEqual([]);
@@ -142,7 +144,7 @@ describe('bodies that have to be read', () => {
     const request = {
       channel: queue,
       credit: 1,
-      handOut: lease,
+      dispatchMode: lease,
       onDeliveries: () => expect.fail('came'),
       onCancel: () => undefined,
     };
@@ -150,7 +152,7 @@ describe('bodies that have to be read', () => {
     queueMicrotask(() => consumer.cancel());
     await turn();
     expect(broker.queueStats(queue)).toMatchObject({ ready: 1, inFlight: 0 });
-    const receiving = broker.receive({ channel: queue, max: 1, waitMs: 0, handOut: lease });
+    const receiving = broker.receive({ channel: queue, max: 1, waitMs: 0, dispatchMode: lease });
     await broker.change([{ do: 'delete-queue', channel: queue }]);
     await receiving;
     await turn();
@@ -161,11 +163,13 @@ describe('bodies that have to be read', () => {
     const { broker, clock, faults } = await cold();
     await broker.send([message('1'), message('2')]);
     faults.failNextRead = broken();
-    const failed = broker.receive({ channel: queue, max: 1, waitMs: 0, handOut: lease });
+    const failed = broker.receive({ channel: queue, max: 1, waitMs: 0, dispatchMode: lease });
     await expect(failed).rejects.toMatchObject({ kind: 'internal' });
-    expect(texts(await broker.receive({ channel: queue, max: 5, waitMs: 0, handOut: lease }))).toEqual(['2']);
+    expect(texts(await broker.receive({ channel: queue, max: 5, waitMs: 0, dispatchMode: lease }))).toEqual([
+      '2',
+    ]);
     clock.advance(30_100);
-    const again = await broker.receive({ channel: queue, max: 5, waitMs: 0, handOut: lease });
+    const again = await broker.receive({ channel: queue, max: 5, waitMs: 0, dispatchMode: lease });
     expect([texts(again), again[0]?.receiveCount]).toEqual([['1'], 1]);
   });
 
@@ -176,7 +180,7 @@ describe('bodies that have to be read', () => {
       channel: queue,
       credit: 1,
       creditBytes: 100,
-      handOut: lease,
+      dispatchMode: lease,
       onDeliveries: (deliveries) => got.push(...texts(deliveries)),
       onCancel: () => undefined,
     });
@@ -194,10 +198,15 @@ describe('bodies that have to be read', () => {
     const { broker, clock, faults } = await cold({ subChannelMarks: ['.g.'] });
     await broker.send([message('1', 'q.g.a'), message('2', 'q.g.a'), message('other')]);
     faults.failNextRead = broken();
-    const failed = broker.receive({ channel: 'q.g.a' as ChannelName, max: 1, waitMs: 0, handOut: lease });
+    const failed = broker.receive({
+      channel: 'q.g.a' as ChannelName,
+      max: 1,
+      waitMs: 0,
+      dispatchMode: lease,
+    });
     await expect(failed).rejects.toMatchObject({ kind: 'internal' });
     const receive = (): Promise<readonly Delivery[]> =>
-      broker.receive({ channel: queue, max: 5, waitMs: 0, handOut: lease });
+      broker.receive({ channel: queue, max: 5, waitMs: 0, dispatchMode: lease });
     expect(texts(await receive())).toEqual(['other']);
     clock.advance(30_100);
     expect(texts(await receive())).toEqual(['1', '2']);
@@ -210,11 +219,11 @@ describe('bodies that have to be read', () => {
     await broker.change([{ do: 'create-queue', channel: 'dead' as ChannelName }]);
     broker.registerRouter('r', (rest) => [{ channel: rest as ChannelName }]);
     await broker.send([message('1')]);
-    const tokens = await broker.receive({ channel: queue, max: 1, waitMs: 0, handOut: lease });
+    const tokens = await broker.receive({ channel: queue, max: 1, waitMs: 0, dispatchMode: lease });
     await broker.settle({ tokens, settlement: { kind: 'reject' }, durable: true });
     expect(texts(await broker.peek('dead' as ChannelName, 1))).toEqual(['1']);
     await broker.send([message('2')]);
-    const more = await broker.receive({ channel: queue, max: 1, waitMs: 0, handOut: lease });
+    const more = await broker.receive({ channel: queue, max: 1, waitMs: 0, dispatchMode: lease });
     faults.failNextRead = broken();
     await broker.settle({ tokens: more, settlement: { kind: 'reject' }, durable: true });
     expect(broker.queueStats(queue)).toMatchObject({ ready: 0, delayed: 1, inFlight: 0 });
@@ -227,8 +236,8 @@ describe('settling', () => {
     const memory = 'm' as ChannelName;
     await broker.change([{ do: 'create-queue', channel: memory, settings: { durable: false } }]);
     await broker.send([message('1'), message('2', memory)]);
-    const one = await broker.receive({ channel: queue, max: 1, waitMs: 0, handOut: lease });
-    const two = await broker.receive({ channel: memory, max: 1, waitMs: 0, handOut: lease });
+    const one = await broker.receive({ channel: queue, max: 1, waitMs: 0, dispatchMode: lease });
+    const two = await broker.receive({ channel: memory, max: 1, waitMs: 0, dispatchMode: lease });
     faults.holdCommits = true;
     let settled = false;
     const tokens = [...one, ...two, ...two];

@@ -44,7 +44,7 @@ describe('messages handed out before they are durable', () => {
   const consume = async (more: Partial<ConsumeRequest> = {}): Promise<Consumer> => {
     const consumer = broker.consume({
       channel,
-      handOut: { kind: 'lease', leaseMs: 0 },
+      dispatchMode: { kind: 'lease', leaseMs: 0 },
       credit: 10,
       early: true,
       onDeliveries: (deliveries) => got.push(...deliveries),
@@ -59,7 +59,7 @@ describe('messages handed out before they are durable', () => {
   const settle = (settlement: Settlement, delivery = got[0]!): ReturnType<OpenBroker['settle']> =>
     broker.settle({ tokens: [delivery], settlement });
   const receive = (from = channel): Promise<readonly Delivery[]> =>
-    broker.receive({ channel: from, max: 10, waitMs: 0, handOut: { kind: 'lease', leaseMs: 0 } });
+    broker.receive({ channel: from, max: 10, waitMs: 0, dispatchMode: { kind: 'lease', leaseMs: 0 } });
   /** Whether it is over by now. */
   const isOver = async (done: Promise<unknown>): Promise<boolean> => {
     let over = false;
@@ -118,7 +118,12 @@ describe('messages handed out before they are durable', () => {
     await commit();
     await first;
     late.cancel();
-    const wait = broker.receive({ channel, max: 1, waitMs: 1000, handOut: { kind: 'lease', leaseMs: 0 } });
+    const wait = broker.receive({
+      channel,
+      max: 1,
+      waitMs: 1000,
+      dispatchMode: { kind: 'lease', leaseMs: 0 },
+    });
     const second = send('b');
     expect(await isOver(wait)).toBe(false);
     await commit();
@@ -168,7 +173,7 @@ describe('messages handed out before they are durable', () => {
       createMissing: true,
     });
     faults.holdCommits = true;
-    const request = { channel, handOut: { kind: 'lease', leaseMs: 0 }, credit: 1, early: true } as const;
+    const request = { channel, dispatchMode: { kind: 'lease', leaseMs: 0 }, credit: 1, early: true } as const;
     for (let i = 0; i < 2; i++)
       broker.consume({
         ...request,
@@ -302,7 +307,7 @@ describe('messages handed out before they are durable', () => {
   });
 
   it('stay with their holder past the end of a lease until they are durable', async () => {
-    const consumer = await consume({ handOut: { kind: 'lease', leaseMs: 100 }, credit: 1 });
+    const consumer = await consume({ dispatchMode: { kind: 'lease', leaseMs: 100 }, credit: 1 });
     const sent = send('a');
     clock.advance(5000);
     await nextTurn();
@@ -478,7 +483,7 @@ describe('messages handed out before they are durable', () => {
   });
 
   it('need no acknowledgement when they are removed as they are handed out', async () => {
-    await consume({ handOut: { kind: 'auto' } });
+    await consume({ dispatchMode: { kind: 'auto' } });
     const sent = send('a');
     expect(got.map(text)).toEqual(['a']);
     await commit();

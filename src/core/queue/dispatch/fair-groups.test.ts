@@ -35,7 +35,7 @@ async function send(share: string, count: number): Promise<void> {
 }
 
 const take = (max: number, waitMs = 0): Promise<readonly Delivery[]> =>
-  broker.receive({ channel: queue, max, waitMs, handOut: { kind: 'lease', leaseMs: LEASE_MS } });
+  broker.receive({ channel: queue, max, waitMs, dispatchMode: { kind: 'lease', leaseMs: LEASE_MS } });
 const textOf = ({ message }: Delivery): string => Buffer.from(message.body).toString();
 
 /** One by one, without settling. */

@@ -16,7 +16,12 @@ const texts = (deliveries: readonly Delivery[]): string[] =>
   deliveries.map(({ message }) => Buffer.from(message.body).toString());
 
 function receive(broker: OpenBroker, waitMs = 0): Promise<readonly Delivery[]> {
-  return broker.receive({ channel: QUEUE, max: 1, waitMs, handOut: { kind: 'lease', leaseMs: LEASE_MS } });
+  return broker.receive({
+    channel: QUEUE,
+    max: 1,
+    waitMs,
+    dispatchMode: { kind: 'lease', leaseMs: LEASE_MS },
+  });
 }
 
 /** A queue with the messages `names`, whose first letter is their group. The first of them is leased. */

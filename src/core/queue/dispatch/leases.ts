@@ -30,10 +30,12 @@ export class Leases {
     const { table } = store;
     const now = this.#core.clock.now();
     const { request } = content;
-    const { handOut } = request;
-    const auto = handOut.kind === 'auto';
+    const { dispatchMode } = request;
+    const auto = dispatchMode.kind === 'auto';
     const leaseEndsAt =
-      handOut.kind === 'lease' && handOut.leaseMs > 0 ? afterJump(this.#core.clock) + handOut.leaseMs : 0;
+      dispatchMode.kind === 'lease' && dispatchMode.leaseMs > 0
+        ? afterJump(this.#core.clock) + dispatchMode.leaseMs
+        : 0;
     const out: MessageOut[] = [];
     const sequences: number[] = [];
     const source = {

@@ -26,7 +26,7 @@ function consume(
 ): Consumer {
   return broker.consume({
     channel: QUEUE,
-    handOut: { kind: 'lease', leaseMs: 0 },
+    dispatchMode: { kind: 'lease', leaseMs: 0 },
     credit: 10,
     single: true,
     onDeliveries: (deliveries) => {

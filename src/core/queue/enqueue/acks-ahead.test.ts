@@ -14,7 +14,7 @@ it('a token that owns nothing when its send is written acknowledges nothing when
   await broker.send([{ channel, body }], { createMissing: true });
   const acks = [{ channel, sequence: 1, attempt: 1 }];
   const sent = broker.send([{ channel: other, body }], { createMissing: true, acks });
-  const taken = broker.receive({ channel, max: 1, waitMs: 0, handOut: { kind: 'lease', leaseMs: 0 } });
+  const taken = broker.receive({ channel, max: 1, waitMs: 0, dispatchMode: { kind: 'lease', leaseMs: 0 } });
   expect(await taken).toMatchObject(acks);
   await sent;
   expect(broker.queueStats(channel)).toMatchObject({ inFlight: 1, acknowledged: 0 });

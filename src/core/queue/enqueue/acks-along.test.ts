@@ -41,8 +41,8 @@ async function withOneTaken(leaseMs = 0): Promise<Rig & { readonly taken: Delive
     { do: 'create-queue', channel: FULL, settings: { maxLength: 1, overflow: 'reject' } },
   ]);
   await rig.broker.send([message(IN), message(FULL)]);
-  const handOut = { kind: 'lease', leaseMs } as const;
-  const [taken] = await rig.broker.receive({ channel: IN, max: 1, waitMs: 0, handOut });
+  const dispatchMode = { kind: 'lease', leaseMs } as const;
+  const [taken] = await rig.broker.receive({ channel: IN, max: 1, waitMs: 0, dispatchMode });
   return { ...rig, taken: taken as Delivery };
 }
 
@@ -161,7 +161,7 @@ describe('acknowledging in the entry of a send', () => {
         channel: groupedQueue!,
         max: 1,
         waitMs: 0,
-        handOut: { kind: 'lease', leaseMs: 0 },
+        dispatchMode: { kind: 'lease', leaseMs: 0 },
       } as const;
       const acks = await broker.receive(request);
       journal.faults.holdCommits = true;

@@ -45,7 +45,7 @@ export class Admission {
   }
 
   /** The kinds of all current resource alarms. */
-  shortages(): ResourceAlarm[] {
+  resourceAlarms(): ResourceAlarm[] {
     const short: ResourceAlarm[] = [];
     if (this.#core.journal.shortage !== undefined || isBehind(this.#core)) short.push('disk');
     if (this.#lacksMemory()) short.push('memory');

@@ -8,7 +8,7 @@ import type { OpenBroker } from '../../broker.js';
 import { openBroker } from '../../broker.js';
 import type { ChannelName } from '../../channel-name.js';
 import { BrokerError } from '../../errors.js';
-import type { Delivery, HandOut, SendOutcome, Settlement } from '../../queue-types.js';
+import type { Delivery, DispatchMode, SendOutcome, Settlement } from '../../queue-types.js';
 
 const orders = 'orders' as ChannelName;
 const others = 'others' as ChannelName;
@@ -29,11 +29,11 @@ describe('a send whose messages were all handed out early', () => {
   };
   const consume = async (
     channel = orders,
-    handOut: HandOut = { kind: 'lease', leaseMs: 0 },
+    dispatchMode: DispatchMode = { kind: 'lease', leaseMs: 0 },
   ): Promise<void> => {
     broker.consume({
       channel,
-      handOut,
+      dispatchMode,
       credit: 1000,
       early: true,
       onDeliveries: (deliveries) => got.push(...deliveries),
@@ -62,8 +62,8 @@ describe('a send whose messages were all handed out early', () => {
     return journal.stats().syncs - before;
   };
   const left = async (channel = orders): Promise<string[]> => {
-    const handOut = { kind: 'lease', leaseMs: 0 } as const;
-    const deliveries = await broker.receive({ channel, max: 10, waitMs: 0, handOut });
+    const dispatchMode = { kind: 'lease', leaseMs: 0 } as const;
+    const deliveries = await broker.receive({ channel, max: 10, waitMs: 0, dispatchMode });
     return deliveries.map(text);
   };
 
@@ -163,7 +163,7 @@ describe('a send whose messages were all handed out early', () => {
     let settled: Promise<unknown> | undefined;
     broker.consume({
       channel: orders,
-      handOut: { kind: 'lease', leaseMs: 0 },
+      dispatchMode: { kind: 'lease', leaseMs: 0 },
       credit: 1,
       early: true,
       onDeliveries: ([delivery]) => {
@@ -210,7 +210,7 @@ describe('a send whose messages were all handed out early', () => {
     expect(answered).toEqual(['a']);
     broker.consume({
       channel: others,
-      handOut: { kind: 'auto' },
+      dispatchMode: { kind: 'auto' },
       credit: 0,
       early: true,
       onDeliveries: () => undefined,
@@ -231,7 +231,7 @@ describe('a send whose messages were all handed out early', () => {
   it('is in a checkpoint that is taken between its entry and its sync, when nobody had room for it', async () => {
     broker.consume({
       channel: others,
-      handOut: { kind: 'auto' },
+      dispatchMode: { kind: 'auto' },
       credit: 0,
       early: true,
       onDeliveries: () => undefined,

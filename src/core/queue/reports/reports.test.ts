@@ -16,8 +16,8 @@ describe('the events of a queue', () => {
     await p.queue('q', 1);
     await p.at(1).send([message('q', 'a', { id: 'm', policy: { delayMs: 100, expirationMs: 1000 } })]);
     await p.pass(100);
-    const handOut = { kind: 'lease', leaseMs: 300 } as const;
-    await p.at(1).receive({ channel: named('q'), max: 1, waitMs: 0, handOut, consumer: 'worker' });
+    const dispatchMode = { kind: 'lease', leaseMs: 300 } as const;
+    await p.at(1).receive({ channel: named('q'), max: 1, waitMs: 0, dispatchMode, consumer: 'worker' });
     await p.pass(1000);
     expect(journeys.of('m')).toMatchObject([
       { event: 'published' },

@@ -32,7 +32,7 @@ describe('backing off', () => {
         channel: queue,
         max: 1,
         waitMs: 0,
-        handOut: { kind: 'lease', leaseMs: 1000 },
+        dispatchMode: { kind: 'lease', leaseMs: 1000 },
         perSubChannelMax: 1,
       });
     const waits: number[] = [];
@@ -88,7 +88,7 @@ describe('dead letters to a log', () => {
       channel: queue,
       max: 1,
       waitMs: 0,
-      handOut: { kind: 'lease', leaseMs: 1000 },
+      dispatchMode: { kind: 'lease', leaseMs: 1000 },
     });
     await broker.settle({ tokens: [delivery!], settlement: { kind: 'nack', to: 'origin' } });
     expect(broker.logStats(dead)?.events).toBe(0);
@@ -99,7 +99,7 @@ describe('dead letters to a log', () => {
       channel: queue,
       max: 1,
       waitMs: 0,
-      handOut: { kind: 'lease', leaseMs: 1000 },
+      dispatchMode: { kind: 'lease', leaseMs: 1000 },
     });
     await broker.settle({ tokens: [again!], settlement: { kind: 'nack', to: 'origin' }, durable: true });
     await broker.append([{ channel: dead, body: Buffer.from('next') }]);

@@ -28,7 +28,7 @@ function consumed(broker: OpenBroker): Delivery[] {
   broker.consume({
     channel: queue,
     credit: 10,
-    handOut: { kind: 'lease', leaseMs: LEASE_MS },
+    dispatchMode: { kind: 'lease', leaseMs: LEASE_MS },
     perSubChannelMax: 1,
     onDeliveries: (deliveries) => got.push(...deliveries),
     onCancel: () => undefined,

@@ -62,7 +62,13 @@ const send = (broker: OpenBroker, more: Partial<OutgoingMessage> = {}): Promise<
   broker.send([{ channel: QUEUE, body: BODY, ...more }], { createMissing: true });
 
 const receive = (broker: OpenBroker, more: Partial<ReceiveRequest> = {}): Promise<readonly Delivery[]> =>
-  broker.receive({ channel: QUEUE, max: 1, waitMs: 0, handOut: { kind: 'lease', leaseMs: 60_000 }, ...more });
+  broker.receive({
+    channel: QUEUE,
+    max: 1,
+    waitMs: 0,
+    dispatchMode: { kind: 'lease', leaseMs: 60_000 },
+    ...more,
+  });
 
 function heapNow(): number {
   setFlagsFromString('--expose-gc');
@@ -147,7 +153,7 @@ describe('a disk that hangs', () => {
     broker.consume({
       channel: QUEUE,
       credit: 1,
-      handOut: { kind: 'lease', leaseMs: 60_000 },
+      dispatchMode: { kind: 'lease', leaseMs: 60_000 },
       onDeliveries: (deliveries) => taken.push(...deliveries),
       onCancel: () => undefined,
     });
@@ -213,7 +219,7 @@ describe('what stays in memory', () => {
 
   it('takes messages again when the window of ids that filled it is over, with nothing sent meanwhile', async () => {
     const { broker, clock } = await open({ memoryBytesMax: 64 * 1024 });
-    const auto = { handOut: { kind: 'auto' } } as const;
+    const auto = { dispatchMode: { kind: 'auto' } } as const;
     const { error } = await untilRefused(async (n) => {
       await send(broker, { dedupId: `id${n}` });
       await receive(broker, auto);
@@ -240,8 +246,8 @@ describe('what stays in memory', () => {
     ends.abort();
     await Promise.all(waiting.slice(0, 2));
     const last = receive(broker, { channel: on('q3'), waitMs: 1000 });
-    const handOut = { kind: 'auto' } as const;
-    const holder = { credit: 0, handOut, onDeliveries: () => undefined, onCancel: () => undefined };
+    const dispatchMode = { kind: 'auto' } as const;
+    const holder = { credit: 0, dispatchMode, onDeliveries: () => undefined, onCancel: () => undefined };
     const consume = (channel: ChannelName) => broker.consume({ channel, ...holder });
     const first = consume(on('q1'));
     consume(on('q2'));

@@ -1,5 +1,5 @@
 import type { ChannelName } from '../../channel-name.js';
-import { channelNameFault } from '../../channel-name.js';
+import { channelNameProblem } from '../../channel-name.js';
 import type { CoreContext } from '../../core-context.js';
 import { BrokerError } from '../../errors.js';
 import { ChannelKind, writeOpenChannel } from '../../records/records.js';
@@ -108,7 +108,7 @@ export class Channels {
 
   /** Creates a queue in memory. The caller journals it. */
   create(name: ChannelName, settings: QueueSettings): Queue {
-    const fault = channelNameFault(name);
+    const fault = channelNameProblem(name);
     if (fault !== undefined) throw new BrokerError('invalid-argument', fault);
     if (this.#core.queues.byId.size >= this.#core.limits.queuesMax + this.#core.limits.subChannelsMax) {
       throw new BrokerError(
@@ -121,7 +121,7 @@ export class Channels {
 
   #openGroup(name: ChannelName, groupedQueue: GroupedQueue): Queue {
     const { queues, limits, pipeline } = this.#core;
-    const fault = channelNameFault(name);
+    const fault = channelNameProblem(name);
     if (fault !== undefined) throw new BrokerError('invalid-argument', fault);
     if (queues.byId.size - queues.directory.groupedQueues >= limits.subChannelsMax) {
       throw new BrokerError(

@@ -77,7 +77,7 @@ describe('a message whose stored bytes have changed', () => {
     const bodies: string[] = [];
     (await store.start()).consume({
       channel: QUEUE,
-      handOut: { kind: 'auto' },
+      dispatchMode: { kind: 'auto' },
       credit: INTACT.length,
       onDeliveries: (deliveries) => bodies.push(...textsOf(deliveries)),
       onCancel: () => undefined,

@@ -48,7 +48,7 @@ describe('the dedup window', () => {
     await broker.change([{ do: 'create-queue', channel: QUEUE, settings }]);
     const send = (id: number) => broker.send([{ channel: QUEUE, body: Buffer.from('x'), dedupId: `${id}` }]);
     let sent = 0;
-    while (broker.shortages().length === 0) await send(sent++);
+    while (broker.resourceAlarms().length === 0) await send(sent++);
     await expect(send(sent)).rejects.toMatchObject({ kind: 'unavailable' });
     for (let id = 0; id < sent; id++) expect(broker.remembers(QUEUE, `${id}`)).toBe(true);
     clock.advance(1000);

@@ -63,7 +63,7 @@ describe('shrinking the message table', () => {
     const journal = createMemoryJournal();
     const broker = await openBroker({ journal, clock, log: silentLog });
     const take = (from: OpenBroker, channel: ChannelName) =>
-      from.receive({ channel, max: 1000, waitMs: 0, handOut: { kind: 'auto' } });
+      from.receive({ channel, max: 1000, waitMs: 0, dispatchMode: { kind: 'auto' } });
     await broker.change([backlog, other].map((channel) => ({ do: 'create-queue', channel, settings: {} })));
     await broker.send([{ channel: other, body: Buffer.from('before') }]);
     const batch = Array.from({ length: 1000 }, () => ({ channel: backlog, body: Buffer.from('x') }));

@@ -21,7 +21,7 @@ function store(checkpoints: boolean): () => Promise<OpenBroker> {
 }
 
 async function take(broker: OpenBroker, max: number): Promise<Buffer[]> {
-  const taken = await broker.receive({ channel, max, waitMs: 0, handOut: { kind: 'auto' } });
+  const taken = await broker.receive({ channel, max, waitMs: 0, dispatchMode: { kind: 'auto' } });
   return taken.map(({ message }) => Buffer.from(message.body));
 }
 

@@ -1,6 +1,14 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { CREDENTIALS, startAwsServer, type AwsServer } from '../../../interop/aws/aws-server.js';
-import { awsCli, boto, cli, moto, scenario, scenarioWithMoto, type Transcript } from '../../../interop/aws/foreign-clients.js';
+import {
+  awsCli,
+  boto,
+  cli,
+  moto,
+  scenario,
+  scenarioWithMoto,
+  type Transcript,
+} from '../../../interop/aws/foreign-clients.js';
 import { Hook, Topics } from '../../../interop/aws/sns-rig.js';
 
 const SCRIPT = 'sns_scenario.py';

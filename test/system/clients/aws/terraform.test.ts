@@ -25,7 +25,9 @@ it.skipIf(terraform === undefined || mirror === undefined)(
       config: { region: 'us-east-1', credentials: [{ ...CREDENTIALS }] },
     });
     const folder = temporaryFolder();
-    cpSync(join(import.meta.dirname, '../../../interop/aws/programs', 'terraform'), folder.path, { recursive: true });
+    cpSync(join(import.meta.dirname, '../../../interop/aws/programs', 'terraform'), folder.path, {
+      recursive: true,
+    });
     const settings = join(folder.path, 'terraform.rc');
     writeFileSync(
       settings,

@@ -1,7 +1,13 @@
 import { status } from '@grpc/grpc-js';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { useServer } from '../../../support/broker/server.js';
-import { connectClients, PROJECT, subscriptionName, topicName, type Clients } from '../../../interop/gcp/clients.js';
+import {
+  connectClients,
+  PROJECT,
+  subscriptionName,
+  topicName,
+  type Clients,
+} from '../../../interop/gcp/clients.js';
 import { emulatorJar, startEmulator, type Emulator } from '../../../interop/gcp/emulator.js';
 
 // The same calls against this broker and against Google's emulator. Each gives a status, or what was worth looking at.

@@ -20,7 +20,9 @@ it.skipIf(terraform === undefined || provider === undefined)(
     const server = await startServer({ connectors: ['gcp'], config: { store: { engine: 'memory' } } });
     const { port } = server.address('gcp');
     const folder = temporaryFolder();
-    cpSync(join(import.meta.dirname, '../../../interop/gcp/foreign', 'terraform'), folder.path, { recursive: true });
+    cpSync(join(import.meta.dirname, '../../../interop/gcp/foreign', 'terraform'), folder.path, {
+      recursive: true,
+    });
     const settings = join(folder.path, 'terraform.rc');
     const overrides = `dev_overrides { "hashicorp/google" = ${JSON.stringify(provider)} }`;
     writeFileSync(settings, `provider_installation {\n  ${overrides}\n  direct {}\n}\n`);

@@ -53,7 +53,7 @@ export class Consumer {
   /** With the test API: stops injected faults from disconnecting it. */
   stopListening: (() => void) | undefined;
   readonly #start: StartHandOut;
-  #handOut: BrokerConsumer | undefined;
+  #dispatchMode: BrokerConsumer | undefined;
   /** Messages the broker may still hand out. */
   #credit = 0;
   /** Body bytes handed out since credit was last given. */
@@ -77,21 +77,21 @@ export class Consumer {
     this.#due = false;
     const bytes = this.#bytesTaken;
     this.#bytesTaken = 0;
-    if (this.#handOut === undefined) {
+    if (this.#dispatchMode === undefined) {
       if (credit <= 0 && !this.#keepsPlace) return;
       this.#credit = Math.max(credit, 0);
-      this.#handOut = this.#start(this, this.#credit);
+      this.#dispatchMode = this.#start(this, this.#credit);
       return;
     }
     const more = Math.max(credit - this.#credit, 0);
     if (more === 0 && bytes === 0) return;
     this.#credit += more;
-    this.#handOut.grant(more, bytes);
+    this.#dispatchMode.grant(more, bytes);
   }
 
   /** False while it stands by for another consumer of its queue. */
   get active(): boolean {
-    return this.#handOut?.active ?? !this.options.single;
+    return this.#dispatchMode?.active ?? !this.options.single;
   }
 
   /** Whether others would take its place while it takes nothing. */
@@ -111,8 +111,8 @@ export class Consumer {
   }
 
   stop(): void {
-    this.#handOut?.cancel();
-    this.#handOut = undefined;
+    this.#dispatchMode?.cancel();
+    this.#dispatchMode = undefined;
     this.#credit = 0;
   }
 

@@ -20,7 +20,7 @@ export async function basicGet(channel: AmqpChannel, args: MethodArgs<'basic.get
     consumer: identity.user,
     max: 1,
     waitMs: 0,
-    handOut: args.noAck ? { kind: 'auto' } : { kind: 'lease', leaseMs: 0 },
+    dispatchMode: args.noAck ? { kind: 'auto' } : { kind: 'lease', leaseMs: 0 },
   });
   if (delivery === undefined) {
     channel.answer('basic.get-empty', { reserved1: '' });

@@ -1,4 +1,4 @@
-import { jsonLimitFault, type JsonLimits } from '../../../../base/json-limits.js';
+import { jsonLimitProblem, type JsonLimits } from '../../../../base/json-limits.js';
 import { isObject } from '../../../../base/json.js';
 import { conform } from '../../../kit/files/conform.js';
 import { decodeText } from '../../../kit/files/encoding.js';
@@ -6,7 +6,12 @@ import { PLAIN_NAME, type Form, type MapForm } from '../../../kit/files/form.js'
 import { parseJson } from '../../../kit/files/json.js';
 import { otherFormatOf } from '../../../kit/files/other-formats.js';
 import { ContentError, textOfPath, type Problem } from '../../../kit/files/problem.js';
-import { BINDING_ARGUMENTS, EXCHANGE_ARGUMENTS, EXCHANGE_TYPE, QUEUE_ARGUMENTS } from '../../declared/schema.js';
+import {
+  BINDING_ARGUMENTS,
+  EXCHANGE_ARGUMENTS,
+  EXCHANGE_TYPE,
+  QUEUE_ARGUMENTS,
+} from '../../declared/schema.js';
 import { badRequest, type HttpError } from '../http-error.js';
 
 /** Problems that one answer or one log line lists. */
@@ -93,7 +98,7 @@ export function readDefinitions(body: Buffer): DefinitionsFile {
     text = decodeText(body);
     if (text.trim() === '')
       throw refusal('the file is empty. Export it again; with curl, send it with --data-binary @FILE');
-    const fault = jsonLimitFault(text, JSON_LIMITS);
+    const fault = jsonLimitProblem(text, JSON_LIMITS);
     if (fault !== undefined) throw badRequest(fault);
     parsed = parseJson(text);
   } catch (error) {

@@ -61,7 +61,7 @@ export function protocolOf(name: string): string {
 
 /** What would keep publishers waiting now. */
 function alarms(api: Api): ApiAnswer {
-  const raised = api.context.broker.shortages().map((resource) => ({ node: NODE, resource }));
+  const raised = api.context.broker.resourceAlarms().map((resource) => ({ node: NODE, resource }));
   return raised.length === 0
     ? OK
     : failed({ reason: 'There are alarms in effect in the cluster', alarms: raised });

@@ -76,7 +76,7 @@ async function aliveness(api: Api, call: ApiCall): Promise<ApiAnswer> {
     channel: queue.channel,
     max: 1,
     waitMs: 1000,
-    handOut: { kind: 'auto' },
+    dispatchMode: { kind: 'auto' },
   });
   return taken.length > 0
     ? { body: { status: 'ok' } }
@@ -136,7 +136,7 @@ function place(api: Api): Json {
 
 function node(api: Api): Json {
   const { clock, version, config } = api.context;
-  const short = api.context.broker.shortages();
+  const short = api.context.broker.resourceAlarms();
   const memory = process.memoryUsage.rss();
   return {
     name: NODE,

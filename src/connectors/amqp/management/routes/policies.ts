@@ -3,7 +3,7 @@ import { isJsonTooDeep } from '../../../../base/json-depth.js';
 import { isObject } from '../../../../base/json.js';
 import { requireRegex } from '../../../../base/regex/bounded-regex.js';
 import { readShape, type Table } from '../../../kit/schemas/read.js';
-import { definitionFault, erlangTerm } from '../../mapping/policy-definition.js';
+import { definitionProblem, erlangTerm } from '../../mapping/policy-definition.js';
 import type { Policy, PolicySide } from '../../topology/policy-set.js';
 import { APPLY_TO } from '../../topology/policy-set.js';
 import type { PolicyDefinition } from '../../topology/types.js';
@@ -124,15 +124,15 @@ export function policyOf(name: string, values: Table, side: PolicySide): Policy 
   const missing = ['pattern', 'definition'].filter((key) => values[key] === undefined);
   if (missing.length > 0) throw badRequest(`[${missing.map((key) => `{key_missing,${key}}`).join(',')}]`);
   const result = readShape(POLICY, values);
-  if ('faults' in result) throw refused(result.faults[0].text);
+  if ('problems' in result) throw refused(result.problems[0].text);
   const { pattern, definition, priority, 'apply-to': applyTo } = result.value;
   try {
     requireRegex(pattern);
   } catch (caught) {
     throw refused(`pattern should be regular expression but is invalid: ${(caught as Error).message}`);
   }
-  const fault = definitionFault(definition, side === 'operator');
-  if (fault !== undefined) throw refused(fault);
+  const problem = definitionProblem(definition, side === 'operator');
+  if (problem !== undefined) throw refused(problem);
   return { name, pattern, definition: definition as PolicyDefinition, priority, applyTo };
 }
 

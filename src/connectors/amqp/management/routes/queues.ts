@@ -146,7 +146,7 @@ async function get(api: Api, call: ApiCall): Promise<ApiAnswer> {
     consumer: call.identity.user,
     max: Math.min(count, GET_COUNT_MAX),
     waitMs: 0,
-    handOut: { kind: 'lease', leaseMs: 0 },
+    dispatchMode: { kind: 'lease', leaseMs: 0 },
   });
   await recount(broker, [queue.channel]);
   const left = broker.queueStats(queue.channel)?.ready ?? 0;

@@ -2,10 +2,11 @@ import { tryParseBoundedObject } from '../../../../base/json-depth.js';
 import type { LogSettings } from '../../../../core/log-types.js';
 import type { OutgoingMessage, StoredMessage } from '../../../../core/message.js';
 import type { Change } from '../../../../core/registry/types.js';
+import { ON_CONTROLLER } from '../../../../core/ports/placement.js';
 import type { AwsConfig } from '../../config.js';
 import { archiveChannel } from '../../names.js';
 import { contentOf, webhookCopy } from '../../webhooks/webhook-copy.js';
-import { AttributeFault } from '../attribute-error.js';
+import { AttributeError } from '../attribute-error.js';
 import type { Content } from '../publishing/publication.js';
 
 /** A FIFO topic's archive is a log of its published messages, kept for the days in its ArchivePolicy. */
@@ -14,16 +15,16 @@ const DAYS_MAX = 365;
 const DAY_MS = 24 * 60 * 60 * 1000;
 const PERIOD = 'MessageRetentionPeriod';
 
-/** Validates and normalizes an ArchivePolicy. Returns '' for an empty one. Throws AttributeFault. */
+/** Validates and normalizes an ArchivePolicy. Returns '' for an empty one. Throws AttributeError. */
 export function readArchivePolicy(value: string): string {
   const policy = tryParseBoundedObject(value);
-  if (policy === undefined) throw new AttributeFault('failed to parse JSON.');
+  if (policy === undefined) throw new AttributeError('failed to parse JSON.');
   const unknown = Object.keys(policy).find((key) => key !== PERIOD);
-  if (unknown !== undefined) throw new AttributeFault(`Attribute ${unknown.slice(0, 100)} is unknown.`);
+  if (unknown !== undefined) throw new AttributeError(`Attribute ${unknown.slice(0, 100)} is unknown.`);
   if (Object.keys(policy).length === 0) return '';
   const days = daysOf(policy[PERIOD]);
   if (days === undefined) {
-    throw new AttributeFault(`${PERIOD} must be a whole number of days from 1 to ${DAYS_MAX}.`);
+    throw new AttributeError(`${PERIOD} must be a whole number of days from 1 to ${DAYS_MAX}.`);
   }
   return JSON.stringify({ [PERIOD]: policy[PERIOD] });
 }
@@ -54,7 +55,7 @@ export function archiveChanges(
   if (is === undefined) return [{ do: 'delete-log', channel }];
   const settings: Partial<LogSettings> = { retentionMs: is };
   return was === undefined
-    ? [{ do: 'create-log', channel, settings, at: 'home' }]
+    ? [{ do: 'create-log', channel, settings, at: ON_CONTROLLER }]
     : [{ do: 'update-log', channel, settings }];
 }
 

@@ -1,5 +1,5 @@
 import { tryParseBoundedObject } from '../../../../base/json-depth.js';
-import { AttributeFault } from '../attribute-error.js';
+import { AttributeError } from '../attribute-error.js';
 
 /** `Pending`: not started. `Completed`: everything was replayed. `Failed`: the archive no longer exists. */
 export type ReplayStatus = 'Pending' | 'In progress' | 'Completed' | 'Failed';
@@ -22,30 +22,30 @@ const KEYS: ReadonlySet<string> = new Set(['PointType', 'StartingPoint', 'Ending
 /** ISO 8601 with a zone; seconds may have a fraction. */
 const TIMESTAMP = /^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(\.\d{1,9})?(Z|[+-]\d\d:?\d\d)$/;
 
-/** Validates and normalizes a ReplayPolicy. Returns '' for an empty one. Throws AttributeFault. */
+/** Validates and normalizes a ReplayPolicy. Returns '' for an empty one. Throws AttributeError. */
 export function readReplayPolicy(
   value: string,
   { archived, now }: { readonly archived: boolean; readonly now: number },
 ): string {
   if (value === '') return '';
   const policy = tryParseBoundedObject(value);
-  if (policy === undefined) throw new AttributeFault('failed to parse JSON.');
+  if (policy === undefined) throw new AttributeError('failed to parse JSON.');
   if (Object.keys(policy).length === 0) return '';
   const unknown = Object.keys(policy).find((key) => !KEYS.has(key));
-  if (unknown !== undefined) throw new AttributeFault(`Attribute ${unknown.slice(0, 100)} is unknown.`);
-  if (policy['PointType'] !== 'Timestamp') throw new AttributeFault('PointType must be Timestamp.');
+  if (unknown !== undefined) throw new AttributeError(`Attribute ${unknown.slice(0, 100)} is unknown.`);
+  if (policy['PointType'] !== 'Timestamp') throw new AttributeError('PointType must be Timestamp.');
   const from = pointOf('StartingPoint', policy['StartingPoint']);
-  if (from > now) throw new AttributeFault('StartingPoint must not be in the future.');
+  if (from > now) throw new AttributeError('StartingPoint must not be in the future.');
   if (policy['EndingPoint'] !== undefined && pointOf('EndingPoint', policy['EndingPoint']) <= from) {
-    throw new AttributeFault('EndingPoint must be later than StartingPoint.');
+    throw new AttributeError('EndingPoint must be later than StartingPoint.');
   }
-  if (!archived) throw new AttributeFault('the topic has no ArchivePolicy.');
+  if (!archived) throw new AttributeError('the topic has no ArchivePolicy.');
   return JSON.stringify(policy);
 }
 
 function pointOf(name: string, value: unknown): number {
   const time = typeof value === 'string' && TIMESTAMP.test(value) ? Date.parse(value) : NaN;
-  if (Number.isNaN(time)) throw new AttributeFault(`${name} must be a timestamp in ISO 8601.`);
+  if (Number.isNaN(time)) throw new AttributeError(`${name} must be a timestamp in ISO 8601.`);
   return time;
 }
 

@@ -1,5 +1,6 @@
 import type { QueueSettings } from '../../../../core/queue-types.js';
 import type { Change } from '../../../../core/registry/types.js';
+import { ON_CONTROLLER } from '../../../../core/ports/placement.js';
 import { replayChannel } from '../../names.js';
 
 /** Settings of a replay's progress queue, whose only message is the latest replay cursor. */
@@ -9,6 +10,6 @@ const PROGRESS_QUEUE: Partial<QueueSettings> = { maxLength: 1, overflow: 'drop-h
 export function replayChanges(key: string, begins: boolean): readonly Change[] {
   const channel = replayChannel(key);
   return begins
-    ? [{ do: 'create-queue', channel, settings: PROGRESS_QUEUE, ifMissing: true, at: 'home' }]
+    ? [{ do: 'create-queue', channel, settings: PROGRESS_QUEUE, ifMissing: true, at: ON_CONTROLLER }]
     : [{ do: 'delete-queue', channel }];
 }

@@ -6,7 +6,7 @@ import { retryOnConflict } from '../../../../core/registry/conflicts.js';
 import type { OutgoingMessage } from '../../../../core/message.js';
 import type { LogEvent } from '../../../../core/log-types.js';
 import { archiveChannel, replayChannel } from '../../names.js';
-import { AwsFault } from '../../wire/error.js';
+import { AwsError } from '../../wire/error.js';
 import { archivedContent } from './archive.js';
 import { copyOrLetter } from '../publishing/fan-out.js';
 import { FilterValues, FILTER_STEPS_MAX, FILTER_STEPS_PER_TURN } from '../filters/filter-values.js';
@@ -176,7 +176,7 @@ export class ReplayRun {
       try {
         if (filter !== undefined && !values.passes(filter, content.text)) continue;
       } catch (error) {
-        if (!(error instanceof AwsFault)) throw error;
+        if (!(error instanceof AwsError)) throw error;
         this.#services.log.warn('An SNS archive replay failed', {
           subscription: this.#task.key,
           message: error.message,

@@ -1,6 +1,6 @@
-import { SNS_FAULTS } from '../../errors.js';
+import { SNS_ERRORS } from '../../errors.js';
 import type { AwsServices } from '../../operation.js';
-import { AwsFault } from '../../wire/error.js';
+import { AwsError } from '../../wire/error.js';
 import { isUnderWay } from './replay-policy.js';
 import { ReplayRun } from './replay-run.js';
 import type { SubscriptionRecord } from '../subscriptions/subscription.js';
@@ -60,8 +60,8 @@ export class Replays {
   /** Throws ReplayLimitExceeded if no more replays may start. */
   checkRoom(): void {
     if (this.#runs.size < REPLAYS_MAX) return;
-    throw new AwsFault(
-      SNS_FAULTS.replayLimitExceeded,
+    throw new AwsError(
+      SNS_ERRORS.replayLimitExceeded,
       `At most ${REPLAYS_MAX} replays can run at the same time.`,
     );
   }

@@ -6,7 +6,7 @@ import { configFor, keyOf, namespaceOf } from '../../namespaces/namespaces.js';
 import type { AwsServices } from '../../operation.js';
 import { handshakeOf, handshakeText } from '../../webhooks/handshakes.js';
 import type { MessageAttribute } from '../../wire/message-attributes.js';
-import { pushFault } from '../mobile-push/platform-registry.js';
+import { pushProblem } from '../mobile-push/platform-registry.js';
 import type { Content } from '../publishing/publication.js';
 import { deliveredBytes, signatureFor } from '../publishing/queue-copy.js';
 import { isOptedOut } from '../sms/phone-numbers.js';
@@ -41,9 +41,9 @@ export function requireCapturing({ config }: Services, parameter: string, featur
 }
 
 /** Why a recipient gets no messages now. Undefined if it gets them. */
-export function recipientFault(services: Services, { protocol, endpoint }: Recipient): string | undefined {
+export function recipientProblem(services: Services, { protocol, endpoint }: Recipient): string | undefined {
   if (!services.config.captureDeliveries) return 'CONNECTORS_AWS_CAPTURE_DELIVERIES is off';
-  if (protocol === 'application') return pushFault(services, endpoint);
+  if (protocol === 'application') return pushProblem(services, endpoint);
   return protocol === 'sms' && isOptedOut(services, endpoint) ? 'the phone number has opted out' : undefined;
 }
 

@@ -1,12 +1,12 @@
-import { invalidSnsParameter, SNS_FAULTS } from '../../errors.js';
+import { invalidSnsParameter, SNS_ERRORS } from '../../errors.js';
 import type { Call } from '../../operation.js';
-import { AwsFault } from '../../wire/error.js';
+import { AwsError } from '../../wire/error.js';
 import { findEndpoint, isEnabled } from '../mobile-push/platform-registry.js';
 import { readPublication, textFor } from '../publishing/publication.js';
 import { reportPublished, reportTopicDrop } from '../publishing/publish-events.js';
 import { isPhoneNumber } from '../sms/phone-numbers.js';
 import { platformOfArn } from '../subscriptions/subscription.js';
-import { capture, recipientFault, requireCapturing } from './capture.js';
+import { capture, recipientProblem, requireCapturing } from './capture.js';
 import type { Recipient } from './capture.js';
 
 const MESSAGE_BYTES_MAX = 256 * 1024;
@@ -26,7 +26,7 @@ export function publishToDevice(call: Call, arn: string): string {
   if (endpoint === undefined)
     throw invalidSnsParameter('TargetArn Reason: No endpoint found for the target arn specified');
   requireCapturing(call.services, 'TargetArn', 'mobile push');
-  if (!isEnabled(endpoint)) throw new AwsFault(SNS_FAULTS.endpointDisabled, 'Endpoint is disabled');
+  if (!isEnabled(endpoint)) throw new AwsError(SNS_ERRORS.endpointDisabled, 'Endpoint is disabled');
   return publishTo(call, { protocol: 'application', endpoint: arn }, platformOfArn(arn));
 }
 
@@ -39,7 +39,7 @@ function publishTo(call: Call, recipient: Recipient, structureKey: string): stri
   if (recipient.protocol === 'sms' && text.length > SMS_CHARS_MAX)
     throw invalidSnsParameter(`Message Reason: an SMS can have at most ${SMS_CHARS_MAX} characters`);
   if (services.events.isObserved) reportPublished(services, '', publication);
-  const reason = recipientFault(services, recipient);
+  const reason = recipientProblem(services, recipient);
   const isStructured = publication.structured !== undefined;
   if (reason === undefined) capture(services, { recipient, content: { ...publication, text }, isStructured });
   else if (services.events.isObserved) reportTopicDrop(services, '', messageId, reason);

@@ -1,6 +1,6 @@
-import { invalidSnsParameter, SNS_FAULTS } from '../../errors.js';
+import { invalidSnsParameter, SNS_ERRORS } from '../../errors.js';
 import type { AwsServices } from '../../operation.js';
-import { AwsFault } from '../../wire/error.js';
+import { AwsError } from '../../wire/error.js';
 import { findEndpoint } from '../mobile-push/platform-registry.js';
 import { isPhoneNumber, withoutSeparators } from '../sms/phone-numbers.js';
 import type { Recipient } from './capture.js';
@@ -12,7 +12,7 @@ export function checkRecipient(services: AwsServices, { protocol, endpoint }: Re
   const shown = endpoint.slice(0, 500);
   if (protocol === 'sms') {
     if (!isPhoneNumber(withoutSeparators(endpoint)))
-      throw new AwsFault(SNS_FAULTS.invalidParameter, `Invalid SMS endpoint: ${shown}`);
+      throw new AwsError(SNS_ERRORS.invalidParameter, `Invalid SMS endpoint: ${shown}`);
   } else if (protocol === 'application') {
     if (findEndpoint(services, endpoint) === undefined)
       throw invalidSnsParameter(`Endpoint Reason: Endpoint does not exist for endpoint ${shown}`);

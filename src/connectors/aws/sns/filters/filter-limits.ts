@@ -1,5 +1,5 @@
-import { SNS_FAULTS } from '../../errors.js';
-import { AwsFault } from '../../wire/error.js';
+import { SNS_ERRORS } from '../../errors.js';
+import { AwsError } from '../../wire/error.js';
 import type { TopicRegistry } from '../topics/topic-registry.js';
 
 const TOPIC_POLICIES_MAX = 200;
@@ -12,8 +12,8 @@ export function checkFilterCount(
 ): void {
   const count = topics.topicFilterCount(topic);
   if (count >= TOPIC_POLICIES_MAX || topics.filterCount >= ACCOUNT_POLICIES_MAX) {
-    throw new AwsFault(
-      SNS_FAULTS.filterPolicyLimitExceeded,
+    throw new AwsError(
+      SNS_ERRORS.filterPolicyLimitExceeded,
       `At most ${TOPIC_POLICIES_MAX} filter policies are allowed per topic and ${ACCOUNT_POLICIES_MAX} across all topics.`,
     );
   }

@@ -1,7 +1,7 @@
 import { isIP } from 'node:net';
 import { isJsonTooDeep } from '../../../../base/json-depth.js';
 import { isObject, tryParseJson } from '../../../../base/json.js';
-import { AttributeFault } from '../attribute-error.js';
+import { AttributeError } from '../attribute-error.js';
 import { alternativesOf } from './filter-policy.js';
 import type { FilterScope } from './filter-policy.js';
 
@@ -48,11 +48,11 @@ export const LAMBDA_PATTERNS: FilterDialect = {
 type Json = Readonly<Record<string, unknown>>;
 
 function refuse(what: string): never {
-  throw new AttributeFault(`FilterPolicy: ${what}`);
+  throw new AttributeError(`FilterPolicy: ${what}`);
 }
 
 /**
- * Validates a FilterPolicy and returns its text, or `''` if it filters nothing. Throws AttributeFault with
+ * Validates a FilterPolicy and returns its text, or `''` if it filters nothing. Throws AttributeError with
  * AWS's messages, without the parser position that AWS adds to some.
  */
 export function checkFilterPolicy(text: string, scope: FilterScope, dialect = SNS_POLICIES): string {
@@ -94,7 +94,7 @@ function collect(policy: Json, walk: Walk): number {
     if (isObject(value)) {
       if (walk.scope === 'attributes') {
         collect(value, { ...walk, scope: 'body', combinations: 1, rules: [] });
-        throw new AttributeFault(
+        throw new AttributeError(
           'Filter policy scope MessageAttributes does not support nested filter policy',
         );
       }

@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { MessageAttribute } from '../../wire/message-attributes.js';
-import { AttributeFault } from '../attribute-error.js';
+import { AttributeError } from '../attribute-error.js';
 import { checkFilterPolicy } from './filter-policy-check.js';
 import { compileFilter } from './filter-policy.js';
 import type { FilterScope } from './filter-policy.js';
@@ -199,7 +199,7 @@ describe('a policy is refused', () => {
     [{ k: [{ cidr: '10.0/24' }] }, 'FilterPolicy: Nonstandard IP address: 10.0'],
   ])('%j: %s', (policy, message) => {
     const asText = typeof policy === 'string' ? policy : JSON.stringify(policy);
-    expect(() => checkFilterPolicy(asText, 'attributes')).toThrow(new AttributeFault(message));
+    expect(() => checkFilterPolicy(asText, 'attributes')).toThrow(new AttributeError(message));
   });
 
   it('counts combinations by values, depth and alternatives', () => {
@@ -264,7 +264,7 @@ function checked(policy: Json, scope: FilterScope): string | undefined {
   try {
     return checkFilterPolicy(JSON.stringify(policy), scope);
   } catch (error) {
-    expect(error).toBeInstanceOf(AttributeFault);
+    expect(error).toBeInstanceOf(AttributeError);
     return undefined;
   }
 }
@@ -327,14 +327,14 @@ describe('against the reference', () => {
     fc.assert(property, { numRuns: 1_500, seed: 2 });
   });
 
-  it('nothing but AttributeFault comes of whatever JSON', () => {
+  it('nothing but AttributeError comes of whatever JSON', () => {
     const property = fc.property(fc.json({ maxDepth: 5 }), (json) => {
       for (const scope of ['attributes', 'body'] as const) {
         try {
           const accepted = checkFilterPolicy(json, scope);
           if (accepted !== '') new FilterValues([]).passes(compileFilter(accepted, scope), '{"a":[1]}');
         } catch (error) {
-          expect(error).toBeInstanceOf(AttributeFault);
+          expect(error).toBeInstanceOf(AttributeError);
         }
       }
     });

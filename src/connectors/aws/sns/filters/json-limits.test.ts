@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { AttributeFault } from '../attribute-error.js';
+import { AttributeError } from '../attribute-error.js';
 import { checkFilterPolicy } from './filter-policy-check.js';
 import { compileFilter } from './filter-policy.js';
 import { FilterValues } from './filter-values.js';
@@ -15,7 +15,7 @@ it.each([
     `{"$or":[{"a":[1]},{${Array.from({ length: 2000 }, (_, i) => `"k${i}":[1]`).join()}}]}`,
   ],
 ])('refuses a filter policy with %s', (_, text) => {
-  expect(() => checkFilterPolicy(text, 'body')).toThrow(AttributeFault);
+  expect(() => checkFilterPolicy(text, 'body')).toThrow(AttributeError);
 });
 
 it('refuses a deeply nested topic policy', () => {

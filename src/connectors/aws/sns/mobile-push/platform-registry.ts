@@ -1,12 +1,12 @@
 import type { RegistryEntry, RegistryIndex } from '../../../../core/registry/types.js';
 import type { AwsConfig } from '../../config.js';
-import { SNS_FAULTS } from '../../errors.js';
+import { SNS_ERRORS } from '../../errors.js';
 import { optionalText, textMapOf } from '../../requests/input.js';
 import type { Input } from '../../requests/input.js';
 import { topicArn } from '../../names.js';
 import { keyOfArn } from '../../namespaces/namespaces.js';
 import type { AwsServices, Call } from '../../operation.js';
-import { AwsFault } from '../../wire/error.js';
+import { AwsError } from '../../wire/error.js';
 import { resourceOf } from '../arn.js';
 
 /** Keys are the end of the ARN with `|` for `/`, which ends a namespace in a key: `app|{platform}|{name}`. */
@@ -51,7 +51,7 @@ export function isEnabled({ value }: PlatformEntry): boolean {
 }
 
 /** Why an endpoint gets no messages. Undefined if it gets them. */
-export function pushFault(services: Services, arn: string): string | undefined {
+export function pushProblem(services: Services, arn: string): string | undefined {
   const endpoint = findEndpoint(services, arn);
   if (endpoint === undefined) return 'the platform endpoint does not exist';
   return isEnabled(endpoint) ? undefined : 'the platform endpoint is disabled';
@@ -75,15 +75,15 @@ export function endpointAt({ broker }: Services, key: string): PlatformEntry {
 }
 
 function notFound(what: string): never {
-  throw new AwsFault(SNS_FAULTS.notFound, `${what} does not exist`);
+  throw new AwsError(SNS_ERRORS.notFound, `${what} does not exist`);
 }
 
 /** The request's attributes. Throws ValidationError if it has none. */
 export function requiredAttributes(input: Input): ReadonlyMap<string, string> {
   const attributes = textMapOf(input, 'Attributes');
   if (attributes.size > 0) return attributes;
-  throw new AwsFault(
-    SNS_FAULTS.validation,
+  throw new AwsError(
+    SNS_ERRORS.validation,
     "1 validation error detected: Value null at 'attributes' failed to satisfy constraint: Member must not be null",
   );
 }

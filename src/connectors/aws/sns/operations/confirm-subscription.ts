@@ -1,5 +1,6 @@
 import type { Change } from '../../../../core/registry/types.js';
-import { invalidSnsParameter, SNS_FAULTS } from '../../errors.js';
+import { ON_CONTROLLER } from '../../../../core/ports/placement.js';
+import { invalidSnsParameter, SNS_ERRORS } from '../../errors.js';
 import { optionalText } from '../../requests/input.js';
 import type { Input } from '../../requests/input.js';
 import { deliveryChannel, topicArn } from '../../names.js';
@@ -8,7 +9,7 @@ import { retriedOperation } from '../../operation.js';
 import type { AwsConfig } from '../../config.js';
 import type { Call } from '../../operation.js';
 import { DELIVERY_QUEUE } from '../../webhooks/delivery-queue.js';
-import { AwsFault } from '../../wire/error.js';
+import { AwsError } from '../../wire/error.js';
 import { scalars } from '../../wire/shape.js';
 import type { SubscriptionRecord } from '../subscriptions/subscription.js';
 import { findToken, isTokenForm } from '../subscriptions/tokens.js';
@@ -28,8 +29,8 @@ export const confirmSubscription = retriedOperation({
     const { input, services } = call;
     const authenticate = wantsAuthentication(input);
     if (authenticate && !call.signed) {
-      throw new AwsFault(
-        SNS_FAULTS.authorizationError,
+      throw new AwsError(
+        SNS_ERRORS.authorizationError,
         'AuthenticateOnUnsubscribe requires a signed request',
       );
     }
@@ -38,7 +39,7 @@ export const confirmSubscription = retriedOperation({
     const found = findToken(services.broker, token, services.clock.now());
     if (found === undefined) {
       if (isTokenForm(token)) throw invalidSnsParameter('Token');
-      throw new AwsFault(SNS_FAULTS.invalidParameter, 'Invalid token');
+      throw new AwsError(SNS_ERRORS.invalidParameter, 'Invalid token');
     }
     const key = found.subscription;
     if (key.slice(0, key.lastIndexOf(':')) !== topic) throw invalidSnsParameter('Topic');
@@ -73,7 +74,7 @@ function changesOf(call: Call, found: TokenRecord, authenticate: boolean): reado
       channel: deliveryChannel(key),
       settings: DELIVERY_QUEUE,
       ifMissing: true,
-      at: 'home',
+      at: ON_CONTROLLER,
     },
   ];
 }

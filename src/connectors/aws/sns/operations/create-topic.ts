@@ -1,4 +1,5 @@
 import type { Change } from '../../../../core/registry/types.js';
+import { ON_CONTROLLER } from '../../../../core/ports/placement.js';
 import { invalidSnsParameter } from '../../errors.js';
 import { optionalText, textMapOf } from '../../requests/input.js';
 import { isSameAttribute, ledgerChannel, topicArn } from '../../names.js';
@@ -45,7 +46,13 @@ export const createTopic = retriedOperation({
     const changes: Change[] = [{ do: 'put', kind: TOPIC_KIND, key: name, value: record, expected: 0 }];
     if (fifo) {
       const channel = ledgerChannel(name);
-      changes.push({ do: 'create-queue', channel, settings: LEDGER_SETTINGS, ifMissing: true, at: 'home' });
+      changes.push({
+        do: 'create-queue',
+        channel,
+        settings: LEDGER_SETTINGS,
+        ifMissing: true,
+        at: ON_CONTROLLER,
+      });
       changes.push(...archiveChanges(name, {}, attributes));
     }
     await services.broker.change(changes);

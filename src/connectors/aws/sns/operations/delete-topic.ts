@@ -1,8 +1,8 @@
 import type { Change } from '../../../../core/registry/types.js';
-import { SNS_FAULTS } from '../../errors.js';
+import { SNS_ERRORS } from '../../errors.js';
 import { deliveryChannel, ledgerChannel } from '../../names.js';
 import { retriedOperation } from '../../operation.js';
-import { AwsFault } from '../../wire/error.js';
+import { AwsError } from '../../wire/error.js';
 import { scalar, structure } from '../../wire/shape.js';
 import { resourceKeyOf } from '../arn.js';
 import { replayChanges } from '../archive/replay-progress.js';
@@ -22,8 +22,8 @@ export const deleteTopic = retriedOperation({
     const topic = topics.find(name);
     if (topic === undefined) return;
     if (topic.archives) {
-      throw new AwsFault(
-        SNS_FAULTS.invalidState,
+      throw new AwsError(
+        SNS_ERRORS.invalidState,
         'Invalid state: Cannot delete a topic with an ArchivePolicy',
       );
     }

@@ -1,8 +1,8 @@
-import { SNS_FAULTS } from '../../errors.js';
+import { SNS_ERRORS } from '../../errors.js';
 import { shownAttributes, topicArn } from '../../names.js';
 import { namespaceOf } from '../../namespaces/namespaces.js';
 import { operation } from '../../operation.js';
-import { AwsFault } from '../../wire/error.js';
+import { AwsError } from '../../wire/error.js';
 import { entryMap, scalar, structure } from '../../wire/shape.js';
 import { subscriptionKeyOf } from '../arn.js';
 import { effectiveSubscriptionPolicy } from '../subscriptions/delivery-policy.js';
@@ -16,7 +16,7 @@ export const getSubscriptionAttributes = operation({
   run(call) {
     const { config, topics } = call.services;
     const subscription = topics.findSubscription(subscriptionKeyOf(call));
-    if (subscription === undefined) throw new AwsFault(SNS_FAULTS.notFound, 'Subscription does not exist');
+    if (subscription === undefined) throw new AwsError(SNS_ERRORS.notFound, 'Subscription does not exist');
     const { key, record, raw, confirmed } = subscription;
     const { FilterPolicyScope, ...others } = shownAttributes(config, Object.entries(record.attributes));
     const { accountId } = namespaceOf(config, key);

@@ -1,10 +1,10 @@
 import { BATCH_ENTRIES_MAX, failedEntry } from '../../requests/batch.js';
 import type { BatchEntry, FailedEntry } from '../../requests/batch.js';
-import { faultOf, missingParameter, SNS_FAULTS } from '../../errors.js';
+import { faultOf, missingParameter, SNS_ERRORS } from '../../errors.js';
 import { listOf, optionalText, structureOf } from '../../requests/input.js';
 import type { Input } from '../../requests/input.js';
 import { operation } from '../../operation.js';
-import { AwsFault } from '../../wire/error.js';
+import { AwsError } from '../../wire/error.js';
 import { memberList, scalar, scalars, structure } from '../../wire/shape.js';
 import { topicOf } from '../arn.js';
 import { deliver } from '../publishing/fan-out.js';
@@ -45,13 +45,13 @@ export const publishBatch = operation({
       } catch (error) {
         const fault = faultOf('sns', error);
         // Attributes that cannot be read fail the whole request, as on AWS.
-        if (fault.kind !== SNS_FAULTS.invalidParameter) throw fault;
+        if (fault.kind !== SNS_ERRORS.invalidParameter) throw fault;
         failed.push(failedEntry(id, fault));
       }
     }
     if (bytes > topic.messageBytesMax) {
-      throw new AwsFault(
-        SNS_FAULTS.batchRequestTooLong,
+      throw new AwsError(
+        SNS_ERRORS.batchRequestTooLong,
         'The length of all the messages put together is more than the limit.',
       );
     }
@@ -74,11 +74,11 @@ export const publishBatch = operation({
 function readEntries(input: Input): readonly BatchEntry[] {
   const list = listOf(input, 'PublishBatchRequestEntries');
   if (list.length === 0) {
-    throw new AwsFault(SNS_FAULTS.emptyBatchRequest, "The batch request doesn't contain any entries.");
+    throw new AwsError(SNS_ERRORS.emptyBatchRequest, "The batch request doesn't contain any entries.");
   }
   if (list.length > BATCH_ENTRIES_MAX) {
-    throw new AwsFault(
-      SNS_FAULTS.tooManyEntriesInBatchRequest,
+    throw new AwsError(
+      SNS_ERRORS.tooManyEntriesInBatchRequest,
       'The batch request contains more entries than permissible.',
     );
   }
@@ -89,21 +89,21 @@ function readEntries(input: Input): readonly BatchEntry[] {
     return { id, input: entry };
   });
   if (new Set(entries.map(({ id }) => id)).size < entries.length) {
-    throw new AwsFault(
-      SNS_FAULTS.batchEntryIdsNotDistinct,
+    throw new AwsError(
+      SNS_ERRORS.batchEntryIdsNotDistinct,
       'Two or more batch entries in the request have the same Id.',
     );
   }
   for (const { id } of entries) {
     if (id.length > ID_CHARS_MAX) {
-      throw new AwsFault(
-        SNS_FAULTS.invalidBatchEntryId,
+      throw new AwsError(
+        SNS_ERRORS.invalidBatchEntryId,
         `The Id of a batch entry in the batch request is too long: ${id.slice(0, 200)}`,
       );
     }
     if (!/^[A-Za-z0-9_-]+$/.test(id)) {
-      throw new AwsFault(
-        SNS_FAULTS.invalidBatchEntryId,
+      throw new AwsError(
+        SNS_ERRORS.invalidBatchEntryId,
         `The Id of a batch entry in the batch request contains an impermissible character: ${id}`,
       );
     }

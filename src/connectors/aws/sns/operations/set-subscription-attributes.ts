@@ -1,9 +1,9 @@
-import { SNS_FAULTS } from '../../errors.js';
+import { SNS_ERRORS } from '../../errors.js';
 import { optionalText } from '../../requests/input.js';
 import { queueChannel } from '../../names.js';
 import { deadLetterArnOf, storedQueueKey } from '../subscriptions/subscription.js';
 import { retriedOperation } from '../../operation.js';
-import { AwsFault } from '../../wire/error.js';
+import { AwsError } from '../../wire/error.js';
 import { scalars } from '../../wire/shape.js';
 import { subscriptionKeyOf } from '../arn.js';
 import { checkFilterCount } from '../filters/filter-limits.js';
@@ -21,7 +21,7 @@ export const setSubscriptionAttributes = retriedOperation({
     const name = optionalText(call.input, 'AttributeName') ?? '';
     const value = optionalText(call.input, 'AttributeValue') ?? '';
     const subscription = topics.findSubscription(subscriptionKeyOf(call));
-    if (subscription === undefined) throw new AwsFault(SNS_FAULTS.notFound, 'Subscription does not exist');
+    if (subscription === undefined) throw new AwsError(SNS_ERRORS.notFound, 'Subscription does not exist');
     const { key, record, version, filter, queueName } = subscription;
     const { topic, protocol, endpoint } = record;
     const attributes = withSubscriptionAttribute(

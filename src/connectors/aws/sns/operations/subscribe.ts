@@ -1,4 +1,5 @@
 import type { Change } from '../../../../core/registry/types.js';
+import { ON_CONTROLLER } from '../../../../core/ports/placement.js';
 import { invalidSnsParameter } from '../../errors.js';
 import { optionalText, textMapOf } from '../../requests/input.js';
 import { deliveryChannel, FIFO_SUFFIX, isSameAttribute, queueNameOfArn, topicArn } from '../../names.js';
@@ -124,7 +125,12 @@ async function subscribeOnce(call: Call, asked: Asked): Promise<Pick<Subscriptio
   ];
   if (replays) changes.push(...replayChanges(key, true));
   if (isPosted(asked.protocol))
-    changes.push({ do: 'create-queue', channel: deliveryChannel(key), settings: DELIVERY_QUEUE, at: 'home' });
+    changes.push({
+      do: 'create-queue',
+      channel: deliveryChannel(key),
+      settings: DELIVERY_QUEUE,
+      at: ON_CONTROLLER,
+    });
   if (pendingToken !== undefined)
     changes.push(tokenChange(pendingToken, { subscription: key, createdAt: now }));
   await broker.change(changes);
@@ -220,6 +226,6 @@ function checkUrl(call: Call, endpoint: string, protocol: string): void {
       `Endpoint Reason: must be a valid URL of at most ${ENDPOINT_CHARS_MAX} characters`,
     );
   }
-  const fault = call.services.webhooks.endpointFault(url);
+  const fault = call.services.webhooks.endpointProblem(url);
   if (fault !== undefined) throw invalidSnsParameter(`Endpoint Reason: ${fault}`);
 }

@@ -1,9 +1,9 @@
 import type { Change } from '../../../../core/registry/types.js';
-import { SNS_FAULTS } from '../../errors.js';
+import { SNS_ERRORS } from '../../errors.js';
 import { topicResource } from '../../access/requirements.js';
 import { deliveryChannel } from '../../names.js';
 import { retriedOperation } from '../../operation.js';
-import { AwsFault } from '../../wire/error.js';
+import { AwsError } from '../../wire/error.js';
 import { scalars } from '../../wire/shape.js';
 import { subscriptionKeyOf } from '../arn.js';
 import { replayChanges } from '../archive/replay-progress.js';
@@ -30,8 +30,8 @@ export const unsubscribe = retriedOperation({
     if (record.authenticateOnUnsubscribe === true)
       call.client?.require('queue', 'read', topicResource(record.topic));
     if (record.authenticateOnUnsubscribe === true && !call.signed) {
-      throw new AwsFault(
-        SNS_FAULTS.authorizationError,
+      throw new AwsError(
+        SNS_ERRORS.authorizationError,
         'Unsubscribe requires a signed request: the subscription was confirmed with AuthenticateOnUnsubscribe',
       );
     }

@@ -1,4 +1,5 @@
 import { BrokerError } from '../../../../core/errors.js';
+import { ON_CONTROLLER } from '../../../../core/ports/placement.js';
 import type { PublishRequest, PublishResult } from '../../../kit/resources/resources.js';
 import { requireAccess } from '../../access/requirements.js';
 import { BATCH_ENTRIES_MAX } from '../../requests/batch.js';
@@ -80,7 +81,7 @@ export class AdminPublisher {
   async #route({ fifo }: Topic, batch: Batch): Promise<readonly string[]> {
     const { placement } = this.#services;
     if (!fifo || placement === undefined) return this.#deliver(batch);
-    const answer = await placement.call(SERVICE, 'home', encode(batch));
+    const answer = await placement.call(SERVICE, ON_CONTROLLER, encode(batch));
     return answer === 'here' ? this.#deliver(batch) : (decode(answer) as readonly string[]);
   }
 

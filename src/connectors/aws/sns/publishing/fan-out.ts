@@ -1,6 +1,7 @@
 import { BrokerError } from '../../../../core/errors.js';
 import type { OutgoingMessage } from '../../../../core/message.js';
 import type { SendOutcome } from '../../../../core/queue-types.js';
+import { ON_CONTROLLER } from '../../../../core/ports/placement.js';
 import { endpointName } from '../../../kit/outgoing/post-events.js';
 import { archiveChannel, deliveryChannel, ledgerChannel } from '../../names.js';
 import type { AwsServices, Call } from '../../operation.js';
@@ -10,7 +11,7 @@ import { webhookCopy } from '../../webhooks/webhook-copy.js';
 import { md5Hex } from '../../wire/md5.js';
 import { attributeSize } from '../../wire/message-attributes.js';
 import { archivedEvent } from '../archive/archive.js';
-import { captureCopy, recipientFault } from '../capture/capture.js';
+import { captureCopy, recipientProblem } from '../capture/capture.js';
 import type { CapturedCopy } from '../capture/capture.js';
 import { contentBytes } from './content-bytes.js';
 import { LEDGER_SETTINGS } from './deduplication-queue.js';
@@ -107,7 +108,7 @@ async function deliverInOrder(
   if (broker.queueStats(ledger) === undefined) {
     // Recreate the ledger queue if someone deleted it.
     await broker.change([
-      { do: 'create-queue', channel: ledger, settings: LEDGER_SETTINGS, ifMissing: true, at: 'home' },
+      { do: 'create-queue', channel: ledger, settings: LEDGER_SETTINGS, ifMissing: true, at: ON_CONTROLLER },
     ]);
   }
   const planned: Planned[] = [];
@@ -189,7 +190,7 @@ function addCopies(
       served.add(copy);
     }
     if (content?.text !== text) content = contentOf(publication, text);
-    if (subscription.captured && recipientFault(services, subscription.record) === undefined) {
+    if (subscription.captured && recipientProblem(services, subscription.record) === undefined) {
       captured.push({ subscription, content, isStructured: publication.structured !== undefined });
       continue;
     }
@@ -282,7 +283,7 @@ function draftFor(
   content: Content,
 ): QueueDraft | OutgoingMessage | string {
   const { queueName, raw, key, record } = subscription;
-  if (subscription.captured) return recipientFault(services, record) ?? 'the endpoint takes no messages';
+  if (subscription.captured) return recipientProblem(services, record) ?? 'the endpoint takes no messages';
   if (queueName === undefined) {
     const copy = webhookCopy(deliveryChannel(key), services.config, record.topic, content);
     const provenance = provenanceOf(services, subscription, content);

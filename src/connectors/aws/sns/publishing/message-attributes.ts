@@ -1,8 +1,8 @@
 import type { AwsConfig } from '../../config.js';
-import { SNS_FAULTS } from '../../errors.js';
+import { SNS_ERRORS } from '../../errors.js';
 import { optionalStructure, optionalText, structureOf } from '../../requests/input.js';
 import type { Input } from '../../requests/input.js';
-import { AwsFault } from '../../wire/error.js';
+import { AwsError } from '../../wire/error.js';
 import type { MessageAttribute } from '../../wire/message-attributes.js';
 import { fromBase64 } from '../../wire/text.js';
 
@@ -17,8 +17,8 @@ const DELIVERY_OPTION = /^AWS\.(SNS\.(SMS|MOBILE)|MM\.SMS)\./;
 /** The most attributes accepted in one message. The message size limits them too. */
 const ATTRIBUTES_MAX = 1_000;
 
-function refuse(message: string): AwsFault {
-  return new AwsFault(SNS_FAULTS.parameterValueInvalid, message);
+function refuse(message: string): AwsError {
+  return new AwsError(SNS_ERRORS.parameterValueInvalid, message);
 }
 
 /**
@@ -46,8 +46,8 @@ function readAttribute(name: string, value: Input, position: number | undefined)
   const dataType = optionalText(value, 'DataType');
   if (dataType === undefined) {
     const entry = position === undefined ? '' : `publishBatchRequestEntries.${position}.member.`;
-    throw new AwsFault(
-      SNS_FAULTS.validation,
+    throw new AwsError(
+      SNS_ERRORS.validation,
       `1 validation error detected: Value null at '${entry}messageAttributes.${name}.member.dataType' failed to ` +
         'satisfy constraint: Member must not be null',
     );

@@ -1,4 +1,5 @@
 import { MessageEvents } from '../../../../core/ports/observer.js';
+import { ON_CONTROLLER } from '../../../../core/ports/placement.js';
 import { endpointName } from '../../../kit/outgoing/post-events.js';
 import type { Destination, Preview } from '../../../kit/resources/resources.js';
 import { requireAccess } from '../../access/requirements.js';
@@ -68,6 +69,6 @@ function isDuplicate(
   topic: Topic,
   { dedupId, groupId = '' }: Publication,
 ): boolean {
-  if (dedupId === undefined || placement?.isHere('home') === false) return false;
+  if (dedupId === undefined || placement?.isHere(ON_CONTROLLER) === false) return false;
   return broker.remembers(ledgerChannel(topic.name), topic.dedupPerGroup ? `${groupId} ${dedupId}` : dedupId);
 }

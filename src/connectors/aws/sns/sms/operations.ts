@@ -1,10 +1,10 @@
 import { nameOfKey } from '../../../kit/access/namespaces.js';
-import { SNS_FAULTS } from '../../errors.js';
+import { SNS_ERRORS } from '../../errors.js';
 import { textMapOf, textsOf } from '../../requests/input.js';
 import { keyOf } from '../../namespaces/namespaces.js';
 import { operation, retriedOperation } from '../../operation.js';
 import type { AwsServices, Operation } from '../../operation.js';
-import { AwsFault } from '../../wire/error.js';
+import { AwsError } from '../../wire/error.js';
 import { entryMap, memberList, scalar, scalars, structure } from '../../wire/shape.js';
 import { requireCapturing } from '../capture/capture.js';
 import { registryPage } from '../paging.js';
@@ -83,10 +83,10 @@ export const SMS_OPERATIONS: readonly Operation[] = [
       for (const [name, value] of textMapOf(input, 'attributes')) {
         const valid = ATTRIBUTE_VALUES.get(name);
         if (valid === undefined)
-          throw new AwsFault(SNS_FAULTS.invalidParameter, `${name.slice(0, 100)} is not a valid attribute`);
+          throw new AwsError(SNS_ERRORS.invalidParameter, `${name.slice(0, 100)} is not a valid attribute`);
         if (value === '') changed.delete(name);
         else if (valid.test(value)) changed.set(name, value);
-        else throw new AwsFault(SNS_FAULTS.invalidParameter, `${name} is invalid`);
+        else throw new AwsError(SNS_ERRORS.invalidParameter, `${name} is invalid`);
       }
       const value = Object.fromEntries(changed);
       await services.broker.change([{ do: 'put', kind: ATTRIBUTES_KIND, key, value, expected: version }]);

@@ -1,11 +1,11 @@
 import { nameOfKey } from '../../../kit/access/namespaces.js';
-import { SNS_FAULTS } from '../../errors.js';
+import { SNS_ERRORS } from '../../errors.js';
 import { optionalText } from '../../requests/input.js';
 import { operation, retriedOperation } from '../../operation.js';
 import type { Call, Operation } from '../../operation.js';
-import { AwsFault } from '../../wire/error.js';
+import { AwsError } from '../../wire/error.js';
 import { memberList, scalar, scalars, structure } from '../../wire/shape.js';
-import { capture, recipientFault, requireCapturing } from '../capture/capture.js';
+import { capture, recipientProblem, requireCapturing } from '../capture/capture.js';
 import { registryPage } from '../paging.js';
 import { checkEntryCount } from '../topics/topic-limits.js';
 import { phoneKey, phoneNumberOf } from './phone-numbers.js';
@@ -23,7 +23,7 @@ function sandboxNumberOf({ input, services }: Call) {
   const key = phoneKey(services, phoneNumberOf(input, 'PhoneNumber'));
   const entry = services.broker.registry.get<SandboxRecord>(SANDBOX_KIND, key);
   if (entry === undefined)
-    throw new AwsFault(SNS_FAULTS.resourceNotFound, 'The phone number is not in the sandbox of this account');
+    throw new AwsError(SNS_ERRORS.resourceNotFound, 'The phone number is not in the sandbox of this account');
   return entry;
 }
 
@@ -37,8 +37,8 @@ export const SANDBOX_OPERATIONS: readonly Operation[] = [
       const { broker, ids } = services;
       const recipient = { protocol: 'sms', endpoint: phoneNumberOf(input, 'PhoneNumber') };
       requireCapturing(services, 'PhoneNumber', 'SMS');
-      if (recipientFault(services, recipient) !== undefined)
-        throw new AwsFault(SNS_FAULTS.optedOut, 'The phone number has opted out of SMS messages');
+      if (recipientProblem(services, recipient) !== undefined)
+        throw new AwsError(SNS_ERRORS.optedOut, 'The phone number has opted out of SMS messages');
       checkEntryCount(broker, SANDBOX_KIND, 'sandbox phone numbers');
       const password = [...ids.bytes(PASSWORD_DIGITS)].map((byte) => byte % 10).join('');
       const key = phoneKey(services, recipient.endpoint);
@@ -57,7 +57,7 @@ export const SANDBOX_OPERATIONS: readonly Operation[] = [
       const { key, value, version } = sandboxNumberOf(call);
       if (value.password === undefined) return {};
       if (value.password !== optionalText(call.input, 'OneTimePassword'))
-        throw new AwsFault(SNS_FAULTS.verification, 'The one-time password is not correct');
+        throw new AwsError(SNS_ERRORS.verification, 'The one-time password is not correct');
       await call.services.broker.change([
         { do: 'put', kind: SANDBOX_KIND, key, value: {}, expected: version },
       ]);

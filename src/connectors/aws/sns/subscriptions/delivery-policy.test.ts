@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { AttributeFault } from '../attribute-error.js';
+import { AttributeError } from '../attribute-error.js';
 import {
   deliveryPolicy,
   effectiveSubscriptionPolicy,
@@ -113,7 +113,7 @@ describe('a policy', () => {
     ['{"requestPolicy":{"headerContentType":"text/plain\\r\\nX: y"}}', 'not a supported content type'],
   ])('is refused: %s', (text, why) => {
     const read = () => readSubscriptionDeliveryPolicy(text);
-    expect(read).toThrow(AttributeFault);
+    expect(read).toThrow(AttributeError);
     expect(read).toThrow(why);
   });
 

@@ -1,5 +1,5 @@
 import { tryParseBoundedObject } from '../../../../base/json-depth.js';
-import { AttributeFault } from '../attribute-error.js';
+import { AttributeError } from '../attribute-error.js';
 
 /** How failed deliveries to an endpoint are retried: AWS's `healthyRetryPolicy`. Delays are in seconds. */
 export interface RetryPolicy {
@@ -52,16 +52,16 @@ export function withoutNulls(text: string): string {
 function readPolicy(text: string): Json {
   const policy =
     tryParseBoundedObject(text) === undefined ? undefined : tryParseBoundedObject(withoutNulls(text));
-  if (policy === undefined) throw new AttributeFault('failed to parse JSON.');
+  if (policy === undefined) throw new AttributeError('failed to parse JSON.');
   return policy;
 }
 
-/** Validates and normalizes a topic's DeliveryPolicy. Throws AttributeFault. */
+/** Validates and normalizes a topic's DeliveryPolicy. Throws AttributeError. */
 export function readTopicDeliveryPolicy(text: string): string {
   const policy = readPolicy(text);
   checkMembers(policy, ['http']);
   const http = objectOf(policy, 'http');
-  if (http === undefined) throw new AttributeFault('http must be specified');
+  if (http === undefined) throw new AttributeError('http must be specified');
   checkMembers(http, [
     'defaultHealthyRetryPolicy',
     'defaultSicklyRetryPolicy',
@@ -74,12 +74,12 @@ export function readTopicDeliveryPolicy(text: string): string {
   checkRequest(http, 'defaultRequestPolicy');
   const overrides = http['disableSubscriptionOverrides'];
   if (overrides !== undefined && typeof overrides !== 'boolean') {
-    throw new AttributeFault('disableSubscriptionOverrides must be a boolean');
+    throw new AttributeError('disableSubscriptionOverrides must be a boolean');
   }
   return JSON.stringify({ http: { ...http, disableSubscriptionOverrides: overrides === true } });
 }
 
-/** Validates a subscription's DeliveryPolicy and normalizes it as AWS does. Throws AttributeFault. */
+/** Validates a subscription's DeliveryPolicy and normalizes it as AWS does. Throws AttributeError. */
 export function readSubscriptionDeliveryPolicy(text: string): string {
   const policy = readPolicy(text);
   checkMembers(policy, [
@@ -199,7 +199,7 @@ function checkRetry(holder: Json, name: string): void {
   const integer = (field: string, low: number, high: number): number => {
     const value = policy[field];
     if (typeof value === 'number' && Number.isInteger(value) && value >= low && value <= high) return value;
-    throw new AttributeFault(`${name}.${field} must be a whole number from ${low} to ${high}`);
+    throw new AttributeError(`${name}.${field} must be a whole number from ${low} to ${high}`);
   };
   const min = integer('minDelayTarget', 1, DELAY_SECONDS_MAX);
   const max = integer('maxDelayTarget', 1, DELAY_SECONDS_MAX);
@@ -209,16 +209,16 @@ function checkRetry(holder: Json, name: string): void {
     integer('numMinDelayRetries', 0, RETRIES_MAX) +
     integer('numMaxDelayRetries', 0, RETRIES_MAX);
   if (min > max) {
-    throw new AttributeFault(`${name}.minDelayTarget must be less than or equal to maxDelayTarget`);
+    throw new AttributeError(`${name}.minDelayTarget must be less than or equal to maxDelayTarget`);
   }
   if (phases > retries) {
-    throw new AttributeFault(
+    throw new AttributeError(
       `${name}.numRetries must be greater than or equal to the sum of numNoDelayRetries, numMinDelayRetries and ` +
         'numMaxDelayRetries',
     );
   }
   if (!BACKOFF.has(policy['backoffFunction'])) {
-    throw new AttributeFault(`${name}.backoffFunction must be linear, arithmetic, geometric or exponential`);
+    throw new AttributeError(`${name}.backoffFunction must be linear, arithmetic, geometric or exponential`);
   }
 }
 
@@ -229,7 +229,7 @@ function checkThrottle(holder: Json, name: string): void {
   const value = given['maxReceivesPerSecond'];
   if (value === undefined) return;
   if (typeof value === 'number' && Number.isInteger(value) && value >= 1) return;
-  throw new AttributeFault(`${name}.maxReceivesPerSecond must be a whole number and at least 1`);
+  throw new AttributeError(`${name}.maxReceivesPerSecond must be a whole number and at least 1`);
 }
 
 function checkRequest(holder: Json, name: string): void {
@@ -239,12 +239,12 @@ function checkRequest(holder: Json, name: string): void {
   const value = given['headerContentType'];
   if (value === undefined) return;
   if (typeof value === 'string' && value.length <= CONTENT_TYPE_CHARS_MAX && CONTENT_TYPE.test(value)) return;
-  throw new AttributeFault(`${name}.headerContentType is not a supported content type`);
+  throw new AttributeError(`${name}.headerContentType is not a supported content type`);
 }
 
 function checkMembers(given: Json, known: readonly string[]): void {
   const extra = Object.keys(given).find((key) => !known.includes(key));
-  if (extra !== undefined) throw new AttributeFault(`Unexpected JSON member: ${extra.slice(0, 100)}`);
+  if (extra !== undefined) throw new AttributeError(`Unexpected JSON member: ${extra.slice(0, 100)}`);
 }
 
 /** A member that must be an object, or absent. */
@@ -252,7 +252,7 @@ function objectOf(holder: Json, name: string): Json | undefined {
   const value = holder[name];
   if (value === undefined) return undefined;
   if (typeof value === 'object' && !Array.isArray(value)) return value as Json;
-  throw new AttributeFault(`${name} must be a JSON map`);
+  throw new AttributeError(`${name} must be a JSON map`);
 }
 
 /** A member of a checked policy. */

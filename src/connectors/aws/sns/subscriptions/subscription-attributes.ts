@@ -2,7 +2,7 @@ import { tryParseBoundedObject } from '../../../../base/json-depth.js';
 import { invalidSnsParameter } from '../../errors.js';
 import { FIFO_SUFFIX, queueNameOfArn } from '../../names.js';
 import { LAMBDA } from '../../triggers/function-arn.js';
-import { AttributeFault, faultsWith } from '../attribute-error.js';
+import { AttributeError, faultsWith } from '../attribute-error.js';
 import { readSubscriptionDeliveryPolicy } from './delivery-policy.js';
 import { checkFilterPolicy } from '../filters/filter-policy-check.js';
 import { readReplayPolicy } from '../archive/replay-policy.js';
@@ -61,7 +61,7 @@ export function withSubscriptionAttribute(
   return read === '' ? others : { ...others, [name]: read };
 }
 
-/** Validates and normalizes one value. `''` removes the attribute. Throws AttributeFault. */
+/** Validates and normalizes one value. `''` removes the attribute. Throws AttributeError. */
 function readAttribute(
   name: string,
   value: string,
@@ -71,7 +71,7 @@ function readAttribute(
   switch (name) {
     case 'RawMessageDelivery':
       if ((place.protocol === LAMBDA || isCaptured(place.protocol)) && readRaw(value) === 'true')
-        throw new AttributeFault(
+        throw new AttributeError(
           `Delivery protocol [${place.protocol}] does not support raw message delivery.`,
         );
       return readRaw(value);
@@ -84,14 +84,14 @@ function readAttribute(
     case 'DeliveryPolicy':
       if (value === '') return '';
       if (!isPosted(place.protocol)) {
-        throw new AttributeFault(`DeliveryPolicy: not supported for protocol ${place.protocol}`);
+        throw new AttributeError(`DeliveryPolicy: not supported for protocol ${place.protocol}`);
       }
       return withName('DeliveryPolicy', () => readSubscriptionDeliveryPolicy(value));
     case 'ReplayPolicy':
       return withName('ReplayPolicy', () => readReplayPolicy(value, place));
     default:
       if (value === '') return '';
-      throw new AttributeFault(`${name} is not supported by Polymq`);
+      throw new AttributeError(`${name} is not supported by Polymq`);
   }
 }
 
@@ -99,7 +99,7 @@ function withName(name: string, read: () => string): string {
   try {
     return read();
   } catch (error) {
-    if (error instanceof AttributeFault) throw new AttributeFault(`${name}: ${error.message}`);
+    if (error instanceof AttributeError) throw new AttributeError(`${name}: ${error.message}`);
     throw error;
   }
 }
@@ -107,7 +107,7 @@ function withName(name: string, read: () => string): string {
 function readRaw(value: string): string {
   const lower = value.toLowerCase();
   if (lower === 'true' || lower === 'false') return lower;
-  throw new AttributeFault(
+  throw new AttributeError(
     `RawMessageDelivery: Invalid value [${value.slice(0, 100)}]. Must be true or false.`,
   );
 }
@@ -118,7 +118,7 @@ function scopeOf(value: string | undefined): 'attributes' | 'body' {
 
 function readScope(value: string, policy: string | undefined): string {
   if (value !== 'MessageAttributes' && value !== 'MessageBody') {
-    throw new AttributeFault(
+    throw new AttributeError(
       `FilterPolicyScope: Invalid value [${value.slice(0, 100)}]. Please use either MessageBody or MessageAttributes`,
     );
   }
@@ -129,23 +129,23 @@ function readScope(value: string, policy: string | undefined): string {
 function readRedrive(value: string, { topicFifo, endpoint }: SubscriptionPlace): string {
   if (value === '') return '';
   const policy = tryParseBoundedObject(value);
-  if (policy === undefined) throw new AttributeFault('RedrivePolicy: failed to parse JSON.');
+  if (policy === undefined) throw new AttributeError('RedrivePolicy: failed to parse JSON.');
   if (Object.keys(policy).length === 0) return '';
   const unknown = Object.keys(policy).find((key) => key !== 'deadLetterTargetArn');
   if (unknown !== undefined) {
-    throw new AttributeFault(`RedrivePolicy: invalid JSON. Attribute ${unknown.slice(0, 100)} is unknown.`);
+    throw new AttributeError(`RedrivePolicy: invalid JSON. Attribute ${unknown.slice(0, 100)} is unknown.`);
   }
   const arn = policy['deadLetterTargetArn'];
   const queue = typeof arn === 'string' ? queueNameOfArn(arn) : undefined;
-  if (queue === undefined) throw new AttributeFault('RedrivePolicy: deadLetterTargetArn is an invalid arn');
+  if (queue === undefined) throw new AttributeError('RedrivePolicy: deadLetterTargetArn is an invalid arn');
   const fifo = queue.endsWith(FIFO_SUFFIX);
   if (topicFifo && endpoint.endsWith(FIFO_SUFFIX) && !fifo) {
-    throw new AttributeFault(
+    throw new AttributeError(
       'RedrivePolicy: must use a FIFO queue as DLQ for a FIFO Subscription to a FIFO Topic.',
     );
   }
   if (!topicFifo && fifo) {
-    throw new AttributeFault(
+    throw new AttributeError(
       'RedrivePolicy: a FIFO queue cannot be the DLQ of a subscription to a standard topic.',
     );
   }

@@ -1,7 +1,7 @@
-import { invalidSnsParameter, SNS_FAULTS } from '../../errors.js';
+import { invalidSnsParameter, SNS_ERRORS } from '../../errors.js';
 import { listOf, optionalText, structureOf } from '../../requests/input.js';
 import type { Input } from '../../requests/input.js';
-import { AwsFault } from '../../wire/error.js';
+import { AwsError } from '../../wire/error.js';
 
 const TAGS_MAX = 50;
 const KEY_CHARS_MAX = 128;
@@ -32,8 +32,8 @@ export function readTags(input: Input): ReadonlyMap<string, string> {
 /** Throws TagLimitExceeded. */
 export function checkTagCount(count: number): void {
   if (count > TAGS_MAX) {
-    throw new AwsFault(
-      SNS_FAULTS.tagLimitExceeded,
+    throw new AwsError(
+      SNS_ERRORS.tagLimitExceeded,
       'Could not complete request: tag quota of per resource exceeded',
     );
   }

@@ -3,7 +3,7 @@ import { FIFO_SUFFIX, shownAttributes, topicArn } from '../../names.js';
 import { namespaceOf } from '../../namespaces/namespaces.js';
 import type { AwsConfig } from '../../config.js';
 import { archivedMs, readArchivePolicy } from '../archive/archive.js';
-import { AttributeFault, faultsWith } from '../attribute-error.js';
+import { AttributeError, faultsWith } from '../attribute-error.js';
 import {
   effectiveTopicPolicy,
   readTopicDeliveryPolicy,
@@ -22,15 +22,15 @@ const NAME = /^[A-Za-z0-9_-]+$/;
 const NAME_CHARS_MAX = 256;
 
 interface AttributeRule {
-  /** Validates and normalizes a value. Throws AttributeFault. */
+  /** Validates and normalizes a value. Throws AttributeError. */
   readonly read: (value: string) => string;
   readonly fifoOnly?: boolean;
   /** Only CreateTopic can set it. */
   readonly fixed?: boolean;
 }
 
-function invalidValue(value: string, why: string): AttributeFault {
-  return new AttributeFault(`Invalid value [${value.slice(0, 100)}]. ${why}`);
+function invalidValue(value: string, why: string): AttributeError {
+  return new AttributeError(`Invalid value [${value.slice(0, 100)}]. ${why}`);
 }
 
 function boolean(value: string): string {

@@ -1,6 +1,6 @@
 import type { Broker } from '../../../../core/broker-api.js';
-import { invalidSnsParameter, SNS_FAULTS } from '../../errors.js';
-import { AwsFault } from '../../wire/error.js';
+import { invalidSnsParameter, SNS_ERRORS } from '../../errors.js';
+import { AwsError } from '../../wire/error.js';
 
 /** AWS's limits for an account. */
 const STANDARD_TOPICS_MAX = 100_000;
@@ -42,8 +42,8 @@ export function checkLargeMessageSubscriptions(
 export function checkTopicCount(topics: { topicCount(fifo: boolean): number }, fifo: boolean): void {
   const max = fifo ? FIFO_TOPICS_MAX : STANDARD_TOPICS_MAX;
   if (topics.topicCount(fifo) < max) return;
-  throw new AwsFault(
-    SNS_FAULTS.topicLimitExceeded,
+  throw new AwsError(
+    SNS_ERRORS.topicLimitExceeded,
     `At most ${max} ${fifo ? 'FIFO' : 'standard'} topics are allowed.`,
   );
 }
@@ -55,8 +55,8 @@ export function checkSubscriptionCount(
 ): void {
   const max = fifo ? FIFO_SUBSCRIPTIONS_MAX : STANDARD_SUBSCRIPTIONS_MAX;
   if (topics.subscriptionCount(name) < max) return;
-  throw new AwsFault(
-    SNS_FAULTS.subscriptionLimitExceeded,
+  throw new AwsError(
+    SNS_ERRORS.subscriptionLimitExceeded,
     `A ${fifo ? 'FIFO' : 'standard'} topic can have at most ${max} subscriptions.`,
   );
 }

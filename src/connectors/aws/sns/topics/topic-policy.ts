@@ -3,8 +3,13 @@ import { invalidSnsParameter } from '../../errors.js';
 import { topicArn } from '../../names.js';
 import { namespaceOf } from '../../namespaces/namespaces.js';
 import type { AwsConfig } from '../../config.js';
-import { allowStatement, statementsOf, type Permission, type PolicyJson } from '../../access/policy-statements.js';
-import { AttributeFault } from '../attribute-error.js';
+import {
+  allowStatement,
+  statementsOf,
+  type Permission,
+  type PolicyJson,
+} from '../../access/policy-statements.js';
+import { AttributeError } from '../attribute-error.js';
 
 const POLICY_BYTES_MAX = 30_720;
 const STATEMENTS_MAX = 100;
@@ -22,13 +27,13 @@ const ACTIONS = [
 ] as const;
 const SHARED_ACTIONS: ReadonlySet<string> = new Set([...ACTIONS, 'Receive']);
 
-/** Validates a Policy, which is stored verbatim. Throws AttributeFault. */
+/** Validates a Policy, which is stored verbatim. Throws AttributeError. */
 export function readTopicPolicy(text: string): string {
   if (Buffer.byteLength(text) > POLICY_BYTES_MAX)
-    throw new AttributeFault('the policy is over the allowed size');
+    throw new AttributeError('the policy is over the allowed size');
   if (isJsonTooDeep(text))
-    throw new AttributeFault(`the policy is nested deeper than ${JSON_DEPTH_MAX} levels`);
-  if (tryParseBoundedObject(text) === undefined) throw new AttributeFault('failed to parse JSON.');
+    throw new AttributeError(`the policy is nested deeper than ${JSON_DEPTH_MAX} levels`);
+  if (tryParseBoundedObject(text) === undefined) throw new AttributeError('failed to parse JSON.');
   return text;
 }
 

@@ -1,7 +1,7 @@
 import { retryOnConflict } from '../../../../core/registry/conflicts.js';
-import { SNS_FAULTS } from '../../errors.js';
+import { SNS_ERRORS } from '../../errors.js';
 import type { Call } from '../../operation.js';
-import { AwsFault } from '../../wire/error.js';
+import { AwsError } from '../../wire/error.js';
 import { archiveChanges } from '../archive/archive.js';
 import { resourceKeyOf } from '../arn.js';
 import { TOPIC_KIND } from './topic-registry.js';
@@ -28,6 +28,6 @@ export async function updateTopic(
 export function taggedTopic(call: Call): Topic {
   const name = resourceKeyOf(call, call.input, 'ResourceArn');
   const topic = call.services.topics.find(name);
-  if (topic === undefined) throw new AwsFault(SNS_FAULTS.resourceNotFound, 'Resource does not exist');
+  if (topic === undefined) throw new AwsError(SNS_ERRORS.resourceNotFound, 'Resource does not exist');
   return topic;
 }

@@ -1,12 +1,12 @@
 import { hash } from 'node:crypto';
 import type { OutgoingMessage, Provenance } from '../../../../core/message.js';
 import type { SendOutcome } from '../../../../core/queue-types.js';
-import { faultOf, invalidParameterValue, invalidValue, missingParameter, SQS_FAULTS } from '../../errors.js';
+import { faultOf, invalidParameterValue, invalidValue, missingParameter, SQS_ERRORS } from '../../errors.js';
 import { optionalInteger, optionalText } from '../../requests/input.js';
 import type { Input } from '../../requests/input.js';
 import type { AwsServices, Call } from '../../operation.js';
 import { traceOf, traceparentOf } from '../../messages/trace.js';
-import { AwsFault } from '../../wire/error.js';
+import { AwsError } from '../../wire/error.js';
 import { jsonString } from '../../wire/json.js';
 import { md5Hex } from '../../wire/md5.js';
 import { attributeSize, attributesMd5, encodeAttributes } from '../../wire/message-attributes.js';
@@ -59,8 +59,8 @@ export interface SentMessage {
 }
 
 /** A message exceeds its queue's size limit. AWS words the error differently for a batch entry. */
-export class MessageTooLong extends AwsFault {
-  readonly ofBatch: AwsFault;
+export class MessageTooLong extends AwsError {
+  readonly ofBatch: AwsError;
 
   constructor(bytesMax: number) {
     const reason = `Reason: Message must be shorter than ${bytesMax} bytes.`;
@@ -150,8 +150,8 @@ function readBody(input: Input, isPlain: boolean): Buffer {
   if (isPlain) return Buffer.from(text, 'latin1');
   const body = Buffer.from(text, 'utf8');
   if (!isLegalText(text, body.length)) {
-    throw new AwsFault(
-      SQS_FAULTS.invalidMessageContents,
+    throw new AwsError(
+      SQS_ERRORS.invalidMessageContents,
       'Invalid characters found. Valid unicode characters are #x9 | #xA | #xD | #x20 to #xD7FF | #xE000 to #xFFFD | ' +
         '#x10000 to #x10FFFF',
     );
@@ -192,7 +192,7 @@ function readFifoIds(
   return { groupId, dedupId };
 }
 
-export function noDeduplicationId(): AwsFault {
+export function noDeduplicationId(): AwsError {
   return invalidParameterValue(
     'The queue should either have ContentBasedDeduplication enabled or MessageDeduplicationId provided explicitly',
   );

@@ -1,7 +1,7 @@
-import { invalidValue, missingParameter, SQS_FAULTS } from '../../errors.js';
+import { invalidValue, missingParameter, SQS_ERRORS } from '../../errors.js';
 import { textsOf } from '../../requests/input.js';
 import { operation } from '../../operation.js';
-import { AwsFault } from '../../wire/error.js';
+import { AwsError } from '../../wire/error.js';
 import { flatList, scalar, structure } from '../../wire/shape.js';
 import { readLabel, withStatement } from '../queues/access-policy.js';
 import { mergeChecked } from '../queues/queue-attributes.js';
@@ -41,8 +41,8 @@ export const addPermission = operation({
       if (!/^\d{12}$/.test(account)) throw invalidValue(account, 'PrincipalId', 'Unable to verify.');
     }
     if (actions.length > ACTIONS_MAX) {
-      throw new AwsFault(
-        SQS_FAULTS.overLimit,
+      throw new AwsError(
+        SQS_ERRORS.overLimit,
         `${actions.length} Actions were found, maximum allowed is ${ACTIONS_MAX}.`,
       );
     }

@@ -1,13 +1,13 @@
 import type { Change } from '../../../../core/registry/types.js';
 import type { QueueSettings } from '../../../../core/queue-types.js';
-import { SQS_FAULTS } from '../../errors.js';
+import { SQS_ERRORS } from '../../errors.js';
 import { optionalText, textMapOf } from '../../requests/input.js';
 import { FIFO_SUFFIX, isSameAttribute, queueChannel } from '../../names.js';
 import { creatorRegion, keyOf } from '../../namespaces/namespaces.js';
 import { retriedOperation } from '../../operation.js';
 import type { Call } from '../../operation.js';
 import { queueUrl } from '../../urls.js';
-import { AwsFault } from '../../wire/error.js';
+import { AwsError } from '../../wire/error.js';
 import { flatMap, scalar, structure } from '../../wire/shape.js';
 import { requireRested } from '../queues/deleted-queues.js';
 import {
@@ -57,8 +57,8 @@ function isThere(call: Call, name: string, attributes: ReadonlyMap<string, strin
   for (const [attribute, value] of attributes) {
     const current = effectiveAttribute(queue.record.attributes, attribute, queue.fifo) ?? '';
     if (!isSameAttribute(attribute, current, value)) {
-      throw new AwsFault(
-        SQS_FAULTS.queueNameExists,
+      throw new AwsError(
+        SQS_ERRORS.queueNameExists,
         `A queue already exists with the same name and a different value for attribute ${attribute}`,
       );
     }

@@ -1,9 +1,9 @@
-import { SQS_FAULTS } from '../../errors.js';
+import { SQS_ERRORS } from '../../errors.js';
 import { textsOf } from '../../requests/input.js';
 import { queueArn, shownAttributes } from '../../names.js';
 import { operation } from '../../operation.js';
 import type { AwsServices } from '../../operation.js';
-import { AwsFault } from '../../wire/error.js';
+import { AwsError } from '../../wire/error.js';
 import { flatList, flatMap, scalar, structure } from '../../wire/shape.js';
 import { effectiveAttributes, isQueueAttributeName } from '../queues/queue-attributes.js';
 import { queueOf } from '../queues/queue-registry.js';
@@ -19,7 +19,7 @@ export const getQueueAttributes = operation({
     const asked = new Set(textsOf(call.input, 'AttributeNames'));
     for (const name of asked) {
       if (!isQueueAttributeName(name)) {
-        throw new AwsFault(SQS_FAULTS.invalidAttributeName, `Unknown Attribute ${name}.`);
+        throw new AwsError(SQS_ERRORS.invalidAttributeName, `Unknown Attribute ${name}.`);
       }
     }
     // Only the counts need the queue's partition to have a leader.

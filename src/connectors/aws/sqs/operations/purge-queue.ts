@@ -1,6 +1,6 @@
-import { SQS_FAULTS } from '../../errors.js';
+import { SQS_ERRORS } from '../../errors.js';
 import { operation } from '../../operation.js';
-import { AwsFault } from '../../wire/error.js';
+import { AwsError } from '../../wire/error.js';
 import { queueOf } from '../queues/queue-registry.js';
 import { queueUrlOnly } from '../shapes.js';
 
@@ -13,8 +13,8 @@ export const purgeQueue = operation({
     const queue = queueOf(call);
     const { broker, clock, config, queues } = call.services;
     if (!queues.tryPurge(queue.name, clock.now(), config.purgeWaitSeconds * 1000)) {
-      throw new AwsFault(
-        SQS_FAULTS.purgeQueueInProgress,
+      throw new AwsError(
+        SQS_ERRORS.purgeQueueInProgress,
         `Only one PurgeQueue operation on ${queue.name} is allowed every ${config.purgeWaitSeconds} seconds.`,
       );
     }

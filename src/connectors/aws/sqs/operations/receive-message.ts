@@ -1,12 +1,12 @@
 import type { Delivery } from '../../../../core/queue-types.js';
 import { InjectedFault } from '../../../../core/ports/faults.js';
 import { Pieces } from '../../../kit/http1/pieces.js';
-import { invalidParameterValue, invalidValue, SQS_FAULTS } from '../../errors.js';
+import { invalidParameterValue, invalidValue, SQS_ERRORS } from '../../errors.js';
 import { optionalInteger, optionalText, textsOf } from '../../requests/input.js';
 import type { Input } from '../../requests/input.js';
 import { operation } from '../../operation.js';
 import type { Call } from '../../operation.js';
-import { AwsFault } from '../../wire/error.js';
+import { AwsError } from '../../wire/error.js';
 import { flatList, flatMap, scalar, structure } from '../../wire/shape.js';
 import { isLegalId } from '../../wire/text.js';
 import { readAttributeSelection, readSystemSelection } from '../receiving/attribute-selection.js';
@@ -128,8 +128,8 @@ async function receiveAgain(call: Call, queue: Queue, attemptId: string, want: W
 /** Throws OverLimit at the in-flight limit. Only for short polls of standard queues: others return empty. */
 function refuseAtInFlightMax({ services: { broker, config } }: Call, queue: Queue): void {
   if ((broker.queueStats(queue.channel)?.inFlight ?? 0) < config.inFlightMax) return;
-  throw new AwsFault(
-    SQS_FAULTS.overLimit,
+  throw new AwsError(
+    SQS_ERRORS.overLimit,
     `Too many messages in flight: the limit is ${config.inFlightMax} per queue (CONNECTORS_AWS_IN_FLIGHT_MAX).`,
   );
 }
@@ -147,7 +147,7 @@ async function receive(
     inFlightMax: config.inFlightMax,
     consumer: call.senderId,
     waitMs,
-    handOut: { kind: 'lease', leaseMs: leaseMs === 0 ? ZERO_VISIBILITY_LEASE_MS : leaseMs },
+    dispatchMode: { kind: 'lease', leaseMs: leaseMs === 0 ? ZERO_VISIBILITY_LEASE_MS : leaseMs },
   } as const;
   const deliveries =
     waitMs === 0

@@ -1,9 +1,9 @@
 import { batchJson, batchResult, failedEntry, readBatch } from '../../requests/batch.js';
 import type { BatchEntry, BatchResult, FailedEntry } from '../../requests/batch.js';
-import { faultOf, invalidParameterValue, SQS_FAULTS } from '../../errors.js';
+import { faultOf, invalidParameterValue, SQS_ERRORS } from '../../errors.js';
 import { operation } from '../../operation.js';
 import type { Call } from '../../operation.js';
-import { AwsFault } from '../../wire/error.js';
+import { AwsError } from '../../wire/error.js';
 import { flatList, scalar, structure } from '../../wire/shape.js';
 import {
   checkMessage,
@@ -53,7 +53,7 @@ export const sendMessageBatch = operation<BatchResult<SentEntry>>({
   }),
   async run(call) {
     const queue = queueOf(call);
-    const entries = readBatch(call.input, { name: 'Entries', shape: ENTRY, faults: SQS_FAULTS });
+    const entries = readBatch(call.input, { name: 'Entries', shape: ENTRY, faults: SQS_ERRORS });
     if (queue.fifo) checkOrdered(queue, entries);
     const { ids, checked, failed } = checkAll(call, queue, entries);
     if (checked.length === 0) return batchResult<SentEntry>([], failed);
@@ -112,8 +112,8 @@ function checkAll(
     }
   }
   if (bytes > BATCH_BYTES_MAX) {
-    throw new AwsFault(
-      SQS_FAULTS.batchRequestTooLong,
+    throw new AwsError(
+      SQS_ERRORS.batchRequestTooLong,
       `Batch requests cannot be longer than ${BATCH_BYTES_MAX} bytes. You have sent ${bytes} bytes.`,
     );
   }

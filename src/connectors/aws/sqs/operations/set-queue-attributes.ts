@@ -1,7 +1,7 @@
-import { missingParameter, SQS_FAULTS } from '../../errors.js';
+import { missingParameter, SQS_ERRORS } from '../../errors.js';
 import { textMapOf } from '../../requests/input.js';
 import { operation } from '../../operation.js';
-import { AwsFault } from '../../wire/error.js';
+import { AwsError } from '../../wire/error.js';
 import { flatMap, scalar, structure } from '../../wire/shape.js';
 import { checkAttributes, mergeAttributes } from '../queues/queue-attributes.js';
 import { updateQueue } from '../queues/update-queue.js';
@@ -18,8 +18,8 @@ export const setQueueAttributes = operation({
     await updateQueue(call, (queue) => {
       const changes = checkAttributes(given, queue.fifo);
       if (changes.get('FifoQueue') === 'false') {
-        throw new AwsFault(
-          SQS_FAULTS.invalidAttributeValue,
+        throw new AwsError(
+          SQS_ERRORS.invalidAttributeValue,
           'Invalid value for the parameter FifoQueue. Reason: Modifying queue type is not supported.',
         );
       }

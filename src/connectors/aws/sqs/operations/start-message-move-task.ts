@@ -46,7 +46,7 @@ export const startMessageMoveTask = operation({
       throw invalidParameterValue('Source queue and destination queue must be of the same type.');
     }
     // Wait for dead letters that have left their source queue but are not yet durable, so they are counted.
-    await broker.lettersInto(source.channel);
+    await broker.pendingDeadLetters(source.channel);
     const id = ids.uuid();
     const begun = await moveTasks.begin(source.name, {
       id,

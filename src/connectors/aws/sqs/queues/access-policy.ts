@@ -3,7 +3,12 @@ import { optionalText } from '../../requests/input.js';
 import type { Input } from '../../requests/input.js';
 import { queueArn } from '../../names.js';
 import type { AwsConfig } from '../../config.js';
-import { allowStatement, statementsOf, type Permission, type PolicyJson } from '../../access/policy-statements.js';
+import {
+  allowStatement,
+  statementsOf,
+  type Permission,
+  type PolicyJson,
+} from '../../access/policy-statements.js';
 import { checkStatements } from './queue-attributes.js';
 import type { Queue } from './queue-registry.js';
 

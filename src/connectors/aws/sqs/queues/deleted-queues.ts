@@ -1,9 +1,9 @@
 import { logRefusal } from '../../../../base/refusal-log.js';
 import type { Change } from '../../../../core/registry/types.js';
 import { readPage } from '../../../kit/resources/listing.js';
-import { SQS_FAULTS } from '../../errors.js';
+import { SQS_ERRORS } from '../../errors.js';
 import type { AwsServices } from '../../operation.js';
-import { AwsFault } from '../../wire/error.js';
+import { AwsError } from '../../wire/error.js';
 
 /** Registry kind for recently deleted queues, keyed by name, whose names cannot be reused yet. */
 export const DELETED_KIND = 'aws.deleted-queue';
@@ -46,8 +46,8 @@ export function requireRested({ broker, config, clock, log }: AwsServices, name:
     'CONNECTORS_AWS_RECREATE_WAIT_SECONDS',
     `queue '${name}' was deleted less than ${seconds} seconds ago`,
   );
-  throw new AwsFault(
-    SQS_FAULTS.queueDeletedRecently,
+  throw new AwsError(
+    SQS_ERRORS.queueDeletedRecently,
     `You must wait ${seconds} seconds after deleting a queue before you can create another with the same name.`,
   );
 }

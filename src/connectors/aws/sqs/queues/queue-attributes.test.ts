@@ -1,12 +1,12 @@
 import { describe, expect, it } from 'vitest';
-import { AwsFault } from '../../wire/error.js';
+import { AwsError } from '../../wire/error.js';
 import { checkAttributes, effectiveAttributes, mergeAttributes, settingsOf } from './queue-attributes.js';
 
 function code(run: () => unknown): string {
   try {
     run();
   } catch (error) {
-    if (error instanceof AwsFault) return error.kind.code;
+    if (error instanceof AwsError) return error.kind.code;
     throw error;
   }
   return 'passed';

@@ -1,10 +1,10 @@
 import { isJsonTooDeep } from '../../../../base/json-depth.js';
 import { tryParseJson } from '../../../../base/json.js';
 import type { QueueSettings } from '../../../../core/queue-types.js';
-import { invalidParameterValue, SQS_FAULTS } from '../../errors.js';
+import { invalidParameterValue, SQS_ERRORS } from '../../errors.js';
 import { GROUP_MARK, queueChannel, queueNameOfArn } from '../../names.js';
 import { prefixOfKey } from '../../../kit/access/namespaces.js';
-import { AwsFault } from '../../wire/error.js';
+import { AwsError } from '../../wire/error.js';
 import { readRedriveAllowPolicy, readRedrivePolicy } from '../redrive/redrive-policy.js';
 
 /** How long a deduplication id is remembered. */
@@ -45,8 +45,8 @@ function oneOf(...values: readonly string[]): (value: string) => string | undefi
 
 function policy(value: string): string | undefined {
   if (Buffer.byteLength(value) > POLICY_BYTES_MAX) {
-    throw new AwsFault(
-      SQS_FAULTS.invalidAttributeValue,
+    throw new AwsError(
+      SQS_ERRORS.invalidAttributeValue,
       'Invalid value for the parameter Policy. Reason: Submitted policy is over max allowed size.',
     );
   }
@@ -60,8 +60,8 @@ function policy(value: string): string | undefined {
 /** Throws OverLimit if a policy has too many statements. */
 export function checkStatements(count: number): void {
   if (count <= STATEMENTS_MAX) return;
-  throw new AwsFault(
-    SQS_FAULTS.overLimit,
+  throw new AwsError(
+    SQS_ERRORS.overLimit,
     `${count} Statements were found, maximum allowed is ${STATEMENTS_MAX}.`,
   );
 }
@@ -120,7 +120,7 @@ export function checkAttributes(given: ReadonlyMap<string, string>, fifo: boolea
       const text = scoped
         ? `You can specify the ${name} only when FifoQueue is set to true.`
         : `Unknown Attribute ${name}.`;
-      throw new AwsFault(SQS_FAULTS.invalidAttributeName, text);
+      throw new AwsError(SQS_ERRORS.invalidAttributeName, text);
     }
     if (value === '' && rule.clearable === true) {
       out.set(name, '');
@@ -128,13 +128,13 @@ export function checkAttributes(given: ReadonlyMap<string, string>, fifo: boolea
     }
     const normal = rule.normalise(value);
     if (normal === undefined) {
-      throw new AwsFault(SQS_FAULTS.invalidAttributeValue, `Invalid value for the parameter ${name}.`);
+      throw new AwsError(SQS_ERRORS.invalidAttributeValue, `Invalid value for the parameter ${name}.`);
     }
     out.set(name, normal);
   }
   if ((out.get('KmsMasterKeyId') ?? '') !== '' && out.get('SqsManagedSseEnabled') === 'true') {
-    throw new AwsFault(
-      SQS_FAULTS.invalidAttributeName,
+    throw new AwsError(
+      SQS_ERRORS.invalidAttributeName,
       'You can use one type of server-side encryption (SSE) at one time. You can either enable KMS SSE or SQS SSE.',
     );
   }
@@ -167,8 +167,8 @@ export function mergeAttributes(
   if ((changes.get('KmsMasterKeyId') ?? '') !== '') out['SqsManagedSseEnabled'] = 'false';
   if (changes.get('SqsManagedSseEnabled') === 'true') Reflect.deleteProperty(out, 'KmsMasterKeyId');
   if (out['FifoThroughputLimit'] === 'perMessageGroupId' && out['DeduplicationScope'] !== 'messageGroup') {
-    throw new AwsFault(
-      SQS_FAULTS.invalidAttributeValue,
+    throw new AwsError(
+      SQS_ERRORS.invalidAttributeValue,
       'Invalid value for the parameter FifoThroughputLimit. Reason: The perMessageGroupId value is allowed only when the ' +
         'value for DeduplicationScope is messageGroup.',
     );

@@ -1,5 +1,5 @@
-import { SQS_FAULTS } from '../../errors.js';
-import { AwsFault } from '../../wire/error.js';
+import { SQS_ERRORS } from '../../errors.js';
+import { AwsError } from '../../wire/error.js';
 import type { MessageAttribute } from '../../wire/message-attributes.js';
 import { isQueueAttributeName } from '../queues/queue-attributes.js';
 
@@ -26,7 +26,7 @@ export function readSystemSelection(lists: readonly (readonly string[])[]): Syst
     for (const name of list) {
       // The older AttributeNames list also allows queue attribute names, which select nothing.
       if (!SYSTEM_NAMES.has(name) && !isQueueAttributeName(name)) {
-        throw new AwsFault(SQS_FAULTS.invalidAttributeName, `Unknown Attribute ${name}.`);
+        throw new AwsError(SQS_ERRORS.invalidAttributeName, `Unknown Attribute ${name}.`);
       }
       names.add(name);
     }

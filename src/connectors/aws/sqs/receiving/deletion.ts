@@ -1,6 +1,6 @@
 import { invalidValue } from '../../errors.js';
 import type { Call } from '../../operation.js';
-import type { AwsFault } from '../../wire/error.js';
+import type { AwsError } from '../../wire/error.js';
 import type { Queue } from '../queues/queue-registry.js';
 import type { Receipt } from './receipt.js';
 
@@ -15,7 +15,7 @@ export async function deleteAll(
   call: Call,
   queue: Queue,
   receipts: readonly Receipt[],
-): Promise<readonly (AwsFault | undefined)[]> {
+): Promise<readonly (AwsError | undefined)[]> {
   if (queue.fifo) call.services.attempts.spend(receipts.map(({ token }) => token));
   const { refused, kept } = await call.services.broker.settle({
     tokens: receipts.map(({ token }) => token),
@@ -24,7 +24,7 @@ export async function deleteAll(
     late: !queue.fifo,
     durable: queue.fifo,
   });
-  const faults: (AwsFault | undefined)[] = receipts.map(() => undefined);
+  const faults: (AwsError | undefined)[] = receipts.map(() => undefined);
   if (!queue.fifo) return faults;
   for (const i of refused) {
     const receipt = receipts[i];

@@ -1,9 +1,9 @@
 import { batchResult, failedEntry, readBatch } from '../../requests/batch.js';
 import type { BatchResult, FailedEntry } from '../../requests/batch.js';
-import { faultOf, SQS_FAULTS } from '../../errors.js';
+import { faultOf, SQS_ERRORS } from '../../errors.js';
 import type { Input } from '../../requests/input.js';
 import type { Call } from '../../operation.js';
-import type { AwsFault } from '../../wire/error.js';
+import type { AwsError } from '../../wire/error.js';
 
 /** Reads a batch and acts on its valid entries; an invalid one fails alone. `act` returns faults by index. */
 export async function runReceiptBatch<T>(
@@ -12,10 +12,10 @@ export async function runReceiptBatch<T>(
     /** The name of an entry's shape in the SQS API. */
     readonly shape: string;
     readonly read: (input: Input) => T;
-    readonly act: (items: readonly T[]) => Promise<readonly (AwsFault | undefined)[]>;
+    readonly act: (items: readonly T[]) => Promise<readonly (AwsError | undefined)[]>;
   },
 ): Promise<BatchResult<{ readonly Id: string }>> {
-  const entries = readBatch(call.input, { name: 'Entries', shape: work.shape, faults: SQS_FAULTS });
+  const entries = readBatch(call.input, { name: 'Entries', shape: work.shape, faults: SQS_ERRORS });
   const failed: FailedEntry[] = [];
   const ids: string[] = [];
   const items: T[] = [];

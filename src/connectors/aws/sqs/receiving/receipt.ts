@@ -1,4 +1,4 @@
-import { SQS_FAULTS } from '../../errors.js';
+import { SQS_ERRORS } from '../../errors.js';
 import { missingParameter } from '../../errors.js';
 import { optionalText } from '../../requests/input.js';
 import type { Input } from '../../requests/input.js';
@@ -6,7 +6,7 @@ import { GROUP_MARK } from '../../names.js';
 import type { Call } from '../../operation.js';
 import type { LeaseToken } from '../../../../core/queue-types.js';
 import type { ChannelName } from '../../../../core/channel-name.js';
-import { AwsFault } from '../../wire/error.js';
+import { AwsError } from '../../wire/error.js';
 import { decodeReceiptHandle } from '../../wire/receipt-handle.js';
 import type { Queue } from '../queues/queue-registry.js';
 
@@ -27,8 +27,8 @@ export function readReceipt(call: Call, queue: Queue, input: Input): Receipt {
   const handle = decodeReceiptHandle(text);
   const base = call.services.broker.resolve(queue.channel);
   if (handle === undefined || !(handle.channel === base || handle.channel.startsWith(base + GROUP_MARK))) {
-    throw new AwsFault(
-      SQS_FAULTS.receiptHandleIsInvalid,
+    throw new AwsError(
+      SQS_ERRORS.receiptHandleIsInvalid,
       `The input receipt handle "${text.slice(0, 1_024)}" is not a valid receipt handle.`,
     );
   }

@@ -3,7 +3,7 @@ import { invalidValue, missingParameter } from '../../errors.js';
 import type { Input } from '../../requests/input.js';
 import { optionalInteger } from '../../requests/input.js';
 import type { Call } from '../../operation.js';
-import type { AwsFault } from '../../wire/error.js';
+import type { AwsError } from '../../wire/error.js';
 import { mayLeavePartition } from './last-delivery.js';
 import type { Queue } from '../queues/queue-registry.js';
 import { readReceipt } from './receipt.js';
@@ -41,8 +41,8 @@ export async function changeAll(
   call: Call,
   queue: Queue,
   changes: readonly VisibilityChange[],
-): Promise<readonly (AwsFault | undefined)[]> {
-  const faults: (AwsFault | undefined)[] = changes.map(() => undefined);
+): Promise<readonly (AwsError | undefined)[]> {
+  const faults: (AwsError | undefined)[] = changes.map(() => undefined);
   if (queue.fifo) call.services.attempts.spend(changes.map(({ receipt }) => receipt.token));
   // One settle call for each timeout: usually a single one.
   const bySeconds = new Map<number, number[]>();

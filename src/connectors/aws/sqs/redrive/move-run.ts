@@ -3,7 +3,7 @@ import { channelName } from '../../../../core/channel-name.js';
 import type { ChannelName } from '../../../../core/channel-name.js';
 import { BrokerError } from '../../../../core/errors.js';
 import type { Delivery } from '../../../../core/queue-types.js';
-import { SQS_FAULTS } from '../../errors.js';
+import { SQS_ERRORS } from '../../errors.js';
 import { groupOfChannel, queueChannel } from '../../names.js';
 import { groupPlace } from '../messages/message-group-channel.js';
 import type { MoveTask, MoveTasksOptions, MoveTaskStatus } from './move-tasks.js';
@@ -19,7 +19,7 @@ const RETRY_MS = 1_000;
 /** How often the count of moved messages is saved. */
 const SAVE_MS = 1_000;
 
-const NO_QUEUE = SQS_FAULTS.queueDoesNotExist.code;
+const NO_QUEUE = SQS_ERRORS.queueDoesNotExist.code;
 const NO_SOURCE = 'CouldNotDetermineMessageSource';
 
 interface Ending {
@@ -141,7 +141,7 @@ export class MoveRun {
       maxBytes: STEP_BYTES_MAX,
       waitMs: 0,
       isIntermediary: true,
-      handOut: { kind: 'lease', leaseMs: LEASE_MS },
+      dispatchMode: { kind: 'lease', leaseMs: LEASE_MS },
     });
     this.#held = deliveries;
     const byTarget = new Map<ChannelName, Delivery[]>();

@@ -1,9 +1,9 @@
 import { tryParseObject } from '../../../../base/json.js';
-import { invalidParameterValue, SQS_FAULTS } from '../../errors.js';
+import { invalidParameterValue, SQS_ERRORS } from '../../errors.js';
 import { queueKeyOfArn } from '../../names.js';
 import type { AwsConfig } from '../../config.js';
 import type { Call } from '../../operation.js';
-import { AwsFault } from '../../wire/error.js';
+import { AwsError } from '../../wire/error.js';
 import type { Queue } from '../queues/queue-registry.js';
 
 const HANDLE_CHARS_MAX = 2_048;
@@ -41,6 +41,6 @@ export function queueOfArn(call: Call, parameter: string, arn: string): Queue {
   return queue;
 }
 
-export function resourceNotFound(message: string): AwsFault {
-  return new AwsFault(SQS_FAULTS.resourceNotFound, message);
+export function resourceNotFound(message: string): AwsError {
+  return new AwsError(SQS_ERRORS.resourceNotFound, message);
 }

@@ -1,4 +1,4 @@
-import { creationFault, resourceExists } from '../../errors.js';
+import { creationError, resourceExists } from '../../errors.js';
 import { runChecks } from '../../extensions.js';
 import { TOPIC_KIND, topicRecord } from '../../registry/records.js';
 import { checkTopic, logRetentionMs } from '../../registry/topic-rules.js';
@@ -33,7 +33,7 @@ export async function createTopic(services: GcpServices, request: Topic): Promis
     { do: 'put', kind: TOPIC_KIND, key: id, value: topicRecord(topic, createdAt), expected: 0 },
   ]);
   await created.catch((caught: unknown) => {
-    throw creationFault(caught, id);
+    throw creationError(caught, id);
   });
   await keepLog(services, id);
   return topic;

@@ -6,7 +6,7 @@ import { compileRequested, definitionOf } from '../problems.js';
 import { parseSchemaName } from '../names.js';
 import type { SchemaInfo } from '../records.js';
 import { addRevision, requestSchema, type SchemaServices } from '../revisions.js';
-import { SchemaFault } from '../schema-error.js';
+import { SchemaError } from '../schema-error.js';
 import { schemaView } from '../views.js';
 
 /** Adds a revision. It must be of the schema's type and compatible with all revisions there are; it may say the same. */
@@ -36,7 +36,7 @@ async function checkFollowsAll(
     try {
       compiled.checkFollows(schemas.compiled(info, id));
     } catch (caught) {
-      if (!(caught instanceof SchemaFault)) throw caught;
+      if (!(caught instanceof SchemaError)) throw caught;
       throw invalidArgument(`The schema is incompatible with revision '${id}': ${caught.message}.`);
     }
   }

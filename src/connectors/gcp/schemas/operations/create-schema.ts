@@ -1,4 +1,4 @@
-import { creationFault, resourceExists } from '../../errors.js';
+import { creationError, resourceExists } from '../../errors.js';
 import { checkNewSchemaId, parseProject } from '../../names/resource-names.js';
 import { noteProject } from '../../names/project-hint.js';
 import type { CreateSchemaRequest, Schema } from '../../wire/gen/google/pubsub/v1/schema_pb.js';
@@ -22,7 +22,7 @@ export async function createSchema(services: SchemaServices, request: CreateSche
   const record = { type: compiled.type, revisions: [revision] };
   const created = broker.change([putSchema(id, record, 0), putDefinition(id, revision.id, definition)]);
   await created.catch((caught: unknown) => {
-    throw creationFault(caught, id);
+    throw creationError(caught, id);
   });
   return schemaView({ project, info: { id, record }, revision, definition });
 }

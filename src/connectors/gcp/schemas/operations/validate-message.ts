@@ -8,7 +8,7 @@ import {
 } from '../../wire/gen/google/pubsub/v1/schema_pb.js';
 import type { CompiledSchema } from '../compiled-schema.js';
 import { dataEncoding } from '../compiled-schema.js';
-import { compileRequested, dataFault, invalidData } from '../problems.js';
+import { compileRequested, dataProblem, invalidData } from '../problems.js';
 import { MessageData } from '../message-data.js';
 import { parseSchemaName } from '../names.js';
 import { definitionKey } from '../records.js';
@@ -23,7 +23,7 @@ export function validateMessage(
   const encoding = dataEncoding(request.encoding);
   if (encoding === undefined) throw badArgument('encoding');
   const { schema, revisionInfo } = schemaOf(services, request);
-  const fault = dataFault(schema, new MessageData(request.message), encoding);
+  const fault = dataProblem(schema, new MessageData(request.message), encoding);
   if (fault !== undefined) throw invalidData({ schema, encoding, fault, revisionInfo });
   return create(ValidateMessageResponseSchema);
 }

@@ -1,7 +1,7 @@
 import { create } from '@bufbuild/protobuf';
 import { timestampFromMs } from '@bufbuild/protobuf/wkt';
 import { requireAccess } from '../../requests/access.js';
-import { creationFault, detachedFault, precondition, resourceExists } from '../../errors.js';
+import { creationError, detachedError, precondition, resourceExists } from '../../errors.js';
 import { checkLabels } from '../../requests/labels.js';
 import { snapshotResource } from '../../registry/records.js';
 import { SNAPSHOT_LIFE_MS } from '../../registry/snapshots.js';
@@ -49,7 +49,7 @@ async function storeSnapshot(services: GcpServices, request: CreateSnapshotReque
   // A name that the server chose has not been checked yet.
   if (client !== undefined) requireAccess({ client, projects: catalog.projects }, 'createSnapshot', { name });
   checkLabels(request.labels);
-  if (info.resource.detached) throw detachedFault();
+  if (info.resource.detached) throw detachedError();
   const topic = catalog.topic(info.record.topicId);
   if (topic === undefined) throw precondition('The topic of the subscription was deleted.');
   if (snapshots.find(id) !== undefined) throw resourceExists(id);
@@ -79,7 +79,7 @@ async function storeSnapshot(services: GcpServices, request: CreateSnapshotReque
   };
   const created = broker.change(snapshots.creation(id, runs, record, direct));
   await created.catch((caught: unknown) => {
-    throw creationFault(caught, id);
+    throw creationError(caught, id);
   });
   return snapshot;
 }

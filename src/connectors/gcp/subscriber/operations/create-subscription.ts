@@ -1,4 +1,4 @@
-import { creationFault, resourceExists } from '../../errors.js';
+import { creationError, resourceExists } from '../../errors.js';
 import { runChecks } from '../../extensions.js';
 import { keepLog } from '../../publisher/log-retention.js';
 import { SUBSCRIPTION_KIND, subscriptionRecord } from '../../registry/records.js';
@@ -53,7 +53,7 @@ export async function createSubscription(
     { do: 'put', kind: SUBSCRIPTION_KIND, key: id, value, expected: 0 },
   ]);
   await created.catch((caught: unknown) => {
-    throw creationFault(caught, id);
+    throw creationError(caught, id);
   });
   await keepLog(services, topic.id);
   return withTopicRetention(subscription, topic.resource);

@@ -89,7 +89,7 @@ async function receive(
       max,
       maxBytes: GCP_LIMITS.responseBytes,
       waitMs: request.returnImmediately ? 0 : waitMs(call),
-      handOut: { kind: 'lease', leaseMs: live.info.resource.ackDeadlineSeconds * 1000 },
+      dispatchMode: { kind: 'lease', leaseMs: live.info.resource.ackDeadlineSeconds * 1000 },
       perSubChannelMax: 1,
       groupBatches: live.batchesKeys,
       signal: giveUp.signal,

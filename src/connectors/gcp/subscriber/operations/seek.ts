@@ -1,7 +1,7 @@
 import { create } from '@bufbuild/protobuf';
 import { timestampMs } from '@bufbuild/protobuf/wkt';
 import type { RewindRequest } from '../../../../core/log-types.js';
-import { detachedFault, invalidArgument, precondition } from '../../errors.js';
+import { detachedError, invalidArgument, precondition } from '../../errors.js';
 import { routeOf } from '../../registry/catalog.js';
 import type { SnapshotInfo, SubscriptionInfo } from '../../registry/records.js';
 import { retentionMs } from '../../registry/topic-rules.js';
@@ -32,7 +32,7 @@ export async function seek(
   const { info } = live;
   const topic = catalog.topic(info.record.topicId);
   if (target.case === undefined) throw invalidArgument('The SeekRequest must have a time or a snapshot.');
-  if (info.resource.detached) throw detachedFault();
+  if (info.resource.detached) throw detachedError();
   if (broker.resolve(live.name) !== live.name) {
     throw precondition('Cannot seek this subscription: its queue is an alias of another queue.');
   }

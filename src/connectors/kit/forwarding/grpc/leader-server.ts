@@ -1,6 +1,11 @@
 import { BrokerError } from '../../../../core/errors.js';
-import type { NodeStream, Placement, RoutingTarget } from '../../../../core/ports/placement.js';
-import { GrpcFault, type GrpcStatus } from '../../grpc/status-codes.js';
+import {
+  ON_CONTROLLER,
+  type NodeStream,
+  type Placement,
+  type RoutingTarget,
+} from '../../../../core/ports/placement.js';
+import { GrpcError, type GrpcStatus } from '../../grpc/status-codes.js';
 import type { ForwardedHandlers } from '../forwarder.js';
 import type { Bidi, RoutedMethod, RoutingOptions, Subscription } from './methods.js';
 import { RecordStream } from './record-stream.js';
@@ -61,7 +66,7 @@ export class LeaderServer implements ForwardedHandlers {
   #hasMoved(target: RoutingTarget): boolean {
     const { placement, routing } = this.#options;
     if (placement.owns(target)) return false;
-    if (target === 'home') return true;
+    if (target === ON_CONTROLLER) return true;
     // A deleted channel is routed to the controller. It has not moved, and its handlers end its streams with their own status.
     const { ownBroker: broker } = routing.context;
     return (
@@ -79,7 +84,7 @@ export class LeaderServer implements ForwardedHandlers {
       parts = this.#partsOf(decodeHead(head.bytes), request);
     } catch (caught) {
       // A request that arrived as JSON is first checked against the limit on protobuf fields here.
-      if (caught instanceof GrpcFault) return joinRecords([Kind.status, encodeStatus(caught.status)]);
+      if (caught instanceof GrpcError) return joinRecords([Kind.status, encodeStatus(caught.status)]);
       throw caught;
     }
     await this.#options.placement.current();

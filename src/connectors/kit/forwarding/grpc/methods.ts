@@ -1,6 +1,12 @@
 import type { RoutingTarget } from '../../../../core/ports/placement.js';
 import type { ConnectorContext } from '../../connector.js';
-import type { AnyHandler, BidiCall, ServerStreamCall, ServiceHandlers, UnaryCall } from '../../grpc/service-calls.js';
+import type {
+  AnyHandler,
+  BidiCall,
+  ServerStreamCall,
+  ServiceHandlers,
+  UnaryCall,
+} from '../../grpc/service-calls.js';
 import type { MethodDefinition, ServiceDefinition } from '../../grpc/service-definition.js';
 import type { GrpcStatus } from '../../grpc/status-codes.js';
 

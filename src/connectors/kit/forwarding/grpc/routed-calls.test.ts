@@ -6,7 +6,7 @@ import { BrokerError } from '../../../../core/errors.js';
 import { FakeSites } from '../../../../../test/support/cluster/fake-placement.js';
 import type { ServiceHandlers } from '../../grpc/service-calls.js';
 import type { ServiceDefinition } from '../../grpc/service-definition.js';
-import { GrpcFault, status, type GrpcStatus } from '../../grpc/status-codes.js';
+import { GrpcError, status, type GrpcStatus } from '../../grpc/status-codes.js';
 import type { CallMetadata } from '../../grpc/handlers.js';
 import { NO_IDENTITY, type Identity } from '../../access/identity.js';
 import { RoutedCalls } from './index.js';
@@ -16,7 +16,7 @@ const text = {
   encode: (value: string) => Buffer.from(value),
   decode: (bytes: Uint8Array) => {
     const value = Buffer.from(bytes).toString();
-    if (value === 'over a limit') throw new GrpcFault(status.INVALID_ARGUMENT, value);
+    if (value === 'over a limit') throw new GrpcError(status.INVALID_ARGUMENT, value);
     return value;
   },
 };
