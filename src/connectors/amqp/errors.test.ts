@@ -2,7 +2,8 @@ import { describe, expect, it } from 'vitest';
 import { BrokerError } from '../../core/errors.js';
 import type { ErrorKind } from '../../core/errors.js';
 import { replyErrorOf } from './errors.js';
-import { ReplyError, shortText } from './wire/reply.js';
+import { fitReplyText } from './wire/reply-text.js';
+import { ReplyError } from './wire/reply.js';
 
 describe('reply of a broker error', () => {
   const rows: readonly (readonly [ErrorKind, number, boolean])[] = [
@@ -35,7 +36,7 @@ describe('reply of a broker error', () => {
 
   it('fits in a short string, whatever the text', () => {
     for (const text of ['x'.repeat(300), 'é'.repeat(300), '😀'.repeat(100)]) {
-      const short = shortText(text);
+      const short = fitReplyText(text);
       expect(Buffer.byteLength(short)).toBeLessThanOrEqual(255);
       expect(short.endsWith('...')).toBe(true);
       expect(Buffer.from(short).toString()).toBe(short);

@@ -14,14 +14,14 @@ const on = (name: string): ChannelName => name as ChannelName;
 interface Store {
   readonly broker: OpenBroker;
   readonly journal: MemoryJournal;
-  readonly problems: MemoryFaults;
+  readonly faults: MemoryFaults;
 }
 
 async function open(): Promise<Store> {
-  const problems: MemoryFaults = {};
-  const journal = createMemoryJournal({ problems });
+  const faults: MemoryFaults = {};
+  const journal = createMemoryJournal({ faults });
   const broker = await openBroker({ journal, clock: new ManualClock(), log: new RecordingLog() });
-  return { broker, journal, problems };
+  return { broker, journal, faults };
 }
 
 /** How many commits it took. */
@@ -105,13 +105,13 @@ describe('changes asked for at once', () => {
   });
 
   it('delete a queue if it is empty: not with a message on its way, whose entry would be in front of theirs', async () => {
-    const { broker, journal, problems } = await open();
+    const { broker, journal, faults } = await open();
     await broker.change([{ do: 'create-queue', channel: on('q') }]);
-    problems.holdCommits = true;
+    faults.holdCommits = true;
     const sent = broker.send([{ channel: on('q'), body: Buffer.from('m') }]);
     const deleted = broker.change([{ do: 'delete-queue', channel: on('q'), ifEmpty: true }]);
     await expect(deleted).rejects.toMatchObject({ kind: 'precondition' });
-    problems.holdCommits = false;
+    faults.holdCommits = false;
     journal.commit();
     expect(await sent).toMatchObject([{ ok: true }]);
     await expect(
@@ -138,9 +138,9 @@ describe('changes asked for at once', () => {
   });
 
   it('are all lost with their commit, and those after them go on from what was there before', async () => {
-    const { broker, problems } = await open();
+    const { broker, faults } = await open();
     await broker.change([put('x')]);
-    problems.failNextGroup = new BrokerError('unavailable', 'the disk is full');
+    faults.failNextGroup = new BrokerError('unavailable', 'the disk is full');
     const outcomes = await Promise.allSettled([
       broker.change([put('x', { expected: 1 })]),
       broker.change([put('y', { expected: 0 }), { do: 'create-queue', channel: on('q') }]),
@@ -154,22 +154,22 @@ describe('changes asked for at once', () => {
   });
 
   it('leave a queue there that a dead letter is on its way to, even when making it failed', async () => {
-    const { broker, journal, problems } = await open();
+    const { broker, journal, faults } = await open();
     const [from, to] = [on('from'), on('to')];
     const deadLetter = { target: { channel: to }, reasons: ['rejected'] } as const;
     await broker.change([{ do: 'create-queue', channel: from, settings: { durable: false, deadLetter } }]);
     await broker.send([{ channel: from, body: Buffer.from('letter') }]);
     const dispatchMode = { kind: 'lease', leaseMs: 0 } as const;
     const tokens = await broker.receive({ channel: from, max: 1, waitMs: 0, dispatchMode });
-    problems.holdCommits = true;
+    faults.holdCommits = true;
     const made = broker.change([{ do: 'create-queue', channel: to }]);
     const refused = expect(made).rejects.toMatchObject({ kind: 'unavailable' });
     await turn();
     await broker.settle({ tokens, settlement: { kind: 'reject' } });
-    problems.failNextGroup = new BrokerError('unavailable', 'the disk is full');
+    faults.failNextGroup = new BrokerError('unavailable', 'the disk is full');
     journal.commit();
     await refused;
-    problems.holdCommits = false;
+    faults.holdCommits = false;
     await broker.change([put('next')]);
     expect(broker.queueStats(to)?.ready).toBe(1);
     const image = journal.image();
@@ -183,8 +183,8 @@ describe('changes asked for at once', () => {
   });
 
   it('wait while others are under way: between two rounds a checkpoint can be written', async () => {
-    const { broker, journal, problems } = await open();
-    problems.holdCommits = true;
+    const { broker, journal, faults } = await open();
+    faults.holdCommits = true;
     const early = broker.change([put('early')]);
     await turn();
     const written = journal.position;
@@ -195,7 +195,7 @@ describe('changes asked for at once', () => {
     await early;
     await turn();
     expect(journal.position).toBeGreaterThan(written);
-    problems.holdCommits = false;
+    faults.holdCommits = false;
     journal.commit();
     await late;
     await broker.close();

@@ -89,7 +89,7 @@ async function twoNodes(identity: Identity = NO_IDENTITY, emptyAnswers = {}) {
       served.push(Object.assign(call, { node, heard }) as Served);
     };
     const routed = new RoutedCalls({
-      context: { placement: sites.placementOf(node), identity, log: silentLog, broker },
+      context: { placement: sites.placementOf(node), identity, log: silentLog, ownBroker: broker },
       name: 'test',
       metadata: ['carried'],
       refusal: (caught) => ({ ...UNAVAILABLE, details: BrokerError.from(caught).message }),
