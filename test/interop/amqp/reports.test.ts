@@ -18,6 +18,10 @@ interface Report {
 
 const probe = (name: string): Proof => ({ probe: name });
 const test = (file: string, title: string): Proof => ({ file: `test/interop/amqp/${file}.test.ts`, title });
+const systemTest = (file: string, title: string): Proof => ({
+  file: `test/system/clients/amqp/${file}.test.ts`,
+  title,
+});
 const unit = (file: string, title: string): Proof => ({
   file: `src/connectors/amqp/${file}.test.ts`,
   title,
@@ -156,7 +160,7 @@ const QUEUES: readonly Report[] = [
     'one full queue of several refuses the publish; over HTTP, too',
     'cloudamqp/lavinmq#1958',
     probe('one full queue and one with room'),
-    test('management', 'says when a full queue refused'),
+    systemTest('management', 'says when a full queue refused'),
   ),
   about(
     'figures stay exact',
@@ -325,7 +329,7 @@ const CONNECTIONS: readonly Report[] = [
   about(
     'the management API tells zeros, too',
     'rabbitmq/rabbitmq-management#699, maxmindlin/rabbitui#1, rabbitmq/rabbitmq-server#3080',
-    test('management', 'tells what autoscalers read of an idle queue'),
+    systemTest('management', 'tells what autoscalers read of an idle queue'),
   ),
 ];
 

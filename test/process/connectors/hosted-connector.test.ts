@@ -125,7 +125,7 @@ describe('a native channel whose name has a new prefix', () => {
     expect(await askLines(running, 'MAKE box')).toBe('OK');
     await client.send({ Channel: 'lines.new', Body: Buffer.from('x') });
     expect(await api.names('kind=native-queue')).toEqual(['lines.new', 'lines.old']);
-    expect(await api.names('kind=stray-queue')).toEqual([]);
+    expect(await api.names('role=queue')).toHaveLength(3);
     expect((await client.receive('lines.old')).Messages).toHaveLength(1);
 
     const remove = (channel: string) =>

@@ -48,6 +48,8 @@ export interface TestBrokerConfig {
         readonly tlsHandshakeFirst?: boolean | undefined;
         readonly certFilename?: string | undefined;
         readonly keyFilename?: string | undefined;
+        readonly keyPassphrase?: string | undefined;
+        readonly keyPassphraseFilename?: string | undefined;
       }
     | undefined;
   readonly log?:
@@ -102,6 +104,8 @@ export interface TestBrokerConfig {
         readonly certData?: string | undefined;
         readonly keyFilename?: string | undefined;
         readonly keyData?: string | undefined;
+        readonly keyPassphrase?: string | undefined;
+        readonly keyPassphraseFilename?: string | undefined;
         readonly caFilename?: string | undefined;
         readonly caData?: string | undefined;
         readonly clientCert?: 'required' | 'optional' | undefined;
