@@ -5,9 +5,13 @@ const NEWLINE = 0x0a;
 
 /**
  * The non-empty lines of text in UTF-8, UTF-16 or Windows-1252, without line endings or a byte order mark. Input is decoded as it
- * arrives, except for UTF-16, which is read to its end first. Throws ContentError for input that is not text.
+ * arrives, except for UTF-16, which is read to its end first. `onConverted` is called for input that is not UTF-8. Throws
+ * ContentError for input that is not text.
  */
-export async function* linesOf(input: AsyncIterable<Buffer> | Iterable<Buffer>): AsyncGenerator<string> {
+export async function* linesOf(
+  input: AsyncIterable<Buffer> | Iterable<Buffer>,
+  onConverted?: () => void,
+): AsyncGenerator<string> {
   let pending: Buffer[] = [];
   let isUtf16: boolean | undefined;
   for await (const chunk of input) {
@@ -18,10 +22,10 @@ export async function* linesOf(input: AsyncIterable<Buffer> | Iterable<Buffer>):
     if (isUtf16) continue;
     const end = bytes.lastIndexOf(NEWLINE) + 1;
     pending = [bytes.subarray(end)];
-    yield* split(bytes.subarray(0, end), false);
+    yield* split(bytes.subarray(0, end), false, onConverted);
   }
   const rest = Buffer.concat(pending);
-  yield* split(rest, isUtf16 ?? beginsAsUtf16(rest));
+  yield* split(rest, isUtf16 ?? beginsAsUtf16(rest), onConverted);
 }
 
 /** Whether the input begins with a UTF-16 byte order mark, or with an ASCII character in UTF-16. */
@@ -31,8 +35,10 @@ function beginsAsUtf16(bytes: Buffer): boolean {
 }
 
 /** Valid UTF-8 is not passed to `decodeText`, so that a body may contain control characters. */
-function split(bytes: Buffer, isUtf16: boolean): readonly string[] {
-  const text = !isUtf16 && isUtf8(bytes) ? bytes.toString('utf8') : decodeText(bytes);
+function split(bytes: Buffer, isUtf16: boolean, onConverted?: () => void): readonly string[] {
+  const isUnchanged = !isUtf16 && isUtf8(bytes);
+  const text = isUnchanged ? bytes.toString('utf8') : decodeText(bytes);
+  if (!isUnchanged) onConverted?.();
   return text
     .split('\n')
     .map((line) => line.replace(/^\ufeff|\r$/g, ''))

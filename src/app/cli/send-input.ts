@@ -4,6 +4,7 @@ import { reasonOf } from '../../base/file-error.js';
 import { ContentError } from '../../connectors/kit/files/problem.js';
 import { linesOf } from './input-lines.js';
 import { CommandFailure, EXIT, type Terminal } from './output.js';
+import { Warnings } from './warnings.js';
 
 export interface SendOptions {
   readonly to: 'queue' | 'log' | 'events' | 'exchange';
@@ -50,8 +51,14 @@ export async function* bodies(
   }
   const input = file === undefined || file === '-' ? standardInput(terminal, lines) : [readBody(file)];
   if (lines === true) {
+    const warnings = new Warnings(terminal);
+    const warn = (): void =>
+      warnings.print([
+        'The input is not UTF-8, so its lines are converted to UTF-8. Without --lines, bytes stay as they are.',
+      ]);
     try {
-      for await (const body of linesOf(input)) yield { body, bodyEncoding: 'text' };
+      for await (const body of linesOf(input, jsonl === true ? undefined : warn))
+        yield { body, bodyEncoding: 'text' };
     } catch (error) {
       if (!(error instanceof ContentError)) throw error;
       throw new CommandFailure(EXIT.failed, [

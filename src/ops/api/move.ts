@@ -1,10 +1,17 @@
 import { createHash } from 'node:crypto';
-import { labelOf } from '../../connectors/kit/resources/resource-manager.js';
-import type { Resource, TopicMessage } from '../../connectors/kit/resources/resources.js';
+import { labelOf, type ResourceManager } from '../../connectors/kit/resources/resource-manager.js';
+import type {
+  PublishRequest,
+  PublishResult,
+  Resource,
+  TopicMessage,
+} from '../../connectors/kit/resources/resources.js';
 import type { Broker } from '../../core/broker-api.js';
 import type { ChannelName } from '../../core/channel-name.js';
 import { BrokerError } from '../../core/errors.js';
 import type { Delivery } from '../../core/queue-types.js';
+import { VANISH_CAUSES, wouldVanish } from '../messages/reach.js';
+import { noRoomText, Room } from '../messages/room.js';
 import { ANSWER_BYTES_MAX } from './limits.js';
 import type { Sender } from './topics.js';
 
@@ -36,8 +43,16 @@ export async function moveToQueue({ client, senderId, from, max }: Move, to: Cha
       'invalid-argument',
       `Cannot move messages: '${from}' and '${to}' are the same queue.`,
     );
-  const tokens = await lease(broker, from, max);
-  if (tokens.length === 0) return 0;
+  const leased = await lease(broker, from, max);
+  if (leased.length === 0) return 0;
+  const room = new Room(broker, to);
+  const tokens = leased.filter(({ message }) => room.take(message.body));
+  await release(broker, leased.slice(tokens.length));
+  if (tokens.length === 0)
+    throw new BrokerError(
+      'precondition',
+      `Cannot move more messages, so they are still in '${from}': ${noRoomText(to)}`,
+    );
   try {
     const settlement = { kind: 'move', channel: to } as const;
     const report = { reason: MOVE_REASON, client: senderId };
@@ -56,7 +71,7 @@ export async function moveToTopic({ from, max, manager, ...sender }: Move, topic
   const deliveries = await lease(broker, from, Math.min(max, TOPIC_MOVE_MESSAGES_MAX));
   if (deliveries.length === 0) return { moved: 0, warnings: [] };
   const request = { ...sender, resource: topic, messages: deliveries.map(topicMessageOf) };
-  const { ids, error } = await manager.publish(request).catch(async (caught: unknown) => {
+  const { ids, error } = await publishWhileTaken(manager, request).catch(async (caught: unknown) => {
     await release(broker, deliveries);
     throw caught;
   });
@@ -82,6 +97,19 @@ export async function moveToTopic({ from, max, manager, ...sender }: Move, topic
     topic.keepsMetadata !== true && published.some(({ message }) => message.metadata !== '');
   const warning = `Some messages had metadata, which ${labelOf(topic)} cannot carry. Their bodies and tags were moved.`;
   return { moved: published.length, warnings: lostMetadata ? [warning] : [] };
+}
+
+/** Stops before the first message that the topic would drop. */
+async function publishWhileTaken(manager: ResourceManager, request: PublishRequest): Promise<PublishResult> {
+  const messages: TopicMessage[] = [];
+  for (const message of request.messages) {
+    if (await wouldVanish(manager, request, message)) break;
+    messages.push(message);
+  }
+  const result = messages.length === 0 ? { ids: [] } : await manager.publish({ ...request, messages });
+  if (result.error !== undefined || messages.length === request.messages.length) return result;
+  const text = `A message would be lost in ${labelOf(request.resource)}: ${VANISH_CAUSES}`;
+  return { ...result, error: new BrokerError('precondition', text) };
 }
 
 function topicMessageOf({ message, channel, sequence, enqueuedAt }: Delivery): TopicMessage {

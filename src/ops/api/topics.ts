@@ -1,8 +1,14 @@
 import { cannotPublish, type ResourceManager } from '../../connectors/kit/resources/resource-manager.js';
-import type { Resource, TopicMessage } from '../../connectors/kit/resources/resources.js';
+import type {
+  PublishRequest,
+  PublishResult,
+  Resource,
+  TopicMessage,
+} from '../../connectors/kit/resources/resources.js';
 import type { Client } from '../../core/access/gatekeeper.js';
 import { BrokerError } from '../../core/errors.js';
 import { NO_TAGS } from '../../core/message.js';
+import { vanishedWarning, wouldVanish } from '../messages/reach.js';
 import { outgoing, type NewMessage } from './message-json.js';
 
 /** Who publishes, and through what. */
@@ -16,6 +22,7 @@ export interface PublishedJson {
   /** `sequence` is always 0, because a topic's messages have ids only. Clients of the queue route expect the field. */
   readonly results: readonly ({ readonly id: string; readonly sequence: 0 } | { readonly error: string })[];
   readonly topic: { readonly type: string; readonly name: string };
+  readonly warnings?: readonly string[];
 }
 
 /** Publishes the messages of a send request. Throws when none of them could be published. */
@@ -26,7 +33,11 @@ export async function sendToTopic(
 ): Promise<PublishedJson> {
   manager.publisherOf(sender.client, topic);
   const converted = messages.map((message) => topicMessageOf(topic, message));
-  const { ids, error } = await manager.publish({ ...sender, resource: topic, messages: converted });
+  const { ids, error, vanished } = await publishAndWatch(manager, {
+    ...sender,
+    resource: topic,
+    messages: converted,
+  });
   if (error !== undefined && ids.length === 0) throw error;
   const results = messages.map((_, index) => {
     const id = ids[index];
@@ -34,7 +45,30 @@ export async function sendToTopic(
     const isCause = index === ids.length && error !== undefined;
     return { error: isCause ? error.message : 'Later messages were not published, to keep the order.' };
   });
-  return { results, topic: { type: topic.type, name: topic.name } };
+  return {
+    results,
+    topic: { type: topic.type, name: topic.name },
+    ...(vanished && { warnings: [vanishedWarning(topic)] }),
+  };
+}
+
+/** `vanished`: a message was published but stored nowhere. */
+async function publishAndWatch(
+  manager: ResourceManager,
+  request: PublishRequest,
+): Promise<PublishResult & { readonly vanished: boolean }> {
+  // A message in a group may be a duplicate of the one before it, which shows only once that one is published.
+  const isOneByOne =
+    !request.resource.usesLog && request.messages.some(({ groupId }) => groupId !== undefined);
+  const ids: string[] = [];
+  let vanished = false;
+  for (const messages of isOneByOne ? request.messages.map((one) => [one]) : [request.messages]) {
+    for (const message of messages) vanished ||= await wouldVanish(manager, request, message);
+    const result = await manager.publish({ ...request, messages });
+    ids.push(...result.ids);
+    if (result.error !== undefined) return { ids, error: result.error, vanished };
+  }
+  return { ids, vanished };
 }
 
 /** Whether a message has an option that only topics take. */

@@ -19,6 +19,7 @@ import { decodeBody } from '../api/message-json.js';
 import { Resources, withWarnings, type ResourceSource } from '../api/resources.js';
 import type { ResourceKey } from '../resources/types.js';
 import { protocolOf } from '../resources/view.js';
+import { vanishedWarning, wouldVanish } from './reach.js';
 
 /** Most destinations in the answer to a dry run. Those that get the message come first. */
 const DESTINATIONS_MAX = 1000;
@@ -69,6 +70,7 @@ export async function runPublish(
 ): Promise<object> {
   const resources = await Resources.open(source, client);
   const { manager } = resources;
+  if (typeof to === 'string' && saved !== undefined && !dryRun) await createIfNative(resources, client, to);
   const resource = typeof to === 'string' ? existing(resources, client, to) : manager.get(client, to);
   manager.publisherOf(client, resource);
   const refusal = (text: string): BrokerError =>
@@ -88,11 +90,13 @@ export async function runPublish(
   };
   const request = { client, senderId, resource, messages: [message] };
   if (dryRun) return preview(manager, request);
+  const vanishes = await wouldVanish(manager, request, message);
   const { ids, error } = await manager.publish(request);
   if (error !== undefined) throw error;
   const warnings = [
     ...(typeof to === 'string' ? resources.namesakeWarnings(to) : []),
     ...lossWarnings(resource, saved),
+    ...(vanishes ? [vanishedWarning(resource)] : []),
   ];
   return withWarnings({ messageId: ids[0] }, warnings);
 }
@@ -108,6 +112,15 @@ function lossWarnings(resource: Resource, saved: SavedJson | undefined): readonl
     `The messages were not saved in the format of ${labelOf(resource)}, so properties and attribute types may be lost. ` +
       '`polymq search --json` keeps everything within one protocol.',
   ];
+}
+
+/** A restore creates a missing native queue, as a plain send does. */
+async function createIfNative(resources: Resources, client: Client, channel: ChannelName): Promise<void> {
+  if (
+    resources.manager.prefixOf(channel) === undefined &&
+    resourceNamed(resources, client, channel) === undefined
+  )
+    await client.broker.change([{ do: 'create-queue', channel, ifMissing: true }]);
 }
 
 function existing(resources: Resources, client: Client, channel: ChannelName): Resource {

@@ -10,6 +10,7 @@ import type { ChannelName } from '../../core/channel-name.js';
 import { BrokerError } from '../../core/errors.js';
 import type { Queue, QueueReader, ReadMessage } from './queue-reader.js';
 import { refText } from './refs.js';
+import { noRoomText, Room } from './room.js';
 
 export interface TakeResult {
   readonly ref: string;
@@ -52,7 +53,7 @@ export function deleteMessages(
 }
 
 /** A message that cannot be redriven stays in its place and does not hold up the others. An invalid edit throws. */
-export function redriveMessages(
+export async function redriveMessages(
   reader: QueueReader,
   messages: readonly ReadMessage[],
   options: RedriveOptions,
@@ -66,7 +67,28 @@ export function redriveMessages(
     }
   });
   const reason = `${options.edit === undefined ? '' : 'edited and '}redriven through the admin API`;
-  return carryOut(reader, plans, { reason, client: options.senderId });
+  return carryOut(reader, await withinRoom(reader, messages, plans), { reason, client: options.senderId });
+}
+
+/** Fails the plans whose target has no room. A message that is edited in its own queue needs none. */
+async function withinRoom(
+  reader: QueueReader,
+  messages: readonly ReadMessage[],
+  plans: readonly Plan[],
+): Promise<readonly Plan[]> {
+  const rooms = new Map<ChannelName, Room>();
+  for (const to of new Set(plans.flatMap(({ result }) => result.to ?? []))) {
+    const { broker, channel } = reader.queueNamed(to);
+    if (channel === reader.queue.channel) continue;
+    await broker.refresh([channel]);
+    rooms.set(to, new Room(broker, channel));
+  }
+  return plans.map((plan, i) => {
+    const { ref, messageId, to } = plan.result;
+    const body = plan.order?.replacement?.body ?? messages[i]?.browsed.message.body;
+    if (to === undefined || body === undefined || rooms.get(to)?.take(body) !== false) return plan;
+    return { result: { ref, messageId, status: 'failed', error: noRoomText(to) } };
+  });
 }
 
 function planOf(

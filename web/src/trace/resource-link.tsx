@@ -9,6 +9,8 @@ export function ResourceLink({ events }: { readonly events: readonly TraceEvent[
   const { resource = '', resourceKind = 'queue' } = events.find((one) => one.resourceKind) ?? events[0] ?? {};
   // Commands and queries are never stored, and have no page.
   if (resourceKind === 'commands' || resourceKind === 'queries') return <>{resource}</>;
+  // A message that goes straight to a phone has only its protocol's prefix as its resource.
+  if (resource.endsWith('.')) return <>{resource}</>;
   if (resourceKind === 'events') return <a href={linkTo('live', '', { channel: resource })}>{resource}</a>;
   const mayBeExchange = events.every(({ event }) => AT_EXCHANGES.includes(event));
   const page = resourceKind === 'log' ? 'logs' : mayBeExchange ? 'channels' : 'queues';

@@ -249,7 +249,7 @@ class Resources {
     const place = `${id}.Events.${name}`;
     const FunctionName = { Ref: id };
     const type = asText(Type) ?? '';
-    if (!/^S[QN]S$/i.test(type)) return;
+    if (!/^S[QN]S$/i.test(type)) unresolved('only SQS and SNS events are imported');
     if (type !== type.toUpperCase()) unresolved(`its Type must be written ${type.toUpperCase()}`);
     this.#skipAll(place, strays, MISPLACED);
     const { Queue, Topic, SqsSubscription: written, ...rest } = tableOf(this.#intrinsics.branch(Properties));
