@@ -120,6 +120,13 @@ module.exports = {
       to: { path: '^src/', pathNot: '^src/(ops|core|base|connectors/kit)/' },
     },
     {
+      name: 'responses-are-types-in-the-broker',
+      comment: "the broker neither loads nor runs the schemas of the admin API's responses",
+      severity: 'error',
+      from: { path: '^src/(?!ops/api/responses/|app/cli/)', pathNot: '\\.test\\.ts$' },
+      to: { path: '^src/ops/api/responses/', dependencyTypesNot: ['type-only'] },
+    },
+    {
       name: 'app-is-the-root',
       severity: 'error',
       from: { path: '^src/(?!app/)' },

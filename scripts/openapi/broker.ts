@@ -2,78 +2,9 @@ import { clusterQuery } from '../../src/ops/api/admin.js';
 import { readRequest } from '../../src/ops/api/backups.js';
 import { listQuery } from '../../src/ops/api/connections.js';
 import { BACKUP_IDLE_MS, BACKUP_READ_BYTES_MAX } from '../../src/ops/api/limits.js';
-import { EVENT_COUNTS, MESSAGE_COUNTS, WARNINGS } from './channels.js';
-import {
-  anyObject,
-  boolean,
-  choice,
-  fromShape,
-  integer,
-  list,
-  map,
-  named,
-  number,
-  object,
-  query,
-  text,
-  time,
-  type Topic,
-} from './schema.js';
+import { fromShape, query, type Topic } from './schema.js';
 
-const READINESS = named(
-  'Readiness',
-  object({
-    ready: boolean(),
-    phase: text('`starting`, `serving`, `draining` or `stopped`.'),
-    reasons: list(text(), 'Why the node is not ready.'),
-    'addresses?': list(object({ name: text(), host: text(), port: integer() }), 'The bound listeners.'),
-  }),
-);
-const READINESS_RESPONSES = { 200: ['Ready.', READINESS], 503: ['Not ready.', READINESS] } as const;
-
-const OVERVIEW = object({
-  version: text(),
-  uptimeSeconds: integer(),
-  queues: integer(),
-  messages: object({ ...MESSAGE_COUNTS, bytes: integer() }),
-  sinceStart: object(EVENT_COUNTS),
-  logs: integer(),
-  connections: map(integer(), 'Open connections of this node, by connector.'),
-  memoryBytes: integer("This node's resident memory."),
-  store: object({ usedBytes: integer(), freeBytes: integer() }),
-  'refuses?': text('During a resource alarm: why sends are rejected.'),
-});
-
-const LAG = integer('Journal messages that the node has not read yet.');
-const CLUSTER = object({
-  node: text('The id of the node that answers.'),
-  'leaseLeftMs?': integer('On the leader of partition 0: the rest of its lease.'),
-  members: list(
-    object({
-      id: text(),
-      host: text(),
-      role: choice(
-        ['owner', 'standby', 'loading', 'gateway', 'draining', 'unknown'],
-        '`owner` leads partition 0.',
-      ),
-      epoch: integer(),
-      lag: LAG,
-    }),
-  ),
-  'partitions?': list(
-    object({
-      partition: integer(),
-      channels: integer('Its queues and logs.'),
-      'owner?': text("The leader's id. Absent while there is none."),
-      'epoch?': integer(),
-      'leaseAgeMs?': number(),
-      'letters?': integer('Outbox messages that wait for other partitions.'),
-      followers: list(object({ id: text(), lag: LAG })),
-    }),
-    'Absent in a cluster with one partition.',
-  ),
-  'channel?': object({ name: text(), partition: integer() }, 'The channel that was asked for.'),
-});
+const READINESS_RESPONSES = { 200: ['Ready.', 'Readiness'], 503: ['Not ready.', 'Readiness'] } as const;
 
 export const BROKER: Topic = {
   name: 'Broker',
@@ -83,7 +14,7 @@ export const BROKER: Topic = {
       id: 'getHealth',
       summary: 'Check that the process runs',
       access: 'public',
-      responses: { 200: ['It runs.', object({ status: choice(['healthy']), version: text() })] },
+      responses: { 200: ['It runs.', 'Health'] },
     },
     'GET /ready': {
       id: 'getReadiness',
@@ -102,41 +33,28 @@ export const BROKER: Topic = {
       id: 'getMetrics',
       summary: "Scrape this node's metrics",
       access: 'public',
-      responses: { 200: ["Prometheus's text format.", text(), 'text/plain'] },
+      responses: { 200: ["Prometheus's text format.", { type: 'string' }, 'text/plain'] },
     },
     'GET /api/v1/openapi.json': {
       id: 'getOpenApiDocument',
       summary: 'Get this document',
-      responses: { 200: ['An OpenAPI 3.1 document.', anyObject()] },
+      responses: { 200: ['An OpenAPI 3.1 document.', { type: 'object' }] },
     },
     'GET /api/v1/overview': {
       id: 'getOverview',
       summary: 'Get the totals of all queues',
-      responses: { 200: ['The totals.', named('Overview', OVERVIEW)] },
+      responses: { 200: ['The totals.', 'Overview'] },
     },
     'GET /api/v1/cluster': {
       id: 'getCluster',
       summary: "List a cluster's nodes and partitions",
       description: 'A single node answers 404.',
       query: query(clusterQuery, { channel: 'Also find the partition of this queue or log.' }),
-      responses: { 200: ['The cluster as this node sees it.', named('Cluster', CLUSTER)] },
+      responses: { 200: ['The cluster as this node sees it.', 'Cluster'] },
       errors: [404],
     },
   },
 };
-
-const CONNECTION = object({
-  id: text(),
-  protocol: text('The listener, such as `amqp` or `native-grpc`.'),
-  'node?': text('In a cluster: the node that serves it.'),
-  peer: text("The client's address and port."),
-  'user?': text(),
-  'name?': text('The name that the client gave.'),
-  connectedAt: time(),
-  bytesIn: integer(),
-  bytesOut: integer(),
-  consumes: list(text(), 'The channels that it consumes.'),
-});
 
 export const CONNECTIONS: Topic = {
   name: 'Connections',
@@ -148,15 +66,7 @@ export const CONNECTIONS: Topic = {
       access: 'administrator',
       query: query(listQuery, { search: 'Text in the peer, the user, the name or a consumed channel.' }),
       responses: {
-        200: [
-          'One page.',
-          object({
-            connections: list(named('Connection', CONNECTION)),
-            total: integer(),
-            unreachableNodes: integer('Nodes whose connections are missing.'),
-            ...WARNINGS,
-          }),
-        ],
+        200: ['One page.', 'ConnectionList'],
       },
     },
     'DELETE /api/v1/connections/{id}': {
@@ -169,21 +79,6 @@ export const CONNECTIONS: Topic = {
   },
 };
 
-const BACKUP = object({
-  id: text(),
-  isCluster: boolean(),
-  partitions: list(
-    object({
-      partition: integer(),
-      node: text('The node that holds the snapshot.'),
-      position: integer('The journal position of the snapshot.'),
-      extentBytes: integer(),
-      stateBytes: integer("The size of the partition's checkpoint."),
-      tail: text('Journal records to replay after the checkpoint, in base64.'),
-    }),
-  ),
-});
-
 export const BACKUPS: Topic = {
   name: 'Backups',
   description:
@@ -194,7 +89,7 @@ export const BACKUPS: Topic = {
       summary: 'Take a snapshot of every partition',
       description: `The backup is closed when it is not used for ${BACKUP_IDLE_MS / 1000} seconds.`,
       access: 'administrator',
-      responses: { 201: ['The open backup.', named('Backup', BACKUP)] },
+      responses: { 201: ['The open backup.', 'Backup'] },
     },
     'POST /api/v1/backups/{id}/read': {
       id: 'readBackup',
@@ -205,16 +100,7 @@ export const BACKUPS: Topic = {
         ranges: `Pairs of start and length, for at most ${BACKUP_READ_BYTES_MAX} bytes in all.`,
       }),
       responses: {
-        200: [
-          'The bytes.',
-          object({
-            bytes: text('All ranges, joined, in base64.'),
-            damaged: list(
-              object({ start: integer(), reason: text() }),
-              'Ranges that were replaced by zeros.',
-            ),
-          }),
-        ],
+        200: ['The bytes.', 'BackupBytes'],
       },
       errors: [404],
     },

@@ -5,60 +5,10 @@ import { eventsQuery } from '../../src/ops/api/logs.js';
 import { newMessages, prefixQuery } from '../../src/ops/api/message-json.js';
 import { settleBody } from '../../src/ops/api/leases.js';
 import { deleteQuery, moveBody, peekQuery, purgeBody, receiveBody } from '../../src/ops/api/queues.js';
-import {
-  anyObject,
-  boolean,
-  choice,
-  fromShape,
-  integer,
-  list,
-  map,
-  named,
-  object,
-  query,
-  text,
-  time,
-  type Topic,
-} from './schema.js';
+import { fromShape, named, query, type Topic } from './schema.js';
 
-export const MESSAGE_COUNTS = { ready: integer(), delayed: integer(), inFlight: integer() };
-export const EVENT_COUNTS = {
-  sent: integer(),
-  delivered: integer(),
-  acknowledged: integer(),
-  expired: integer(),
-  deadLettered: integer(),
-};
-export const REMOVED = named(
-  'RemovedMessages',
-  object(MESSAGE_COUNTS, 'The numbers of messages that were removed.'),
-);
-export const WARNINGS = { 'warnings?': list(text(), 'Hints for people.') };
-export const BODY = {
-  body: text(),
-  bodyEncoding: choice(['text', 'base64'], '`base64` when the body is not valid UTF-8.'),
-  bytes: integer('The size of the whole body.'),
-};
-
-const MORE = boolean('The list was cut. Use a longer prefix.');
 const PREFIX = { prefix: 'Only names that begin with this.' };
 const WAIT = { waitMs: 'How long to wait if there is nothing to return.' };
-
-const STORED = { id: text(), clientId: text('The sender.'), metadata: text(), tags: map(text()), ...BODY };
-const QUEUED_MESSAGES = named(
-  'QueuedMessages',
-  object({
-    messages: list(
-      object({
-        ...STORED,
-        sequence: integer(),
-        enqueuedAt: time(),
-        receiveCount: integer(),
-        'receipt?': text('Settles a leased message.'),
-      }),
-    ),
-  }),
-);
 
 const NEW_MESSAGES = named(
   'NewMessages',
@@ -70,37 +20,6 @@ const NEW_MESSAGES = named(
     'messages.deduplicationId': 'For topics only.',
   }),
 );
-const SENT = named(
-  'SendResults',
-  object({
-    results: list(
-      { oneOf: [object({ id: text(), sequence: integer('0 for a topic.') }), object({ error: text() })] },
-      'One for each message, in order.',
-    ),
-    'topic?': object({ type: text(), name: text() }, 'The topic that the messages were published to.'),
-    ...WARNINGS,
-  }),
-);
-
-const QUEUE = named(
-  'QueueStats',
-  object(
-    {
-      channel: text(),
-      settings: anyObject("The core's settings. The resource routes give them under the protocol's names."),
-      ...MESSAGE_COUNTS,
-      bytes: integer(),
-      subChannels: integer('The number of message groups.'),
-      consumers: integer(),
-      waiters: integer('Receives that wait for a message.'),
-      firstSequence: integer('Of the first ready message; 0 if there is none.'),
-      lastSequence: integer(),
-      ...EVENT_COUNTS,
-      'heldDeadLetters?': integer('How many of `delayed` are dead letters that wait for their target.'),
-    },
-    'Events are counted since the broker started.',
-  ),
-);
 
 export const QUEUES: Topic = {
   name: 'Queues',
@@ -111,19 +30,19 @@ export const QUEUES: Topic = {
       id: 'listQueues',
       summary: 'List queues by name',
       query: query(prefixQuery, PREFIX),
-      responses: { 200: ['The queues.', object({ queues: list(QUEUE), more: MORE })] },
+      responses: { 200: ['The queues.', 'QueueList'] },
     },
     'GET /api/v1/queues/{channel}': {
       id: 'getQueue',
       summary: "Get a queue's counts",
-      responses: { 200: ['The queue.', QUEUE] },
+      responses: { 200: ['The queue.', 'QueueStats'] },
       errors: [404],
     },
     'DELETE /api/v1/queues/{channel}': {
       id: 'deleteQueue',
       summary: 'Delete a queue that no connector manages',
       query: query(deleteQuery, { force: 'Delete it even if it has messages or consumers.' }),
-      responses: { 200: ['Deleted.', REMOVED] },
+      responses: { 200: ['Deleted.', 'RemovedMessages'] },
       errors: [404, 412],
     },
     'POST /api/v1/queues/{channel}/messages': {
@@ -131,13 +50,13 @@ export const QUEUES: Topic = {
       summary: 'Send messages to a queue or topic',
       description: 'A missing queue is created.',
       body: NEW_MESSAGES,
-      responses: { 201: ['Each result tells whether its message was stored.', SENT] },
+      responses: { 201: ['Each result tells whether its message was stored.', 'SendResults'] },
     },
     'GET /api/v1/queues/{channel}/messages': {
       id: 'peekMessages',
       summary: 'Read the first ready messages without changing them',
       query: query(peekQuery),
-      responses: { 200: ['The messages.', QUEUED_MESSAGES] },
+      responses: { 200: ['The messages.', 'QueuedMessages'] },
       errors: [404],
     },
     'POST /api/v1/queues/{channel}/receive': {
@@ -148,7 +67,7 @@ export const QUEUES: Topic = {
         ...WAIT,
         leaseMs: 'Lease the messages for this long, to settle them later.',
       }),
-      responses: { 200: ['The messages.', QUEUED_MESSAGES] },
+      responses: { 200: ['The messages.', 'QueuedMessages'] },
       errors: [404],
     },
     'POST /api/v1/queues/{channel}/settle': {
@@ -158,7 +77,7 @@ export const QUEUES: Topic = {
         action: '`release` returns the messages to their places and does not count the delivery.',
         leaseMs: 'For `extend`: the new lease, from now.',
       }),
-      responses: { 200: ['Settled.', object({ refused: list(text('A receipt whose lease had ended.')) })] },
+      responses: { 200: ['Settled.', 'SettleResult'] },
     },
     'POST /api/v1/queues/{channel}/purge': {
       id: 'purgeQueue',
@@ -167,7 +86,7 @@ export const QUEUES: Topic = {
         delayed: 'Also the delayed messages.',
         inFlight: 'Also the messages in flight.',
       }),
-      responses: { 200: ['Purged.', REMOVED] },
+      responses: { 200: ['Purged.', 'RemovedMessages'] },
       errors: [404],
     },
     'POST /api/v1/queues/{channel}/move': {
@@ -175,35 +94,11 @@ export const QUEUES: Topic = {
       summary: 'Move ready messages to a queue or topic',
       description: 'Repeat it until `moved` is 0.',
       body: fromShape(moveBody, { to: 'The channel of the target.' }),
-      responses: { 200: ['Moved.', object({ moved: integer(), ...WARNINGS })] },
+      responses: { 200: ['Moved.', 'MoveResult'] },
       errors: [404],
     },
   },
 };
-
-const LOG = object({
-  channel: text(),
-  settings: object(
-    {
-      retentionMs: integer(),
-      retentionCount: integer(),
-      retentionBytes: integer(),
-      'inherited?': boolean("The log uses the broker's default retention."),
-    },
-    '0 means no limit.',
-  ),
-  firstSequence: integer(),
-  lastSequence: integer(),
-  events: integer(),
-  bytes: integer(),
-  subscriptions: integer('Current readers.'),
-});
-const CHANNEL = object({
-  kind: choice(listQuery.entries.kind.wrapped.options),
-  channel: text(),
-  messages: integer('0 for a live channel.'),
-  subscribers: integer(),
-});
 
 export const LOGS: Topic = {
   name: 'Logs and live events',
@@ -215,36 +110,28 @@ export const LOGS: Topic = {
       summary: 'List queues, logs and live channels by name',
       query: query(listQuery, PREFIX),
       responses: {
-        200: ['The channels.', object({ channels: list(named('Channel', CHANNEL)), more: MORE })],
+        200: ['The channels.', 'ChannelList'],
       },
     },
     'GET /api/v1/channels/{channel}': {
       id: 'describeChannel',
       summary: 'Find the resources that a channel name stands for',
       responses: {
-        200: [
-          'A name that stands for nothing has no resources.',
-          object({
-            isQueue: boolean(),
-            isLog: boolean(),
-            resources: list(object({ kind: text(), id: text(), type: text(), name: text(), role: text() })),
-            'warnings?': list(text("A native channel has the name of another protocol's resource.")),
-          }),
-        ],
+        200: ['A name that stands for nothing has no resources.', 'ChannelDescription'],
       },
     },
     'GET /api/v1/logs': {
       id: 'listLogs',
       summary: 'List logs by name',
       query: query(prefixQuery, PREFIX),
-      responses: { 200: ['The logs.', object({ logs: list(named('LogStats', LOG)), more: MORE })] },
+      responses: { 200: ['The logs.', 'LogList'] },
     },
     'POST /api/v1/logs/{channel}/events': {
       id: 'appendEvents',
       summary: 'Append events to a log, or publish them to a topic',
       description: 'A missing log is created.',
       body: NEW_MESSAGES,
-      responses: { 201: ['Each result tells whether its event was stored.', SENT] },
+      responses: { 201: ['Each result tells whether its event was stored.', 'SendResults'] },
     },
     'GET /api/v1/logs/{channel}/events': {
       id: 'readEvents',
@@ -255,13 +142,7 @@ export const LOGS: Topic = {
         ...WAIT,
       }),
       responses: {
-        200: [
-          'The events.',
-          object({
-            events: list(named('LogEvent', object({ ...STORED, sequence: integer(), storedAt: time() }))),
-            next: integer('The `from` of the next request.'),
-          }),
-        ],
+        200: ['The events.', 'LogEvents'],
       },
       errors: [404],
     },
@@ -269,7 +150,7 @@ export const LOGS: Topic = {
       id: 'publishLiveEvents',
       summary: 'Publish live events to whoever listens now',
       body: NEW_MESSAGES,
-      responses: { 200: ['Published.', object({ subscribers: integer() })] },
+      responses: { 200: ['Published.', 'LivePublishResult'] },
     },
     'GET /api/v1/events/{channel}': {
       id: 'watchLiveEvents',
@@ -278,15 +159,13 @@ export const LOGS: Topic = {
       responses: {
         200: [
           'One event on each line, and empty lines as heartbeats. If the broker ends the stream, the last line is an error.',
-          named('LiveEvent', object({ ...STORED, channel: text(), sentAt: time() })),
+          'LiveEvent',
           'application/x-ndjson',
         ],
       },
     },
   },
 };
-
-const ALIAS = named('Alias', object({ alias: text(), channel: text() }));
 
 export const ALIASES: Topic = {
   name: 'Aliases',
@@ -296,14 +175,14 @@ export const ALIASES: Topic = {
     'GET /api/v1/aliases': {
       id: 'listAliases',
       summary: 'List aliases',
-      responses: { 200: ['The aliases.', object({ aliases: list(ALIAS) })] },
+      responses: { 200: ['The aliases.', 'AliasList'] },
     },
     'POST /api/v1/aliases': {
       id: 'createAlias',
       summary: 'Create an alias',
       description: 'Creating the same alias again succeeds.',
       body: fromShape(newAlias),
-      responses: { 201: ['The alias.', ALIAS] },
+      responses: { 201: ['The alias.', 'Alias'] },
       errors: [409],
     },
     'DELETE /api/v1/aliases/{alias}': {

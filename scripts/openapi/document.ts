@@ -3,7 +3,14 @@ import { BACKUPS, BROKER, CONNECTIONS } from './broker.js';
 import { ALIASES, LOGS, QUEUES } from './channels.js';
 import { MESSAGES } from './messages.js';
 import { RESOURCES } from './resources.js';
-import { named, NAMED_SCHEMAS, object, text, type Operation, type Schema } from './schema.js';
+import {
+  reference,
+  REQUEST_SCHEMAS,
+  RESPONSE_SCHEMAS,
+  type Body,
+  type Operation,
+  type Schema,
+} from './schema.js';
 import { CAPTURES, TESTING } from './testing.js';
 import { TRACES } from './traces.js';
 
@@ -20,18 +27,6 @@ const TOPICS = [
   CAPTURES,
   TESTING,
 ];
-
-const JSON_TYPE = 'application/json';
-
-const ERROR = named(
-  'Error',
-  object({
-    error: text(
-      'The kind of error, such as `not-found` or `invalid-argument`. It is `http` for a malformed request.',
-    ),
-    message: text('What failed and why, for people.'),
-  }),
-);
 
 const ERRORS = {
   400: ['Invalid', 'A parameter or the body is invalid.'],
@@ -65,6 +60,10 @@ function pathParameters(path: string): Schema[] {
   }));
 }
 
+function contentOf(body: Body, type = 'application/json'): Schema {
+  return { [type]: { schema: typeof body === 'string' ? reference(body) : body } };
+}
+
 function operationJson(tag: string, path: string, operation: Operation): Schema {
   const { id, summary, description, query = [], body, responses, errors = [], access } = operation;
   const parameters = [...pathParameters(path), ...query];
@@ -80,12 +79,12 @@ function operationJson(tag: string, path: string, operation: Operation): Schema 
     ...(notes.length > 0 && { description: notes.join(' ') }),
     ...(access === 'public' && { security: [] }),
     ...(parameters.length > 0 && { parameters }),
-    requestBody: body && { required: true, content: { [JSON_TYPE]: { schema: body } } },
+    requestBody: body && { required: true, content: contentOf(body) },
     responses: Object.fromEntries<Schema>([
       ...statuses.map((status) => [status, { $ref: `#/components/responses/${ERRORS[status][0]}` }] as const),
       ...Object.entries(responses).map(
-        ([status, [meaning, schema, type = JSON_TYPE]]) =>
-          [status, { description: meaning, content: schema && { [type]: { schema } } }] as const,
+        ([status, [meaning, schema, type]]) =>
+          [status, { description: meaning, content: schema && contentOf(schema, type) }] as const,
       ),
     ]),
   };
@@ -141,10 +140,12 @@ export function openApiDocument(): string {
       responses: Object.fromEntries(
         Object.values(ERRORS).map(([name, description]) => [
           name,
-          { description, content: { [JSON_TYPE]: { schema: ERROR } } },
+          { description, content: contentOf('Error') },
         ]),
       ),
-      schemas: Object.fromEntries(Object.entries(NAMED_SCHEMAS).sort(([a], [b]) => (a < b ? -1 : 1))),
+      schemas: Object.fromEntries(
+        Object.entries({ ...REQUEST_SCHEMAS, ...RESPONSE_SCHEMAS }).sort(([a], [b]) => (a < b ? -1 : 1)),
+      ),
     },
   };
   return `${JSON.stringify(document, undefined, 2)}\n`;

@@ -1,57 +1,33 @@
-// The building blocks of the OpenAPI document. Requests are converted from the schemas that the routes validate with.
-import { toJsonSchema } from '@valibot/to-json-schema';
+// Converts Valibot schemas for the OpenAPI document: those that the routes validate requests with, and those of the responses.
+import { toJsonSchema, toJsonSchemaDefs, type JsonSchema } from '@valibot/to-json-schema';
 import type * as v from 'valibot';
+import type { ResponseName } from '../../src/ops/api/responses/json.js';
+import * as responses from '../../src/ops/api/responses/schemas.js';
 
 export type Schema = Readonly<Record<string, unknown>>;
 type Descriptions = Readonly<Record<string, string>>;
 
-const ofType =
-  (type: string) =>
-  (description?: string): Schema => ({ type, description });
+/** The schemas of all responses, by name. */
+export const RESPONSE_SCHEMAS = toJsonSchemaDefs(responses, {
+  target: 'draft-2020-12',
+  overrideRef: ({ referenceId }) => reference(referenceId).$ref,
+  overrideSchema: ({ valibotSchema, jsonSchema }): JsonSchema | undefined => {
+    if (valibotSchema.type !== 'record') return undefined;
+    // That names are strings and that further fields may hold anything goes without saying.
+    const { propertyNames: _names, additionalProperties: values = {}, ...rest } = jsonSchema;
+    return Object.keys(values).length === 0 ? rest : { ...rest, additionalProperties: values };
+  },
+});
 
-export const text = ofType('string');
-export const integer = ofType('integer');
-export const number = ofType('number');
-export const boolean = ofType('boolean');
-/** An object whose fields the document does not list. */
-export const anyObject = ofType('object');
-
-export function time(description = ''): Schema {
-  return {
-    type: 'integer',
-    format: 'int64',
-    description: `${description} Unix time in milliseconds.`.trim(),
-  };
-}
-
-export function choice(values: readonly string[], description?: string): Schema {
-  return { type: 'string', enum: values, description };
-}
-
-export function list(items: Schema, description?: string): Schema {
-  return { type: 'array', items, description };
-}
-
-export function map(values: Schema, description?: string): Schema {
-  return { type: 'object', additionalProperties: values, description };
-}
-
-/** A field whose name ends in `?` may be absent. */
-export function object(fields: Readonly<Record<string, Schema>>, description?: string): Schema {
-  const names = Object.keys(fields);
-  return {
-    type: 'object',
-    description,
-    properties: Object.fromEntries(names.map((name) => [name.replace(/\?$/, ''), fields[name]])),
-    required: names.filter((name) => !name.endsWith('?')),
-  };
-}
-
-/** The schemas that `named` has added to the document's components. */
-export const NAMED_SCHEMAS: Record<string, Schema> = {};
+/** The request schemas that `named` has added to the document's components. */
+export const REQUEST_SCHEMAS: Record<string, Schema> = {};
 
 export function named(name: string, schema: Schema): Schema {
-  NAMED_SCHEMAS[name] = schema;
+  REQUEST_SCHEMAS[name] = schema;
+  return reference(name);
+}
+
+export function reference(name: string): { readonly $ref: string } {
   return { $ref: `#/components/schemas/${name}` };
 }
 
@@ -114,15 +90,18 @@ function convert(shape: v.GenericSchema): Converted {
   return schema as Converted;
 }
 
+/** A schema, or the name of one in `src/ops/api/responses`. */
+export type Body = ResponseName | Schema;
+
 export interface Operation {
   /** The `operationId`, from which generated clients take their method names. */
   readonly id: string;
   readonly summary: string;
   readonly description?: string;
   readonly query?: readonly Schema[];
-  readonly body?: Schema;
+  readonly body?: Body;
   /** By status: its description, its body unless it has none, and the body's media type unless it is JSON. */
-  readonly responses: Readonly<Record<number, readonly [description: string, body?: Schema, type?: string]>>;
+  readonly responses: Readonly<Record<number, readonly [description: string, body?: Body, type?: string]>>;
   /** The error statuses that this operation has, besides those that all have. */
   readonly errors?: readonly (404 | 409 | 412)[];
   /** Absent: the access rules of the channels apply. */

@@ -1,4 +1,3 @@
-import { CALL_FAULT_KINDS, FAULT_OPERATIONS, MESSAGE_FAULT_KINDS } from '../../src/core/ports/faults.js';
 import { captureQuery } from '../../src/ops/api/captures.js';
 import { faultInput } from '../../src/ops/test-api/fault-api.js';
 import {
@@ -8,23 +7,7 @@ import {
   resetRequest,
   waitRequest,
 } from '../../src/ops/test-api/requests.js';
-import {
-  anyObject,
-  choice,
-  fromShape,
-  integer,
-  list,
-  map,
-  named,
-  number,
-  object,
-  query,
-  text,
-  time,
-  type Schema,
-  type Topic,
-} from './schema.js';
-import { EVENT, EVENT_FIELDS } from './traces.js';
+import { fromShape, query, type Topic } from './schema.js';
 
 const CHANNEL = { channel: 'A channel name or an alias, in which `*` stands for any text.' };
 const CONDITIONS = {
@@ -36,53 +19,6 @@ const CONDITIONS = {
   text: 'Text that the body must contain.',
   count: 'The number of matches that is needed.',
 };
-
-const DONE = object({});
-const NOW = named('Clock', object({ now: time('Message time.') }));
-const FOUND = named(
-  'FoundMessage',
-  object(
-    {
-      ...EVENT_FIELDS,
-      channel: text(),
-      'body?': text('For an SNS notification, the message inside it.'),
-      'bodyBase64?': text('Only for a body that is not valid UTF-8.'),
-      'json?': { description: 'The parsed body, if it is JSON.' },
-      'attributes?': map(text()),
-      'envelope?': anyObject('The SNS notification that the message came in.'),
-    },
-    'The event that matched, with the content of its message if the trace store still has it.',
-  ),
-);
-const NEAREST = list(
-  object({
-    channel: text(),
-    messageId: text(),
-    'body?': text('Its beginning.'),
-    differences: list(text()),
-    events: list(EVENT),
-  }),
-  'The messages that came closest, and what happened to them.',
-);
-const BUSY = list(object({ channel: text(), ready: integer(), inFlight: integer() }));
-const FAULT = named(
-  'Fault',
-  object({
-    id: text(),
-    channel: text(),
-    kind: choice([...MESSAGE_FAULT_KINDS, ...CALL_FAULT_KINDS]),
-    'count?': integer(),
-    'probability?': number(),
-    'seed?': integer(),
-    'operation?': choice(FAULT_OPERATIONS),
-    'delayMs?': integer(),
-    applied: integer('How many times it has applied.'),
-  }),
-);
-
-function failure(error: string, evidence: Readonly<Record<string, Schema>>): Schema {
-  return object({ error: choice([error]), message: text(), ...evidence });
-}
 
 export const TESTING: Topic = {
   name: 'Testing',
@@ -96,13 +32,13 @@ export const TESTING: Topic = {
       body: fromShape(resetRequest, {
         keepResources: 'Only empty the resources, and leave consumers connected.',
       }),
-      responses: { 200: ['Done.', DONE] },
+      responses: { 200: ['Done.', 'Done'] },
     },
     'GET /api/v1/test/clock': {
       id: 'getClock',
       summary: 'Read the clock',
       access: 'administrator',
-      responses: { 200: ['The time.', NOW] },
+      responses: { 200: ['The time.', 'Clock'] },
     },
     'POST /api/v1/test/clock': {
       id: 'advanceClock',
@@ -111,7 +47,7 @@ export const TESTING: Topic = {
         'It answers when the effects of the delays, leases, TTLs and retries that fell due are visible.',
       access: 'administrator',
       body: fromShape(clockRequest),
-      responses: { 200: ['The new time.', NOW] },
+      responses: { 200: ['The new time.', 'Clock'] },
     },
     'POST /api/v1/test/wait': {
       id: 'waitForMessage',
@@ -120,8 +56,8 @@ export const TESTING: Topic = {
       access: 'administrator',
       body: fromShape(waitRequest, CONDITIONS),
       responses: {
-        200: ['The match.', FOUND],
-        408: ['Nothing matched in time.', failure('timeout', { nearest: NEAREST })],
+        200: ['The match.', 'FoundMessage'],
+        408: ['Nothing matched in time.', 'WaitTimeout'],
       },
       errors: [412],
     },
@@ -133,8 +69,8 @@ export const TESTING: Topic = {
       access: 'administrator',
       body: fromShape(noMessageRequest, CONDITIONS),
       responses: {
-        200: ['Nothing matched.', DONE],
-        409: ['An event matched.', failure('unexpected-message', { found: FOUND })],
+        200: ['Nothing matched.', 'Done'],
+        409: ['An event matched.', 'UnexpectedMessage'],
       },
       errors: [412],
     },
@@ -145,8 +81,8 @@ export const TESTING: Topic = {
       access: 'administrator',
       body: fromShape(idleRequest, CHANNEL),
       responses: {
-        200: ['The broker is idle.', DONE],
-        408: ['It was still busy at the timeout.', failure('timeout', { busy: BUSY })],
+        200: ['The broker is idle.', 'Done'],
+        408: ['It was still busy at the timeout.', 'IdleTimeout'],
       },
       errors: [412],
     },
@@ -163,13 +99,13 @@ export const TESTING: Topic = {
         operation: 'For `error`, `lose-response` and `disconnect`. The default is all operations.',
         delayMs: 'Required for `delay`. For `reorder`, how long a message waits to be overtaken.',
       }),
-      responses: { 201: ['The fault.', FAULT] },
+      responses: { 201: ['The fault.', 'Fault'] },
     },
     'GET /api/v1/test/faults': {
       id: 'listFaults',
       summary: 'List faults',
       access: 'administrator',
-      responses: { 200: ['Oldest first.', object({ faults: list(FAULT) })] },
+      responses: { 200: ['Oldest first.', 'FaultList'] },
     },
     'DELETE /api/v1/test/faults': {
       id: 'clearFaults',
@@ -187,21 +123,6 @@ export const TESTING: Topic = {
   },
 };
 
-const CAPTURE = object({
-  protocol: text('Such as `sms` or `email`.'),
-  endpoint: text('The phone number, address or device.'),
-  resource: text('The channel that a client must be allowed to read to see it.'),
-  messageId: text(),
-  capturedAt: time(),
-  'subject?': text(),
-  body: text(),
-  region: text(),
-  accountId: text(),
-  'topicArn?': text('Absent if it was published directly to its endpoint.'),
-  'subscriptionArn?': text(),
-  'messageStructure?': choice(['json']),
-  attributes: map(anyObject(), "In the format of Publish's MessageAttributes."),
-});
 const CAPTURE_FILTERS = query(captureQuery, {
   protocol: 'Such as `sms` or `email`.',
   endpoint: 'A phone number, address or device.',
@@ -215,13 +136,13 @@ export const CAPTURES: Topic = {
       id: 'listCaptures',
       summary: 'List captured messages',
       query: CAPTURE_FILTERS,
-      responses: { 200: ['Oldest first.', object({ captures: list(named('Capture', CAPTURE)) })] },
+      responses: { 200: ['Oldest first.', 'CaptureList'] },
     },
     'DELETE /api/v1/captures': {
       id: 'deleteCaptures',
       summary: 'Delete captured messages',
       query: CAPTURE_FILTERS,
-      responses: { 200: ['Deleted.', object({ deleted: integer() })] },
+      responses: { 200: ['Deleted.', 'DeletedCaptures'] },
     },
   },
 };

@@ -4,6 +4,7 @@ import type { ClientConnection } from '../connectors/kit/net/client-connection.j
 import type { Connector } from '../connectors/kit/connector.js';
 import { BrokerError } from '../core/errors.js';
 import type { Peers } from './peers.js';
+import type { Json } from './api/responses/json.js';
 
 const SERVICE = 'connections';
 
@@ -15,20 +16,8 @@ export interface ConnectionQuery {
   readonly max: number;
 }
 
-type ConnectionJson = Omit<ClientConnection, 'id' | 'close'> & {
-  readonly id: string;
-  readonly node?: string;
-};
-
-interface ConnectionPage {
-  readonly connections: readonly ConnectionJson[];
-  readonly total: number;
-}
-
-interface ConnectionList extends ConnectionPage {
-  readonly unreachableNodes: number;
-  readonly warnings?: readonly string[];
-}
+type ConnectionJson = Json<'Connection'>;
+type ConnectionPage = Pick<Json<'ConnectionList'>, 'connections' | 'total'>;
 
 type Question = { readonly list: ConnectionQuery } | { readonly close: string; readonly reason: string };
 
@@ -49,7 +38,7 @@ export class Connections {
   }
 
   /** The oldest first. */
-  async list(query: ConnectionQuery): Promise<ConnectionList> {
+  async list(query: ConnectionQuery): Promise<Json<'ConnectionList'>> {
     const [own, others] = await Promise.all([
       this.#listOwn(query),
       this.#peers?.askAll(SERVICE, { list: query }),

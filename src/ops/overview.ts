@@ -3,34 +3,17 @@ import type { BrokerStats } from '../core/broker.js';
 import type { Broker } from '../core/broker-api.js';
 import type { ChannelName } from '../core/channel-name.js';
 import type { MetricsSources } from './metrics.js';
+import type { Json } from './api/responses/json.js';
 
 const STATES = ['ready', 'delayed', 'inFlight', 'bytes'] as const;
 const EVENTS = ['sent', 'delivered', 'acknowledged', 'expired', 'deadLettered'] as const;
-
-/** What a broker is doing, in one look. */
-export interface Overview {
-  readonly version: string;
-  readonly uptimeSeconds: number;
-  /** Of the queues that the one who asks may see. */
-  readonly queues: number;
-  readonly messages: Readonly<Record<(typeof STATES)[number], number>>;
-  /** Likewise, counted since the start. */
-  readonly sinceStart: Readonly<Record<(typeof EVENTS)[number], number>>;
-  readonly logs: number;
-  /** Open connections by connector. These and the memory are of the node that answers. */
-  readonly connections: Readonly<Record<string, number>>;
-  readonly memoryBytes: number;
-  readonly store: { readonly usedBytes: number; readonly freeBytes: number };
-  /** Why sends are refused now. */
-  readonly refuses?: string;
-}
 
 export type OverviewSources = Pick<MetricsSources, 'journal' | 'connectors' | 'version'> & {
   readonly figures: () => Pick<BrokerStats, 'shortage'>;
 };
 
 /** `broker` is the caller's view. The console polls this, so the queues are read in slices that let messages pass. */
-export async function overviewOf(sources: OverviewSources, broker: Broker): Promise<Overview> {
+export async function overviewOf(sources: OverviewSources, broker: Broker): Promise<Json<'Overview'>> {
   await broker.refresh([]);
   const names: ChannelName[] = [];
   await inSlices(broker.channelNames('queue'), (name) => names.push(name));

@@ -1,8 +1,10 @@
 import { subscribe, unsubscribe } from 'node:diagnostics_channel';
+import { readFileSync } from 'node:fs';
 import { connect } from 'node:net';
 import { Validator } from '@seriousme/openapi-schema-validator';
 import type { FastifyInstance } from 'fastify';
 import { describe, expect, it, onTestFinished } from 'vitest';
+import { CONSOLE_TYPES_FILE, consoleTypes } from '../../scripts/openapi/console-types.js';
 import { openApiDocument } from '../../scripts/openapi/document.js';
 import { startDev, type DevBroker } from '../support/broker/dev.js';
 import { callDocumented, OPENAPI_TEXT, OPERATIONS, type Call } from '../support/clients/openapi.js';
@@ -13,6 +15,10 @@ const PROBES = ['GET /health', 'GET /ready', 'GET /ready/consumers', 'GET /metri
 describe('the OpenAPI document', { timeout: 120_000 }, () => {
   it('is up to date (run `npm run docs:openapi`)', () => {
     expect(JSON.parse(OPENAPI_TEXT)).toEqual(JSON.parse(openApiDocument()));
+  });
+
+  it('has up-to-date types for the console (run `npm run docs:openapi`)', () => {
+    expect(readFileSync(CONSOLE_TYPES_FILE, 'utf8')).toBe(consoleTypes());
   });
 
   it('is valid, and its references resolve', async () => {

@@ -62,7 +62,8 @@ export class Membership {
     return {
       node: this.#id,
       ...(claim && { leaseLeftMs: Math.round(claim.leaseLeftMs) }),
-      members: this.cluster.coordinator.members().map(controllerReportOf),
+      // A role arrives as text from the other node.
+      members: this.cluster.coordinator.members().map(controllerReportOf) as ClusterStatus['members'],
     };
   }
 

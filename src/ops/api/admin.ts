@@ -37,10 +37,11 @@ import { traceRoutes } from './trace.js';
 import { addTestApi } from '../test-api/routes.js';
 import type { TestApi } from '../test-api/test-api.js';
 import type { Traces } from '../trace/traces.js';
+import type { Json } from './responses/json.js';
 
 /** Largest request body the API reads. */
 const BODY_BYTES_MAX = 64 * 1024;
-/** Longest part of a path: a channel's name with every byte escaped, or the id of a binding, which is escaped twice. */
+/** Longest path segment: a channel name with every byte escaped, or a binding's id, which is escaped twice. */
 const PATH_PART_MAX = 6 * CHANNEL_NAME_BYTES_MAX;
 
 export const clusterQuery = v.object({ channel: v.optional(v.string('may be given only once')) });
@@ -50,10 +51,10 @@ export interface AdminOptions extends ApiAccess {
   readonly ids: IdSource;
   /** The broker's memory for partly received requests. Absent: no limit. */
   readonly bodies?: BodyBudget | undefined;
-  /** Absent: this broker runs alone. */
+  /** Absent on a single node. */
   readonly cluster?: (() => ClusterStatus) | undefined;
-  /** Absent: there is one. */
-  readonly partitionOf?: ((site: RoutingTarget) => number) | undefined;
+  /** Absent when there is only one partition. */
+  readonly partitionOf?: ((target: RoutingTarget) => number) | undefined;
   readonly overview: OverviewSources;
   /** Absent: no channel name belongs to a connector. */
   readonly resources?: ResourceSource | undefined;
@@ -91,20 +92,23 @@ export async function buildAdmin(options: AdminOptions): Promise<AdminApi> {
     const text = status === 500 ? "Internal error. The broker's log has the details." : error.message;
     return reply
       .status(status)
-      .send({ error: error instanceof BrokerError ? error.kind : 'http', message: text });
+      .send({
+        error: error instanceof BrokerError ? error.kind : 'http',
+        message: text,
+      } satisfies Json<'Error'>);
   });
   app.setNotFoundHandler((request, reply) =>
     reply.status(404).send({
       error: 'not-found',
       message: `The admin API has no route ${request.method} ${request.url.split('?')[0] ?? ''}.`,
-    }),
+    } satisfies Json<'Error'>),
   );
 
   await nextTurn();
   const clients = new ApiClients(app, options);
   limitRequestBodies(app, options.bodies);
 
-  app.get('/api/v1/cluster', async (request) => {
+  app.get('/api/v1/cluster', async (request): Promise<Json<'Cluster'>> => {
     if (options.cluster === undefined)
       throw new BrokerError('not-found', 'This broker is a single node, not part of a cluster.');
     const { channel } = readBody(clusterQuery, request.query);

@@ -6,16 +6,12 @@ import { channelName } from '../../core/channel-name.js';
 import { BrokerError } from '../../core/errors.js';
 import { setAlias } from '../set-alias.js';
 import { readBody } from './message-json.js';
+import type { Json } from './responses/json.js';
 
 export const newAlias = structure({ alias: v.string(), channel: v.string() });
 
-/**
- * - `GET /api/v1/aliases` → `{ aliases: [{ alias, channel }] }`
- * - `POST /api/v1/aliases` with `{ alias, channel }` → 201 with it; the same alias again is fine, to another channel 409
- * - `DELETE /api/v1/aliases/{alias}` → 204; 404 when there is none
- */
 export function aliasRoutes(app: FastifyInstance, clients: ApiClients): void {
-  app.get('/api/v1/aliases', async (request) => {
+  app.get('/api/v1/aliases', async (request): Promise<Json<'AliasList'>> => {
     const broker = clients.brokerOf(request);
     await broker.refresh([]);
     return { aliases: broker.aliases() };
@@ -24,7 +20,7 @@ export function aliasRoutes(app: FastifyInstance, clients: ApiClients): void {
   app.post('/api/v1/aliases', async (request, reply) => {
     const { alias, channel } = readBody(newAlias, request.body);
     await setAlias(clients.brokerOf(request), { alias, channel });
-    return reply.status(201).send({ alias, channel });
+    return reply.status(201).send({ alias, channel } satisfies Json<'Alias'>);
   });
 
   app.delete<{ Params: { alias: string } }>('/api/v1/aliases/:alias', async (request, reply) => {

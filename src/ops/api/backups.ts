@@ -7,6 +7,7 @@ import { requireAdministrator } from './administrator.js';
 import type { ApiClients } from './clients.js';
 import { BACKUP_READ_BYTES_MAX, BACKUP_READ_RANGES_MAX } from './limits.js';
 import { readBody } from './message-json.js';
+import type { Json } from './responses/json.js';
 
 export const readRequest = structure({
   node: v.string(),
@@ -22,18 +23,13 @@ interface BackupRoute {
   readonly Params: { readonly id: string };
 }
 
-/**
- * The broker only takes snapshots and serves their bytes. `polymq backup` builds the export from them, in its own process and memory.
- * - `POST /api/v1/backups` → 201 `{ id, partitions }`
- * - `POST /api/v1/backups/{id}/read` with `{ node, partition, of, ranges }` → `{ bytes, damaged }`
- * - `PUT /api/v1/backups/{id}` keeps the backup from expiring, and `DELETE` closes it → 204
- */
+/** The broker only takes snapshots and serves their bytes. `polymq backup` builds the export from them, in its own process and memory. */
 export function backupRoutes(app: FastifyInstance, clients: ApiClients, backups: Backups): void {
   const allow = (request: FastifyRequest): void => requireAdministrator(clients.clientOf(request));
 
   app.post('/api/v1/backups', async (request, reply) => {
     allow(request);
-    return reply.status(201).send(await backups.open());
+    return reply.status(201).send((await backups.open()) satisfies Json<'Backup'>);
   });
 
   app.post<BackupRoute>('/api/v1/backups/:id/read', async (request, reply) => {
@@ -41,8 +37,8 @@ export function backupRoutes(app: FastifyInstance, clients: ApiClients, backups:
     const { node, ...read } = readBody(readRequest, request.body);
     if (read.ranges.reduce((sum, [, length]) => sum + length, 0) > BACKUP_READ_BYTES_MAX)
       throw new BrokerError('invalid-argument', `ranges: may cover at most ${BACKUP_READ_BYTES_MAX} bytes`);
-    const { bytes, damaged } = await backups.read(request.params.id, node, read);
-    // Base64 needs no escaping, and looking for what does would take longer than the read.
+    const { bytes, damaged }: Json<'BackupBytes'> = await backups.read(request.params.id, node, read);
+    // Base64 needs no escaping, and JSON.stringify would take longer to scan it than the read took.
     return reply.type('application/json').send(`{"damaged":${JSON.stringify(damaged)},"bytes":"${bytes}"}`);
   });
 

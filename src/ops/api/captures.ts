@@ -4,6 +4,7 @@ import type { Capture, Captures } from '../../connectors/kit/resources/captures.
 import type { Connector } from '../../connectors/kit/connector.js';
 import type { ApiClients } from './clients.js';
 import { readBody } from './message-json.js';
+import type { Json } from './responses/json.js';
 
 const once = v.optional(v.string('may be given only once'));
 export const captureQuery = v.strictObject(
@@ -29,10 +30,11 @@ export function captureRoutes(
       .flatMap((connector) => connector.captures?.() ?? [])
       .map((store) => [store, store.list(clients.clientOf(request)).filter(matches)]);
   };
-  app.get('/api/v1/captures', (request) => ({
-    captures: select(request).flatMap(([, captures]) => captures),
+  app.get('/api/v1/captures', (request): Json<'CaptureList'> => ({
+    // The kit's type has only the fields that all captures share. The connector adds the others.
+    captures: select(request).flatMap(([, captures]) => captures as readonly (Capture & Json<'Capture'>)[]),
   }));
-  app.delete('/api/v1/captures', (request) => {
+  app.delete('/api/v1/captures', (request): Json<'DeletedCaptures'> => {
     let deleted = 0;
     for (const [store, captures] of select(request)) {
       store.remove(captures);

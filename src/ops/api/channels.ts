@@ -8,28 +8,16 @@ import type { ApiClients } from './clients.js';
 import { newMessages, outgoing, readBody } from './message-json.js';
 import { MESSAGES_BYTES_MAX } from './limits.js';
 import { rejectTopicOptions } from './topics.js';
+import type { Json } from './responses/json.js';
 
-/** Most channels in one answer. */
+/** Most channels in one response. */
 const CHANNELS_PER_ANSWER_MAX = 5000;
 
 const KINDS = ['queue', 'log', 'events', 'commands', 'queries'] as const;
 export const listQuery = v.object({ prefix: v.optional(v.string(), ''), kind: v.optional(oneOf(KINDS)) });
 
-interface ChannelJson {
-  readonly kind: (typeof KINDS)[number];
-  readonly channel: string;
-  /** Stored now; 0 for live channels. */
-  readonly messages: number;
-  /** Who listens now. */
-  readonly subscribers: number;
-}
-
-/**
- * - `GET /api/v1/channels?prefix=&kind=` → `{ channels: [{ kind, channel, messages, subscribers }], more }`: of every kind, by name
- * - `POST /api/v1/events/{channel}` with `{ messages: [{ body, … }] }` → 200 with `{ subscribers }`: live, to whoever listens now
- */
 export function channelRoutes(app: FastifyInstance, clients: ApiClients, ids: IdSource): void {
-  app.get<{ Querystring: unknown }>('/api/v1/channels', async (request) => {
+  app.get<{ Querystring: unknown }>('/api/v1/channels', async (request): Promise<Json<'ChannelList'>> => {
     const { prefix, kind } = readBody(listQuery, request.query);
     const broker = clients.brokerOf(request);
     await broker.refresh([]);
@@ -48,24 +36,31 @@ export function channelRoutes(app: FastifyInstance, clients: ApiClients, ids: Id
   });
 
   const sending = { bodyLimit: MESSAGES_BYTES_MAX };
-  app.post<{ Params: { channel: string } }>('/api/v1/events/:channel', sending, (request) => {
-    const channel = channelName(request.params.channel);
-    const { live } = clients.brokerOf(request);
-    const { messages } = readBody(newMessages, request.body);
-    rejectTopicOptions(channel, messages);
-    const sender = clients.senderOf(request);
-    let subscribers = 0;
-    for (const message of messages) {
-      const { body, metadata = '', tags = new Map<string, string>() } = outgoing(channel, sender, message);
-      const event = { id: ids.uuid(), clientId: sender, channel, metadata, tags, body };
-      subscribers = Math.max(subscribers, live.publish(event));
-    }
-    return { subscribers };
-  });
+  app.post<{ Params: { channel: string } }>(
+    '/api/v1/events/:channel',
+    sending,
+    (request): Json<'LivePublishResult'> => {
+      const channel = channelName(request.params.channel);
+      const { live } = clients.brokerOf(request);
+      const { messages } = readBody(newMessages, request.body);
+      rejectTopicOptions(channel, messages);
+      const sender = clients.senderOf(request);
+      let subscribers = 0;
+      for (const message of messages) {
+        const { body, metadata = '', tags = new Map<string, string>() } = outgoing(channel, sender, message);
+        const event = { id: ids.uuid(), clientId: sender, channel, metadata, tags, body };
+        subscribers = Math.max(subscribers, live.publish(event));
+      }
+      return { subscribers };
+    },
+  );
 }
 
-/** A channel of a list; a live one comes with its subscribers. */
-type Listed = Pick<ChannelJson, 'kind'> & { readonly channel: ChannelName; readonly subscribers?: number };
+/** A listed channel. Only a live channel has `subscribers` at this stage. */
+type Listed = Pick<Json<'Channel'>, 'kind'> & {
+  readonly channel: ChannelName;
+  readonly subscribers?: number;
+};
 
 async function channelsOf(broker: Broker, kind: Listed['kind'], prefix: string): Promise<readonly Listed[]> {
   if (kind === 'queue') return broker.queues(prefix).map((channel) => ({ kind, channel }));
@@ -75,8 +70,8 @@ async function channelsOf(broker: Broker, kind: Listed['kind'], prefix: string):
     .map(({ channel, subscribers }) => ({ kind, channel, subscribers }));
 }
 
-/** Nothing: it was deleted meanwhile. */
-function counted(broker: Broker, { kind, channel, subscribers }: Listed): ChannelJson[] {
+/** Adds the channel's counts. The result is empty if the channel has been deleted since it was listed. */
+function counted(broker: Broker, { kind, channel, subscribers }: Listed): Json<'Channel'>[] {
   if (subscribers !== undefined) return [{ kind, channel, messages: 0, subscribers }];
   if (kind === 'log') {
     const stats = broker.logStats(channel);

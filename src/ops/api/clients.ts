@@ -12,18 +12,18 @@ export interface ApiAccess {
   readonly tls: TlsSource | undefined;
 }
 
-/** Where a client says who it is when it need not show it. */
+/** The header in which a client claims an identity when authentication is off. */
 const CLIENT_ID_HEADER = 'x-client-id';
 
-/** Who sends what comes in through the API when nobody says who that is. */
-const NOBODY_KNOWN = 'admin-api';
+/** The sender id of the messages that an anonymous client sends through the API. */
+const ANONYMOUS_SENDER = 'admin-api';
 
-/** Who sends each request, and for how long. */
+/** Identifies the client of each request, and watches its token during long requests. */
 export class ApiClients {
   readonly #access: ApiAccess;
   readonly #clients = new WeakMap<FastifyRequest, Client>();
 
-  /** Finds it out before a request is looked at. */
+  /** Adds a hook that identifies the client before any route runs. */
   constructor(app: FastifyInstance, access: ApiAccess) {
     this.#access = access;
     app.addHook('onRequest', (request) => this.#identify(request));
@@ -55,18 +55,18 @@ export class ApiClients {
   /** The client id of the messages that a request sends. */
   senderOf(request: FastifyRequest): string {
     const { clientId } = this.clientOf(request);
-    return clientId === ANONYMOUS ? NOBODY_KNOWN : clientId;
+    return clientId === ANONYMOUS ? ANONYMOUS_SENDER : clientId;
   }
 
-  /** Calls `over` once, when the token of a request is good no longer. Gives the way to forget it. */
-  watch(request: FastifyRequest, over: (refusal: BrokerError) => void): () => void {
+  /** Calls `onInvalid` once when the request's token expires or becomes invalid. Returns a function that ends the watch. */
+  watch(request: FastifyRequest, onInvalid: (refusal: BrokerError) => void): () => void {
     const { authorization } = request.headers;
-    return watchShown(this.#access.identity, { authorization, peerName: undefined }, over);
+    return watchShown(this.#access.identity, { authorization, peerName: undefined }, onInvalid);
   }
 
   /**
-   * Waits for what `find` finds, until the client is gone or its token ends: then `giveUp` is called. Rejects with the refusal when
-   * the token ended and nothing was found; what was found before that is the client's.
+   * Runs `find`, and calls `giveUp` if the client disconnects or its token expires meanwhile. After the token has expired, it still
+   * returns the items that were found, and rejects with the authentication error if there are none.
    */
   async wait<T>(
     request: FastifyRequest,

@@ -16,11 +16,6 @@ export const listQuery = v.object({
   max: v.optional(wholeInQuery(1, CONNECTIONS_PER_ANSWER_MAX), '100'),
 });
 
-/**
- * For administrators only.
- * - `GET /api/v1/connections?search=&protocol=&offset=&max=` → `{ connections, total, unreachableNodes }`
- * - `DELETE /api/v1/connections/{id}` → 204
- */
 export function connectionRoutes(app: FastifyInstance, clients: ApiClients, connections: Connections): void {
   app.get('/api/v1/connections', (request) => {
     requireAdministrator(clients.clientOf(request));

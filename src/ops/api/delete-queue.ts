@@ -3,13 +3,7 @@ import type { Client } from '../../core/access/gatekeeper.js';
 import type { ChannelName } from '../../core/channel-name.js';
 import { BrokerError } from '../../core/errors.js';
 import type { Resources } from './resources.js';
-
-/** The messages that were deleted with a queue. */
-export interface DeletedMessages {
-  readonly ready: number;
-  readonly delayed: number;
-  readonly inFlight: number;
-}
+import type { Json } from './responses/json.js';
 
 /**
  * Deletes a queue that no connector manages. Throws `invalid-argument` for a queue that cannot be deleted this way, and
@@ -19,7 +13,7 @@ export async function deleteQueue(
   client: Client,
   resources: Resources,
   { channel, force }: { readonly channel: ChannelName; readonly force: boolean },
-): Promise<DeletedMessages> {
+): Promise<Json<'RemovedMessages'>> {
   const { broker } = client;
   client.require('queue', 'write', channel);
   await broker.refresh([channel]);

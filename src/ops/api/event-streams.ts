@@ -6,15 +6,16 @@ import { BrokerError } from '../../core/errors.js';
 import type { LiveMessage, LiveSink, LiveSubscription, LiveTraffic } from '../../core/live/types.js';
 import type { ApiClients } from './clients.js';
 import { messageJson, readBody } from './message-json.js';
+import type { Json } from './responses/json.js';
 
-/** An empty line shows that the stream lives while nothing comes. */
+/** The interval of the empty lines that show a client that an idle stream is still open. */
 export const EVENTS_BEAT_MS = 10_000;
-/** Streams that are open at once. */
+/** Most streams that are open at once. */
 export const EVENT_STREAMS_MAX = 100;
 
 export const streamQuery = v.object({ group: v.optional(v.string(), '') });
 
-/** Live events over HTTP, for as long as the client stays. */
+/** Streams live events over HTTP, one JSON line each, until the client disconnects. */
 export class EventStreams {
   readonly #clients: ApiClients;
   readonly #clock: Clock;
@@ -26,10 +27,6 @@ export class EventStreams {
     this.#clock = clock;
   }
 
-  /**
-   * - `GET /api/v1/events/{pattern}?group=` → JSON, one event a line as it comes, with empty lines in between; when the broker ends
-   *   it, the last line is `{ error, message }`
-   */
   addTo(app: FastifyInstance): void {
     const options = { exposeHeadRoute: false };
     app.get<{ Params: { pattern: string }; Querystring: unknown }>(
@@ -45,7 +42,7 @@ export class EventStreams {
           );
         const { live } = this.#clients.brokerOf(request);
         const stream = new EventStream(reply.raw, this.#clock);
-        // Refused before anything is written: what is wrong is answered as for every call.
+        // Subscribe before hijacking the reply, so that a refusal gets an ordinary error response.
         stream.subscribe(live, request.params.pattern, group);
         reply.hijack();
         this.#open.add(stream);
@@ -55,21 +52,21 @@ export class EventStreams {
           stream.leave();
           this.#open.delete(stream);
         });
-        // The head tells the client that it listens: whatever is published from then on, at any node, is to reach it.
+        // The headers tell the client that it is subscribed, so every node must know the subscription before they are sent.
         await live.announced();
         stream.begin();
       },
     );
   }
 
-  /** Tells every client that it is over. Idempotent. */
+  /** Ends every stream with an error line. Idempotent. */
   close(): void {
     this.#isClosed = true;
     for (const stream of this.#open) stream.end(new BrokerError('draining', 'The broker is shutting down.'));
   }
 }
 
-/** One client. One that does not read is the broker's affair: what is too much for it is dropped. */
+/** One client's stream. If the client reads too slowly, the core drops the events that exceed its buffer. */
 class EventStream implements LiveSink<LiveMessage> {
   readonly #response: ServerResponse;
   readonly #clock: Clock;
@@ -85,7 +82,7 @@ class EventStream implements LiveSink<LiveMessage> {
     this.#subscription = live.subscribe({ pattern, group, sink: this });
   }
 
-  /** Idempotent: an event, or the end, may come before it is due. */
+  /** Sends the headers. It is idempotent, because an event or the end of the stream may need them before the route sends them. */
   begin(): void {
     if (this.#response.headersSent || this.#subscription === undefined) return;
     this.#response.writeHead(200, { 'content-type': 'application/x-ndjson; charset=utf-8' });
@@ -101,13 +98,17 @@ class EventStream implements LiveSink<LiveMessage> {
   take(event: LiveMessage): void {
     const { channel, sentAt } = event;
     this.begin();
-    this.#response.write(`${JSON.stringify({ ...messageJson(event), channel, sentAt })}\n`);
+    this.#response.write(
+      `${JSON.stringify({ ...messageJson(event), channel, sentAt } satisfies Json<'LiveEvent'>)}\n`,
+    );
   }
 
   end(reason: BrokerError): void {
     this.begin();
     this.leave();
-    this.#response.end(`${JSON.stringify({ error: reason.kind, message: reason.message })}\n`);
+    this.#response.end(
+      `${JSON.stringify({ error: reason.kind, message: reason.message } satisfies Json<'Error'>)}\n`,
+    );
   }
 
   leave(): void {

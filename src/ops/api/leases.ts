@@ -6,6 +6,7 @@ import { BrokerError } from '../../core/errors.js';
 import type { LeaseToken, Settlement } from '../../core/queue-types.js';
 import type { ApiClients } from './clients.js';
 import { MESSAGES_PER_REQUEST_MAX, readBody } from './message-json.js';
+import type { Json } from './responses/json.js';
 
 /** Longest lease, which is SQS's longest visibility timeout. */
 const LEASE_MS_MAX = 12 * 60 * 60 * 1000;
@@ -27,22 +28,25 @@ export function receiptOf({ sequence, attempt, channel }: LeaseToken): string {
   return `${sequence}-${attempt}-${channel}`;
 }
 
-/** `POST /api/v1/queues/{channel}/settle` with `{ action, receipts, leaseMs }` → `{ refused }`: the receipts whose lease has ended. */
 export function settleRoute(app: FastifyInstance, clients: ApiClients): void {
   const options = { bodyLimit: SETTLE_BYTES_MAX };
-  app.post<{ Params: { channel: string } }>('/api/v1/queues/:channel/settle', options, async (request) => {
-    const body = readBody(settleBody, request.body);
-    const client = clients.clientOf(request);
-    const { broker } = client;
-    const channel = channelName(request.params.channel);
-    client.require('queue', 'read', channel);
-    const tokens = body.receipts.map(tokenOf);
-    const queue = broker.baseOf(channel);
-    if (tokens.some((token) => broker.baseOf(token.channel) !== queue))
-      throw new BrokerError('invalid-argument', `receipts: one of them is not from the queue '${channel}'`);
-    const { refused } = await broker.settle({ tokens, settlement: settlementOf(body) });
-    return { refused: refused.map((index) => body.receipts[index]) };
-  });
+  app.post<{ Params: { channel: string } }>(
+    '/api/v1/queues/:channel/settle',
+    options,
+    async (request): Promise<Json<'SettleResult'>> => {
+      const body = readBody(settleBody, request.body);
+      const client = clients.clientOf(request);
+      const { broker } = client;
+      const channel = channelName(request.params.channel);
+      client.require('queue', 'read', channel);
+      const tokens = body.receipts.map(tokenOf);
+      const queue = broker.baseOf(channel);
+      if (tokens.some((token) => broker.baseOf(token.channel) !== queue))
+        throw new BrokerError('invalid-argument', `receipts: one of them is not from the queue '${channel}'`);
+      const { refused } = await broker.settle({ tokens, settlement: settlementOf(body) });
+      return { refused: refused.flatMap((index) => body.receipts[index] ?? []) };
+    },
+  );
 }
 
 function tokenOf(receipt: string): LeaseToken {

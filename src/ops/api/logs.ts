@@ -9,8 +9,9 @@ import { messageJson, newMessages, outgoing, prefixQuery, readBody, wholeInQuery
 import { ANSWER_BYTES_MAX, MESSAGES_BYTES_MAX, WAIT_MS_MAX } from './limits.js';
 import { Resources, withWarnings, type ResourceSource } from './resources.js';
 import { isForTopic, rejectTopicOptions, sendToTopic } from './topics.js';
+import type { Json } from './responses/json.js';
 
-/** Most logs in one answer, and most events. */
+/** Most logs and most events in one response. */
 const LOGS_PER_ANSWER_MAX = 1000;
 const EVENTS_PER_ANSWER_MAX = 1000;
 
@@ -25,20 +26,13 @@ interface OfChannel {
   Params: { channel: string };
 }
 
-/**
- * - `GET /api/v1/logs?prefix=` → `{ logs: [stats], more }`
- * - `POST /api/v1/logs/{channel}/events` with `{ messages: [{ body, … }] }` → 201 with `{ results: [{ id, sequence }] }`, all or nothing.
- *   A topic that has no log is published to, as by the queue route
- * - `GET /api/v1/logs/{channel}/events?from=&max=&waitMs=` → `{ events, next }`: from that sequence on, `next` is where to go on;
- *   `last=n` instead of `from` begins n events before the end. With `waitMs`, an answer without events waits that long for one.
- */
 export function logRoutes(
   app: FastifyInstance,
   clients: ApiClients,
   clock: Clock,
   source: ResourceSource | undefined,
 ): void {
-  app.get('/api/v1/logs', async (request) => {
+  app.get('/api/v1/logs', async (request): Promise<Json<'LogList'>> => {
     const broker = clients.brokerOf(request);
     await broker.refresh([]);
     const names = broker.logs(readBody(prefixQuery, request.query).prefix);
@@ -69,45 +63,50 @@ export function logRoutes(
       { createMissing: true },
     );
     const results = stored.map(({ id, sequence }) => ({ id, sequence }));
-    return reply.status(201).send(withWarnings({ results }, resources.warningsFor(channel, 'log')));
+    return reply
+      .status(201)
+      .send(withWarnings<Json<'SendResults'>>({ results }, resources.warningsFor(channel, 'log')));
   });
 
-  app.get<OfChannel & { Querystring: unknown }>('/api/v1/logs/:channel/events', async (request) => {
-    const broker = clients.brokerOf(request);
-    const channel = channelName(request.params.channel);
-    const { from, last, max, waitMs } = readBody(eventsQuery, request.query);
-    await broker.refresh([channel]);
-    const stats = broker.logStats(channel);
-    if (stats === undefined)
-      throw (await Resources.open(source, clients.clientOf(request))).logNotFound(channel);
-    const first = from ?? Math.max(1, stats.lastSequence + 1 - (last ?? max));
-    let events: readonly LogEvent[] = [];
-    const read = { channel, fromSequence: first, max, maxBytes: ANSWER_BYTES_MAX };
-    if (first <= stats.lastSequence) events = await broker.readLog(read);
-    else if (waitMs > 0) {
-      const subscription = broker.subscribe({ channel, start: { from: 'sequence', sequence: first } });
-      const timer = clock.after(waitMs, () => subscription.close());
-      try {
-        events = await clients.wait(
-          request,
-          () => subscription.close(),
-          () => subscription.next(max).catch(noneWhenMoved),
-        );
-      } finally {
-        timer.cancel();
-        subscription.close();
+  app.get<OfChannel & { Querystring: unknown }>(
+    '/api/v1/logs/:channel/events',
+    async (request): Promise<Json<'LogEvents'>> => {
+      const broker = clients.brokerOf(request);
+      const channel = channelName(request.params.channel);
+      const { from, last, max, waitMs } = readBody(eventsQuery, request.query);
+      await broker.refresh([channel]);
+      const stats = broker.logStats(channel);
+      if (stats === undefined)
+        throw (await Resources.open(source, clients.clientOf(request))).logNotFound(channel);
+      const first = from ?? Math.max(1, stats.lastSequence + 1 - (last ?? max));
+      let events: readonly LogEvent[] = [];
+      const read = { channel, fromSequence: first, max, maxBytes: ANSWER_BYTES_MAX };
+      if (first <= stats.lastSequence) events = await broker.readLog(read);
+      else if (waitMs > 0) {
+        const subscription = broker.subscribe({ channel, start: { from: 'sequence', sequence: first } });
+        const timer = clock.after(waitMs, () => subscription.close());
+        try {
+          events = await clients.wait(
+            request,
+            () => subscription.close(),
+            () => subscription.next(max).catch(noneWhenMoved),
+          );
+        } finally {
+          timer.cancel();
+          subscription.close();
+        }
       }
-    }
-    return { events: events.map(eventJson), next: (events.at(-1)?.sequence ?? first - 1) + 1 };
-  });
+      return { events: events.map(eventJson), next: (events.at(-1)?.sequence ?? first - 1) + 1 };
+    },
+  );
 }
 
-/** A wait whose log goes to another node ends without events: the next request goes on there, or hears what is wrong. */
+/** If the log moves to another node, the wait ends without events. The next request then reaches that node or gets the error. */
 function noneWhenMoved(caught: unknown): readonly LogEvent[] {
   if (caught instanceof BrokerError && caught.kind === 'unavailable') return [];
   throw caught;
 }
 
-function eventJson({ message, sequence, storedAt }: LogEvent) {
+function eventJson({ message, sequence, storedAt }: LogEvent): Json<'LogEvent'> {
   return { ...messageJson(message), sequence, storedAt };
 }

@@ -5,21 +5,12 @@ import { filledList, oneOf, structure, tableOf, whole } from '../../connectors/k
 import type { ChannelName } from '../../core/channel-name.js';
 import { BrokerError } from '../../core/errors.js';
 import type { OutgoingMessage, StoredMessage } from '../../core/message.js';
+import type { Json } from './responses/json.js';
 
-/** A message as the API shows it. `bodyEncoding` is `base64` when the body is no text. */
-export interface MessageJson {
-  readonly id: string;
-  readonly clientId: string;
-  readonly metadata: string;
-  readonly tags: Readonly<Record<string, string>>;
-  readonly body: string;
-  readonly bodyEncoding: 'text' | 'base64';
-  readonly bytes: number;
-}
-
+/** The fields that queued messages, log events and live events share. */
 export function messageJson(
   message: Pick<StoredMessage, 'id' | 'clientId' | 'metadata' | 'tags' | 'body'>,
-): MessageJson {
+): Omit<Json<'LiveEvent'>, 'channel' | 'sentAt'> {
   const { id, clientId, metadata, tags, body } = message;
   const isText = isUtf8(body);
   return {
@@ -33,7 +24,7 @@ export function messageJson(
   };
 }
 
-/** Messages of one request. */
+/** Most messages in one request. */
 export const MESSAGES_PER_REQUEST_MAX = 1000;
 
 export const bodyEncoding = v.optional(oneOf(['text', 'base64']), 'text');
@@ -62,7 +53,7 @@ const newMessage = structure({
 export const newMessages = structure({ messages: filledList(newMessage, MESSAGES_PER_REQUEST_MAX) });
 export type NewMessage = v.InferOutput<typeof newMessage>;
 
-/** A message on its way in. */
+/** Converts a message of a request to the core's form. */
 export function outgoing(channel: ChannelName, clientId: string, message: NewMessage): OutgoingMessage {
   const { body, metadata, tags, delayMs, expirationMs } = message;
   return {
@@ -78,7 +69,7 @@ export function outgoing(channel: ChannelName, clientId: string, message: NewMes
   };
 }
 
-/** The body of a request in its shape; throws `invalid-argument` naming the first fault. */
+/** Validates a request's body or query. Throws `invalid-argument` with the first problem. */
 export function readBody<S extends v.GenericSchema>(
   shape: S,
   body: unknown,
@@ -90,7 +81,7 @@ export function readBody<S extends v.GenericSchema>(
   throw new BrokerError('invalid-argument', `${path.length === 0 ? name : path.join('.')}: ${text}`);
 }
 
-/** A whole number as a query has it. */
+/** The schema of a whole number in a query string. */
 export function wholeInQuery(least: number, most?: number) {
   return v.pipe(v.string(), v.toNumber('must be a whole number'), whole(least, most));
 }

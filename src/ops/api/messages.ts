@@ -20,6 +20,7 @@ import {
   wholeInQuery,
 } from './message-json.js';
 import { Resources, type ResourceSource } from './resources.js';
+import type { Json } from './responses/json.js';
 
 const PAGE_MESSAGES = 50;
 
@@ -64,28 +65,19 @@ interface OfChannel {
   Params: { channel: string };
 }
 
-/**
- * - `GET /api/v1/queues/{channel}/browse?state=&cursor=&max=` → `{ messages, total, cursor }`
- * - `GET /api/v1/queues/{channel}/messages/{ref}` → one message with its whole body
- * - `POST /api/v1/queues/{channel}/search` with `{ filter, state, cursor, max, whole }` → `{ messages, examined, total, cursor }`
- * - `POST /api/v1/queues/{channel}/redrive` with a selection and `{ to, edit }` → `{ done, results }`
- * - `POST /api/v1/queues/{channel}/delete-messages` with a selection → `{ done, results }`
- *
- * A selection is `{ refs }`, or `{ filter, state, cursor }`, which takes one step of a search and adds its progress to the response.
- */
 export function messageRoutes(app: FastifyInstance, context: Context): void {
   readRoutes(app, context);
   takeRoutes(app, context);
 }
 
 function readRoutes(app: FastifyInstance, context: Context): void {
-  app.get<OfChannel>('/api/v1/queues/:channel/browse', async (request) => {
+  app.get<OfChannel>('/api/v1/queues/:channel/browse', async (request): Promise<Json<'BrowsePage'>> => {
     const reader = await readerOf(context, request);
     const { messages, total, cursor } = await reader.browse(readBody(browseQuery, request.query));
     return { messages: messages.map((one) => shownJson(reader, one, false)), total, cursor };
   });
 
-  app.get<OfChannel>('/api/v1/queues/:channel/messages/:ref', async (request) => {
+  app.get<OfChannel>('/api/v1/queues/:channel/messages/:ref', async (request): Promise<Json<'Message'>> => {
     const reader = await readerOf(context, request);
     const { ref } = readBody(v.object({ ref: refShape }), request.params);
     for await (const [message] of reader.byRefs([ref]))
@@ -96,7 +88,7 @@ function readRoutes(app: FastifyInstance, context: Context): void {
     );
   });
 
-  app.post<OfChannel>('/api/v1/queues/:channel/search', async (request) => {
+  app.post<OfChannel>('/api/v1/queues/:channel/search', async (request): Promise<Json<'SearchStep'>> => {
     const reader = await readerOf(context, request);
     const { filter, whole: isWhole, ...rest } = readBody(searchBody, request.body);
     const step = await reader.search(filter, rest);
@@ -149,11 +141,12 @@ function takeRoutes(app: FastifyInstance, context: Context): void {
   );
 }
 
+/** Applies `take` to the messages that `refs` names, or to the matches of one search step. */
 async function takeSelected(
   reader: QueueReader,
   { refs, filter, ...at }: v.InferOutput<typeof deleteBody>,
   take: (messages: readonly ReadMessage[]) => Promise<readonly TakeResult[]>,
-): Promise<object> {
+): Promise<Json<'SelectionResults'>> {
   if (filter !== undefined && refs === undefined) {
     const { messages, ...progress } = await reader.search(filter, { ...at, max: MESSAGES_PER_REQUEST_MAX });
     return { ...summaryOf(await take(messages)), ...progress };
@@ -171,7 +164,7 @@ async function takeSelected(
   return summaryOf([...results.values()]);
 }
 
-function summaryOf(results: readonly TakeResult[]): object {
+function summaryOf(results: readonly TakeResult[]): Json<'SelectionResults'> {
   return {
     done: results.filter(({ status }) => status === 'redriven' || status === 'deleted').length,
     results,

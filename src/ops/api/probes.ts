@@ -2,6 +2,7 @@ import type { Log } from '../../base/log.js';
 import type { Address } from '../../connectors/kit/connector.js';
 import type { ProbeResult, Readiness } from '../health.js';
 import type { Metrics } from '../metrics.js';
+import type { Json } from './responses/json.js';
 
 export interface ProbeOptions {
   readonly metrics: Pick<Metrics, 'contentType' | 'render'>;
@@ -49,6 +50,6 @@ async function metrics({ metrics: { contentType, render }, log }: ProbeOptions):
   }
 }
 
-function json(status: number, body: unknown): ProbeAnswer {
+function json(status: number, body: Json<'Health' | 'Readiness' | 'Error'>): ProbeAnswer {
   return { status, type: 'application/json; charset=utf-8', body: JSON.stringify(body) };
 }

@@ -34,10 +34,7 @@ export const publishBody = structure({
   dryRun: v.optional(v.boolean(), false),
 });
 
-/**
- * `POST /api/v1/resources/{kind}/{id}/publish`, and `POST /api/v1/queues/{channel}/publish` for a queue or topic by its channel name,
- * publish one message as a client of the resource's protocol would → 201 with `{ messageId }`. With `dryRun` → `{ destinations }`.
- */
+/** Publishes one message as a client of the resource's protocol would. */
 export function publishRoutes(
   app: FastifyInstance,
   clients: ApiClients,

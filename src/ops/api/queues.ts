@@ -21,8 +21,9 @@ import {
 import { moveToQueue, moveToTopic } from './move.js';
 import { Resources, withWarnings, type ResourceSource } from './resources.js';
 import { rejectTopicOptions, sendToTopic } from './topics.js';
+import type { Json } from './responses/json.js';
 
-/** Most queues in one answer. */
+/** Most queues in one response. */
 export const QUEUES_PER_ANSWER_MAX = 1000;
 
 const count = whole(1, MESSAGES_PER_REQUEST_MAX);
@@ -48,18 +49,6 @@ interface OfChannel {
   Params: { channel: string };
 }
 
-/**
- * - `GET /api/v1/queues?prefix=` → `{ queues: [stats], more }`: exact figures, by name; `more` when the list was cut
- * - `GET /api/v1/channels/{channel}` → `{ isQueue, isLog, resources, warnings }`: what the name stands for
- * - `GET /api/v1/queues/{channel}` → stats of that one, by any of its names
- * - `POST /api/v1/queues/{channel}/messages` with `{ messages: [{ body, … }] }` → 201 with `{ results: [{ id, sequence } | { error }] }`.
- *   A topic's name publishes to the topic and adds `topic`; a name that its connector does not know adds `warnings`
- * - `DELETE /api/v1/queues/{channel}?force=` → `{ ready, delayed, inFlight }`: the messages that were deleted with the queue
- * - `GET /api/v1/queues/{channel}/messages?max=` → `{ messages }`: the front of the queue, untouched
- * - `POST /api/v1/queues/{channel}/receive` with `{ max, waitMs, leaseMs }` → `{ messages }`: taken out of the queue, or leased
- * - `POST /api/v1/queues/{channel}/purge` with `{ delayed, inFlight }` → `{ ready, delayed, inFlight }`
- * - `POST /api/v1/queues/{channel}/move` with `{ to, max }` → `{ moved }`: to a queue or a topic; 0 when no message is ready
- */
 export function queueRoutes(
   app: FastifyInstance,
   clients: ApiClients,
@@ -75,7 +64,7 @@ export function queueRoutes(
 
 function inspectionRoutes(app: FastifyInstance, context: Context): void {
   const { clients } = context;
-  app.get('/api/v1/queues', async (request) => {
+  app.get('/api/v1/queues', async (request): Promise<Json<'QueueList'>> => {
     const broker = clients.brokerOf(request);
     await broker.refresh([]);
     const names = broker.queues(readBody(prefixQuery, request.query).prefix);
@@ -87,7 +76,7 @@ function inspectionRoutes(app: FastifyInstance, context: Context): void {
     };
   });
 
-  app.get<OfChannel>('/api/v1/channels/:channel', async (request) => {
+  app.get<OfChannel>('/api/v1/channels/:channel', async (request): Promise<Json<'ChannelDescription'>> => {
     const client = clients.clientOf(request);
     const channel = channelName(request.params.channel);
     await client.broker.refresh([channel]);
@@ -101,12 +90,14 @@ function inspectionRoutes(app: FastifyInstance, context: Context): void {
     return withWarnings({ isQueue, isLog, resources: behind }, warnings);
   });
 
-  app.get<OfChannel>('/api/v1/queues/:channel', async (request) => {
-    const broker = clients.brokerOf(request);
-    return broker.queueStats(await existing(context, request, request.params.channel));
+  app.get<OfChannel>('/api/v1/queues/:channel', async (request): Promise<Json<'QueueStats'>> => {
+    const channel = await existing(context, request, request.params.channel);
+    const stats = clients.brokerOf(request).queueStats(channel);
+    if (stats === undefined) throw (await resourcesOf(context, request)).queueNotFound(channel);
+    return stats;
   });
 
-  app.get<OfChannel & { Querystring: unknown }>('/api/v1/queues/:channel/messages', async (request) => {
+  app.get<OfChannel>('/api/v1/queues/:channel/messages', async (request): Promise<Json<'QueuedMessages'>> => {
     const channel = await existing(context, request, request.params.channel);
     const { max } = readBody(peekQuery, request.query);
     const messages = await clients.brokerOf(request).peek(channel, max);
@@ -146,13 +137,15 @@ function sendRoute(app: FastifyInstance, context: Context): void {
     const results = outcomes.map((outcome) =>
       outcome.ok ? { id: outcome.id, sequence: outcome.sequence } : { error: outcome.error.message },
     );
-    return reply.status(201).send(withWarnings({ results }, resources.warningsFor(channel, 'queue')));
+    return reply
+      .status(201)
+      .send(withWarnings<Json<'SendResults'>>({ results }, resources.warningsFor(channel, 'queue')));
   });
 }
 
 function removalRoutes(app: FastifyInstance, context: Context): void {
   const { clients } = context;
-  app.post<OfChannel>('/api/v1/queues/:channel/receive', async (request) => {
+  app.post<OfChannel>('/api/v1/queues/:channel/receive', async (request): Promise<Json<'QueuedMessages'>> => {
     const { max, waitMs, leaseMs: ms } = readBody(receiveBody, request.body);
     const dispatchMode: DispatchMode = ms === undefined ? { kind: 'auto' } : { kind: 'lease', leaseMs: ms };
     const channel = await existing(context, request, request.params.channel);
@@ -173,7 +166,7 @@ function removalRoutes(app: FastifyInstance, context: Context): void {
     return { messages: deliveries.map(deliveryJson) };
   });
 
-  app.post<OfChannel>('/api/v1/queues/:channel/purge', async (request) => {
+  app.post<OfChannel>('/api/v1/queues/:channel/purge', async (request): Promise<Json<'RemovedMessages'>> => {
     const { delayed, inFlight } = readBody(purgeBody, request.body);
     const broker = clients.brokerOf(request);
     return broker.purge(await existing(context, request, request.params.channel), {
@@ -193,7 +186,7 @@ function removalRoutes(app: FastifyInstance, context: Context): void {
 
 function moveRoute(app: FastifyInstance, context: Context): void {
   const { clients } = context;
-  app.post<OfChannel>('/api/v1/queues/:channel/move', async (request) => {
+  app.post<OfChannel>('/api/v1/queues/:channel/move', async (request): Promise<Json<'MoveResult'>> => {
     const { to, max } = readBody(moveBody, request.body);
     const from = await existing(context, request, request.params.channel);
     const resources = await resourcesOf(context, request);
@@ -227,7 +220,7 @@ async function existing(context: Context, request: FastifyRequest, name: string)
   throw (await resourcesOf(context, request)).queueNotFound(channel);
 }
 
-function deliveryJson(delivery: Delivery) {
+function deliveryJson(delivery: Delivery): Json<'QueuedMessages'>['messages'][number] {
   const { message, sequence, enqueuedAt, receiveCount } = delivery;
   const receipt = delivery.leaseEndsAt === undefined ? undefined : receiptOf(delivery);
   return { ...messageJson(message), sequence, enqueuedAt, receiveCount, receipt };

@@ -7,6 +7,7 @@ import { SORT_KEYS, type ResourceKey, type ResourceRequest } from '../resources/
 import type { ApiClients } from './clients.js';
 import { readBody, wholeInQuery } from './message-json.js';
 import { Resources, type ResourceSource } from './resources.js';
+import type { Json } from './responses/json.js';
 
 /** Most resources in one response. */
 const RESOURCES_PER_ANSWER_MAX = 1000;
@@ -59,13 +60,6 @@ export interface ResourceAdmin {
   readonly history: ClusterHistory;
 }
 
-/**
- * - `GET /api/v1/resources?kind=&max=&after=` → `{ resources, next }`: by kind and id. `next` is the next page's `after`
- * - `GET /api/v1/resources?search=&kind=&protocol=&role=&sort=&order=&offset=&max=` → `{ resources, total, counts, totals }`
- * - `POST /api/v1/resources/{kind}` with a definition → 201 with the resource
- * - `GET`, `PATCH` and `DELETE /api/v1/resources/{kind}/{id}`, `POST …/purge` and `GET …/history`
- * - `GET /api/v1/resource-kinds`, `GET /api/v1/history` and `GET /api/v1/topology?search=&focus=&depth=&max=`
- */
 export function resourceRoutes(
   app: FastifyInstance,
   clients: ApiClients,
@@ -93,7 +87,7 @@ export function resourceRoutes(
         return { kind, id, type, name, ...(role !== 'route' && { channel }), ...resource.describe() };
       }),
       next,
-    };
+    } satisfies Json<'ResourceCursorPage'>;
   });
   if (admin === undefined) return;
 

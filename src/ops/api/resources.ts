@@ -19,10 +19,7 @@ export interface ResourceSource {
 }
 
 /** Adds the `warnings` field to a response if there are any. */
-export function withWarnings<T>(
-  json: T,
-  warnings: readonly string[],
-): T & { readonly warnings?: readonly string[] } {
+export function withWarnings<T extends object>(json: NoInfer<T>, warnings: readonly string[]): T {
   return { ...json, ...(warnings.length > 0 && { warnings }) };
 }
 

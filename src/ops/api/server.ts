@@ -7,7 +7,7 @@ import { kindOfGet } from './browser-guard.js';
 import { findPage, mayBePage } from './pages.js';
 import { answerProbe, type ProbeOptions } from './probes.js';
 
-/** Open connections. */
+/** Most open connections. */
 const CONNECTIONS_MAX = 1_000;
 
 export interface ApiOptions extends AdminOptions, ProbeOptions {

@@ -10,19 +10,13 @@ import { BrokerError } from '../../core/errors.js';
 import { NO_TAGS } from '../../core/message.js';
 import { vanishedWarning, wouldVanish } from '../messages/reach.js';
 import { outgoing, type NewMessage } from './message-json.js';
+import type { Json } from './responses/json.js';
 
-/** Who publishes, and through what. */
+/** The publishing client, and the resource manager that it publishes through. */
 export interface Sender {
   readonly manager: ResourceManager;
   readonly client: Client;
   readonly senderId: string;
-}
-
-export interface PublishedJson {
-  /** `sequence` is always 0, because a topic's messages have ids only. Clients of the queue route expect the field. */
-  readonly results: readonly ({ readonly id: string; readonly sequence: 0 } | { readonly error: string })[];
-  readonly topic: { readonly type: string; readonly name: string };
-  readonly warnings?: readonly string[];
 }
 
 /** Publishes the messages of a send request. Throws when none of them could be published. */
@@ -30,7 +24,7 @@ export async function sendToTopic(
   { manager, ...sender }: Sender,
   topic: Resource,
   messages: readonly NewMessage[],
-): Promise<PublishedJson> {
+): Promise<Json<'SendResults'>> {
   manager.publisherOf(sender.client, topic);
   const converted = messages.map((message) => topicMessageOf(topic, message));
   const { ids, error, vanished } = await publishAndWatch(manager, {
@@ -41,7 +35,8 @@ export async function sendToTopic(
   if (error !== undefined && ids.length === 0) throw error;
   const results = messages.map((_, index) => {
     const id = ids[index];
-    if (id !== undefined) return { id, sequence: 0 } as const;
+    // A topic's messages have no sequence, but clients of the queue route expect the field.
+    if (id !== undefined) return { id, sequence: 0 };
     const isCause = index === ids.length && error !== undefined;
     return { error: isCause ? error.message : 'Later messages were not published, to keep the order.' };
   });

@@ -15,8 +15,9 @@ import { requireAdministrator } from './administrator.js';
 import type { ApiClients } from './clients.js';
 import { readBody, wholeInQuery } from './message-json.js';
 import { withWarnings } from './resources.js';
+import type { Json } from './responses/json.js';
 
-/** Patterns in one rule. */
+/** Most patterns in one rule. */
 const PATTERNS_MAX = 100;
 
 const once = v.pipe(v.string('may be given only once'), v.nonEmpty('must not be empty'));
@@ -36,13 +37,8 @@ export const newRule = structure({
   sampleRate: v.optional(sampleRate, 1),
 });
 
-/**
- * - `GET /api/v1/trace?messageId=` → `{ events, truncated, forgotten, warnings }`: the whole journey of a message
- * - `GET /api/v1/trace?channel=&max=&after=` → the same with `next`: a resource's newest events. `next` is the next call's `after`
- * - `GET` and `PUT /api/v1/trace/settings` → `{ enable, channels, sampleRate }`. Only administrators may change them
- */
 export function traceRoutes(app: FastifyInstance, clients: ApiClients, traces: Traces, clock: Clock): void {
-  app.get('/api/v1/trace', async (request) => {
+  app.get('/api/v1/trace', async (request): Promise<Json<'Trace'>> => {
     const { messageId, channel, after, max } = readBody(traceQuery, request.query);
     const client = clients.clientOf(request);
     if (messageId !== undefined && channel === undefined) {
@@ -64,7 +60,7 @@ export function traceRoutes(app: FastifyInstance, clients: ApiClients, traces: T
 
   app.get('/api/v1/trace/settings', async () => ruleJson(traces.tracer.rule));
 
-  app.put('/api/v1/trace/settings', async (request) => {
+  app.put('/api/v1/trace/settings', async (request): Promise<Json<'TraceSettings'>> => {
     requireAdministrator(clients.clientOf(request));
     const { rule, unreachableNodes } = await traces.setRule(readBody(newRule, request.body), clock.now());
     const warning = `${unreachableNodes} of the cluster's nodes did not answer, and may not have the new settings.`;
@@ -98,7 +94,7 @@ function readableInJourney(events: readonly TracedEvent[], client: Client): read
   return events.filter((event) => mayRead(client, event) || own.has(placeOf(event)));
 }
 
-function traceJson(trace: Trace, client: Client, rule: TraceRule): object {
+function traceJson(trace: Trace, client: Client, rule: TraceRule): Json<'Trace'> {
   const { truncated, forgotten } = trace;
   const visible = (name: ChannelName | undefined): ChannelName | undefined =>
     name !== undefined && (client.sees('queue', name) || client.sees('log', name)) ? name : undefined;
@@ -110,6 +106,6 @@ function traceJson(trace: Trace, client: Client, rule: TraceRule): object {
   return withWarnings({ events, truncated, forgotten }, warningsOf(trace, rule));
 }
 
-function ruleJson({ enable, channels, sampleRate: rate }: TraceRule): TraceRule {
+function ruleJson({ enable, channels, sampleRate: rate }: TraceRule): Json<'TraceSettings'> {
   return { enable, channels, sampleRate: rate };
 }

@@ -1,5 +1,6 @@
 import type { Gatekeeper } from '../../core/access/gatekeeper.js';
 import type { Peers } from '../peers.js';
+import type { Json } from '../api/responses/json.js';
 import type { History } from './history.js';
 import { addPoints, NO_RATES, roundRate, type Point, type Rates } from './series.js';
 
@@ -12,11 +13,6 @@ type Question =
   | { readonly ask: 'total'; readonly clientId: string }
   | { readonly ask: 'rates' }
   | { readonly ask: 'depths'; readonly keys: readonly string[]; readonly ms: number };
-
-export interface HistoryJson {
-  readonly intervalMs: number;
-  readonly points: readonly Point[];
-}
 
 /** Adds up the histories of all nodes, each of which samples its own partitions. Nodes that do not answer are left out. */
 export class ClusterHistory {
@@ -31,12 +27,12 @@ export class ClusterHistory {
     peers?.serve(SERVICE, (question) => this.#answer(question as Question));
   }
 
-  pointsOf(key: string): Promise<HistoryJson> {
+  pointsOf(key: string): Promise<Json<'History'>> {
     return this.#points({ ask: 'points', key });
   }
 
   /** The sums over the queues that the client may see. */
-  totalPoints(clientId: string): Promise<HistoryJson> {
+  totalPoints(clientId: string): Promise<Json<'History'>> {
     return this.#points({ ask: 'total', clientId });
   }
 
@@ -56,7 +52,7 @@ export class ClusterHistory {
     return keys.map((_, i) => byNode.reduce((sum, depths) => sum + (depths[i] ?? 0), 0));
   }
 
-  async #points(question: Question): Promise<HistoryJson> {
+  async #points(question: Question): Promise<Json<'History'>> {
     return {
       intervalMs: this.#history.intervalMs,
       points: addPoints(await this.#askAll<readonly Point[]>(question)),

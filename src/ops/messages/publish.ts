@@ -19,6 +19,7 @@ import { decodeBody } from '../api/message-json.js';
 import { Resources, withWarnings, type ResourceSource } from '../api/resources.js';
 import type { ResourceKey } from '../resources/types.js';
 import { protocolOf } from '../resources/view.js';
+import type { Json } from '../api/responses/json.js';
 import { vanishedWarning, wouldVanish } from './reach.js';
 
 /** Most destinations in the answer to a dry run. Those that get the message come first. */
@@ -67,7 +68,7 @@ export async function runPublish(
   source: ResourceSource | undefined,
   { client, senderId }: Actor & { readonly client: Client },
   { to, message: { body, bodyEncoding, attributes, saved, dryRun, ...rest } }: PublishCall,
-): Promise<object> {
+): Promise<Json<'PublishResult' | 'Destinations'>> {
   const resources = await Resources.open(source, client);
   const { manager } = resources;
   if (typeof to === 'string' && saved !== undefined && !dryRun) await createIfNative(resources, client, to);
@@ -98,7 +99,7 @@ export async function runPublish(
     ...lossWarnings(resource, saved),
     ...(vanishes ? [vanishedWarning(resource)] : []),
   ];
-  return withWarnings({ messageId: ids[0] }, warnings);
+  return withWarnings<Json<'PublishResult'>>({ messageId: ids[0] as string }, warnings);
 }
 
 function typesOf({ attributes }: SavedJson): Tags {
@@ -144,7 +145,7 @@ function resourceNamed(resources: Resources, { broker }: Client, channel: Channe
 }
 
 /** Destinations that the client may not see are left out. */
-async function preview(manager: ResourceManager, request: PublishRequest): Promise<object> {
+async function preview(manager: ResourceManager, request: PublishRequest): Promise<Json<'Destinations'>> {
   const {
     resource,
     client,
@@ -162,7 +163,7 @@ async function preview(manager: ResourceManager, request: PublishRequest): Promi
     .filter(isVisible)
     .sort((a, b) => Number(a.reason !== undefined) - Number(b.reason !== undefined));
   const destinations = visible.slice(0, DESTINATIONS_MAX).map(({ channel, endpoint, via, reason }) => ({
-    target: channel ?? endpoint,
+    target: channel ?? endpoint ?? '',
     via,
     delivered: reason === undefined,
     reason,

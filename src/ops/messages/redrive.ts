@@ -5,21 +5,15 @@ import {
   type MessageFormat,
   type ShownMessage,
 } from '../../connectors/kit/resources/message-format.js';
-import type { Replacement, TakeOrder, TakeOutcome } from '../../core/browse-types.js';
+import type { Replacement, TakeOrder } from '../../core/browse-types.js';
 import type { ChannelName } from '../../core/channel-name.js';
 import { BrokerError } from '../../core/errors.js';
+import type { Json } from '../api/responses/json.js';
 import type { Queue, QueueReader, ReadMessage } from './queue-reader.js';
 import { refText } from './refs.js';
 import { noRoomText, Room } from './room.js';
 
-export interface TakeResult {
-  readonly ref: string;
-  readonly messageId?: string | undefined;
-  readonly status: 'redriven' | 'deleted' | Exclude<TakeOutcome['status'], 'taken'>;
-  readonly to?: ChannelName | undefined;
-  readonly newMessageId?: string | undefined;
-  readonly error?: string | undefined;
-}
+export type TakeResult = Json<'SelectionResults'>['results'][number];
 
 export interface Edit extends MessageEdit {
   /** Attributes to set, and with undefined to remove. All others stay as they are. */

@@ -1,6 +1,7 @@
 import { isUtf8 } from 'node:buffer';
 import type { DeadLetterOrigin } from '../../connectors/kit/resources/message-format.js';
 import { isVisible, labelOf } from '../../connectors/kit/resources/resource-manager.js';
+import type { Json } from '../api/responses/json.js';
 import type { QueueReader, ReadMessage } from './queue-reader.js';
 import { refText } from './refs.js';
 
@@ -8,7 +9,11 @@ import { refText } from './refs.js';
 const LISTED_BODY_BYTES_MAX = 4096;
 
 /** A message as the browse, search and single-message routes return it. */
-export function shownJson(reader: QueueReader, { browsed, shown }: ReadMessage, isWhole: boolean): object {
+export function shownJson(
+  reader: QueueReader,
+  { browsed, shown }: ReadMessage,
+  isWhole: boolean,
+): Json<'Message'> {
   const body = Buffer.from(shown.body.buffer, shown.body.byteOffset, shown.body.byteLength);
   const isText = isUtf8(body);
   let end = isWhole ? body.length : Math.min(body.length, LISTED_BODY_BYTES_MAX);
@@ -43,7 +48,7 @@ function isContinuationByte(byte = 0): boolean {
   return (byte & 0xc0) === 0x80;
 }
 
-function deadLetterJson(reader: QueueReader, origin: DeadLetterOrigin): object {
+function deadLetterJson(reader: QueueReader, origin: DeadLetterOrigin): Json<'Message'>['deadLetter'] {
   const resource = origin.source && reader.queueNamed(origin.source).resource;
   return {
     ...origin,

@@ -1,4 +1,5 @@
 import type { Resource, ResourceLink } from '../../connectors/kit/resources/resources.js';
+import type { Json } from '../api/responses/json.js';
 import { ALIAS } from './aliases.js';
 import { Graph } from './graph.js';
 import { missingTarget, Problems } from './problems.js';
@@ -7,11 +8,13 @@ import { routingOf, type ResourceView } from './view.js';
 /** Most related resources in a detail. */
 const RELATED_MAX = 1_000;
 
+type Related = Json<'ResourceDetail'>['related'][number];
+
 /** A resource with the links in both directions, its consumers and its problems. */
-export async function detailOf(view: ResourceView, resource: Resource): Promise<unknown> {
+export async function detailOf(view: ResourceView, resource: Resource): Promise<Json<'ResourceDetail'>> {
   const { kind, role, channel } = resource;
   const subscriberKinds = view.subscriberKindsOf(kind);
-  const incoming: unknown[] = [];
+  const incoming: Related[] = [];
   const counts = { incoming: 0, subscriptions: 0 };
   const graph = await Graph.around(view, resource, (owner, link) => {
     if (link.relation === 'source' && subscriberKinds.includes(owner.kind)) counts.subscriptions++;
@@ -28,7 +31,7 @@ export async function detailOf(view: ResourceView, resource: Resource): Promise<
     const node = graph.nodeAt(link);
     return node === undefined ? [] : [{ link, node }];
   });
-  const outgoing = linked.map(({ link, node: { type, name, isMissing } }) => ({
+  const outgoing = linked.map(({ link, node: { type, name, isMissing } }): Related => ({
     ...link,
     relation: relationOf(resource, link),
     direction: 'out',
@@ -40,7 +43,7 @@ export async function detailOf(view: ResourceView, resource: Resource): Promise<
   const aliases = role === 'route' ? [] : broker.aliases(broker.resolve(channel)).map(({ alias }) => alias);
   return {
     ...view.summaryOf(resource),
-    ...(subscriberKinds.length > 0 && { subscriptions: counts.subscriptions }),
+    subscriptions: subscriberKinds.length > 0 ? counts.subscriptions : undefined,
     actions: view.actionsOf(kind, role).filter((action) => action !== 'create'),
     related: [...outgoing, ...incoming].slice(0, RELATED_MAX),
     relatedTotal: outgoing.length + counts.incoming,
@@ -56,6 +59,6 @@ export async function detailOf(view: ResourceView, resource: Resource): Promise<
   };
 }
 
-function relationOf(owner: Resource, link: ResourceLink): string {
+function relationOf(owner: Resource, link: ResourceLink): Related['relation'] {
   return owner.kind === ALIAS ? ALIAS : link.relation;
 }

@@ -2,13 +2,17 @@ import { containsIgnoringCase } from '../../base/text-search.js';
 import { inSlices } from '../../base/slices.js';
 import type { Resource } from '../../connectors/kit/resources/resources.js';
 import { BrokerError } from '../../core/errors.js';
+import type { Json } from '../api/responses/json.js';
 import { nodeIdOf } from './graph.js';
 import { Ranking, type Ranked } from './ranking.js';
 import type { ListQuery } from './types.js';
 import { matches, protocolOf, routingOf, type ResourceView } from './view.js';
 
 /** One page of the resources that match, sorted over all of them. */
-export async function listResources(view: ResourceView, query: ListQuery): Promise<unknown> {
+export async function listResources(
+  view: ResourceView,
+  query: ListQuery,
+): Promise<Json<'ResourceSearchPage'>> {
   const { search, sort, offset, max } = query;
   const { manager } = view;
   const wanted = wantedKinds(view, query);
@@ -51,11 +55,11 @@ export async function listResources(view: ResourceView, query: ListQuery): Promi
   });
   const subscriptions = await countSubscriptions(view, page);
   if (sort === 'name') await view.refresh(page);
-  const resources: unknown[] = [];
+  const resources: Json<'ResourceSummary'>[] = [];
   await inSlices(page, (one) =>
     resources.push({ ...view.summaryOf(one), subscriptions: subscriptions.get(nodeIdOf(one)) }),
   );
-  return { resources, total, counts, ...(sort !== 'name' && { totals }) };
+  return { resources, total, counts, totals: sort === 'name' ? undefined : totals };
 }
 
 /** The number of subscriptions or bindings of the topics and exchanges among the resources, by node id. */

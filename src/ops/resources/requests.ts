@@ -4,6 +4,7 @@ import { isTable } from '../../connectors/kit/schemas/read.js';
 import { BrokerError } from '../../core/errors.js';
 import { deleteQueue } from '../api/delete-queue.js';
 import { Resources } from '../api/resources.js';
+import type { Json } from '../api/responses/json.js';
 import { detailOf } from './detail.js';
 import { listResources } from './list.js';
 import { topologyOf } from './topology.js';
@@ -21,7 +22,7 @@ export async function runRequest(
   const actor = { client, senderId: caller.senderId };
   switch (request.do) {
     case 'kinds':
-      return { kinds: manager.kinds.map((kind) => kindJson(view, kind)) };
+      return { kinds: manager.kinds.map((kind) => kindJson(view, kind)) } satisfies Json<'ResourceKindList'>;
     case 'list':
       return listResources(view, request.query);
     case 'topology':
@@ -48,7 +49,7 @@ export async function runRequest(
       if (resource.role !== 'queue')
         throw new BrokerError('invalid-argument', `Cannot purge ${labelOf(resource)}: it is not a queue.`);
       const scope = { client: caller.senderId, ready: true, delayed: true, inFlight: request.inFlight };
-      return { purged: await client.broker.purge(resource.channel, scope) };
+      return { purged: await client.broker.purge(resource.channel, scope) } satisfies Json<'PurgeResult'>;
     }
   }
 }
@@ -64,7 +65,7 @@ function completed(view: ResourceView, key: ResourceKey, changes: Definition): D
   return { ...changes, ...Object.fromEntries(structures) };
 }
 
-function kindJson(view: ResourceView, kind: string): unknown {
+function kindJson(view: ResourceView, kind: string): Json<'ResourceKind'> {
   const { protocolName, type, role, fields } = view.descriptionOf(kind);
   const actions = view.actionsOf(kind, role);
   return {

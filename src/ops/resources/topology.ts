@@ -1,11 +1,12 @@
 import { containsIgnoringCase } from '../../base/text-search.js';
 import { inSlices } from '../../base/slices.js';
 import { BrokerError } from '../../core/errors.js';
+import type { Json } from '../api/responses/json.js';
 import { Graph, type Edge, type GraphNode } from './graph.js';
 import { Problems } from './problems.js';
 import { Ranking } from './ranking.js';
 import type { TopologyQuery } from './types.js';
-import { matches, protocolOf, routingOf, type ResourceStats, type ResourceView } from './view.js';
+import { matches, protocolOf, routingOf, shownRole, type ResourceStats, type ResourceView } from './view.js';
 
 /** Most edges in a response. */
 const EDGES_MAX = 10_000;
@@ -19,7 +20,7 @@ interface Selection {
 }
 
 /** The map of all resources that the caller may see, or of one neighbourhood. */
-export async function topologyOf(view: ResourceView, query: TopologyQuery): Promise<unknown> {
+export async function topologyOf(view: ResourceView, query: TopologyQuery): Promise<Json<'Topology'>> {
   const graph = await Graph.of(view);
   const problems = await Problems.of(view, graph);
   const selection = await select(view, graph, problems, query);
@@ -27,16 +28,24 @@ export async function topologyOf(view: ResourceView, query: TopologyQuery): Prom
   await view.refresh(shown.flatMap(({ resource }) => resource ?? []));
 
   const stats = new Map<GraphNode, ResourceStats>();
-  const nodes: unknown[] = [];
+  const nodes: Json<'Topology'>['nodes'][number][] = [];
   await inSlices(shown, (node) => {
     const { id, kind, type, name, role, resource, isMissing: missing } = node;
     const own = resource === undefined ? {} : view.statsOf(resource);
-    const names = { id, kind, resourceId: resource?.id, type, protocol: protocolOf(kind), name, role };
+    const names = {
+      id,
+      kind,
+      resourceId: resource?.id,
+      type,
+      protocol: protocolOf(kind),
+      name,
+      role: shownRole(role),
+    };
     const channel = role === 'route' ? undefined : resource?.channel;
     stats.set(node, own);
     nodes.push({ ...names, channel, missing, stats: own, problems: problems.at(node, own) });
   });
-  const edges: unknown[] = [];
+  const edges: Json<'Topology'>['edges'][number][] = [];
   let edgeCount = 0;
   await inSlices(graph.edges, (edge) => {
     const { from, to, relation, label, resource } = edge;

@@ -5,6 +5,7 @@ import { isVisible, type ResourceManager } from '../../connectors/kit/resources/
 import type { Resource, ResourceLink, ResourceRouting } from '../../connectors/kit/resources/resources.js';
 import type { Client } from '../../core/access/gatekeeper.js';
 import type { Rates } from '../history/series.js';
+import type { Json } from '../api/responses/json.js';
 import { aliasResources } from './aliases.js';
 import { STRAY_QUEUE, strayQueues } from './stray-queues.js';
 import type { Caller, ResourceServiceParts } from './types.js';
@@ -13,18 +14,7 @@ import type { Caller, ResourceServiceParts } from './types.js';
 const RESOURCES_PER_TURN = 500;
 
 /** A queue has all but `events`, a log has `events`, `bytes`, `consumers` and `inRate`, and other topics have `inRate`. */
-export interface ResourceStats extends Partial<Rates> {
-  readonly ready?: number;
-  readonly delayed?: number;
-  readonly inFlight?: number;
-  readonly events?: number;
-  readonly bytes?: number;
-  /** Consumers and waiting receives. */
-  readonly consumers?: number;
-  readonly oldestAgeMs?: number;
-  /** Since it last had a consumer's request. Absent: it had none since the start. */
-  readonly idleMs?: number | undefined;
-}
+export type ResourceStats = Json<'ResourceStats'>;
 
 /** The resources of all connectors and the aliases, with their stats, as one caller may see them during one request. */
 export class ResourceView {
@@ -83,7 +73,7 @@ export class ResourceView {
   }
 
   /** What its connector can do, whatever the access rules say. */
-  actionsOf(kind: string, role: Resource['role']): readonly string[] {
+  actionsOf(kind: string, role: Resource['role']): Json<'ResourceKind'>['actions'] {
     const { operations, publish } = this.manager.collection(kind);
     const can = {
       create: operations !== undefined,
@@ -92,7 +82,7 @@ export class ResourceView {
       purge: role === 'queue',
       publish: publish !== undefined,
     };
-    return Object.entries(can).flatMap(([action, isPossible]) => (isPossible ? [action] : []));
+    return (Object.keys(can) as (keyof typeof can)[]).filter((action) => can[action]);
   }
 
   /** The visible resources of these kinds, in batches. The event loop gets a turn between batches. */
@@ -176,7 +166,7 @@ export class ResourceView {
   }
 
   /** What lists and details have in common. */
-  summaryOf(resource: Resource): Readonly<Record<string, unknown>> {
+  summaryOf(resource: Resource): Json<'ResourceSummary'> {
     const { kind, id, type, name, role, channel } = resource;
     const { definition, links, addresses: own } = resource.describe();
     const addresses = {
@@ -185,7 +175,7 @@ export class ResourceView {
       ...(own?.['url'] !== undefined && {
         url: own['url'].replace(/(?<=:\/\/)localhost(?=[:/])/, () => this.#host),
       }),
-      ...(this.descriptionOf(kind).hasFullNames === true && { name: definition['name'] }),
+      ...(this.descriptionOf(kind).hasFullNames === true && { name: definition['name'] as string }),
     };
     const names = {
       kind,
@@ -193,7 +183,7 @@ export class ResourceView {
       type,
       protocol: protocolOf(kind),
       name,
-      role,
+      role: shownRole(role),
       ...(role !== 'route' && { channel }),
     };
     return { ...names, definition, addresses, links, stats: this.statsOf(resource) };
@@ -203,6 +193,11 @@ export class ResourceView {
 /** The protocol of `sqs-queue` is `sqs`. */
 export function protocolOf(kind: string): string {
   return kind.split('-', 1)[0] ?? kind;
+}
+
+/** A role as responses show it. Only a look-up by channel name finds an `internal` queue; a view's collections have none. */
+export function shownRole<Role extends string>(role: Role): Exclude<Role, 'internal'> {
+  return role as Exclude<Role, 'internal'>;
 }
 
 export function routingOf(resource: Resource): ResourceRouting {

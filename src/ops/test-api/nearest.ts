@@ -1,5 +1,6 @@
 import type { MessageContent } from '../../core/ports/observer.js';
 import type { TraceEntry, TraceStore } from '../trace/store.js';
+import type { Json } from '../api/responses/json.js';
 import { shortened, SHOWN_LENGTH_MAX } from './differences.js';
 import { reported, type MessageSearch, type ReportedEvent } from './message-search.js';
 import { readingsOf } from './message-view.js';
@@ -18,15 +19,7 @@ const EVENTS_PER_STEP = 1000;
 const NOT_COMPARED = 'its content was not compared';
 
 /** A message that did not match. */
-export interface NearMessage {
-  readonly channel: string;
-  readonly messageId: string;
-  /** Its beginning. */
-  readonly body: string | undefined;
-  readonly differences: readonly string[];
-  /** The newest events of the message and its copies. */
-  readonly events: readonly ReportedEvent[];
-}
+export type NearMessage = Json<'WaitTimeout'>['nearest'][number];
 
 interface Candidate {
   readonly sequence: number;

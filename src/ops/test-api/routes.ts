@@ -5,6 +5,7 @@ import { BrokerError } from '../../core/errors.js';
 import { requireAdministrator } from '../api/administrator.js';
 import type { ApiClients } from '../api/clients.js';
 import { whileConnected } from '../api/connected.js';
+import type { Json } from '../api/responses/json.js';
 import type { TestApi } from './test-api.js';
 import { ExpectationFailed } from './expectation-failed.js';
 import { faultRoutes } from './fault-routes.js';
@@ -29,17 +30,10 @@ export function addTestApi(app: FastifyInstance, clients: ApiClients, testApi: T
   );
 }
 
-/**
- * - `POST /reset` with `{ keepResources }` → `{}`
- * - `GET /clock`, and `POST /clock` with `{ advanceMs }` → `{ now }`
- * - `POST /wait` with conditions and `timeoutMs` → the message; 408 with `nearest`
- * - `POST /expect-no-message` with the same → `{}`; 409 with `found`; 412 if the trace cannot tell
- * - `POST /idle` with `{ channel, timeoutMs }` → `{}`; 408 with `busy`
- */
 function testRoutes(scope: FastifyInstance, testApi: TestApi): void {
   scope.post('/reset', async ({ body }) => testApi.reset(body).then(() => ({})));
-  scope.get('/clock', async () => testApi.now());
-  scope.post('/clock', async ({ body }) => testApi.advance(body));
+  scope.get('/clock', async (): Promise<Json<'Clock'>> => testApi.now());
+  scope.post('/clock', async ({ body }): Promise<Json<'Clock'>> => testApi.advance(body));
   scope.post(
     '/wait',
     waiting((body, signal) => testApi.waitForMessage(body, signal)),
@@ -55,7 +49,7 @@ function testRoutes(scope: FastifyInstance, testApi: TestApi): void {
 }
 
 /** The handler of a wait, which ends when its client goes away. */
-function waiting(wait: (body: unknown, signal: AbortSignal) => Promise<unknown>) {
+function waiting(wait: (body: unknown, signal: AbortSignal) => Promise<Json<'FoundMessage'> | void>) {
   return async (request: FastifyRequest, reply: FastifyReply): Promise<unknown> => {
     // Conditions in the address would be ignored, and a wait without conditions matches every message.
     if (Object.keys(request.query as object).length > 0)

@@ -1,0 +1,120 @@
+import * as v from 'valibot';
+import {
+  boolean,
+  choice,
+  EVENT_COUNTS,
+  integer,
+  list,
+  map,
+  MESSAGE_COUNTS,
+  number,
+  object,
+  text,
+  time,
+  WARNINGS,
+} from './fields.js';
+
+export const Error = object({
+  error: text(
+    'The kind of error, such as `not-found` or `invalid-argument`. It is `http` for a malformed request.',
+  ),
+  message: text('What failed and why, for people.'),
+});
+
+export const Readiness = object({
+  ready: boolean(),
+  phase: text('`starting`, `serving`, `draining` or `stopped`.'),
+  reasons: list(text(), 'Why the node is not ready.'),
+  addresses: v.optional(
+    list(object({ name: text(), host: text(), port: integer() }), 'The bound listeners.'),
+  ),
+});
+
+export const Overview = object({
+  version: text(),
+  uptimeSeconds: integer(),
+  queues: integer(),
+  messages: object({ ...MESSAGE_COUNTS, bytes: integer() }),
+  sinceStart: object(EVENT_COUNTS),
+  logs: integer(),
+  connections: map(integer(), 'Open connections of this node, by connector.'),
+  memoryBytes: integer("This node's resident memory."),
+  store: object({ usedBytes: integer(), freeBytes: integer() }),
+  refuses: v.optional(text('During a resource alarm: why sends are rejected.')),
+});
+
+const LAG = integer('Journal messages that the node has not read yet.');
+
+export const Cluster = object({
+  node: text('The id of the node that answers.'),
+  leaseLeftMs: v.optional(integer('On the leader of partition 0: the rest of its lease.')),
+  members: list(
+    object({
+      id: text(),
+      host: text(),
+      role: choice(
+        ['owner', 'standby', 'loading', 'gateway', 'draining', 'unknown'],
+        '`owner` leads partition 0.',
+      ),
+      epoch: integer(),
+      lag: LAG,
+    }),
+  ),
+  partitions: v.optional(
+    list(
+      object({
+        partition: integer(),
+        channels: integer('Its queues and logs.'),
+        owner: v.optional(text("The leader's id. Absent while there is none.")),
+        epoch: v.optional(integer()),
+        leaseAgeMs: v.optional(number()),
+        letters: v.optional(integer('Outbox messages that wait for other partitions.')),
+        followers: list(object({ id: text(), lag: LAG })),
+      }),
+      'Absent in a cluster with one partition.',
+    ),
+  ),
+  channel: v.optional(object({ name: text(), partition: integer() }, 'The channel that was asked for.')),
+});
+
+export const Health = object({ status: choice(['healthy']), version: text() });
+
+export const Connection = object({
+  id: text(),
+  protocol: text('The listener, such as `amqp` or `native-grpc`.'),
+  node: v.optional(text('In a cluster: the node that serves it.')),
+  peer: text("The client's address and port."),
+  user: v.optional(text()),
+  name: v.optional(text('The name that the client gave.')),
+  connectedAt: time(),
+  bytesIn: integer(),
+  bytesOut: integer(),
+  consumes: list(text(), 'The channels that it consumes.'),
+});
+
+export const ConnectionList = object({
+  connections: list(Connection),
+  total: integer(),
+  unreachableNodes: integer('Nodes whose connections are missing.'),
+  ...WARNINGS,
+});
+
+export const Backup = object({
+  id: text(),
+  isCluster: boolean(),
+  partitions: list(
+    object({
+      partition: integer(),
+      node: text('The node that holds the snapshot.'),
+      position: integer('The journal position of the snapshot.'),
+      extentBytes: integer(),
+      stateBytes: integer("The size of the partition's checkpoint."),
+      tail: text('Journal records to replay after the checkpoint, in base64.'),
+    }),
+  ),
+});
+
+export const BackupBytes = object({
+  bytes: text('All ranges, joined, in base64.'),
+  damaged: list(object({ start: integer(), reason: text() }), 'Ranges that were replaced by zeros.'),
+});

@@ -1,0 +1,74 @@
+import * as v from 'valibot';
+import { MESSAGE_STATES } from '../../../core/browse-types.js';
+import { BODY, boolean, choice, integer, list, map, object, text, time } from './fields.js';
+
+export const Message = object({
+  ref: text('Identifies the message while it stays in its place.'),
+  messageId: text("The id that the protocol's clients see."),
+  state: choice(MESSAGE_STATES),
+  ...BODY,
+  truncated: v.optional(boolean('`body` is only the beginning.')),
+  attributes: map(text(), 'Attributes, headers or tags.'),
+  properties: map(v.optional(text()), "Other fields, under the protocol's names."),
+  protocol: v.optional(
+    text('In a whole message: the format of the queue, which is `aws`, `gcp`, `amqp` or `native`.'),
+  ),
+  attributeTypes: v.optional(map(text(), 'In a whole SQS message: the data type of each attribute.')),
+  encodedProperties: v.optional(
+    text('In a whole AMQP message: its property list as on the wire, in base64.'),
+  ),
+  groupId: v.optional(text('The message group or ordering key.')),
+  routingKey: v.optional(text()),
+  priority: v.optional(integer()),
+  deliveryCount: integer('Deliveries from this queue.'),
+  enqueuedAt: time(),
+  delayedUntil: v.optional(time()),
+  expiresAt: v.optional(time()),
+  deadLetter: v.optional(
+    object({
+      source: v.optional(text('The channel that it came from.')),
+      sourceName: v.optional(text("The same in the protocol's words.")),
+      reason: text(),
+      deliveryCount: v.optional(integer('Deliveries from the source.')),
+    }),
+  ),
+});
+
+const TOTAL = integer('The number of messages in that state.');
+const EXAMINED = integer('The number of messages that this step looked at.');
+const NEXT = { cursor: v.optional(text('Pass it to the next request. Absent at the end.')) };
+
+export const SelectionResults = object({
+  done: integer('The number of messages that were redriven or deleted.'),
+  results: list(
+    object({
+      ref: text(),
+      messageId: v.optional(text()),
+      status: choice(
+        ['redriven', 'deleted', 'gone', 'in-flight', 'failed'],
+        'After `in-flight` and `failed`, the message is still in the queue.',
+      ),
+      to: v.optional(text()),
+      newMessageId: v.optional(text('Present if the id changed.')),
+      error: v.optional(text()),
+    }),
+  ),
+  examined: v.optional(EXAMINED),
+  total: v.optional(TOTAL),
+  ...NEXT,
+});
+
+const DESTINATION = object({
+  target: text('A channel, or the URL of an endpoint.'),
+  via: v.optional(text('The subscription or exchange.')),
+  delivered: boolean(),
+  reason: v.optional(text('Why it would not be delivered.')),
+});
+
+export const Destinations = object({ destinations: list(DESTINATION), truncated: v.optional(boolean()) });
+
+export const PublishResult = object({ messageId: text(), warnings: v.optional(list(text())) });
+
+export const BrowsePage = object({ messages: list(Message), total: TOTAL, ...NEXT });
+
+export const SearchStep = object({ messages: list(Message), examined: EXAMINED, total: TOTAL, ...NEXT });

@@ -1,0 +1,194 @@
+import * as v from 'valibot';
+import { RemovedMessages } from './channels.js';
+import {
+  anyObject,
+  boolean,
+  choice,
+  integer,
+  list,
+  map,
+  MESSAGE_COUNTS,
+  number,
+  object,
+  text,
+  time,
+} from './fields.js';
+
+const ROLE = choice(
+  ['queue', 'topic', 'route'],
+  'A route is an exchange, a binding, an SNS subscription or an alias.',
+);
+const ACTIONS = list(choice(['create', 'update', 'delete', 'purge', 'publish']));
+const RELATIONS = ['source', 'target', 'dead-letter', 'alternate'] as const;
+const KEY = { kind: text(), id: text() };
+const NAMES = { type: text("The protocol's term, such as `SQS queue`."), name: text() };
+const CHANNEL = {
+  channel: v.optional(text('Its name in the queue, log and trace routes. A route has none.')),
+};
+const MISSING = { missing: v.optional(boolean('Something links to it, but it does not exist.')) };
+const LABEL = { label: v.optional(text('The filter or binding key.')) };
+
+export const Definition = v.pipe(
+  anyObject(
+    "A resource's settings under its protocol's names. `GET /api/v1/resource-kinds` lists each kind's fields.",
+  ),
+  v.examples([{ name: 'orders', attributes: { VisibilityTimeout: 60 } }]),
+);
+
+export const ResourceStats = object(
+  {
+    ready: v.optional(integer()),
+    delayed: v.optional(integer()),
+    inFlight: v.optional(integer()),
+    events: v.optional(integer('The events that a log keeps.')),
+    bytes: v.optional(integer()),
+    consumers: v.optional(integer('Consumers and waiting receives.')),
+    oldestAgeMs: v.optional(number('The age of the oldest ready or in-flight message; 0 if there is none.')),
+    idleMs: v.optional(number('The time since the last receive. Absent if there was none since the start.')),
+    inRate: v.optional(number()),
+    outRate: v.optional(number('Acknowledged messages.')),
+    deadLetterRate: v.optional(number('Messages that left the queue as dead letters.')),
+  },
+  'Only the figures that apply to the kind are present. Rates are per second.',
+);
+
+export const Problem = object({
+  code: text('Such as `missing-target`, `no-consumer` or `dead-letters-growing`.'),
+  message: text(),
+});
+
+const PROBLEMS = list(Problem, 'What is probably wrong.');
+const BASICS = {
+  ...KEY,
+  ...NAMES,
+  ...CHANNEL,
+  definition: Definition,
+  addresses: v.optional(
+    object({
+      url: v.optional(text()),
+      arn: v.optional(text()),
+      name: v.optional(text('The full Pub/Sub name.')),
+    }),
+  ),
+  links: list(
+    object({ relation: choice(RELATIONS), ...KEY }),
+    'The resources that it refers to. They need not exist.',
+  ),
+};
+const SUMMARY = {
+  ...BASICS,
+  protocol: text(),
+  role: ROLE,
+  stats: ResourceStats,
+  subscriptions: v.optional(integer('Of a topic or exchange: the number of its subscriptions or bindings.')),
+};
+
+export const ResourceDetail = object({
+  ...SUMMARY,
+  actions: ACTIONS,
+  related: list(
+    object({
+      relation: choice([...RELATIONS, 'alias']),
+      direction: choice(['out', 'in'], '`in` when the other resource links to this one.'),
+      ...KEY,
+      ...NAMES,
+      ...MISSING,
+      ...LABEL,
+    }),
+  ),
+  relatedTotal: integer('The number of related resources before the list was cut.'),
+  aliases: list(text()),
+  consumers: list(object({ name: text('Empty if unknown.'), kind: choice(['consumer', 'receive']) })),
+  problems: PROBLEMS,
+});
+
+export const ResourceSummary = object(SUMMARY);
+
+export const ResourceSearchPage = object({
+  resources: list(ResourceSummary),
+  total: integer('All matches.'),
+  counts: map(integer(), 'The matches of `search` alone, by kind.'),
+  totals: v.optional(object(MESSAGE_COUNTS, 'Of all matches. Present when sorted by a figure.')),
+});
+
+export const ResourceCursorPage = object({
+  resources: list(object(BASICS)),
+  next: v.optional(text('The `after` of the next page. Absent at the end.')),
+});
+
+export const ResourcePage = v.union([ResourceSearchPage, ResourceCursorPage]);
+
+export const ResourceKind = object({
+  kind: text(),
+  protocol: text(),
+  protocolName: text(),
+  type: NAMES.type,
+  role: ROLE,
+  enabled: boolean('Its connector is on.'),
+  actions: ACTIONS,
+  fields: list(
+    object({
+      path: list(text(), 'Where it is in the definition.'),
+      type: choice(['text', 'number', 'boolean', 'choice', 'json', 'map']),
+      help: text(),
+      required: v.optional(boolean()),
+      default: v.optional(v.union([text(), number(), boolean()])),
+      min: v.optional(number()),
+      max: v.optional(number()),
+      unit: v.optional(text()),
+      choices: v.optional(list(text())),
+      fixed: v.optional(boolean('It cannot be updated.')),
+      advanced: v.optional(boolean('Few users need it.')),
+      references: v.optional(text('Its value is the name of a resource of this kind.')),
+    }),
+  ),
+});
+
+export const History = object({
+  intervalMs: number(),
+  points: list(
+    object({
+      at: time(),
+      ...MESSAGE_COUNTS,
+      oldestAgeMs: number(),
+      inRate: number(),
+      outRate: number(),
+      deadLetterRate: number(),
+    }),
+    'Oldest first. Rates are per second.',
+  ),
+});
+
+export const Topology = object({
+  nodes: list(
+    object({
+      id: text(),
+      kind: text('A resource kind, `endpoint` or `function`.'),
+      resourceId: v.optional(text('Its id in the resource routes.')),
+      ...NAMES,
+      protocol: text(),
+      role: choice(['queue', 'topic', 'route', 'endpoint']),
+      ...CHANNEL,
+      ...MISSING,
+      stats: ResourceStats,
+      problems: PROBLEMS,
+    }),
+  ),
+  edges: list(
+    object({
+      id: text(),
+      from: text('The node that messages come from.'),
+      to: text(),
+      relation: choice(['subscription', 'binding', 'push', 'trigger', 'dead-letter', 'alternate', 'alias']),
+      ...LABEL,
+      resource: v.optional(object(KEY, 'The SNS subscription or AMQP binding that the edge stands for.')),
+      rate: v.optional(number('Messages per second.')),
+    }),
+  ),
+  total: integer('The number of nodes before the map was cut.'),
+  truncated: boolean(),
+});
+
+export const ResourceKindList = object({ kinds: list(ResourceKind) });
+
+export const PurgeResult = object({ purged: RemovedMessages });

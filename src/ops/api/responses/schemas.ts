@@ -1,0 +1,8 @@
+// Every response of the admin API. An export's name is also its name in the OpenAPI document and in the console's types.
+// After a change, run `npm run docs:openapi`.
+export * from './broker.js';
+export * from './channels.js';
+export * from './messages.js';
+export * from './resources.js';
+export * from './testing.js';
+export * from './traces.js';

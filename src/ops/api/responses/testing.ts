@@ -1,0 +1,77 @@
+import * as v from 'valibot';
+import { CALL_FAULT_KINDS, FAULT_OPERATIONS, MESSAGE_FAULT_KINDS } from '../../../core/ports/faults.js';
+import { anyObject, choice, integer, list, map, number, object, text, time } from './fields.js';
+import { MessageEvent } from './traces.js';
+
+export const Done = object({});
+
+export const Clock = object({ now: time('Message time.') });
+
+export const FoundMessage = object(
+  {
+    ...MessageEvent.entries,
+    channel: text(),
+    body: v.optional(text('For an SNS notification, the message inside it.')),
+    bodyBase64: v.optional(text('Only for a body that is not valid UTF-8.')),
+    json: v.optional(v.pipe(v.unknown(), v.description('The parsed body, if it is JSON.'))),
+    attributes: v.optional(map(text())),
+    envelope: v.optional(anyObject('The SNS notification that the message came in.')),
+  },
+  'The event that matched, with the content of its message if the trace store still has it.',
+);
+
+const NEAREST = list(
+  object({
+    channel: text(),
+    messageId: text(),
+    body: v.optional(text('Its beginning.')),
+    differences: list(text()),
+    events: list(MessageEvent),
+  }),
+  'The messages that came closest, and what happened to them.',
+);
+const BUSY = list(object({ channel: text(), ready: integer(), inFlight: integer() }));
+
+export const WaitTimeout = object({ error: choice(['timeout']), message: text(), nearest: NEAREST });
+
+export const IdleTimeout = object({ error: choice(['timeout']), message: text(), busy: BUSY });
+
+export const UnexpectedMessage = object({
+  error: choice(['unexpected-message']),
+  message: text(),
+  found: FoundMessage,
+});
+
+export const Fault = object({
+  id: text(),
+  channel: text(),
+  kind: choice([...MESSAGE_FAULT_KINDS, ...CALL_FAULT_KINDS]),
+  count: v.optional(integer()),
+  probability: v.optional(number()),
+  seed: v.optional(integer()),
+  operation: v.optional(choice(FAULT_OPERATIONS)),
+  delayMs: v.optional(integer()),
+  applied: integer('How many times it has applied.'),
+});
+
+export const FaultList = object({ faults: list(Fault) });
+
+export const Capture = object({
+  protocol: text('Such as `sms` or `email`.'),
+  endpoint: text('The phone number, address or device.'),
+  resource: text('The channel that a client must be allowed to read to see it.'),
+  messageId: text(),
+  capturedAt: time(),
+  subject: v.optional(text()),
+  body: text(),
+  region: text(),
+  accountId: text(),
+  topicArn: v.optional(text('Absent if it was published directly to its endpoint.')),
+  subscriptionArn: v.optional(text()),
+  messageStructure: v.optional(choice(['json'])),
+  attributes: map(anyObject(), "In the format of Publish's MessageAttributes."),
+});
+
+export const CaptureList = object({ captures: list(Capture) });
+
+export const DeletedCaptures = object({ deleted: integer() });

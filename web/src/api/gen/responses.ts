@@ -1,0 +1,620 @@
+// Generated from src/ops/api/responses by `npm run docs:openapi`. Do not edit.
+
+export type Alias = {
+  readonly alias: string;
+  readonly channel: string;
+};
+export type AliasList = {
+  readonly aliases: ReadonlyArray<Alias>;
+};
+export type Backup = {
+  readonly id: string;
+  readonly isCluster: boolean;
+  readonly partitions: ReadonlyArray<{
+    readonly partition: number;
+    /** The node that holds the snapshot. */ readonly node: string;
+    /** The journal position of the snapshot. */ readonly position: number;
+    readonly extentBytes: number;
+    /** The size of the partition's checkpoint. */ readonly stateBytes: number;
+    /** Journal records to replay after the checkpoint, in base64. */ readonly tail: string;
+  }>;
+};
+export type BackupBytes = {
+  /** All ranges, joined, in base64. */ readonly bytes: string;
+  /** Ranges that were replaced by zeros. */ readonly damaged: ReadonlyArray<{
+    readonly start: number;
+    readonly reason: string;
+  }>;
+};
+export type BrowsePage = {
+  readonly messages: ReadonlyArray<Message>;
+  /** The number of messages in that state. */ readonly total: number;
+  /** Pass it to the next request. Absent at the end. */ readonly cursor?: string;
+};
+export type Capture = {
+  /** Such as `sms` or `email`. */ readonly protocol: string;
+  /** The phone number, address or device. */ readonly endpoint: string;
+  /** The channel that a client must be allowed to read to see it. */ readonly resource: string;
+  readonly messageId: string;
+  /** Unix time in milliseconds. */ readonly capturedAt: number;
+  readonly subject?: string;
+  readonly body: string;
+  readonly region: string;
+  readonly accountId: string;
+  /** Absent if it was published directly to its endpoint. */ readonly topicArn?: string;
+  readonly subscriptionArn?: string;
+  readonly messageStructure?: "json";
+  /** In the format of Publish's MessageAttributes. */ readonly attributes: Readonly<Record<string, Readonly<Record<string, unknown>>>>;
+};
+export type CaptureList = {
+  readonly captures: ReadonlyArray<Capture>;
+};
+export type Channel = {
+  readonly kind: "queue" | "log" | "events" | "commands" | "queries";
+  readonly channel: string;
+  /** 0 for a live channel. */ readonly messages: number;
+  readonly subscribers: number;
+};
+export type ChannelDescription = {
+  readonly isQueue: boolean;
+  readonly isLog: boolean;
+  readonly resources: ReadonlyArray<{
+    readonly kind: string;
+    readonly id: string;
+    readonly type: string;
+    readonly name: string;
+    readonly role: string;
+  }>;
+  readonly warnings?: ReadonlyArray<string>;
+};
+export type ChannelList = {
+  readonly channels: ReadonlyArray<Channel>;
+  /** The list was cut. Use a longer prefix. */ readonly more: boolean;
+};
+export type Clock = {
+  /** Message time. Unix time in milliseconds. */ readonly now: number;
+};
+export type Cluster = {
+  /** The id of the node that answers. */ readonly node: string;
+  /** On the leader of partition 0: the rest of its lease. */ readonly leaseLeftMs?: number;
+  readonly members: ReadonlyArray<{
+    readonly id: string;
+    readonly host: string;
+    /** `owner` leads partition 0. */ readonly role: "owner" | "standby" | "loading" | "gateway" | "draining" | "unknown";
+    readonly epoch: number;
+    /** Journal messages that the node has not read yet. */ readonly lag: number;
+  }>;
+  /** Absent in a cluster with one partition. */ readonly partitions?: ReadonlyArray<{
+    readonly partition: number;
+    /** Its queues and logs. */ readonly channels: number;
+    /** The leader's id. Absent while there is none. */ readonly owner?: string;
+    readonly epoch?: number;
+    readonly leaseAgeMs?: number;
+    /** Outbox messages that wait for other partitions. */ readonly letters?: number;
+    readonly followers: ReadonlyArray<{
+      readonly id: string;
+      /** Journal messages that the node has not read yet. */ readonly lag: number;
+    }>;
+  }>;
+  /** The channel that was asked for. */ readonly channel?: {
+    readonly name: string;
+    readonly partition: number;
+  };
+};
+export type Connection = {
+  readonly id: string;
+  /** The listener, such as `amqp` or `native-grpc`. */ readonly protocol: string;
+  /** In a cluster: the node that serves it. */ readonly node?: string;
+  /** The client's address and port. */ readonly peer: string;
+  readonly user?: string;
+  /** The name that the client gave. */ readonly name?: string;
+  /** Unix time in milliseconds. */ readonly connectedAt: number;
+  readonly bytesIn: number;
+  readonly bytesOut: number;
+  /** The channels that it consumes. */ readonly consumes: ReadonlyArray<string>;
+};
+export type ConnectionList = {
+  readonly connections: ReadonlyArray<Connection>;
+  readonly total: number;
+  /** Nodes whose connections are missing. */ readonly unreachableNodes: number;
+  /** Hints for people. */ readonly warnings?: ReadonlyArray<string>;
+};
+/** A resource's settings under its protocol's names. `GET /api/v1/resource-kinds` lists each kind's fields. */ export type Definition = Readonly<Record<string, unknown>>;
+export type DeletedCaptures = {
+  readonly deleted: number;
+};
+export type Destinations = {
+  readonly destinations: ReadonlyArray<{
+    /** A channel, or the URL of an endpoint. */ readonly target: string;
+    /** The subscription or exchange. */ readonly via?: string;
+    readonly delivered: boolean;
+    /** Why it would not be delivered. */ readonly reason?: string;
+  }>;
+  readonly truncated?: boolean;
+};
+export type Done = {
+};
+export type Error = {
+  /** The kind of error, such as `not-found` or `invalid-argument`. It is `http` for a malformed request. */ readonly error: string;
+  /** What failed and why, for people. */ readonly message: string;
+};
+export type Fault = {
+  readonly id: string;
+  readonly channel: string;
+  readonly kind: "duplicate" | "reorder" | "delay" | "error" | "lose-response" | "disconnect";
+  readonly count?: number;
+  readonly probability?: number;
+  readonly seed?: number;
+  readonly operation?: "send" | "receive" | "ack";
+  readonly delayMs?: number;
+  /** How many times it has applied. */ readonly applied: number;
+};
+export type FaultList = {
+  readonly faults: ReadonlyArray<Fault>;
+};
+/** The event that matched, with the content of its message if the trace store still has it. */ export type FoundMessage = {
+  readonly event: "published" | "enqueued" | "filtered" | "dropped" | "delivered" | "acked" | "nacked" | "lease-expired" | "dead-lettered" | "expired" | "purged" | "moved" | "fault";
+  /** Unix time in milliseconds. */ readonly at: number;
+  /** The channel where it happened. */ readonly resource: string;
+  /** The kind of that channel. Absent: a queue, an SNS topic or an exchange. */ readonly resourceKind?: "queue" | "log" | "events" | "commands" | "queries";
+  /** The id that the resource's clients see. Empty when the event is not about one message. */ readonly messageId: string;
+  /** The id of the message that this one is a copy of, if they differ. */ readonly parentId?: string;
+  /** On a copy's first event: where it came from. */ readonly source?: string;
+  /** Where a dead-lettered or moved message went. */ readonly target?: string;
+  readonly reason?: string;
+  /** Who published, purged or moved the message. */ readonly client?: string;
+  /** The consumer, or the endpoint of a push. */ readonly consumer?: string;
+  /** The number of the delivery, from 1. */ readonly attempt?: number;
+  /** The HTTP status that an endpoint answered with. */ readonly status?: number;
+  readonly delayMs?: number;
+  /** How long the consumer held the message. */ readonly heldMs?: number;
+  /** The producer's `traceparent` or X-Ray header. */ readonly traceContext?: string;
+  readonly channel: string;
+  /** For an SNS notification, the message inside it. */ readonly body?: string;
+  /** Only for a body that is not valid UTF-8. */ readonly bodyBase64?: string;
+  /** The parsed body, if it is JSON. */ readonly json?: unknown;
+  readonly attributes?: Readonly<Record<string, string>>;
+  /** The SNS notification that the message came in. */ readonly envelope?: Readonly<Record<string, unknown>>;
+};
+export type Health = {
+  readonly status: "healthy";
+  readonly version: string;
+};
+export type History = {
+  readonly intervalMs: number;
+  /** Oldest first. Rates are per second. */ readonly points: ReadonlyArray<{
+    /** Unix time in milliseconds. */ readonly at: number;
+    readonly ready: number;
+    readonly delayed: number;
+    readonly inFlight: number;
+    readonly oldestAgeMs: number;
+    readonly inRate: number;
+    readonly outRate: number;
+    readonly deadLetterRate: number;
+  }>;
+};
+export type IdleTimeout = {
+  readonly error: "timeout";
+  readonly message: string;
+  readonly busy: ReadonlyArray<{
+    readonly channel: string;
+    readonly ready: number;
+    readonly inFlight: number;
+  }>;
+};
+export type LiveEvent = {
+  readonly id: string;
+  /** The sender. */ readonly clientId: string;
+  readonly metadata: string;
+  readonly tags: Readonly<Record<string, string>>;
+  readonly body: string;
+  /** `base64` when the body is not valid UTF-8. */ readonly bodyEncoding: "text" | "base64";
+  /** The size of the whole body. */ readonly bytes: number;
+  readonly channel: string;
+  /** Unix time in milliseconds. */ readonly sentAt: number;
+};
+export type LivePublishResult = {
+  readonly subscribers: number;
+};
+export type LogEvent = {
+  readonly id: string;
+  /** The sender. */ readonly clientId: string;
+  readonly metadata: string;
+  readonly tags: Readonly<Record<string, string>>;
+  readonly body: string;
+  /** `base64` when the body is not valid UTF-8. */ readonly bodyEncoding: "text" | "base64";
+  /** The size of the whole body. */ readonly bytes: number;
+  readonly sequence: number;
+  /** Unix time in milliseconds. */ readonly storedAt: number;
+};
+export type LogEvents = {
+  readonly events: ReadonlyArray<LogEvent>;
+  /** The `from` of the next request. */ readonly next: number;
+};
+export type LogList = {
+  readonly logs: ReadonlyArray<LogStats>;
+  /** The list was cut. Use a longer prefix. */ readonly more: boolean;
+};
+export type LogStats = {
+  readonly channel: string;
+  /** 0 means no limit. */ readonly settings: {
+    readonly retentionMs: number;
+    readonly retentionCount: number;
+    readonly retentionBytes: number;
+    /** The log uses the broker's default retention. */ readonly inherited?: boolean;
+  };
+  readonly firstSequence: number;
+  readonly lastSequence: number;
+  readonly events: number;
+  readonly bytes: number;
+  /** Current readers. */ readonly subscriptions: number;
+};
+export type Message = {
+  /** Identifies the message while it stays in its place. */ readonly ref: string;
+  /** The id that the protocol's clients see. */ readonly messageId: string;
+  readonly state: "ready" | "delayed" | "in-flight";
+  readonly body: string;
+  /** `base64` when the body is not valid UTF-8. */ readonly bodyEncoding: "text" | "base64";
+  /** The size of the whole body. */ readonly bytes: number;
+  /** `body` is only the beginning. */ readonly truncated?: boolean;
+  /** Attributes, headers or tags. */ readonly attributes: Readonly<Record<string, string>>;
+  /** Other fields, under the protocol's names. */ readonly properties: Readonly<Record<string, string>>;
+  /** In a whole message: the format of the queue, which is `aws`, `gcp`, `amqp` or `native`. */ readonly protocol?: string;
+  /** In a whole SQS message: the data type of each attribute. */ readonly attributeTypes?: Readonly<Record<string, string>>;
+  /** In a whole AMQP message: its property list as on the wire, in base64. */ readonly encodedProperties?: string;
+  /** The message group or ordering key. */ readonly groupId?: string;
+  readonly routingKey?: string;
+  readonly priority?: number;
+  /** Deliveries from this queue. */ readonly deliveryCount: number;
+  /** Unix time in milliseconds. */ readonly enqueuedAt: number;
+  /** Unix time in milliseconds. */ readonly delayedUntil?: number;
+  /** Unix time in milliseconds. */ readonly expiresAt?: number;
+  readonly deadLetter?: {
+    /** The channel that it came from. */ readonly source?: string;
+    /** The same in the protocol's words. */ readonly sourceName?: string;
+    readonly reason: string;
+    /** Deliveries from the source. */ readonly deliveryCount?: number;
+  };
+};
+export type MessageEvent = {
+  readonly event: "published" | "enqueued" | "filtered" | "dropped" | "delivered" | "acked" | "nacked" | "lease-expired" | "dead-lettered" | "expired" | "purged" | "moved" | "fault";
+  /** Unix time in milliseconds. */ readonly at: number;
+  /** The channel where it happened. */ readonly resource: string;
+  /** The kind of that channel. Absent: a queue, an SNS topic or an exchange. */ readonly resourceKind?: "queue" | "log" | "events" | "commands" | "queries";
+  /** The id that the resource's clients see. Empty when the event is not about one message. */ readonly messageId: string;
+  /** The id of the message that this one is a copy of, if they differ. */ readonly parentId?: string;
+  /** On a copy's first event: where it came from. */ readonly source?: string;
+  /** Where a dead-lettered or moved message went. */ readonly target?: string;
+  readonly reason?: string;
+  /** Who published, purged or moved the message. */ readonly client?: string;
+  /** The consumer, or the endpoint of a push. */ readonly consumer?: string;
+  /** The number of the delivery, from 1. */ readonly attempt?: number;
+  /** The HTTP status that an endpoint answered with. */ readonly status?: number;
+  readonly delayMs?: number;
+  /** How long the consumer held the message. */ readonly heldMs?: number;
+  /** The producer's `traceparent` or X-Ray header. */ readonly traceContext?: string;
+};
+export type MoveResult = {
+  readonly moved: number;
+  /** Hints for people. */ readonly warnings?: ReadonlyArray<string>;
+};
+export type Overview = {
+  readonly version: string;
+  readonly uptimeSeconds: number;
+  readonly queues: number;
+  readonly messages: {
+    readonly ready: number;
+    readonly delayed: number;
+    readonly inFlight: number;
+    readonly bytes: number;
+  };
+  readonly sinceStart: {
+    readonly sent: number;
+    readonly delivered: number;
+    readonly acknowledged: number;
+    readonly expired: number;
+    readonly deadLettered: number;
+  };
+  readonly logs: number;
+  /** Open connections of this node, by connector. */ readonly connections: Readonly<Record<string, number>>;
+  /** This node's resident memory. */ readonly memoryBytes: number;
+  readonly store: {
+    readonly usedBytes: number;
+    readonly freeBytes: number;
+  };
+  /** During a resource alarm: why sends are rejected. */ readonly refuses?: string;
+};
+export type Problem = {
+  /** Such as `missing-target`, `no-consumer` or `dead-letters-growing`. */ readonly code: string;
+  readonly message: string;
+};
+export type PublishResult = {
+  readonly messageId: string;
+  readonly warnings?: ReadonlyArray<string>;
+};
+export type PurgeResult = {
+  readonly purged: RemovedMessages;
+};
+export type QueueList = {
+  readonly queues: ReadonlyArray<QueueStats>;
+  /** The list was cut. Use a longer prefix. */ readonly more: boolean;
+};
+/** Events are counted since the broker started. */ export type QueueStats = {
+  readonly channel: string;
+  /** The core's settings. The resource routes give them under the protocol's names. */ readonly settings: Readonly<Record<string, unknown>>;
+  readonly ready: number;
+  readonly delayed: number;
+  readonly inFlight: number;
+  readonly bytes: number;
+  /** The number of message groups. */ readonly subChannels: number;
+  readonly consumers: number;
+  /** Receives that wait for a message. */ readonly waiters: number;
+  /** Of the first ready message; 0 if there is none. */ readonly firstSequence: number;
+  readonly lastSequence: number;
+  readonly sent: number;
+  readonly delivered: number;
+  readonly acknowledged: number;
+  readonly expired: number;
+  readonly deadLettered: number;
+  /** How many of `delayed` are dead letters that wait for their target. */ readonly heldDeadLetters?: number;
+};
+export type QueuedMessages = {
+  readonly messages: ReadonlyArray<{
+    readonly id: string;
+    /** The sender. */ readonly clientId: string;
+    readonly metadata: string;
+    readonly tags: Readonly<Record<string, string>>;
+    readonly body: string;
+    /** `base64` when the body is not valid UTF-8. */ readonly bodyEncoding: "text" | "base64";
+    /** The size of the whole body. */ readonly bytes: number;
+    readonly sequence: number;
+    /** Unix time in milliseconds. */ readonly enqueuedAt: number;
+    readonly receiveCount: number;
+    /** Settles a leased message. */ readonly receipt?: string;
+  }>;
+};
+export type Readiness = {
+  readonly ready: boolean;
+  /** `starting`, `serving`, `draining` or `stopped`. */ readonly phase: string;
+  /** Why the node is not ready. */ readonly reasons: ReadonlyArray<string>;
+  /** The bound listeners. */ readonly addresses?: ReadonlyArray<{
+    readonly name: string;
+    readonly host: string;
+    readonly port: number;
+  }>;
+};
+/** The numbers of messages that were removed. */ export type RemovedMessages = {
+  readonly ready: number;
+  readonly delayed: number;
+  readonly inFlight: number;
+};
+export type ResourceCursorPage = {
+  readonly resources: ReadonlyArray<{
+    readonly kind: string;
+    readonly id: string;
+    /** The protocol's term, such as `SQS queue`. */ readonly type: string;
+    readonly name: string;
+    /** Its name in the queue, log and trace routes. A route has none. */ readonly channel?: string;
+    readonly definition: Definition;
+    readonly addresses?: {
+      readonly url?: string;
+      readonly arn?: string;
+      /** The full Pub/Sub name. */ readonly name?: string;
+    };
+    /** The resources that it refers to. They need not exist. */ readonly links: ReadonlyArray<{
+      readonly relation: "source" | "target" | "dead-letter" | "alternate";
+      readonly kind: string;
+      readonly id: string;
+    }>;
+  }>;
+  /** The `after` of the next page. Absent at the end. */ readonly next?: string;
+};
+export type ResourceDetail = {
+  readonly kind: string;
+  readonly id: string;
+  /** The protocol's term, such as `SQS queue`. */ readonly type: string;
+  readonly name: string;
+  /** Its name in the queue, log and trace routes. A route has none. */ readonly channel?: string;
+  readonly definition: Definition;
+  readonly addresses?: {
+    readonly url?: string;
+    readonly arn?: string;
+    /** The full Pub/Sub name. */ readonly name?: string;
+  };
+  /** The resources that it refers to. They need not exist. */ readonly links: ReadonlyArray<{
+    readonly relation: "source" | "target" | "dead-letter" | "alternate";
+    readonly kind: string;
+    readonly id: string;
+  }>;
+  readonly protocol: string;
+  /** A route is an exchange, a binding, an SNS subscription or an alias. */ readonly role: "queue" | "topic" | "route";
+  readonly stats: ResourceStats;
+  /** Of a topic or exchange: the number of its subscriptions or bindings. */ readonly subscriptions?: number;
+  readonly actions: ReadonlyArray<"create" | "update" | "delete" | "purge" | "publish">;
+  readonly related: ReadonlyArray<{
+    readonly relation: "source" | "target" | "dead-letter" | "alternate" | "alias";
+    /** `in` when the other resource links to this one. */ readonly direction: "out" | "in";
+    readonly kind: string;
+    readonly id: string;
+    /** The protocol's term, such as `SQS queue`. */ readonly type: string;
+    readonly name: string;
+    /** Something links to it, but it does not exist. */ readonly missing?: boolean;
+    /** The filter or binding key. */ readonly label?: string;
+  }>;
+  /** The number of related resources before the list was cut. */ readonly relatedTotal: number;
+  readonly aliases: ReadonlyArray<string>;
+  readonly consumers: ReadonlyArray<{
+    /** Empty if unknown. */ readonly name: string;
+    readonly kind: "consumer" | "receive";
+  }>;
+  /** What is probably wrong. */ readonly problems: ReadonlyArray<Problem>;
+};
+export type ResourceKind = {
+  readonly kind: string;
+  readonly protocol: string;
+  readonly protocolName: string;
+  /** The protocol's term, such as `SQS queue`. */ readonly type: string;
+  /** A route is an exchange, a binding, an SNS subscription or an alias. */ readonly role: "queue" | "topic" | "route";
+  /** Its connector is on. */ readonly enabled: boolean;
+  readonly actions: ReadonlyArray<"create" | "update" | "delete" | "purge" | "publish">;
+  readonly fields: ReadonlyArray<{
+    /** Where it is in the definition. */ readonly path: ReadonlyArray<string>;
+    readonly type: "text" | "number" | "boolean" | "choice" | "json" | "map";
+    readonly help: string;
+    readonly required?: boolean;
+    readonly default?: string | number | boolean;
+    readonly min?: number;
+    readonly max?: number;
+    readonly unit?: string;
+    readonly choices?: ReadonlyArray<string>;
+    /** It cannot be updated. */ readonly fixed?: boolean;
+    /** Few users need it. */ readonly advanced?: boolean;
+    /** Its value is the name of a resource of this kind. */ readonly references?: string;
+  }>;
+};
+export type ResourceKindList = {
+  readonly kinds: ReadonlyArray<ResourceKind>;
+};
+export type ResourcePage = ResourceSearchPage | ResourceCursorPage;
+export type ResourceSearchPage = {
+  readonly resources: ReadonlyArray<ResourceSummary>;
+  /** All matches. */ readonly total: number;
+  /** The matches of `search` alone, by kind. */ readonly counts: Readonly<Record<string, number>>;
+  /** Of all matches. Present when sorted by a figure. */ readonly totals?: {
+    readonly ready: number;
+    readonly delayed: number;
+    readonly inFlight: number;
+  };
+};
+/** Only the figures that apply to the kind are present. Rates are per second. */ export type ResourceStats = {
+  readonly ready?: number;
+  readonly delayed?: number;
+  readonly inFlight?: number;
+  /** The events that a log keeps. */ readonly events?: number;
+  readonly bytes?: number;
+  /** Consumers and waiting receives. */ readonly consumers?: number;
+  /** The age of the oldest ready or in-flight message; 0 if there is none. */ readonly oldestAgeMs?: number;
+  /** The time since the last receive. Absent if there was none since the start. */ readonly idleMs?: number;
+  readonly inRate?: number;
+  /** Acknowledged messages. */ readonly outRate?: number;
+  /** Messages that left the queue as dead letters. */ readonly deadLetterRate?: number;
+};
+export type ResourceSummary = {
+  readonly kind: string;
+  readonly id: string;
+  /** The protocol's term, such as `SQS queue`. */ readonly type: string;
+  readonly name: string;
+  /** Its name in the queue, log and trace routes. A route has none. */ readonly channel?: string;
+  readonly definition: Definition;
+  readonly addresses?: {
+    readonly url?: string;
+    readonly arn?: string;
+    /** The full Pub/Sub name. */ readonly name?: string;
+  };
+  /** The resources that it refers to. They need not exist. */ readonly links: ReadonlyArray<{
+    readonly relation: "source" | "target" | "dead-letter" | "alternate";
+    readonly kind: string;
+    readonly id: string;
+  }>;
+  readonly protocol: string;
+  /** A route is an exchange, a binding, an SNS subscription or an alias. */ readonly role: "queue" | "topic" | "route";
+  readonly stats: ResourceStats;
+  /** Of a topic or exchange: the number of its subscriptions or bindings. */ readonly subscriptions?: number;
+};
+export type SearchStep = {
+  readonly messages: ReadonlyArray<Message>;
+  /** The number of messages that this step looked at. */ readonly examined: number;
+  /** The number of messages in that state. */ readonly total: number;
+  /** Pass it to the next request. Absent at the end. */ readonly cursor?: string;
+};
+export type SelectionResults = {
+  /** The number of messages that were redriven or deleted. */ readonly done: number;
+  readonly results: ReadonlyArray<{
+    readonly ref: string;
+    readonly messageId?: string;
+    /** After `in-flight` and `failed`, the message is still in the queue. */ readonly status: "redriven" | "deleted" | "gone" | "in-flight" | "failed";
+    readonly to?: string;
+    /** Present if the id changed. */ readonly newMessageId?: string;
+    readonly error?: string;
+  }>;
+  /** The number of messages that this step looked at. */ readonly examined?: number;
+  /** The number of messages in that state. */ readonly total?: number;
+  /** Pass it to the next request. Absent at the end. */ readonly cursor?: string;
+};
+export type SendResults = {
+  /** One for each message, in order. */ readonly results: ReadonlyArray<{
+    readonly id: string;
+    /** 0 for a topic. */ readonly sequence: number;
+  } | {
+    readonly error: string;
+  }>;
+  /** The topic that the messages were published to. */ readonly topic?: {
+    readonly type: string;
+    readonly name: string;
+  };
+  /** Hints for people. */ readonly warnings?: ReadonlyArray<string>;
+};
+export type SettleResult = {
+  readonly refused: ReadonlyArray<string>;
+};
+export type Topology = {
+  readonly nodes: ReadonlyArray<{
+    readonly id: string;
+    /** A resource kind, `endpoint` or `function`. */ readonly kind: string;
+    /** Its id in the resource routes. */ readonly resourceId?: string;
+    /** The protocol's term, such as `SQS queue`. */ readonly type: string;
+    readonly name: string;
+    readonly protocol: string;
+    readonly role: "queue" | "topic" | "route" | "endpoint";
+    /** Its name in the queue, log and trace routes. A route has none. */ readonly channel?: string;
+    /** Something links to it, but it does not exist. */ readonly missing?: boolean;
+    readonly stats: ResourceStats;
+    /** What is probably wrong. */ readonly problems: ReadonlyArray<Problem>;
+  }>;
+  readonly edges: ReadonlyArray<{
+    readonly id: string;
+    /** The node that messages come from. */ readonly from: string;
+    readonly to: string;
+    readonly relation: "subscription" | "binding" | "push" | "trigger" | "dead-letter" | "alternate" | "alias";
+    /** The filter or binding key. */ readonly label?: string;
+    /** The SNS subscription or AMQP binding that the edge stands for. */ readonly resource?: {
+      readonly kind: string;
+      readonly id: string;
+    };
+    /** Messages per second. */ readonly rate?: number;
+  }>;
+  /** The number of nodes before the map was cut. */ readonly total: number;
+  readonly truncated: boolean;
+};
+export type Trace = {
+  /** Oldest first. */ readonly events: ReadonlyArray<MessageEvent>;
+  /** More events matched than were returned. */ readonly truncated: boolean;
+  /** Present once the trace store has dropped events. */ readonly forgotten?: {
+    readonly events: number;
+    /** The time of the newest forgotten event. Unix time in milliseconds. */ readonly until: number;
+  };
+  /** With `channel`: the `after` of the next request. */ readonly next?: string;
+  /** Hints for people. */ readonly warnings?: ReadonlyArray<string>;
+};
+export type TraceSettings = {
+  readonly enable: boolean;
+  readonly channels: ReadonlyArray<string>;
+  readonly sampleRate: number;
+  /** Hints for people. */ readonly warnings?: ReadonlyArray<string>;
+};
+export type UnexpectedMessage = {
+  readonly error: "unexpected-message";
+  readonly message: string;
+  readonly found: FoundMessage;
+};
+export type WaitTimeout = {
+  readonly error: "timeout";
+  readonly message: string;
+  /** The messages that came closest, and what happened to them. */ readonly nearest: ReadonlyArray<{
+    readonly channel: string;
+    readonly messageId: string;
+    /** Its beginning. */ readonly body?: string;
+    readonly differences: ReadonlyArray<string>;
+    readonly events: ReadonlyArray<MessageEvent>;
+  }>;
+};
