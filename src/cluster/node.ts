@@ -16,6 +16,7 @@ import type { Bus, Coordinator, MemberAbout } from './contract.js';
 import { ClusterBroker, type OwnPartitions } from './facade/cluster-broker.js';
 import { ClusterPlacement } from './facade/cluster-placement.js';
 import { Routes } from './facade/route.js';
+import { requireOnAllNodes } from './features.js';
 import { BusLivePeers } from './live-peers.js';
 import { Balancer } from './partitions/balancer.js';
 import type { Extensions } from './partitions/extensions.js';
@@ -165,6 +166,7 @@ export class ClusterNode {
       log: own,
       limits: limitsOf(partition),
       peerPartitions,
+      requireOnAllNodes: (features) => requireOnAllNodes(this.#parts.coordinator, features),
     });
     for (const [protocol, translator] of this.#extensions.translators)
       broker.registerTranslator(protocol, translator);

@@ -11,18 +11,21 @@ import { readCheckpoint } from './recovery/checkpoint.js';
 import { Housekeeping } from './recovery/housekeeping.js';
 import { LiveExtents } from './records/live-extents.js';
 import { Pipeline } from './records/pipeline.js';
+import { raiseFormat } from './recovery/raise-format.js';
 import { Recovery } from './recovery/recovery.js';
 import { Snapshot } from './recovery/snapshot.js';
 import { RecordType, visitRecords } from './records/records.js';
 import { NO_PEERS } from './ports/live-peers.js';
 import { notOwner, UNCONTESTED } from './ports/leadership.js';
 import { MessageEvents } from './ports/observer.js';
+import { newFeaturesIn } from './ports/store-features.js';
 import { ChannelIds } from './queue/state/channels.js';
 import type { GroupedQueue } from './queue/state/grouped-queue.js';
 import { QueueService } from './queue/queue-service.js';
 import { QueueStore } from './queue/state/queue-store.js';
 import { Changes } from './registry/changes.js';
 import { RegistryStore } from './registry/registry-store.js';
+import type { Change } from './registry/types.js';
 
 /** Estimated memory per alias. */
 const ALIAS_BYTES = 300;
@@ -46,12 +49,14 @@ export class BrokerLife {
   #housekeeping: Housekeeping | undefined;
   #outboxPort: OutboxRouter | undefined;
   readonly #lastCheckpoint: () => boolean;
+  readonly #requireOnAllNodes: BrokerOptions['requireOnAllNodes'];
   #closing: Promise<void> | undefined;
   #writesAgainSoon = false;
   #shrinksSoon = false;
 
   constructor(options: BrokerOptions) {
     this.#lastCheckpoint = options.lastCheckpoint ?? (() => true);
+    this.#requireOnAllNodes = options.requireOnAllNodes;
     const scheduler = new Scheduler(options.clock);
     const timeouts = new Timeouts();
     this.core = {
@@ -69,6 +74,7 @@ export class BrokerLife {
       timeouts,
       translators: new Map(),
       routers: new Map(),
+      pendingFormats: new Set(),
       limits: { ...DEFAULT_CORE_LIMITS, ...options.limits },
     };
     this.core.queues.directory.partition = options.peerPartitions?.partition ?? 0;
@@ -243,6 +249,15 @@ export class BrokerLife {
     this.#outboxPort?.stop();
     this.logs.closeAll();
     this.live.close();
+  }
+
+  /** Applies registry changes. If they use a store feature for the first time, the store's format is raised first. */
+  change(changes: readonly Change[]): Promise<readonly number[]> {
+    const features = newFeaturesIn(changes, this.registry);
+    const housekeeping = this.#housekeeping;
+    if (features.length === 0 || housekeeping === undefined) return this.changes.change(changes);
+    const parts = { state: this, housekeeping, requireOnAllNodes: this.#requireOnAllNodes };
+    return raiseFormat(parts, features, () => this.changes.change(changes));
   }
 
   checkpoint(): Promise<void> {

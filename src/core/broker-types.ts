@@ -31,6 +31,8 @@ export interface BrokerOptions {
   readonly leadership?: Leadership;
   /** Default: none, so this partition holds all channels. */
   readonly peerPartitions?: PeerPartitions;
+  /** Throws unless every node of the cluster has these store features. Default: there are no other nodes. */
+  readonly requireOnAllNodes?: (features: readonly string[]) => void;
   /** Whether `close` writes a last checkpoint. Default: true. False when a caught-up follower is waiting. */
   readonly lastCheckpoint?: () => boolean;
 }

@@ -28,6 +28,8 @@ export interface CoreContext {
   readonly translators: Map<string, Translator>;
   readonly routers: Map<string, DeadLetterRouter>;
   readonly limits: CoreLimits;
+  /** The store formats that are being introduced. Checkpoints have them before the registry does (see `raiseFormat`). */
+  readonly pendingFormats: Set<{ readonly format: number }>;
   /** Set when the test API gets its first fault. */
   faults?: FaultHooks;
 }

@@ -193,7 +193,7 @@ export class LocalBroker implements OpenBroker {
 
   async change(changes: readonly Change[]): Promise<readonly number[]> {
     if (!this.#core.leadership.held) throw notOwner();
-    const done = await this.#life.changes.change(changes);
+    const done = await this.#life.change(changes);
     this.#queues.dispatcher.serveDirty();
     return done;
   }

@@ -2,6 +2,7 @@ import type { Clock } from '../../base/clock.js';
 import type { Log } from '../../base/log.js';
 import { ForwardedConnections } from '../../cluster/connections.js';
 import type { Bus, Coordinator, MemberAbout } from '../../cluster/contract.js';
+import { withFeatures } from '../../cluster/features.js';
 import { openNatsBus } from '../../cluster/nats/bus.js';
 import { connectNats } from '../../cluster/nats/connection.js';
 import { openNatsCoordinator } from '../../cluster/nats/coordinator.js';
@@ -71,7 +72,7 @@ export async function joinCluster(parts: {
     const coordinator = await openNatsCoordinator({
       nc,
       id,
-      about,
+      about: () => withFeatures(about()),
       bucket: bucketName(parts.config),
       bytesMax: streams.bucketBytes,
       replicas: nats.replicas,

@@ -1,6 +1,5 @@
 import { deferred } from '../../base/deferred.js';
 import type { MemberAbout } from '../../cluster/contract.js';
-import { CALLS_VERSION } from '../../cluster/older-nodes.js';
 import { claimOf } from '../../cluster/partitions/claims.js';
 import type { ControllerElection } from '../../cluster/partitions/controller-election.js';
 import type { JournalRequest } from '../../cluster/partitions/replica.js';
@@ -157,8 +156,7 @@ export class Membership {
 
   async #join(isRetry: boolean): Promise<Cluster> {
     const { config, isPatient = false } = this.#parts;
-    const about = (): MemberAbout => ({ ...this.#parts.about(), callsVersion: CALLS_VERSION });
-    const cluster = await joinCluster({ ...this.#parts, about, id: this.#id, isRetry });
+    const cluster = await joinCluster({ ...this.#parts, id: this.#id, isRetry });
     try {
       requirePartitions(config, await cluster.partitionCount());
       // Now, so that a node never reports ready and then finds that a partition's streams cannot be created.

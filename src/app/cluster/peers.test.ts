@@ -3,7 +3,7 @@ import { ManualClock } from '../../base/clock.js';
 import { SystemIds } from '../../base/ids.js';
 import { silentLog } from '../../base/log.js';
 import type { Bus, Coordinator, Member } from '../../cluster/contract.js';
-import { CALLS_VERSION } from '../../cluster/older-nodes.js';
+import { withFeatures } from '../../cluster/features.js';
 import { BrokerError } from '../../core/errors.js';
 import { Backups } from '../../ops/backup/backups.js';
 import type { Peers } from '../../ops/peers.js';
@@ -13,7 +13,7 @@ import { peersOn } from './peers.js';
 const NODES: readonly (Member & { readonly says: string })[] = [
   { id: 'a', about: { host: 'host-a' }, says: 'nobody serves' },
   { id: 'b', about: { host: 'host-b' }, says: 'The target node does not provide service' },
-  { id: 'c', about: { callsVersion: CALLS_VERSION }, says: 'The target node does not provide service' },
+  { id: 'c', about: withFeatures({}), says: 'The target node does not provide service' },
   { id: 'd', about: { host: 'host-d' }, says: 'Timed out at' },
 ];
 

@@ -1,6 +1,6 @@
 import type { Log } from '../../base/log.js';
 import type { Bus, Coordinator, Member } from '../../cluster/contract.js';
-import { isMissingService, isOlder, upgradeAdvice } from '../../cluster/older-nodes.js';
+import { announces, isMissingService, upgradeAdvice } from '../../cluster/features.js';
 import { BrokerError } from '../../core/errors.js';
 import type { Peers } from '../../ops/peers.js';
 
@@ -25,7 +25,7 @@ export function peersOn(bus: Bus, coordinator: Coordinator, log: Log): Peers {
     } catch (cause) {
       if (!isMissingService(cause)) throw cause;
       const lack = `cannot answer ${service} requests`;
-      throw isOlder(member)
+      throw member.about !== undefined && !announces(member, `ops.${service}`)
         ? new OlderNode('unavailable', `${upgradeAdvice(member)}: it ${lack}`, { cause })
         : new BrokerError('unavailable', `Node ${member.id} ${lack} yet. Try again`, { cause });
     }

@@ -3,6 +3,7 @@ import type { Log } from '../../base/log.js';
 import { within } from '../../base/within.js';
 import { partitionCountIn } from '../../cluster/catalog/records.js';
 import type { MemberAbout } from '../../cluster/contract.js';
+import { requireOnAllNodes } from '../../cluster/features.js';
 import { pause } from '../../cluster/held-calls.js';
 import type { ClusterNode } from '../../cluster/node.js';
 import { ControllerElection } from '../../cluster/partitions/controller-election.js';
@@ -192,7 +193,14 @@ export class ClusterRoot implements Instance, RunningBroker {
   #partitionsStage(): Stage {
     const { config, clock, ids, log, limits } = this.#parts;
     const membership = this.#membership;
-    const options = { clock, ids, events: this.events, log: log.child({ component: 'broker' }) };
+    const options = {
+      clock,
+      ids,
+      events: this.events,
+      log: log.child({ component: 'broker' }),
+      requireOnAllNodes: (features: readonly string[]) =>
+        requireOnAllNodes(membership.cluster.coordinator, features),
+    };
     return {
       name: 'partitions',
       start: async () => {

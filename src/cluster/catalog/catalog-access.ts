@@ -2,8 +2,10 @@ import type { Timer } from '../../base/clock.js';
 import type { IdSource } from '../../base/ids.js';
 import type { OpenBroker } from '../../core/broker.js';
 import { BrokerError } from '../../core/errors.js';
+import { newFeaturesIn } from '../../core/ports/store-features.js';
 import type { Change } from '../../core/registry/types.js';
 import type { Claim } from '../contract.js';
+import { requireOnAllNodes } from '../features.js';
 import { HeldCalls } from '../held-calls.js';
 import type { Links } from '../remote/links.js';
 import type { Catalog } from './catalog.js';
@@ -95,6 +97,8 @@ export class CatalogAccess {
   change(changes: readonly Change[]): Promise<readonly number[]> {
     return this.pass(async () => {
       if (this.#controller !== undefined) return this.#controller.catalogLeader.change(changes);
+      // The catalog leader checks this too, unless it is itself the older node.
+      requireOnAllNodes(this.#parts.coordinator, newFeaturesIn(changes, this.catalog.registry));
       const { controller } = this.#follower;
       if (controller === undefined) throw new BrokerError('unavailable', NO_CONTROLLER);
       try {

@@ -1,15 +1,22 @@
 import type { Clock } from '../../base/clock.js';
 import { deferred, type Deferred } from '../../base/deferred.js';
-import type { Bus, BusStream, Claim } from '../contract.js';
+import type { Log } from '../../base/log.js';
+import { featuresInUse } from '../../core/ports/store-features.js';
+import type { Bus, BusStream, Claim, Coordinator, Member } from '../contract.js';
+import { announces, upgradeAdvice } from '../features.js';
 import type { Catalog, Fact } from './catalog.js';
 import { CATALOG_SERVICE, factFrames, Frame, frame } from './frames.js';
 
 /** The most unapplied batches that a follower may have. Beyond that, it must reconnect and reload. */
 const BEHIND_MAX = 100_000;
+/** Each refused node is logged once. After this many, the list starts again. */
+const REFUSED_LOGGED_MAX = 100;
 
 export interface CatalogFollowersParts {
   readonly catalog: Catalog;
   readonly bus: Bus;
+  readonly coordinator: Coordinator;
+  readonly log: Log;
   readonly claim: Pick<Claim, 'held' | 'leaseLeftMs'>;
   readonly clock: Clock;
   readonly monotonicMs: () => number;
@@ -19,11 +26,12 @@ export interface CatalogFollowersParts {
 export class CatalogFollowers {
   readonly #parts: CatalogFollowersParts;
   readonly #all = new Set<FollowerConnection>();
+  readonly #refused = new Set<string>();
   readonly #unserve: () => void;
 
   constructor(parts: CatalogFollowersParts) {
     this.#parts = parts;
-    this.#unserve = parts.bus.serve(CATALOG_SERVICE, { stream: (_from, stream) => this.#serve(stream) });
+    this.#unserve = parts.bus.serve(CATALOG_SERVICE, { stream: (from, stream) => this.#serve(from, stream) });
   }
 
   publish(facts: readonly Fact[]): void {
@@ -44,7 +52,25 @@ export class CatalogFollowers {
     await Promise.all([...this.#all].map((follower) => follower.end()));
   }
 
-  async #serve(stream: BusStream): Promise<void> {
+  /** A node that lacks a feature of the store gets no catalog, so it serves no clients and takes no partitions. */
+  #admits({ id }: Member): boolean {
+    const { catalog, coordinator, log } = this.#parts;
+    const member = coordinator.members().find((one) => one.id === id) ?? { id };
+    const missing = featuresInUse(catalog.registry).filter((feature) => !announces(member, feature));
+    // Until its heartbeat arrives, a node is refused without a warning. It keeps trying.
+    if (missing.length > 0 && member.about !== undefined && !this.#refused.has(id)) {
+      if (this.#refused.size >= REFUSED_LOGGED_MAX) this.#refused.clear();
+      this.#refused.add(id);
+      log.warn(`Refused a node because the cluster uses ${missing.join(', ')}. ${upgradeAdvice(member)}`);
+    }
+    return missing.length === 0;
+  }
+
+  async #serve(from: Member, stream: BusStream): Promise<void> {
+    if (!this.#admits(from)) {
+      stream.abort();
+      return;
+    }
     const follower = new FollowerConnection(stream, this.#parts);
     this.#all.add(follower);
     follower.publish(factFrames(this.#parts.catalog.facts()));

@@ -12,8 +12,8 @@ import {
 } from '../../core/ports/placement.js';
 import { fromAnotherNode, type CatalogAccess } from '../catalog/catalog-access.js';
 import type { Bus, Member } from '../contract.js';
+import { isOlder, upgradeAdvice } from '../features.js';
 import { HOLD_MS, pause } from '../held-calls.js';
-import { isOlder, upgradeAdvice } from '../older-nodes.js';
 import { NotHere } from '../partitions/partition.js';
 import type { Links } from '../remote/links.js';
 import type { ClusterBroker, OwnPartitions } from './cluster-broker.js';

@@ -1,16 +1,23 @@
-import { expect, it, onTestFinished } from 'vitest';
+import { expect, it, onTestFinished, vi } from 'vitest';
 import { MemoryCluster } from '../../../test/support/cluster/memory-cluster.js';
 import { message, named } from '../../../test/support/core/peer-brokers.js';
 import { ByteReader, ByteWriter } from '../../base/bytes.js';
 import { writePeeked } from './answer-codec.js';
-import type { Attachment } from './attachment.js';
+import { Attachment } from './attachment.js';
 import { askTake } from './browse-calls.js';
+import { Ask } from './protocol.js';
 import { NamesOut, readValue } from './values.js';
 
-it('browses and takes messages through a node that has no partitions', async () => {
+it.each([
+  ['as calls of their own when the leader announces them', true],
+  ['inside a peek when the leader announces nothing', false],
+])('browses and takes messages of another node %s', async (_title, isAnnounced) => {
   const cluster = new MemoryCluster({ partitions: 2 });
   onTestFinished(() => cluster.stop());
-  await cluster.join();
+  const leader = await cluster.join();
+  if (!isAnnounced) leader.announce = (about) => about;
+  const calls = vi.spyOn(Attachment.prototype, 'call');
+  onTestFinished(() => calls.mockRestore());
   const { broker } = await cluster.join('gateway');
   const names = ['q0', 'q1', 'q2', 'q3', 'q4'].map(named);
   const channel = named('from');
@@ -29,6 +36,10 @@ it('browses and takes messages through a node that has no partitions', async () 
   expect(await broker.take({ channel, orders, reason: '', client: '' })).toEqual(
     names.map(() => ({ status: 'taken' })),
   );
+  const kinds = calls.mock.calls
+    .map(([kind]) => kind)
+    .filter((kind) => kind === Ask.peek || kind >= Ask.browse);
+  expect(kinds).toEqual(isAnnounced ? [Ask.browse, Ask.take] : [Ask.peek, Ask.peek]);
   for (const name of names) {
     const found = (await broker.peek(name, 10)).map(({ message: { id, body, tags } }) => ({
       id,
@@ -40,7 +51,7 @@ it('browses and takes messages through a node that has no partitions', async () 
   expect(await broker.peek(channel, 10)).toEqual([]);
 });
 
-it('says that the leader must be upgraded when it answers as to a peek', async () => {
+it('names the leader to upgrade when it answers the hidden call as a plain peek', async () => {
   const call = (_kind: number, write: (w: ByteWriter) => void, read: (r: ByteReader) => unknown) => {
     const [request, answer] = [new ByteWriter(), new ByteWriter()];
     write(request);

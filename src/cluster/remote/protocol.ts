@@ -29,7 +29,18 @@ export const Ask = {
   cancel: 15,
   advance: 16,
   unsubscribe: 17,
+  // Calls that were added later. Send them only to a node that announces them (see ../features.ts).
+  browse: 18,
+  take: 19,
 } as const;
+
+/** Whether a message of this kind is answered. */
+export function isCall(kind: number): boolean {
+  return kind < Ask.consume || kind > Ask.unsubscribe;
+}
+
+/** Writes the part of a message that follows its kind and id. */
+export type WriteBody = (w: ByteWriter, names: NamesOut) => void;
 
 /** The number of a settlement that nobody waits for. */
 export const UNANSWERED = 0;

@@ -13,7 +13,8 @@ import { EndlessLeases } from './endless-leases.js';
 import { forCaller, type Session, type SessionListener } from './link.js';
 import { readMessages } from './outgoing-codec.js';
 import { answerBrowseCall, type BrowseCall } from './browse-calls.js';
-import { Ask, Outlet, Tell, UNANSWERED } from './protocol.js';
+import { writeAnswerInPeek } from './browse-in-peek.js';
+import { Ask, isCall, Outlet, Tell, UNANSWERED } from './protocol.js';
 import { readReceive, readSendOptions, readSettle, UNSEEN } from './request-codec.js';
 import { ServedConsumer, type ConsumerHost, type ConsumerTerms } from './served-consumer.js';
 import { ServedSubscriptions } from './served-subscriptions.js';
@@ -65,7 +66,7 @@ export class ServedPartition implements SessionListener, ConsumerHost {
     if (this.#state !== 'serving') return;
     const kind = r.u8();
     const id = r.varint();
-    if (kind >= Ask.consume) {
+    if (!isCall(kind)) {
       this.#hear(kind, id, r);
       return;
     }
@@ -122,7 +123,13 @@ export class ServedPartition implements SessionListener, ConsumerHost {
           BrowseCall?,
         ];
         if (call === undefined) this.#answer(id, partition.peek(channel, max, options), answers.writePeeked);
-        else this.#answer(id, answerBrowseCall(partition, call), (w, write, names) => write(w, names));
+        else this.#answer(id, answerBrowseCall(partition, call), writeAnswerInPeek);
+        return;
+      }
+      case Ask.browse:
+      case Ask.take: {
+        const call = { [kind === Ask.take ? 'take' : 'browse']: readValue(r) } as BrowseCall;
+        this.#answer(id, answerBrowseCall(partition, call), (w, write, names) => write(w, names));
         return;
       }
       case Ask.purge: {

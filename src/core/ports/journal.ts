@@ -126,6 +126,8 @@ export interface Journal {
 
   /** Resolves when everything appended before is durable. */
   flush(): Promise<void>;
+  /** Durably records that only versions which read this format may open the store. Without it, the checkpoints' format says so. */
+  raiseFormat?(format: number): Promise<void>;
   /** Stores a checkpoint atomically, and may delete older ones. Resolves when it is durable. */
   writeCheckpoint(position: Position, parts: readonly Uint8Array[]): Promise<void>;
   /**

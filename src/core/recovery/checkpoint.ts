@@ -5,6 +5,7 @@ import { BrokerError } from '../errors.js';
 import { EventLog } from '../log/event-log.js';
 import type { LogService } from '../log/log-service.js';
 import type { LogSettings } from '../log-types.js';
+import { featuresInUse, formatFor, newestFeatureFormat } from '../ports/store-features.js';
 import type { DedupEntry, GroupedQueue, Queue } from '../queue/state/grouped-queue.js';
 import { CHUNK_SLOTS, State } from '../queue/state/message-table.js';
 import type { QueueService } from '../queue/queue-service.js';
@@ -21,6 +22,7 @@ import { restoreTable, usedOf } from './table-image.js';
  * loading takes one read.
  */
 const MAGIC = 0x31435150;
+/** The format of a store that uses none of `STORE_FEATURES`. A feature raises the number, and the layout stays the same. */
 const VERSION = 3;
 const HEAD_BYTES = 16;
 const DESCRIPTION_SHARE_MAX = 1 / 8;
@@ -65,7 +67,8 @@ export function writeCheckpoint(
   writeRetired(w, core);
   const head = new ByteWriter(HEAD_BYTES);
   head.u32(MAGIC);
-  head.u32(VERSION);
+  const pending = [...core.pendingFormats].map(({ format }) => format);
+  head.u32(Math.max(VERSION, formatFor(featuresInUse(registry)), ...pending));
   head.u64(w.length);
   const padding = new Uint8Array((8 - (w.length % 8)) % 8);
   const parts: Uint8Array[] = [head.buffer.subarray(0, HEAD_BYTES), w.buffer.subarray(0, w.length), padding];
@@ -205,10 +208,11 @@ export function readCheckpoint(state: PartitionState, data: Uint8Array, owned = 
   if (head.u32() !== MAGIC)
     throw new BrokerError('internal', 'Cannot read the checkpoint: its header is invalid');
   const version = head.u32();
-  if (version !== VERSION && version !== 1) {
+  const newest = Math.max(VERSION, newestFeatureFormat());
+  if (version > newest || (version < VERSION && version !== 1)) {
     throw new BrokerError(
       'internal',
-      `Cannot read checkpoint format ${String(version)}: this version of Polymq supports formats up to ${String(VERSION)}`,
+      `Cannot read checkpoint format ${String(version)}: this version of Polymq supports formats up to ${String(newest)}. Use the version that wrote it, or a newer one`,
     );
   }
   const isFormat1 = version === 1;

@@ -2,6 +2,7 @@ import { BrokerError } from '../errors.js';
 import { setAsideEvent } from '../log/damaged-events.js';
 import { DamagedBytes } from '../ports/journal.js';
 import type { Journal, Position } from '../ports/journal.js';
+import { featuresInUse, formatFor } from '../ports/store-features.js';
 import { State } from '../queue/state/message-table.js';
 import { BodyWriter, Losses } from '../records/body-writer.js';
 import { readCheckpoint, writeCheckpoint, type PartitionState } from './checkpoint.js';
@@ -142,6 +143,7 @@ export async function importStates(
   for (const share of shares) await place(share);
   for (const { state } of shares.toReversed()) {
     const { journal } = state.core;
+    await journal.raiseFormat?.(formatFor(featuresInUse(state.registry)));
     await journal.writeCheckpoint(journal.position, writeCheckpoint(state, []));
   }
   return figures;

@@ -4,6 +4,7 @@ import { EventLog } from '../log/event-log.js';
 import type { LogService } from '../log/log-service.js';
 import type { LogSettings } from '../log-types.js';
 import { DEFAULT_LOG_SETTINGS } from '../log-types.js';
+import { requireKnownFeature, STORE_FEATURE_KIND } from '../ports/store-features.js';
 import { setExtras } from '../queue/enqueue/enqueue-record.js';
 import type { GroupedQueue, Queue } from '../queue/state/grouped-queue.js';
 import { applyTransfer } from '../queue/dead-letter/mover.js';
@@ -277,6 +278,7 @@ export class Recovery implements RecordVisitor {
   }
 
   registryPut(kind: string, key: string, version: number, value: string): void {
+    if (kind === STORE_FEATURE_KIND) requireKnownFeature(key);
     this.#parts.registry.put({ kind, key, version, value: JSON.parse(value) }, value.length);
   }
 

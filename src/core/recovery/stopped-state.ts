@@ -57,6 +57,7 @@ export function emptyState({ journal, clock, log }: StoppedParts): PartitionStat
     timeouts: new Timeouts(),
     translators: new Map(),
     routers: new Map(),
+    pendingFormats: new Set(),
     limits: DEFAULT_CORE_LIMITS,
   };
   const queues = new QueueService(core, new ChannelIds());

@@ -1,10 +1,11 @@
 import { join } from 'node:path';
 import { BrokerError } from '../../core/errors.js';
+import { newestFeatureFormat } from '../../core/ports/store-features.js';
 import type { FileLayer } from './files/file-layer.js';
 import { readWhole, writeWhole } from './files/files.js';
 import { FORMAT_FILE } from './layout.js';
 
-/** The newest format this program writes, and the oldest it can upgrade. */
+/** The format of a store that uses none of `STORE_FEATURES`. */
 export const FORMAT = 1;
 
 /** The contents of a store's format file. */
@@ -27,10 +28,11 @@ export async function readFormat(files: FileLayer, directory: string): Promise<S
       `${path} is damaged. Restore it from a backup or see docs/storage.md`,
     );
   }
-  if (fields.format > FORMAT) {
+  const newest = Math.max(FORMAT, newestFeatureFormat());
+  if (fields.format > newest) {
     throw new BrokerError(
       'precondition',
-      `The store in ${directory} has format ${fields.format}, but this version of Polymq supports formats up to ${FORMAT}. ` +
+      `The store in ${directory} has format ${fields.format}, but this version of Polymq supports formats up to ${newest}. ` +
         'Use the version that wrote it, or a newer one',
     );
   }
@@ -40,6 +42,14 @@ export async function readFormat(files: FileLayer, directory: string): Promise<S
 /** Replaces the format file atomically and durably. */
 export async function writeFormat(files: FileLayer, directory: string, format: StoreFormat): Promise<void> {
   await writeWhole(files, directory, FORMAT_FILE, [Buffer.from(`${JSON.stringify(format)}\n`)]);
+}
+
+/** Does nothing if the store has this format or a newer one. */
+export async function raiseFormat(files: FileLayer, directory: string, format: number): Promise<void> {
+  if (format <= FORMAT) return;
+  const before = await readFormat(files, directory);
+  if (before === undefined) throw new BrokerError('internal', `${join(directory, FORMAT_FILE)} is missing`);
+  if (before.format < format) await writeFormat(files, directory, { ...before, format });
 }
 
 function parse(text: string): StoreFormat | undefined {

@@ -60,7 +60,7 @@ export async function openDiskJournal(options: DiskJournalOptions): Promise<Jour
     const before = await readFormat(files, directory);
     if (before === undefined) await refuseForeign(files, directory);
     const format = {
-      format: FORMAT,
+      format: before?.format ?? FORMAT,
       extentBytes: before?.extentBytes ?? wholeExtent(options.extentBytes ?? DEFAULT_EXTENT_BYTES),
       epoch: (before?.epoch ?? 0) + 1,
     };

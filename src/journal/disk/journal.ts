@@ -13,6 +13,7 @@ import { checkEntry } from '../../core/ports/journal.js';
 import { Arenas } from '../recent/arenas.js';
 import { Checkpoints } from './checkpoints.js';
 import type { DirectoryLock, FileLayer } from './files/file-layer.js';
+import { raiseFormat } from './format.js';
 import { Reader } from './read/reader.js';
 import { RecentBytes } from '../recent/recent-bytes.js';
 import { damageError, scanLog, settleLog } from './recovery/recovery.js';
@@ -207,6 +208,14 @@ export class DiskJournal implements Journal {
     this.#freeDiscarded();
     // The caller may need the room for its next write.
     if (this.#usesReserve) await this.#segments.idle();
+  }
+
+  raiseFormat(format: number): Promise<void> {
+    const write = this.#checkpointing.then(() =>
+      raiseFormat(this.#options.files, this.#options.directory, format),
+    );
+    this.#checkpointing = write.catch(() => undefined);
+    return write;
   }
 
   writeCheckpoint(position: Position, parts: readonly Uint8Array[]): Promise<void> {

@@ -97,6 +97,21 @@ async function replayed(journal: Journal): Promise<string[]> {
 const numbered = (from: number, to: number): string[] =>
   Array.from({ length: to - from }, (_, i) => `entry ${from + i}`);
 
+it('stops a follower at an entry that it cannot apply, instead of skipping the entry', async () => {
+  const rig = new Rig();
+  const { journal } = await rig.lead(1);
+  const follower = await rig.finish(rig.open(deferred<number>().promise).journal);
+  let failure: unknown;
+  follower
+    .replay(0, (_position, payload) => {
+      if (Buffer.from(payload).toString().startsWith('unknown')) throw new RangeError('Unknown record');
+    })
+    .catch((error: unknown) => (failure = error));
+  await rig.append(journal, ['unknown', ...Array.from({ length: 10 }, () => 'known')]);
+  await rig.pass(1_000);
+  expect(failure).toEqual(new RangeError('Unknown record'));
+});
+
 describe('successive leaders of the journal', () => {
   it('keep only the fencing records that a checkpoint still needs', async () => {
     const rig = new Rig();

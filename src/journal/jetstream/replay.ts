@@ -57,6 +57,8 @@ export class Replay {
   readonly #from: number;
   #next: number;
   #own: FencingRecord | undefined;
+  /** True while the reader applies a message, and afterwards if that threw. The reader has then moved past the entry that failed. */
+  #isApplying = false;
 
   /** `from` is the first sequence to read. */
   constructor(parts: ReplayParts, reader: LogReader, from: number) {
@@ -114,8 +116,8 @@ export class Replay {
         );
         if (this.#reader.strays > 0 && (await this.#isBehind())) throw fellBehind();
       } catch (error) {
-        // A request that fails is repeated at the next poll. An inconsistent log ends the replay.
-        if (error instanceof FellBehindError || isInternal(error)) throw error;
+        // A request that fails is repeated at the next poll. An inconsistent log or an unreadable entry ends the replay.
+        if (this.#isApplying || error instanceof FellBehindError || isInternal(error)) throw error;
       }
       await new Promise<void>((resolve) => {
         state.wake = resolve;
@@ -130,9 +132,19 @@ export class Replay {
    * and if it does, the following messages do not fit.
    */
   async #take(message: StoredMessage): Promise<void> {
-    if (message.seq === this.#own?.epoch) this.#reader.take({ ...message, payload: this.#own.payload });
-    else if (!this.#reader.takeIfNext(message)) this.#reader.take(await byVote(this.#parts, message));
+    const own = message.seq === this.#own?.epoch ? { ...message, payload: this.#own.payload } : undefined;
+    if (own !== undefined || !this.#apply(() => this.#reader.takeIfNext(message))) {
+      const voted = own ?? (await byVote(this.#parts, message));
+      this.#apply(() => this.#reader.take(voted));
+    }
     this.#next = message.seq + 1;
+  }
+
+  #apply<T>(take: () => T): T {
+    this.#isApplying = true;
+    const result = take();
+    this.#isApplying = false;
+    return result;
   }
 
   /**

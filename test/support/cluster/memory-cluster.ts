@@ -4,7 +4,8 @@ import { deferred } from '../../../src/base/deferred.js';
 import { SystemIds } from '../../../src/base/ids.js';
 import { silentLog } from '../../../src/base/log.js';
 import { nextTurn } from '../../../src/base/turn.js';
-import type { Claim, Coordinator, Member } from '../../../src/cluster/contract.js';
+import type { Claim, Coordinator, Member, MemberAbout } from '../../../src/cluster/contract.js';
+import { withFeatures } from '../../../src/cluster/features.js';
 import { ClusterNode, type NodeParts } from '../../../src/cluster/node.js';
 import { claimOf } from '../../../src/cluster/partitions/claims.js';
 import type { Broker } from '../../../src/core/broker-api.js';
@@ -32,6 +33,8 @@ export interface MemoryNode {
   readonly node: ClusterNode;
   readonly broker: Broker;
   readonly bus: MemoryBus;
+  /** Completes the node's heartbeat. Replace it to make the node look like an older release. */
+  announce: (about: MemberAbout) => MemberAbout;
   /** Becomes home, which nobody may be. */
   beHome(): Promise<void>;
   /** Hands its partitions over, and closes. */
@@ -87,6 +90,7 @@ export class MemoryCluster {
       node,
       broker: node.broker,
       bus,
+      announce: withFeatures,
       beHome: async () => {
         const claim = (await coordinator.claim(claimOf(CONTROLLER))) as Claim;
         home = claim;
@@ -165,7 +169,7 @@ export class MemoryCluster {
 
   #coordinatorOf(id: string): Coordinator {
     const members = (): readonly Member[] =>
-      this.nodes.map((one) => ({ id: one.id, about: one.node.about() }));
+      this.nodes.map((one) => ({ id: one.id, about: one.announce(one.node.about()) }));
     const watch = (seen: () => void): (() => void) => {
       const told = (): void => {
         if (this.#watchers.has(told)) seen();

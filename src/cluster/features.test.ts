@@ -1,0 +1,145 @@
+import { mkdtemp, readFile, rm } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
+import { MemoryCluster } from '../../test/support/cluster/memory-cluster.js';
+import { SystemClock } from '../base/clock.js';
+import { silentLog } from '../base/log.js';
+import { openBroker } from '../core/broker.js';
+import type { Journal } from '../core/ports/journal.js';
+import { featuresInUse, STORE_FEATURES, useStoreFeature } from '../core/ports/store-features.js';
+import { exportState, importState } from '../core/recovery/portable.js';
+import { openDiskJournal } from '../journal/disk/index.js';
+import { MemoryJournal } from '../journal/memory/index.js';
+import type { MemberAbout } from './contract.js';
+
+/** A feature that exists only here. Deleting it from the table turns this build into an older version. */
+const FEATURE = 'test-records';
+const FORMAT = 1_000;
+const base = { clock: new SystemClock(), log: silentLog };
+const asOlderRelease = (about: MemberAbout): MemberAbout => ({ ...about, host: 'old-host' });
+
+beforeEach(() => void STORE_FEATURES.set(FEATURE, FORMAT));
+afterEach(() => void STORE_FEATURES.delete(FEATURE));
+
+async function checkpointFormat(journal: Journal): Promise<number> {
+  return Buffer.from((await journal.checkpoint())?.data ?? []).readUInt32LE(4);
+}
+
+async function diskStore(): Promise<{ open: () => Promise<Journal>; formatFile: () => Promise<string> }> {
+  const directory = await mkdtemp(join(tmpdir(), 'polymq-features-'));
+  onTestFinished(() => rm(directory, { recursive: true, force: true }));
+  return {
+    open: () => openDiskJournal({ ...base, directory, minFreeBytes: 0 }),
+    formatFile: () => readFile(join(directory, 'format'), 'utf8'),
+  };
+}
+
+describe('a feature that needs new records, on one node', () => {
+  it('leaves the released formats in place until it is used', async () => {
+    const store = await diskStore();
+    const broker = await openBroker({ ...base, journal: await store.open() });
+    await broker.change([{ do: 'put', kind: 'other', key: FEATURE, value: 1 }]);
+    await broker.close();
+    expect(JSON.parse(await store.formatFile())).toMatchObject({ format: 1 });
+    const journal = await store.open();
+    expect(await checkpointFormat(journal)).toBe(3);
+    await journal.close();
+  });
+
+  it('makes an older version refuse the store, also after a restart and after an export and import', async () => {
+    const [store, copy] = [await diskStore(), await diskStore()];
+    const broker = await openBroker({ ...base, journal: await store.open() });
+    await broker.change([useStoreFeature(FEATURE)]);
+    await broker.close();
+    const [from, to] = [await store.open(), await copy.open()];
+    await importState({ ...base, journal: to }, exportState({ ...base, journal: from }));
+    await to.close();
+
+    STORE_FEATURES.delete(FEATURE);
+    for (const { open, formatFile } of [store, copy]) {
+      const before = await formatFile();
+      await expect(open()).rejects.toThrow(`has format ${FORMAT}, but this version of Polymq supports`);
+      expect(await formatFile()).toBe(before);
+    }
+  });
+
+  it('writes two checkpoints in the new format before it confirms, and an older version refuses them', async () => {
+    const journal = new MemoryJournal({});
+    const written = vi.spyOn(journal, 'writeCheckpoint');
+    const broker = await openBroker({ ...base, journal });
+    onTestFinished(() => broker.close());
+    await broker.change([useStoreFeature(FEATURE)]);
+    await broker.change([useStoreFeature(FEATURE)]);
+    const formats = written.mock.calls.map(([, parts]) => Buffer.concat(parts).readUInt32LE(4));
+    expect(formats).toEqual([FORMAT, FORMAT]);
+
+    STORE_FEATURES.delete(FEATURE);
+    const afterCrash = new MemoryJournal({ image: journal.crash(0) });
+    await expect(openBroker({ ...base, journal: afterCrash })).rejects.toThrow(
+      `Cannot read checkpoint format ${FORMAT}`,
+    );
+  });
+
+  it('is refused when no checkpoint can be written', async () => {
+    const journal = new MemoryJournal({});
+    vi.spyOn(journal, 'writeCheckpoint').mockRejectedValue(new Error('No space'));
+    const broker = await openBroker({ ...base, journal });
+    onTestFinished(() => broker.close());
+    await expect(broker.change([useStoreFeature(FEATURE)])).rejects.toThrow('no checkpoint could be written');
+    expect(featuresInUse(broker.registry)).toEqual([]);
+  });
+
+  it('is refused when an older node joins while the checkpoints are written', async () => {
+    const journal = new MemoryJournal({});
+    const written = vi.spyOn(journal, 'writeCheckpoint');
+    const requireOnAllNodes = (): void => {
+      if (written.mock.calls.length > 0) throw new Error('Upgrade that node');
+    };
+    const broker = await openBroker({ ...base, journal, requireOnAllNodes });
+    onTestFinished(() => broker.close());
+    await expect(broker.change([useStoreFeature(FEATURE)])).rejects.toThrow('Upgrade that node');
+    await broker.checkpoint();
+    expect(await checkpointFormat(journal)).toBe(3);
+  });
+});
+
+describe('a feature that needs new records, in a cluster', () => {
+  function newCluster(): MemoryCluster {
+    const cluster = new MemoryCluster({ partitions: 3 });
+    onTestFinished(() => cluster.stop());
+    return cluster;
+  }
+
+  it.each([
+    ['a follower', 1, 0],
+    ["the controller's leader", 0, 1],
+  ])('is refused, with the node to upgrade, while %s lacks it', async (_title, older, asked) => {
+    const cluster = newCluster();
+    const nodes = [await cluster.join(), await cluster.join()] as const;
+    const [olderNode, { broker }] = [nodes[older as 0 | 1], nodes[asked as 0 | 1]];
+    const { announce } = olderNode;
+    olderNode.announce = asOlderRelease;
+    await expect(broker.change([useStoreFeature(FEATURE)])).rejects.toThrow(
+      `Cannot use ${FEATURE} until every node of the cluster supports it. Node ${olderNode.id} on old-host runs an older`,
+    );
+    expect(featuresInUse(broker.registry)).toEqual([]);
+
+    olderNode.announce = announce;
+    await broker.change([useStoreFeature(FEATURE)]);
+    for (const node of nodes) expect(featuresInUse(node.broker.registry)).toEqual([FEATURE]);
+  });
+
+  it('keeps the catalog from an older node that joins later, until it is upgraded', async () => {
+    const cluster = newCluster();
+    await (await cluster.join()).broker.change([useStoreFeature(FEATURE)]);
+    const joining = cluster.join('gateway');
+    const late = cluster.nodes[1] as (typeof cluster.nodes)[number];
+    const { announce } = late;
+    late.announce = asOlderRelease;
+    await cluster.arrived();
+    expect(late.node.access.isCurrent).toBe(false);
+    late.announce = announce;
+    await joining;
+  });
+});

@@ -1,0 +1,77 @@
+// During a rolling upgrade, some nodes lack what newer nodes use. Every node announces its features, so that a caller can choose an
+// encoding that the other node knows, or name the node to upgrade. See docs/adr/0049.
+import { BrokerError } from '../core/errors.js';
+import { STORE_FEATURES } from '../core/ports/store-features.js';
+import type { Coordinator, Member, MemberAbout } from './contract.js';
+
+/**
+ * The calls and services that were added after the first release. Add each new one here, and never rename one. A node that announces
+ * nothing runs one of the first two releases: 939d9ab has none of these, and 95c202c has the services but not the calls.
+ */
+const NODE_FEATURES = [
+  // Calls to a partition (`Ask` in remote/protocol.ts).
+  'browse',
+  'take',
+  // Services of the admin API (`Peers`).
+  'ops.backup',
+  'ops.connections',
+  'ops.history',
+  'ops.trace',
+  // Services at a routing target (`Placement`).
+  'admin.resources',
+  'aws-admin-publish',
+] as const;
+
+export type NodeFeature = (typeof NODE_FEATURES)[number];
+
+/** The calls, services and record types that this version has. */
+function ownFeatures(): readonly string[] {
+  return [...NODE_FEATURES, ...STORE_FEATURES.keys()];
+}
+
+/** Adds this version's features to what a node reports in its heartbeat. */
+export function withFeatures(about: MemberAbout): MemberAbout {
+  return { ...about, features: ownFeatures().join(' ') };
+}
+
+/** Whether the member's last heartbeat listed the feature. */
+export function announces({ about }: Member, feature: string): boolean {
+  return String(about?.['features'] ?? '')
+    .split(' ')
+    .includes(feature);
+}
+
+/** Whether the member lacks any feature of this version. False until its first heartbeat has arrived. */
+export function isOlder(member: Member): boolean {
+  return member.about !== undefined && !ownFeatures().every((feature) => announces(member, feature));
+}
+
+/** Throws `precondition`, with the name of each node to upgrade, unless all other nodes announce these features. */
+export function requireOnAllNodes(
+  coordinator: Pick<Coordinator, 'self' | 'members'>,
+  features: readonly string[],
+): void {
+  for (const feature of features) {
+    const older = coordinator
+      .members()
+      .filter((member) => member.id !== coordinator.self.id && !announces(member, feature));
+    if (older.length === 0) continue;
+    throw new BrokerError(
+      'precondition',
+      `Cannot use ${feature} until every node of the cluster supports it. ${older.map(upgradeAdvice).join('. ')}`,
+    );
+  }
+}
+
+/** Whether a node answered that it has no such service, in the words of any release. A node that is still starting says so too. */
+export function isMissingService(error: unknown): boolean {
+  return (
+    error instanceof Error && /^(nobody serves|The target node does not provide service) /.test(error.message)
+  );
+}
+
+/** Names a node as `polymq cluster status` does. */
+export function upgradeAdvice({ id, about }: Member): string {
+  const host = about?.['host'] === undefined ? '' : ` on ${about['host']}`;
+  return `Node ${id}${host} runs an older version of Polymq. Upgrade that node`;
+}

@@ -1,0 +1,66 @@
+import { BrokerError } from '../errors.js';
+
+/**
+ * The features that need journal records which an earlier release cannot read, each with the store format that it requires. The first
+ * gets format 4, because the releases read checkpoints up to format 3, and each later one gets the next number. See docs/adr/0049.
+ */
+export const STORE_FEATURES = new Map<string, number>();
+
+/** The registry kind that lists the features which a store has begun to use. The key is the feature, and the value is its format. */
+export const STORE_FEATURE_KIND = 'store-feature';
+
+interface FeatureChange {
+  readonly do: 'put';
+  readonly kind: string;
+  readonly key: string;
+  readonly value: number;
+}
+
+/**
+ * The change that allows a feature to write its records, in every partition, once `Broker.change` has confirmed it. From then on,
+ * releases without the feature refuse the store. In a cluster, the change fails with `precondition` until every node has the feature.
+ */
+export function useStoreFeature(feature: string): FeatureChange {
+  const format = STORE_FEATURES.get(feature);
+  if (format === undefined) throw new BrokerError('internal', `Feature ${feature} is not in STORE_FEATURES`);
+  return { do: 'put', kind: STORE_FEATURE_KIND, key: feature, value: format };
+}
+
+/** The part of a registry that says which features a store uses. */
+interface UsedFeatures {
+  list(kind: string): readonly { readonly key: string; readonly value: unknown }[];
+}
+
+export function featuresInUse(registry: UsedFeatures): readonly string[] {
+  return registry.list(STORE_FEATURE_KIND).map(({ key }) => key);
+}
+
+/** The features that these changes use for the first time in this store. */
+export function newFeaturesIn(
+  changes: readonly { readonly do: string; readonly kind?: string; readonly key?: string }[],
+  registry: UsedFeatures,
+): readonly string[] {
+  return changes.flatMap(({ do: action, kind, key = '' }) =>
+    action === 'put' && kind === STORE_FEATURE_KIND && !featuresInUse(registry).includes(key) ? key : [],
+  );
+}
+
+/** The store format that these features require, or 0 if there are none. Throws `precondition` if this version lacks one of them. */
+export function formatFor(features: readonly string[]): number {
+  return Math.max(0, ...features.map(requireKnownFeature));
+}
+
+/** The newest store format that this version can read, or 0 if it has no feature that needs one. */
+export function newestFeatureFormat(): number {
+  return Math.max(0, ...STORE_FEATURES.values());
+}
+
+/** Returns the feature's format. */
+export function requireKnownFeature(feature: string): number {
+  const format = STORE_FEATURES.get(feature);
+  if (format !== undefined) return format;
+  throw new BrokerError(
+    'precondition',
+    `The store uses the feature '${feature}', which this version of Polymq does not have. Use the version that wrote it, or a newer one`,
+  );
+}

@@ -1,0 +1,50 @@
+import { BrokerError } from '../errors.js';
+import { formatFor } from '../ports/store-features.js';
+import type { PartitionState } from './checkpoint.js';
+import type { Housekeeping } from './housekeeping.js';
+
+/** A journal keeps two checkpoints and falls back to the older one, so both must have the new format. */
+const CHECKPOINTS_KEPT = 2;
+/** An attempt writes nothing if a registry change or a seek is in progress, or if the journal fails. */
+const ATTEMPTS_MAX = 20;
+
+interface RaiseFormatParts {
+  readonly state: PartitionState;
+  readonly housekeeping: Housekeeping;
+  readonly requireOnAllNodes: ((features: readonly string[]) => void) | undefined;
+}
+
+/**
+ * Makes the releases that lack `features` refuse this store, and then calls `record`, which writes the features to the registry.
+ * Because of this order, a feature that is in the registry is safe to use, even after a crash.
+ */
+export async function raiseFormat<T>(
+  { state, housekeeping, requireOnAllNodes }: RaiseFormatParts,
+  features: readonly string[],
+  record: () => Promise<T>,
+): Promise<T> {
+  const { journal, pendingFormats } = state.core;
+  const pending = { format: formatFor(features) };
+  requireOnAllNodes?.(features);
+  pendingFormats.add(pending);
+  try {
+    await journal.raiseFormat?.(pending.format);
+    // A checkpoint that is being written now still has the old format.
+    await housekeeping.idle();
+    const target = housekeeping.checkpoints + CHECKPOINTS_KEPT;
+    for (let attempt = 0; housekeeping.checkpoints < target; attempt++) {
+      if (attempt >= ATTEMPTS_MAX)
+        throw new BrokerError(
+          'unavailable',
+          `Cannot prepare the store for ${features.join(', ')}: no checkpoint could be written. Try again later`,
+        );
+      await journal.flush();
+      await housekeeping.run();
+    }
+    // An older node that joined meanwhile may have loaded an old checkpoint, and would follow the journal from there.
+    requireOnAllNodes?.(features);
+    return await record();
+  } finally {
+    pendingFormats.delete(pending);
+  }
+}
