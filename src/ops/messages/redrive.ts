@@ -13,7 +13,9 @@ import type { Queue, QueueReader, ReadMessage } from './queue-reader.js';
 import { refText } from './refs.js';
 import { noRoomText, Room } from './room.js';
 
-export type TakeResult = Json<'SelectionResults'>['results'][number];
+export type TakeResult = Json<'SelectionResults'>['results'][number] & {
+  readonly to?: ChannelName | undefined;
+};
 
 export interface Edit extends MessageEdit {
   /** Attributes to set, and with undefined to remove. All others stay as they are. */
