@@ -1,4 +1,7 @@
 import type { Delivery } from '../../../core/queue-types.js';
+import type { MessageBatch } from '../../kit/delivery/batch-source.js';
+import { requeue } from '../../kit/delivery/outcome.js';
+import { pause } from '../../kit/delivery/pause.js';
 import { postDetails, waitDetails } from '../../kit/outgoing/post-events.js';
 import { inProcessCall } from '../requests/in-process-call.js';
 import type { AwsServices, Call } from '../operation.js';
@@ -7,12 +10,21 @@ import { deleteAll } from '../sqs/receiving/deletion.js';
 import { readReceipt, type Receipt } from '../sqs/receiving/receipt.js';
 import { changeAll } from '../sqs/receiving/visibility.js';
 import type { RecordFilter } from './filter-criteria.js';
-import { PAYLOAD_BYTES_MAX, type Invocation } from './handler.js';
+import { PAYLOAD_BYTES_MAX, type Handler, type Invocation, type TriggerCounters } from './handler.js';
+import type { TriggerSettings } from './schema.js';
 import { sqsRecord, type SqsRecord } from './sqs-event.js';
 
+const POLL_MS = 20_000;
 const EMPTY_EVENT_BYTES = '{"Records":[]}'.length;
 /** Records are measured before their lease is known, so they get the longest receipt handle. */
 const LONGEST_LEASE_MS = 12 * 60 * 60 * 1000;
+
+export interface TriggerPlan {
+  readonly settings: TriggerSettings;
+  readonly handler: Handler;
+  readonly filter: RecordFilter | undefined;
+  readonly counters: TriggerCounters;
+}
 
 /** An invocation that has run to its end. */
 export type Completed = Exclude<Invocation, { readonly kind: 'aborted' }>;
@@ -27,7 +39,8 @@ export interface Item {
  * The messages of one invocation. While the batch fills and waits for the handler, their leases have no end, so that waiting never
  * costs a receive. The broker ends such leases when this node stops or dies. The visibility timeout starts with `begin`.
  */
-export class Batch {
+export class Batch implements MessageBatch {
+  readonly #plan: TriggerPlan;
   readonly #queue: Queue;
   readonly #services: AwsServices;
   readonly #call: Call;
@@ -36,33 +49,44 @@ export class Batch {
   #deliveries: Delivery[] = [];
   #bytes = EMPTY_EVENT_BYTES;
   #isAtPayloadLimit = false;
+  #hasBegun = false;
 
-  constructor(services: AwsServices, queue: Queue, consumer: string) {
-    this.#consumer = consumer;
+  constructor(services: AwsServices, queue: Queue, plan: TriggerPlan) {
+    this.#plan = plan;
+    this.#consumer = plan.handler.label;
     this.#services = services;
     this.#call = inProcessCall(services, 'trigger', {});
     this.#queue = queue;
   }
 
-  get size(): number {
-    return this.#deliveries.length;
+  get deliveries(): readonly Delivery[] {
+    return this.#deliveries;
   }
 
-  get isAtPayloadLimit(): boolean {
-    return this.#isAtPayloadLimit;
+  /** Waits for messages. The batching window starts with the first one, and ends early when the batch is full. */
+  async fill(polling: AbortSignal): Promise<void> {
+    const { batchSize, maximumBatchingWindowInSeconds } = this.#plan.settings;
+    if (!polling.aborted) await this.#receive(polling);
+    const windowMs = maximumBatchingWindowInSeconds * 1000;
+    if (this.#deliveries.length === 0 || windowMs === 0) return;
+    const window = new AbortController();
+    void pause(this.#services.clock, windowMs, polling, window.signal).then(() => window.abort());
+    try {
+      while (!window.signal.aborted && this.#deliveries.length < batchSize && !this.#isAtPayloadLimit)
+        await this.#receive(window.signal);
+    } finally {
+      window.abort();
+    }
   }
 
-  /** Receives up to `max` more messages. As on AWS, those that do not pass the filter are deleted. Returns how many those were. */
-  async receive(want: {
-    readonly max: number;
-    readonly waitMs: number;
-    readonly filter: RecordFilter | undefined;
-    readonly signal: AbortSignal;
-  }): Promise<number> {
+  /** Receives as many messages as the batch lacks. As on AWS, those that do not pass the filter are deleted. */
+  async #receive(signal: AbortSignal): Promise<void> {
     const { broker, config } = this.#services;
-    const { filter, ...request } = want;
+    const { settings, filter, counters } = this.#plan;
     const received = await broker.receive({
-      ...request,
+      max: settings.batchSize - this.#deliveries.length,
+      waitMs: POLL_MS,
+      signal,
       channel: this.#queue.channel,
       maxBytes: PAYLOAD_BYTES_MAX,
       inFlightMax: config.inFlightMax,
@@ -81,7 +105,7 @@ export class Batch {
       else if (item !== undefined && this.#makeRoom(item.record)) fitting.push(delivery);
       else excess.push(delivery);
     }
-    await this.release(excess);
+    await this.requeue(excess);
     if (filtered.length > 0) {
       const report = {
         event: 'filtered',
@@ -90,7 +114,7 @@ export class Batch {
       await broker.settle({ tokens: filtered, settlement: { kind: 'ack' }, report });
     }
     this.#deliveries = fitting;
-    return filtered.length;
+    counters.messagesFiltered += filtered.length;
   }
 
   /** Starts the visibility timeout. Leaves out the messages that were purged meanwhile. */
@@ -100,23 +124,21 @@ export class Batch {
       settlement: { kind: 'extend', leaseMs },
     });
     const gone = new Set(refused);
-    const items = this.#deliveries
-      .filter((_, i) => !gone.has(i))
-      .map((delivery) => this.#itemOf(delivery, leaseMs));
-    this.#deliveries = [];
+    this.#deliveries = this.#deliveries.filter((_, i) => !gone.has(i));
+    const items = this.#deliveries.map((delivery) => this.#itemOf(delivery, leaseMs));
+    this.#hasBegun = true;
     return items;
   }
 
-  /** Requeues messages. By default, those whose leases have no end, and without counting the receive. */
-  async release(
-    deliveries: readonly Delivery[] = this.#deliveries,
-    { isCounted = false } = {},
-  ): Promise<void> {
+  /** After `begin`, the handler may have seen the messages, so they are left until their visibility timeout ends. */
+  async release(): Promise<void> {
+    if (!this.#hasBegun) await this.requeue(this.#deliveries);
+  }
+
+  /** Requeues messages without counting the receive. */
+  async requeue(deliveries: readonly Delivery[]): Promise<void> {
     if (deliveries.length === 0) return;
-    await this.#services.broker.settle({
-      tokens: deliveries,
-      settlement: { kind: 'nack', to: 'origin', uncounted: !isCounted },
-    });
+    await this.#services.broker.settle({ tokens: deliveries, settlement: requeue(false) });
   }
 
   /** Reports the result of an invocation as one `delivered` event for each message. `failureOf` tells why the response fails a message. */

@@ -4,8 +4,8 @@ import { tryParseObject } from '../../../base/json.js';
 import type { Log } from '../../../base/log.js';
 import type { OutgoingHttp, PostOutcome, PostResponse } from '../../kit/outgoing/http-client.js';
 import type { PostResult } from '../../kit/outgoing/post-events.js';
-import { pause } from '../webhooks/pause.js';
-import { Slots } from '../webhooks/slots.js';
+import { pause } from '../../kit/delivery/pause.js';
+import { Slots } from '../../kit/delivery/slots.js';
 import { CONCURRENCY_MAX } from './schema.js';
 
 /** Lambda's limit on the event and on the response of a synchronous invocation. */

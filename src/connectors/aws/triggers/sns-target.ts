@@ -1,10 +1,10 @@
 import { isObject, tryParseObject } from '../../../base/json.js';
-import type { LaneTarget } from '../webhooks/lane.js';
+import type { PostTarget } from '../webhooks/webhook-sender.js';
 import type { Handler } from './handler.js';
 import { TIMEOUT_SECONDS_MAX } from './schema.js';
 
 /** Lets an SNS delivery worker invoke a function in place of posting a notification. */
-export function snsTarget(handler: Handler): LaneTarget {
+export function snsTarget(handler: Handler): PostTarget {
   const timeoutMs = handler.waitMs() ?? TIMEOUT_SECONDS_MAX * 1000;
   return {
     outageCause: () => handler.outageCause,

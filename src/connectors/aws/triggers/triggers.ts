@@ -5,11 +5,12 @@ import { OutgoingHttp } from '../../kit/outgoing/http-client.js';
 import { shownUrl, type Endpoint } from '../../kit/resources/resources.js';
 import { queueKeyOfArn } from '../names.js';
 import type { AwsServices } from '../operation.js';
-import type { LaneTarget } from '../webhooks/lane.js';
+import type { PostTarget } from '../webhooks/webhook-sender.js';
 import { recordFilter } from './filter-criteria.js';
 import { functionNameOfArn } from './function-arn.js';
+import type { TriggerPlan } from './batch.js';
 import { Handler, type HandlerContext } from './handler.js';
-import { QueueTrigger, type TriggerPlan } from './queue-trigger.js';
+import { QueueTrigger } from './queue-trigger.js';
 import type { FunctionSettings, TriggerLists } from './schema.js';
 import { snsTarget } from './sns-target.js';
 
@@ -57,7 +58,7 @@ export class Triggers {
   }
 
   /** The target for an SNS subscription of a function's ARN. Undefined if the function is not configured. */
-  targetOf(arn: string): LaneTarget | undefined {
+  targetOf(arn: string): PostTarget | undefined {
     const handler = this.#functions.get(functionNameOfArn(arn) ?? '');
     return handler === undefined ? undefined : snsTarget(handler);
   }

@@ -12,8 +12,8 @@ import type { Confirmation } from '../sns/publishing/notification.js';
 import { linkOrigin } from '../sns/publishing/queue-copy.js';
 import type { SubscriptionRecord } from '../sns/subscriptions/subscription.js';
 import { postHeaders } from './headers.js';
-import { Lane } from './lane.js';
-import type { LaneContext, LaneOwner, Post } from './lane.js';
+import { WebhookSender } from './webhook-sender.js';
+import type { SenderContext, WebhookQueue, Post } from './webhook-sender.js';
 
 /** What posting works with. */
 export type WebhookServices = Omit<AwsServices, 'webhooks' | 'replays'>;
@@ -106,24 +106,24 @@ export function handshakeText({ signing }: WebhookServices, handshake: Handshake
   });
 }
 
-/** The lane of all confirmations. */
-export class HandshakeLane implements LaneOwner {
+/** The sender of all confirmations. */
+export class HandshakeSender implements WebhookQueue {
   readonly #services: WebhookServices;
-  readonly #lane: Lane;
+  readonly #sender: WebhookSender;
   readonly name = 'confirmations';
   readonly channel: ChannelName = HANDSHAKE_CHANNEL;
 
-  constructor(services: WebhookServices, context: LaneContext) {
+  constructor(services: WebhookServices, context: SenderContext) {
     this.#services = services;
-    this.#lane = new Lane(context, this);
+    this.#sender = new WebhookSender(context, this);
   }
 
   drain(): Promise<void> {
-    return this.#lane.drain();
+    return this.#sender.drain();
   }
 
   stop(): Promise<void> {
-    return this.#lane.stop();
+    return this.#sender.stop();
   }
 
   prepare(): Promise<void> {
@@ -133,7 +133,7 @@ export class HandshakeLane implements LaneOwner {
   policy(delivery: Delivery): DeliveryPolicy {
     const handshake = read(delivery);
     const policy = deliveryPolicy(handshake?.topicPolicy, handshake?.subscriptionPolicy);
-    // A throttle is for one endpoint, and this lane serves all.
+    // A throttle is for one endpoint, and this sender serves all.
     return { ...policy, perSecondMax: undefined };
   }
 

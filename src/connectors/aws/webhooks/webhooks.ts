@@ -18,28 +18,28 @@ import type { Subscription, SubscriptionRecord } from '../sns/subscriptions/subs
 import { LAMBDA } from '../triggers/function-arn.js';
 import { md5Hex } from '../wire/md5.js';
 import { DELIVERY_QUEUE } from './delivery-queue.js';
-import { HandshakeLane, mayHaveHandshakes, storeHandshake } from './handshakes.js';
+import { HandshakeSender, mayHaveHandshakes, storeHandshake } from './handshakes.js';
 import { attributeHeaders, postHeaders } from './headers.js';
-import { Lane } from './lane.js';
-import type { LaneContext, LaneOwner, LaneTarget, Post, WebhookCounters } from './lane.js';
-import { Slots } from './slots.js';
+import { WebhookSender } from './webhook-sender.js';
+import type { SenderContext, WebhookQueue, PostTarget, Post, WebhookCounters } from './webhook-sender.js';
+import { Slots } from '../../kit/delivery/slots.js';
 import { contentOf } from './webhook-copy.js';
 import { endpointName } from '../../kit/outgoing/post-events.js';
 
 /** Posts under way to all endpoints together, and to one host. */
 const POSTS_MAX = 256;
 const CONNECTIONS_PER_HOST_MAX = 64;
-/** Posts notifications to the endpoints of confirmed http and https subscriptions: a lane for each. */
+/** Posts notifications to the endpoints of confirmed http and https subscriptions: a sender for each. */
 export class Webhooks {
   readonly #services: WebhookServices;
   readonly #log: Log;
   readonly #allow: AllowList;
   readonly #http: OutgoingHttp;
-  readonly #context: LaneContext;
-  readonly #lanes = new Map<string, SubscriptionLane>();
-  /** Lanes of subscriptions that ended, until they have. */
+  readonly #context: SenderContext;
+  readonly #senders = new Map<string, SubscriptionSender>();
+  /** Senders of subscriptions that ended, until they have. */
   readonly #ending = new Set<Promise<void>>();
-  #handshakes: HandshakeLane | undefined;
+  #handshakes: HandshakeSender | undefined;
   #started = false;
   readonly counters: WebhookCounters = { posts: 0, retries: 0, deadLettered: 0, dropped: 0 };
 
@@ -103,31 +103,31 @@ export class Webhooks {
   }
 
   #openHandshakes(): void {
-    if (this.#started) this.#handshakes ??= new HandshakeLane(this.#services, this.#context);
+    if (this.#started) this.#handshakes ??= new HandshakeSender(this.#services, this.#context);
   }
 
   /** Begins nothing more and waits for what is under way, `graceMs` at the latest. */
   async drain(graceMs: number): Promise<void> {
-    const drained = Promise.all([...this.#all().map((lane) => lane.drain()), ...this.#ending]);
+    const drained = Promise.all([...this.#all().map((sender) => sender.drain()), ...this.#ending]);
     await within(this.#services.clock, graceMs, drained);
   }
 
-  /** After a reset: ends the notifications under way and opens new lanes, because their queues may have been deleted. */
+  /** After a reset: ends the notifications under way and opens new senders, because their queues may have been deleted. */
   async restart(): Promise<void> {
     // A confirmation that is being posted may be for a subscription that the reset kept.
     const draining = Promise.resolve(this.#handshakes?.drain()).finally(() => this.#ending.delete(draining));
     this.#ending.add(draining);
     this.#handshakes = undefined;
-    const ended = [...this.#lanes.values()].map((lane) => lane.stop());
-    this.#lanes.clear();
+    const ended = [...this.#senders.values()].map((sender) => sender.stop());
+    this.#senders.clear();
     this.#services.topics.follow((key, subscription) => this.#seen(key, subscription));
     await Promise.all(ended);
   }
 
   /** Ends what is under way; it goes on at the next start. */
   async stop(): Promise<void> {
-    const ended = this.#all().map((lane) => lane.stop());
-    this.#lanes.clear();
+    const ended = this.#all().map((sender) => sender.stop());
+    this.#senders.clear();
     this.#handshakes = undefined;
     this.#started = false;
     await Promise.all([...ended, ...this.#ending]);
@@ -136,8 +136,8 @@ export class Webhooks {
 
   #all(): readonly { drain(): Promise<void>; stop(): Promise<void> }[] {
     return this.#handshakes === undefined
-      ? [...this.#lanes.values()]
-      : [...this.#lanes.values(), this.#handshakes];
+      ? [...this.#senders.values()]
+      : [...this.#senders.values(), this.#handshakes];
   }
 
   #open(subscription: Subscription): void {
@@ -150,48 +150,48 @@ export class Webhooks {
       );
       return;
     }
-    this.#lanes.set(
+    this.#senders.set(
       subscription.key,
-      new SubscriptionLane(this.#services, this.#context, subscription, target),
+      new SubscriptionSender(this.#services, this.#context, subscription, target),
     );
   }
 
   #seen(key: string, subscription: Subscription | undefined): void {
-    const lane = this.#lanes.get(key);
+    const sender = this.#senders.get(key);
     if (subscription?.confirmed === true && subscription.queueName === undefined && !subscription.captured) {
-      if (lane === undefined) this.#open(subscription);
-      else lane.subscription = subscription;
+      if (sender === undefined) this.#open(subscription);
+      else sender.subscription = subscription;
       return;
     }
-    if (lane === undefined) return;
-    this.#lanes.delete(key);
-    const ending = lane.stop().finally(() => this.#ending.delete(ending));
+    if (sender === undefined) return;
+    this.#senders.delete(key);
+    const ending = sender.stop().finally(() => this.#ending.delete(ending));
     this.#ending.add(ending);
   }
 }
 
-/** The lane of one subscription: the queue `sns.{topic}.s.{id}`. */
-class SubscriptionLane implements LaneOwner {
+/** The sender of one subscription: the queue `sns.{topic}.s.{id}`. */
+class SubscriptionSender implements WebhookQueue {
   readonly #services: WebhookServices;
-  readonly #lane: Lane;
+  readonly #sender: WebhookSender;
   readonly channel: ChannelName;
   readonly name: string;
-  readonly target: LaneTarget | undefined;
+  readonly target: PostTarget | undefined;
   /** As it is now: changes hold from the next POST on. */
   subscription: Subscription;
 
   constructor(
     services: WebhookServices,
-    context: LaneContext,
+    context: SenderContext,
     subscription: Subscription,
-    target: LaneTarget | undefined,
+    target: PostTarget | undefined,
   ) {
     this.target = target;
     this.#services = services;
     this.subscription = subscription;
     this.name = subscription.key;
     this.channel = deliveryChannel(subscription.key);
-    this.#lane = new Lane(context, this);
+    this.#sender = new WebhookSender(context, this);
   }
 
   get endpoint(): string {
@@ -199,11 +199,11 @@ class SubscriptionLane implements LaneOwner {
   }
 
   drain(): Promise<void> {
-    return this.#lane.drain();
+    return this.#sender.drain();
   }
 
   stop(): Promise<void> {
-    return this.#lane.stop();
+    return this.#sender.stop();
   }
 
   async prepare(): Promise<void> {

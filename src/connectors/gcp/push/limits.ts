@@ -10,6 +10,4 @@ export const PUSH_LIMITS = {
   bytesMax: 32 * 1024 * 1024,
   /** How much longer than its request a lease lasts, so that the request's end settles the message. */
   leaseMarginMs: 5_000,
-  /** Pause before a subscription that the broker refused something goes on. */
-  recoveryMs: 1_000,
 } as const;

@@ -7,25 +7,25 @@ import type { GcpServices } from '../services.js';
 import { isHeldByTransforms } from '../transforms/transforms-off.js';
 import { subscriptionTarget } from '../requests/routing.js';
 import { isPush } from './push-endpoint.js';
-import { PushPump, type PushContext, type PushCounters } from './push-pump.js';
+import { PushSender, type PushContext, type PushCounters } from './push-sender.js';
 import { PUSH_LIMITS } from './limits.js';
 import type { TokenSigner } from './token-signer.js';
 
-interface RunningPump {
-  readonly pump: PushPump;
+interface RunningSender {
+  readonly sender: PushSender;
   /** Tells the subscription from a later one of its name. */
   readonly createdAt: number;
 }
 
-/** The pumps of the push subscriptions that this node owns. They follow the catalog from `start` to `drain`. */
+/** The senders of the push subscriptions that this node owns. They follow the catalog from `start` to `drain`. */
 export class PushWorkers {
   readonly counters: PushCounters = { acknowledged: 0, refused: 0, failed: 0 };
   readonly #services: GcpServices;
   readonly #http: OutgoingHttp;
   readonly #context: PushContext;
-  readonly #pumps = new Map<string, RunningPump>();
-  /** Pumps of subscriptions that push no more, until they have ended. */
-  readonly #ending = new Set<PushPump>();
+  readonly #senders = new Map<string, RunningSender>();
+  /** Senders of subscriptions that push no more, until they have ended. */
+  readonly #ending = new Set<PushSender>();
   readonly #endings = new Set<Promise<void>>();
   #isRunning = false;
 
@@ -46,13 +46,13 @@ export class PushWorkers {
   /** Requests under way. */
   get underWay(): number {
     let count = 0;
-    for (const { pump } of this.#pumps.values()) count += pump.underWay;
-    for (const pump of this.#ending) count += pump.underWay;
+    for (const { sender } of this.#senders.values()) count += sender.underWay;
+    for (const sender of this.#ending) count += sender.underWay;
     return count;
   }
 
   get count(): number {
-    return this.#pumps.size;
+    return this.#senders.size;
   }
 
   /** Begins with all push subscriptions. */
@@ -71,28 +71,28 @@ export class PushWorkers {
   /** Begins nothing more and waits for the requests under way, `graceMs` at most. */
   async drain(graceMs: number): Promise<void> {
     this.#isRunning = false;
-    const pumps = [...this.#pumps.values()].map(({ pump }) => pump.drain());
-    await within(this.#services.clock, graceMs, Promise.all([...pumps, ...this.#endings]));
+    const senders = [...this.#senders.values()].map(({ sender }) => sender.drain());
+    await within(this.#services.clock, graceMs, Promise.all([...senders, ...this.#endings]));
   }
 
   /** Ends the requests under way, and begins again without the pauses that earlier failures caused. */
   restart(): void {
-    for (const [id, { pump }] of [...this.#pumps]) this.#end(id, pump, false);
+    for (const [id, { sender }] of [...this.#senders]) this.#end(id, sender, false);
     this.placed();
   }
 
   /** Ends everything at once. Idempotent. */
   async stop(): Promise<void> {
     this.#isRunning = false;
-    const all = [...[...this.#pumps.values()].map(({ pump }) => pump), ...this.#ending];
-    this.#pumps.clear();
-    await Promise.all(all.map((pump) => pump.stop()));
+    const all = [...[...this.#senders.values()].map(({ sender }) => sender), ...this.#ending];
+    this.#senders.clear();
+    await Promise.all(all.map((sender) => sender.stop()));
     this.#http.close();
   }
 
   #changed(id: string, info: SubscriptionInfo | undefined): void {
     if (!this.#isRunning) return;
-    const running = this.#pumps.get(id);
+    const running = this.#senders.get(id);
     const isSame = running?.createdAt === info?.record.createdAt;
     const { placement } = this.#services;
     const isOurs =
@@ -101,21 +101,21 @@ export class PushWorkers {
       !isHeldByTransforms(this.#services.config, info) &&
       placement?.owns(subscriptionTarget(id)) !== false;
     if (running !== undefined && isOurs && isSame) {
-      running.pump.info = info;
+      running.sender.info = info;
       return;
     }
     // What is under way of a subscription that only changed to pull, or its node, may end; of one that is gone it need not.
-    if (running !== undefined) this.#end(id, running.pump, info !== undefined && isSame);
+    if (running !== undefined) this.#end(id, running.sender, info !== undefined && isSame);
     if (!isOurs || placement?.isHere(subscriptionTarget(id)) === false) return;
     const { createdAt } = info.record;
-    this.#pumps.set(id, { pump: new PushPump(this.#context, info), createdAt });
+    this.#senders.set(id, { sender: new PushSender(this.#context, info), createdAt });
   }
 
-  #end(id: string, pump: PushPump, inPeace: boolean): void {
-    this.#pumps.delete(id);
-    this.#ending.add(pump);
-    const ending = (inPeace ? pump.drain() : pump.stop()).finally(() => {
-      this.#ending.delete(pump);
+  #end(id: string, sender: PushSender, isGraceful: boolean): void {
+    this.#senders.delete(id);
+    this.#ending.add(sender);
+    const ending = (isGraceful ? sender.drain() : sender.stop()).finally(() => {
+      this.#ending.delete(sender);
       this.#endings.delete(ending);
     });
     this.#endings.add(ending);

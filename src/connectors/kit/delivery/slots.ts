@@ -1,4 +1,4 @@
-/** A bound on what runs at once; waiters are served in the order they came. */
+/** A semaphore. Callers that wait for a slot are served in order. */
 export class Slots {
   #free: number;
   readonly #waiting = new Set<() => void>();
@@ -7,7 +7,7 @@ export class Slots {
     this.#free = count;
   }
 
-  /** Resolves with whether a slot is held; false when the signal fired first. */
+  /** Resolves with true once the caller holds a slot, or with false if the signal fires first. */
   take(signal: AbortSignal): Promise<boolean> {
     if (signal.aborted) return Promise.resolve(false);
     if (this.#free > 0) {
@@ -15,20 +15,20 @@ export class Slots {
       return Promise.resolve(true);
     }
     return new Promise((resolve) => {
-      const served = (): void => {
-        signal.removeEventListener('abort', left);
+      const onFree = (): void => {
+        signal.removeEventListener('abort', onAbort);
         resolve(true);
       };
-      const left = (): void => {
-        this.#waiting.delete(served);
+      const onAbort = (): void => {
+        this.#waiting.delete(onFree);
         resolve(false);
       };
-      signal.addEventListener('abort', left, { once: true });
-      this.#waiting.add(served);
+      signal.addEventListener('abort', onAbort, { once: true });
+      this.#waiting.add(onFree);
     });
   }
 
-  /** Gives a held slot to the next waiter. */
+  /** Frees a slot, or passes it to the caller that has waited longest. */
   release(): void {
     for (const next of this.#waiting) {
       this.#waiting.delete(next);

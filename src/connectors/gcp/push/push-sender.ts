@@ -1,0 +1,238 @@
+import type { Log } from '../../../base/log.js';
+import type { Delivery, SettleReport } from '../../../core/queue-types.js';
+import { ConsumerSource } from '../../kit/delivery/consumer-source.js';
+import { DeliveryLoop } from '../../kit/delivery/delivery-loop.js';
+import type { Outcome } from '../../kit/delivery/outcome.js';
+import type { OutgoingHttp, PostOutcome } from '../../kit/outgoing/http-client.js';
+import { endpointName, postDetails } from '../../kit/outgoing/post-events.js';
+import type { HandedMessage } from '../extensions.js';
+import { reportHanded, TRANSFORM_REPORTS } from '../messages/message-events.js';
+import { prepareDelivery, refusalOf } from '../messages/prepare-delivery.js';
+import type { SubscriptionInfo } from '../registry/records.js';
+import { subscriptionChannel } from '../names/resource-names.js';
+import type { GcpServices } from '../services.js';
+import { PUSH_LIMITS } from './limits.js';
+import { pushRequest } from './push-request.js';
+import { PushWindow } from './push-window.js';
+import type { TokenSigner } from './token-signer.js';
+
+/** Plain counters of all push subscriptions, read at scrape time. */
+export interface PushCounters {
+  acknowledged: number;
+  refused: number;
+  failed: number;
+}
+
+export interface PushContext {
+  readonly services: GcpServices;
+  readonly http: OutgoingHttp;
+  readonly signer: TokenSigner;
+  readonly log: Log;
+  readonly counters: PushCounters;
+}
+
+/** Statuses that acknowledge (Google's list). */
+const ACKNOWLEDGES: ReadonlySet<number> = new Set([102, 200, 201, 202, 204]);
+
+/**
+ * Posts the messages of one push subscription to its endpoint, as many at once as its window allows. A message is acknowledged only
+ * when the endpoint has accepted it. The subscription's queue applies the retry policy and the dead-letter policy.
+ */
+export class PushSender {
+  readonly #context: PushContext;
+  readonly #window = new PushWindow();
+  readonly #source: ConsumerSource;
+  readonly #loop: DeliveryLoop<Delivery>;
+  #info: SubscriptionInfo;
+
+  constructor(context: PushContext, info: SubscriptionInfo) {
+    const { log } = context;
+    const { broker, clock } = context.services;
+    const subscription = info.id;
+    this.#context = context;
+    this.#info = info;
+    this.#source = new ConsumerSource({
+      broker,
+      clock,
+      window: { room: () => this.#window.room(clock.now()), pausedUntil: () => this.#window.pausedUntil },
+      bytesMax: PUSH_LIMITS.bytesMax,
+      request: () => ({
+        channel: subscriptionChannel(subscription),
+        dispatchMode: { kind: 'lease', leaseMs: this.#timeoutMs() + PUSH_LIMITS.leaseMarginMs },
+        perSubChannelMax: 1,
+        consumer: endpointOf(this.#info),
+      }),
+      onConsumeError: ({ message }) =>
+        log.warn('Failed to start a Pub/Sub push subscription; retrying', { subscription, message }),
+      onAttemptError: ({ message }) =>
+        log.error('A Pub/Sub push failed inside the broker; retrying', { subscription, message }),
+    });
+    this.#loop = new DeliveryLoop({
+      broker,
+      clock,
+      source: this.#source,
+      deliver: (delivery, { stopping }) => this.#deliver(delivery, stopping),
+      // A durable acknowledgement holds back the next message of its ordering key, so a crash cannot reorder the two.
+      isAckDurable: () => this.#info.resource.enableMessageOrdering,
+      holdsClockJumps: true,
+      onInternalError: (error) =>
+        log.debug('Failed to requeue a Pub/Sub push; it is retried when its lease expires', {
+          subscription,
+          error,
+        }),
+    });
+    this.#loop.start();
+  }
+
+  /** The number of requests in flight. */
+  get underWay(): number {
+    return this.#window.underWay;
+  }
+
+  /** Updates the subscription's settings for the requests that start from now on. */
+  set info(info: SubscriptionInfo) {
+    this.#info = info;
+  }
+
+  /** Starts no more requests, and waits for those in flight. Idempotent. */
+  drain(): Promise<void> {
+    return this.#loop.drain();
+  }
+
+  /** Aborts the requests in flight and requeues their messages. */
+  stop(): Promise<void> {
+    return this.#loop.stop();
+  }
+
+  async #deliver(delivery: Delivery, stopping: AbortSignal): Promise<Outcome> {
+    const { services, counters } = this.#context;
+    const info = this.#info;
+    const era = this.#window.begin();
+    let handed: HandedMessage;
+    let outcome: PostOutcome;
+    try {
+      const prepared = await prepareDelivery(services, info, delivery);
+      if (prepared === 'drop' || prepared === 'refuse') {
+        // A transform's verdict says nothing about the endpoint's health.
+        this.#window.abandoned();
+        return transformOutcome(prepared, info);
+      }
+      handed = prepared;
+      outcome = await this.#post(info, delivery, handed, stopping);
+    } catch (error) {
+      this.#window.abandoned();
+      throw error;
+    }
+    const report = this.#report(info, delivery, handed, outcome);
+    if (outcome.kind === 'aborted') {
+      this.#window.abandoned();
+      return { kind: 'interrupted', isCounted: outcome.sent === true };
+    }
+    if (outcome.kind === 'answered' && ACKNOWLEDGES.has(outcome.status)) {
+      this.#recovered();
+      this.#window.succeeded();
+      counters.acknowledged++;
+      services.counters.acknowledged++;
+      return { kind: 'done' };
+    }
+    if (outcome.kind === 'answered') counters.refused++;
+    else counters.failed++;
+    this.#warn(outcome);
+    this.#window.failed(era, services.clock.now());
+    // The pause must begin before the message is requeued, or the message would be pushed again at once.
+    this.#source.applyWindow();
+    return { kind: 'failed', report };
+  }
+
+  /** Reports a push that was made. Returns the report for its nack. */
+  #report(
+    info: SubscriptionInfo,
+    delivery: Delivery,
+    handed: HandedMessage,
+    outcome: PostOutcome,
+  ): SettleReport | undefined {
+    const { services } = this.#context;
+    if (!services.events.isObserved || outcome.kind === 'aborted') return undefined;
+    const details = postDetails(
+      outcome,
+      delivery.receiveCount,
+      info.resource.deadLetterPolicy?.maxDeliveryAttempts,
+    );
+    reportHanded(services, delivery, handed, { consumer: endpointOf(info), ...details });
+    return { reason: details.reason };
+  }
+
+  async #post(
+    info: SubscriptionInfo,
+    delivery: Delivery,
+    message: { readonly data: Uint8Array; readonly fields: Uint8Array },
+    signal: AbortSignal,
+  ): Promise<PostOutcome> {
+    const { http, signer, services } = this.#context;
+    const { pushConfig, name, deadLetterPolicy } = info.resource;
+    // Switched to pull meanwhile: whoever pulls gets it.
+    if (pushConfig === undefined || pushConfig.pushEndpoint === '') return { kind: 'aborted' };
+    const { authenticationMethod: method, wrapper, pushEndpoint } = pushConfig;
+    let token = '';
+    if (method.case === 'oidcToken') {
+      const { serviceAccountEmail, audience } = method.value;
+      token = await signer.token(serviceAccountEmail, audience === '' ? pushEndpoint : audience);
+    }
+    const request = pushRequest({
+      subscription: name,
+      message,
+      deliveryAttempt: deadLetterPolicy === undefined ? 0 : delivery.receiveCount,
+      unwrapped: wrapper.case === 'noWrapper' ? wrapper.value : undefined,
+      token,
+    });
+    services.counters.delivered++;
+    return http.post({
+      url: new URL(pushEndpoint),
+      ...request,
+      timeoutMs: this.#timeoutMs(),
+      signal,
+      processingAnswers: true,
+      reportsUnsent: true,
+    });
+  }
+
+  /** What an endpoint gets to answer: the ack deadline. */
+  #timeoutMs(): number {
+    return this.#info.resource.ackDeadlineSeconds * 1000;
+  }
+
+  /** One line when an endpoint begins to fail and one when it is well again, however many messages that takes. */
+  #warn(outcome: PostOutcome): void {
+    if (this.#window.failures > 0) return;
+    this.#context.log.warn('A Pub/Sub push endpoint is failing; its messages are kept and retried', {
+      subscription: this.#info.id,
+      reason: outcome.kind === 'answered' ? `status ${outcome.status}` : reasonOf(outcome),
+    });
+  }
+
+  #recovered(): void {
+    if (this.#window.failures === 0) return;
+    this.#context.log.info('A Pub/Sub push endpoint has recovered', { subscription: this.#info.id });
+  }
+}
+
+function transformOutcome(verdict: 'drop' | 'refuse', info: SubscriptionInfo): Outcome {
+  const report = TRANSFORM_REPORTS[verdict];
+  if (verdict === 'drop') return { kind: 'done', report };
+  return {
+    kind: 'failed',
+    report,
+    policy: (delivery) => {
+      const refusal = refusalOf(info, delivery);
+      return { kind: 'retry', delayMs: refusal.kind === 'nack' ? refusal.delayMs : undefined };
+    },
+  };
+}
+
+function endpointOf({ resource }: SubscriptionInfo): string {
+  return endpointName(resource.pushConfig?.pushEndpoint ?? '');
+}
+
+function reasonOf(outcome: PostOutcome): string {
+  return outcome.kind === 'failed' ? outcome.reason : outcome.kind;
+}

@@ -1,0 +1,89 @@
+import type { Broker } from '../../../core/broker-api.js';
+import type { OutgoingMessage } from '../../../core/message.js';
+import type { Delivery, Settlement, SettleReport } from '../../../core/queue-types.js';
+
+/** The delay before a message is delivered again after its dead letter could not be stored. */
+export const DEAD_LETTER_RETRY_MS = 20_000;
+
+/** What an attempt to deliver means for its messages. */
+export type Outcome =
+  /** The destination has the messages, or they are not meant for it, as `report` then says. They are removed. */
+  | { readonly kind: 'done'; readonly report?: SettleReport }
+  /** The attempt has no result. The messages are requeued, and the attempt counts if the destination may have seen them. */
+  | { readonly kind: 'interrupted'; readonly isCounted: boolean }
+  /** The attempt failed, and counts. Without a policy, the queue's own back-off and delivery limit apply. */
+  | { readonly kind: 'failed'; readonly report?: SettleReport | undefined; readonly policy?: RetryPolicy }
+  /** The destination has settled the messages itself, or leaves them until their leases expire. */
+  | { readonly kind: 'settled' };
+
+/** Decides what happens to one message of a failed attempt. `receiveCount` is the number of that attempt. */
+export type RetryPolicy = (delivery: Delivery) => RetryDecision;
+
+export type RetryDecision =
+  /** Without `delayMs`, the queue's back-off applies. */
+  | { readonly kind: 'retry'; readonly delayMs?: number | undefined }
+  | { readonly kind: 'drop'; readonly reason: string }
+  | DeadLetterDecision;
+
+interface DeadLetterDecision {
+  readonly kind: 'dead-letter';
+  /** The dead letter, which replaces the message. Its channel is the dead-letter queue. */
+  readonly message: OutgoingMessage;
+  onStored(): void;
+  /** Called when the broker refuses the dead letter. The message then stays in its queue. */
+  onRefused(error: unknown): void;
+}
+
+export type SettlingBroker = Pick<Broker, 'send' | 'settle'>;
+
+/** Settles the messages of one attempt. With `isAckDurable`, it waits until an acknowledgement is on disk. */
+export async function applyOutcome(
+  broker: SettlingBroker,
+  deliveries: readonly Delivery[],
+  outcome: Outcome,
+  isAckDurable: boolean,
+): Promise<void> {
+  if (outcome.kind === 'settled' || deliveries.length === 0) return;
+  if (outcome.kind === 'done') {
+    const { report } = outcome;
+    await broker.settle({ tokens: deliveries, settlement: { kind: 'ack' }, durable: isAckDurable, report });
+    return;
+  }
+  if (outcome.kind === 'interrupted') {
+    await broker.settle({ tokens: deliveries, settlement: requeue(outcome.isCounted) });
+    return;
+  }
+  const { policy, report } = outcome;
+  for (const delivery of deliveries) {
+    const decision = policy?.(delivery) ?? { kind: 'retry' };
+    const tokens = [delivery];
+    if (decision.kind === 'retry') {
+      await broker.settle({ tokens, settlement: requeue(true, decision.delayMs), report });
+    } else if (decision.kind === 'drop') {
+      const dropped: Outcome = { kind: 'done', report: { event: 'dropped', reason: decision.reason } };
+      await applyOutcome(broker, tokens, dropped, isAckDurable);
+    } else await deadLetter(broker, delivery, decision);
+  }
+}
+
+/** Returns messages to their old position, so that a message group keeps its order. */
+export function requeue(isCounted: boolean, delayMs?: number): Settlement {
+  return { kind: 'nack', to: 'origin', uncounted: !isCounted, ...(delayMs !== undefined && { delayMs }) };
+}
+
+/** Stores the dead letter and removes the message in one step, so that a crash leaves exactly one of the two. */
+async function deadLetter(
+  broker: SettlingBroker,
+  delivery: Delivery,
+  decision: DeadLetterDecision,
+): Promise<void> {
+  try {
+    const [sent] = await broker.send([decision.message], { acks: [delivery], allOrNothing: true });
+    if (sent?.ok === false) throw sent.error;
+  } catch (error) {
+    decision.onRefused(error);
+    await broker.settle({ tokens: [delivery], settlement: requeue(false, DEAD_LETTER_RETRY_MS) });
+    return;
+  }
+  decision.onStored();
+}
