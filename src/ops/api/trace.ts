@@ -62,9 +62,12 @@ export function traceRoutes(app: FastifyInstance, clients: ApiClients, traces: T
 
   app.put('/api/v1/trace/settings', async (request): Promise<Json<'TraceSettings'>> => {
     requireAdministrator(clients.clientOf(request));
-    const { rule, unreachableNodes } = await traces.setRule(readBody(newRule, request.body), clock.now());
+    const { rule, unreachableNodes, nodeWarnings } = await traces.setRule(
+      readBody(newRule, request.body),
+      clock.now(),
+    );
     const warning = `${unreachableNodes} of the cluster's nodes did not answer, and may not have the new settings.`;
-    return withWarnings(ruleJson(rule), unreachableNodes > 0 ? [warning] : []);
+    return withWarnings(ruleJson(rule), unreachableNodes > 0 ? [warning, ...nodeWarnings] : []);
   });
 }
 

@@ -5,6 +5,7 @@ import type { Peers } from '../peers.js';
 import type { TraceStore } from './store.js';
 import { Tracer } from './tracer.js';
 import { Traces } from './traces.js';
+import { warningsOf } from './warnings.js';
 
 const SETTINGS = { enable: true, channels: '*', sampleRate: 1, eventsMax: 1000, memoryMaxBytes: 10_000_000 };
 const everything = { channel: '*', max: 10_000, accepts: () => true };
@@ -18,7 +19,7 @@ function node(settings: Partial<typeof SETTINGS> = {}, id = 'a', keepsContent = 
 }
 
 /** Nodes that reach each other through JSON. */
-function network(unreachable = 0): (traces: Traces) => Promise<void> {
+function network(unreachable = 0, warnings: readonly string[] = []): (traces: Traces) => Promise<void> {
   const services = new Map<Traces, (question: unknown) => unknown>();
   const copy = (value: unknown): unknown => JSON.parse(JSON.stringify(value));
   return (traces) => {
@@ -29,6 +30,7 @@ function network(unreachable = 0): (traces: Traces) => Promise<void> {
           .filter(([other]) => other !== traces)
           .map(([, answer]) => copy(answer(copy(question)))),
         unreachable,
+        warnings,
       }),
     };
     return traces.join(peers);
@@ -80,6 +82,16 @@ describe('a journey', () => {
       expect(steps(trace)).toEqual(['published t', 'enqueued q', 'delivered q', 'acked q']);
       expect(trace.unreachableNodes).toBe(1);
     }
+  });
+
+  it('names a node that is too old to answer', async () => {
+    const { traces } = node();
+    const advice = 'Upgrade node b: it cannot answer trace requests.';
+    await network(1, [advice])(traces);
+    const { rule } = traces.tracer;
+    for (const trace of [await traces.journey('m'), await traces.recent(everything)])
+      expect(warningsOf(trace, rule)).toEqual([expect.stringContaining('did not answer'), advice]);
+    expect((await traces.setRule(rule, 1)).nodeWarnings).toEqual([advice]);
   });
 });
 

@@ -11,14 +11,19 @@ const ID_CHANGES_MAX = 16;
 
 const SERVICE = 'trace';
 
-export interface Trace {
+/** The nodes that did not answer, whose events are missing. */
+interface Gaps {
+  readonly unreachableNodes: number;
+  /** One sentence for each of them that is too old to answer. It names the node to upgrade. */
+  readonly nodeWarnings: readonly string[];
+}
+
+export interface Trace extends Gaps {
   /** Oldest first. */
   readonly events: readonly TracedEvent[];
   /** More events matched than were returned. */
   readonly truncated: boolean;
   readonly forgotten: Forgotten | undefined;
-  /** Nodes that did not answer, whose events are missing. */
-  readonly unreachableNodes: number;
 }
 
 /** The next sequence of each node. */
@@ -41,11 +46,11 @@ export class Traces {
   }
 
   /** Changes the rule on all nodes. */
-  async setRule(rule: TraceRule, now: number): Promise<{ rule: DatedRule; unreachableNodes: number }> {
+  async setRule(rule: TraceRule, now: number): Promise<Gaps & { rule: DatedRule }> {
     await this.#ask({});
     this.tracer.adopt({ ...rule, changedAt: Math.max(now, this.tracer.rule.changedAt + 1) });
-    const { unreachableNodes } = await this.#ask({});
-    return { rule: this.tracer.rule, unreachableNodes };
+    const { gaps } = await this.#ask({});
+    return { rule: this.tracer.rule, ...gaps };
   }
 
   /** The events of a message, of the messages that it was copied from, and of all their copies. */
@@ -53,8 +58,8 @@ export class Traces {
     const ids = new Set([messageId]);
     for (let round = 0; ; round++) {
       const known = ids.size;
-      const { answers, unreachableNodes } = await this.#ask({ ids: [...ids], max: TRACE_EVENTS_MAX + 1 });
-      const trace = traceOf(answers, TRACE_EVENTS_MAX, unreachableNodes);
+      const { answers, gaps } = await this.#ask({ ids: [...ids], max: TRACE_EVENTS_MAX + 1 });
+      const trace = traceOf(answers, TRACE_EVENTS_MAX, gaps);
       for (const { messageId: id, parentId = id } of trace.events) ids.add(id).add(parentId);
       if (ids.size === known || trace.truncated) return trace;
       if (round === ID_CHANGES_MAX) return { ...trace, truncated: true };
@@ -73,26 +78,29 @@ export class Traces {
     const answers = asked.answers.map((answer) => ({
       ...answer,
       events: answer.events.filter(accepts),
-      // A reader who has seen them has lost nothing.
+      // Forgotten events are not reported to a reader whose cursor is already past them.
       forgotten: (after?.[answer.node] ?? 0) < answer.first ? answer.forgotten : undefined,
     }));
     const next = Object.fromEntries(answers.map(({ node, next: sequence }) => [node, sequence]));
-    // A node that did not answer this time keeps its place.
-    const kept = asked.unreachableNodes > 0 ? after : undefined;
-    return { ...traceOf(answers, max, asked.unreachableNodes), next: { ...kept, ...next } };
+    // A node that did not answer this time keeps its position in the cursor.
+    const kept = asked.gaps.unreachableNodes > 0 ? after : undefined;
+    return { ...traceOf(answers, max, asked.gaps), next: { ...kept, ...next } };
   }
 
   /** Every question carries this node's rule and every answer the other node's, so the newest rule spreads. */
-  async #ask(question: TraceQuestion): Promise<{ answers: TraceAnswer[]; unreachableNodes: number }> {
+  async #ask(question: TraceQuestion): Promise<{ answers: TraceAnswer[]; gaps: Gaps }> {
     const { tracer } = this;
     const others = await this.#peers?.askAll(SERVICE, { ...question, rule: tracer.rule });
     const answers = [tracer.answer(question), ...((others?.answers ?? []) as readonly TraceAnswer[])];
     for (const { rule } of answers) tracer.adopt(rule);
-    return { answers, unreachableNodes: others?.unreachable ?? 0 };
+    return {
+      answers,
+      gaps: { unreachableNodes: others?.unreachable ?? 0, nodeWarnings: others?.warnings ?? [] },
+    };
   }
 }
 
-function traceOf(answers: readonly TraceAnswer[], max: number, unreachableNodes: number): Trace {
+function traceOf(answers: readonly TraceAnswer[], max: number, gaps: Gaps): Trace {
   const events = answers.map((answer) => answer.events).reduce(merged);
   const forgotten = answers.flatMap((answer) => answer.forgotten ?? []);
   return {
@@ -102,7 +110,7 @@ function traceOf(answers: readonly TraceAnswer[], max: number, unreachableNodes:
       forgotten.length === 0
         ? undefined
         : forgotten.reduce((a, b) => ({ events: a.events + b.events, until: Math.max(a.until, b.until) })),
-    unreachableNodes,
+    ...gaps,
   };
 }
 
