@@ -45,6 +45,13 @@ export const BROKER: Topic = {
       summary: 'Get the totals of all queues',
       responses: { 200: ['The totals.', 'Overview'] },
     },
+    'GET /api/v1/protocols': {
+      id: 'listProtocols',
+      summary: 'Describe the protocols, their kinds of resources and their listeners',
+      responses: {
+        200: ['What the console is built from.', 'Protocols'],
+      },
+    },
     'GET /api/v1/cluster': {
       id: 'getCluster',
       summary: "List a cluster's nodes and partitions",

@@ -5,12 +5,14 @@ import type { Connector } from '../connectors/kit/connector.js';
 import { BrokerError } from '../core/errors.js';
 import type { Peers } from './peers.js';
 import type { Json } from './api/responses/json.js';
+import type { ProtocolCatalog } from './protocols.js';
 
 const SERVICE = 'connections';
 
 export interface ConnectionQuery {
   /** Matches the peer, the user, the name and the consumed channels. */
   readonly search: string;
+  /** Words that `ProtocolCatalog` knows, separated by commas. Nodes ask each other for one listener at a time. */
   readonly protocol?: string | undefined;
   readonly offset: number;
   readonly max: number;
@@ -24,9 +26,11 @@ type Question = { readonly list: ConnectionQuery } | { readonly close: string; r
 /** The client connections of all connectors on all nodes. An id is `PROTOCOL-NUMBER`, followed in a cluster by `@NODE`. */
 export class Connections {
   readonly #connectors: readonly Connector[];
+  readonly #catalog: ProtocolCatalog;
   readonly #peers: Peers | undefined;
 
-  constructor(connectors: readonly Connector[], peers: Peers | undefined) {
+  constructor(connectors: readonly Connector[], catalog: ProtocolCatalog, peers: Peers | undefined) {
+    this.#catalog = catalog;
     this.#connectors = connectors;
     this.#peers = peers;
     peers?.serve(SERVICE, (given) => {
@@ -39,17 +43,25 @@ export class Connections {
 
   /** The oldest first. */
   async list(query: ConnectionQuery): Promise<Json<'ConnectionList'>> {
+    const words = query.protocol?.split(',');
+    const listeners = words?.flatMap((word) => this.#catalog.select(word)?.listeners ?? []);
+    const queries = listeners ? [...new Set(listeners)].map((protocol) => ({ ...query, protocol })) : [query];
     const [own, others] = await Promise.all([
-      this.#listOwn(query),
-      this.#peers?.askAll(SERVICE, { list: query }),
+      Promise.all(queries.map((one) => this.#listOwn(one))),
+      Promise.all(queries.flatMap((list) => this.#peers?.askAll(SERVICE, { list }) ?? [])),
     ]);
-    const pages = [own, ...((others?.answers ?? []) as ConnectionPage[])];
+    const pages = [...own, ...(others.flatMap(({ answers }) => answers) as ConnectionPage[])];
     const all = pages.flatMap(({ connections }) => connections).sort(byAge);
-    const warnings = others?.warnings ?? [];
+    // An unknown word matches nothing. It is not an error, because released clients may send any.
+    const unknown = words?.filter((word) => this.#catalog.select(word) === undefined) ?? [];
+    const warnings = [
+      ...unknown.map((word) => this.#catalog.problemWith(word)),
+      ...new Set(others.flatMap((one) => one.warnings ?? [])),
+    ];
     return {
       connections: all.slice(query.offset, query.offset + query.max),
       total: pages.reduce((sum, { total }) => sum + total, 0),
-      unreachableNodes: others?.unreachable ?? 0,
+      unreachableNodes: Math.max(0, ...others.map(({ unreachable }) => unreachable)),
       ...(warnings.length > 0 && { warnings }),
     };
   }

@@ -182,7 +182,13 @@ async function logs(api: Api): Promise<void> {
 }
 
 async function operations(api: Api, { running, url }: DevBroker): Promise<void> {
-  for (const route of [...PROBES, 'GET /openapi.json', 'GET /overview', 'GET /trace/settings'])
+  for (const route of [
+    ...PROBES,
+    'GET /openapi.json',
+    'GET /overview',
+    'GET /protocols',
+    'GET /trace/settings',
+  ])
     await api(route, 200);
   await api('GET /cluster', 404);
   await api('GET /overview', 403, { headers: { origin: 'https://elsewhere.example' } });

@@ -2,6 +2,7 @@ import type { Command } from 'commander';
 import { Document } from 'yaml';
 import { escapeVariables } from '../../connectors/kit/files/variables.js';
 import { ConfigError } from '../../ops/config/load.js';
+import { KNOWN_FORMATS } from '../import/convert.js';
 import { readImports } from '../import/imports.js';
 import { addImportOptions, importRequestOf } from './import-options.js';
 import { CommandFailure, EXIT, type Terminal } from './output.js';
@@ -9,9 +10,7 @@ import { CommandFailure, EXIT, type Terminal } from './output.js';
 export function importCommand(program: Command, terminal: Terminal): void {
   const command = program
     .command('import <file...>')
-    .description(
-      'convert ElasticMQ, GoAws, RabbitMQ, CloudFormation, SAM, CDK or Serverless files, and print polymq.yaml',
-    );
+    .description(`print polymq.yaml for the files of other products: ${KNOWN_FORMATS}`);
   addImportOptions(command).action(async (files: readonly string[]) => {
     try {
       const { values, notes } = await readImports({

@@ -21,7 +21,7 @@ export function clientSetup(
   };
   const setups: readonly ClientSetup[] = [
     { endpoints: { Console: urlOf('api') }, variables: { POLYMQ_API: urlOf('api') } },
-    ...enabledConnectors(config).flatMap((one) => one.clientSetup?.(config, urlOf, environment) ?? []),
+    ...enabledConnectors(config).map((one) => one.clientSetup(config, urlOf, environment)),
   ];
   const all = (part: keyof ClientSetup): Environment =>
     Object.fromEntries(setups.flatMap((setup) => Object.entries(setup[part] ?? {})));

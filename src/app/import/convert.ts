@@ -8,8 +8,9 @@ import { DESCRIPTORS } from '../serving/connectors.js';
 
 /** Values that YAML aliases may add. It is lower than for other files, because each value can become a resource to check and print. */
 const ALIASED_VALUES_MAX = 100_000;
-const KNOWN_FORMATS =
-  'an ElasticMQ or GoAws configuration, RabbitMQ definitions, a CloudFormation, SAM or CDK template, or a serverless.yml';
+
+/** The files that can be converted, as part of a sentence. */
+export const KNOWN_FORMATS = DESCRIPTORS.flatMap(({ importer }) => importer?.formats ?? []).join('; ');
 
 /** Converts a file with the importer that recognizes it. Rejects with ConfigError. */
 export async function convertFile(path: string, options: ImportOptions): Promise<ImportedFile> {
@@ -33,11 +34,11 @@ async function convertText(path: string, text: string, options: ImportOptions): 
     syntaxError = error;
   }
   for (const descriptor of DESCRIPTORS) {
-    const importer = await descriptor.loadImporter?.();
+    const importer = await descriptor.importer?.load();
     const imported = await importer?.({ path, text, data }, options);
     if (imported !== undefined) return imported;
   }
   const other = otherFormatOf(text, 'import');
   if (other !== undefined) throw new ContentError(other);
-  throw syntaxError ?? new ContentError(`the format is not recognized. Give ${KNOWN_FORMATS}`);
+  throw syntaxError ?? new ContentError(`the format is not recognized. Give one of these: ${KNOWN_FORMATS}`);
 }

@@ -30,7 +30,7 @@ export function startAdministration(parts: Parts): Administration {
   void own.start();
   return {
     resourceAdmin: { service, history },
-    connections: new Connections(parts.connectors, peers),
+    connections: new Connections(parts.connectors, parts.protocols, peers),
     stop() {
       own.stop();
       service.stop();

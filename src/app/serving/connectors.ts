@@ -4,6 +4,7 @@ import type { ConnectorDescriptor, SettingsSchema, StoredData } from '../../conn
 import { ResourceManager } from '../../connectors/kit/resources/resource-manager.js';
 import type { Broker } from '../../core/broker-api.js';
 import type { Placement } from '../../core/ports/placement.js';
+import { ProtocolCatalog } from '../../ops/protocols.js';
 import { CONNECTORS } from '../connector-list.js';
 import type { Config } from '../settings.js';
 
@@ -30,6 +31,10 @@ export function enabledConnectors(config: Config): readonly Descriptor[] {
   return DESCRIPTORS.filter(({ switches }) =>
     switches.some((key) => valueAt(config, key.split('.')) === true),
   );
+}
+
+export function protocolCatalog(config: Config): ProtocolCatalog {
+  return new ProtocolCatalog(DESCRIPTORS.map((one) => ({ ...one, listeners: one.listeners(config) })));
 }
 
 /** Whether, in a cluster, the connector of this name runs only on the leader of the controller partition. */

@@ -22,7 +22,7 @@ import { Tracer } from '../../ops/trace/tracer.js';
 import { Traces } from '../../ops/trace/traces.js';
 import type { Faults } from '../../core/faults/faults.js';
 import { startAdministration } from './administration.js';
-import { CHANNELS, enabledConnectors, openResources } from './connectors.js';
+import { CHANNELS, enabledConnectors, openResources, protocolCatalog } from './connectors.js';
 import { openConnector } from './open-connectors.js';
 import { DASHBOARD } from '../dashboard.js';
 import type { InstanceParts } from '../instance.js';
@@ -265,9 +265,11 @@ export class Serving {
         const metrics = createMetrics(sources);
         const { broker, gate } = this.#serves();
         const open = () => openResources(this.#serves(), config, this.#running);
+        const protocols = protocolCatalog(config);
         const administration = startAdministration({
           ...this.#serves(),
           open,
+          protocols,
           connectors: this.#running,
           peers: this.#peers,
           testApi,
@@ -278,7 +280,7 @@ export class Serving {
           host: config.host,
           port: config.api.port,
           gate,
-          resources: { broker, open },
+          resources: { broker, open, protocols },
           resourceAdmin: administration.resourceAdmin,
           connections: administration.connections,
           connectors: this.connectors,

@@ -1,5 +1,6 @@
 import * as v from 'valibot';
 import type { ConnectorDescriptor } from '../kit/descriptor.js';
+import type { ProtocolDescription } from '../kit/presentation.js';
 import { replacing } from '../kit/schemas/settings.js';
 import { amqpConfigSchema, withInitialUser } from './config.js';
 
@@ -8,17 +9,66 @@ const settings = v.object({ connectors: v.object({ amqp: replacing(amqpConfigSch
 const AMQP = { alpn: [], tryAgain: 'close' } as const;
 const HTTP = { alpn: ['http/1.1'], tryAgain: 'http' } as const;
 
+const PROTOCOL: ProtocolDescription = {
+  name: 'amqp',
+  title: 'AMQP',
+  color: '#13ab8e',
+  deadLetterSetting: 'x-dead-letter-exchange',
+  kinds: [
+    { kind: 'amqp-queue', list: 'queues', sendOptions: [], attributesLabel: 'Headers' },
+    {
+      kind: 'amqp-exchange',
+      list: 'topics',
+      sendOptions: [{ field: 'routingKey', label: 'Routing key' }],
+      attributesLabel: 'Headers',
+      subscribe: {
+        kind: 'amqp-binding',
+        button: 'Bind',
+        countLabel: 'Bindings',
+        fields: { source: 'name', vhost: 'definition.vhost' },
+      },
+    },
+    {
+      kind: 'amqp-binding',
+      list: 'routing',
+      tab: 'Bindings',
+      from: ['source'],
+      to: ['destination'],
+      filter: ['routingKey'],
+    },
+  ],
+};
+
 /** AMQP 0-9-1 in RabbitMQ's dialect, and RabbitMQ's management API. */
 export const amqpDescriptor: ConnectorDescriptor<typeof settings> = {
   name: 'amqp',
+  protocols: [PROTOCOL],
   settings,
   switches: ['connectors.amqp.enable'],
   listeners: ({ connectors: { amqp } }) => [
-    { ...AMQP, name: 'amqp', port: amqp.port, variable: 'CONNECTORS_AMQP_PORT', tls: 'never' },
-    { ...AMQP, name: 'amqps', port: amqp.tlsPort, variable: 'CONNECTORS_AMQP_TLS_PORT', tls: 'only' },
+    {
+      ...AMQP,
+      name: 'amqp',
+      title: 'AMQP',
+      scheme: 'amqp',
+      port: amqp.port,
+      variable: 'CONNECTORS_AMQP_PORT',
+      tls: 'never',
+    },
+    {
+      ...AMQP,
+      name: 'amqps',
+      title: 'AMQP over TLS',
+      scheme: 'amqps',
+      port: amqp.tlsPort,
+      variable: 'CONNECTORS_AMQP_TLS_PORT',
+      tls: 'only',
+    },
     {
       ...HTTP,
       name: 'amqp-websocket',
+      title: 'AMQP over WebSocket',
+      scheme: 'ws',
       port: amqp.webSocketPort,
       variable: 'CONNECTORS_AMQP_WEB_SOCKET_PORT',
       isEnabled: amqp.webSocketEnable,
@@ -26,6 +76,8 @@ export const amqpDescriptor: ConnectorDescriptor<typeof settings> = {
     {
       ...HTTP,
       name: 'amqp-management',
+      title: 'RabbitMQ API',
+      scheme: 'http',
       port: amqp.managementPort,
       variable: 'CONNECTORS_AMQP_MANAGEMENT_PORT',
       isEnabled: amqp.managementEnable,
@@ -48,6 +100,14 @@ export const amqpDescriptor: ConnectorDescriptor<typeof settings> = {
       secrets: url,
     };
   },
+  clientExample: {
+    tool: 'amqp-tools',
+    listener: 'amqp',
+    commands: [
+      'amqp-declare-queue --url {url} --durable --queue orders',
+      "amqp-publish --url {url} --routing-key orders --body 'Hello'",
+    ],
+  },
   readyLine: 'Server startup complete',
   channels: [
     {
@@ -69,5 +129,8 @@ export const amqpDescriptor: ConnectorDescriptor<typeof settings> = {
     },
   },
   loadStored: async () => (await import('./stored.js')).stored,
-  loadImporter: async () => (await import('./declared/importer.js')).importDefinitionsFile,
+  importer: {
+    formats: ['RabbitMQ definitions'],
+    load: async () => (await import('./declared/importer.js')).importDefinitionsFile,
+  },
 };

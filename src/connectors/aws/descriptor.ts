@@ -1,5 +1,6 @@
 import * as v from 'valibot';
 import type { ConnectorDescriptor } from '../kit/descriptor.js';
+import { DELAY, type ProtocolDescription, type SendOption } from '../kit/presentation.js';
 import { replacing } from '../kit/schemas/settings.js';
 import { awsConfigSchema } from './config.js';
 import { namespaceSettings } from '../kit/access/namespaces.js';
@@ -11,9 +12,62 @@ const settings = v.object({
   ...triggerSettings,
 });
 
+const FIFO = '.fifo';
+const GROUP_OPTIONS: readonly SendOption[] = [
+  { field: 'groupId', label: 'Message group id' },
+  { field: 'deduplicationId', label: 'Deduplication id', withSuffix: FIFO },
+];
+const TEXT_ATTRIBUTES = { textStructure: 'attributes' } as const;
+
+const SQS: ProtocolDescription = {
+  name: 'sqs',
+  title: 'SQS',
+  color: '#f08c1a',
+  deadLetterSetting: 'RedrivePolicy',
+  kinds: [
+    {
+      kind: 'sqs-queue',
+      list: 'queues',
+      sendOptions: [...GROUP_OPTIONS, { ...DELAY, withoutSuffix: FIFO }],
+      form: { ...TEXT_ATTRIBUTES, shorthand: { structure: 'deadLetter', sets: 'attributes.RedrivePolicy' } },
+    },
+  ],
+};
+
+const SNS: ProtocolDescription = {
+  name: 'sns',
+  title: 'SNS',
+  color: '#e0529c',
+  kinds: [
+    {
+      kind: 'sns-topic',
+      list: 'topics',
+      sendOptions: GROUP_OPTIONS,
+      subscribe: {
+        kind: 'sns-subscription',
+        button: 'Subscribe',
+        countLabel: 'Subscriptions',
+        fields: { topic: 'id' },
+      },
+      form: TEXT_ATTRIBUTES,
+    },
+    {
+      kind: 'sns-subscription',
+      list: 'routing',
+      tab: 'Subscriptions',
+      from: ['topic'],
+      to: ['queue', 'url', 'function', 'endpoint'],
+      filter: ['attributes.FilterPolicy'],
+      hiddenInNames: '(?<= to )arn:aws:sqs:[^:]*:\\d*:',
+      form: TEXT_ATTRIBUTES,
+    },
+  ],
+};
+
 /** Amazon SQS and SNS, on one port. */
 export const awsDescriptor: ConnectorDescriptor<typeof settings> = {
   name: 'aws',
+  protocols: [SQS, SNS],
   settings,
   switches: ['connectors.aws.enable'],
   check: ({ authentication, store, connectors: { aws }, functions, triggers }) => [
@@ -30,7 +84,15 @@ export const awsDescriptor: ConnectorDescriptor<typeof settings> = {
     ...triggerProblems({ functions, triggers }, aws.webhookAllow),
   ],
   listeners: ({ connectors: { aws } }) => [
-    { name: 'aws', port: aws.port, variable: 'CONNECTORS_AWS_PORT', alpn: ['http/1.1'], tryAgain },
+    {
+      name: 'aws',
+      title: 'SQS and SNS',
+      scheme: 'http',
+      port: aws.port,
+      variable: 'CONNECTORS_AWS_PORT',
+      alpn: ['http/1.1'],
+      tryAgain,
+    },
   ],
   clientSetup({ connectors: { aws } }, urlOf, environment) {
     const given = (...names: readonly string[]): string | undefined =>
@@ -51,6 +113,15 @@ export const awsDescriptor: ConnectorDescriptor<typeof settings> = {
       secrets: { ...keys, AWS_SESSION_TOKEN: undefined, AWS_PROFILE: undefined },
     };
   },
+  clientExample: {
+    tool: 'the AWS CLI',
+    listener: 'aws',
+    commands: [
+      'url=$(aws --endpoint-url {url} sqs create-queue --queue-name orders --output text)',
+      `aws --endpoint-url {url} sqs send-message --queue-url "$url" --message-body 'Hello'`,
+    ],
+  },
+  testVariables: { AWS_EC2_METADATA_DISABLED: 'true' },
   channels: [
     { prefix: 'sqs.', kind: 'sqs-queue', type: 'SQS queue', messagingSystem: 'aws_sqs', ownedWith: 'always' },
     { prefix: 'sns.', kind: 'sns-topic', type: 'SNS topic', messagingSystem: 'aws.sns', ownedWith: 'always' },
@@ -69,7 +140,14 @@ export const awsDescriptor: ConnectorDescriptor<typeof settings> = {
     },
   },
   loadStored: async () => (await import('./stored.js')).stored,
-  loadImporter: async () => (await import('./import/index.js')).importAwsFile,
+  importer: {
+    formats: [
+      'an ElasticMQ or GoAws configuration',
+      'a CloudFormation, SAM or CDK template',
+      'a serverless.yml',
+    ],
+    load: async () => (await import('./import/index.js')).importAwsFile,
+  },
 };
 
 function tryAgain(message: string, requestContentType: string): { contentType: string; body: string } {

@@ -1,5 +1,6 @@
 import * as v from 'valibot';
 import type { ConnectorDescriptor } from '../kit/descriptor.js';
+import type { ProtocolDescription } from '../kit/presentation.js';
 import { inDev, mistakenAt, switchSetting } from '../kit/schemas/settings.js';
 import { gcpConfigSchema } from './config.js';
 import { namespaceSettings } from '../kit/access/namespaces.js';
@@ -20,14 +21,44 @@ const settings = v.object({
   }),
 });
 
+const PUB_SUB: ProtocolDescription = {
+  name: 'pubsub',
+  title: 'Pub/Sub',
+  color: '#3b86f2',
+  deadLetterSetting: 'deadLetterPolicy',
+  kinds: [
+    {
+      kind: 'pubsub-topic',
+      list: 'topics',
+      sendOptions: [{ field: 'groupId', label: 'Ordering key' }],
+      subscribe: {
+        kind: 'pubsub-subscription',
+        button: 'Subscribe',
+        countLabel: 'Subscriptions',
+        fields: { topic: 'addresses.name' },
+      },
+    },
+    {
+      kind: 'pubsub-subscription',
+      list: 'queues',
+      shortTitle: 'Subscription',
+      sendOptions: [],
+      form: { essentialFields: ['deadLetterPolicy.deadLetterTopic'] },
+    },
+  ],
+};
+
 /** Google Cloud Pub/Sub, with gRPC and REST on one port. */
 export const gcpDescriptor: ConnectorDescriptor<typeof settings> = {
   name: 'gcp',
+  protocols: [PUB_SUB],
   settings,
   switches: ['connectors.gcp.enable'],
   listeners: ({ connectors: { pubSub } }) => [
     {
       name: 'gcp',
+      title: 'Pub/Sub',
+      scheme: '',
       port: pubSub.port,
       variable: 'CONNECTORS_PUB_SUB_PORT',
       alpn: ['h2', 'http/1.1'],
@@ -44,6 +75,15 @@ export const gcpDescriptor: ConnectorDescriptor<typeof settings> = {
     endpoints: { 'Pub/Sub': urlOf('gcp', '') },
     variables: { PUBSUB_EMULATOR_HOST: urlOf('gcp', '') },
   }),
+  clientExample: {
+    tool: "Pub/Sub's REST API",
+    listener: 'gcp',
+    commands: [
+      'curl -X PUT {url}/v1/projects/demo/topics/orders',
+      `curl {url}/v1/projects/demo/topics/orders:publish -H 'content-type: application/json' -d '{"messages":[{"data":"SGVsbG8="}]}'`,
+    ],
+  },
+  testVariables: { METADATA_SERVER_DETECTION: 'none' },
   channels: [
     {
       prefix: 'gcp.sub.',

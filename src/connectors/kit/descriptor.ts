@@ -9,6 +9,7 @@ import type { ConnectorContext, ListeningConnector } from './connector.js';
 import type { Environment } from './files/variables.js';
 import type { HostedProtocol } from './hosting/protocol.js';
 import type { Importer } from './importer.js';
+import type { ClientExample, ProtocolDescription } from './presentation.js';
 import type { ConnectorResources } from './resources/resources.js';
 
 /** A connector's part of the configuration, from the root: usually one group under `connectors`. */
@@ -24,8 +25,10 @@ export interface ConnectorDescriptor<
 > {
   /** Appears in logs, metrics and the admin API. */
   readonly name: string;
+  /** The console, the help texts, `--protocol` and the test kit are built from these. */
+  readonly protocols: readonly [ProtocolDescription, ...ProtocolDescription[]];
   readonly settings: Schema;
-  /** Keys of the boolean settings that enable the connector. One is enough, and `serve --all` turns on all of them. */
+  /** Keys of the boolean settings that enable the connector. One is enough. `serve --all`, `dev` and the test kit turn on all of them. */
   readonly switches: readonly string[];
   /** Errors in the combination of settings, one line each. Called only when the connector is enabled. */
   check?(
@@ -35,14 +38,17 @@ export interface ConnectorDescriptor<
     },
   ): readonly string[];
   /** How clients on this machine reach it. `urlOf` gives undefined for a listener that is not open. Its default scheme is that of HTTP. */
-  clientSetup?(
+  clientSetup(
     settings: Settings,
     urlOf: (listener: string, scheme?: string) => string | undefined,
     environment: Environment,
   ): ClientSetup;
+  readonly clientExample: ClientExample;
+  /** Variables that keep its clients from looking for a cloud. The test kit gives them even when the connector is disabled. */
+  readonly testVariables?: Environment;
   /** The line that tools look for in the output of the product that the connector replaces. It is printed with the banner. */
   readonly readyLine?: string;
-  /** Called only when the connector is enabled. */
+  /** All listeners that it can have. None is opened unless the connector is enabled. */
   listeners(settings: Settings): readonly ListenerDescription[];
   /** The channel names that belong to the connector. Of two prefixes that overlap, the longer one comes first. */
   readonly channels: readonly ChannelPrefix[];
@@ -54,8 +60,8 @@ export interface ConnectorDescriptor<
   readonly code: LoadedOnUse<Settings> | LoadedAtStart<Settings>;
   /** Imports the code that reads the connector's data where the connector is not running. */
   loadStored(): Promise<StoredData<Settings>>;
-  /** Imports the code that converts the files of the products that the connector replaces. */
-  loadImporter?(): Promise<Importer>;
+  /** Converts the files of the products that the connector replaces. Each of `formats` completes "Give …". */
+  readonly importer?: { readonly formats: readonly string[]; load(): Promise<Importer> };
 }
 
 /** The kit opens the connector's ports, and imports its code when that is first needed. */
@@ -86,6 +92,10 @@ export interface ClientSetup {
 export interface ListenerDescription {
   /** The name of the address that `Connector.start` returns for it. */
   readonly name: string;
+  /** What the console calls its address and its connections. */
+  readonly title: string;
+  /** The scheme of its URL, or '' if clients take only a host and a port. With TLS, `http` and `ws` become `https` and `wss`. */
+  readonly scheme: string;
   readonly port: number;
   /** The environment variable that sets the port, for error messages. */
   readonly variable: string;

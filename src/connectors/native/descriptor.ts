@@ -1,5 +1,6 @@
 import * as v from 'valibot';
 import type { ConnectorDescriptor } from '../kit/descriptor.js';
+import { DELAY } from '../kit/presentation.js';
 import { alsoAt } from '../kit/schemas/settings.js';
 import { nativeConfigSchema } from './config.js';
 import { restConfigSchema } from './rest/config.js';
@@ -13,11 +14,24 @@ const settings = v.object({
 /** The native API, which is KubeMQ's: gRPC, and REST with WebSockets. */
 export const nativeDescriptor: ConnectorDescriptor<typeof settings> = {
   name: 'native',
+  protocols: [
+    {
+      name: 'native',
+      title: 'Native',
+      color: '#9466f0',
+      kinds: [
+        { kind: 'native-queue', list: 'queues', title: 'Native queue', sendOptions: [DELAY] },
+        { kind: 'native-log', list: 'topics', title: 'Native log', sendOptions: [], subscribe: null },
+      ],
+    },
+  ],
   settings,
   switches: ['grpc.enable', 'rest.enable'],
   listeners: ({ grpc, rest }) => [
     {
       name: 'native-grpc',
+      title: 'Native gRPC',
+      scheme: '',
       port: grpc.port,
       variable: 'GRPC_PORT',
       isEnabled: grpc.enable,
@@ -26,6 +40,8 @@ export const nativeDescriptor: ConnectorDescriptor<typeof settings> = {
     },
     {
       name: 'native-rest',
+      title: 'Native REST',
+      scheme: 'http',
       port: rest.port,
       variable: 'REST_PORT',
       isEnabled: rest.enable,
@@ -36,6 +52,13 @@ export const nativeDescriptor: ConnectorDescriptor<typeof settings> = {
   clientSetup: (_, urlOf) => ({
     endpoints: { 'KubeMQ gRPC': urlOf('native-grpc', ''), 'KubeMQ REST': urlOf('native-rest') },
   }),
+  clientExample: {
+    tool: 'the native REST API',
+    listener: 'native-rest',
+    commands: [
+      `curl {url}/queue/send -H 'content-type: application/json' -d '{"Channel":"orders","ClientID":"me","Body":"SGVsbG8="}'`,
+    ],
+  },
   // Its clients name channels directly.
   channels: [],
   runsOn: 'every-node',

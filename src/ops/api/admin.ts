@@ -27,6 +27,7 @@ import { logRoutes } from './logs.js';
 import { readBody } from './message-json.js';
 import { messageRoutes } from './messages.js';
 import { openApiRoute } from './openapi.js';
+import { protocolRoutes } from './protocols.js';
 import { publishRoutes } from './publish.js';
 import { overviewOf, type OverviewSources } from '../overview.js';
 import { queueRoutes } from './queues.js';
@@ -90,12 +91,10 @@ export async function buildAdmin(options: AdminOptions): Promise<AdminApi> {
     if (status >= 500 && !(error instanceof BrokerError))
       options.log.error('Admin API request failed', { error });
     const text = status === 500 ? "Internal error. The broker's log has the details." : error.message;
-    return reply
-      .status(status)
-      .send({
-        error: error instanceof BrokerError ? error.kind : 'http',
-        message: text,
-      } satisfies Json<'Error'>);
+    return reply.status(status).send({
+      error: error instanceof BrokerError ? error.kind : 'http',
+      message: text,
+    } satisfies Json<'Error'>);
   });
   app.setNotFoundHandler((request, reply) =>
     reply.status(404).send({
@@ -131,6 +130,7 @@ export async function buildAdmin(options: AdminOptions): Promise<AdminApi> {
   logRoutes(app, clients, options.clock, options.resources);
   await nextTurn();
   resourceRoutes(app, clients, options.resources, options.resourceAdmin);
+  if (options.resources !== undefined) protocolRoutes(app, options.resources.protocols);
   if (options.connections !== undefined) connectionRoutes(app, clients, options.connections);
   channelRoutes(app, clients, options.ids);
   captureRoutes(app, clients, options.connectors);

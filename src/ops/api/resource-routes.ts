@@ -76,8 +76,14 @@ export function resourceRoutes(
 
   app.get<{ Querystring: Record<string, unknown> }>('/api/v1/resources', async (request) => {
     const { query } = request;
-    if (admin !== undefined && (SEARCH_PARAMETERS.some((name) => name in query) || query['kind'] === 'alias'))
-      return run(request, { do: 'list', query: readBody(searchQuery, query) });
+    if (
+      admin !== undefined &&
+      (SEARCH_PARAMETERS.some((name) => name in query) || query['kind'] === 'alias')
+    ) {
+      const search = readBody(searchQuery, query);
+      const protocol = search.protocol?.flatMap((word) => source?.protocols.select(word)?.protocols ?? word);
+      return run(request, { do: 'list', query: { ...search, protocol } });
+    }
     const page = readBody(cursorQuery, query);
     const client = clients.clientOf(request);
     const { resources, next } = (await Resources.open(source, client)).manager.list(client, page);

@@ -1,11 +1,13 @@
 import { distance } from 'fastest-levenshtein';
 import type { ChannelPrefix } from '../../connectors/kit/channel-prefixes.js';
 import { isVisible, labelOf, ResourceManager } from '../../connectors/kit/resources/resource-manager.js';
+import { isNativeKind } from '../../connectors/kit/resources/resource-kinds.js';
 import type { Resource } from '../../connectors/kit/resources/resources.js';
 import type { Client } from '../../core/access/gatekeeper.js';
 import type { Broker } from '../../core/broker-api.js';
 import type { ChannelName } from '../../core/channel-name.js';
 import { BrokerError } from '../../core/errors.js';
+import type { ProtocolCatalog } from '../protocols.js';
 
 /** A name is suggested when it is at most this many edits away, and the edits change at most half of what follows the prefix. */
 const SUGGESTION_EDITS_MAX = 3;
@@ -16,6 +18,7 @@ export interface ResourceSource {
   /** The broker without access checks. It is only used to look up names. */
   readonly broker: Broker;
   readonly open: () => Promise<ResourceManager>;
+  readonly protocols: ProtocolCatalog;
 }
 
 /** Adds the `warnings` field to a response if there are any. */
@@ -67,8 +70,8 @@ export class Resources {
     const real = this.#broker.baseOf(channel);
     const others = manager.kinds.flatMap((kind) => {
       const collection = manager.collection(kind);
-      if (kind.startsWith('native-')) return collection.get(real) ?? [];
-      return kind === 'amqp-exchange'
+      if (isNativeKind(kind)) return collection.get(real) ?? [];
+      return collection.description.role === 'route' && collection.description.edge === undefined
         ? [...collection.list('')].filter((one) => one.channel === channel)
         : [];
     });

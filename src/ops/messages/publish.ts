@@ -1,3 +1,4 @@
+import { NATIVE_KINDS } from '../../connectors/kit/resources/resource-kinds.js';
 import {
   cannotPublish,
   labelOf,
@@ -24,9 +25,6 @@ import { vanishedWarning, wouldVanish } from './reach.js';
 
 /** Most destinations in the answer to a dry run. Those that get the message come first. */
 const DESTINATIONS_MAX = 1000;
-
-/** The names that `MessageFormat` has for the protocols of resources, where the two differ. */
-const PROTOCOLS: Readonly<Record<string, string>> = { sqs: 'aws', sns: 'aws', pubsub: 'gcp' };
 
 interface SavedJson extends Omit<SavedFields, 'attributeTypes'> {
   /** A list, because JSON parsers refuse or drop some member names, such as `__proto__`. */
@@ -79,7 +77,7 @@ export async function runPublish(
   if ((rest.routingKey ?? '') !== '' && resource.role !== 'route')
     throw refusal('Only an exchange takes a routing key.');
   if ((rest.delayMs ?? 0) > 0 && manager.collection(resource.kind).takesDelay !== true)
-    throw refusal('Only SQS queues and native queues take a delay.');
+    throw refusal('This kind of resource takes no delay.');
   const message = {
     ...rest,
     body: decodeBody(body, bodyEncoding),
@@ -96,7 +94,7 @@ export async function runPublish(
   if (error !== undefined) throw error;
   const warnings = [
     ...(typeof to === 'string' ? resources.namesakeWarnings(to) : []),
-    ...lossWarnings(resource, saved),
+    ...lossWarnings(source, resource, saved),
     ...(vanishes ? [vanishedWarning(resource)] : []),
   ];
   return withWarnings<Json<'PublishResult'>>({ messageId: ids[0] as string }, warnings);
@@ -106,9 +104,14 @@ function typesOf({ attributes }: SavedJson): Tags {
   return new Map(attributes.flatMap(({ name, type }) => (type === undefined ? [] : [[name, type] as const])));
 }
 
-function lossWarnings(resource: Resource, saved: SavedJson | undefined): readonly string[] {
-  const protocol = protocolOf(resource.kind);
-  if (saved?.protocol === undefined || saved.protocol === (PROTOCOLS[protocol] ?? protocol)) return [];
+function lossWarnings(
+  source: ResourceSource | undefined,
+  resource: Resource,
+  saved: SavedJson | undefined,
+): readonly string[] {
+  // A message format has the name of its connector.
+  const format = source?.protocols.select(protocolOf(resource.kind))?.connector;
+  if (saved?.protocol === undefined || saved.protocol === format) return [];
   return [
     `The messages were not saved in the format of ${labelOf(resource)}, so properties and attribute types may be lost. ` +
       '`polymq search --json` keeps everything within one protocol.',
@@ -139,8 +142,8 @@ function resourceNamed(resources: Resources, { broker }: Client, channel: Channe
     resources.topicOf(channel) ??
     manager.find(channel) ??
     resources.ownerOf(channel) ??
-    native('native-queue') ??
-    native('native-log')
+    native(NATIVE_KINDS.queue) ??
+    native(NATIVE_KINDS.log)
   );
 }
 

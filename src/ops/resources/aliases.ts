@@ -1,5 +1,5 @@
 import type * as v from 'valibot';
-import { field, KEY_FIELD } from '../../connectors/kit/resources/resource-kinds.js';
+import { field, isNativeKind, KEY_FIELD } from '../../connectors/kit/resources/resource-kinds.js';
 import type { ResourceManager } from '../../connectors/kit/resources/resource-manager.js';
 import type {
   Actor,
@@ -21,7 +21,7 @@ const definition = structure({ alias: filledText, channel: filledText });
 export function aliasResources(broker: Broker, manager: ResourceManager): ConnectorResources {
   const plain = (channel: ChannelName): Resource | undefined =>
     manager.kinds
-      .filter((kind) => kind.startsWith('native-'))
+      .filter(isNativeKind)
       .map((kind) => manager.collection(kind).get(channel))
       .find((resource) => resource !== undefined);
   const link = (
@@ -56,7 +56,12 @@ export function aliasResources(broker: Broker, manager: ResourceManager): Connec
     delete: (actor, { channel: alias }) => brokerOf(actor).change([{ do: 'remove-alias', alias }]),
   };
   const fields = [
-    field('alias', 'text', 'The second name, such as sqs.orders.', KEY_FIELD),
+    field(
+      'alias',
+      'text',
+      'The second name, with the prefix of the protocol whose clients will use it.',
+      KEY_FIELD,
+    ),
     field('channel', 'text', 'The channel name of the queue or log that it stands for.', { required: true }),
   ];
   return {

@@ -153,7 +153,7 @@ function nodeNamed(view: ResourceView, graph: Graph, id: string): GraphNode {
   if (!view.manager.kinds.includes(kind) || view.descriptionOf(kind).edge !== undefined)
     throw new BrokerError(
       'not-found',
-      `The topology has no node '${id}'. A node's id looks like sqs-queue:orders.`,
+      `The topology has no node '${id}'. A node's id is a resource's kind and id, with a colon between them.`,
     );
   return graph.nodeOf(view.manager.get(view.client, { kind, id: id.slice(kind.length + 1) }));
 }

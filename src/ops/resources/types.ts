@@ -5,6 +5,7 @@ import type { Gatekeeper } from '../../core/access/gatekeeper.js';
 import type { Broker } from '../../core/broker-api.js';
 import type { Placement } from '../../core/ports/placement.js';
 import type { ClusterHistory } from '../history/cluster-history.js';
+import type { ProtocolCatalog } from '../protocols.js';
 
 export interface ResourceServiceParts {
   /** Without access checks. */
@@ -12,6 +13,7 @@ export interface ResourceServiceParts {
   readonly gate: Gatekeeper;
   readonly placement?: Placement | undefined;
   readonly open: () => Promise<ResourceManager>;
+  readonly protocols: ProtocolCatalog;
   readonly history: ClusterHistory;
   /** Message time. */
   readonly clock: Clock;

@@ -1,6 +1,6 @@
 import { inSlices } from '../../base/slices.js';
 import { nextTurn } from '../../base/turn.js';
-import type { KindDescription } from '../../connectors/kit/resources/resource-kinds.js';
+import { NATIVE_KINDS, type KindDescription } from '../../connectors/kit/resources/resource-kinds.js';
 import { isVisible, type ResourceManager } from '../../connectors/kit/resources/resource-manager.js';
 import type { Resource, ResourceLink, ResourceRouting } from '../../connectors/kit/resources/resources.js';
 import type { Client } from '../../core/access/gatekeeper.js';
@@ -49,9 +49,7 @@ export class ResourceView {
   }
 
   descriptionOf(kind: string): KindDescription {
-    const type = this.manager.prefixes.find((one) => one.kind === kind)?.type ?? kind;
-    const plain = { protocolName: protocolOf(kind), type, role: 'queue', linksTo: [], fields: [] } as const;
-    return this.manager.collection(kind).description ?? plain;
+    return this.manager.collection(kind).description;
   }
 
   /** The kinds whose resources subscribe or bind to those of this kind. */
@@ -68,7 +66,7 @@ export class ResourceView {
   isPlainQueue(kind: string): boolean {
     return (
       kind === STRAY_QUEUE ||
-      (kind === 'native-queue' && this.manager.collection(kind).operations === undefined)
+      (kind === NATIVE_KINDS.queue && this.manager.collection(kind).operations === undefined)
     );
   }
 

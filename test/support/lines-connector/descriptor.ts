@@ -1,14 +1,25 @@
 import { portOrDefault, type ConnectorDescriptor } from '../../../src/connectors/kit/descriptor.js';
+import { DELAY } from '../../../src/connectors/kit/presentation.js';
 import { DEFAULT_PORT, settings } from './config.js';
 
 /** A protocol that exists only in tests, and the example for a new connector. Clients put words into boxes and take them out. */
 export const linesDescriptor: ConnectorDescriptor<typeof settings> = {
   name: 'lines',
+  protocols: [
+    {
+      name: 'lines',
+      title: 'Lines',
+      color: '#c8372d',
+      kinds: [{ kind: 'lines-box', list: 'queues', sendOptions: [DELAY], attributesLabel: 'Labels' }],
+    },
+  ],
   settings,
   switches: ['connectors.lines.enable'],
   listeners: ({ connectors }) => [
     {
       name: 'lines',
+      title: 'Lines',
+      scheme: '',
       ...portOrDefault(connectors.lines.port, DEFAULT_PORT),
       variable: 'CONNECTORS_LINES_PORT',
       alpn: [],
@@ -19,6 +30,11 @@ export const linesDescriptor: ConnectorDescriptor<typeof settings> = {
     endpoints: { Lines: urlOf('lines', '') },
     variables: { LINES_ADDRESS: urlOf('lines', '') },
   }),
+  clientExample: {
+    tool: 'netcat',
+    listener: 'lines',
+    commands: [String.raw`printf 'MAKE orders\nPUT orders Hello\n' | nc {host} {port}`],
+  },
   channels: [
     {
       prefix: 'lines.',

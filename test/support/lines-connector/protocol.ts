@@ -2,8 +2,11 @@ import type { CoreHooks } from '../../../src/connectors/kit/core-hooks.js';
 import { declarationsIn } from '../../../src/connectors/kit/resources/declarations.js';
 import type { HostedProtocol } from '../../../src/connectors/kit/hosting/protocol.js';
 import {
+  publishEach,
+  rejectGroups,
   withOperations,
   type Actor,
+  type ResourceCollection,
   type ResourceOperations,
 } from '../../../src/connectors/kit/resources/resources.js';
 import type { Broker } from '../../../src/core/broker-api.js';
@@ -31,7 +34,7 @@ export function linesProtocol(config: LinesConfig): HostedProtocol<Counters> {
       return {
         hooks: HOOKS,
         resources: withOperations(boxResources(ownBroker.registry), undefined, {
-          'lines-box': { operations: boxOperations(ownBroker) },
+          'lines-box': { operations: boxOperations(ownBroker), publish, takesDelay: true },
         }),
         declarations: declarationsIn('connectors.lines.boxes', 'lines-box', config.boxes),
         shared: counters,
@@ -43,6 +46,18 @@ export function linesProtocol(config: LinesConfig): HostedProtocol<Counters> {
     openSession,
   };
 }
+
+/** For the console's send form and `polymq send`. */
+const publish: ResourceCollection['publish'] = ({ client, senderId, resource, messages }) =>
+  publishEach(messages, async (message) => {
+    rejectGroups('Lines boxes', message);
+    const { body, tags, delayMs = 0 } = message;
+    const [outcome] = await client.broker.send([
+      { channel: resource.channel, clientId: senderId, body, tags, delayMs },
+    ]);
+    if (outcome?.ok !== true) throw outcome?.error ?? new Error('The send had no outcome');
+    return outcome.id;
+  });
 
 /** The configuration acts without a client, and may do everything. */
 function boxOperations(own: Broker): ResourceOperations<Box> {

@@ -1,5 +1,10 @@
 import type { StoredData } from '../../../src/connectors/kit/descriptor.js';
 import {
+  field,
+  KEY_FIELD,
+  type KindDescription,
+} from '../../../src/connectors/kit/resources/resource-kinds.js';
+import {
   registryCollection,
   type ConnectorResources,
 } from '../../../src/connectors/kit/resources/resources.js';
@@ -24,6 +29,14 @@ const translate: Translator = (origin) => ({
   tags: new Map([['colour', Buffer.from(origin).toString()]]),
 });
 
+const description: KindDescription = {
+  protocolName: 'Lines',
+  type: 'Lines box',
+  role: 'queue',
+  linksTo: [],
+  fields: [field('name', 'text', 'One word.', KEY_FIELD), field('note', 'text', 'What the box is for.')],
+};
+
 export function boxResources(registry: RegistryView): ConnectorResources {
   const boxes = registryCollection<{ readonly note: string }>(registry, BOX_KIND, (name, { note }) => ({
     kind: 'lines-box',
@@ -37,7 +50,7 @@ export function boxResources(registry: RegistryView): ConnectorResources {
     describe: () => ({ definition: { name, note }, links: [] }),
   }));
   return {
-    collections: [{ kind: 'lines-box', ...boxes }],
+    collections: [{ kind: 'lines-box', description, ...boxes }],
     find: (channel) => (channel.startsWith(PREFIX) ? boxes.get(channel.slice(PREFIX.length)) : undefined),
   };
 }

@@ -37,6 +37,13 @@ export interface DefinitionField {
   readonly references?: string;
 }
 
+/** The kinds of the channels that no connector's prefix claims. The admin API uses them even while the native connector is off. */
+export const NATIVE_KINDS = { queue: 'native-queue', log: 'native-log' } as const;
+
+export function isNativeKind(kind: string): boolean {
+  return kind === NATIVE_KINDS.queue || kind === NATIVE_KINDS.log;
+}
+
 /** The options of a field that says which resource it is. */
 export const KEY_FIELD = { required: true, fixed: true } as const;
 export const ADVANCED = { advanced: true } as const;

@@ -38,7 +38,7 @@ export interface ResourceCollection {
    * those. Absent: all are read.
    */
   readonly linkedTo?: (relation: ResourceLink['relation'], target: Resource) => Iterable<Resource>;
-  readonly description?: KindDescription;
+  readonly description: KindDescription;
   /** Absent while the connector is not running on this node. */
   readonly operations?: ResourceOperations | undefined;
   /** Absent for a kind that takes no messages, and where publishing needs a connector that is not running on this node. */

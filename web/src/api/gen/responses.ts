@@ -328,6 +328,58 @@ export type Problem = {
   /** Such as `missing-target`, `no-consumer` or `dead-letters-growing`. */ readonly code: string;
   readonly message: string;
 };
+export type Protocols = {
+  /** All protocols, enabled or not. */ readonly protocols: ReadonlyArray<{
+    /** The word for the `protocol` parameters. */ readonly name: string;
+    readonly title: string;
+    readonly connector: string;
+    /** A CSS colour. */ readonly color: string;
+    /** What the channel names of its resources start with. */ readonly channelPrefixes: ReadonlyArray<string>;
+    /** The setting that gives a queue a dead-letter queue. */ readonly deadLetterSetting?: string;
+    /** Its kinds of resources. */ readonly kinds: ReadonlyArray<{
+      readonly kind: string;
+      readonly list: "queues" | "topics" | "routing";
+      /** The title of its tab in that list. */ readonly tab: string;
+      /** Shown in place of its resources' type. */ readonly title?: string;
+      /** Shown on the topology map. */ readonly shortTitle?: string;
+      /** A regular expression for a part of the names that is not shown. */ readonly hiddenInNames?: string;
+      readonly form?: {
+        /** The values in this structure are sent as text. */ readonly textStructure?: string;
+        /** Emptying one of these removes the structure that holds it. */ readonly essentialFields?: ReadonlyArray<string>;
+        readonly shorthand?: {
+          readonly structure: string;
+          /** The field that the structure sets. */ readonly sets: string;
+        };
+      };
+      /** The optional fields of a publish request that it takes. */ readonly sendOptions?: ReadonlyArray<{
+        readonly field: "groupId" | "deduplicationId" | "routingKey" | "delayMs";
+        readonly label: string;
+        /** Only resources whose names end so take it. */ readonly withSuffix?: string;
+        /** Resources whose names end so do not take it. */ readonly withoutSuffix?: string;
+      }>;
+      /** The protocol's term for attributes. */ readonly attributesLabel?: string;
+      readonly subscribe?: {
+        /** The kind of resource that receives the messages of a topic. */ readonly kind: string;
+        readonly button: string;
+        readonly countLabel: string;
+        readonly fields: Readonly<Record<string, string>>;
+      } | null;
+      /** Of a route: the definition's paths that can name its source. */ readonly from?: ReadonlyArray<string>;
+      /** Likewise for its target. */ readonly to?: ReadonlyArray<string>;
+      /** Likewise for its filter. */ readonly filter?: ReadonlyArray<string>;
+    }>;
+  }>;
+  /** All client listeners, open or not. */ readonly listeners: ReadonlyArray<{
+    /** Its name in `/ready` and in a connection's `protocol`. */ readonly name: string;
+    readonly title: string;
+    /** The first protocol that it serves. */ readonly protocol: string;
+    /** The scheme of its URL. It is empty if clients take only a host and a port. */ readonly scheme: string;
+    readonly example?: {
+      readonly tool: string;
+      /** Shell commands, with `{url}`, `{host}` and `{port}` to be replaced. */ readonly commands: ReadonlyArray<string>;
+    };
+  }>;
+};
 export type PublishResult = {
   readonly messageId: string;
   readonly warnings?: ReadonlyArray<string>;
