@@ -164,7 +164,7 @@ export const amqpConfigSchema = v.object({
 
 export type AmqpConfig = v.InferOutput<typeof amqpConfigSchema>;
 
-/** Bounds that are no settings. */
+/** Limits that are not configurable. */
 export const AMQP_LIMITS = {
   /** Time for a client to get from the TCP connection to connection.open. */
   handshakeTimeoutMs: 10_000,
@@ -174,15 +174,20 @@ export const AMQP_LIMITS = {
   loginPenaltyMs: 3_000,
   /** Bytes in a socket's own buffer above which no new deliveries are asked for. */
   socketBufferBytes: 1024 * 1024,
-  /** A connection that publishes this much in one iteration of the event loop waits for its next turn. That is two full reads. */
-  publishBytesPerTurn: 96 * 1024,
+  /**
+   * A connection that publishes this much in one iteration of the event loop waits behind the other
+   * publishers. That is two full reads.
+   */
+  publishBytesPerTick: 96 * 1024,
   /** Delivered bytes of one consumer that may wait to be written out. */
   consumerWindowBytes: 1024 * 1024,
   /** Bytes in a requester's socket above which replies to it are dropped. */
   replyBufferBytes: 16 * 1024 * 1024,
   /** Commands of one connection that wait behind a slow one, in bytes, before it is read no further. */
   waitingCommandBytes: 1024 * 1024,
-  /** Virtual hosts: they come into being when a client connects to them. */
+  /**
+   * The maximum number of virtual hosts. One is created whenever a client connects to a new name.
+   */
   vhosts: 10_000,
   /** Consumers on one channel. */
   consumersPerChannel: 10_000,
@@ -195,13 +200,13 @@ export const AMQP_LIMITS = {
   /** Messages of one transaction, and body bytes in all transactions of one connection. */
   transactionMessages: 10_000,
   transactionBytes: 128 * 1024 * 1024,
-  /** How often a publish that was refused for lack of space is tried again. */
+  /** The interval between retries of a publish that the broker refused for lack of space. */
   blockedRetryMs: 100,
-  /** Time between two looks at what a connection with heartbeats has sent and received, at least. */
+  /** The minimum interval between two heartbeat checks of a connection. */
   heartbeatTickMsMin: 250,
 } as const;
 
-/** As in RabbitMQ, the half that is not given is `guest`. */
+/** Adds the initial user. As in RabbitMQ, a missing name or password defaults to `guest`. */
 export function withInitialUser(config: AmqpConfig): AmqpConfig {
   const { initialUser, initialPassword, users } = config;
   if (initialUser === '' && initialPassword === '') return config;

@@ -20,7 +20,7 @@ import { DirectReplies } from './channel/direct-replies.js';
 import type { AmqpConfig } from './config.js';
 import type { AmqpCounters, ConnectionContext } from './connection/context.js';
 import { AmqpConnection } from './connection/connection.js';
-import { PublishTurns } from './connection/publish-turns.js';
+import { PublishScheduler } from './connection/publish-scheduler.js';
 import { QueueChannelMapping } from './mapping/queue-channel.js';
 import type { WebSocketListener } from './web-socket/listener.js';
 import type { PeerSocket } from './connection/peer-socket.js';
@@ -36,7 +36,7 @@ interface Listener {
   readonly listener: TcpListener;
 }
 
-/** AMQP 0-9-1 in the RabbitMQ dialect: a plain port, one for TLS, and what belongs to them. */
+/** AMQP 0-9-1 in RabbitMQ's dialect, over TCP, TLS and WebSocket, with the management API. */
 export class AmqpConnector implements ListeningConnector {
   readonly name = 'amqp';
   readonly hooks: CoreHooks;
@@ -85,7 +85,7 @@ export class AmqpConnector implements ListeningConnector {
       access: new ConnectorAccess({ local: this.#local, identity, clients, mapping }),
       limits,
       replies: new DirectReplies(),
-      publishTurns: new PublishTurns(),
+      publishScheduler: new PublishScheduler(),
       counters: this.#counters,
       connections: new Map(),
       supervise,
@@ -94,7 +94,10 @@ export class AmqpConnector implements ListeningConnector {
     this.#listeners = this.#listenersOf(config);
   }
 
-  /** What most brokers have switched off is loaded only where it is on. */
+  /**
+   * Imports the WebSocket and management modules only if they are enabled, which they usually are
+   * not.
+   */
   async #loadOptional(): Promise<void> {
     const { config } = this.#shared;
     const { host } = this.#context;
@@ -174,7 +177,7 @@ export class AmqpConnector implements ListeningConnector {
     const { topology } = this.#shared;
     if (!this.#started) {
       this.#started = true;
-      // A store that is short of room has to be served all the same.
+      // The connector must start even if the store is too full for this change.
       await topology
         .completeStreams()
         .catch((error: unknown) =>
@@ -276,7 +279,10 @@ export class AmqpConnector implements ListeningConnector {
     }
   }
 
-  /** Owns work that outlives its connection: giving back messages, deleting exclusive queues. */
+  /**
+   * Tracks work that outlives its connection, such as requeueing messages and deleting exclusive
+   * queues, so that `stop` can wait for it.
+   */
   #supervise(work: Promise<void>): void {
     const owned = work
       .catch((error: unknown) =>

@@ -26,7 +26,7 @@ describe('reply of a broker error', () => {
     });
   }
 
-  it('keeps what is said inside inside', () => {
+  it('hides the text of an internal error', () => {
     expect(replyErrorOf(new TypeError('x is not a function')).replyText).toBe(
       'INTERNAL_ERROR - internal error',
     );

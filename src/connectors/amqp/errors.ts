@@ -4,7 +4,10 @@ import { dropsConnection } from '../../core/ports/faults.js';
 import type { ReplyCode } from './wire/reply.js';
 import { ReplyError } from './wire/reply.js';
 
-/** The reply code of every kind of broker error. Operations that know RabbitMQ's exact text throw a ReplyError themselves. */
+/**
+ * The reply code for each kind of broker error. Operations that know RabbitMQ's exact text throw a
+ * ReplyError themselves.
+ */
 export const REPLY_OF_KIND: Readonly<Record<ErrorKind, ReplyCode>> = {
   'not-found': 404,
   'already-exists': 406,
@@ -14,13 +17,14 @@ export const REPLY_OF_KIND: Readonly<Record<ErrorKind, ReplyCode>> = {
   limit: 406,
   forbidden: 403,
   unauthenticated: 403,
-  // 506 closes the connection: clients reconnect and try again, which is what these two ask for.
+  // 506 and 320 close the connection, so clients reconnect and retry, which is right for these two
+  // kinds.
   unavailable: 506,
   draining: 320,
   internal: 541,
 };
 
-/** Whatever was caught, as a refusal on the wire. What an internal error says stays inside. */
+/** Converts any caught value to an AMQP error. The text of an internal error is not revealed. */
 export function replyErrorOf(caught: unknown): ReplyError {
   if (caught instanceof ReplyError) return caught;
   const error = BrokerError.from(caught);
@@ -30,7 +34,10 @@ export function replyErrorOf(caught: unknown): ReplyError {
   return new ReplyError(code, text, { cause: error });
 }
 
-/** Whether it says only that this node cannot serve now: clients connect again, and no operator is needed. */
-export function isPassing({ code }: ReplyError): boolean {
+/**
+ * Whether the error only means that this node cannot serve at the moment. Clients reconnect, and no
+ * operator is needed.
+ */
+export function isTransient({ code }: ReplyError): boolean {
   return code === REPLY_OF_KIND.unavailable || code === REPLY_OF_KIND.draining;
 }

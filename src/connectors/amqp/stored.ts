@@ -34,7 +34,7 @@ export const stored: StoredData<{ readonly connectors: { readonly amqp: AmqpConf
     withOperations(
       amqpResources(
         amqp,
-        oncePerTurn(() => storedVhosts(broker, amqp)),
+        oncePerTick(() => storedVhosts(broker, amqp)),
       ),
       undefined,
       {
@@ -51,7 +51,7 @@ export const stored: StoredData<{ readonly connectors: { readonly amqp: AmqpConf
 };
 
 /** Finding the transient queues takes a pass over all queues, which is too much for each of many look-ups. */
-function oncePerTurn<T>(compute: () => T): () => T {
+function oncePerTick<T>(compute: () => T): () => T {
   let cached: T | undefined;
   return () => {
     if (cached === undefined) queueMicrotask(() => (cached = undefined));

@@ -40,7 +40,7 @@ const ROUTING: readonly Report[] = [
     '# of a topic pattern is no word, too',
     'cloudamqp/lavinmq#1607',
     probe('exchanges: direct, fanout, topic, bound to each other'),
-    unit('topology/topic-trie', 'match as they are defined, many at once, while some come and go'),
+    unit('topology/topic-trie', 'match like the reference implementation while many are added and removed'),
   ),
   about(
     'a weight that is none binds nothing',
@@ -105,7 +105,7 @@ const EXPIRY_AND_DEATH: readonly Report[] = [
     'cloudamqp/lavinmq#924, cloudamqp/lavinmq#363',
     life('begins its time when its last consumer leaves, however long that was there'),
     probe('queues that expire'),
-    unit('topology/idle-queues', 'go after their time without a use, each at its own'),
+    unit('topology/idle-queues', 'are deleted after their own idle times'),
   ),
   about(
     'a message that goes round without a rejection is dropped',
@@ -317,7 +317,7 @@ const CONNECTIONS: readonly Report[] = [
     life('are off for ever where both sides say 0'),
     unit(
       'connection/heartbeat',
-      'comes within the interval, whenever the last octets were written: some clients wait no longer',
+      'is sent within one interval of the last write, because some clients wait no longer',
     ),
     test('robustness', 'refuses limits outside of what it offered'),
   ),

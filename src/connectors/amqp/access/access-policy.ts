@@ -1,11 +1,11 @@
-/** Who a connection is. */
+/** The authenticated user of a connection. */
 export interface Identity {
   readonly user: string;
   /** RabbitMQ's user tags, e.g. `administrator`. */
   readonly tags: readonly string[];
 }
 
-/** What a client showed at its login. */
+/** The credentials that a client sent to log in. */
 export type Credentials =
   | { readonly mechanism: 'PLAIN' | 'AMQPLAIN'; readonly user: string; readonly password: string }
   /** The name in a client certificate that TLS has verified. */
@@ -19,41 +19,61 @@ export interface Topic {
   readonly routingKey: string;
 }
 
-/** What the default exchange is called where it needs a name. */
+/** The name of the default exchange in permissions and error texts. */
 export const DEFAULT_EXCHANGE = 'amq.default';
 
-/** Decides who may come in and what they may do there. */
+/** Authenticates clients and authorizes their operations. */
 export interface AccessPolicy {
-  /** False: nobody is checked, everybody is who they say and may do everything. */
+  /** When false, every login is accepted and every operation is allowed. */
   readonly enforced: boolean;
-  /** Goes up when anything was allowed or taken away. */
+  /** Increases whenever a permission is granted or revoked. */
   readonly version: number;
-  /** True: `version` does not tell everything, so every publish is asked for. */
+  /**
+   * When true, permissions can change without `version` changing, so every publish must be checked.
+   */
   readonly asksAlways: boolean;
-  /** Who this is, or undefined when the login is refused. */
+  /** Returns the user's identity, or undefined when the login is refused. */
   login(credentials: Credentials): Identity | undefined | Promise<Identity | undefined>;
-  /** Whether the user goes on with a new secret (connection.update-secret). */
+  /** Whether the user's connection may continue with a new secret (connection.update-secret). */
   refresh(identity: Identity, secret: string): boolean | Promise<boolean>;
-  /** Calls `over` when the login with this secret (undefined: none was shown) is good no longer. Gives the way to forget it. */
+  /**
+   * Calls `over` when the login is no longer valid. `secret` is undefined if the client sent none.
+   * Returns a function that stops watching.
+   */
   watch(identity: Identity, secret: string | undefined, over: (reason: string) => void): () => void;
   mayOpen(identity: Identity, vhost: string): boolean;
   /** `resource`: name of a queue or exchange; the default exchange is `amq.default`. */
   allows(identity: Identity, vhost: string, permission: Permission, resource: string): boolean;
-  /** The tags that open the management API to the user: their own, or those that the broker's rules stand for. */
+  /**
+   * The user's tags in the management API: those stored with the user, or those derived from the
+   * broker's access rules.
+   */
   managementTags(identity: Identity): readonly string[];
   /** Whether the broker's rules allow it, whatever the user's RabbitMQ permissions say. */
   rulesAllow(identity: Identity, vhost: string, permission: Permission, resource: string): boolean;
-  /** Whether the broker's rules let the user write to a queue that is not known yet. */
+  /**
+   * Whether the broker's access rules let the user write to any queue, for when the target is not
+   * known yet.
+   */
   allowsAnyQueue(identity: Identity, vhost: string): boolean;
-  /** Whether the broker's rules let the user know of the queue or exchange. RabbitMQ's permissions do not hide anything. */
+  /**
+   * Whether the broker's access rules let the user see that the queue or exchange exists.
+   * RabbitMQ's permissions hide nothing.
+   */
   sees(identity: Identity, vhost: string, resource: string): boolean;
-  /** Calls `over` once, when the user may no longer read the queue: its consumer is over. Gives the way to forget it. */
+  /**
+   * Calls `over` once when the user may no longer read the queue, so that the consumer can be
+   * cancelled. Returns a function that stops watching.
+   */
   whileReadable(identity: Identity, vhost: string, queue: string, over: () => void): () => void;
-  /** What `allows` says of the topic exchange, said of a routing key: publishing to it, and binding to it. */
+  /**
+   * Whether the user may publish to (`write`) or bind to (`read`) a routing key of a topic
+   * exchange.
+   */
   allowsTopic(identity: Identity, vhost: string, permission: 'write' | 'read', topic: Topic): boolean;
 }
 
-/** Allows everything, for work that was allowed as a whole. */
+/** Allows everything. It is used for work that has already been authorized as a whole. */
 export const FREE_ACCESS: AccessPolicy = {
   enforced: false,
   version: 0,

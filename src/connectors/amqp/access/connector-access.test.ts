@@ -37,8 +37,8 @@ async function access(identity: Identity, rules?: ConstructorParameters<typeof A
 
 const plain = (user: string, password: string) => ({ mechanism: 'PLAIN', user, password }) as const;
 
-describe('who comes in', () => {
-  it('is whom the token names, when tokens are asked for', async () => {
+describe('a login', () => {
+  it("yields the token's subject when tokens are required", async () => {
     const one = await access(tokens);
     expect(one.enforced).toBe(true);
     expect(await one.login(plain('whoever', 'token of ann'))).toEqual({ user: 'ann', tags: [] });
@@ -49,15 +49,15 @@ describe('who comes in', () => {
     expect(one.mayOpen({ user: 'ann', tags: [] }, 'any')).toBe(true);
   });
 
-  it('is anybody, when nothing is asked for', async () => {
+  it('accepts any user when no authentication is configured', async () => {
     const one = await access(NO_IDENTITY);
     expect(await one.login(plain('guest', 'x'))).toEqual({ user: 'guest', tags: ['administrator'] });
     expect(one.allows({ user: 'guest', tags: [] }, '/', 'configure', 'q')).toBe(true);
   });
 });
 
-describe('what may be done', () => {
-  it("is what the broker's rules allow on the channel of that name", async () => {
+describe('permissions', () => {
+  it("follow the broker's access rules for the channel of the same name", async () => {
     const kinds = ['queue'] as const;
     const one = await access(tokens, [
       { clientId: 'ann', channel: 'amqp\\.default\\..*', kinds, accesses: ['read'] },

@@ -9,15 +9,17 @@ import type { LocalAccess } from './local-access.js';
 
 export interface ConnectorAccessOptions {
   readonly local: LocalAccess;
-  /** Of the whole broker: tokens, and rules over channels. */
+  /** The broker-wide token authentication. */
   readonly identity: TokenIdentity;
   readonly clients: Clients;
   readonly mapping: QueueChannelMapping;
 }
 
 /**
- * Who clients are and what they may do: by token when the broker asks for one (it is the password of PLAIN), else by the
- * connector's own users. The broker's rules are asked, too: a queue is its channel, an exchange the channel of its name.
+ * Authenticates by token when the broker requires one (the token is the PLAIN password), and
+ * otherwise against the connector's own users. The broker's access rules apply too: to a queue
+ * through its channel, and to an exchange through the channel that a queue of the same name would
+ * have.
  */
 export class ConnectorAccess implements AccessPolicy {
   readonly #options: ConnectorAccessOptions;
@@ -34,7 +36,7 @@ export class ConnectorAccess implements AccessPolicy {
     return this.#options.local.version;
   }
 
-  /** Rules may be replaced at any time. */
+  /** The broker's access rules can be replaced at any time. */
   get asksAlways(): boolean {
     return this.#options.clients.hasRules;
   }
@@ -51,7 +53,7 @@ export class ConnectorAccess implements AccessPolicy {
     try {
       return { user: identity.known(token) ?? (await identity.verify(token)), tags: [] };
     } catch {
-      // Whatever is wrong with a token, its sender hears the same: a refused login.
+      // Every kind of invalid token gets the same answer: the login is refused.
       return undefined;
     }
   }
@@ -80,14 +82,18 @@ export class ConnectorAccess implements AccessPolicy {
   rulesAllow(identity: Identity, vhost: string, permission: Permission, resource: string): boolean {
     const { clients, mapping } = this.#options;
     if (!clients.hasRules) return true;
-    // Where the default exchange sends to is known by the routing key only: each queue is asked for then.
+    // With the default exchange, the routing keys name the targets, and the caller checks each of
+    // those queues.
     if (resource === DEFAULT_EXCHANGE) return true;
     const channel = channelOf(mapping, vhost, resource);
     const access = permission === 'read' ? 'read' : 'write';
     return clients.clientOf(identity.user).may({ kind: 'queue', access, channel });
   }
 
-  /** A user's own tags were given by an administrator. Where there are no users, or tokens stand for them, rules say who is one. */
+  /**
+   * A stored user has the tags that an administrator gave them. Without users, or with tokens, the
+   * access rules decide who is an administrator.
+   */
   managementTags(identity: Identity): readonly string[] {
     const { clients, local } = this.#options;
     if (local.enforced && !this.#options.identity.required) return identity.tags;
@@ -109,7 +115,10 @@ export class ConnectorAccess implements AccessPolicy {
     return clients.clientOf(user).sees('queue', channelOf(mapping, vhost, resource));
   }
 
-  /** Permissions of the connector's own users are asked for when a consumer begins only, as in RabbitMQ. */
+  /**
+   * As in RabbitMQ, the permissions of the connector's own users are checked only when a consumer
+   * starts.
+   */
   whileReadable(identity: Identity, vhost: string, queue: string, over: () => void): () => void {
     const { clients, mapping } = this.#options;
     const channel = channelOf(mapping, vhost, queue);
@@ -122,7 +131,10 @@ export class ConnectorAccess implements AccessPolicy {
   }
 }
 
-/** The channel of a queue; exchanges may have names that no queue may have, and stand under them as they are. */
+/**
+ * The channel name under which access rules apply to a queue or an exchange. An exchange name that
+ * is not a legal queue name is used unchanged.
+ */
 export function channelOf(mapping: QueueChannelMapping, vhost: string, resource: string): ChannelName {
   const segment = mapping.vhostSegment(vhost);
   try {

@@ -4,7 +4,7 @@ import { retryOnConflict } from '../../../core/registry/conflicts.js';
 import type { RegistryEntry } from '../../../core/registry/types.js';
 import { ReplyError } from '../wire/reply.js';
 
-/** What an administrator can bound, by RabbitMQ's names. */
+/** The limits that an administrator can set, under RabbitMQ's names. */
 export const LIMIT_NAMES = {
   vhost: ['max-connections', 'max-queues'],
   user: ['max-connections', 'max-channels'],
@@ -18,21 +18,24 @@ const REGISTRY_KINDS: Readonly<Record<LimitKind, string>> = {
   user: 'amqp.user-limits',
 };
 
-/** Bounds of one virtual host or user; negative ones are none. */
+/** The limits of one virtual host or user. A negative value means no limit. */
 export interface LimitsRecord {
   /** Name of the virtual host or user. */
   readonly of: string;
   readonly values: Readonly<Record<string, number>>;
 }
 
-/** Who is counted against a bound of connections or channels. */
+/** An open connection, as it counts against the limits on connections and channels. */
 export interface Occupant {
   readonly vhost: string;
   readonly user: string;
   readonly channels: number;
 }
 
-/** Bounds of virtual hosts and users, kept in the registry. They hold for what begins from then on. */
+/**
+ * The limits of virtual hosts and users, stored in the registry. A new limit does not affect what
+ * is already open.
+ */
 export class Limits {
   readonly #broker: Broker;
   readonly #occupants: () => Iterable<Occupant>;
@@ -42,7 +45,7 @@ export class Limits {
   };
   readonly #unwatch: (() => void)[] = [];
 
-  /** `occupants`: connections that are open. */
+  /** `occupants` lists the open connections. */
   constructor(broker: Broker, occupants: () => Iterable<Occupant>) {
     this.#broker = broker;
     this.#occupants = occupants;
@@ -99,7 +102,7 @@ export class Limits {
     });
   }
 
-  /** 530 when the virtual host or the user has as many connections as it may. */
+  /** Throws 530 when the virtual host or the user has reached its connection limit. */
   requireConnection(vhost: string, user: string): void {
     const most = this.#bound('vhost', vhost, 'max-connections');
     if (this.#count((one) => (one.vhost === vhost ? 1 : 0), most) >= most) {
@@ -117,7 +120,7 @@ export class Limits {
     }
   }
 
-  /** 530 when all connections of the user have as many channels as they may. */
+  /** Throws 530 when the user's connections together have reached the channel limit. */
   requireChannel(user: string): void {
     const most = this.#bound('user', user, 'max-channels');
     if (this.#count((one) => (one.user === user ? one.channels : 0), most) < most) return;
@@ -128,7 +131,7 @@ export class Limits {
     );
   }
 
-  /** 406 when the virtual host has as many queues as it may. */
+  /** Throws 406 when the virtual host has reached its queue limit. */
   requireQueue(vhost: string, queues: number, name: string): void {
     const most = this.#bound('vhost', vhost, 'max-queues');
     if (queues < most) return;
@@ -144,7 +147,7 @@ export class Limits {
     return value < 0 ? Infinity : value;
   }
 
-  /** Nobody is counted where there is no bound. */
+  /** Skips the pass over all connections when there is no limit. */
   #count(of: (one: Occupant) => number, bound: number): number {
     if (bound === Infinity) return 0;
     let sum = 0;

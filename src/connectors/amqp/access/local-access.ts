@@ -12,10 +12,13 @@ import { TopicPermissions } from './topic-permissions.js';
 const USER_KIND = 'amqp.user';
 const PERMISSION_KIND = 'amqp.permission';
 
-/** A user kept in the registry: made by the management API, or with a definitions file. */
+/** A user in the registry, created through the management API or a definitions file. */
 export interface UserRecord {
   readonly name: string;
-  /** As RabbitMQ keeps it, see `password.ts`; empty: cannot log in with a password. */
+  /**
+   * In RabbitMQ's format (see `password.ts`). If it is empty, the user cannot log in with a
+   * password.
+   */
   readonly passwordHash: string;
   readonly hashing: string;
   readonly tags: readonly string[];
@@ -30,13 +33,13 @@ export interface PermissionRecord {
   readonly read: string;
 }
 
-/** A user of the configuration: may do everything, everywhere. */
+/** A user from the configuration, who has all permissions in every virtual host. */
 export interface ConfiguredUser {
   readonly name: string;
   readonly password: string;
 }
 
-/** Somebody who is in. */
+/** A logged-in connection. */
 interface Login {
   readonly user: string;
   readonly over: (reason: string) => void;
@@ -48,8 +51,9 @@ interface Rules {
 }
 
 /**
- * Users of the configuration and of the registry. As long as there are none, nobody is checked. Users of the registry have
- * RabbitMQ's permissions: a regular expression a virtual host for each of configure, write and read.
+ * The users from the configuration and the registry. While there are none, nothing is checked.
+ * Users in the registry have RabbitMQ's permissions: for each virtual host, one regular expression
+ * each for configure, write and read.
  */
 export class LocalAccess implements Omit<
   AccessPolicy,
@@ -118,12 +122,15 @@ export class LocalAccess implements Omit<
     return record === undefined ? undefined : { user, tags: record.tags };
   }
 
-  /** A new password changes nothing for who is in already (measured on RabbitMQ), as long as the user still exists. */
+  /**
+   * A new password does not affect a logged-in user (measured on RabbitMQ), as long as the user
+   * still exists.
+   */
   refresh(identity: Identity): boolean {
     return this.#identityOf(identity.user) !== undefined;
   }
 
-  /** Whoever is taken away is sent away. */
+  /** Deleting a user ends their logins. */
   watch({ user }: Identity, over: (reason: string) => void): () => void {
     const login = { user, over };
     this.#logins.add(login);
@@ -152,7 +159,7 @@ export class LocalAccess implements Omit<
     return !this.enforced || this.#configured.has(user);
   }
 
-  // Managing -------------------------------------------------------------------------------------------------
+  // Management
 
   get users(): readonly UserRecord[] {
     const configured = [...this.#configured.keys()]
@@ -179,12 +186,12 @@ export class LocalAccess implements Omit<
     return [...this.#configured.keys()];
   }
 
-  /** False for users of the configuration, and for who is no user. */
+  /** False for users from the configuration, and for unknown names. */
   needsPermissions(name: string): boolean {
     return this.#users.has(name) && !this.#configured.has(name);
   }
 
-  /** Keeps a user, at once with permissions. */
+  /** Stores a user and their permissions in one change. */
   async putUser(record: UserRecord, permissions: readonly PermissionRecord[] = []): Promise<void> {
     await this.#broker.change([
       ...permissions.map((one): Change => permissionChange(one)),
@@ -201,7 +208,7 @@ export class LocalAccess implements Omit<
     await this.topics.removeAll(({ user }) => user === name);
   }
 
-  /** Throws SyntaxError for a pattern that is no regular expression. */
+  /** Throws SyntaxError if a pattern is not a valid regular expression. */
   async putPermission(record: PermissionRecord): Promise<void> {
     for (const pattern of [record.configure, record.write, record.read]) requireRegex(pattern);
     await this.#broker.change([permissionChange(record)]);
@@ -264,7 +271,7 @@ function rulesOf(record: PermissionRecord, log: Log): Rules {
   };
 }
 
-/** Equal texts, in a time that does not tell where they differ. */
+/** Compares two texts in constant time. */
 function sameText(a: string, b: string): boolean {
   const digest = (text: string): Buffer => createHash('sha256').update(text, 'utf8').digest();
   return timingSafeEqual(digest(a), digest(b));

@@ -11,12 +11,14 @@ export const DEFAULT_HASHING = 'rabbit_password_hashing_sha256';
 
 const SALT_BYTES = 4;
 
-/** base64 of the salt and the hash of salt and password, as RabbitMQ keeps it. `salt`: four random bytes. */
+/**
+ * Returns base64(salt + hash(salt + password)), as RabbitMQ stores it. `salt` is four random bytes.
+ */
 export function hashPassword(password: string, salt: Uint8Array, hashing = DEFAULT_HASHING): string {
   return Buffer.concat([salt, digest(password, salt, hashing)]).toString('base64');
 }
 
-/** Whether a password is the one that was hashed. An empty hash fits none. */
+/** Whether a password matches a hash. An empty hash matches no password. */
 export function fitsPassword(password: string, hash: string, hashing: string): boolean {
   const bytes = Buffer.from(hash, 'base64');
   if (bytes.length <= SALT_BYTES || !Object.hasOwn(HASHES, hashing)) return false;

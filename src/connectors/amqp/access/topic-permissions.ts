@@ -21,7 +21,10 @@ interface Rules {
   readonly compiled: Readonly<Record<'write' | 'read', StoredPattern>>;
 }
 
-/** What users may publish to topic exchanges, and bind to them. A user without a record for an exchange may do both. */
+/**
+ * The routing keys that users may publish to and bind to on topic exchanges. A user without a
+ * record for an exchange is not restricted.
+ */
 export class TopicPermissions {
   readonly #broker: Broker;
   readonly #onChanged: () => void;
@@ -58,7 +61,7 @@ export class TopicPermissions {
     return this.#rules.get(keyOf({ user, vhost, exchange }))?.compiled[permission].test(routingKey) ?? true;
   }
 
-  /** Throws SyntaxError for a pattern that is no regular expression. */
+  /** Throws SyntaxError if a pattern is not a valid regular expression. */
   async put(record: TopicPermissionRecord): Promise<void> {
     for (const pattern of [record.write, record.read]) requireRegex(expanded(pattern, record));
     await this.#broker.change([{ do: 'put', kind: KIND, key: keyOf(record), value: record }]);

@@ -3,7 +3,7 @@ import { ManualClock } from '../../../base/clock.js';
 import { AckTimeouts } from './ack-timeouts.js';
 
 describe('acknowledgement timeouts', () => {
-  it('tell of each delivery that is late, when it is, whatever came first', () => {
+  it('report each late delivery when it is due, in whatever order they were added', () => {
     const clock = new ManualClock();
     const outstanding = new Set<number>();
     const late: string[] = [];
@@ -35,19 +35,19 @@ describe('acknowledgement timeouts', () => {
 
   it('forget what was acknowledged', () => {
     const clock = new ManualClock();
-    let looks = 0;
+    let checks = 0;
     const timeouts = new AckTimeouts(clock, {
       isOutstanding: () => {
-        looks++;
+        checks++;
         return false;
       },
       onLate: () => undefined,
     });
     for (let tag = 1; tag <= 100_000; tag++) timeouts.add(tag, 60_000);
-    const before = looks;
+    const before = checks;
     clock.advance(60_000);
-    expect(looks - before).toBeLessThan(2_100);
-    // Throwing them out was cheap, too.
-    expect(looks).toBeLessThan(300_000);
+    expect(checks - before).toBeLessThan(2_100);
+    // Removing the acknowledged entries was cheap too.
+    expect(checks).toBeLessThan(300_000);
   });
 });

@@ -2,7 +2,7 @@ import type { Clock, Timer } from '../../../base/clock.js';
 
 export interface AckTimeoutsOptions {
   readonly isOutstanding: (tag: number) => boolean;
-  /** A delivery is still outstanding when its time is over. It is looked at no more. */
+  /** Called once for a delivery that is still unacknowledged when its timeout expires. */
   readonly onLate: (tag: number, timeoutMs: number) => void;
 }
 
@@ -12,12 +12,13 @@ interface Waiting {
   readonly dueAt: number;
 }
 
-/** Entries kept for deliveries that were acknowledged meanwhile, before they are thrown out. */
+/** Entries of acknowledged deliveries are removed only from lists that are longer than this. */
 const STALE_MAX = 1024;
 
 /**
- * How long deliveries of one channel may wait for their acknowledgements. Each duration has a queue of its own, which is in
- * order of time by itself; one timer waits for the first of all. Acknowledging costs nothing here.
+ * The acknowledgement timeouts of one channel. Each duration has its own list, which is therefore
+ * sorted by due time, and one timer waits for the earliest entry of all lists. An acknowledgement
+ * needs no work here.
  */
 export class AckTimeouts {
   readonly #clock: Clock;
@@ -37,7 +38,7 @@ export class AckTimeouts {
     let waiting = this.#waiting.get(timeoutMs);
     if (waiting === undefined) this.#waiting.set(timeoutMs, (waiting = []));
     waiting.push({ tag, dueAt });
-    // Amortized: what is left has at most doubled since the last time.
+    // Filtering only when the length is a power of two amortizes its cost.
     if (waiting.length > STALE_MAX && (waiting.length & (waiting.length - 1)) === 0) {
       this.#waiting.set(
         timeoutMs,
@@ -59,10 +60,10 @@ export class AckTimeouts {
     if (next >= this.#timerAt) return;
     this.#timer?.cancel();
     this.#timerAt = next;
-    this.#timer = this.#clock.after(Math.max(next - this.#clock.now(), 0), () => this.#look());
+    this.#timer = this.#clock.after(Math.max(next - this.#clock.now(), 0), () => this.#check());
   }
 
-  #look(): void {
+  #check(): void {
     this.#timer = undefined;
     this.#timerAt = Infinity;
     const now = this.#clock.now();

@@ -16,26 +16,28 @@ export interface AckedChannel {
   readonly host: ChannelHost;
   readonly transaction: Transaction | undefined;
   readonly closed: boolean;
-  /** Takes a consumer away; false when it is gone already. */
+  /** Removes a consumer. Returns false if it was already removed. */
   dropConsumer(consumer: Consumer): boolean;
   fail(error: ReplyError): void;
 }
 
-/** Who got a delivery. */
+/** The recipient of a delivery. */
 export interface Holder {
   readonly queue: Queue;
-  /** Undefined: it was taken with basic.get. */
+  /** Undefined for a delivery through basic.get. */
   readonly consumer: Consumer | undefined;
-  /** Time to acknowledge it; 0 = no bound. */
+  /** The acknowledgement timeout. 0 means no limit. */
   readonly ackTimeoutMs: number;
 }
 
-/** Delivery tags of one channel, and what becomes of the deliveries that wait for their acknowledgement. */
+/** Assigns the delivery tags of one channel and settles its unacknowledged deliveries. */
 export class Acknowledgements {
   readonly #channel: AckedChannel;
   readonly #unacked = new UnackedDeliveries();
   #lastTag = 0;
-  /** Deliveries of consumers: they count against the prefetch that those share. */
+  /**
+   * The number of unacknowledged deliveries to consumers, which count against the shared prefetch.
+   */
   #ofConsumers = 0;
   #timeouts: AckTimeouts | undefined;
 
@@ -56,7 +58,7 @@ export class Acknowledgements {
     return ++this.#lastTag;
   }
 
-  /** Takes a delivery in that waits for its acknowledgement; returns its tag. */
+  /** Registers a delivery that needs an acknowledgement, and returns its tag. */
   add({ channel, sequence, attempt }: Delivery, { queue, consumer, ackTimeoutMs }: Holder): number {
     const tag = ++this.#lastTag;
     this.#unacked.add(tag, { channel, sequence, attempt, queue, consumer });
@@ -69,8 +71,8 @@ export class Acknowledgements {
   }
 
   /**
-   * Settles the delivery with `tag`; with `multiple` all up to it, 0 standing for all there are. 406 when the tag is not
-   * outstanding.
+   * Settles the delivery with `tag`. With `multiple`, it settles all deliveries up to that tag, and
+   * 0 means all of them. Throws 406 if the tag is not outstanding.
    */
   settle(tag: number, multiple: boolean, how: SettleHow): void {
     if (!multiple) {
@@ -92,7 +94,10 @@ export class Acknowledgements {
     this.#settled(unacked);
   }
 
-  /** By the rules, what a client has of a queue that it may not read any more is its own no longer. RabbitMQ does not ask. */
+  /**
+   * Under the broker's access rules, a client that may no longer read a queue may not settle its
+   * messages either. RabbitMQ does not check this.
+   */
   #requireHeld(unacked: Unacked | undefined): void {
     const { access, identity, vhost } = this.#channel.host;
     if (unacked === undefined || access.allows(identity, vhost.name, 'read', unacked.queue.name)) return;
@@ -112,8 +117,9 @@ export class Acknowledgements {
   }
 
   /**
-   * A delivery was not acknowledged in time: its consumer is cancelled and what it held goes back, when the client understands that;
-   * else, and for a get, the channel is closed.
+   * Handles a delivery that was not acknowledged in time. If the client supports cancel
+   * notifications, the consumer is cancelled and its deliveries are requeued. Otherwise, and for
+   * basic.get, the channel is closed.
    */
   #onLate(tag: number, timeoutMs: number): void {
     const { host, number } = this.#channel;
@@ -128,7 +134,7 @@ export class Acknowledgements {
       this.#channel.fail(new ReplyError(406, text));
       return;
     }
-    // First it stops, or what goes back would come to it again.
+    // The consumer is cancelled first, or it would receive the requeued messages again.
     if (this.#channel.dropConsumer(consumer)) {
       const { tag: consumerTag } = consumer.options;
       host.writer.method(number, 'basic.cancel', { consumerTag, nowait: true });
@@ -136,7 +142,7 @@ export class Acknowledgements {
     for (const [held, unacked] of this.#unacked.of(consumer)) {
       if (!isStreamDelivery(unacked)) host.settle(unacked, 'requeue');
       this.#settled(unacked);
-      // A late acknowledgement is no mistake: it finds its delivery, and changes nothing.
+      // The tag stays valid, so that a late acknowledgement is accepted and has no effect.
       this.#unacked.replace(held, { ...unacked, consumer: undefined, late: true });
     }
     host.flushSettlements();
@@ -153,18 +159,18 @@ export class Acknowledgements {
     this.#channel.host.flushSoon();
   }
 
-  /** It no longer counts against a prefetch. */
+  /** Frees the prefetch slot of a settled delivery. */
   #settled({ consumer }: Unacked): void {
     if (consumer === undefined) return;
     this.#ofConsumers--;
     consumer.unacked--;
-    if (consumer.markDue()) this.#channel.host.creditDue(consumer);
+    if (consumer.requestCredit()) this.#channel.host.creditDue(consumer);
   }
 
-  /** Gives everything unacknowledged back to its place in the queues. */
+  /** Requeues all unacknowledged deliveries at their original positions. */
   requeueAll(): void {
     for (const tag of this.#unacked.upTo(0)) {
-      // A stream still has what it delivered.
+      // A stream keeps its messages after delivery, so there is nothing to requeue.
       if (isStreamDelivery(this.#unacked.find(tag) as Unacked)) continue;
       const unacked = this.#unacked.take(tag);
       this.#channel.host.settle(unacked, 'requeue');
@@ -172,13 +178,16 @@ export class Acknowledgements {
     }
   }
 
-  /** What was to be settled with a transaction waits again: it was rolled back, or failed. */
+  /** Makes the deliveries of a failed or rolled-back transaction unacknowledged again. */
   restore(settlements: readonly HeldSettlement[]): void {
     this.#unacked.restore(settlements.map(({ tag, unacked }) => [tag, unacked]));
     if (this.#channel.closed) this.requeueAll();
   }
 
-  /** A transaction was stored, with its acknowledgements; the other settlements follow now. */
+  /**
+   * Called once a transaction and its acknowledgements are stored. Applies its rejections and
+   * requeues.
+   */
   committed(settlements: readonly HeldSettlement[]): void {
     for (const { unacked, how } of settlements) {
       if (how !== 'ack' && !isStreamDelivery(unacked)) this.#channel.host.settle(unacked, how);

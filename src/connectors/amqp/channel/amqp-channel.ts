@@ -17,7 +17,7 @@ import type { ChannelHost } from './host.js';
 import { StreamReader } from './consuming/stream-reader.js';
 import type { Transaction } from './transaction.js';
 
-/** What an AMQP channel holds between two commands. The operations in `operations/` work on it. */
+/** The state of one AMQP channel. The operations in `operations/` work on it. */
 export class AmqpChannel implements AckedChannel {
   readonly number: number;
   readonly host: ChannelHost;
@@ -27,27 +27,30 @@ export class AmqpChannel implements AckedChannel {
   confirms: Confirms | undefined;
   /** Set by tx.select. */
   transaction: Transaction | undefined;
-  /** Who gets replies to what this channel asks (direct reply-to). */
+  /** The channel's consumer for direct reply-to. */
   replyConsumer: ReplyConsumer | undefined;
-  /** What an empty queue name stands for: the last queue declared on this channel. */
+  /** The last queue declared on this channel, which an empty queue name refers to. */
   lastQueue = '';
   /** Prefetch of consumers started from now on; 0 = unlimited. */
   prefetch = 0;
-  /** Publishes handed to the broker whose outcome is not known. */
+  /** The number of publishes that were passed to the broker and have no outcome yet. */
   publishesInFlight = 0;
   closed = false;
   /** Whether consumers get messages (channel.flow). */
   flowing = true;
   /** Prefetch shared by all consumers (basic.qos with global); 0 = unlimited. */
   #sharedPrefetch = 0;
-  #publishWaiters: (() => void)[] = [];
+  #onPublishesDone: (() => void)[] = [];
 
   constructor(number: number, host: ChannelHost) {
     this.number = number;
     this.host = host;
   }
 
-  /** Answers a command, unless the channel was closed while that was carried out: its number may be another one's by now. */
+  /**
+   * Answers a command, unless the channel was closed while it ran. A new channel may have the same
+   * number by now.
+   */
   answer<N extends MethodName>(name: N, args: MethodArgs<N>): void {
     if (!this.closed) this.host.writer.method(this.number, name, args);
   }
@@ -63,19 +66,22 @@ export class AmqpChannel implements AckedChannel {
   /** Resolves when the outcome of every publish so far is known; undefined when there is nothing to wait for. */
   publishesDone(): Promise<void> | undefined {
     if (this.publishesInFlight === 0) return undefined;
-    return new Promise((resolve) => this.#publishWaiters.push(resolve));
+    return new Promise((resolve) => this.#onPublishesDone.push(resolve));
   }
 
-  /** `count` publishes have their outcome. */
+  /** Records that `count` publishes have their outcome. */
   publishesEnded(count: number): void {
     this.publishesInFlight -= count;
-    if (this.publishesInFlight > 0 || this.#publishWaiters.length === 0) return;
-    for (const resolve of this.#publishWaiters.splice(0)) resolve();
+    if (this.publishesInFlight > 0 || this.#onPublishesDone.length === 0) return;
+    for (const resolve of this.#onPublishesDone.splice(0)) resolve();
   }
 
-  // Consuming ------------------------------------------------------------------------------------------------
+  // Consuming
 
-  /** Starts a consumer. Throws `forbidden` when others consume exclusively, `not-found` when the queue's channel is gone. */
+  /**
+   * Starts a consumer. Throws `forbidden` on a conflict over exclusive use, and `not-found` if the
+   * queue's channel is gone.
+   */
   addConsumer(options: ConsumerOptions): void {
     if (this.consumers.size >= AMQP_LIMITS.consumersPerChannel) {
       throw new ReplyError(
@@ -83,7 +89,7 @@ export class AmqpChannel implements AckedChannel {
         `limit of ${AMQP_LIMITS.consumersPerChannel} consumers on a channel is reached`,
       );
     }
-    const consumer = new Consumer(options, this, (self, credit) => this.#startHandOut(self, credit));
+    const consumer = new Consumer(options, this, (self, credit) => this.#startDispatch(self, credit));
     const resourceKind = options.queue.type === 'stream' ? 'log' : 'queue';
     consumer.stopListening = this.host.faults?.calls.listen(
       { resource: options.queue.channel, resourceKind },
@@ -100,13 +106,16 @@ export class AmqpChannel implements AckedChannel {
       throw caught;
     }
     const { access, identity, vhost } = this.host;
-    consumer.forgetRight = access.whileReadable(identity, vhost.name, options.queue.name, () =>
-      this.#onRightGone(consumer),
+    consumer.stopWatchingAccess = access.whileReadable(identity, vhost.name, options.queue.name, () =>
+      this.#onAccessLost(consumer),
     );
   }
 
-  /** Its client is told what it understands: that the consumer is over, or why the channel is. */
-  #onRightGone(consumer: Consumer): void {
+  /**
+   * The user may no longer read the queue. Cancels the consumer, or closes the channel if the
+   * client does not support cancel notifications.
+   */
+  #onAccessLost(consumer: Consumer): void {
     const { identity, vhost } = this.host;
     const refusal = refusedPermission(`queue '${consumer.options.queue.name}'`, vhost.name, identity);
     if (this.host.capabilities.consumerCancelNotify)
@@ -114,7 +123,7 @@ export class AmqpChannel implements AckedChannel {
     else this.host.closeChannel(this, refusal);
   }
 
-  #startHandOut(consumer: Consumer, credit: number): BrokerConsumer {
+  #startDispatch(consumer: Consumer, credit: number): BrokerConsumer {
     const { broker } = this.host;
     const { queue, noAck, priority, exclusive, single } = consumer.options;
     const common = {
@@ -124,7 +133,7 @@ export class AmqpChannel implements AckedChannel {
       creditBytes: AMQP_LIMITS.consumerWindowBytes,
       onDeliveries: (deliveries: readonly Delivery[]) => this.#onDeliveries(consumer, deliveries),
       onCancel: (reason: BrokerError) => {
-        // Only another node's queue refuses this late.
+        // Only a queue on another node reports this refusal after the consumer has started.
         if (reason.kind === 'forbidden') this.fail(inExclusiveUse(queue, this.host.vhost.name));
         else this.#onConsumerGone(consumer, reason);
       },
@@ -155,12 +164,12 @@ export class AmqpChannel implements AckedChannel {
     this.host.closeChannel(this, error);
   }
 
-  /** Prefetch all consumers share; 0 = unlimited. */
+  /** The prefetch that all consumers share. 0 means no limit. */
   get sharedPrefetch(): number {
     return this.#sharedPrefetch;
   }
 
-  /** Changes the prefetch all consumers share; it holds at once. */
+  /** Changes the prefetch that all consumers share, with immediate effect. */
   setSharedPrefetch(count: number): void {
     this.#sharedPrefetch = count;
     this.runConsumers();
@@ -174,17 +183,18 @@ export class AmqpChannel implements AckedChannel {
 
   /** Starts or tops up every consumer as far as prefetch allows. */
   runConsumers(): void {
-    // A copy: who is served moves to the end.
+    // Iterates over a copy, because a consumer that gets a delivery moves to the end of the map.
     for (const consumer of [...this.consumers.values()]) this.#run(consumer);
   }
 
   #run(consumer: Consumer): void {
     const { prefetch, noAck, tag } = consumer.options;
-    // Credit may still be due for a consumer that was cancelled in the same turn.
+    // Credit may still be due for a consumer that was cancelled in the same tick.
     if (!this.flowing || this.closed || this.consumers.get(tag) !== consumer) return;
     const own = prefetch - consumer.unacked;
     const room = this.#sharedRoom();
-    // Who acknowledges nothing takes nothing of a shared prefetch, and waits while it is used up (measured on RabbitMQ).
+    // A no-ack consumer does not use the shared prefetch, but waits while that is exhausted
+    // (measured on RabbitMQ).
     if (!noAck) consumer.run(Math.min(own, room));
     else if (room > 0) consumer.run(prefetch);
   }
@@ -212,13 +222,16 @@ export class AmqpChannel implements AckedChannel {
     }
     consumer.took(deliveries.length, bytes);
     if (this.#sharedPrefetch > 0) this.#serveLast(consumer);
-    if (consumer.markDue()) this.host.creditDue(consumer);
+    if (consumer.requestCredit()) this.host.creditDue(consumer);
     if (over) this.host.flushSettlements();
     if (this.#sharedRoom() <= 0) this.#parkConsumers();
     this.host.flushSoon();
   }
 
-  /** What there is no room for is read again later: a stream keeps it. */
+  /**
+   * Events beyond the available credit are not delivered now. They stay in the stream and are read
+   * again later.
+   */
   #onStreamDeliveries(consumer: Consumer, deliveries: readonly Delivery[]): void {
     let bytes = 0;
     let count = 0;
@@ -232,7 +245,7 @@ export class AmqpChannel implements AckedChannel {
       count++;
     }
     consumer.took(count, bytes);
-    if (consumer.markDue()) this.host.creditDue(consumer);
+    if (consumer.requestCredit()) this.host.creditDue(consumer);
     this.host.flushSoon();
   }
 
@@ -271,7 +284,10 @@ export class AmqpChannel implements AckedChannel {
     for (const consumer of this.consumers.values()) consumer.pause();
   }
 
-  /** Consumers that share a prefetch take turns: the one that was served comes last. */
+  /**
+   * Consumers that share a prefetch are served round-robin, so the one just served moves to the
+   * end.
+   */
   #serveLast(consumer: Consumer): void {
     const { tag } = consumer.options;
     if (this.consumers.get(tag) !== consumer) return;
@@ -286,7 +302,7 @@ export class AmqpChannel implements AckedChannel {
     this.consumers.delete(tag);
     queue.consumers--;
     if (this.closed || reason.kind === 'draining' || !this.host.capabilities.consumerCancelNotify) return;
-    // Behind the answer to the command that did it, when that came on this channel.
+    // Deferred, so that basic.cancel follows the answer if a command on this channel caused it.
     setImmediate(() => {
       if (this.closed) return;
       this.host.writer.method(this.number, 'basic.cancel', { consumerTag: tag, nowait: true });
@@ -294,18 +310,21 @@ export class AmqpChannel implements AckedChannel {
     });
   }
 
-  /** Credit of `consumer` is due: its own, or everybody's when a prefetch is shared. */
-  giveBack(consumer: Consumer): void {
+  /** Refills the credit of `consumer`, or of all consumers if they share a prefetch. */
+  refillCredit(consumer: Consumer): void {
     if (this.#sharedPrefetch > 0 && !consumer.options.noAck) this.runConsumers();
     this.#run(consumer);
   }
 
-  /** Ends the channel: consumers stop, what was not acknowledged goes back. */
+  /**
+   * Ends the channel: stops its consumers and requeues unacknowledged deliveries. Returns the
+   * consumers' queues.
+   */
   end(): readonly Queue[] {
     this.closed = true;
     this.acknowledgements.stop();
     this.dropReplyConsumer();
-    // What was not confirmed by now never will be: the channel is gone.
+    // Pending confirms are dropped, because the channel is gone.
     this.confirms = undefined;
     const queues = [...this.consumers.values()].map((consumer) => consumer.options.queue);
     for (const tag of [...this.consumers.keys()]) this.removeConsumer(tag);

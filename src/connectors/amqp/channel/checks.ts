@@ -12,14 +12,14 @@ import { isReplyName } from './direct-replies.js';
 import type { ChannelHost } from './host.js';
 import type { Transaction } from './transaction.js';
 
-/** The name an operation means: `""` is the last queue declared on this channel, 404 when there is none. */
+/** Resolves `""` to the last queue declared on this channel. Throws 404 if there is none. */
 export function queueName(channel: AmqpChannel, name: string): string {
   if (name !== '') return name;
   if (channel.lastQueue === '') throw new ReplyError(404, 'no previously declared queue');
   return channel.lastQueue;
 }
 
-/** 403 when the user may not do that with the queue or exchange of this name. */
+/** Throws 403 if the user lacks the permission on the queue or exchange. */
 export function requirePermission(
   host: Pick<ChannelHost, 'access' | 'identity' | 'vhost'>,
   permission: Permission,
@@ -32,8 +32,11 @@ export function requirePermission(
   throw refusedPermission(`${kind} '${resource}'`, vhost.name, identity, permission);
 }
 
-/** 403 for who may not know of it. RabbitMQ asks nothing of who only looks, so the broker's rules alone are asked. */
-export function requireSight(
+/**
+ * Throws 403 if the user may not see the resource. RabbitMQ needs no permission for a passive
+ * declaration, so only the broker's access rules apply.
+ */
+export function requireVisible(
   host: Pick<ChannelHost, 'access' | 'identity' | 'vhost'>,
   kind: 'queue' | 'exchange',
   name: string,
@@ -43,7 +46,10 @@ export function requireSight(
     throw refusedPermission(`${kind} '${name}'`, vhost.name, identity);
 }
 
-/** 403 for who may not write to just any queue: by the rules, to the default exchange under the name it has elsewhere. */
+/**
+ * Throws 403 unless the user may write to any queue. In the access rules, that is write access to
+ * `amq.default`.
+ */
 export function requireAnyQueue({
   access,
   identity,
@@ -54,7 +60,10 @@ export function requireAnyQueue({
   }
 }
 
-/** 403 when a publish to the exchange, which the default one is `''`, may not go where it goes. */
+/**
+ * Throws 403 if the user may not publish to the exchange (`''` is the default exchange) with these
+ * routing keys.
+ */
 export function requirePublish(
   host: Pick<ChannelHost, 'access' | 'identity' | 'vhost'>,
   exchange: string,
@@ -62,13 +71,18 @@ export function requirePublish(
 ): void {
   requirePermission(host, 'write', 'exchange', exchange);
   if (exchange !== '' || !host.access.asksAlways) return;
-  // Rules are about the queues behind it, and whether there is such a queue is told to who may write to it. A reply goes to who asked.
+  // For the default exchange, the access rules apply to the target queues, whether or not they
+  // exist, so that only a user who may write to a queue learns whether it does. Direct replies are
+  // exempt, because they go to the requester.
   for (const key of routingKeys) {
     if (!isReplyName(key)) requirePermission(host, 'write', 'queue', key);
   }
 }
 
-/** 403 when the user may not publish to that routing key of a topic exchange, or bind to it; other exchanges have no topics. */
+/**
+ * Throws 403 if the user may not publish to or bind to this routing key of a topic exchange. Other
+ * exchange types are not checked.
+ */
 export function requireTopic(
   host: Pick<ChannelHost, 'access' | 'identity' | 'vhost'>,
   permission: 'write' | 'read',
@@ -84,7 +98,10 @@ export function requireTopic(
   );
 }
 
-/** A queue this connection may use. 404 when there is none of that name, 405 when it is another connection's. */
+/**
+ * Returns a queue that this connection may use. Throws 404 if it does not exist, and 405 if it is
+ * exclusive to another connection.
+ */
 export function usableQueue(channel: AmqpChannel, name: string): Queue {
   const wanted = queueName(channel, name);
   const { vhost } = channel.host;
@@ -98,16 +115,16 @@ export function noQueue(channel: AmqpChannel, name: string): ReplyError {
   return new ReplyError(404, `no queue '${name}' in vhost '${channel.host.vhost.name}'`);
 }
 
-/** What declare-ok and delete-ok count. */
+/** The message count in declare-ok and delete-ok. */
 export function readyCount(broker: Broker, queue: Queue): number {
   return queue.type === 'stream'
     ? (broker.logStats(queue.channel)?.events ?? 0)
     : (broker.queueStats(queue.channel)?.ready ?? 0);
 }
 
-/** 405 when the queue belongs to another connection. */
+/** Throws 405 if the queue is exclusive to another connection. */
 export function refuseLocked(channel: AmqpChannel, queue: Queue): void {
-  if (queue.owner !== undefined && queue.owner !== channel.host.connectionId)
+  if (queue.exclusiveTo !== undefined && queue.exclusiveTo !== channel.host.connectionId)
     throw locked(channel, queue.name);
 }
 
@@ -118,7 +135,7 @@ export function locked(channel: AmqpChannel, queue: string): ReplyError {
   );
 }
 
-/** An exchange by name: 404 when there is none. Not for the default exchange. */
+/** Returns the named exchange, or throws 404. Do not call it for the default exchange. */
 export function existingExchange(channel: AmqpChannel, name: string): Exchange {
   const { vhost } = channel.host;
   const exchange = vhost.exchanges.get(name);
@@ -126,14 +143,14 @@ export function existingExchange(channel: AmqpChannel, name: string): Exchange {
   return exchange;
 }
 
-/** 406 when the exchange's type cannot do with the key or the arguments of a binding. */
+/** Throws 406 if the key or the arguments of a binding are invalid for the exchange's type. */
 export function checkBinding(source: Exchange, binding: Pick<Binding, 'routingKey' | 'arguments'>): void {
   const type = routingTypeOf(source);
   if (type === 'headers') matchMode(binding.arguments);
   else if (type === 'x-consistent-hash') weightOf(binding.routingKey);
 }
 
-/** 403 for what is never possible on the default exchange. */
+/** Throws 403 for the default exchange, which cannot be declared, deleted or bound. */
 export function refuseDefaultExchange(name: string): void {
   if (name === '') throw new ReplyError(403, 'operation not permitted on the default exchange');
 }
@@ -152,7 +169,10 @@ export function requireBinding(
   requireTopic(host, 'read', host.vhost.exchanges.get(ends.source), ends.routingKey);
 }
 
-/** No queue and no key: the key is the name of the last queue declared on the channel. */
+/**
+ * If both the queue name and the key are empty, the key is the name of the last queue declared on
+ * the channel.
+ */
 export function bindingKeyOf(
   args: { readonly queue: string; readonly routingKey: string },
   queue: string,
@@ -160,7 +180,7 @@ export function bindingKeyOf(
   return args.queue === '' && args.routingKey === '' ? queue : args.routingKey;
 }
 
-/** The transaction of a channel; 406 when it is not in tx mode. */
+/** Returns the channel's transaction. Throws 406 if the channel is not in tx mode. */
 export function transactionOf(channel: AmqpChannel): Transaction {
   if (channel.transaction === undefined) throw new ReplyError(406, 'channel is not transactional');
   return channel.transaction;

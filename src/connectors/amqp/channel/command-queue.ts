@@ -1,7 +1,7 @@
 import type { PublishMethod } from '../wire/command-reader.js';
 import type { Method } from '../wire/methods.js';
 
-/** A command of one channel, as it came. */
+/** One decoded command of a channel. */
 export type Command =
   | { readonly kind: 'method'; readonly method: Method }
   | {
@@ -12,12 +12,12 @@ export type Command =
     }
   | { readonly kind: 'oversize'; readonly publish: PublishMethod; readonly size: number };
 
-/** What a waiting method counts as, besides its body. */
+/** The bytes that each waiting command is assumed to take, in addition to its body. */
 const COMMAND_BYTES = 256;
 
 /** Commands of one channel that wait until the one before them is done. */
 export class CommandQueue {
-  /** A command that takes its time is under way. */
+  /** True while an asynchronous command is running. */
   busy = false;
   readonly #waiting: Command[] = [];
   bytes = 0;
@@ -31,7 +31,7 @@ export class CommandQueue {
     this.bytes += sizeOf(command);
   }
 
-  /** The next command, unless one is under way. */
+  /** Removes and returns the next command, unless one is running. */
   next(): Command | undefined {
     if (this.busy) return undefined;
     const command = this.#waiting.shift();

@@ -12,7 +12,7 @@ function recorder(): { readonly confirms: Confirms; readonly said: string[] } {
 }
 
 describe('confirms', () => {
-  it('makes one ack of a run, and keeps the order around a nack', () => {
+  it('merge consecutive acks, and keep their order around a nack', () => {
     const { confirms, said } = recorder();
     for (let i = 1; i <= 6; i++) expect(confirms.take()).toBe(i);
     for (const number of [1, 2, 3]) confirms.resolve(number, true);
@@ -26,7 +26,7 @@ describe('confirms', () => {
     expect(said.slice(2)).toEqual(['ack 6 multiple']);
   });
 
-  it('tells every outcome once, in whatever order they come', () => {
+  it('report every outcome once, in whatever order the outcomes arrive', () => {
     fc.assert(
       fc.property(
         fc.array(fc.boolean(), { minLength: 1, maxLength: 30 }),

@@ -5,15 +5,16 @@ export interface ConfirmSink {
 }
 
 /**
- * Publisher confirms of one channel. Publishes are numbered from 1; outcomes may come in any order, confirms leave in the
- * order of publishing, and a run of acks becomes one with `multiple`.
+ * The publisher confirms of one channel. Publishes are numbered from 1. Outcomes may arrive in any
+ * order, but confirms are written in the order of publishing, and consecutive acks are merged into
+ * one with `multiple`.
  */
 export class Confirms {
   readonly #sink: ConfirmSink;
   #published = 0;
   /** Lowest number whose outcome is not known. */
   #next = 1;
-  /** Acks known and not written: numbers up to here, beginning at `#next - #run`. */
+  /** The number of acks that are known but not yet written. They begin at `#next - #run`. */
   #run = 0;
   readonly #early = new Map<number, boolean>();
 
@@ -26,7 +27,10 @@ export class Confirms {
     return ++this.#published;
   }
 
-  /** The outcome of publish `number`: stored (or rightly dropped), or refused. Call `flush` when there are no more. */
+  /**
+   * Records the outcome of publish `number`. `stored` is also true for a message that was dropped
+   * as intended. Call `flush` after the last outcome of a batch.
+   */
   resolve(number: number, stored: boolean): void {
     if (number !== this.#next) {
       this.#early.set(number, stored);
@@ -41,7 +45,7 @@ export class Confirms {
     }
   }
 
-  /** Writes acks that are known. */
+  /** Writes the pending acks. */
   flush(): void {
     if (this.#run === 0) return;
     this.#sink.ack(this.#next - 1, this.#run > 1);

@@ -1,22 +1,25 @@
 import type { Vhost } from '../topology/vhost.js';
 import type { Content } from '../wire/frame-writer.js';
 
-/** What requesters consume from, and write into `reply-to`: the broker puts a name of its own there. */
+/**
+ * The pseudo-queue that requesters consume from and put in `reply-to`, where the broker replaces it
+ * with a generated name.
+ */
 export const REPLY_QUEUE = 'amq.rabbitmq.reply-to';
 const REPLY_PREFIX = `${REPLY_QUEUE}.`;
 
-/** Whether a queue name is one of direct reply-to's: no queue stands behind these. */
+/** Whether a name belongs to direct reply-to. No real queue has such a name. */
 export function isReplyName(name: string): boolean {
   return name === REPLY_QUEUE || name.startsWith(REPLY_PREFIX);
 }
 
-/** The consumer of replies that a channel has. */
+/** The direct reply-to consumer of a channel. */
 export interface ReplyConsumer {
   /** The routing key that reaches it. */
   readonly name: string;
   readonly vhost: Vhost;
   readonly tag: string;
-  /** False when it was not taken: its client does not read what it is sent. */
+  /** Returns false if the reply was dropped because the client is not reading from its socket. */
   readonly deliver: (content: Content) => boolean;
 }
 

@@ -5,13 +5,13 @@ import type { Operation } from './operations/index.js';
 import { OPERATIONS } from './operations/index.js';
 import { cleanName, namedQueue } from './checks.js';
 
-/** The operation of a method, with its arguments still to be given; undefined when a client may not send it. */
+/** Returns the operation for a method, or undefined if clients may not send that method. */
 export function operationOf(method: Method): Operation<MethodName> | undefined {
-  // The table pairs every name with an operation on that name's arguments, and `method` does so too.
+  // Both the table and `method` pair each name with its own argument type, so the types match.
   return OPERATIONS[method.name];
 }
 
-/** Whether an operation has to wait for what came before it on its channel. */
+/** Whether an operation must wait for the earlier publishes and settlements of its channel. */
 export function isInOrder(
   { inOrder: when }: Operation<MethodName>,
   channel: AmqpChannel,
@@ -30,19 +30,19 @@ export function runSettled(
   method: Method,
 ): Promise<void> | undefined {
   const { broker, topology, vhost } = channel.host;
-  const queue = operation.looksInto === true ? namedQueue(channel, method.args) : undefined;
+  const queue = operation.readsQueue === true ? namedQueue(channel, method.args) : undefined;
   let lock = queue === undefined ? undefined : queueLock(vhost, queue);
   if (method.name === 'exchange.declare') lock = exchangeLock(vhost, cleanName(method.args.exchange));
 
-  const attempt = (lettersArrived: boolean): Promise<void> | undefined => {
+  const attempt = (deadLettersArrived: boolean): Promise<void> | undefined => {
     const after = (wait: Promise<void>, arrived: boolean): Promise<void> =>
       wait.then(() => (channel.closed ? undefined : attempt(arrived)));
     // Checked after every wait, in the same tick as the operation starts.
     const change = lock === undefined ? undefined : topology.settles(lock);
-    if (change !== undefined) return after(change, lettersArrived);
-    const target = queue === undefined || lettersArrived ? undefined : vhost.queues.get(queue);
-    const letters = target === undefined ? undefined : broker.pendingDeadLetters(target.channel);
-    if (letters !== undefined) return after(letters, true);
+    if (change !== undefined) return after(change, deadLettersArrived);
+    const target = queue === undefined || deadLettersArrived ? undefined : vhost.queues.get(queue);
+    const deadLetters = target === undefined ? undefined : broker.pendingDeadLetters(target.channel);
+    if (deadLetters !== undefined) return after(deadLetters, true);
     return operation.run(channel, method.args as never) ?? undefined;
   };
   return attempt(false);

@@ -17,7 +17,7 @@ import type { Consumer } from './consuming/consumer.js';
 import type { DirectReplies } from './direct-replies.js';
 import type { HeldBytes } from './transaction.js';
 
-/** What a client said it can do. */
+/** The capabilities that a client announced. */
 export interface ClientCapabilities {
   readonly consumerCancelNotify: boolean;
   readonly connectionBlocked: boolean;
@@ -35,7 +35,7 @@ export interface ChannelHost {
   clientBroker(): Broker;
   /** Absent without the test API, and for clients inside the broker. */
   readonly faults?: Faults | undefined;
-  /** Undefined: this node has all channels. */
+  /** Undefined when all channels are on this node. */
   readonly placement: Placement | undefined;
   readonly ids: IdSource;
   readonly clock: Clock;
@@ -54,23 +54,28 @@ export interface ChannelHost {
   readonly access: AccessPolicy;
   readonly limits: Limits;
   readonly capabilities: ClientCapabilities;
-  /** Writes out what the writer holds at the end of this turn. */
+  /** Flushes the frame writer at the end of this tick. */
   flushSoon(): void;
-  /** Settles a delivery, with others of this turn in one call. */
+  /** Settles a delivery. All settlements of one tick are passed to the broker together. */
   settle(token: LeaseToken, how: SettleHow): void;
-  /** Hands `settle`d deliveries to the broker now. */
+  /** Passes the pending settlements to the broker now. */
   flushSettlements(): void;
-  /** Bodies in transactions of this connection. */
+  /** The body bytes in this connection's open transactions. */
   readonly heldBytes: HeldBytes;
-  /** Stores messages and acknowledges deliveries, both or neither; false when neither. */
+  /**
+   * Stores messages and acknowledges deliveries atomically. Returns false if nothing was stored.
+   */
   commit(
     messages: readonly OutgoingMessage[],
     events: readonly OutgoingMessage[],
     acks: readonly LeaseToken[],
   ): Promise<boolean>;
-  /** Has the consumer's channel give credit back at the end of this turn, or when the socket has room. */
+  /**
+   * Schedules a refill of the consumer's credit for the end of this tick, or for when the socket
+   * has room.
+   */
   creditDue(consumer: Consumer): void;
-  /** Closes a channel for a reason of the broker's own. */
+  /** Closes a channel because of an error that no command of the client caused. */
   closeChannel(channel: AmqpChannel, error: ReplyError): void;
 }
 

@@ -5,22 +5,27 @@ import type { Queue } from '../topology/types.js';
 import type { ChannelHost } from './host.js';
 
 /*
- * In a cluster with several partitions this connector's channels are where it runs. But behind an alias there may be one that another
- * node owns, and what is answered at once for the others has to be asked for.
+ * Whether another node leads the queue's partition. This connector's own channels are on the node
+ * where it runs, but an alias can point to a channel elsewhere. Its stats and refusals must then be
+ * fetched asynchronously.
  */
 
 export function isRemote({ placement }: ChannelHost, { type, channel }: Queue): boolean {
   return placement?.isHere(type === 'stream' ? { log: channel } : { queue: channel }) === false;
 }
 
-/** Like `Broker.refresh`, for counts that go along with something more important: when they cannot be had, the last ones do. */
+/**
+ * Like `Broker.refresh`, but ignores a failure. Use it where the last known counts are better than
+ * failing the operation.
+ */
 export function recount(broker: Broker, channels: readonly ChannelName[]): Promise<void> | undefined {
   return broker.refresh(channels)?.catch(() => undefined);
 }
 
 /**
- * Rejects with what `Broker.consume` throws on one machine. The owner tells its refusal later, and a client has to hear it instead of
- * consume-ok: so a consumer without credit goes first.
+ * Rejects with the error that `Broker.consume` would throw on a single node. A remote leader
+ * reports its refusal asynchronously, but the client must get it instead of consume-ok, so this
+ * tries with a consumer that has no credit.
  */
 export async function tryConsuming(broker: Broker, channel: ChannelName, exclusive: boolean): Promise<void> {
   let refusal = undefined as BrokerError | undefined;
@@ -40,7 +45,7 @@ export async function tryConsuming(broker: Broker, channel: ChannelName, exclusi
   if (refusal !== undefined) throw refusal;
 }
 
-/** `Broker.sequenceAt` by halving, within the figures of the last `refresh`. */
+/** `Broker.sequenceAt` for a remote log: a binary search within the stats of the last `refresh`. */
 export async function searchSequenceAt(broker: Broker, channel: ChannelName, time: number): Promise<number> {
   const { events = 0, lastSequence = 0 } = broker.logStats(channel) ?? {};
   let [low, high] = [lastSequence + 1 - events, lastSequence + 1];

@@ -6,13 +6,13 @@ import { ReplyError } from '../wire/reply.js';
 import type { SettleHow } from './host.js';
 import type { Unacked } from './unacked.js';
 
-/** A publish that waits for its commit: one message for each queue it was routed to when it came. */
+/** An uncommitted publish, with one message for each queue that it was routed to when it was received. */
 export interface HeldPublish {
   readonly exchange: string;
   readonly keys: readonly string[];
   readonly queues: readonly Queue[];
   readonly messages: readonly OutgoingMessage[];
-  /** Mandatory and for no queue: what is returned at commit. */
+  /** Set for an unroutable mandatory publish, which is returned at the commit. */
   readonly returned: Content | undefined;
   /** Sends it as a direct reply, at the commit. */
   readonly reply: (() => void) | undefined;
@@ -33,11 +33,11 @@ interface Held {
   readonly settlements: readonly HeldSettlement[];
 }
 
-/** Body bytes that transactions of one connection hold, all together. */
+/** Counts the body bytes in all open transactions of one connection. */
 export class HeldBytes {
   #bytes = 0;
 
-  /** 406 when that is more than one connection may hold. */
+  /** Throws 406 if the total would exceed the connection's limit. */
   take(bytes: number): void {
     const { transactionBytes } = AMQP_LIMITS;
     if (this.#bytes + bytes > transactionBytes) {
@@ -82,17 +82,15 @@ export class Transaction {
     this.#settlements.push(held);
   }
 
-  /** What was published, and is held. */
   get publishes(): readonly HeldPublish[] {
     return this.#publishes;
   }
 
-  /** What is to be settled, and is held. */
   get settlements(): readonly HeldSettlement[] {
     return this.#settlements;
   }
 
-  /** Gives what was held, and begins anew. */
+  /** Returns the pending publishes and settlements, and starts a new transaction. */
   take(): Held {
     const held = { publishes: this.#publishes, settlements: this.#settlements };
     for (const { bytes } of this.#publishes) this.#heldBytes.give(bytes);

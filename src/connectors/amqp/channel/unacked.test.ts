@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import { SeededIds } from '../../../base/ids.js';
 import { UnackedDeliveries, type Unacked } from './unacked.js';
 
-it.each([1, 1_000_000])('knows the tags up to one, with gaps of up to %i and rollbacks', (gap) => {
+it.each([1, 1_000_000])('lists the tags up to a given tag, with gaps of up to %i and rollbacks', (gap) => {
   const random = new SeededIds(gap);
   const unacked = new UnackedDeliveries();
   let model: number[] = [];

@@ -4,7 +4,10 @@ import type { Queue } from '../topology/types.js';
 import { ReplyError } from '../wire/reply.js';
 import type { Consumer } from './consuming/consumer.js';
 
-/** Up to so many, counting through them costs less than sorting the tags there are. */
+/**
+ * Up to this many tag numbers per outstanding tag, scanning the range is cheaper than sorting the
+ * outstanding tags.
+ */
 const GAPS_PER_TAG_MAX = 8;
 
 /** A delivery that waits for its acknowledgement: the lease token, and whose prefetch it counts against. */
@@ -12,11 +15,14 @@ export interface Unacked extends LeaseToken {
   readonly queue: Queue;
   /** Undefined for messages taken with basic.get. */
   readonly consumer: Consumer | undefined;
-  /** It went back because its time was over: its acknowledgement may still come and changes nothing. */
+  /**
+   * Set once the message was requeued after a timeout. A late acknowledgement is accepted and has
+   * no effect.
+   */
   readonly late?: true;
 }
 
-/** Whether it came from a stream: then an acknowledgement is credit for the consumer and nothing else. */
+/** Acknowledging a delivery from a stream only gives the consumer credit. It removes nothing. */
 export function isStreamDelivery(unacked: Unacked): boolean {
   return unacked.queue.type === 'stream';
 }
@@ -40,17 +46,17 @@ export class UnackedDeliveries {
     return this.#byTag.get(tag);
   }
 
-  /** Puts another in the place of one that is outstanding. */
+  /** Replaces the entry of an outstanding tag. */
   replace(tag: number, unacked: Unacked): void {
     this.#byTag.set(tag, unacked);
   }
 
-  /** Those of one consumer, with their tags. */
+  /** The deliveries of one consumer, with their tags. */
   of(consumer: Consumer): readonly (readonly [number, Unacked])[] {
     return [...this.#byTag].filter(([, unacked]) => unacked.consumer === consumer);
   }
 
-  /** Takes one out; 406 when it is not outstanding. */
+  /** Removes and returns a delivery. Throws 406 if the tag is not outstanding. */
   take(tag: number): Unacked {
     const unacked = this.#byTag.get(tag);
     if (unacked === undefined) throw unknownTag(tag);
@@ -58,20 +64,23 @@ export class UnackedDeliveries {
     return unacked;
   }
 
-  /** The tags up to `tag`, or all there are for 0; 406 when `tag` itself is not outstanding. */
+  /**
+   * The outstanding tags up to `tag`, or all of them for 0. Throws 406 if `tag` itself is not
+   * outstanding.
+   */
   upTo(tag: number): readonly number[] {
     const byTag = this.#byTag;
     if (tag === 0) return byTag.keys();
     if (!byTag.has(tag)) throw unknownTag(tag);
     let tags: number[] = [];
-    // Behind a long run of single acknowledgements there are more gaps than tags.
+    // After many single acknowledgements, the range has far more gaps than tags.
     if (tag - this.#lowest > byTag.size * GAPS_PER_TAG_MAX) tags = byTag.keys().filter((one) => one <= tag);
     else for (let one = this.#lowest; one <= tag; one++) if (byTag.has(one)) tags.push(one);
     this.#lowest = tags[0] ?? tag;
     return tags;
   }
 
-  /** Puts back what was taken, to its place in the order. */
+  /** Adds deliveries again under their original tags. */
   restore(taken: readonly (readonly [number, Unacked])[]): void {
     for (const [tag, unacked] of taken) this.add(tag, unacked);
   }

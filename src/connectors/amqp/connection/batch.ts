@@ -5,16 +5,19 @@ import { isAppended } from '../topology/stream-delays.js';
 import type { Queue } from '../topology/types.js';
 import type { Content } from '../wire/frame-writer.js';
 
-/** In place of a count: the publish reached nothing, so nothing can go wrong with it. */
+/** Stands in `counts` for a publish that reached no queue, and therefore cannot fail. */
 export const UNROUTED = -1;
 
-/** A batch that is one transaction: all of it or nothing, with acknowledgements. */
+/** Makes a batch a transaction: its messages and these acknowledgements are stored atomically. */
 export interface Commit {
   readonly acks: readonly LeaseToken[];
   readonly done: (stored: boolean) => void;
 }
 
-/** Publishes handed to the broker in one call. Three lists of equal length, one place a publish. */
+/**
+ * Publishes that are passed to the broker in one call. `channels`, `numbers` and `counts` have one
+ * element for each publish.
+ */
 export class Batch {
   readonly messages: OutgoingMessage[] = [];
   /** Messages for streams: they are appended to their logs, in the same entry. */
@@ -22,7 +25,10 @@ export class Batch {
   readonly channels: AmqpChannel[] = [];
   /** Confirm numbers; 0 without confirms. */
   readonly numbers: number[] = [];
-  /** How many of the messages are this publish's: one for each queue it reached, streams apart. */
+  /**
+   * The number of entries in `messages` for each publish: one for each queue that it reached,
+   * excluding streams.
+   */
   readonly counts: number[] = [];
   /** Returns of unroutable publishes that wait for the end of a resource alarm. */
   returns: { readonly channel: AmqpChannel; readonly content: Content }[] | undefined;
@@ -34,7 +40,7 @@ export class Batch {
   /** Set when this batch is a part of one publish to very many queues. */
   spread: Spread | undefined;
 
-  /** Adds the messages of one publish, each for the queue at its place. */
+  /** Adds the messages of one publish. `messages[i]` is for `queues[i]`. */
   add(
     channel: AmqpChannel,
     number: number,
@@ -52,7 +58,9 @@ export class Batch {
   }
 }
 
-/** One publish that takes several batches: its outcome is known when all of them have theirs. */
+/**
+ * A publish that is split over several batches. Its outcome is known once every batch has finished.
+ */
 export interface Spread {
   parts: number;
   stored: boolean;

@@ -14,11 +14,14 @@ import type { Publisher } from './publisher.js';
 export interface ChannelsHost extends ChannelHost {
   readonly publisher: Publisher;
   readonly channelMax: number;
-  /** A hard error, and the method that caused it. */
+  /** Closes the connection. `culprit` is the method that caused the error. */
   closeConnection(error: ReplyError, culprit: MethodName | undefined): void;
-  /** Commands outside a socket read were carried out: hand over what they gathered. */
-  endOfTurn(): void;
-  /** More or fewer bytes wait behind slow commands. */
+  /**
+   * Passes the pending publishes and settlements to the broker after commands ran outside a socket
+   * read.
+   */
+  endOfTick(): void;
+  /** Called when `waitingBytes` has changed. */
   onWaitingChanged(): void;
 }
 
@@ -28,15 +31,18 @@ interface OpenChannel {
 }
 
 /**
- * The open channels of one connection. Commands of a channel are carried out in their order; one that takes its time holds
- * up its own channel only. A refusal closes the channel, or the connection when the code says so.
+ * The open channels of one connection. A channel's commands run in order, and a slow command delays
+ * only its own channel. An error closes the channel or the connection, depending on its reply code.
  */
 export class Channels {
   readonly #host: ChannelsHost;
   readonly #open = new Map<number, OpenChannel>();
-  /** Channels we closed and whose close-ok is still to come: whatever else arrives on them is not for us. */
+  /**
+   * Channels that the broker closed and whose close-ok has not arrived. Other frames on them are
+   * ignored.
+   */
   readonly #closing = new Set<number>();
-  /** Queues with a command under way, and its end. */
+  /** For each command queue with a running command, a promise for the end of that command. */
   readonly #slow = new Map<CommandQueue, Promise<void>>();
   #last: OpenChannel | undefined;
 
@@ -48,7 +54,6 @@ export class Channels {
     return this.#open.size;
   }
 
-  /** Those that are open, by number. */
   all(): readonly AmqpChannel[] {
     return [...this.#open.values()].map(({ channel }) => channel);
   }
@@ -121,7 +126,7 @@ export class Channels {
     );
   }
 
-  /** Closes a channel for a reason of the broker's own: no method caused it. */
+  /** Closes a channel because of an error that no command of the client caused. */
   refuse(channel: AmqpChannel, error: ReplyError): void {
     const open = this.#open.get(channel.number);
     if (open?.channel === channel) this.#refuse(open, error, undefined);
@@ -153,7 +158,10 @@ export class Channels {
     }
   }
 
-  /** The channel content is for; undefined when it is to be ignored. */
+  /**
+   * Returns the channel for a publish, or undefined if that channel is closing and the publish must
+   * be ignored.
+   */
   #forContent(number: number): OpenChannel | undefined {
     const last = this.#last;
     if (last?.channel.number === number) return last;
@@ -228,7 +236,7 @@ export class Channels {
     this.#host.flushSoon();
   }
 
-  /** Lets a command that takes its time end, then goes on with those behind it. */
+  /** Waits for an asynchronous command, then runs the commands queued behind it. */
   #wait(open: OpenChannel, running: Promise<void>, name: MethodName): void {
     open.queue.busy = true;
     const ended = running
@@ -242,7 +250,7 @@ export class Channels {
           next = open.queue.next();
         }
         this.#host.onWaitingChanged();
-        this.#host.endOfTurn();
+        this.#host.endOfTick();
       })
       .catch((caught: unknown) => this.#host.closeConnection(replyErrorOf(caught), name));
     this.#slow.set(open.queue, ended);

@@ -9,7 +9,7 @@ export interface ConnectionEnds {
   readonly peerPort: number;
 }
 
-/** What can be told of an open connection. */
+/** A snapshot of an open connection. */
 export interface ConnectionInfo extends ConnectionEnds {
   readonly id: number;
   /** Unix ms. */
@@ -20,7 +20,7 @@ export interface ConnectionInfo extends ConnectionEnds {
   readonly bytesWritten: number;
   /** Bytes its socket has not taken yet. */
   readonly sendPending: number;
-  /** It is not read for now. */
+  /** True while the broker has stopped reading from the connection. */
   readonly blocked: boolean;
   readonly secure: boolean;
   readonly session: OpenSession;
@@ -35,7 +35,7 @@ export function endsOf(socket: Socket): ConnectionEnds {
   };
 }
 
-/** An IPv4 address in IPv6's form is shown as what it is. */
+/** Strips the prefix of an IPv4-mapped IPv6 address. */
 function plainAddress(address: string | undefined): string {
   return address?.replace(/^::ffff:/, '') ?? '';
 }

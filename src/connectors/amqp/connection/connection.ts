@@ -4,7 +4,7 @@ import { logRefusal } from '../../../base/refusal-log.js';
 import type { PeerConnection } from '../../kit/net/tcp-listener.js';
 import { isSecure, peerNameOf } from '../../kit/net/tls-gate.js';
 import { AMQP_LIMITS } from '../config.js';
-import { isPassing, replyErrorOf } from '../errors.js';
+import { isTransient, replyErrorOf } from '../errors.js';
 import type { CommandSink, PublishMethod } from '../wire/command-reader.js';
 import { CommandReader } from '../wire/command-reader.js';
 import { FrameParser } from '../wire/frame-parser.js';
@@ -31,7 +31,10 @@ import { ReadGate } from './read-gate.js';
 /** header → handshake → running → closing (we sent connection.close) → closed. */
 type Phase = 'header' | 'handshake' | 'running' | 'closing' | 'closed';
 
-/** One client: its socket, the frames on it, and the phases of its life. What it does once open is its session's. */
+/**
+ * One client connection: its socket, its frames and its lifecycle. `OpenSession` handles everything
+ * after connection.open.
+ */
 export class AmqpConnection implements PeerConnection, CommandSink, SessionLine, HeartbeatLine {
   readonly context: ConnectionContext;
   readonly connectionId: number;
@@ -52,16 +55,19 @@ export class AmqpConnection implements PeerConnection, CommandSink, SessionLine,
   #heartbeatSeconds = 0;
   #heartbeat: Heartbeat | undefined;
   #draining = false;
-  /** What the peer sends is thrown away: it cannot be understood. */
-  #deaf = false;
+  /**
+   * Set after a protocol or framing error. All further input is discarded, because it cannot be
+   * parsed.
+   */
+  #discardsInput = false;
   frameMax = 4096;
 
-  /** `transport`: what `socket` runs on, when that is something else. */
+  /** `transport` is the TCP or TLS socket. It differs from `socket` for a WebSocket. */
   constructor(context: ConnectionContext, socket: PeerSocket, connectionId: number, transport: Socket) {
     this.context = context;
     this.connectionId = connectionId;
     this.out = new Outbound(socket);
-    this.gate = new ReadGate(socket, context.publishTurns);
+    this.gate = new ReadGate(socket, context.publishScheduler);
     this.#socket = socket;
     this.#ends = endsOf(transport);
     this.#secure = isSecure(transport);
@@ -88,7 +94,7 @@ export class AmqpConnection implements PeerConnection, CommandSink, SessionLine,
     });
     this.#timer = realTime(context.clock).after(AMQP_LIMITS.handshakeTimeoutMs, () => socket.destroy());
     socket.on('data', (chunk: Buffer) => this.#onData(chunk));
-    // The close event follows; a peer that resets its connection is everyday life.
+    // Connection resets are routine, and the close event follows.
     socket.on('error', () => undefined);
     socket.once('close', () => this.#onSocketClosed());
   }
@@ -103,11 +109,12 @@ export class AmqpConnection implements PeerConnection, CommandSink, SessionLine,
 
   onFailure(caught: unknown): void {
     const error = replyErrorOf(caught);
-    if (!isPassing(error)) {
+    if (!isTransient(error)) {
       this.context.log.error('Internal error while serving an AMQP client', { error: error.cause ?? error });
       return;
     }
-    // The journal is another node's, or soon will be: a client that comes back finds that one, and what it had not acknowledged.
+    // Another node leads the partition, or soon will. A client that reconnects reaches that node
+    // and gets its unacknowledged messages again.
     if (this.running)
       this.context.log.info('Closing an AMQP connection because this node cannot serve it at the moment', {
         reason: error.replyText,
@@ -134,7 +141,7 @@ export class AmqpConnection implements PeerConnection, CommandSink, SessionLine,
     };
   }
 
-  // Heartbeats -----------------------------------------------------------------------------------------------
+  // Heartbeats
 
   get bytesRead(): number {
     return this.#socket.bytesRead;
@@ -160,7 +167,7 @@ export class AmqpConnection implements PeerConnection, CommandSink, SessionLine,
     this.#socket.destroy();
   }
 
-  // Life -----------------------------------------------------------------------------------------------------
+  // Lifecycle
 
   drain(): void {
     const session = this.#session;
@@ -169,7 +176,7 @@ export class AmqpConnection implements PeerConnection, CommandSink, SessionLine,
       return;
     }
     this.#draining = true;
-    session.endOfTurn();
+    session.endOfTick();
     this.context.supervise(
       session.channels
         .publishesDone()
@@ -181,7 +188,10 @@ export class AmqpConnection implements PeerConnection, CommandSink, SessionLine,
     this.#socket.destroy();
   }
 
-  /** Tells the peer why, ends its channels, and cuts the socket when close-ok does not come. */
+  /**
+   * Sends connection.close, ends the channels, and destroys the socket if close-ok does not arrive
+   * in time.
+   */
   closeConnection(error: ReplyError, culprit: MethodName | undefined): void {
     if (this.#phase === 'closing' || this.#phase === 'closed') return;
     this.context.counters.refused_commands_total++;
@@ -212,26 +222,26 @@ export class AmqpConnection implements PeerConnection, CommandSink, SessionLine,
     this.#timer = realTime(this.context.clock).after(delayMs, () => this.#socket.destroy());
   }
 
-  // Reading --------------------------------------------------------------------------------------------------
+  // Reading
 
   #onData(chunk: Buffer): void {
     try {
       const rest = this.#phase === 'header' ? this.#onHeaderBytes(chunk) : chunk;
-      if (rest !== undefined && rest.length > 0 && !this.#deaf) this.#parser.push(rest);
+      if (rest !== undefined && rest.length > 0 && !this.#discardsInput) this.#parser.push(rest);
     } catch (caught) {
-      // A problem of the frames themselves: where the next one begins cannot be known any more.
-      this.#deaf = true;
+      // After a framing error, the start of the next frame cannot be found.
+      this.#discardsInput = true;
       this.onFault(caught, undefined);
     }
     if (this.#session === undefined) {
       this.out.flushSoon();
     } else {
-      this.#session.endOfTurn();
+      this.#session.endOfTick();
       this.#session.updateReading();
     }
   }
 
-  /** A problem that no channel took: the connection ends. */
+  /** Closes the connection for an error that no channel handled. */
   onFault(caught: unknown, culprit?: MethodName): void {
     if (this.#phase === 'closing') return;
     const error = replyErrorOf(caught);
@@ -252,7 +262,7 @@ export class AmqpConnection implements PeerConnection, CommandSink, SessionLine,
     if (rest === undefined) return undefined;
     if (rest === 'refused') {
       this.#phase = 'closed';
-      this.#deaf = true;
+      this.#discardsInput = true;
       this.#socket.end(PROTOCOL_HEADER);
       return undefined;
     }

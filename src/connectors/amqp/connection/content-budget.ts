@@ -11,7 +11,10 @@ export interface BudgetedLine {
   closeConnection(error: ReplyError, culprit: MethodName | undefined): void;
 }
 
-/** Ties the partly received messages of one connection to the memory budget. AMQP has no "try again", so a publisher waits. */
+/**
+ * Charges a connection's partly received messages to the memory budget. AMQP has no retryable
+ * error, so a publisher is paused while the budget is full.
+ */
 export class ContentBudget implements ContentHost, BodySender {
   readonly #bodies: BodyBudget;
   readonly #line: BudgetedLine;

@@ -12,7 +12,7 @@ import type { Limits } from '../access/limits.js';
 import type { DirectReplies } from '../channel/direct-replies.js';
 import type { AmqpConfig } from '../config.js';
 import type { AmqpConnection } from './connection.js';
-import type { PublishTurns } from './publish-turns.js';
+import type { PublishScheduler } from './publish-scheduler.js';
 import type { Topology } from '../topology/topology.js';
 import type { MessageEvents } from '../../../core/ports/observer.js';
 
@@ -21,9 +21,9 @@ export interface ConnectionContext {
   readonly broker: Broker;
   readonly clients: Clients;
   readonly events: MessageEvents;
-  /** Absent: the test API is off. */
+  /** Absent when the test API is off. */
   readonly faults?: Faults | undefined;
-  /** Undefined: this node has all channels. */
+  /** Undefined when all channels are on this node. */
   readonly placement: Placement | undefined;
   readonly clock: Clock;
   readonly ids: IdSource;
@@ -35,19 +35,19 @@ export interface ConnectionContext {
   readonly limits: Limits;
   readonly tls: TlsSource | undefined;
   readonly bodies: BodyBudget;
-  /** `BROWSER_ALLOWED_ORIGINS`. Absent: none. */
+  /** The origins in `BROWSER_ALLOWED_ORIGINS`, if any. */
   readonly browserOrigins?: string | undefined;
   readonly replies: DirectReplies;
-  readonly publishTurns: PublishTurns;
+  readonly publishScheduler: PublishScheduler;
   /** Counters of the connector; connections add to them when they end. */
   readonly counters: AmqpCounters;
-  /** Those that are open, by number. */
+  /** The open connections, by id. */
   readonly connections: Map<number, AmqpConnection>;
-  /** Work that goes on after a socket has closed. */
+  /** Tracks work that may continue after its socket has closed. */
   readonly supervise: (work: Promise<void>) => void;
 }
 
-/** Figures of the connector, since it started. */
+/** The connector's totals since it started. */
 export interface AmqpCounters {
   published_messages_total: number;
   returned_messages_total: number;

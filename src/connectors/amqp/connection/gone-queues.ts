@@ -5,7 +5,7 @@ import type { Topology } from '../topology/topology.js';
 import type { Vhost } from '../topology/vhost.js';
 import type { Batch } from './batch.js';
 
-/** All that a confirm asks of an outcome. */
+/** The part of a send outcome that a confirm needs. */
 export interface Taken {
   readonly ok: boolean;
 }
@@ -13,8 +13,9 @@ export interface Taken {
 const TAKEN: Taken = { ok: true };
 
 /**
- * The outcomes of a batch, where what was refused because its queue was deleted meanwhile counts as taken, as in RabbitMQ: a publisher
- * who sent it again would send it again to every other queue, too.
+ * Returns the outcomes of a batch, counting a message whose queue was deleted meanwhile as
+ * accepted. RabbitMQ does the same, because a publisher that retried after a nack would duplicate
+ * the message in every other queue.
  */
 export function withoutGone(
   { topology, vhost }: { readonly topology: Topology; readonly vhost: Vhost },
@@ -22,7 +23,7 @@ export function withoutGone(
   outcomes: readonly SendOutcome[],
 ): readonly Taken[] {
   if (outcomes.every(({ ok }) => ok)) return outcomes;
-  // Of a transaction that was refused as a whole nothing was taken.
+  // A transaction that was refused as a whole stored nothing, so it stays refused.
   if (commit !== undefined && !outcomes.some(({ ok }) => ok)) return outcomes;
   const there = new Set<string>();
   for (const { name, channel, type } of vhost.queues.values())

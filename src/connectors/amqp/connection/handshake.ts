@@ -19,31 +19,34 @@ export interface HandshakeContext {
   readonly topology: Topology;
   readonly access: AccessPolicy;
   readonly limits: Limits;
-  /** Whom TLS has verified the peer to be. */
+  /** The name in the peer's verified TLS certificate. */
   readonly certificateName: string | undefined;
   readonly writer: FrameWriter;
   /** The peer may use frames of this size from now on. */
   readonly onTuned: (frameMax: number, heartbeatSeconds: number) => void;
-  /** A login that took its time was answered, or failed with this. */
+  /** Called when an asynchronous login has finished. `failure` is undefined if it succeeded. */
   readonly onLoginEnded: (failure: unknown) => void;
 }
 
 /** The smallest `frame_max` that RabbitMQ accepts since 4.1. The protocol allows 4096, which older clients ask for. */
 const RABBITMQ_4_FRAME_MIN_SIZE = 8192;
 
-/** What a finished handshake has settled. */
+/** The result of a completed handshake. */
 export interface Session {
   readonly vhost: Vhost;
   readonly identity: Identity;
   readonly capabilities: ClientCapabilities;
   readonly clientProperties: FieldTable;
-  /** What was shown at the login; undefined for EXTERNAL. */
+  /** The password or token of the login. Undefined for EXTERNAL. */
   readonly secret: string | undefined;
   readonly mechanism: string;
   readonly channelMax: number;
 }
 
-/** The dialogue from connection.start to connection.open. Each step is refused out of its turn (504). */
+/**
+ * The exchange of methods from connection.start to connection.open. A method out of sequence is
+ * refused with 504.
+ */
 export class Handshake {
   readonly #context: HandshakeContext;
   #expected: 'connection.start-ok' | 'connection.tune-ok' | 'connection.open' | 'nothing' =
@@ -77,7 +80,7 @@ export class Handshake {
     });
   }
 
-  /** Takes the client's next step; gives the session when it was the last one. */
+  /** Handles the client's next method, and returns the session after the last one. */
   step(method: Method): Session | undefined {
     if (method.name !== this.#expected) {
       throw new ReplyError(504, `unexpected method ${method.name} during the handshake`);
@@ -164,8 +167,8 @@ export class Handshake {
   }
 
   /**
-   * Clients choose features by product and version (kombu, Spring and others compare both), so these two name the dialect
-   * that is spoken; `platform` says who speaks it.
+   * Clients such as kombu and Spring choose features by `product` and `version`, so these name the
+   * RabbitMQ dialect. `platform` names Polymq.
    */
   #serverProperties(): FieldTable {
     const { config, version } = this.#context;

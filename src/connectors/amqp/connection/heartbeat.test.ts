@@ -2,7 +2,10 @@ import { expect, it } from 'vitest';
 import { ManualClock } from '../../../base/clock.js';
 import { Heartbeat } from './heartbeat.js';
 
-/** A line, and the times of its heartbeats and of its end, in ms since it began. */
+/**
+ * A fake connection that records when it sends heartbeats and when it is declared dead, in ms since
+ * its start.
+ */
 function lineOn(clock: ManualClock, intervalSeconds: number) {
   const began = clock.now();
   const line = {
@@ -22,7 +25,7 @@ function lineOn(clock: ManualClock, intervalSeconds: number) {
   return { line, heartbeat: new Heartbeat(clock, line, intervalSeconds) };
 }
 
-it('comes within the interval, whenever the last octets were written: some clients wait no longer', () => {
+it('is sent within one interval of the last write, because some clients wait no longer', () => {
   for (const writtenAt of [1, 499, 501, 999, 1001]) {
     const clock = new ManualClock();
     const { line, heartbeat } = lineOn(clock, 2);
@@ -39,7 +42,7 @@ it('comes within the interval, whenever the last octets were written: some clien
   }
 });
 
-it('comes every half interval on a silent line, which is dead after two', () => {
+it('is sent every half interval on a silent connection, which is dead after two intervals', () => {
   const clock = new ManualClock();
   const { line } = lineOn(clock, 2);
   clock.advance(10_000);
@@ -48,7 +51,7 @@ it('comes every half interval on a silent line, which is dead after two', () => 
   expect(clock.pending).toBe(0);
 });
 
-it('never comes where the client wants none, and a peer that is not read is not dead', () => {
+it('is not sent when disabled, and a paused connection is not declared dead', () => {
   const clock = new ManualClock();
   const off = lineOn(clock, 0);
   const paused = lineOn(clock, 1);

@@ -1,26 +1,30 @@
 import type { Clock, Timer } from '../../../base/clock.js';
 import { AMQP_LIMITS } from '../config.js';
 
-/** What heartbeats look at and do. */
+/** What `Heartbeat` needs of a connection. */
 export interface HeartbeatLine {
   /** Octets so far, in each direction. */
   readonly bytesRead: number;
   readonly bytesWritten: number;
-  /** We read nothing on purpose: silence says nothing about the peer. */
+  /** True while the broker is not reading, so that silence does not mean that the peer is dead. */
   readonly paused: boolean;
-  /** Writes one now: the octets count as written when it returns. */
+  /** Writes a heartbeat frame. `bytesWritten` includes it when this returns. */
   sendHeartbeat(): void;
   onDeadPeer(): void;
 }
 
-/** Looks in one interval. Two would be too few: nearly a whole interval could pass, and some clients wait no longer. */
+/**
+ * Checks per interval. With only two, nearly a whole interval could pass without a frame, and some
+ * clients wait no longer.
+ */
 const TICKS_PER_INTERVAL = 4;
 const IDLE_TICKS = TICKS_PER_INTERVAL / 2;
 const SILENT_TICKS_MAX = TICKS_PER_INTERVAL * 2;
 
 /**
- * Sends a heartbeat when nothing was written for half an interval, and reports the peer dead when nothing was read for two.
- * One timer a connection; traffic costs nothing, because the socket's own counters are compared.
+ * Sends a heartbeat when nothing was written for half an interval, and reports the peer as dead
+ * when nothing was read for two intervals. It uses one timer per connection and compares the
+ * socket's byte counters, so traffic causes no extra work.
  */
 export class Heartbeat {
   readonly #clock: Clock;

@@ -1,6 +1,9 @@
 import type { AccessPolicy, Identity } from '../access/access-policy.js';
 
-/** A login lasts as long as what the client showed last: `onOver` is told why it does so no longer. */
+/**
+ * Watches the credentials that a client sent last, and calls `onOver` with the reason when they are
+ * no longer valid.
+ */
 export class LoginLease {
   readonly #access: AccessPolicy;
   readonly #identity: Identity;
@@ -14,7 +17,7 @@ export class LoginLease {
     this.#onOver = onOver;
   }
 
-  /** `secret`: undefined when the client showed none (EXTERNAL). */
+  /** `secret` is undefined when the client sent none (EXTERNAL). */
   begin(secret: string | undefined): void {
     this.#forget();
     this.#forget = this.#access.watch(this.#identity, secret, (reason) => {
@@ -22,7 +25,10 @@ export class LoginLease {
     });
   }
 
-  /** connection.update-secret: false when the new secret is no good, or somebody else's. */
+  /**
+   * Handles connection.update-secret. Returns false if the new secret is invalid or belongs to
+   * another user.
+   */
   async renew(secret: string): Promise<boolean> {
     if (!(await this.#access.refresh(this.#identity, secret))) return false;
     if (!this.#ended) this.begin(secret);

@@ -15,7 +15,7 @@ import type { DirectReplies } from '../channel/direct-replies.js';
 import { HeldBytes } from '../channel/transaction.js';
 import type { AmqpConfig } from '../config.js';
 import { AMQP_LIMITS } from '../config.js';
-import { isPassing, replyErrorOf } from '../errors.js';
+import { isTransient, replyErrorOf } from '../errors.js';
 import type { Topology } from '../topology/topology.js';
 import type { Vhost } from '../topology/vhost.js';
 import type { FieldTable } from '../wire/field-table.js';
@@ -41,13 +41,19 @@ export interface SessionLine {
   readonly frameMax: number;
   readonly out: Outbound;
   readonly gate: ReadGate;
-  /** False once the connection is being closed: then it is read to its end, and told nothing more. */
+  /**
+   * False once the connection is closing. The socket is then read to its end, and no more
+   * notifications are sent.
+   */
   readonly running: boolean;
   closeConnection(error: ReplyError, culprit: MethodName | undefined): void;
   onFailure(caught: unknown): void;
 }
 
-/** What a client has after connection.open: its channels, what it publishes and settles, and the queues that go with it. */
+/**
+ * The state of a connection after connection.open: its channels, publishes, settlements and
+ * exclusive queues.
+ */
 export class OpenSession implements ChannelsHost, PublisherHost {
   readonly broker: Broker;
   readonly events: MessageEvents;
@@ -139,8 +145,11 @@ export class OpenSession implements ChannelsHost, PublisherHost {
     this.#line.out.flushSoon();
   }
 
-  /** Hands over what was gathered since the last call. */
-  endOfTurn(): void {
+  /**
+   * Passes the pending publishes and settlements to the broker, and schedules a write to the
+   * socket.
+   */
+  endOfTick(): void {
     this.publisher.flush();
     this.#settlements.flush();
     this.flushSoon();
@@ -188,7 +197,9 @@ export class OpenSession implements ChannelsHost, PublisherHost {
     this.#line.onFailure(caught);
   }
 
-  /** Reads the client while there is room for what it sends. */
+  /**
+   * Pauses or resumes reading, depending on whether the broker has room for more from this client.
+   */
   updateReading(): void {
     if (!this.#line.running) return;
     this.#line.gate.set(
@@ -198,21 +209,27 @@ export class OpenSession implements ChannelsHost, PublisherHost {
     );
   }
 
-  /** Gives back and deletes what was this connection's. Once. */
+  /**
+   * Requeues the connection's unacknowledged messages and deletes its exclusive queues. Repeated
+   * calls return the same promise.
+   */
   end(): Promise<void> {
     this.#ended ??= this.channels.endAll().catch((caught: unknown) => this.#onEndFailed(caught));
     return this.#ended;
   }
 
-  /** A broker that goes deletes nothing more: what goes with a connection is in memory only, and goes with it. */
+  /**
+   * A broker that is shutting down refuses deletions. That is harmless, because a connection's
+   * resources exist only in memory.
+   */
   #onEndFailed(caught: unknown): void {
-    if (isPassing(replyErrorOf(caught))) return;
+    if (isTransient(replyErrorOf(caught))) return;
     this.#line.context.log.warn('Failed to release the resources of a closed AMQP connection', {
       error: caught,
     });
   }
 
-  /** The socket is gone: nothing more is sent, and the figures go to the connector's. */
+  /** Stops the publisher, and adds the connection's counts to the connector's totals. */
   onSocketClosed(): void {
     this.publisher.flush();
     this.publisher.stop();

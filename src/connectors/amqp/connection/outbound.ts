@@ -4,14 +4,14 @@ import { AMQP_LIMITS } from '../config.js';
 import { FrameWriter } from '../wire/frame-writer.js';
 
 /**
- * The way out of a connection: what a turn wrote goes to the socket as one write, and consumers get credit back only while
- * the socket takes what they are given.
+ * The output side of a connection. All frames of one tick go to the socket in one write, and
+ * consumers get new credit only while the socket has room.
  */
 export class Outbound {
   readonly writer = new FrameWriter();
   readonly #socket: Duplex;
   #scheduled = false;
-  /** Consumers that acknowledged, or whose deliveries were written. */
+  /** Consumers that need new credit, because they acknowledged or their deliveries were written. */
   #due: Consumer[] = [];
 
   constructor(socket: Duplex) {
@@ -39,7 +39,7 @@ export class Outbound {
     this.flush();
   };
 
-  /** Writes now what was gathered. */
+  /** Writes the buffered frames now. */
   flush(): void {
     const buffers = this.writer.take();
     const socket = this.#socket;
@@ -57,6 +57,6 @@ export class Outbound {
     if (this.#due.length === 0 || this.#socket.writableLength > AMQP_LIMITS.socketBufferBytes) return;
     const due = this.#due;
     this.#due = [];
-    for (const consumer of due) consumer.owner.giveBack(consumer);
+    for (const consumer of due) consumer.channel.refillCredit(consumer);
   }
 }

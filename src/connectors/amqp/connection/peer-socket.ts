@@ -1,6 +1,6 @@
 import type { Duplex } from 'node:stream';
 
-/** What a connection reads and writes: a TCP or TLS socket, or a WebSocket in its shape. */
+/** The byte stream of a connection: a TCP or TLS socket, or a wrapped WebSocket. */
 export type PeerSocket = Duplex & {
   /** Octets of AMQP so far, in each direction. */
   readonly bytesRead: number;

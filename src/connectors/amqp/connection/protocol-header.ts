@@ -10,13 +10,16 @@ const NAME = PROTOCOL_HEADER.subarray(0, NAME_BYTES);
 export class ProtocolHeader {
   #bytes: Buffer = Buffer.alloc(0);
 
-  /** Takes a chunk: the bytes behind the header once it is whole and known, `refused`, or undefined while it is short. */
+  /**
+   * Consumes a chunk. Returns the bytes after a complete, supported header, `refused` for any other
+   * header, or undefined while it is incomplete.
+   */
   take(chunk: Buffer): Buffer | 'refused' | undefined {
     const before = this.#bytes.length;
     const bytes = Buffer.concat([this.#bytes, chunk.subarray(0, PROTOCOL_HEADER.length - before)]);
     this.#bytes = bytes;
     const name = bytes.subarray(0, NAME_BYTES);
-    // A wrong first byte is enough: nobody waits for the rest of a TLS hello.
+    // Refuse at the first wrong byte, without waiting for the rest of, for example, a TLS hello.
     if (!name.equals(NAME.subarray(0, name.length))) return 'refused';
     if (bytes.length < PROTOCOL_HEADER.length) return undefined;
     if (!VERSIONS.includes(bytes.toString('latin1', NAME_BYTES))) return 'refused';

@@ -15,7 +15,7 @@ import type { PublishMethod } from '../wire/command-reader.js';
 import { decodeProperties } from '../wire/properties.js';
 import { keysOf } from './publish-router.js';
 
-/** Most characters of a message's headers in a reason. */
+/** The maximum number of characters of a message's headers that are quoted in a drop reason. */
 const HEADERS_CHARS_MAX = 500;
 
 interface Host {
@@ -27,7 +27,7 @@ interface Host {
   readonly identity: Identity;
 }
 
-/** One publish, read. */
+/** One parsed publish. */
 export interface Published {
   readonly publish: PublishMethod;
   readonly read: PublishProperties;
@@ -47,7 +47,9 @@ interface Observed {
 /** Reports the publishes of one connection. The core reports what becomes of their copies. */
 export class PublishEvents {
   readonly #host: Host;
-  /** Publishes in a row mostly have one exchange. */
+  /**
+   * Caches the last exchange's channel, because consecutive publishes mostly use the same exchange.
+   */
   #last: { readonly name: string; readonly source: ChannelName } | undefined;
 
   constructor(host: Host) {

@@ -11,7 +11,7 @@ import type { Properties } from '../wire/properties.js';
 import { decodeProperties } from '../wire/properties.js';
 import { ReplyError } from '../wire/reply.js';
 
-/** What is remembered of the last publish, because the next one is most often alike. */
+/** The cached route of the last publish, because the next one is usually the same. */
 interface LastRoute {
   readonly publish: PublishMethod;
   readonly version: number;
@@ -31,7 +31,10 @@ export function keysOf({ args }: PublishMethod, { extraKeys }: PublishProperties
   return extraKeys.length === 0 ? [args.routingKey] : [args.routingKey, ...extraKeys];
 }
 
-/** Reads publishes and finds the queues they reach; the reader gives alike publishes as the same objects. */
+/**
+ * Parses publishes and finds their queues. Its caches compare by identity, because `CommandReader`
+ * reuses objects for identical publishes.
+ */
 export class PublishRouter {
   readonly #host: PublishRouterHost;
   readonly #vhost: Vhost;

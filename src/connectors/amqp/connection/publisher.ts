@@ -39,7 +39,10 @@ export interface PublisherHost {
   readonly replies: DirectReplies;
   readonly writer: FrameWriter;
   flushSoon(): void;
-  /** The broker takes nothing more for now, or takes it again: stop or go on reading. */
+  /**
+   * Called when the broker stops accepting publishes. The connection stops reading until
+   * `onUnblocked`.
+   */
   onBlocked(reason: string): void;
   onUnblocked(): void;
   /** `pendingBytes` went down. */
@@ -67,7 +70,7 @@ function reachedBy(queues: readonly Queue[], isReply: boolean): 'queues' | 'requ
   return isReply ? 'requester' : 'nothing';
 }
 
-/** For how many queues one batch takes a publish. */
+/** The maximum number of queues that one batch may send this publish to. */
 function queuesPerBatch(queues: readonly Queue[], { read, body }: Published): number {
   // Streams and queues in memory each take a copy of their own.
   const shared = queues.every(({ durable, type }) => durable && type !== 'stream');
@@ -77,8 +80,9 @@ function queuesPerBatch(queues: readonly Queue[], { read, body }: Published): nu
 }
 
 /**
- * Turns publishes into sends: all publishes of one read go to the broker in one call. When the broker has no room, batches
- * are held and tried again, nothing more is read, and the client is told.
+ * Converts publishes to sends. All publishes of one socket read go to the broker in one call. While
+ * the broker has no room, batches are held and retried, reading stops, and the client gets
+ * connection.blocked.
  */
 export class Publisher {
   readonly #host: PublisherHost;
@@ -91,7 +95,7 @@ export class Publisher {
   #retry: Timer | undefined;
   #stopped = false;
   #pendingBytes = 0;
-  /** Since the connection began. */
+  /** Counted since the connection opened. */
   published = 0;
   returned = 0;
 
@@ -156,14 +160,17 @@ export class Publisher {
     if (count >= AMQP_LIMITS.batchMessages || batch.sentBytes >= AMQP_LIMITS.batchBytes) this.flush();
   }
 
-  /** 406 when a publish says it is somebody else's. */
+  /** Throws 406 if the `user_id` property names another user. */
   #checkUser(userId: string): void {
     const { user } = this.#host.identity;
     if (!this.#checksUser || userId === user) return;
     throw new ReplyError(406, `user_id property set to '${userId}' but authenticated user was '${user}'`);
   }
 
-  /** One publish to so many queues that it takes several sends: each within the broker's bounds of a batch. */
+  /**
+   * Splits a publish that reaches very many queues into several batches, each within the broker's
+   * batch limits.
+   */
   #publishWide(channel: AmqpChannel, number: number, queues: readonly Queue[], content: Published): void {
     this.flush();
     const { body } = content;
@@ -182,7 +189,10 @@ export class Publisher {
     }
   }
 
-  /** A request that asks for its reply on this channel: `reply-to` becomes the name of the channel's consumer. */
+  /**
+   * For a direct reply-to request, replaces `reply-to` with the name of the channel's reply
+   * consumer.
+   */
   #forReply(channel: AmqpChannel, read: PublishProperties): PublishProperties {
     if (read.replyTo !== REPLY_QUEUE) return read;
     const { replyConsumer } = channel;
@@ -201,7 +211,10 @@ export class Publisher {
     );
   }
 
-  /** One for each queue: all but the first are copies, so that the content is stored once. */
+  /**
+   * Builds one message for each queue. All but the first are copies, so that the content is stored
+   * once.
+   */
   #messages(queues: readonly Queue[], { publish, read, body, observed }: Published): OutgoingMessage[] {
     const messages = new Array<OutgoingMessage>(queues.length);
     if (queues.length === 0) return messages;
@@ -225,7 +238,7 @@ export class Publisher {
     return messages;
   }
 
-  /** In a transaction: routed now, sent and returned at its commit. */
+  /** Adds a publish to a transaction. It is routed now, and sent or returned at the commit. */
   #holdBack(
     transaction: Transaction,
     queues: readonly Queue[],
@@ -249,7 +262,7 @@ export class Publisher {
     });
   }
 
-  /** Stores messages and acknowledges deliveries, both or neither, behind everything published before. */
+  /** Stores messages and acknowledges deliveries atomically, after all earlier publishes. */
   async commit(
     messages: readonly OutgoingMessage[],
     events: readonly OutgoingMessage[],
@@ -271,7 +284,7 @@ export class Publisher {
     });
   }
 
-  /** Hands what was gathered to the broker. */
+  /** Passes the current batch to the broker. */
   flush(): void {
     const batch = this.#batch;
     if (batch.channels.length === 0) return;
@@ -283,7 +296,7 @@ export class Publisher {
     this.#send(batch);
   }
 
-  /** Forgets what was not sent yet. */
+  /** Discards the held batches and stops retrying. */
   stop(): void {
     this.#stopped = true;
     this.#retry?.cancel();
@@ -310,11 +323,14 @@ export class Publisher {
     return short.length === 0 ? undefined : `low on ${short.join(' & ')}`;
   }
 
-  /** Queues, streams and the acknowledgements of a transaction: one entry. */
+  /**
+   * Stores the messages for queues and streams, and a transaction's acknowledgements, in one
+   * journal entry.
+   */
   #store({ messages, events, commit }: Batch): Promise<readonly SendOutcome[]> {
     const { broker } = this.#host;
     if (commit === undefined && events.length === 0) return broker.send(messages, EARLY);
-    // A stream that was deleted meanwhile takes nothing, like a queue.
+    // Messages for a stream that was deleted meanwhile are dropped, as they are for a queue.
     const append = events.filter((event) => broker.logStats(event.channel) !== undefined);
     return broker.send(
       messages,
@@ -327,7 +343,10 @@ export class Publisher {
     this.#goOn(batch);
   }
 
-  /** `batch` has its outcome: if others were held behind it, it is their turn. */
+  /**
+   * If `batch` was the first held batch, sends the next one, or unblocks the connection when none
+   * is left.
+   */
   #goOn(batch: Batch): void {
     if (this.#held.indexOf(batch) !== 0) return;
     this.#held.shift();
@@ -358,7 +377,7 @@ export class Publisher {
     });
   }
 
-  /** `outcomes` undefined: nothing of the batch was stored. */
+  /** Finishes a batch and resolves its confirms. `outcomes` is undefined if nothing was stored. */
   #done(batch: Batch, outcomes: readonly Taken[] | undefined): void {
     if (batch.ended) return;
     batch.ended = true;

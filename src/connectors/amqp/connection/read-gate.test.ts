@@ -2,26 +2,26 @@ import { PassThrough } from 'node:stream';
 import { describe, expect, it } from 'vitest';
 import { nextTurn } from '../../../base/turn.js';
 import { AMQP_LIMITS } from '../config.js';
-import { PublishTurns } from './publish-turns.js';
+import { PublishScheduler } from './publish-scheduler.js';
 import { ReadGate } from './read-gate.js';
 
-const TURN = AMQP_LIMITS.publishBytesPerTurn;
+const TICK_BYTES = AMQP_LIMITS.publishBytesPerTick;
 
-function client(turns = new PublishTurns()) {
+function client(scheduler = new PublishScheduler()) {
   const socket = new PassThrough().resume();
-  return { socket, gate: new ReadGate(socket, turns) };
+  return { socket, gate: new ReadGate(socket, scheduler) };
 }
 
 describe('the read gate', () => {
   it('resumes one waiting publisher in each iteration, in the order they came', async () => {
-    const turns = new PublishTurns();
-    const clients = [client(turns), client(turns), client(turns)];
+    const scheduler = new PublishScheduler();
+    const clients = [client(scheduler), client(scheduler), client(scheduler)];
     const paused = () => clients.map(({ socket }) => socket.isPaused());
-    for (const { gate } of clients) gate.countPublish(TURN);
+    for (const { gate } of clients) gate.countPublish(TICK_BYTES);
     expect(paused()).toEqual([true, true, true]);
     await nextTurn();
     expect(paused()).toEqual([false, true, true]);
-    clients[0]!.gate.countPublish(TURN);
+    clients[0]!.gate.countPublish(TICK_BYTES);
     await nextTurn();
     expect(paused()).toEqual([true, false, true]);
     await nextTurn();
@@ -32,15 +32,15 @@ describe('the read gate', () => {
   it('never pauses a client that stays below its share in each iteration', async () => {
     const { socket, gate } = client();
     for (let i = 0; i < 5; i++) {
-      gate.countPublish(TURN / 2);
+      gate.countPublish(TICK_BYTES / 2);
       expect(socket.isPaused()).toBe(false);
       await nextTurn();
     }
   });
 
-  it('does not report a waiting client as blocked, and keeps a blocked one paused when its turn comes', async () => {
+  it('does not report a waiting client as blocked, and keeps a blocked one paused when its wait ends', async () => {
     const { socket, gate } = client();
-    gate.countPublish(TURN);
+    gate.countPublish(TICK_BYTES);
     expect(gate.open).toBe(true);
     gate.set(false);
     await nextTurn();

@@ -1,14 +1,17 @@
 import type { Duplex } from 'node:stream';
 import { AMQP_LIMITS } from '../config.js';
-import type { PublishTurns } from './publish-turns.js';
+import type { PublishScheduler } from './publish-scheduler.js';
 
 /** What the frames of a publish take besides its body and properties, roughly. */
 const FRAMING_BYTES = 64;
 
-/** Backpressure on a client: its socket is paused while the broker has no room, and while it waits for its turn. */
+/**
+ * Backpressure on a client: its socket is paused while the broker has no room, and while it waits
+ * behind other publishers.
+ */
 export class ReadGate {
   readonly #socket: Duplex;
-  readonly #turns: PublishTurns;
+  readonly #scheduler: PublishScheduler;
   #open = true;
   #hasBudget = true;
   #isWaiting = false;
@@ -17,12 +20,12 @@ export class ReadGate {
   #publishedBytes = 0;
   #iteration = -1;
 
-  constructor(socket: Duplex, turns: PublishTurns) {
+  constructor(socket: Duplex, scheduler: PublishScheduler) {
     this.#socket = socket;
-    this.#turns = turns;
+    this.#scheduler = scheduler;
   }
 
-  /** False while the client is blocked. Waiting for a turn does not count. */
+  /** False while the client is blocked. Waiting behind other publishers does not count. */
   get open(): boolean {
     return this.#open && this.#hasBudget;
   }
@@ -42,14 +45,14 @@ export class ReadGate {
   /** Counts a complete publish. Acknowledgements and the parts of a large body are read without waiting. */
   countPublish(bytes: number): void {
     if (this.#isWaiting) return;
-    const iteration = this.#turns.iteration();
+    const iteration = this.#scheduler.iteration();
     if (iteration !== this.#iteration) this.#publishedBytes = 0;
     this.#iteration = iteration;
     this.#publishedBytes += bytes + FRAMING_BYTES;
-    if (this.#publishedBytes < AMQP_LIMITS.publishBytesPerTurn) return;
+    if (this.#publishedBytes < AMQP_LIMITS.publishBytesPerTick) return;
     this.#isWaiting = true;
     this.#apply();
-    this.#turns.wait(() => {
+    this.#scheduler.wait(() => {
       this.#isWaiting = false;
       this.#apply();
     });

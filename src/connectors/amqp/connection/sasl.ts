@@ -9,8 +9,8 @@ export function mechanismsFor(certificateName: string | undefined): string {
 }
 
 /**
- * The credentials of a SASL response; 403 (connection) when the mechanism is unknown or the response malformed.
- * `certificateName`: whom TLS has verified the peer to be.
+ * Parses a SASL response. Throws a connection-level 403 if the mechanism is unknown or the response
+ * is malformed. `certificateName` is the name in the peer's verified TLS certificate.
  */
 export function readCredentials(
   mechanism: string,
@@ -53,7 +53,10 @@ export function refusedLogin(mechanism: string): ReplyError {
   );
 }
 
-/** RFC 4616: authorization identity (must be empty), user, password, parted by NUL. */
+/**
+ * RFC 4616: the authorization identity (which must be empty), the user and the password, separated
+ * by NUL.
+ */
 function readPlain(bytes: Buffer): Credentials | undefined {
   const parts = bytes.toString('utf8').split('\0');
   const [authorization, user, password] = parts;
@@ -75,7 +78,7 @@ function readAmqPlain(bytes: Buffer): Credentials | undefined {
       password: Buffer.from(password.value).toString('utf8'),
     };
   } catch {
-    // Malformed: the same refusal as for anything else that is no login.
+    // A malformed table is refused like any other failed login.
     return undefined;
   }
 }

@@ -6,13 +6,16 @@ import { SETTLEMENTS } from '../channel/host.js';
 import type { ConnectionContext } from './context.js';
 
 const KINDS: readonly SettleHow[] = ['ack', 'reject', 'requeue', 'return-uncounted'];
-/** How often, and after what pause, a queue's owner is tried that cannot be reached. */
+/**
+ * The number of attempts, and the pause between them, while the leader of a queue's partition is
+ * unreachable.
+ */
 const ATTEMPTS_MAX = 20;
 const RETRY_MS = 500;
 
 type Context = Pick<ConnectionContext, 'broker' | 'faults' | 'placement' | 'clock'>;
 
-/** Settlements of one turn, gathered so that each kind is one call of the broker. */
+/** Collects the settlements of one tick, so that each kind takes one call to the broker. */
 export class Settlements {
   readonly #context: Context;
   readonly #onFailure: (caught: unknown) => void;
@@ -23,7 +26,7 @@ export class Settlements {
     'return-uncounted': [],
   };
   #count = 0;
-  /** Since the connection began. */
+  /** Counted since the connection opened. */
   settled = 0;
 
   constructor(context: Context, onFailure: (caught: unknown) => void) {
@@ -61,9 +64,11 @@ export class Settlements {
 
   #settle(tokens: readonly LeaseToken[], how: SettleHow, attempt: number): void {
     const { broker, placement, clock } = this.#context;
-    // A refused token is a message that is gone (its queue was deleted or purged): nothing is left to be done for it.
+    // The outcomes are ignored: a refused token means that the message was purged or its queue was
+    // deleted.
     broker.settle({ tokens, settlement: SETTLEMENTS[how] }).catch((caught: unknown) => {
-      // These leases have no end: another node would keep them, also when the connection closed over this.
+      // These message leases never expire. Without a retry, the other node would keep them even
+      // after this connection has closed.
       const isAway =
         BrokerError.from(caught).kind === 'unavailable' &&
         tokens.some(({ channel }) => placement?.isHere({ queue: channel }) === false);

@@ -44,7 +44,7 @@ export function previewPublish(
         reason: 'the alternate exchange does not exist',
       });
   }
-  // A queue that is bound to several of the exchanges has no single way.
+  // `via` is left out for a queue that is bound to several of the visited exchanges.
   return [...queues.map(({ name, channel }) => ({ channel, via: via.get(name) || undefined })), ...missed];
 }
 

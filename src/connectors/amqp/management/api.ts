@@ -12,9 +12,9 @@ import { Rates } from './views/rates.js';
 import { redirectionAccess } from './redirection.js';
 import { Views } from './views/views.js';
 
-/** Tags that open the management API (RabbitMQ's). */
+/** The RabbitMQ user tags that give access to the management API. */
 const TAGS = ['administrator', 'monitoring', 'policymaker', 'management'];
-/** What the paths begin with whose answers count messages. */
+/** The first path segments of the routes that report message counts. */
 const COUNTING = ['overview', 'queues', 'vhosts'];
 const NOT_AUTHORISED = 'User not authorised to access object';
 
@@ -39,23 +39,26 @@ export class Api {
     this.views = new Views(context, new Rates(context.clock));
   }
 
-  /** Who somebody is here, with the tags that count; undefined when that is nobody who may come in. */
+  /**
+   * Returns the identity with its management tags, or undefined if it has no tag that gives access
+   * to this API.
+   */
   admitted(identity: Identity): Identity | undefined {
     const tags = this.context.access.managementTags(identity);
     return tags.some((tag) => TAGS.includes(tag)) ? { ...identity, tags } : undefined;
   }
 
-  /** 401 for anything that concerns the broker as a whole, unless it is an administrator who asks. */
+  /** Throws 401 unless the user is an administrator. */
   requireAdministrator(identity: Identity): void {
     if (!identity.tags.includes('administrator')) throw notAuthorised(NOT_AUTHORISED);
   }
 
-  /** 401 for what the node is, unless it is a monitor who asks. */
+  /** Throws 401 unless the user has the `monitoring` or the `administrator` tag. */
   requireMonitor(identity: Identity): void {
     if (!this.monitors(identity)) throw notAuthorised(NOT_AUTHORISED);
   }
 
-  /** Whether connections, channels and consumers of others are shown, too. */
+  /** Whether the user may see other users' connections, channels and consumers. */
   monitors({ tags }: Identity): boolean {
     return tags.includes('administrator') || tags.includes('monitoring');
   }
@@ -92,12 +95,15 @@ export class Api {
     return this.monitors(identity) || this.context.access.mayOpen(identity, vhost.name);
   }
 
-  /** One's own, or, for who monitors, any. */
+  /** Users see their own connections. Monitoring users and administrators see all. */
   seesConnection({ session }: ConnectionInfo, identity: Identity): boolean {
     return this.monitors(identity) || session.identity.user === identity.user;
   }
 
-  /** Under the broker's rules, queues and exchanges that a client may neither read nor write are not there for it. */
+  /**
+   * The broker's access rules hide the queues and exchanges that a client may neither read nor
+   * write.
+   */
   seesResource(vhost: Vhost, identity: Identity, name: string): boolean {
     return name === '' || name.startsWith('amq.') || this.context.access.sees(identity, vhost.name, name);
   }

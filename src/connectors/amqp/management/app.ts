@@ -20,7 +20,7 @@ const BODY_BYTES_MAX = 128 * 1024 * 1024;
 const PATH_PART_MAX = 8192;
 const METHODS = ['GET', 'PUT', 'POST', 'DELETE'];
 const CHALLENGE = { 'www-authenticate': 'Basic realm="RabbitMQ Management"' };
-/** RabbitMQ's first user. */
+/** RabbitMQ's default user. */
 const DEFAULT_LOGIN = { user: 'guest', password: 'guest' };
 
 type Login = Pick<ApiCall, 'identity' | 'password'>;

@@ -23,15 +23,15 @@ const texts = (values: readonly string[]): FieldValue => ({ tag: 'A', value: val
 export class Firehose implements Tracer {
   readonly #context: ConnectionContext;
   readonly #vhost: Vhost;
-  /** Who turned tracing on. The broker's access rules must let them read what is copied. */
-  readonly #owner: Identity;
+  /** The user who enabled tracing. The broker's access rules must let them read what is copied. */
+  readonly #enabledBy: Identity;
   #pendingBytes = 0;
   #hasWarned = false;
 
-  constructor(context: ConnectionContext, vhost: Vhost, owner: Identity) {
+  constructor(context: ConnectionContext, vhost: Vhost, enabledBy: Identity) {
     this.#context = context;
     this.#vhost = vhost;
-    this.#owner = owner;
+    this.#enabledBy = enabledBy;
   }
 
   published(channel: TracedChannel, message: TracedMessage, queues: readonly Queue[]): void {
@@ -48,7 +48,7 @@ export class Firehose implements Tracer {
 
   #mayRead(names: readonly string[]): boolean {
     return names.every((name) =>
-      this.#context.access.rulesAllow(this.#owner, this.#vhost.name, 'read', name),
+      this.#context.access.rulesAllow(this.#enabledBy, this.#vhost.name, 'read', name),
     );
   }
 

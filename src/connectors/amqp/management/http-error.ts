@@ -1,6 +1,6 @@
 import { replyErrorOf } from '../errors.js';
 
-/** An answer that is a refusal: status, and RabbitMQ's short word and text for it. */
+/** An error response: its status, and the `error` and `reason` fields of RabbitMQ's body. */
 export class HttpError extends Error {
   readonly status: number;
   readonly word: string;
@@ -17,7 +17,10 @@ export const notFound = (): HttpError => new HttpError(404, 'Object Not Found', 
 export const badRequest = (reason: string): HttpError => new HttpError(400, 'bad_request', reason);
 export const notAuthorised = (reason: string): HttpError => new HttpError(401, 'not_authorised', reason);
 
-/** Whatever was caught while a request was served. AMQP's reply codes become statuses as RabbitMQ's own API has them. */
+/**
+ * Converts any caught value to an HTTP error. AMQP reply codes map to the statuses that RabbitMQ's
+ * API uses.
+ */
 export function httpErrorOf(caught: unknown): HttpError {
   if (caught instanceof HttpError) return caught;
   if (caught instanceof RangeError || caught instanceof SyntaxError || caught instanceof URIError)

@@ -34,17 +34,16 @@ const NO_CAPABILITIES: ClientCapabilities = {
 
 const FRAME_MAX = 131_072;
 
-/** What became of a message. */
 export interface PublishOutcome {
-  /** It reached a queue. */
+  /** Whether the message reached a queue. */
   readonly routed: boolean;
-  /** Every queue it reached took it. */
+  /** Whether every queue that it reached accepted it. */
   readonly stored: boolean;
 }
 
 /**
- * A client without a connection: it calls the same operations as the clients on the wire, and so gets the same rules and
- * the same refusals. What would be written to it goes nowhere.
+ * A client without a connection. It runs the same operations as network clients, so the same rules
+ * and errors apply. The frames written to it are discarded.
  */
 export class InProcessClient implements ChannelHost, PublisherHost {
   readonly broker: Broker;
@@ -61,7 +60,7 @@ export class InProcessClient implements ChannelHost, PublisherHost {
   readonly vhost: Vhost;
   readonly writer = new FrameWriter();
   readonly bufferedBytes = 0;
-  /** No connection has this number, so nothing exclusive is its own. */
+  /** No connection has this id, so the client owns no exclusive queue. */
   readonly connectionId = 0;
   readonly frameMax = FRAME_MAX;
   readonly capabilities = NO_CAPABILITIES;
@@ -92,7 +91,7 @@ export class InProcessClient implements ChannelHost, PublisherHost {
     return this.broker;
   }
 
-  /** Carries out one method. Throws, or rejects with, the ReplyError a client would be closed with. */
+  /** Runs one method. Rejects with the ReplyError that would close a network client's channel. */
   async call<N extends MethodName>(name: N, args: MethodArgs<N>): Promise<void> {
     // The pair is one of the union's; TypeScript cannot see that for a name that is a parameter.
     const method = { name, args } as unknown as Method;
@@ -133,15 +132,15 @@ export class InProcessClient implements ChannelHost, PublisherHost {
   }
 
   flushSettlements(): void {
-    // Each went out at once.
+    // `settle` passes each settlement to the broker at once.
   }
 
   flushSoon(): void {
-    // There is nobody to write to.
+    // There is no socket to write to.
   }
 
   creditDue(): void {
-    // It never consumes.
+    // This client has no consumers.
   }
 
   closeChannel(_channel: AmqpChannel, error: ReplyError): void {
@@ -149,15 +148,15 @@ export class InProcessClient implements ChannelHost, PublisherHost {
   }
 
   onBlocked(): void {
-    // The publish waits, and its caller with it.
+    // There is no socket to pause. The caller of `publish` waits.
   }
 
   onUnblocked(): void {
-    // Likewise.
+    // There is no socket to resume.
   }
 
   onProgress(): void {
-    // Nothing is read from anybody.
+    // There is no socket to resume.
   }
 
   onFailure(error: unknown): void {

@@ -8,7 +8,7 @@ import type { ApiCall } from './routes/route.js';
 
 export const SALT_BYTES = 4;
 
-/** Who makes a change. The file that is imported at start has no password. */
+/** The user who makes a change. `password` is undefined for the import at start. */
 export interface Caller {
   readonly identity: Identity;
   readonly password: string | undefined;
@@ -17,8 +17,8 @@ export interface Caller {
 const EVERYTHING = { configure: '.*', write: '.*', read: '.*' };
 
 /**
- * Users as who asks sees them. As long as there are none nobody is checked, so whoever asks is one who may do everything: what `guest`
- * is in a new RabbitMQ, and tools count on.
+ * The users that the caller sees. While there are none, nothing is checked, so the caller is listed
+ * as a user with all permissions. Tools rely on that, because a new RabbitMQ has `guest`.
  */
 export function usersSeenBy({ context, users }: Api, { identity }: ApiCall): readonly UserRecord[] {
   if (context.access.enforced) return users.users;
@@ -35,7 +35,7 @@ export function knowsUser(api: Api, call: ApiCall, name: string): boolean {
   return userSeenBy(api, call, name) !== undefined;
 }
 
-/** Permissions that were given, and those of users who need none. */
+/** The stored permissions, plus full permissions for the users who need none. */
 export function permissionsSeenBy(api: Api, { identity }: Caller): readonly PermissionRecord[] {
   const { context, users } = api;
   const given = users.permissions;
@@ -51,16 +51,17 @@ export function permissionsSeenBy(api: Api, { identity }: Caller): readonly Perm
 }
 
 /**
- * Keeps a user. Passwords are checked from the first one on, so whoever makes that one is kept, too, by the name and password they came
- * with: nobody else could give the new user permissions.
+ * Stores a user. Passwords are checked as soon as one user exists, so the first call also stores
+ * the caller, with the name and password of the request. Otherwise nobody could give the new user
+ * permissions.
  */
 export async function keepUser(api: Api, call: ApiCall, user: UserRecord): Promise<void> {
-  if (!api.context.access.enforced) await keepAsker(api, call);
+  if (!api.context.access.enforced) await storeCaller(api, call);
   await api.users.putUser(user);
 }
 
-/** Who asks becomes a user who may do what they could until now: everything. */
-export async function keepAsker(api: Api, call: Caller): Promise<void> {
+/** Stores the caller as a user who keeps all permissions. */
+export async function storeCaller(api: Api, call: Caller): Promise<void> {
   if (call.password === undefined) return;
   const { context, users } = api;
   const { user: name, tags } = call.identity;
@@ -75,7 +76,10 @@ export async function keepAsker(api: Api, call: Caller): Promise<void> {
   );
 }
 
-/** Makes a virtual host, or notes more about it. Who makes it may do everything there, as in RabbitMQ. */
+/**
+ * Creates a virtual host or updates its metadata. As in RabbitMQ, its creator gets all permissions
+ * in it.
+ */
 export async function keepVhost(
   { context, users }: Api,
   { identity }: Caller,

@@ -32,27 +32,28 @@ export function requirePolicyAccess(
 ): void {
   if (!access.asksAlways) return;
   const caller: Caller = { access: redirectionAccess(access), identity, vhost };
-  // On its own, because a policy with a higher priority that hides it now may be removed later.
-  const alone = new PolicySet();
-  alone.put('user', policy);
-  requireAlternateExchange(caller, policy, alone);
-  requireDeadLettering(caller, policy, alone);
+  // The policy is matched in isolation, because a policy with a higher priority that hides it now
+  // may be removed later.
+  const isolated = new PolicySet();
+  isolated.put('user', policy);
+  requireAlternateExchange(caller, policy, isolated);
+  requireDeadLettering(caller, policy, isolated);
 }
 
-function requireAlternateExchange(caller: Caller, { definition }: Policy, alone: PolicySet): void {
+function requireAlternateExchange(caller: Caller, { definition }: Policy, isolated: PolicySet): void {
   const target = definition['alternate-exchange'];
   if (typeof target !== 'string') return;
   requirePermission(caller, 'write', 'exchange', target);
   for (const name of caller.vhost.exchanges.keys())
-    if (alone.ofExchange(name).user !== undefined) requirePermission(caller, 'read', 'exchange', name);
+    if (isolated.ofExchange(name).user !== undefined) requirePermission(caller, 'read', 'exchange', name);
 }
 
-function requireDeadLettering(caller: Caller, { definition }: Policy, alone: PolicySet): void {
+function requireDeadLettering(caller: Caller, { definition }: Policy, isolated: PolicySet): void {
   const exchange = definition['dead-letter-exchange'];
   const key = definition['dead-letter-routing-key'];
   if (exchange === undefined && key === undefined) return;
   const queues = [...caller.vhost.queues.values()].filter(
-    ({ name, type }) => alone.ofQueue(name, type).user !== undefined,
+    ({ name, type }) => isolated.ofQueue(name, type).user !== undefined,
   );
   for (const { name } of queues) requirePermission(caller, 'read', 'queue', name);
   if (typeof exchange === 'string') requirePermission(caller, 'write', 'exchange', exchange);

@@ -36,7 +36,10 @@ export function deathsOf(headers: FieldTable): readonly DeathEntry[] {
   return field.value.filter((item): item is DeathEntry => item.tag === 'F');
 }
 
-/** The deaths with `death` in front: a new entry, or that of the same queue and reason counted up. */
+/**
+ * Returns the history with `death` first: a new entry, or the entry for the same queue and reason
+ * with its count increased.
+ */
 export function withDeath(deaths: readonly DeathEntry[], death: Death): readonly DeathEntry[] {
   const known = deaths.find(
     (entry) => textOf(entry, 'queue') === death.queue && textOf(entry, 'reason') === death.reason,
@@ -50,7 +53,7 @@ export function lastQueueOf([newest]: readonly DeathEntry[]): string | undefined
   return newest === undefined ? undefined : textOf(newest, 'queue');
 }
 
-/** An entry without a count is one death; so is one whose count cannot be counted on. */
+/** An entry whose count is missing or is not a safe integer counts as one death. */
 export function countOf(entry: DeathEntry): number {
   const count = Number(entry.value.get('count')?.value ?? 1);
   return Number.isSafeInteger(count) ? count : 1;
@@ -76,8 +79,8 @@ function newEntry(death: Death): DeathEntry {
 }
 
 /**
- * The headers of a dead letter: `x-death`, the first death of that history and the last one. `keepCc` false: its new key
- * replaces all its keys.
+ * The headers of a dead letter: `x-death`, `x-first-death-*` and `x-last-death-*`. `keepCc` is
+ * false when a dead-letter routing key replaces all the message's keys.
  */
 export function deathHeaders(
   headers: FieldTable,
@@ -101,17 +104,17 @@ export function deathHeaders(
 }
 
 /**
- * The properties with as many deaths, the newest ones, as fit in a frame: a content header cannot be split. What a publisher
- * made too large stays too large.
+ * Drops the oldest `x-death` entries until the properties fit in one frame, because a content
+ * header cannot be split. Properties that are too large without them stay too large.
  */
-export function withFittingTrail(parts: MessageParts, frameMax: number): MessageParts {
+export function withFittingDeaths(parts: MessageParts, frameMax: number): MessageParts {
   const room = frameMax - CONTENT_HEADER_FIXED_BYTES - FRAME_OVERHEAD;
   if (parts.properties.length <= room) return parts;
   const properties = decodeProperties(parts.properties);
   let deaths = deathsOf(properties.headers ?? EMPTY_TABLE);
   let bytes = parts.properties;
   while (bytes.length > room && deaths.length > 0) {
-    // Half of them at a time: that there are too many is rare, and that there are very many is, too.
+    // Halve the list each time. This is rare, and even a very long list then takes few attempts.
     deaths = deaths.slice(0, Math.floor(deaths.length / 2));
     const headers = new Map(properties.headers);
     if (deaths.length > 0) headers.set('x-death', { tag: 'A', value: deaths });
@@ -122,8 +125,8 @@ export function withFittingTrail(parts: MessageParts, frameMax: number): Message
 }
 
 /**
- * Whether a message that died now goes round: it has died in `queue` before, and nobody rejected it since. Such a message
- * is dropped, or it would go round for ever.
+ * Whether dead-lettering to `queue` would form a cycle: the message died there before, and no
+ * consumer has rejected it since. Such a message is dropped, or it would loop for ever.
  */
 export function isCycle(deaths: readonly DeathEntry[], queue: string): boolean {
   const at = deaths.findIndex((entry) => textOf(entry, 'queue') === queue);

@@ -1,6 +1,6 @@
 import type { Delivery } from '../../../core/queue-types.js';
 import type { Queue } from '../topology/types.js';
-import { withFittingTrail } from './death-headers.js';
+import { withFittingDeaths } from './death-headers.js';
 import { withIntegerHeader } from './extra-header.js';
 import { foreignParts } from './foreign-message.js';
 import type { MessageParts } from './message-origin.js';
@@ -19,7 +19,7 @@ export function deliveryParts(
   const parts =
     stored === undefined
       ? foreignParts(delivery.message, queue.name, frameMax)
-      : withFittingTrail(stored, frameMax);
+      : withFittingDeaths(stored, frameMax);
   switch (queue.type) {
     case 'classic':
       return parts;

@@ -15,7 +15,7 @@ const PROPERTIES_BYTES_MAX = 128_000;
 const SCALARS = PROPERTY_ORDER.flatMap(([property, type]) =>
   property === 'headers'
     ? []
-    : { property, type, name: property.replace(/[A-Z]/, (letter) => `-${letter.toLowerCase()}`) },
+    : { property, type, name: property.replace(/[A-Z]/, (char) => `-${char.toLowerCase()}`) },
 );
 
 /** The sign and the width of each integer type of a field table. */
@@ -63,7 +63,10 @@ export function editedProperties(
   );
 }
 
-/** A publish does not look into nested header values, so a malformed one can be stored. Such properties read as none. */
+/**
+ * A publish does not parse nested header values, so a malformed one can be stored. Such properties
+ * are read as empty.
+ */
 export function readable(bytes: Uint8Array): Properties {
   try {
     return decodeProperties(bytes);

@@ -4,7 +4,9 @@ import type { FieldTable, FieldValue } from '../wire/field-table.js';
 import { ReplyError } from '../wire/reply.js';
 import { erlangType } from './publish-properties.js';
 
-/** Says in RabbitMQ's words that a second declaration differs from the first one. */
+/**
+ * Compares a declaration with the existing resource, and reports a difference with RabbitMQ's text.
+ */
 export class Equivalence {
   readonly #subject: string;
 
@@ -13,13 +15,16 @@ export class Equivalence {
     this.#subject = subject;
   }
 
-  /** 406 when the values differ. */
+  /** Throws 406 if the values differ. */
   same(name: string, received: boolean | string, current: boolean | string): void {
     if (received === current) return;
     throw this.#differs(name, `received '${String(received)}' but current is '${String(current)}'`);
   }
 
-  /** 406 when one of the named arguments differs: integers by value whatever their width, a number never equals a text. */
+  /**
+   * Throws 406 if one of the named arguments differs. Integers are compared by value whatever their
+   * width, and a number never equals a text.
+   */
   sameArguments(names: readonly string[], received: FieldTable, current: FieldTable): void {
     for (const name of names) {
       const a = received.get(name);
@@ -47,7 +52,7 @@ export class Equivalence {
   }
 }
 
-/** By kind and value: times are integers, too, and 5.0 is not 5. */
+/** Compares kind and value. A timestamp counts as an integer, and 5.0 is not 5. */
 function isSame(a: FieldValue, b: FieldValue): boolean {
   return sameValue(asInteger(a), asInteger(b)) && isFloat(a) === isFloat(b);
 }
@@ -60,7 +65,7 @@ function isFloat(field: FieldValue): boolean {
   return field.tag === 'f' || field.tag === 'd';
 }
 
-/** A value beside another one. */
+/** Formats a value for "received … but current is …". */
 function quoted(field: FieldValue): string {
   return field.tag === 'V' ? 'none' : `'${shown(field)}'`;
 }

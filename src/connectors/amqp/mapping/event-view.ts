@@ -32,7 +32,7 @@ export function headersOf(properties: Uint8Array): Tags {
       headers.set(name, typeof value === 'string' ? value : JSON.stringify(value));
     }
   } catch {
-    // A publish does not look into nested header values, so a malformed one can be stored.
+    // A publish does not parse nested header values, so a malformed one can be stored.
   }
   return headers;
 }

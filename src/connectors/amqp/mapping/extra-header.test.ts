@@ -23,8 +23,8 @@ const properties: fc.Arbitrary<Properties> = fc.record({
   messageId: text,
 });
 
-describe('one more header', () => {
-  it('is there as if it had been sent, and nothing else changes', () => {
+describe('an added header', () => {
+  it('appears as if the publisher had sent it, and nothing else changes', () => {
     fc.assert(
       fc.property(properties, fc.nat(), (given, value) => {
         const bytes = encodeProperties(given);

@@ -6,8 +6,8 @@ const FLAG_CONTENT_ENCODING = 0x40;
 const FLAG_HEADERS = 0x20;
 
 /**
- * A delivery's parts with one more header, a 64-bit integer, set in without decoding the others. Left out when the content
- * header would not fit in a frame any more, because it cannot be split.
+ * Adds a 64-bit integer header without decoding the other headers. The header is left out if the
+ * content header would no longer fit in one frame, because it cannot be split.
  */
 export function withIntegerHeader(
   parts: MessageParts,

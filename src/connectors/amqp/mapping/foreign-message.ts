@@ -17,9 +17,10 @@ const OTHER_PROPERTIES_BYTES_MAX = 12 * 256 + 64;
 const SHORT_STRING_BYTES_MAX = 255;
 
 /**
- * A message of another protocol as AMQP shows it: `amqp.*` tags become properties, other tags string headers, metadata the
- * header `x-kubemq-metadata` (or headers, when it is an envelope of them), the id message-id. A content header cannot be
- * split, so headers that would not fit in `frameMax` are left out.
+ * Maps another protocol's message to AMQP. `amqp.*` tags become properties, other tags become
+ * string headers, and the id becomes message-id. Metadata becomes the header `x-kubemq-metadata`,
+ * or several headers if it is a header envelope. A content header cannot be split, so headers that
+ * would not fit in `frameMax` are left out.
  */
 export function foreignParts(
   message: Pick<StoredMessage, 'id' | 'tags' | 'metadata'>,

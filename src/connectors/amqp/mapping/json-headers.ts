@@ -3,13 +3,13 @@ import { isObject } from '../../../base/json.js';
 import type { FieldTable, FieldValue } from '../wire/field-table.js';
 import { EMPTY_TABLE, stringField } from '../wire/field-table.js';
 
-/** Key of the JSON envelope that headers travel in as metadata (seed: AMQP headers ⇄ KubeMQ metadata). */
+/** The key of the JSON envelope that carries AMQP headers in the metadata of a native message. */
 const ENVELOPE_KEY = 'amqp_headers';
 
-/** JSON nested deeper than this is no envelope of ours. */
+/** JSON that is nested deeper than this is not treated as a header envelope. */
 const JSON_DEPTH_MAX = 32;
 
-/** The metadata of headers: `{"amqp_headers":{…}}`, also for none. */
+/** Encodes headers as the metadata `{"amqp_headers":{…}}`, even if there are none. */
 export function headersToMetadata(headers: FieldTable | undefined): string {
   return JSON.stringify({ [ENVELOPE_KEY]: tableToJson(headers ?? EMPTY_TABLE) });
 }
@@ -23,7 +23,7 @@ export function headersFromMetadata(metadata: string): FieldTable | undefined {
     if (Object.keys(envelope).length !== 1 || !isObject(headers)) return undefined;
     return tableFromJson(headers, 0);
   } catch {
-    // Text that only looks like our envelope: it is metadata like any other.
+    // The text only resembles an envelope, so it is ordinary metadata.
     return undefined;
   }
 }

@@ -8,7 +8,10 @@ export const ORIGIN_PROTOCOL = 'amqp';
  * flags and list, all as they stood on the wire. Delivering to AMQP copies them back without decoding.
  */
 const FORMAT_VERSION = 1;
-/** Likewise, with two bytes of length and keys as short strings before the exchange: those of the BCC header. */
+/**
+ * Like version 1, but with the BCC keys before the exchange: a two-byte length, then the keys as
+ * short strings.
+ */
 const FORMAT_WITH_BCC = 2;
 
 const NO_KEYS: readonly string[] = [];
@@ -18,7 +21,10 @@ export interface MessageParts {
   readonly route: Uint8Array;
   /** Property flags and list. */
   readonly properties: Uint8Array;
-  /** Keys of the BCC header, which consumers never see and dead-lettering routes by again. Absent: none. */
+  /**
+   * The keys of the BCC header, if any. Consumers never see them, but dead-lettering routes by them
+   * again.
+   */
   readonly bcc?: readonly string[];
 }
 
@@ -61,7 +67,8 @@ function splitWithBcc(bytes: Uint8Array): MessageParts | undefined {
   for (let at = 3; at < keysEnd; at += 1 + (view[at] ?? 0)) {
     bcc.push(view.toString('utf8', at + 1, at + 1 + (view[at] ?? 0)));
   }
-  // The rest is as without such keys: the byte before it takes the place of the version.
+  // The rest has the layout of version 1. The byte before it is overwritten, in a copy, with that
+  // version.
   const rest = Buffer.from(view.subarray(keysEnd - 1));
   rest[0] = FORMAT_VERSION;
   const parts = splitOrigin(rest);

@@ -29,7 +29,10 @@ export const PROPERTY_TAGS: readonly (readonly [
 export const EXCHANGE_TAG = 'amqp.exchange';
 export const ROUTING_KEY_TAG = 'amqp.routing-key';
 
-/** What other protocols see of a message published over AMQP. Never throws: what cannot be read is left out. */
+/**
+ * The view that other protocols get of an AMQP message. It never throws, and leaves out what cannot
+ * be decoded.
+ */
 export function neutralView(origin: Uint8Array): NeutralView {
   const parts = splitOrigin(origin);
   if (parts === undefined) return { tags: NO_TAGS };
@@ -52,7 +55,7 @@ function readable(bytes: Uint8Array): Properties {
   try {
     return decodeProperties(bytes);
   } catch {
-    // A problem inside a nested header value, which the publish did not look into.
+    // A nested header value is malformed. The publish did not parse it.
     return {};
   }
 }

@@ -12,7 +12,9 @@ interface Setting {
   readonly merge: 'smaller' | 'argument';
   /** Whether an operator may set it. */
   readonly operator?: true;
-  /** Queues of these types do not know it, though it stands for no argument. */
+  /**
+   * The queue types that do not support this key, for keys that have no matching queue argument.
+   */
   readonly notFor?: readonly QueueType[];
 }
 
@@ -109,7 +111,10 @@ export function erlangTerm(value: unknown): string {
   return typeof value === 'string' ? `<<"${value}">>` : JSON.stringify(value);
 }
 
-/** Whether a queue of the type takes the policy: one that says anything the type does not know passes it by. */
+/**
+ * Whether a policy applies to a queue type. It does not if it has any key that the type does not
+ * support.
+ */
 export function appliesToType(definition: PolicyDefinition, type: QueueType): boolean {
   return Object.keys(definition).every(
     (key) => settingOf(key)?.notFor?.includes(type) !== true && isArgumentOf(type, `x-${key}`),
@@ -139,8 +144,8 @@ function smaller(key: string, a: PolicyValue, b: PolicyValue): PolicyValue {
 }
 
 /**
- * The arguments a queue lives by: those it was declared with and what its policies add. Of two bounds the smaller one holds,
- * else the argument.
+ * Merges a queue's declared arguments with its policies. Of two limits the smaller applies;
+ * otherwise the argument wins.
  */
 export function effectiveArguments(declared: FieldTable, definition: PolicyDefinition): FieldTable {
   const keys = Object.keys(definition).filter((key) => !key.startsWith('ha-'));
@@ -155,7 +160,8 @@ export function effectiveArguments(declared: FieldTable, definition: PolicyDefin
       table.set(`x-${key}`, fieldOf(smaller(key, plain(argument) ?? value, value)));
     }
   }
-  // A dead-letter key alone says nothing: a policy may name it for queues that have an exchange.
+  // A dead-letter routing key has no effect without an exchange. A policy may set it for those
+  // queues that have one.
   if (!table.has('x-dead-letter-exchange')) table.delete('x-dead-letter-routing-key');
   return table;
 }

@@ -5,9 +5,9 @@ import { decodeProperties, encodeProperties } from '../wire/properties.js';
 import { scanProperties } from '../wire/property-scan.js';
 import { ReplyError } from '../wire/reply.js';
 
-/** What the broker takes from the properties of a publish; the rest travels as bytes. */
+/** The properties of a publish that the broker acts on. The others are passed through as bytes. */
 export interface PublishProperties {
-  /** The property list to store: as sent, but for headers that the broker consumes. */
+  /** The property list to store: as sent, minus the headers that the broker consumes. */
   readonly bytes: Buffer;
   readonly policy: MessagePolicy | undefined;
   readonly priority: number | undefined;
@@ -17,7 +17,7 @@ export interface PublishProperties {
   readonly replyTo: string | undefined;
   /** Routing keys of the CC and BCC headers. */
   readonly extraKeys: readonly string[];
-  /** Those of the BCC header alone. */
+  /** The routing keys of the BCC header only. */
   readonly bccKeys: readonly string[];
 }
 
@@ -72,7 +72,10 @@ interface SpecialHeaders {
   readonly bccKeys: readonly string[];
 }
 
-/** `x-delay` delays and is taken out; CC and BCC add keys, BCC is taken out. */
+/**
+ * Reads the delay from `x-delay` and extra routing keys from CC and BCC. Removes `x-delay` and BCC
+ * from the headers.
+ */
 function readSpecialHeaders(bytes: Buffer): SpecialHeaders {
   const properties = decodeProperties(bytes);
   const headers = new Map(properties.headers);
@@ -110,11 +113,11 @@ function keysOf(headers: FieldTable, name: 'CC' | 'BCC'): readonly string[] {
       `invalid message: {unacceptable_type_in_header,"${name}",${erlangType(field)}}`,
     );
   }
-  // What is no text leads nowhere, as in RabbitMQ.
+  // As in RabbitMQ, items that are not strings are ignored.
   return field.value.flatMap((item) => (item.tag === 'S' ? [keyOf(item.value)] : []));
 }
 
-/** A routing key; longer than any key can be, it leads nowhere. */
+/** Throws 406 for a key that is longer than a routing key can be. */
 function keyOf(bytes: Uint8Array): string {
   if (bytes.length > 255) throw new ReplyError(406, 'a key in CC or BCC is at most 255 bytes');
   return Buffer.from(bytes).toString('utf8');

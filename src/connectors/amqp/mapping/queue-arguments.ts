@@ -20,7 +20,10 @@ export const OVERFLOW_VALUES: readonly string[] = Object.keys(OVERFLOW);
 
 const DEAD_LETTER_REASONS: readonly DeadLetterReason[] = ['max-receives', 'expired', 'rejected', 'overflow'];
 
-/** Arguments that a second declaration must repeat, in the order they are compared. Others are accepted and not looked at. */
+/**
+ * The arguments that a redeclaration must repeat, in the order in which they are compared. Others
+ * are not compared.
+ */
 export const COMPARED_QUEUE_ARGUMENTS: readonly string[] = [
   'x-expires',
   'x-message-ttl',
@@ -43,11 +46,11 @@ export const COMPARED_QUEUE_ARGUMENTS: readonly string[] = [
 /** Where a queue's dead letters go, as the route of `DeadLetterSettings`. */
 export interface DeadLetterRoute extends QueueContext {
   readonly exchange: string;
-  /** Absent: the message's own keys. */
+  /** If absent, the message's own routing keys are used. */
   readonly routingKey?: string | undefined;
 }
 
-/** Refuses arguments with values that are none; 406 with RabbitMQ's texts. */
+/** Throws 406, with RabbitMQ's texts, for invalid argument values. */
 export function checkQueueArguments(table: FieldTable, context: QueueContext): void {
   queueSettings(table, context);
   if (queueTypeOf(table) === 'quorum') new ArgumentCheck(table, context).strategy();
@@ -114,7 +117,7 @@ export function isAtLeastOnce(table: FieldTable): boolean {
   );
 }
 
-/** The core's 0 means no bound. */
+/** A limit of 0 in AMQP becomes `NOTHING`, because 0 means no limit in the core. */
 function boundOf(value: number): number {
   return value === 0 ? NOTHING : value;
 }
@@ -224,7 +227,10 @@ export function ageMs(text: string): number | undefined {
   return Number(match[1]) * (AGE_UNITS_MS[match[2] ?? ''] ?? 0);
 }
 
-/** The settings of a stream's log. Its arguments were checked by `queueSettings`; 406 for an age that is none. */
+/**
+ * The settings of a stream's log. `queueSettings` has checked the common arguments. Throws 406 for
+ * an invalid `x-max-age`.
+ */
 export function streamSettings(table: FieldTable, context: QueueContext): Partial<LogSettings> {
   const check = new ArgumentCheck(table, context);
   check.integer('x-stream-max-segment-size-bytes', 0);

@@ -7,7 +7,7 @@ const strict = new QueueChannelMapping({ defaultVhost: 'default', strict: true }
 const lenient = new QueueChannelMapping({ defaultVhost: 'default', strict: false });
 
 describe('queue names', () => {
-  it('map as the channel mapping says', () => {
+  it('map to channel names', () => {
     const rows = [
       ['orders', '/', 'amqp.default.orders'],
       ['hello', '/', 'amqp.default.hello'],
@@ -20,7 +20,7 @@ describe('queue names', () => {
     }
   });
 
-  it('are refused by code: queues 406, virtual hosts 402', () => {
+  it('are refused with 406 for queues and 402 for virtual hosts', () => {
     for (const name of ['a;b', 'a:b', 'a*b', 'a>b', 'a b', 'a\tb', 'a.']) {
       expect(() => strict.channelOf('default', name)).toThrow(
         expect.objectContaining({ code: 406, hard: false }),
@@ -37,7 +37,7 @@ describe('queue names', () => {
     expect(strict.channelOf('default', 'x'.repeat(242))).toHaveLength(255);
   });
 
-  it('when encoded, are legal and stay apart', () => {
+  it('are legal and distinct once encoded', () => {
     const name = fc.string({
       unit: fc.constantFrom('a', '.', ':', '%', ' ', '>', 'é', '3', 'A'),
       minLength: 1,

@@ -5,17 +5,17 @@ import { ReplyError } from '../wire/reply.js';
 /** First token of every channel of this connector. */
 export const PREFIX = 'amqp.';
 
-/** Longest channel name of a queue, prefix and virtual host included (seed: channel mapping, constraints). */
+/** The maximum length of a queue's channel name, including the prefix and the virtual host. */
 const CHANNEL_CHARS_MAX = 255;
 
-/** Characters that a channel name may not hold (seed: channel mapping, constraints). */
+/** Characters that a channel name may not contain. */
 // eslint-disable-next-line no-control-regex -- control characters are exactly what is refused
 const ILLEGAL = /[;:*>\s\u0000-\u001f\u007f]/u;
 
 export interface NameRules {
   /** The segment that stands for the virtual host `/`. */
   readonly defaultVhost: string;
-  /** False: illegal characters are percent-encoded instead of refused. */
+  /** When false, illegal characters are percent-encoded instead of refused. */
   readonly strict: boolean;
 }
 
@@ -28,8 +28,9 @@ export class QueueChannelMapping {
   }
 
   /**
-   * The segment of a virtual host's name. A `.` in it is always percent-encoded, because two virtual hosts would else
-   * share channels. Refused with 402 (the whole connection): illegal characters, the reserved literal name of `/`.
+   * The channel name segment for a virtual host. A `.` is always percent-encoded, because two
+   * virtual hosts could otherwise share channels. Throws 402, which closes the connection, for
+   * illegal characters and for the name that is reserved for `/`.
    */
   vhostSegment(vhost: string): string {
     if (vhost === '/') return this.#rules.defaultVhost;
@@ -58,7 +59,8 @@ export class QueueChannelMapping {
       segment = encodeIllegal(queue);
     }
     const channel = `${PREFIX}${vhostSegment}.${segment}`;
-    // Encoded names may be longer than what was sent; their bound is the broker's own.
+    // Encoding can lengthen a name, so without strict names only the broker's own length limit
+    // applies.
     if (this.#rules.strict && channel.length > CHANNEL_CHARS_MAX) {
       throw strictRefusal(
         406,

@@ -4,7 +4,7 @@ import { ReplyError } from '../wire/reply.js';
 
 export const QUEUE_TYPES: readonly QueueType[] = ['classic', 'quorum', 'stream'];
 
-/** What a queue is declared as, beside its arguments. */
+/** The flags of a queue declaration. */
 export interface QueueProperties {
   readonly durable: boolean;
   readonly exclusive: boolean;
@@ -27,7 +27,10 @@ const OF_QUEUES = [
   'x-single-active-consumer',
 ];
 
-/** Arguments that each type of queue knows, as RabbitMQ. One that only another type knows is refused. */
+/**
+ * The arguments of each queue type, as in RabbitMQ. An argument that belongs only to other types is
+ * refused.
+ */
 const KNOWN_ARGUMENTS: Readonly<Record<QueueType, ReadonlySet<string>>> = {
   classic: new Set([
     ...OF_EVERY_TYPE,
@@ -62,7 +65,7 @@ const MODULES: Readonly<Record<QueueType, string>> = {
   stream: 'rabbit_stream_queue',
 };
 
-/** The type in a queue's arguments, checked before; classic when they name none. */
+/** The queue type in validated arguments. The default is classic. */
 export function queueTypeOf(table: FieldTable): QueueType {
   const field = table.get('x-queue-type');
   const text = field?.tag === 'S' ? Buffer.from(field.value).toString('utf8') : undefined;
@@ -74,7 +77,10 @@ export function isArgumentOf(type: QueueType, name: string): boolean {
   return KNOWN_ARGUMENTS[type].has(name) || !Object.values(KNOWN_ARGUMENTS).some((names) => names.has(name));
 }
 
-/** Refuses arguments and properties that the queue's type does not go with; 406 with RabbitMQ's texts. */
+/**
+ * Throws 406, with RabbitMQ's texts, for arguments and flags that the queue's type does not
+ * support.
+ */
 export function checkQueueType(table: FieldTable, context: QueueContext, queue: QueueProperties): void {
   const type = queueTypeOf(table);
   const subject = `for queue '${context.queue}' in vhost '${context.vhost}'`;
@@ -82,20 +88,20 @@ export function checkQueueType(table: FieldTable, context: QueueContext, queue: 
     if (isArgumentOf(type, name)) continue;
     throw new ReplyError(406, `invalid arg '${name}' ${subject} of queue type ${MODULES[type]}`);
   }
-  const problem = type === 'classic' ? undefined : faultOf(queue);
+  const problem = type === 'classic' ? undefined : classicOnlyFlag(queue);
   if (problem !== undefined) throw new ReplyError(406, `invalid property '${problem}' ${subject}`);
 }
 
-/** The property that only classic queues go with. */
-function faultOf({ durable, exclusive, autoDelete }: QueueProperties): string | undefined {
+/** Names the first flag that only classic queues support, if one is set. */
+function classicOnlyFlag({ durable, exclusive, autoDelete }: QueueProperties): string | undefined {
   if (!durable) return 'non-durable';
   if (exclusive) return 'exclusive-owner';
   return autoDelete ? 'auto-delete' : undefined;
 }
 
 /**
- * The arguments of a declaration, with the type that its virtual host gives to queues that name none. What does not go with
- * that type stays a classic queue.
+ * Adds the virtual host's default queue type to arguments that name none. A queue whose flags that
+ * type does not support stays classic.
  */
 export function withDefaultType(
   table: FieldTable,
@@ -103,11 +109,11 @@ export function withDefaultType(
   queue: QueueProperties,
 ): FieldTable {
   if (byDefault === undefined || table.has('x-queue-type')) return table;
-  if (byDefault !== 'classic' && faultOf(queue) !== undefined) return table;
+  if (byDefault !== 'classic' && classicOnlyFlag(queue) !== undefined) return table;
   return new Map([...table, ['x-queue-type', { tag: 'S', value: Buffer.from(byDefault) }]]);
 }
 
-/** Refuses a queue that the broker is to name, when its type does not go with that. */
+/** Throws 406 unless the queue is classic, because only classic queues can be server-named. */
 export function checkServerNamed(table: FieldTable): void {
   const type = queueTypeOf(table);
   if (type === 'classic') return;

@@ -7,12 +7,12 @@ export class StoredPattern {
   readonly #regex: BoundedRegex;
   #warn: ((message: string, reason: string) => void) | undefined;
 
-  /** `owner` names the policy or permission in the warning. */
-  constructor(source: string, log: Log, owner: LogFields) {
+  /** `logFields` names the policy or permission in the warning. */
+  constructor(source: string, log: Log, logFields: LogFields) {
     this.#regex = new BoundedRegex(source, '', 'pcre');
     this.#warn = (message, reason) => {
       this.#warn = undefined;
-      log.warn(message, { ...owner, reason });
+      log.warn(message, { ...logFields, reason });
     };
     const { problem, unsupported } = this.#regex;
     if (problem !== undefined)

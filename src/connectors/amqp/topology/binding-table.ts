@@ -7,7 +7,7 @@ import { TopicTrie } from './topic-trie.js';
 import type { Binding, Exchange, RoutingType } from './types.js';
 import { routingTypeOf } from './types.js';
 
-/** Bindings of one exchange in the form its type looks them up in. */
+/** The bindings of one exchange, indexed for its routing type. */
 interface BindingIndex {
   add(binding: Binding): void;
   remove(binding: Binding): void;
@@ -98,12 +98,16 @@ const INDEXES: Readonly<Record<RoutingType, () => BindingIndex>> = {
   'x-consistent-hash': () => new HashIndex(),
 };
 
-/** Bindings that leave one exchange. */
+/** The bindings whose source is one exchange. */
 export class BindingTable {
   readonly #all = new Set<Binding>();
-  /** By ends, key and arguments; arguments that differ may still stand together. */
+  /**
+   * Keyed by destination, routing key and `tableKey`. Bindings with different arguments can share a
+   * key.
+   */
   readonly #byIdentity = new Map<string, Binding[]>();
-  // Made at the first message: bindings may be read from the registry before their exchange is.
+  // Built at the first message, because bindings may be read from the registry before their
+  // exchange.
   #index: BindingIndex | undefined;
 
   get all(): ReadonlySet<Binding> {

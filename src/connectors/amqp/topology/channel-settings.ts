@@ -12,7 +12,9 @@ import { delayQueueChanges, delayQueueOf } from './stream-delays.js';
 import type { Queue, QueueDefinition, QueueType } from './types.js';
 import type { Vhost } from './vhost.js';
 
-/** What arguments and policies decide; the rest of a channel's settings is left as it is. */
+/**
+ * The settings that arguments and policies control. A channel's other settings are left unchanged.
+ */
 const QUEUE_DEFAULTS: Partial<QueueSettings> = {
   maxPriority: DEFAULT_QUEUE_SETTINGS.maxPriority,
   maxLength: DEFAULT_QUEUE_SETTINGS.maxLength,
@@ -43,7 +45,7 @@ export function unusedChannel(broker: Broker, vhosts: readonly Vhost[], wanted: 
   return channel;
 }
 
-/** Makes the channel behind a queue, a stream's log or a queue channel, unless it is there. */
+/** The changes that create a queue's channel (a log, for a stream) unless it exists. */
 export function creationOf(
   broker: Broker,
   vhost: string,
@@ -64,17 +66,19 @@ export function creationOf(
 
 /** Removes what `creationOf` made. */
 export function deletionOf(broker: Broker, { type, channel }: Queue, ifEmpty: boolean): readonly Change[] {
-  // An alias was made by the operator and its channel is somebody else's: only our name for it goes.
+  // If the name is an operator's alias, the channel belongs to something else, so only the AMQP
+  // queue is removed.
   const isOwn = broker.resolve(channel) === channel;
   if (type !== 'stream') return isOwn ? [{ do: 'delete-queue', channel, ifEmpty }] : [];
   const delayed: Change = { do: 'delete-queue', channel: delayQueueOf(channel) };
   return isOwn ? [delayed, { do: 'delete-log', channel }] : [delayed];
 }
 
-/** Gives the channel of a queue the settings of what the queue lives by now. */
+/** The changes that apply a queue's effective arguments to its channel. */
 export function updateOf(broker: Broker, vhost: string, queue: Queue): readonly Change[] {
   const { name, channel, type, effective } = queue;
-  // An alias was made by the operator: its channel is somebody else's.
+  // If the name is an operator's alias, the channel belongs to something else and keeps its
+  // settings.
   if (broker.resolve(channel) !== channel) return [];
   if (type === 'stream')
     return [{ do: 'update-log', channel, settings: logSettingsOf(vhost, name, effective) }];
@@ -90,7 +94,7 @@ export function deadLetterUpdateOf(broker: Broker, vhost: string, queue: Queue):
   const settings = type === 'quorum' ? broker.queueStats(channel)?.settings : undefined;
   if (settings === undefined || broker.resolve(channel) !== channel) return [];
   const stored = settings.deadLetter;
-  // A target that is no route was set through another protocol.
+  // A target that is a channel instead of a route was set through another protocol.
   if (stored !== undefined && 'channel' in stored.target) return [];
   const { deadLetter } = settingsOf(vhost, name, effective);
   const lacksStrategy = stored !== undefined && stored.atLeastOnce !== true && isAtLeastOnce(effective);
@@ -99,7 +103,7 @@ export function deadLetterUpdateOf(broker: Broker, vhost: string, queue: Queue):
   return lacksStrategy || hasOldLimit ? [{ do: 'update-queue', channel, settings: { deadLetter } }] : [];
 }
 
-/** Whether a queue outlives a restart: then it is in the registry. */
+/** Whether a queue survives a restart, and is therefore stored in the registry. */
 export function isDurable(queue: QueueDefinition): boolean {
-  return queue.durable && queue.owner === undefined;
+  return queue.durable && queue.exclusiveTo === undefined;
 }

@@ -27,7 +27,7 @@ describe('consistent hashing', () => {
     }
   });
 
-  it('moves only what a binding gains or loses', () => {
+  it('moves only the keys that an added or removed binding gains or loses', () => {
     const [a, b, c] = [binding('a', 1), binding('b', 1), binding('c', 1)];
     const with3 = chosen([a, b, c]);
     const with2 = chosen([c, a]);
@@ -37,7 +37,7 @@ describe('consistent hashing', () => {
     expect(chosen([])[0]).toBe('none');
   });
 
-  it('hashes what the exchange says', () => {
+  it('hashes the routing key, header or property that the exchange names', () => {
     const properties = () => ({
       headers: new Map([['h', stringField('from header')]]),
       correlationId: 'c',

@@ -4,7 +4,7 @@ import type { FieldTable } from '../wire/field-table.js';
 import type { Properties } from '../wire/properties.js';
 import type { Binding } from './types.js';
 
-/** What a consistent-hash exchange may look at besides the routing key, by the names RabbitMQ's arguments have. */
+/** The properties that a consistent-hash exchange can hash, by their names in `hash-property`. */
 const HASHED_PROPERTIES: Readonly<Record<string, (properties: Properties) => string>> = {
   correlation_id: ({ correlationId }) => correlationId ?? '',
   message_id: ({ messageId }) => messageId ?? '',
@@ -23,7 +23,10 @@ export function checkHashArguments(table: FieldTable): void {
   }
 }
 
-/** The weight a binding key stands for; 406 with RabbitMQ's texts when it is none. */
+/**
+ * Parses a binding key as a weight. Throws 406 with RabbitMQ's texts unless it is a positive
+ * integer.
+ */
 export function weightOf(routingKey: string): number {
   if (!/^[+-]?\d{1,9}$/.test(routingKey)) {
     throw new ReplyError(
@@ -48,8 +51,8 @@ export function hashedText(table: FieldTable, routingKey: string, properties: ()
 }
 
 /**
- * One of the bindings for a text, always the same one, each as often as its weight says. A binding that comes or goes moves
- * only the texts it gains or loses (weighted rendezvous hashing).
+ * Chooses a binding for a text by weighted rendezvous hashing. The same text always gets the same
+ * binding, and adding or removing a binding moves only the texts that it gains or loses.
  */
 export function chooseByHash(bindings: Iterable<Binding>, text: string): Binding | undefined {
   let best: Binding | undefined;
@@ -62,7 +65,10 @@ export function chooseByHash(bindings: Iterable<Binding>, text: string): Binding
   return best;
 }
 
-/** A number between 0 and 1, both excluded, from a text: FNV-1a, then murmur's finish so that like texts lie far apart. */
+/**
+ * Hashes a text to a number strictly between 0 and 1: FNV-1a, then MurmurHash's finalizer to spread
+ * similar texts.
+ */
 function unit(text: string): number {
   let hash = 0x811c9dc5;
   for (let i = 0; i < text.length; i++) hash = Math.imul(hash ^ text.charCodeAt(i), 0x01000193);

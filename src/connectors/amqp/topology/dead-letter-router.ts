@@ -21,7 +21,10 @@ import type { Topology } from './topology.js';
 import type { Queue } from './types.js';
 import type { Vhost } from './vhost.js';
 
-/** Frames any client takes: headers of dead letters from other protocols are made to fit in them. */
+/**
+ * The smallest frame size of any client. The headers of another protocol's dead letter are trimmed
+ * to fit in it.
+ */
 const FOREIGN_FRAME_BYTES = 4096;
 
 /**
@@ -29,10 +32,11 @@ const FOREIGN_FRAME_BYTES = 4096;
  * by the message's own keys, with the trail of deaths in the headers and without its expiration.
  */
 export function deadLetterRouter(topology: Topology): DeadLetterRouter {
-  return (rest, letter) => {
+  return (rest, deadLetter) => {
     const route = JSON.parse(rest) as DeadLetterRoute;
-    const parts = partsOf(letter.message) ?? foreignParts(letter.message, route.queue, FOREIGN_FRAME_BYTES);
-    const { queues, origin } = routed(topology, route, letter, parts);
+    const parts =
+      partsOf(deadLetter.message) ?? foreignParts(deadLetter.message, route.queue, FOREIGN_FRAME_BYTES);
+    const { queues, origin } = routed(topology, route, deadLetter, parts);
     return queues.map(({ type, channel }) => ({
       channel,
       toLog: type === 'stream',
@@ -49,7 +53,12 @@ interface Routed {
 
 const NO_ORIGIN: Origin = { protocol: '', bytes: new Uint8Array(0) };
 
-function routed(topology: Topology, route: DeadLetterRoute, letter: DeadLetter, parts: MessageParts): Routed {
+function routed(
+  topology: Topology,
+  route: DeadLetterRoute,
+  deadLetter: DeadLetter,
+  parts: MessageParts,
+): Routed {
   const vhost = topology.knownVhost(route.vhost);
   const exchange = vhost?.exchanges.get(route.exchange);
   if (vhost === undefined || (exchange === undefined && route.exchange !== ''))
@@ -60,15 +69,15 @@ function routed(topology: Topology, route: DeadLetterRoute, letter: DeadLetter, 
   const ownKeys = [original.routingKey, ...keysOf(headers)];
   const death: Death = {
     queue: route.queue,
-    reason: DEATH_REASONS[letter.reason],
+    reason: DEATH_REASONS[deadLetter.reason],
     exchange: original.exchange,
     routingKeys: ownKeys,
-    time: letter.now,
+    time: deadLetter.now,
     originalExpiration: properties.expiration,
   };
-  const deaths = withDeath(historyOf(vhost, letter, headers), death);
+  const deaths = withDeath(historyOf(vhost, deadLetter, headers), death);
   const newHeaders = deathHeaders(headers, death, deaths, route.routingKey === undefined);
-  // BCC routes again and is never told: not to consumers, and not in the trail.
+  // BCC keys are used for routing again, but appear neither in deliveries nor in `x-death`.
   const keys = route.routingKey === undefined ? [...ownKeys, ...(parts.bcc ?? [])] : [route.routingKey];
   const origin = encodeOrigin(
     encodeRoute(route.exchange, keys[0] ?? ''),
@@ -77,7 +86,7 @@ function routed(topology: Topology, route: DeadLetterRoute, letter: DeadLetter, 
   );
   const queues = vhost
     .route(exchange, keys, () => ({ ...properties, headers: newHeaders }))
-    .filter((queue) => letter.reason === 'rejected' || !isCycle(deaths, queue.name));
+    .filter((queue) => deadLetter.reason === 'rejected' || !isCycle(deaths, queue.name));
   return { queues, origin };
 }
 
@@ -96,7 +105,8 @@ function readable(bytes: Uint8Array): Properties {
   try {
     return decodeProperties(bytes);
   } catch {
-    // A problem inside a nested header value: the letter goes on without its properties rather than not at all.
+    // A nested header value is malformed. It is better to dead-letter the message without
+    // properties than to lose it.
     return {};
   }
 }

@@ -1,19 +1,22 @@
-/** The names of each connection's exclusive queues, including those being created. An undefined owner is ignored. */
+/** The names of each connection's exclusive queues, including those being created. An undefined id is ignored. */
 export class ExclusiveNames {
-  readonly #byOwner = new Map<number, Set<string>>();
+  readonly #byConnection = new Map<number, Set<string>>();
 
-  add(owner: number | undefined, name: string): void {
-    if (owner !== undefined)
-      this.#byOwner.set(owner, (this.#byOwner.get(owner) ?? new Set<string>()).add(name));
+  add(connectionId: number | undefined, name: string): void {
+    if (connectionId !== undefined)
+      this.#byConnection.set(
+        connectionId,
+        (this.#byConnection.get(connectionId) ?? new Set<string>()).add(name),
+      );
   }
 
-  delete(owner: number | undefined, name: string): void {
-    if (owner === undefined) return;
-    const names = this.#byOwner.get(owner);
-    if (names?.delete(name) === true && names.size === 0) this.#byOwner.delete(owner);
+  delete(connectionId: number | undefined, name: string): void {
+    if (connectionId === undefined) return;
+    const names = this.#byConnection.get(connectionId);
+    if (names?.delete(name) === true && names.size === 0) this.#byConnection.delete(connectionId);
   }
 
-  of(owner: number): readonly string[] {
-    return [...(this.#byOwner.get(owner) ?? [])];
+  of(connectionId: number): readonly string[] {
+    return [...(this.#byConnection.get(connectionId) ?? [])];
   }
 }

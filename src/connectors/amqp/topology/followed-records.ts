@@ -12,7 +12,7 @@ import {
 import type { Queue, QueueDefinition } from './types.js';
 import type { Vhost } from './vhost.js';
 
-/** Ends what follows the registry. */
+/** Stops watching the registry. */
 type Unwatch = () => void;
 
 /** Reads the virtual hosts of the registry and follows them from then on. */
@@ -59,7 +59,10 @@ export function followResources(registry: RegistryView, targets: ResourceTargets
   ];
 }
 
-/** Each kind has one writer, the topology, which knows its type. `put` gives what removes again what it made: a removal says the key only. */
+/**
+ * Loads and watches one kind of record. Only the topology writes these kinds, so `put` may assume
+ * their type. `put` returns an undo function, because a removal reports only the key.
+ */
 function follow(registry: RegistryView, kind: string, put: (value: unknown) => () => void): Unwatch {
   const known = new Map<string, () => void>();
   const take = (key: string, entry: RegistryEntry | undefined): void => {

@@ -36,7 +36,7 @@ const args = fc
   );
 
 describe('the index of a headers exchange', () => {
-  it('finds what comparing every binding finds, while some come and go', () => {
+  it('matches like a scan of all bindings, while bindings are added and removed', () => {
     fc.assert(
       fc.property(
         fc.array(args, { maxLength: 12 }),

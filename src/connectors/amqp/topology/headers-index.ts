@@ -2,12 +2,13 @@ import type { FieldTable, FieldValue } from '../wire/field-table.js';
 import { conditionsOf, headersMatch, matchMode, valueKey } from './headers-match.js';
 import type { Binding } from './types.js';
 
-/** Bindings that no header of a message can lead to: those that ask for nothing. */
+/** The bucket for bindings without conditions, which no header can select. */
 const ALWAYS = '';
 
 /**
- * Bindings of a headers exchange by what they ask for: each under one of its conditions (`all`), the one with the fewest
- * others, or under every one of them (`any`). Only bindings found so are compared in full.
+ * Indexes the bindings of a headers exchange by their conditions. An `all` binding is listed under
+ * the one condition with the smallest bucket, and an `any` binding under each condition. Only the
+ * bindings found this way are compared in full.
  */
 export class HeadersIndex {
   readonly #buckets = new Map<string, Set<Binding>>();

@@ -27,14 +27,15 @@ export function matchMode(bindingArguments: FieldTable): MatchMode {
   );
 }
 
-/** What a binding asks for. Plain `all` and `any` do not look at keys that begin with `x-`. */
+/** The conditions of a binding. Plain `all` and `any` ignore keys that begin with `x-`. */
 export function conditionsOf(bindingArguments: FieldTable): readonly (readonly [string, FieldValue])[] {
   const withX = matchMode(bindingArguments).endsWith('-with-x');
   return [...bindingArguments].filter(([key]) => key !== 'x-match' && (withX || !key.startsWith('x-')));
 }
 
 /**
- * Whether a binding of a headers exchange matches. A void value asks for the key alone. No keys to look at: `all` matches everything, `any` nothing.
+ * Whether a binding of a headers exchange matches. A void value requires only that the key is
+ * present. Without conditions, `all` matches everything and `any` matches nothing.
  */
 export function headersMatch(bindingArguments: FieldTable, headers: FieldTable): boolean {
   const any = matchMode(bindingArguments).startsWith('any');
@@ -47,8 +48,8 @@ export function headersMatch(bindingArguments: FieldTable, headers: FieldTable):
 }
 
 /**
- * What a binding asks for is compared as RabbitMQ does, without the types: a time equals its number, text its bytes. What is in a list or
- * a table has to be of the same type, too.
+ * As in RabbitMQ, top-level values are compared without their types: a timestamp equals its number,
+ * and a text equals its bytes. Values inside an array or a table must also have the same type.
  */
 function sameHeader(wanted: FieldValue, found: FieldValue): boolean {
   if (wanted.tag === 'A' || wanted.tag === 'F') return sameWithTypes(wanted, found);
@@ -106,14 +107,17 @@ export function sameValue(a: FieldValue, b: FieldValue): boolean {
   }
 }
 
-/** Equal for values that `sameValue` or `sameHeader` say are the same; different ones may share it. */
+/**
+ * An index key that is equal for values that `sameValue` or `sameHeader` treat as equal. Different
+ * values may share it.
+ */
 export function valueKey({ tag, value }: FieldValue): string {
   if (typeof value === 'number' || typeof value === 'bigint') return `n${String(Number(value))}`;
   if (tag === 'S' || tag === 'x') return `S${Buffer.from(value).toString('latin1')}`;
   return tag === 't' ? `${tag}${String(value)}` : tag;
 }
 
-/** Likewise for whole tables and `sameTable`. */
+/** Like `valueKey`, for whole tables and `sameTable`. */
 export function tableKey(table: FieldTable): string {
   if (table.size === 0) return '';
   return [...table]

@@ -13,7 +13,7 @@ function queue(name: string, expiresMs: number | undefined): Queue {
     name,
     channel: `amqp.default.${name}` as ChannelName,
     durable: true,
-    owner: undefined,
+    exclusiveTo: undefined,
     type: 'classic',
     autoDelete: false,
     arguments: effective,
@@ -26,7 +26,7 @@ function queue(name: string, expiresMs: number | undefined): Queue {
 }
 
 describe('queues that expire', () => {
-  it('go after their time without a use, each at its own', () => {
+  it('are deleted after their own idle times', () => {
     const clock = new ManualClock();
     const gone: string[] = [];
     const idle = new IdleQueues({
@@ -61,7 +61,7 @@ describe('queues that expire', () => {
     expect(clock.pending).toBe(0);
   });
 
-  it('live anew, for another time, when that was changed', () => {
+  it('restart their idle time when it is changed', () => {
     const clock = new ManualClock();
     const gone: string[] = [];
     const idle = new IdleQueues({ clock, inUse: () => false, onIdle: (one) => gone.push(one.name) });
@@ -80,7 +80,7 @@ describe('queues that expire', () => {
     expect(clock.pending).toBe(0);
   });
 
-  it('are left alone when they were deleted meanwhile', () => {
+  it('are ignored when they were deleted meanwhile', () => {
     const clock = new ManualClock();
     const idle = new IdleQueues({
       clock,

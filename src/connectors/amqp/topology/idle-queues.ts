@@ -6,32 +6,38 @@ import type { Queue } from './types.js';
 
 export interface IdleQueuesOptions {
   readonly clock: Clock;
-  /** Whether somebody uses the queue now, over AMQP or otherwise. A promise, when another node has to be asked, never rejects. */
+  /**
+   * Whether the queue is in use over any protocol. Returns a promise, which never rejects, when
+   * another node must be asked.
+   */
   readonly inUse: (queue: Queue) => boolean | Promise<boolean>;
-  /** Its time has passed without any use. */
+  /** Called when the queue has been unused for its whole `x-expires`. */
   readonly onIdle: (queue: Queue) => void;
 }
 
-/** `IdleQueuesOptions.inUse` by the broker's figures. A queue whose owner cannot be asked may be in use. */
+/**
+ * Implements `IdleQueuesOptions.inUse` with the broker's stats. A queue whose leader is unreachable
+ * counts as in use.
+ */
 export function isInUse(broker: Broker, queue: Queue): boolean | Promise<boolean> {
   if (queue.consumers > 0) return true;
-  const byFigures = (): boolean => {
+  const byStats = (): boolean => {
     const stats = broker.queueStats(queue.channel);
     return queue.consumers + (stats?.consumers ?? 0) + (stats?.waiters ?? 0) > 0;
   };
-  return broker.refresh([queue.channel])?.then(byFigures, () => true) ?? byFigures();
+  return broker.refresh([queue.channel])?.then(byStats, () => true) ?? byStats();
 }
 
 /**
- * Queues with `x-expires`: they go when nobody consumed from them, took from them or declared them for that long. The time
- * begins anew with every use, and with a restart. One timer for all of them.
+ * Expires queues with `x-expires` that have had no consumer, get or declaration for that long.
+ * Every use, and a restart of the broker, restarts the idle time. All queues share one timer.
  */
 export class IdleQueues {
   readonly #options: IdleQueuesOptions;
   readonly #scheduler: Scheduler;
   readonly #timeouts = new Timeouts();
-  /** The next look at each queue that expires. */
-  readonly #looks = new Map<Queue, number>();
+  /** The id of the timeout for each queue's next check. */
+  readonly #checks = new Map<Queue, number>();
   #stopped = false;
 
   constructor(options: IdleQueuesOptions) {
@@ -40,31 +46,34 @@ export class IdleQueues {
     this.#scheduler.add(this.#timeouts);
   }
 
-  /** Looks after a queue that is new, or whose life was changed; of no consequence without `x-expires`. */
+  /**
+   * Starts the idle time of a new queue, or of one whose arguments changed. Does nothing without
+   * `x-expires`.
+   */
   add(queue: Queue): void {
     this.remove(queue);
     const field = queue.effective.get('x-expires');
     const expiresMs = field === undefined ? undefined : integerOf(field);
     if (expiresMs === undefined) return;
     this.touch(queue);
-    this.#look(queue, expiresMs, queue.usedAt + expiresMs);
+    this.#scheduleCheck(queue, expiresMs, queue.usedAt + expiresMs);
   }
 
   /** Cancels the queue's timer, which would keep a deleted queue in memory until it fires. */
   remove(queue: Queue): void {
-    const look = this.#looks.get(queue);
-    if (look === undefined) return;
-    this.#timeouts.cancel(look);
-    this.#looks.delete(queue);
+    const check = this.#checks.get(queue);
+    if (check === undefined) return;
+    this.#timeouts.cancel(check);
+    this.#checks.delete(queue);
   }
 
   touch(queue: Queue): void {
     queue.usedAt = this.#options.clock.now();
   }
 
-  #look(queue: Queue, expiresMs: number, at: number): void {
-    const look = this.#timeouts.set(at, () => {
-      this.#looks.delete(queue);
+  #scheduleCheck(queue: Queue, expiresMs: number, at: number): void {
+    const check = this.#timeouts.set(at, () => {
+      this.#checks.delete(queue);
       if (!queue.alive) return;
       const used = this.#options.inUse(queue);
       if (typeof used === 'boolean') {
@@ -73,20 +82,21 @@ export class IdleQueues {
       }
       const { effective } = queue;
       void used.then((answer) => {
-        if (this.#stopped || !queue.alive || this.#looks.has(queue)) return;
+        if (this.#stopped || !queue.alive || this.#checks.has(queue)) return;
         if (queue.effective === effective) this.#decide(queue, expiresMs, answer);
         else this.add(queue);
       });
     });
-    this.#looks.set(queue, look);
+    this.#checks.set(queue, check);
     this.#scheduler.poke();
   }
 
   #decide(queue: Queue, expiresMs: number, used: boolean): void {
-    // A consumer that is there during a jump of the clock is there until its end.
+    // A consumer that is present during a jump of the clock counts as present until the end of the
+    // jump.
     if (used) queue.usedAt = afterJump(this.#options.clock);
     const due = queue.usedAt + expiresMs;
-    if (due > this.#options.clock.now()) this.#look(queue, expiresMs, due);
+    if (due > this.#options.clock.now()) this.#scheduleCheck(queue, expiresMs, due);
     else this.#options.onIdle(queue);
   }
 

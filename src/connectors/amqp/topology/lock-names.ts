@@ -4,7 +4,9 @@ import type { Removal } from './removal.js';
 import type { Binding } from './types.js';
 import type { Vhost } from './vhost.js';
 
-/** What changes of a topology hold while they run, so that those that have nothing to do with each other run side by side. */
+/**
+ * Topology changes lock the names of their resources, so that unrelated changes run concurrently.
+ */
 
 export function queueLock(vhost: Vhost, name: string): string {
   return `q ${vhost.name} ${name}`;
@@ -14,33 +16,39 @@ export function exchangeLock(vhost: Vhost, name: string): string {
   return `e ${vhost.name} ${name}`;
 }
 
-/** A binding is alone with itself; its ends, which must not go meanwhile, may get and lose others. */
+/**
+ * Locks the binding exclusively. Its source and destination get shared locks: they must not be
+ * deleted, but may gain and lose other bindings.
+ */
 export function bindingNames(vhost: Vhost, binding: Binding): Names {
   const { kind, name } = binding.destination;
   const destination = kind === 'queue' ? queueLock(vhost, name) : exchangeLock(vhost, name);
   return {
-    alone: [`b ${bindingKey(vhost.name, binding)}`],
-    inCompany: [exchangeLock(vhost, binding.source), destination],
+    exclusive: [`b ${bindingKey(vhost.name, binding)}`],
+    shared: [exchangeLock(vhost, binding.source), destination],
   };
 }
 
-/** `own`, and the exchanges that lose bindings: alone those that may go with their last one. */
+/**
+ * Adds the exchanges that lose bindings to `own`. Auto-delete exchanges are locked exclusively,
+ * because they may be deleted.
+ */
 export function removalNames(vhost: Vhost, own: Names, { sources }: Removal): Names {
-  const alone = new Set(own.alone);
-  const inCompany = new Set(own.inCompany);
+  const exclusive = new Set(own.exclusive);
+  const shared = new Set(own.shared);
   for (const name of sources) {
     const goes = vhost.exchanges.get(name)?.autoDelete === true;
-    (goes ? alone : inCompany).add(exchangeLock(vhost, name));
+    (goes ? exclusive : shared).add(exchangeLock(vhost, name));
   }
-  return { alone, inCompany };
+  return { exclusive, shared };
 }
 
-/** Whether who holds `held` may do what needs `needed`. */
+/** Whether the locks in `held` are at least as strong as those in `needed`. */
 export function covers(held: Names, needed: Names): boolean {
-  const alone = new Set(held.alone);
-  const any = new Set([...alone, ...(held.inCompany ?? [])]);
+  const exclusive = new Set(held.exclusive);
+  const any = new Set([...exclusive, ...(held.shared ?? [])]);
   return (
-    [...needed.alone].every((name) => alone.has(name)) &&
-    [...(needed.inCompany ?? [])].every((name) => any.has(name))
+    [...needed.exclusive].every((name) => exclusive.has(name)) &&
+    [...(needed.shared ?? [])].every((name) => any.has(name))
   );
 }

@@ -2,11 +2,11 @@ import { describe, expect, it } from 'vitest';
 import type { Names } from './name-locks.js';
 import { NameLocks } from './name-locks.js';
 
-function turn(): Promise<void> {
+function tick(): Promise<void> {
   return new Promise((resolve) => void setImmediate(resolve));
 }
 
-/** Changes that run until they are told to end, and which of them run. */
+/** Starts changes that run until the test ends them, and records which are running. */
 class Rig {
   readonly #locks = new NameLocks();
   readonly running: string[] = [];
@@ -26,69 +26,69 @@ class Rig {
   async end(name: string): Promise<void> {
     this.#ends.get(name)!(false);
     await this.#done.get(name);
-    await turn();
+    await tick();
   }
 
   async fail(name: string): Promise<void> {
     this.#ends.get(name)!(true);
     await expect(this.#done.get(name)).rejects.toThrow(name);
-    await turn();
+    await tick();
   }
 }
 
-describe('changes that hold names', () => {
-  it('run side by side when they share none, or share them in company', async () => {
+describe('changes that lock names', () => {
+  it('run concurrently when their names differ or their locks are shared', async () => {
     const rig = new Rig();
-    rig.start('a', { alone: ['x'] });
-    rig.start('b', { alone: ['y'] });
-    rig.start('c', { alone: ['m'], inCompany: ['e'] });
-    rig.start('d', { alone: ['n'], inCompany: ['e'] });
-    await turn();
+    rig.start('a', { exclusive: ['x'] });
+    rig.start('b', { exclusive: ['y'] });
+    rig.start('c', { exclusive: ['m'], shared: ['e'] });
+    rig.start('d', { exclusive: ['n'], shared: ['e'] });
+    await tick();
     expect(rig.running).toEqual(['a', 'b', 'c', 'd']);
   });
 
-  it('wait for an earlier one that is alone with a name, and when they are to be alone for all earlier ones', async () => {
+  it('wait for an earlier exclusive lock, and an exclusive lock waits for all earlier ones', async () => {
     const rig = new Rig();
-    rig.start('first', { alone: [], inCompany: ['e'] });
-    rig.start('second', { alone: [], inCompany: ['e'] });
-    rig.start('alone', { alone: ['e'] });
-    rig.start('behind', { alone: [], inCompany: ['e'] });
-    await turn();
+    rig.start('first', { exclusive: [], shared: ['e'] });
+    rig.start('second', { exclusive: [], shared: ['e'] });
+    rig.start('writer', { exclusive: ['e'] });
+    rig.start('behind', { exclusive: [], shared: ['e'] });
+    await tick();
     expect(rig.running).toEqual(['first', 'second']);
     await rig.end('second');
     expect(rig.running).toEqual(['first']);
     await rig.end('first');
-    expect(rig.running).toEqual(['alone']);
-    await rig.end('alone');
+    expect(rig.running).toEqual(['writer']);
+    await rig.end('writer');
     expect(rig.running).toEqual(['behind']);
   });
 
-  it('wait for the one in front of those in company that have ended already', async () => {
+  it('wait for an exclusive lock even if the shared locks behind it have ended', async () => {
     const rig = new Rig();
-    rig.start('old', { alone: ['q'] });
-    rig.start('company', { alone: ['other'], inCompany: ['e'] });
-    rig.start('alone', { alone: ['e', 'q'] });
-    await turn();
+    rig.start('old', { exclusive: ['q'] });
+    rig.start('company', { exclusive: ['other'], shared: ['e'] });
+    rig.start('writer', { exclusive: ['e', 'q'] });
+    await tick();
     await rig.end('company');
     expect(rig.running).toEqual(['old']);
     await rig.end('old');
-    expect(rig.running).toEqual(['alone']);
+    expect(rig.running).toEqual(['writer']);
   });
 
-  it('go on when one before them failed', async () => {
+  it('continue when an earlier change failed', async () => {
     const rig = new Rig();
-    rig.start('first', { alone: ['x'] });
-    rig.start('second', { alone: ['x'] });
-    await turn();
+    rig.start('first', { exclusive: ['x'] });
+    rig.start('second', { exclusive: ['x'] });
+    await tick();
     await rig.fail('first');
     expect(rig.running).toEqual(['second']);
   });
 
-  it('named twice is named once, and alone then', async () => {
+  it('take one exclusive lock on a name that they list several times', async () => {
     const rig = new Rig();
-    rig.start('a', { alone: ['x', 'x'], inCompany: ['x'] });
-    rig.start('b', { alone: [], inCompany: ['x'] });
-    await turn();
+    rig.start('a', { exclusive: ['x', 'x'], shared: ['x'] });
+    rig.start('b', { exclusive: [], shared: ['x'] });
+    await tick();
     expect(rig.running).toEqual(['a']);
     await rig.end('a');
     expect(rig.running).toEqual(['b']);

@@ -1,72 +1,78 @@
-/** What a change holds while it runs. */
+/** The locks that a change holds while it runs. */
 export interface Names {
-  /** No other change holds these. */
-  readonly alone: Iterable<string>;
-  /** Others may hold these in company, too. */
-  readonly inCompany?: Iterable<string>;
+  /** No other change may hold these at the same time. */
+  readonly exclusive: Iterable<string>;
+  /** Other changes may hold shared locks on these too. */
+  readonly shared?: Iterable<string>;
 }
 
-/** Who holds a name, or waits for it. */
+/** The changes that hold a name or wait for it. */
 interface Holders {
-  /** The last one that is to be alone with it. */
-  alone: Promise<void> | undefined;
-  /** Those behind it that may be in company. */
-  company: Set<Promise<void>>;
+  /** The end of the last change that asked for an exclusive lock. */
+  exclusive: Promise<void> | undefined;
+  /** The ends of the later changes that asked for a shared lock. */
+  shared: Set<Promise<void>>;
 }
 
 const NOBODY: readonly Promise<void>[] = [];
 
-/** Runs changes that are alone with a name one after the other, and others side by side. First come, first served. */
+/** Readers-writer locks by name, granted in the order of the requests. */
 export class NameLocks {
   readonly #names = new Map<string, Holders>();
 
-  /** Runs `change` when all earlier ones that it may not run beside have ended. */
-  async run<T>({ alone, inCompany = [] }: Names, change: () => Promise<T>): Promise<T> {
-    const [strict, shared] = [new Set(alone), new Set(inCompany)];
-    for (const name of strict) shared.delete(name);
-    const before = [...strict].flatMap((name) => this.#all(name));
-    for (const name of shared) before.push(...this.#lastAlone(name));
+  /** Runs `change` once all earlier changes with conflicting locks have ended. */
+  async run<T>({ exclusive, shared = [] }: Names, change: () => Promise<T>): Promise<T> {
+    const [exclusiveNames, sharedNames] = [new Set(exclusive), new Set(shared)];
+    for (const name of exclusiveNames) sharedNames.delete(name);
+    const before = [...exclusiveNames].flatMap((name) => this.#all(name));
+    for (const name of sharedNames) before.push(...this.#lastExclusive(name));
     const running = Promise.all(before).then(change);
     const end = running.then(
       () => undefined,
       () => undefined,
     );
-    // Set before anything is awaited: two changes can then never wait for each other.
-    for (const name of strict) this.#names.set(name, { alone: end, company: new Set() });
-    for (const name of shared) this.#join(name, end);
+    // All locks are registered before anything is awaited, so two changes can never deadlock.
+    for (const name of exclusiveNames) this.#names.set(name, { exclusive: end, shared: new Set() });
+    for (const name of sharedNames) this.#join(name, end);
     try {
       return await running;
     } finally {
-      for (const name of [...strict, ...shared]) this.#leave(name, end);
+      for (const name of [...exclusiveNames, ...sharedNames]) this.#leave(name, end);
     }
   }
 
-  /** Ends with the last change that is, or is to be, alone with a name; undefined when there is none. */
-  aloneWith(name: string): Promise<void> | undefined {
-    return this.#names.get(name)?.alone;
+  /**
+   * Resolves when the last change that holds or awaits an exclusive lock on the name ends.
+   * Undefined if there is none.
+   */
+  exclusiveHolder(name: string): Promise<void> | undefined {
+    return this.#names.get(name)?.exclusive;
   }
 
-  #lastAlone(name: string): readonly Promise<void>[] {
-    const alone = this.aloneWith(name);
-    return alone === undefined ? NOBODY : [alone];
+  #lastExclusive(name: string): readonly Promise<void>[] {
+    const exclusive = this.exclusiveHolder(name);
+    return exclusive === undefined ? NOBODY : [exclusive];
   }
 
-  /** Those in company wait for the one before them that is alone; it is listed because they may have ended already. */
+  /**
+   * The shared holders wait for the exclusive one, but it is listed too, because they may have
+   * ended already.
+   */
   #all(name: string): readonly Promise<void>[] {
-    return [...this.#lastAlone(name), ...(this.#names.get(name)?.company ?? NOBODY)];
+    return [...this.#lastExclusive(name), ...(this.#names.get(name)?.shared ?? NOBODY)];
   }
 
   #join(name: string, end: Promise<void>): void {
     const holders = this.#names.get(name);
-    if (holders === undefined) this.#names.set(name, { alone: undefined, company: new Set([end]) });
-    else holders.company.add(end);
+    if (holders === undefined) this.#names.set(name, { exclusive: undefined, shared: new Set([end]) });
+    else holders.shared.add(end);
   }
 
   #leave(name: string, end: Promise<void>): void {
     const holders = this.#names.get(name);
     if (holders === undefined) return;
-    if (holders.alone === end) holders.alone = undefined;
-    holders.company.delete(end);
-    if (holders.alone === undefined && holders.company.size === 0) this.#names.delete(name);
+    if (holders.exclusive === end) holders.exclusive = undefined;
+    holders.shared.delete(end);
+    if (holders.exclusive === undefined && holders.shared.size === 0) this.#names.delete(name);
   }
 }

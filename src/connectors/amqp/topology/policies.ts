@@ -19,9 +19,9 @@ const KINDS: Readonly<Record<PolicySide, string>> = { user: POLICY_KIND, operato
 
 export interface PoliciesOptions {
   readonly broker: Broker;
-  /** The virtual host of a name, made at the first look. */
+  /** Returns the named virtual host, and creates it on first use. */
   readonly vhost: (name: string) => Vhost;
-  /** The queue lives by something else now. */
+  /** Called when a queue's effective arguments have changed. */
   readonly onChanged: (queue: Queue) => void;
 }
 
@@ -41,9 +41,9 @@ function requireAffordable({ queues, exchanges }: Vhost, { name, pattern }: Poli
 }
 
 /**
- * Policies as registry entries. A change of them holds at once; the new settings of the queues it concerns are written in the
- * same change, so that a restart finds either all of it or nothing. With very many queues it is several changes, and the
- * policy stands in the last one.
+ * Stores policies in the registry. A policy takes effect at once. The new settings of the affected
+ * queues are written in the same change, so a restart finds all of it or nothing. With more than
+ * 1,000 queues it takes several changes, and the policy is in the last one.
  */
 export class Policies {
   readonly #options: PoliciesOptions;
@@ -55,7 +55,7 @@ export class Policies {
     this.#options = options;
   }
 
-  /** Reads the registry and follows it from then on. Returns what ends that. */
+  /** Loads the policies and watches the registry. Returns the functions that stop watching. */
   start(log: Log, ignored: IgnoredSettings): readonly (() => void)[] {
     this.#log = log;
     const { registry } = this.#options.broker;
@@ -87,13 +87,16 @@ export class Policies {
     await this.#change(vhost, { do: 'remove', kind, key }, { side, name, policy: undefined });
   }
 
-  /** Memory first: a queue that is declared meanwhile already lives by it. */
+  /**
+   * Updates memory first, so that the policy already applies to a queue that is declared during the
+   * write.
+   */
   async #change(
     vhost: Vhost,
     record: Change,
     next: { readonly side: PolicySide; readonly name: string; readonly policy: Policy | undefined },
   ): Promise<void> {
-    await this.#locks.run({ alone: [vhost.name] }, async () => {
+    await this.#locks.run({ exclusive: [vhost.name] }, async () => {
       const before = vhost.policies.get(next.side, next.name);
       const set = (policy: Policy | undefined): readonly Queue[] =>
         this.#set(vhost, next.side, next.name, policy);

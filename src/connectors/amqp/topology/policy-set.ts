@@ -6,7 +6,7 @@ import { StoredPattern } from '../mapping/stored-pattern.js';
 import type { AppliedPolicies, PolicyDefinition, QueueType } from './types.js';
 
 export const APPLY_TO = ['all', 'queues', 'exchanges', 'classic_queues', 'quorum_queues', 'streams'] as const;
-/** What a policy is for. */
+/** The kinds of resources that a policy applies to. */
 export type ApplyTo = (typeof APPLY_TO)[number];
 
 export interface Policy {
@@ -14,12 +14,12 @@ export interface Policy {
   /** A regular expression; it may match any part of a name. */
   readonly pattern: string;
   readonly definition: PolicyDefinition;
-  /** Of those that match, the one with the highest number holds. */
+  /** Of the matching policies, the one with the highest priority applies. */
   readonly priority: number;
   readonly applyTo: ApplyTo;
 }
 
-/** Who made a policy. One of each may hold for the same queue, and they are merged. */
+/** A queue can have one user policy and one operator policy, which are merged. */
 export type PolicySide = 'user' | 'operator';
 
 interface Compiled {
@@ -39,7 +39,7 @@ const OF_TYPE: Readonly<Record<QueueType, ApplyTo>> = {
 
 const NONE: AppliedPolicies = { user: undefined, operator: undefined, definition: {} };
 
-/** The policies of one virtual host, and which of them hold for what. */
+/** The policies of one virtual host. It resolves which of them apply to a queue or an exchange. */
 export class PolicySet {
   readonly #sides: Readonly<Record<PolicySide, Map<string, Compiled>>> = {
     user: new Map(),

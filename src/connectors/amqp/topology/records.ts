@@ -29,13 +29,12 @@ export interface QueueRecord {
   readonly arguments: string;
 }
 
-/** A virtual host that was made, and not only connected to. */
+/** A virtual host that was created explicitly, not merely by a client that connected to it. */
 export interface VhostRecord {
   readonly name: string;
-  /** What administrators note of it. */
   readonly description?: string;
   readonly tags?: readonly string[];
-  /** What its queues become that name no type. */
+  /** The type of queues that are declared without `x-queue-type`. */
   readonly defaultQueueType?: QueueType;
 }
 
@@ -94,7 +93,7 @@ export function queueOfRecord(record: QueueRecord): QueueDefinition {
     name,
     channel,
     durable: true,
-    owner: undefined,
+    exclusiveTo: undefined,
     autoDelete,
     arguments: tableOfText(record.arguments),
   };

@@ -3,24 +3,24 @@ import { BINDING_KIND, bindingKey, EXCHANGE_KIND, resourceKey } from './records.
 import type { Binding, Exchange } from './types.js';
 import type { Vhost } from './vhost.js';
 
-/** What goes together with some bindings. */
+/** Everything that must be removed together with some bindings. */
 export interface Removal {
   readonly changes: readonly Change[];
-  /** Exchanges that lose a binding, or go. */
+  /** The exchanges that lose a binding or are deleted. */
   readonly sources: ReadonlySet<string>;
   /** Takes what was removed out of the virtual host. */
   readonly apply: () => void;
 }
 
 /**
- * What goes with `bindings`: themselves, auto-delete exchanges (but `kept`) that have no other binding as source, the bindings
- * to these, and so on.
+ * Computes the cascade for removing `bindings`: the auto-delete exchanges (except `kept`) that lose
+ * their last outgoing binding, the bindings to those exchanges, and so on.
  */
 export function removalOf(vhost: Vhost, bindings: Iterable<Binding>, kept?: string): Removal {
   const gone = new Set(bindings);
   const exchanges = new Map<string, Exchange>();
   const sources = new Set<string>();
-  // Grows while it is walked: bindings to an exchange that goes are looked at, too.
+  // The set grows during the loop, because the bindings to a deleted exchange are removed too.
   for (const { source } of gone) {
     sources.add(source);
     const exchange = vhost.exchanges.get(source);

@@ -28,7 +28,7 @@ export function saveTopology(topology: Topology, isInUse: (vhost: string) => boo
 
 /** An exclusive queue belongs to its connection, so it is left out with its bindings. */
 function save(vhost: Vhost): SavedVhost {
-  const queues = new Map([...vhost.queues].filter(([, { owner }]) => owner === undefined));
+  const queues = new Map([...vhost.queues].filter(([, { exclusiveTo }]) => exclusiveTo === undefined));
   const bindings = bindingsOf(vhost).filter(
     ({ destination }) => destination.kind === 'exchange' || queues.has(destination.name),
   );
@@ -43,7 +43,7 @@ function bindingsOf(vhost: Vhost): readonly Binding[] {
 async function restore(topology: Topology, vhost: Vhost, saved: SavedVhost): Promise<void> {
   vhost.defaultQueueType = saved.defaultQueueType;
   await topology.deleteQueues(vhost, [...vhost.queues.keys()], {
-    where: (queue) => queue.owner !== undefined || !isSame(queue, saved.queues.get(queue.name)),
+    where: (queue) => queue.exclusiveTo !== undefined || !isSame(queue, saved.queues.get(queue.name)),
   });
   const exchanges = [...vhost.exchanges.values()].filter((exchange) => {
     const wanted = saved.exchanges.get(exchange.name);

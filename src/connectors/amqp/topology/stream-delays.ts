@@ -9,8 +9,9 @@ import { DELAY_QUEUE_SUFFIX } from '../mapping/event-view.js';
 import type { Queue } from './types.js';
 
 /*
- * A log has no place to wait in. So each stream has a queue that nobody consumes: a delayed message lives there as long as its delay is, and
- * is appended to the stream in the entry that removes it.
+ * A log cannot delay messages, so each stream has a delay queue without consumers. A delayed
+ * message expires there after its delay, and is appended to the stream in the same journal entry
+ * that removes it.
  */
 
 /** The scheme of the routes from those queues to their streams. */
@@ -22,7 +23,10 @@ export function delayQueueOf(stream: ChannelName): ChannelName {
   return (stream + DELAY_QUEUE_SUFFIX) as ChannelName;
 }
 
-/** What makes it, or gives a queue of that name its route; nothing when it is as it should be. */
+/**
+ * The changes that create a stream's delay queue or correct its route. Empty if the queue is
+ * already right.
+ */
 export function delayQueueChanges(broker: Broker, stream: ChannelName): readonly Change[] {
   const channel = delayQueueOf(stream);
   const route = `${DUE_SCHEME}:${stream}`;
@@ -35,7 +39,7 @@ export function delayQueueChanges(broker: Broker, stream: ChannelName): readonly
     : [{ do: 'update-queue', channel, settings }];
 }
 
-/** A message for a stream as it is to be sent. */
+/** Redirects a delayed message for a stream to the stream's delay queue. */
 export function forStream(message: OutgoingMessage): OutgoingMessage {
   const delayMs = message.policy?.delayMs ?? 0;
   if (delayMs === 0) return message;

@@ -17,7 +17,7 @@ function matches(pattern: string, key: string): boolean {
 
 const wordsOf = (text: string): readonly string[] => (text === '' ? [] : text.split('.'));
 
-/** The definition, word for word. */
+/** A direct implementation of the matching rules. */
 function model(pattern: readonly string[], key: readonly string[]): boolean {
   const [first, ...rest] = pattern;
   if (first === undefined) return key.length === 0;
@@ -36,7 +36,7 @@ describe('topic patterns', () => {
     expect(matches('a', 'A')).toBe(false);
   });
 
-  it('match as they are defined, many at once, while some come and go', () => {
+  it('match like the reference implementation while many are added and removed', () => {
     const pattern = fc.array(fc.constantFrom('a', 'b', '*', '#', ''), { maxLength: 5 });
     const key = fc.array(fc.constantFrom('a', 'b', '', 'c'), { maxLength: 5 });
     fc.assert(
@@ -64,7 +64,7 @@ describe('topic patterns', () => {
     );
   });
 
-  it('with many wildcards are no trap', () => {
+  it('with many wildcards do not take exponential time', () => {
     const hard = Array.from({ length: 100 }, (_, i) => (i % 2 === 0 ? '#' : 'a'));
     const key = Array.from({ length: 120 }, () => 'a').join('.');
     expect(matches([...hard, 'b'].join('.'), key)).toBe(false);

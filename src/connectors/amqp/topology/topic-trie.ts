@@ -18,7 +18,7 @@ function patternOf({ routingKey }: Binding): readonly string[] {
   return words;
 }
 
-/** A place in the trie of patterns: the words that led here. */
+/** A node of the trie. The path to it is a prefix of one or more patterns. */
 class Node {
   readonly children = new Map<string, Node>();
   readonly bindings = new Set<Binding>();
@@ -29,8 +29,9 @@ class Node {
 }
 
 /**
- * Bindings of a topic exchange by the words of their patterns: `*` is exactly one word (also an empty one), `#` any number of
- * words. A look costs what matches, not what is bound.
+ * Indexes the bindings of a topic exchange by the words of their patterns. `*` matches exactly one
+ * word, even an empty one, and `#` any number of words. The cost of a lookup depends on the
+ * matches, not on the number of bindings.
  */
 export class TopicTrie {
   readonly #root = new Node();
@@ -71,7 +72,8 @@ export class TopicTrie {
       if (word === undefined) {
         for (const binding of node.bindings) found.add(binding);
       } else {
-        // In keys these two are words like any other, and reach no pattern of their own name.
+        // In a routing key, `*` and `#` are ordinary words, so they must not select the wildcard
+        // nodes by name.
         const child = word === '*' || word === '#' ? undefined : node.children.get(word);
         if (child !== undefined) walk(child, at + 1);
         const star = node.children.get('*');

@@ -56,7 +56,7 @@ export class Topology {
   ignored = new IgnoredSettings(silentLog);
   #quorumDeliveryLimit = -1;
 
-  /** `supervise` gets what is done without anybody waiting for it. */
+  /** `supervise` tracks background work that no caller awaits. */
   constructor(
     broker: Broker,
     mapping: QueueChannelMapping,
@@ -97,7 +97,10 @@ export class Topology {
     );
   }
 
-  /** Gives a delay queue to each stream that has none: it is of an older store, or somebody deleted it by its channel's name. */
+  /**
+   * Creates the missing delay queues of streams. An older release stored streams without one, and
+   * one can be deleted by its channel name.
+   */
   async completeStreams(): Promise<void> {
     const streams = this.vhosts
       .flatMap((vhost) => [...vhost.queues.values()])
@@ -123,7 +126,10 @@ export class Topology {
     for (const unwatch of this.#unwatch.splice(0)) unwatch();
   }
 
-  /** The virtual host a client connects to, made at the first look. 402 or 530 (connection) when it is refused. */
+  /**
+   * Returns the virtual host that a client connects to, and creates it on first use. Throws 402 or
+   * 530 if it is refused.
+   */
   openVhost(name: string): Vhost {
     this.mapping.vhostSegment(name);
     if (!this.#vhosts.has(name) && this.#vhosts.size >= AMQP_LIMITS.vhosts) {
@@ -139,12 +145,15 @@ export class Topology {
     return [...this.#vhosts.values()];
   }
 
-  /** What administrators noted of a virtual host. */
+  /** The stored metadata of a virtual host. */
   aboutVhost(name: string): Omit<VhostRecord, 'name'> {
     return this.#broker.registry.get<VhostRecord>(VHOST_KIND, percentEncode(name))?.value ?? {};
   }
 
-  /** Makes a virtual host that is there after a restart, too, whatever is in it. What `about` does not say stays as it was noted. */
+  /**
+   * Stores a virtual host, so that it survives a restart even when empty. Metadata that `about`
+   * omits is left unchanged.
+   */
   async createVhost(name: string, about: Omit<VhostRecord, 'name'> = {}): Promise<Vhost> {
     const vhost = this.openVhost(name);
     const value: VhostRecord = { ...this.aboutVhost(name), ...about, name };
@@ -165,7 +174,7 @@ export class Topology {
     if (vhost.name !== '/') this.#vhosts.delete(vhost.name);
   }
 
-  /** The queue was used: a queue that expires begins its time anew. */
+  /** Records a use of the queue, which restarts its `x-expires` idle time. */
   touch(queue: Queue): void {
     this.#idle.touch(queue);
   }
@@ -186,19 +195,20 @@ export class Topology {
   }
 
   /**
-   * Creates a queue and its channel unless the queue exists by now, and returns the queue that has the name afterwards. `define` gets the
-   * number of queues, including those being created, and returns the definition or throws. `owner` is the connection of an exclusive queue.
-   * The messages and settings of an existing channel (an alias, or one of another protocol) are left alone.
+   * Creates a queue and its channel unless the queue exists by now, and returns the queue that has
+   * the name afterwards. `define` gets the number of queues, including those being created, and
+   * returns the definition or throws. The messages and settings of an existing channel (an alias, or
+   * one of another protocol) are not changed.
    */
   async createQueue(
     vhost: Vhost,
-    { name, owner }: Pick<QueueDefinition, 'name' | 'owner'>,
+    { name, exclusiveTo }: Pick<QueueDefinition, 'name' | 'exclusiveTo'>,
     define: (queues: number) => QueueDefinition,
   ): Promise<Queue> {
     // Listed before it exists, because its connection may end at any moment.
-    vhost.exclusiveNames.add(owner, name);
+    vhost.exclusiveNames.add(exclusiveTo, name);
     try {
-      return await this.#locks.run({ alone: [queueLock(vhost, name)] }, async () => {
+      return await this.#locks.run({ exclusive: [queueLock(vhost, name)] }, async () => {
         const known = vhost.queues.get(name);
         if (known !== undefined) return known;
         const definition = define(vhost.queueCount);
@@ -206,7 +216,7 @@ export class Topology {
         return this.#makeQueue(vhost, definition).finally(release);
       });
     } finally {
-      if (vhost.queues.get(name)?.owner !== owner) vhost.exclusiveNames.delete(owner, name);
+      if (vhost.queues.get(name)?.exclusiveTo !== exclusiveTo) vhost.exclusiveNames.delete(exclusiveTo, name);
     }
   }
 
@@ -226,9 +236,12 @@ export class Topology {
     return queue;
   }
 
-  /** Ends when the queue or exchange of this lock has been made, or has gone or stayed; undefined when none of that is under way. */
+  /**
+   * Resolves when the pending creation or deletion under this lock has finished. Undefined if none
+   * is pending.
+   */
   settles(lock: string): Promise<void> | undefined {
-    return this.#locks.aloneWith(lock);
+    return this.#locks.exclusiveHolder(lock);
   }
 
   /**
@@ -254,7 +267,7 @@ export class Topology {
       [...new Set(names)].flatMap((name) => vhost.queues.get(name) ?? []).filter(where);
     const bindings = (): Binding[] =>
       selected().flatMap(({ name }) => [...vhost.bindingsTo({ kind: 'queue', name })]);
-    const own = { alone: names.map((name) => queueLock(vhost, name)) };
+    const own = { exclusive: names.map((name) => queueLock(vhost, name)) };
     await this.#remove(
       vhost,
       own,
@@ -274,7 +287,7 @@ export class Topology {
   }
 
   async createExchange(vhost: Vhost, exchange: ExchangeDefinition): Promise<void> {
-    await this.#locks.run({ alone: [exchangeLock(vhost, exchange.name)] }, async () => {
+    await this.#locks.run({ exclusive: [exchangeLock(vhost, exchange.name)] }, async () => {
       if (vhost.exchanges.has(exchange.name)) return;
       if (exchange.durable) {
         const key = resourceKey(vhost.name, exchange.name);
@@ -289,12 +302,15 @@ export class Topology {
     });
   }
 
-  /** Deletes an exchange with all bindings from and to it. `check` may refuse when it is its turn: by then it may have got bindings. */
+  /**
+   * Deletes an exchange with all bindings from and to it. `check` runs once the exchange is locked,
+   * because it may have gained bindings by then, and may throw to refuse.
+   */
   async deleteExchange(vhost: Vhost, exchange: Exchange, check?: () => void): Promise<void> {
     const { name } = exchange;
     const removal = (): Removal =>
       removalOf(vhost, [...vhost.bindingsFrom(name), ...vhost.bindingsTo({ kind: 'exchange', name })], name);
-    await this.#remove(vhost, { alone: [exchangeLock(vhost, name)] }, removal, async (gone) => {
+    await this.#remove(vhost, { exclusive: [exchangeLock(vhost, name)] }, removal, async (gone) => {
       if (vhost.exchanges.get(name) !== exchange) return;
       check?.();
       const changes: Change[] = [...gone.changes];
@@ -307,7 +323,10 @@ export class Topology {
     });
   }
 
-  /** Makes a binding unless it is there by now. `define` says what it is, or refuses it because an end of it is gone. */
+  /**
+   * Creates a binding unless it exists. `define` runs again under the lock, and throws if the
+   * source or the destination is gone.
+   */
   async bind(vhost: Vhost, define: () => Binding): Promise<void> {
     await this.#locks.run(bindingNames(vhost, define()), async () => {
       const binding = define();

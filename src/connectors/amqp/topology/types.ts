@@ -18,10 +18,10 @@ export interface ExchangeDefinition {
   readonly arguments: FieldTable;
 }
 
-/** An exchange of a virtual host, with what policies make of it. */
+/** An exchange of a virtual host, with its policies applied. */
 export interface Exchange extends ExchangeDefinition {
   policies: AppliedPolicies;
-  /** Where messages go that reach no queue: the argument, else what a policy says. */
+  /** The alternate exchange for unroutable messages, from the argument or else from a policy. */
   alternate: string | undefined;
   /** Messages that clients published to it since the history last took the count. */
   published: number;
@@ -49,8 +49,8 @@ export interface QueueDefinition {
   readonly name: string;
   readonly channel: ChannelName;
   readonly durable: boolean;
-  /** The connection that owns an exclusive queue. */
-  readonly owner: number | undefined;
+  /** For an exclusive queue, the id of the only connection that may use it. */
+  readonly exclusiveTo: number | undefined;
   readonly autoDelete: boolean;
   readonly arguments: FieldTable;
 }
@@ -59,7 +59,7 @@ export interface QueueDefinition {
 export interface Queue extends QueueDefinition {
   readonly type: QueueType;
   policies: AppliedPolicies;
-  /** What it lives by: its own arguments, and what policies add. */
+  /** The declared arguments, merged with the policies. */
   effective: FieldTable;
   /** Consumers over AMQP. */
   consumers: number;
@@ -73,7 +73,10 @@ export type PolicyValue = string | number | readonly string[];
 /** What a policy sets, in RabbitMQ's words: `max-length`, `dead-letter-exchange`, … */
 export type PolicyDefinition = Readonly<Record<string, PolicyValue>>;
 
-/** The policies that hold for a queue or an exchange: of users' and of operators' one each, and what they come to. */
+/**
+ * The names of the user policy and the operator policy that apply to a resource, and their merged
+ * definition.
+ */
 export interface AppliedPolicies {
   readonly user: string | undefined;
   readonly operator: string | undefined;

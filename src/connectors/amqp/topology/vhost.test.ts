@@ -7,13 +7,16 @@ import { Vhost } from './vhost.js';
 
 const BINDINGS = 100_000;
 const LOOKUPS = 2_000;
-/** Looks at bindings that a lookup, or a removal, may take: those it is about, several times each. */
-const LOOKS_MAX = 12;
+/**
+ * The maximum number of binding accesses in one lookup or removal: a few for each binding that it
+ * concerns.
+ */
+const ACCESSES_MAX = 12;
 
-/** Looks at any binding so far. */
-let looks = 0;
+/** The number of binding accesses so far. */
+let accesses = 0;
 
-/** A binding that counts who looks at it. */
+/** A binding that counts accesses. */
 class CountedBinding implements Binding {
   readonly source = 'x';
   readonly durable = false;
@@ -24,17 +27,17 @@ class CountedBinding implements Binding {
   }
 
   get destination(): Binding['destination'] {
-    looks++;
+    accesses++;
     return this.#of.destination;
   }
 
   get routingKey(): string {
-    looks++;
+    accesses++;
     return this.#of.routingKey;
   }
 
   get arguments(): FieldTable {
-    looks++;
+    accesses++;
     return this.#of.arguments;
   }
 }
@@ -54,7 +57,7 @@ function vhostWith(type: ExchangeType): Vhost {
       name: `q${String(i)}`,
       channel: `amqp.default.q${String(i)}` as ChannelName,
       durable: false,
-      owner: undefined,
+      exclusiveTo: undefined,
       autoDelete: false,
       arguments: EMPTY_TABLE,
     });
@@ -96,30 +99,30 @@ const KINDS: readonly {
 
 describe(`${String(BINDINGS)} bindings of one exchange`, () => {
   for (const { type, bind, key, headers } of KINDS) {
-    it(`${type}: routing looks at what matches`, () => {
+    it(`${type}: routing visits only the bindings that match`, () => {
       const vhost = vhostWith(type);
       const exchange = vhost.exchanges.get('x');
       const bindings = Array.from({ length: BINDINGS }, (_, i) => bind(i));
       for (const binding of bindings) vhost.putBinding(binding);
-      const look = (i: number): readonly string[] =>
+      const lookUp = (i: number): readonly string[] =>
         vhost.route(exchange, [key(i)], () => ({ headers: headers(i) })).map((queue) => queue.name);
-      expect(look(77)).toEqual(['q77']);
+      expect(lookUp(77)).toEqual(['q77']);
       let most = 0;
       for (let i = 0; i < LOOKUPS; i++) {
-        const before = looks;
-        expect(look((i * 7919) % BINDINGS)).toHaveLength(1);
-        most = Math.max(most, looks - before);
+        const before = accesses;
+        expect(lookUp((i * 7919) % BINDINGS)).toHaveLength(1);
+        most = Math.max(most, accesses - before);
       }
-      expect(most).toBeLessThanOrEqual(LOOKS_MAX);
-      // And they go as easily as they came.
+      expect(most).toBeLessThanOrEqual(ACCESSES_MAX);
+      // Removing them is just as cheap.
       most = 0;
       for (const binding of vhost.bindingsTo({ kind: 'queue', name: 'q77' })) {
-        const before = looks;
+        const before = accesses;
         vhost.removeBinding(binding);
-        most = Math.max(most, looks - before);
+        most = Math.max(most, accesses - before);
       }
-      expect(most).toBeLessThanOrEqual(LOOKS_MAX);
-      expect(look(77)).toEqual([]);
+      expect(most).toBeLessThanOrEqual(ACCESSES_MAX);
+      expect(lookUp(77)).toEqual([]);
       expect(vhost.bindingsFrom('x').size).toBe(BINDINGS - BINDINGS / 100);
     });
   }

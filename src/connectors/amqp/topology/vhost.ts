@@ -39,7 +39,7 @@ interface Walk {
   readonly visited: Set<string>;
 }
 
-/** One virtual host: what exists in it, and where a message goes. Changed only by `Topology`. */
+/** The resources of one virtual host, and the routing between them. Only `Topology` changes it. */
 export class Vhost {
   readonly name: string;
   readonly exchanges = new Map<string, Exchange>();
@@ -47,14 +47,14 @@ export class Vhost {
   readonly policies = new PolicySet();
   readonly exclusiveNames = new ExclusiveNames();
   readonly #quorumDeliveryLimit: number;
-  /** What its queues become that name no type; undefined: nobody has said. */
+  /** The type of queues that are declared without `x-queue-type`. Undefined if none was set. */
   defaultQueueType: QueueType | undefined;
   /** Set while the firehose is on. As in RabbitMQ, that does not survive a restart. */
   tracer: Tracer | undefined;
   /** Names of queues that are being made. */
   readonly #expected = new Set<string>();
   readonly #sources = new Map<string, BindingTable>();
-  /** Bindings by what they lead to. */
+  /** The bindings by destination. */
   readonly #incoming = new Map<string, Set<Binding>>();
   /** Goes up with every change: routes remembered for another version are stale. */
   version = 0;
@@ -75,12 +75,15 @@ export class Vhost {
     }
   }
 
-  /** Queues there are, and those on their way: bounds are for both. */
+  /** Includes the queues that are being created, because they count against the queue limit too. */
   get queueCount(): number {
     return this.queues.size + this.#expected.size;
   }
 
-  /** A queue is being made and counts from now on; the function takes it back when it did not come. */
+  /**
+   * Counts a queue that is being created. Returns a function that releases the reservation if the
+   * creation fails.
+   */
   expectQueue(name: string): () => void {
     this.#expected.add(name);
     return () => void this.#expected.delete(name);
@@ -102,7 +105,7 @@ export class Vhost {
     return queue;
   }
 
-  /** What a queue of this definition lives by, under the policies of now. */
+  /** The type, policies and effective arguments of a queue under the current policies. */
   resolve(definition: QueueDefinition): Pick<Queue, 'type' | 'policies' | 'effective'> {
     const type = queueTypeOf(definition.arguments);
     const policies = this.policies.ofQueue(definition.name, type);
@@ -117,7 +120,7 @@ export class Vhost {
     const queue = this.queues.get(name);
     if (queue === undefined) return;
     queue.alive = false;
-    this.exclusiveNames.delete(queue.owner, name);
+    this.exclusiveNames.delete(queue.exclusiveTo, name);
     this.queues.delete(name);
     this.version++;
   }

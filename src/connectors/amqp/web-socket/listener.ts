@@ -92,7 +92,7 @@ export class WebSocketListener {
       return;
     }
     const { socket, rest } = detached;
-    // The part of a request that a handshake looks at.
+    // The parts of a request that the WebSocket handshake reads.
     const request = { method: exchange.method, url: exchange.url, headers: exchange.headers };
     this.#server.handleUpgrade(request as unknown as IncomingMessage, socket, rest, (client) => {
       const stream = new WebSocketStream(client);

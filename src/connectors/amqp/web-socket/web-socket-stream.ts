@@ -63,7 +63,7 @@ export class WebSocketStream extends Duplex {
   }
 
   override _destroy(error: Error | null, done: (error?: Error | null) => void): void {
-    // What was sent and closed properly ends by itself.
+    // A WebSocket that is already closing ends by itself.
     if (this.#socket.readyState === this.#socket.OPEN) this.#socket.terminate();
     done(error);
   }

@@ -1,7 +1,10 @@
 import { isUtf8 } from 'node:buffer';
 import { ReplyError } from './reply.js';
 
-/** A value runs past the end of what `reader` reads: 502, unless somebody knows better. */
+/**
+ * Thrown when a value runs past the end of `reader`. Its code is 502, which a caller may replace
+ * with a more specific one.
+ */
 export class EndOfBytes extends ReplyError {
   readonly reader: WireReader;
 

@@ -75,7 +75,7 @@ const STREAM = Buffer.concat([
   HEARTBEAT_FRAME,
   publish(2, 'k', Buffer.alloc(0)),
   publish(1, 'k', Buffer.alloc(10_000, 7), 3000),
-  // Two channels' frames in turns, and an empty body frame.
+  // Interleaved frames of two channels, and an empty body frame.
   frame(1, 3, publishMethod('a')),
   frame(1, 4, publishMethod('b')),
   frame(2, 3, header(4)),
@@ -124,7 +124,7 @@ describe('command reader', () => {
     expect(sink.seen).toEqual(whole());
   });
 
-  it('reads the same cut anywhere', () => {
+  it('reads the same commands wherever the stream is split', () => {
     const expected = whole();
     fc.assert(
       fc.property(fc.array(fc.integer({ min: 0, max: STREAM.length }), { maxLength: 12 }), (cuts) => {
@@ -153,7 +153,7 @@ describe('command reader', () => {
     );
   });
 
-  it('refuses faulty frames with 501', () => {
+  it('refuses malformed frames with 501', () => {
     const bad = Buffer.from(HEARTBEAT_FRAME);
     bad[7] = 0xcd;
     expect(codeOf(bad)).toBe(501);
@@ -189,7 +189,7 @@ describe('command reader', () => {
     expect(codeOf(method, frame(2, 1, weight))).toBe(505);
   });
 
-  it('drops bodies over the limit while they come, then says so', () => {
+  it('discards an oversized body as it arrives, then reports it', () => {
     const { parser, sink } = reader(5);
     parser.push(publish(1, 'k', Buffer.alloc(6), 2));
     parser.push(publish(1, 'k', Buffer.alloc(5), 2));

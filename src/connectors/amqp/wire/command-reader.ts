@@ -26,11 +26,11 @@ export interface CommandSink {
   onFault(caught: unknown): void;
 }
 
-/** The connection's say in what content is kept. */
+/** What the reader needs from its connection to decide which content to keep. */
 export interface ContentHost {
   /** False before the login and after the close: a publish is then passed on as a bare method, and its content is not kept. */
   readonly running: boolean;
-  /** A claim on the memory budget for one partly received message. */
+  /** Opens a reservation in the memory budget for one partly received message. */
   claim(): BodyClaim;
   /** The budget is full: the connection must stop reading until the budget resumes it. */
   onOverBudget(): void;
@@ -47,7 +47,10 @@ interface PendingContent {
   claim: BodyClaim | undefined;
 }
 
-/** Bodies of the largest size that one connection may have under way at once, on several channels. */
+/**
+ * A connection may hold partly received bodies, across its channels, of up to this many times the
+ * maximum body size.
+ */
 const HELD_BODIES_MAX = 2;
 
 const PUBLISH_ID = 0x003c0028;
@@ -233,7 +236,7 @@ export class CommandReader implements FrameSink {
     if (method.name !== 'basic.publish') throw new ReplyError(505, 'expected basic.publish');
     const bytes = Buffer.from(buffer.subarray(start, end));
     this.#lastPublishBytes = bytes;
-    // Class, method and ticket before, the octet of bits behind.
+    // The route lies between the class, method and ticket (6 bytes) and the final octet of flags.
     this.#lastPublish = { args: method.args, route: bytes.subarray(6, bytes.length - 1) };
     return this.#lastPublish;
   }
@@ -247,7 +250,7 @@ export class CommandReader implements FrameSink {
   }
 }
 
-/** A frame of a publish that is not the one due. */
+/** The error for an unexpected frame within a publish. */
 function outOfOrder(explanation: string): ReplyError {
   return new ReplyError(505, explanation, { culprit: shapeOf('basic.publish') });
 }

@@ -74,7 +74,7 @@ describe('field table codec', () => {
     expect(decodeTable(bytes)).toEqual(table);
   });
 
-  it('gives back every table with its type tags', () => {
+  it('round-trips every table with its type tags', () => {
     fc.assert(
       fc.property(anyTable(), (table) => {
         expect(decodeTable(encodeTable(table))).toEqual(table);

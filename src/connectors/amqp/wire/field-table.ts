@@ -96,7 +96,7 @@ function readArray(reader: WireReader, depth: number): readonly FieldValue[] {
   return values;
 }
 
-/** Moves past one value without decoding it: for looking at the keys of a table only. */
+/** Skips one value without decoding it, for callers that need only the keys of a table. */
 export function skipValue(reader: WireReader): void {
   switch (String.fromCharCode(reader.octet())) {
     case 't':

@@ -14,7 +14,7 @@ import {
 import { ReplyError } from './reply.js';
 
 const NO_BYTES = new Uint8Array(0);
-/** So much of a faulty frame is told. */
+/** The number of bytes of a malformed frame that its error quotes. */
 const SHOWN_BYTES = 16;
 
 /** Receives frames as they are found; payloads are ranges of buffers that stay valid. */
@@ -84,7 +84,9 @@ export class FrameParser {
     if (at < end) this.#headFilled += chunk.copy(this.#head, this.#headFilled, at, end);
   }
 
-  /** Goes on with what the last chunk left open; returns where the next whole frame begins. */
+  /**
+   * Continues the frame that the last chunk left incomplete. Returns the offset of the next frame.
+   */
   #resume(chunk: Buffer): number {
     if (this.#headFilled === 0) return this.#resumeBegun(chunk, 0);
     const taken = chunk.copy(this.#head, this.#headFilled, 0, FRAME_HEADER_BYTES - this.#headFilled);
@@ -160,7 +162,7 @@ export class FrameParser {
   }
 }
 
-/** Whether there are frames of that type with so large a payload. */
+/** Whether the frame type is known and the payload size is valid for it. */
 function hasForm(type: number, size: number): boolean {
   switch (type) {
     case FRAME_METHOD:

@@ -12,7 +12,10 @@ import {
 import { writeMethod } from './method-codec.js';
 import type { MethodArgs, MethodName } from './methods.js';
 
-/** Bodies up to this are copied into the write of their turn; larger ones are passed on as they are. */
+/**
+ * Bodies up to this size are copied into the write buffer. Larger ones go to the socket without a
+ * copy.
+ */
 const INLINE_BODY_BYTES_MAX = 16 * 1024;
 
 const BUFFER_BYTES_MIN = 1024;
@@ -33,7 +36,10 @@ export interface Content {
   readonly body: Uint8Array;
 }
 
-/** Gathers frames of one turn in one buffer. `take` gives what was written since the last call. */
+/**
+ * Collects the frames of one tick in one buffer. `take` returns what was written since the last
+ * call.
+ */
 export class FrameWriter {
   #frameMax = 4096;
   #buffer: Buffer = NO_BUFFER;
@@ -130,7 +136,8 @@ export class FrameWriter {
     const done = this.#done;
     this.#done = [];
     this.#doneBytes = 0;
-    // Sized by the last turn, so that idle connections hold little and busy ones write one buffer.
+    // The last write determines the next buffer's size, so that idle connections hold little and
+    // busy ones need one buffer.
     this.#nextSize = Math.min(Math.max(bytes + (bytes >> 2), BUFFER_BYTES_MIN), BUFFER_BYTES_MAX);
     const left = this.#buffer.length - this.#at;
     if (left < this.#nextSize || left > this.#nextSize * 4) {
@@ -199,7 +206,7 @@ export class FrameWriter {
   }
 
   #frameStart(type: number, channel: number, size: number, methodId: number): number {
-    // First the room, which may change the buffer.
+    // Reserve the room first, because that may replace the buffer.
     const at = this.#head(type, channel, size);
     return this.#buffer.writeUInt32BE(methodId, at);
   }

@@ -32,14 +32,14 @@ const ARBITRARY: { readonly [T in FieldType]: () => fc.Arbitrary<unknown> } = {
   table: () => anyTable(),
 };
 
-/** What amqplib knows of the methods: made from the specification, not from us. */
+/** amqplib's method codec, which is generated from the specification and independent of ours. */
 interface ForeignCodec {
   info(id: number): { readonly args: readonly { readonly name: string }[] };
   encodeMethod(id: number, channel: number, fields: Readonly<Record<string, unknown>>): Buffer;
 }
 
 const require = createRequire(import.meta.url);
-// By its file: the package shows its clients only.
+// Loaded by path, because the package exports only its clients.
 const foreign = require(join(dirname(require.resolve('amqplib')), 'lib/defs.js')) as ForeignCodec;
 
 const SAMPLES: { readonly [T in FieldType]: { readonly ours: unknown; readonly theirs: unknown } } = {

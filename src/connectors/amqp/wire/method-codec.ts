@@ -27,7 +27,10 @@ export function decodeMethod(buffer: Buffer, start: number, end: number): Method
   return { name, args } as unknown as Method;
 }
 
-/** A frame that ends within its arguments is a problem of the frame, unlike a field table that is malformed. */
+/**
+ * Truncated arguments are a frame error (501), whereas a malformed field table is a syntax error
+ * (502).
+ */
 function readWhole(reader: WireReader, name: MethodName): Record<string, unknown> {
   try {
     return readArguments(reader, name);

@@ -40,7 +40,7 @@ describe('properties codec', () => {
     expect(bytes.toString('hex')).toBe('9084' + '0a746578742f706c61696e' + '02' + '026d31' + '0163');
   });
 
-  it('gives back any properties, and scans them alike', () => {
+  it('round-trips any properties, and the scan agrees with the decoder', () => {
     fc.assert(
       fc.property(anyProperties, (properties) => {
         const bytes = encodeProperties(properties);

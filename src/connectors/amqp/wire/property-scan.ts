@@ -11,7 +11,7 @@ export interface PropertyScan {
   readonly replyTo: string | undefined;
   readonly userId: string | undefined;
   readonly messageId: string | undefined;
-  /** A header that changes what the broker does is there (`x-delay`, `CC`, `BCC`): decode the table. */
+  /** Whether `x-delay`, `CC` or `BCC` is present. The caller must then decode the table. */
   readonly specialHeaders: boolean;
 }
 

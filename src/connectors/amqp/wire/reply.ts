@@ -37,13 +37,19 @@ export interface Culprit {
 export interface ReplyErrorOptions extends ErrorOptions {
   /** Overrides the code's usual scope, e.g. 403 of a refused login. */
   readonly hard?: boolean;
-  /** Given when the refused frame itself says it; else whoever carries out the method knows. */
+  /**
+   * Set when the refused frame names the method. Otherwise the code that runs the method supplies
+   * it.
+   */
   readonly culprit?: Culprit;
   /** The setting that caused the refusal. It is logged, because the reply keeps RabbitMQ's text. */
   readonly setting?: string | undefined;
 }
 
-/** A refusal in AMQP's own words. Thrown anywhere below a connection, which turns it into channel.close or connection.close. */
+/**
+ * An error with an AMQP reply code. The connection converts it to channel.close or
+ * connection.close.
+ */
 export class ReplyError extends Error {
   readonly code: ReplyCode;
   readonly hard: boolean;

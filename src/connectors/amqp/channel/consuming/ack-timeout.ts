@@ -5,7 +5,10 @@ import type { ChannelHost } from '../host.js';
 
 const ARGUMENT = 'x-consumer-timeout';
 
-/** Time to acknowledge a delivery: the consumer's argument, else the queue's, else the setting. Milliseconds; 0 = no bound. */
+/**
+ * The acknowledgement timeout in milliseconds: the consumer's argument, else the queue's, else the
+ * setting. 0 means no limit.
+ */
 export function ackTimeoutOf(
   host: Pick<ChannelHost, 'config'>,
   queue: Queue,

@@ -14,6 +14,6 @@ export function deleteUnused(
   const exclusive = endedConnection === undefined ? [] : vhost.exclusiveNames.of(endedConnection);
   const where = (queue: Queue): boolean =>
     (unused.has(queue) && queue.consumers === 0) ||
-    (queue.owner !== undefined && queue.owner === endedConnection);
+    (queue.exclusiveTo !== undefined && queue.exclusiveTo === endedConnection);
   return topology.deleteQueues(vhost, [...[...unused].map(({ name }) => name), ...exclusive], { where });
 }

@@ -3,10 +3,13 @@ import type { FieldTable } from '../../wire/field-table.js';
 import { ReplyError } from '../../wire/reply.js';
 import type { Queue } from '../../topology/types.js';
 
-/** Who decides how much a consumer may get: its channel. */
-export interface ConsumerOwner {
-  /** Gives credit back for what was acknowledged and written out. */
-  giveBack(consumer: Consumer): void;
+/** The channel of a consumer, which decides how much credit the consumer gets. */
+export interface ConsumerChannel {
+  /**
+   * Refills the consumer's credit after acknowledgements, or after its deliveries were written to
+   * the socket.
+   */
+  refillCredit(consumer: Consumer): void;
 }
 
 export interface ConsumerOptions {
@@ -17,52 +20,53 @@ export interface ConsumerOptions {
   /** The queue serves one consumer at a time. */
   readonly single: boolean;
   readonly priority: number;
-  /** Unacknowledged deliveries it may hold. */
+  /** The maximum number of unacknowledged deliveries. */
   readonly prefetch: number;
-  /** Where it begins to read a stream. */
+  /** The sequence at which it starts to read a stream. */
   readonly streamSequence: number;
-  /** Time it has to acknowledge a delivery; 0 = no bound. */
+  /** The acknowledgement timeout. 0 means no limit. */
   readonly ackTimeoutMs: number;
   /** As given by the client. */
   readonly arguments: FieldTable;
 }
 
-/** What the broker's `forbidden` for a consumer is to a client. */
+/** The AMQP error for a consumer that the broker refuses with `forbidden`. */
 export function inExclusiveUse(queue: Queue, vhost: string): ReplyError {
   return new ReplyError(403, `queue '${queue.name}' in vhost '${vhost}' in exclusive use`);
 }
 
-/** Starts hand-out from the broker with `credit` messages. */
-export type StartHandOut = (consumer: Consumer, credit: number) => BrokerConsumer;
+/** Starts a consumer in the broker with credit for `credit` messages. */
+export type StartDispatch = (consumer: Consumer, credit: number) => BrokerConsumer;
 
 /**
- * One consumer of a channel. Its credit at the broker plus its unacknowledged deliveries never exceed its prefetch. Hand-out
- * also stops after a window of body bytes, until the socket has taken them.
+ * One consumer of a channel. Its credit at the broker plus its unacknowledged deliveries never
+ * exceed its prefetch. Dispatch also pauses after `consumerWindowBytes` of bodies, until the socket
+ * has taken them.
  */
 export class Consumer {
   readonly options: ConsumerOptions;
-  readonly owner: ConsumerOwner;
+  readonly channel: ConsumerChannel;
   /** The consumer tag as a short string on the wire. */
   readonly tagBytes: Buffer;
   /** Deliveries that wait for an acknowledgement. */
   unacked = 0;
-  /** The next event to read of a stream. */
+  /** For a stream, the sequence of the next event to read. */
   streamSequence: number;
-  /** Its user may read the queue; this ends the watch over that. */
-  forgetRight: () => void = () => undefined;
+  /** Stops watching whether the user may still read the queue. */
+  stopWatchingAccess: () => void = () => undefined;
   /** With the test API: stops injected faults from disconnecting it. */
   stopListening: (() => void) | undefined;
-  readonly #start: StartHandOut;
-  #dispatchMode: BrokerConsumer | undefined;
-  /** Messages the broker may still hand out. */
+  readonly #start: StartDispatch;
+  #brokerConsumer: BrokerConsumer | undefined;
+  /** The number of messages that the broker may still dispatch. */
   #credit = 0;
-  /** Body bytes handed out since credit was last given. */
+  /** The body bytes dispatched since credit was last granted. */
   #bytesTaken = 0;
   #due = false;
 
-  constructor(options: ConsumerOptions, owner: ConsumerOwner, start: StartHandOut) {
+  constructor(options: ConsumerOptions, channel: ConsumerChannel, start: StartDispatch) {
     this.options = options;
-    this.owner = owner;
+    this.channel = channel;
     this.#start = start;
     this.streamSequence = options.streamSequence;
     const tag = Buffer.from(options.tag, 'utf8');
@@ -70,67 +74,77 @@ export class Consumer {
   }
 
   /**
-   * Lets the broker hand out up to `credit` messages from now on. Starts hand-out when there is none, and throws then what
-   * `Broker.consume` throws. Call it only while the socket has room: what was handed out counts as written then.
+   * Lets the broker dispatch up to `credit` messages from now on. If dispatch is stopped, this
+   * starts it and throws what `Broker.consume` throws. Call it only while the socket has room,
+   * because it counts all earlier deliveries as written.
    */
   run(credit: number): void {
     this.#due = false;
     const bytes = this.#bytesTaken;
     this.#bytesTaken = 0;
-    if (this.#dispatchMode === undefined) {
+    if (this.#brokerConsumer === undefined) {
       if (credit <= 0 && !this.#keepsPlace) return;
       this.#credit = Math.max(credit, 0);
-      this.#dispatchMode = this.#start(this, this.#credit);
+      this.#brokerConsumer = this.#start(this, this.#credit);
       return;
     }
     const more = Math.max(credit - this.#credit, 0);
     if (more === 0 && bytes === 0) return;
     this.#credit += more;
-    this.#dispatchMode.grant(more, bytes);
+    this.#brokerConsumer.grant(more, bytes);
   }
 
-  /** False while it stands by for another consumer of its queue. */
+  /** False while another consumer is the queue's single active consumer. */
   get active(): boolean {
-    return this.#dispatchMode?.active ?? !this.options.single;
+    return this.#brokerConsumer?.active ?? !this.options.single;
   }
 
-  /** Whether others would take its place while it takes nothing. */
+  /**
+   * An exclusive or single active consumer must stay registered without credit, or another consumer
+   * could replace it.
+   */
   get #keepsPlace(): boolean {
     return this.options.exclusive || this.options.single;
   }
 
-  /** Stops hand-out until `run`, unless others would take its place. */
+  /** Stops dispatch until the next `run`, unless the consumer must stay registered. */
   park(): void {
     if (!this.#keepsPlace) this.stop();
   }
 
-  /** Likewise, also for channel.flow. What needs no acknowledgement cannot be given back, so such a consumer stops. */
+  /**
+   * Like `park`, but always stops a no-ack consumer, because its deliveries cannot be requeued.
+   * Also used for channel.flow.
+   */
   pause(): void {
     if (this.options.noAck) this.stop();
     else this.park();
   }
 
   stop(): void {
-    this.#dispatchMode?.cancel();
-    this.#dispatchMode = undefined;
+    this.#brokerConsumer?.cancel();
+    this.#brokerConsumer = undefined;
     this.#credit = 0;
   }
 
-  /** Ends for good. */
+  /** Ends the consumer permanently. */
   end(): void {
     this.stop();
-    this.forgetRight();
+    this.stopWatchingAccess();
     this.stopListening?.();
   }
 
-  /** The broker handed out `count` messages of `bytes`. */
+  /** Records that the broker dispatched `count` messages with `bytes` of bodies. */
   took(count: number, bytes: number): void {
     this.#credit -= count;
     this.#bytesTaken += bytes;
   }
 
-  /** True the first time since `run`: put it on the list of those that get credit at the end of the turn. */
-  markDue(): boolean {
+  /**
+   * Returns true on the first call since `run`. The caller then schedules a credit refill for the
+   * end of the tick.
+   */
+  requestCredit(): boolean {
     if (this.#due) return false;
     this.#due = true;
     return true;

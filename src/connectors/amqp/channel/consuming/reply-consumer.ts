@@ -4,7 +4,9 @@ import type { AmqpChannel } from '../amqp-channel.js';
 import { REPLY_QUEUE } from '../direct-replies.js';
 import { noQueue } from '../checks.js';
 
-/** basic.consume of direct reply-to: one a channel, and without acknowledgements. */
+/**
+ * basic.consume for direct reply-to. A channel can have one such consumer, and it must be no-ack.
+ */
 export function consumeReplies(
   channel: AmqpChannel,
   tag: string,
@@ -25,7 +27,7 @@ export function consumeReplies(
   channel.replyConsumer = consumer;
 }
 
-/** queue.declare of one of direct reply-to's names: whether somebody listens there. 404 when nobody does. */
+/** queue.declare of a direct reply-to name. Throws 404 if no consumer has that name. */
 export function checkReplyName(channel: AmqpChannel, name: string): void {
   if (name === REPLY_QUEUE) return;
   if (channel.host.replies.find(channel.host.vhost, name) === undefined) throw noQueue(channel, name);

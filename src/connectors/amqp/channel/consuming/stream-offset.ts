@@ -5,8 +5,9 @@ import type { FieldTable, FieldValue } from '../../wire/field-table.js';
 import { ReplyError } from '../../wire/reply.js';
 
 /**
- * The first event a consumer of a stream reads, from its `x-stream-offset`: `first`, `last`, `next` (also without one), an
- * offset, a timestamp, or a duration back from now such as `1h`. Offsets are sequences less one. 406 for anything else.
+ * The sequence at which a stream consumer starts, from its `x-stream-offset`: `first`, `last`,
+ * `next` (the default), an offset, a timestamp, or an interval before now such as `1h`. An offset
+ * is the sequence minus one. Throws 406 for any other value.
  */
 export function streamSequence<T>(
   parts: {

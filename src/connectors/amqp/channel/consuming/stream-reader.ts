@@ -15,18 +15,18 @@ export interface StreamReaderOptions {
   readonly credit: number;
   readonly creditBytes: number;
   readonly onDeliveries: (deliveries: readonly Delivery[]) => void;
-  /** The stream went away; nothing follows. */
+  /** Called when the stream is gone or cannot be read. No deliveries follow. */
   readonly onCancel: (reason: BrokerError) => void;
 }
 
-/** Events asked for at once. */
+/** The maximum number of events in one read. */
 const READ_EVENTS_MAX = 64;
-/** Pause before a log is asked for again whose partition has moved. */
+/** The pause before subscribing again to a log whose partition has moved. */
 const REOPEN_MS = 200;
 
 /**
- * A consumer of a stream: reads its log from a place on, as fast as acknowledgements and the socket give credit. Looks to its
- * channel like a consumer of a queue.
+ * Consumes a stream by reading its log from a given sequence, as fast as credit allows. It has the
+ * interface of a queue consumer, so the channel treats both alike.
  */
 export class StreamReader implements Consumer {
   readonly active = true;
@@ -70,7 +70,10 @@ export class StreamReader implements Consumer {
     return this.#host.broker.subscribe({ channel, start, consumer });
   }
 
-  /** In a cluster a subscription ends with its partition's stay at a node. False: there is no cluster. */
+  /**
+   * In a cluster, a subscription ends when its partition moves to another node, so this subscribes
+   * again. Returns false outside a cluster.
+   */
   #follow(): boolean {
     if (this.#host.placement === undefined) return false;
     this.#reading = true;
@@ -102,7 +105,7 @@ export class StreamReader implements Consumer {
     if (this.#cancelled) return;
     const last = events.at(-1);
     if (last === undefined) {
-      // It was closed: the broker shuts down.
+      // An empty read means that the subscription was closed, because the broker is shutting down.
       this.#follow();
       return;
     }

@@ -1,7 +1,7 @@
 import type { MethodArgs } from '../../wire/methods.js';
 import type { AmqpChannel } from '../amqp-channel.js';
 
-/** access.request: from before 0-9-1; every ticket is good for everything. */
+/** access.request predates 0-9-1. It always succeeds, and tickets are never checked. */
 export function accessRequest(channel: AmqpChannel, _args: MethodArgs<'access.request'>): void {
   channel.answer('access.request-ok', { ticket: 1 });
 }

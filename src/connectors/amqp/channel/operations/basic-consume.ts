@@ -19,7 +19,7 @@ import { streamSequence } from '../consuming/stream-offset.js';
 type Args = MethodArgs<'basic.consume'>;
 type Asked = Omit<ConsumerOptions, 'streamSequence'>;
 
-/** basic.consume: starts a consumer. `no-local` is accepted and not looked at, as in RabbitMQ. */
+/** basic.consume starts a consumer. As in RabbitMQ, `no-local` is accepted and ignored. */
 export function basicConsume(channel: AmqpChannel, args: Args): void | Promise<void> {
   const { host } = channel;
   const tag = args.consumerTag === '' ? serverTag(channel) : args.consumerTag;
@@ -35,7 +35,9 @@ export function basicConsume(channel: AmqpChannel, args: Args): void | Promise<v
   begin(channel, { ...options, streamSequence: first }, args);
 }
 
-/** The consumer that is asked for. Throws what can be refused without the broker. */
+/**
+ * Validates the request as far as possible without the broker, and returns the consumer's options.
+ */
 function optionsOf(channel: AmqpChannel, tag: string, args: Args): Asked {
   const { host } = channel;
   const name = queueName(channel, args.queue);
@@ -99,7 +101,7 @@ function refusalOf(caught: unknown, queue: Queue, vhost: string): unknown {
   return caught instanceof BrokerError && caught.kind === 'forbidden' ? inExclusiveUse(queue, vhost) : caught;
 }
 
-/** What quorum queues and streams do not do; RabbitMQ's texts. */
+/** Rejects options that quorum queues and streams do not support, with RabbitMQ's texts. */
 function checkType(channel: AmqpChannel, queue: Queue, args: Args): void {
   if (queue.type === 'classic') return;
   const subject = `queue '${queue.name}' in vhost '${channel.host.vhost.name}'`;

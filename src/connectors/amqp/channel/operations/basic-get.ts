@@ -7,7 +7,10 @@ import { ackTimeoutOf } from '../consuming/ack-timeout.js';
 import { queueName, requirePermission, usableQueue } from '../checks.js';
 import { recount } from '../remote-queue.js';
 
-/** basic.get: one message, or none. Prefetch does not count here, and an exclusive consumer does not keep it away. */
+/**
+ * basic.get returns at most one message. Neither the prefetch nor an exclusive consumer restricts
+ * it.
+ */
 export async function basicGet(channel: AmqpChannel, args: MethodArgs<'basic.get'>): Promise<void> {
   const { broker, identity, topology, writer } = channel.host;
   const name = queueName(channel, args.queue);

@@ -11,10 +11,13 @@ import {
   existingExchange,
   refuseDefaultExchange,
   requirePermission,
-  requireSight,
+  requireVisible,
 } from '../checks.js';
 
-/** exchange.declare: makes an exchange, or checks that the one that is there is the same; `passive` only looks. */
+/**
+ * exchange.declare creates an exchange, or checks that the existing one is equivalent. With
+ * `passive`, it only checks that the exchange exists.
+ */
 export async function exchangeDeclare(
   channel: AmqpChannel,
   args: MethodArgs<'exchange.declare'>,
@@ -23,7 +26,7 @@ export async function exchangeDeclare(
   const name = cleanName(args.exchange);
   refuseDefaultExchange(name);
   if (args.passive) {
-    requireSight(host, 'exchange', name);
+    requireVisible(host, 'exchange', name);
     existingExchange(channel, name);
   } else {
     const wanted: ExchangeDefinition = {
@@ -46,7 +49,10 @@ export async function exchangeDeclare(
   if (!args.nowait) channel.answer('exchange.declare-ok', {});
 }
 
-/** An alternate exchange gets what this one has no queue for: who may not read here or write there cannot name it. */
+/**
+ * Unroutable messages go to the alternate exchange, so naming one needs read permission on this
+ * exchange and write permission on the alternate.
+ */
 function requireDeclaration({ host }: AmqpChannel, { name, arguments: table }: ExchangeDefinition): void {
   requirePermission(host, 'configure', 'exchange', name);
   const field = table.get('alternate-exchange');

@@ -3,7 +3,7 @@ import { ReplyError } from '../../wire/reply.js';
 import type { AmqpChannel } from '../amqp-channel.js';
 import { refuseDefaultExchange, requirePermission } from '../checks.js';
 
-/** exchange.delete: with all its bindings; a missing exchange is fine. */
+/** exchange.delete also removes the exchange's bindings. A missing exchange is not an error. */
 export async function exchangeDelete(
   channel: AmqpChannel,
   args: MethodArgs<'exchange.delete'>,

@@ -27,19 +27,25 @@ import { txCommit } from './tx-commit.js';
 import { txRollback } from './tx-rollback.js';
 import { txSelect } from './tx-select.js';
 
-/** How a method on an open channel is carried out. A promise: later commands of the channel wait for it. */
+/**
+ * The handler of a method on an open channel. If `run` returns a promise, later commands of the
+ * channel wait for it.
+ */
 export interface Operation<N extends MethodName> {
   readonly run: (channel: AmqpChannel, args: MethodArgs<N>) => void | Promise<void>;
-  /** It looks at queues, so every publish before it on the channel must have its outcome, and every settlement be known. */
+  /**
+   * Whether the operation must wait until the channel's earlier publishes have their outcomes and
+   * its settlements are flushed.
+   */
   readonly inOrder: boolean | ((channel: AmqpChannel, args: MethodArgs<N>) => boolean);
-  /** Its answer says what is in the queue it names. */
-  readonly looksInto?: boolean;
+  /** Whether its answer depends on the contents of the queue that it names. */
+  readonly readsQueue?: boolean;
 }
 
 type Operations = { readonly [N in MethodName]?: Operation<N> };
 
 const inOrder = true;
-const looksInto = true;
+const readsQueue = true;
 
 /** What clients may call on an open channel, besides publishing and closing. */
 export const OPERATIONS: Operations = {
@@ -49,15 +55,15 @@ export const OPERATIONS: Operations = {
   'exchange.delete': { run: exchangeDelete, inOrder },
   'exchange.bind': { run: exchangeBind, inOrder },
   'exchange.unbind': { run: exchangeUnbind, inOrder },
-  'queue.declare': { run: queueDeclare, inOrder, looksInto },
+  'queue.declare': { run: queueDeclare, inOrder, readsQueue },
   'queue.bind': { run: queueBind, inOrder },
   'queue.unbind': { run: queueUnbind, inOrder },
-  'queue.purge': { run: queuePurge, inOrder, looksInto },
-  'queue.delete': { run: queueDelete, inOrder, looksInto },
+  'queue.purge': { run: queuePurge, inOrder, readsQueue },
+  'queue.delete': { run: queueDelete, inOrder, readsQueue },
   'basic.qos': { run: basicQos, inOrder: false },
-  'basic.consume': { run: basicConsume, inOrder: consumesInOrder, looksInto },
+  'basic.consume': { run: basicConsume, inOrder: consumesInOrder, readsQueue },
   'basic.cancel': { run: basicCancel, inOrder: false },
-  'basic.get': { run: basicGet, inOrder, looksInto },
+  'basic.get': { run: basicGet, inOrder, readsQueue },
   'basic.ack': { run: basicAck, inOrder: false },
   'basic.nack': { run: basicNack, inOrder: false },
   'basic.reject': { run: basicReject, inOrder: false },

@@ -21,7 +21,7 @@ export async function queueBind(channel: AmqpChannel, args: MethodArgs<'queue.bi
   requirePermission(host, 'write', 'queue', name);
   requirePermission(host, 'read', 'exchange', args.exchange);
   const define = (): Binding => {
-    // The exchange is missed first, as in RabbitMQ.
+    // As in RabbitMQ, a missing exchange is reported before a missing queue.
     const exchange = existingExchange(channel, args.exchange);
     const queue = usableQueue(channel, name);
     requireTopic(host, 'read', exchange, args.routingKey);

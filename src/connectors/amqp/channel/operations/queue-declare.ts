@@ -17,7 +17,7 @@ import {
   readyCount,
   requireAnyQueue,
   requirePermission,
-  requireSight,
+  requireVisible,
   usableQueue,
 } from '../checks.js';
 import { recount } from '../remote-queue.js';
@@ -25,13 +25,16 @@ import { checkReplyName } from '../consuming/reply-consumer.js';
 
 type Args = MethodArgs<'queue.declare'>;
 
-/** queue.declare: makes a queue, or checks that the one that is there is the same; `passive` only looks. */
+/**
+ * queue.declare creates a queue, or checks that the existing one is equivalent. With `passive`, it
+ * only checks that the queue exists.
+ */
 export async function queueDeclare(channel: AmqpChannel, args: Args): Promise<void> {
   if (isReplyName(args.queue)) {
     declareReplyName(channel, args);
     return;
   }
-  const queue = args.passive ? look(channel, args) : await declare(channel, args);
+  const queue = args.passive ? declarePassive(channel, args) : await declare(channel, args);
   channel.lastQueue = queue.name;
   channel.host.topology.touch(queue);
   if (args.nowait) return;
@@ -42,13 +45,16 @@ export async function queueDeclare(channel: AmqpChannel, args: Args): Promise<vo
   });
 }
 
-function look(channel: AmqpChannel, args: Args): Queue {
+function declarePassive(channel: AmqpChannel, args: Args): Queue {
   const name = queueName(channel, cleanName(args.queue));
-  requireSight(channel.host, 'queue', name);
+  requireVisible(channel.host, 'queue', name);
   return usableQueue(channel, name);
 }
 
-/** Nothing is made: clients ask like this whether direct reply-to is there, and whether a requester still is. */
+/**
+ * Creates nothing. Clients declare these names to check that direct reply-to is supported, or that
+ * a requester is still connected.
+ */
 function declareReplyName(channel: AmqpChannel, { queue, nowait }: Args): void {
   checkReplyName(channel, queue);
   channel.lastQueue = queue;
@@ -75,20 +81,20 @@ async function declare(channel: AmqpChannel, asked: Args): Promise<Queue> {
   if (name.startsWith('amq.') && args.queue !== '') {
     throw new ReplyError(403, `queue name '${name}' contains reserved prefix 'amq.*'`);
   }
-  const owner = args.exclusive ? host.connectionId : undefined;
-  const queue = await topology.createQueue(vhost, { name, owner }, (queues) => {
+  const exclusiveTo = args.exclusive ? host.connectionId : undefined;
+  const queue = await topology.createQueue(vhost, { name, exclusiveTo }, (queues) => {
     host.limits.requireQueue(vhost.name, queues, name);
     return definitionOf(channel, name, args);
   });
-  // Another connection may have been first.
+  // Another connection may have created the queue first.
   checkEquivalent(channel, queue, args);
-  // Its channel may have been there, with messages.
+  // The queue's channel may have existed already, with messages in it.
   const counting = recount(host.broker, [queue.channel]);
   if (counting !== undefined) await counting;
   return queue;
 }
 
-/** What a queue of that name would be; 406 when it cannot be that. */
+/** Returns the definition of a new queue. Throws 406 if its name or arguments are invalid. */
 function definitionOf({ host }: AmqpChannel, name: string, args: Args): QueueDefinition {
   const context = { vhost: host.vhost.name, queue: name };
   const channel = unusedChannel(host.broker, host.topology.vhosts, host.topology.channelOf(host.vhost, name));
@@ -99,18 +105,21 @@ function definitionOf({ host }: AmqpChannel, name: string, args: Args): QueueDef
     name,
     channel,
     durable: args.durable,
-    owner: args.exclusive ? host.connectionId : undefined,
+    exclusiveTo: args.exclusive ? host.connectionId : undefined,
     autoDelete: args.autoDelete,
     arguments: args.arguments,
   };
 }
 
-/** The classic type needs no saying where nobody asked for another. */
+/** With the default setting, `classic`, no `x-queue-type` is added to the arguments. */
 function typeOfSetting({ defaultQueueType }: AmqpConfig): QueueType | undefined {
   return defaultQueueType === 'classic' ? undefined : defaultQueueType;
 }
 
-/** Dead letters go from the queue to an exchange: who may not read the one or write to the other cannot ask for that. */
+/**
+ * Naming a dead-letter exchange needs read permission on the queue and write permission on that
+ * exchange.
+ */
 function requireDeclaration({ host }: AmqpChannel, name: string, args: Args): void {
   requirePermission(host, 'configure', 'queue', name);
   const exchange = textOf(args.arguments.get('x-dead-letter-exchange'));
@@ -118,7 +127,8 @@ function requireDeclaration({ host }: AmqpChannel, name: string, args: Args): vo
   requirePermission(host, 'read', 'queue', name);
   requirePermission(host, 'write', 'exchange', exchange);
   if (exchange !== '' || !host.access.asksAlways) return;
-  // Through the default exchange letters go to a queue that their key names. Without a key of the queue's own it is theirs: any queue.
+  // With the default exchange, the dead-letter routing key names the target queue. Without that
+  // key, messages keep their own keys and can reach any queue.
   const key = textOf(args.arguments.get('x-dead-letter-routing-key'));
   if (key === undefined) requireAnyQueue(host);
   else requirePermission(host, 'write', 'queue', key);
@@ -132,16 +142,16 @@ function serverNamed(channel: AmqpChannel): string {
   return `amq.gen-${Buffer.from(channel.host.ids.bytes(16)).toString('base64url')}`;
 }
 
-/** Order of the checks as RabbitMQ's: owner, durable, auto-delete, arguments. */
+/** Checks in RabbitMQ's order: exclusivity, durable, auto-delete, arguments. */
 function checkEquivalent(channel: AmqpChannel, queue: Queue, args: Args): void {
-  const owner = args.exclusive ? channel.host.connectionId : undefined;
-  if (queue.owner !== owner) throw locked(channel, queue.name);
+  const exclusiveTo = args.exclusive ? channel.host.connectionId : undefined;
+  if (queue.exclusiveTo !== exclusiveTo) throw locked(channel, queue.name);
   if (queue.name.startsWith('amq.') && args.queue !== '') {
     throw new ReplyError(403, `queue name '${queue.name}' contains reserved prefix 'amq.*'`);
   }
   const same = new Equivalence(`queue '${queue.name}' in vhost '${channel.host.vhost.name}'`);
   // An exclusive queue lives as long as its connection, whatever it was declared as.
-  if (queue.owner === undefined) same.same('durable', args.durable, queue.durable);
+  if (queue.exclusiveTo === undefined) same.same('durable', args.durable, queue.durable);
   same.same('auto_delete', args.autoDelete, queue.autoDelete);
   same.sameArguments(COMPARED_QUEUE_ARGUMENTS, withType(args.arguments), withType(queue.arguments));
 }

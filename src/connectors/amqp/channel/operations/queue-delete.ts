@@ -4,7 +4,10 @@ import { ReplyError } from '../../wire/reply.js';
 import type { AmqpChannel } from '../amqp-channel.js';
 import { queueName, readyCount, refuseLocked, requirePermission } from '../checks.js';
 
-/** queue.delete: a missing queue is fine and held no messages. Its consumers are cancelled. */
+/**
+ * queue.delete also cancels the queue's consumers. A missing queue is not an error and reports 0
+ * messages.
+ */
 export async function queueDelete(channel: AmqpChannel, args: MethodArgs<'queue.delete'>): Promise<void> {
   const { host } = channel;
   const name = queueName(channel, args.queue);
@@ -17,7 +20,7 @@ export async function queueDelete(channel: AmqpChannel, args: MethodArgs<'queue.
     const notEmpty = (): ReplyError => new ReplyError(406, `${subject} not empty`);
     const check = (): void => {
       const ready = readyCount(host.broker, queue);
-      // RabbitMQ counts nothing for a stream.
+      // RabbitMQ reports 0 messages for a stream.
       if (queue.type !== 'stream') messageCount = ready;
       if (args.ifUnused && queue.consumers > 0) throw new ReplyError(406, `${subject} in use`);
       if (args.ifEmpty && ready > 0) throw notEmpty();
@@ -25,7 +28,7 @@ export async function queueDelete(channel: AmqpChannel, args: MethodArgs<'queue.
     try {
       await host.topology.deleteQueue(host.vhost, queue, { check, ifEmpty: args.ifEmpty });
     } catch (caught) {
-      // Messages came between the look and the deletion.
+      // `precondition` means that messages arrived between the check and the deletion.
       throw args.ifEmpty && caught instanceof BrokerError && caught.kind === 'precondition'
         ? notEmpty()
         : caught;

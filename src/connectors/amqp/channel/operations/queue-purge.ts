@@ -3,7 +3,7 @@ import { ReplyError } from '../../wire/reply.js';
 import type { AmqpChannel } from '../amqp-channel.js';
 import { queueName, requirePermission, usableQueue } from '../checks.js';
 
-/** queue.purge: removes what is ready; unacknowledged messages stay. */
+/** queue.purge removes the ready messages. Unacknowledged messages stay. */
 export async function queuePurge(channel: AmqpChannel, args: MethodArgs<'queue.purge'>): Promise<void> {
   const name = queueName(channel, args.queue);
   requirePermission(channel.host, 'read', 'queue', name);

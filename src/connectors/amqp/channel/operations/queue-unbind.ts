@@ -9,7 +9,9 @@ import {
   usableQueue,
 } from '../checks.js';
 
-/** queue.unbind: removes exactly that binding; a missing one, or missing ends of it, are fine. */
+/**
+ * queue.unbind removes exactly that binding. A missing binding, queue or exchange is not an error.
+ */
 export async function queueUnbind(channel: AmqpChannel, args: MethodArgs<'queue.unbind'>): Promise<void> {
   const { host } = channel;
   refuseDefaultExchange(args.exchange);

@@ -7,13 +7,14 @@ import { isStreamDelivery } from '../unacked.js';
 import { requirePermission, requirePublish, transactionOf } from '../checks.js';
 
 /**
- * tx.commit: everything published and acknowledged since the last one, in one entry of the store: all of it or nothing.
- * A queue that refuses makes it fail: 406, and the channel's end gives back what was to be acknowledged.
+ * tx.commit stores all publishes and acknowledgements since the last commit atomically, in one
+ * journal entry. If a queue refuses a message, the commit fails with 406, and closing the channel
+ * requeues the deliveries that were to be acknowledged.
  */
 export async function txCommit(channel: AmqpChannel): Promise<void> {
   const { host } = channel;
   const transaction = transactionOf(channel);
-  if (host.access.asksAlways) requireStill(channel, transaction);
+  if (host.access.asksAlways) recheckPermissions(channel, transaction);
   const { publishes, settlements } = transaction.take();
   const acks = settlements.flatMap(({ how, unacked }) =>
     how === 'ack' && !isStreamDelivery(unacked) ? [unacked] : [],
@@ -36,13 +37,16 @@ export async function txCommit(channel: AmqpChannel): Promise<void> {
   channel.answer('tx.commit-ok', {});
 }
 
-/** Rules may be others than when it was published and acknowledged. */
-function requireStill({ host }: AmqpChannel, { publishes, settlements }: Transaction): void {
+/**
+ * Checks the permissions again, because the access rules may have changed since the publishes and
+ * acknowledgements.
+ */
+function recheckPermissions({ host }: AmqpChannel, { publishes, settlements }: Transaction): void {
   for (const { exchange, keys } of publishes) requirePublish(host, exchange, keys);
   for (const { unacked } of settlements) requirePermission(host, 'read', 'queue', unacked.queue.name);
 }
 
-/** What goes to queues, or to streams, that are still there. */
+/** Selects the messages for queues, or with `streams` those for logs, whose target still exists. */
 function messagesOf(publishes: readonly HeldPublish[], streams: boolean): readonly OutgoingMessage[] {
   return publishes.flatMap(({ queues, messages }) =>
     messages.filter((message, i) => queues[i]?.alive === true && isAppended(queues[i], message) === streams),

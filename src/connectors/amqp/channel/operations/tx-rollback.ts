@@ -1,7 +1,10 @@
 import type { AmqpChannel } from '../amqp-channel.js';
 import { transactionOf } from '../checks.js';
 
-/** tx.rollback: publishes since the last commit are forgotten, acknowledged deliveries wait for theirs again. */
+/**
+ * tx.rollback discards the publishes since the last commit, and makes its settled deliveries
+ * unacknowledged again.
+ */
 export function txRollback(channel: AmqpChannel): void {
   channel.acknowledgements.restore(transactionOf(channel).take().settlements);
   channel.answer('tx.rollback-ok', {});

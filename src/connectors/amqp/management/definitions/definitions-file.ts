@@ -98,8 +98,8 @@ export function readDefinitions(body: Buffer): DefinitionsFile {
     text = decodeText(body);
     if (text.trim() === '')
       throw refusal('the file is empty. Export it again; with curl, send it with --data-binary @FILE');
-    const fault = jsonLimitProblem(text, JSON_LIMITS);
-    if (fault !== undefined) throw badRequest(fault);
+    const problem = jsonLimitProblem(text, JSON_LIMITS);
+    if (problem !== undefined) throw badRequest(problem);
     parsed = parseJson(text);
   } catch (error) {
     if (!(error instanceof ContentError)) throw error;

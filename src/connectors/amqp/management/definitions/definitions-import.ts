@@ -13,7 +13,7 @@ import { dryRunOf } from './dry-run.js';
 import { HttpError, httpErrorOf } from '../http-error.js';
 import type { InProcessClient } from '../in-process-client.js';
 import { fieldTable, object, objectOrEmpty, read, tagList, text } from '../json-input.js';
-import { keepAsker, keepVhost, SALT_BYTES, type Caller } from '../known-users.js';
+import { storeCaller, keepVhost, SALT_BYTES, type Caller } from '../known-users.js';
 import { limitValues } from '../routes/limits.js';
 import { isKnownComponent, putGlobalParameter, putParameter } from '../routes/parameters.js';
 import { policyOf } from '../routes/policies.js';
@@ -166,7 +166,7 @@ class Import {
         read(one, { tags: tagList }).tags.includes('administrator'),
       )
     )
-      await keepAsker(this.#api, this.#caller);
+      await storeCaller(this.#api, this.#caller);
     // RabbitMQ before 3.6 hashed with MD5, and did not say so.
     const isMd5 = /^3\.[0-5]\./.test(String(this.#file['rabbit_version']));
     const values = { ...(isMd5 && { hashing_algorithm: 'rabbit_password_hashing_md5' }), ...item };

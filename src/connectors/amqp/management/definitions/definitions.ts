@@ -34,7 +34,10 @@ export function definitionRoutes(api: Api): readonly Route[] {
   ];
 }
 
-/** Imports the definitions file and the inline definitions of the configuration. Whoever wrote that may do everything. */
+/**
+ * Imports the definitions file and the inline definitions of the configuration, without permission
+ * checks.
+ */
 export async function importAtStart(context: ConnectionContext, users: LocalAccess): Promise<void> {
   const { definitionsFile: path, inlineDefinitions } = context.config;
   const api = new Api({ ...context, access: FREE_ACCESS }, users, () => []);
@@ -83,7 +86,7 @@ function exportAll(api: Api): Json {
   const joined = (name: keyof Parts): readonly Json[] => parts.flatMap((part) => part[name]);
   return {
     ...head(api),
-    // Users of the configuration have no hash that could be carried anywhere.
+    // Users from the configuration have no password hash to export.
     users: api.users.users
       .filter(({ passwordHash }) => passwordHash !== '')
       .map(({ name, passwordHash, hashing, tags }) => ({
@@ -116,14 +119,18 @@ interface Parts {
   readonly bindings: readonly Json[];
 }
 
-/** What is there for everybody, transient or not, as RabbitMQ's files have it; exclusive queues belong to connections. */
+/**
+ * The exported parts of a virtual host. Like RabbitMQ's export, they include transient resources
+ * and leave out exclusive queues.
+ */
 function partsOf(api: Api, vhost: Vhost, named: boolean): Parts {
   const place = named ? { vhost: vhost.name } : {};
-  const queues = [...vhost.queues.values()].filter(({ owner }) => owner === undefined);
+  const queues = [...vhost.queues.values()].filter(({ exclusiveTo }) => exclusiveTo === undefined);
   const exchanges = [...vhost.exchanges.values()].filter(({ name }) => !name.startsWith('amq.'));
   const bindings = [...vhost.exchanges.keys()].flatMap((source) =>
     [...vhost.bindingsFrom(source)].filter(
-      ({ destination: { kind, name } }) => kind === 'exchange' || vhost.queues.get(name)?.owner === undefined,
+      ({ destination: { kind, name } }) =>
+        kind === 'exchange' || vhost.queues.get(name)?.exclusiveTo === undefined,
     ),
   );
   const unplaced = (one: Json): Json =>

@@ -15,7 +15,7 @@ interface Ends {
   readonly destination: Destination;
 }
 
-/** Bindings: list, look, make, remove. */
+/** Routes to list, get, create and delete bindings. */
 export function bindingRoutes(api: Api): readonly Route[] {
   const { views } = api;
   const all = (call: ApiCall, vhosts: readonly Vhost[]): ApiAnswer => ({

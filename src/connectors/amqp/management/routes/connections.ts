@@ -8,10 +8,11 @@ import { route } from './route.js';
 import type { Json } from '../views/views.js';
 import { connectionName } from '../views/views.js';
 
-/** Connections, their channels and consumers: list, look, close. */
+/** Routes to list and get connections, channels and consumers, and to close connections. */
 export function connectionRoutes(api: Api): readonly Route[] {
   const { views } = api;
-  // Of others only to who monitors, as in RabbitMQ; asked for by name they are refused.
+  // As in RabbitMQ, only monitoring users see other users' connections. Anyone else gets 401 when
+  // asking for one by name.
   const seen = (call: ApiCall): readonly ConnectionInfo[] =>
     views.connections().filter((info) => api.seesConnection(info, call.identity));
   const named = (call: ApiCall): ConnectionInfo => {
@@ -68,14 +69,14 @@ export function connectionRoutes(api: Api): readonly Route[] {
   ];
 }
 
-/** 404 for a connection that is not there, 401 for one that the user may not look at. */
+/** Throws 404 for a missing connection, and 401 for one that the user may not see. */
 function checked(api: Api, call: ApiCall, info: ConnectionInfo | undefined): ConnectionInfo {
   if (info === undefined) throw notFound();
   if (!api.seesConnection(info, call.identity)) api.requireMonitor(call.identity);
   return info;
 }
 
-/** Those of one user. */
+/** Closes all connections of one user. */
 function closeAll(api: Api, call: ApiCall): ApiAnswer {
   for (const info of api.views.connections()) {
     if (info.session.identity.user === call.parameters[0]) close(api, call, info);

@@ -15,11 +15,11 @@ import { defaultBinding, type Json } from '../views/views.js';
 interface ExchangeRow {
   readonly name: string;
   readonly vhost: Vhost;
-  /** Undefined: the default exchange. */
+  /** Undefined for the default exchange. */
   readonly exchange: Exchange | undefined;
 }
 
-/** Exchanges: list, look, declare, delete, publish. */
+/** Routes to list, get, declare and delete exchanges, and to publish to them. */
 export function exchangeRoutes(api: Api): readonly Route[] {
   const { views } = api;
   const view = ({ vhost, exchange }: ExchangeRow): Json =>

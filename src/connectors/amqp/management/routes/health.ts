@@ -54,12 +54,12 @@ export function failed(body: Json): ApiAnswer {
   return { status: 503, body: { status: 'failed', ...body } };
 }
 
-/** What RabbitMQ calls the protocol of a listener. */
+/** RabbitMQ's name for the protocol of a listener. */
 export function protocolOf(name: string): string {
   return name === 'amqp-management' ? 'http' : name;
 }
 
-/** What would keep publishers waiting now. */
+/** Fails while a resource alarm would block publishers. */
 function alarms(api: Api): ApiAnswer {
   const raised = api.context.broker.resourceAlarms().map((resource) => ({ node: NODE, resource }));
   return raised.length === 0

@@ -8,7 +8,7 @@ import type { ApiCall, Route } from './route.js';
 import { adminRoute } from './route.js';
 import type { Json } from '../views/views.js';
 
-/** Bounds of virtual hosts and users: list, look, set, take away. */
+/** Routes to list, get, set and delete the limits of virtual hosts and users. */
 export function limitRoutes(api: Api): readonly Route[] {
   return [...routesOf(api, 'vhost'), ...routesOf(api, 'user')];
 }
@@ -46,7 +46,9 @@ function routesOf(api: Api, kind: LimitKind): readonly Route[] {
   ];
 }
 
-/** Checked bounds; 400 names what there is no bound for, or is no whole number. */
+/**
+ * Validates limits. Throws a 400 error for an unknown limit or a value that is not a whole number.
+ */
 export function limitValues(
   kind: LimitKind,
   input: Readonly<Record<string, unknown>>,

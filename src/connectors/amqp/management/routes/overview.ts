@@ -33,7 +33,7 @@ const FEATURE_FLAGS = Object.entries({
   provided_by: 'rabbit',
 }));
 
-/** The broker as a whole: overview, node, health. */
+/** Routes about the broker as a whole: overview, nodes and health checks. */
 export function overviewRoutes(api: Api): readonly Route[] {
   return [
     route('GET', 'overview', (call) => ({ body: overview(api, call) })),
@@ -63,7 +63,7 @@ export function overviewRoutes(api: Api): readonly Route[] {
   ];
 }
 
-/** Declares a queue, publishes to it, takes the message again. */
+/** Declares a queue, publishes a message to it and receives that message. */
 async function aliveness(api: Api, call: ApiCall): Promise<ApiAnswer> {
   const vhost = api.vhost(call.parameters[0], call.identity);
   const client = api.client(vhost, call.identity);

@@ -12,14 +12,16 @@ import type { ApiAnswer, ApiCall, Route } from './route.js';
 import { adminRoute } from './route.js';
 import type { Json } from '../views/views.js';
 
-/** The components of RabbitMQ's parameters there are without plug-ins such as the shovel. */
+/** The parameter components that RabbitMQ has without plug-ins such as the shovel. */
 const POLICY = 'policy';
 const OPERATOR_POLICY = 'operator_policy';
 const VHOST_LIMITS = 'vhost-limits';
 
 const GLOBAL_KIND = 'amqp.global-parameter';
 
-/** The parameter that is the cluster's name, as in RabbitMQ: definitions files bring one. */
+/**
+ * The global parameter that holds the cluster's name, as in RabbitMQ. Definitions files include it.
+ */
 export const CLUSTER_NAME = 'cluster_name';
 const CLUSTER_NAME_DEFAULT = 'polymq';
 
@@ -28,7 +30,7 @@ interface GlobalParameter {
   readonly value: unknown;
 }
 
-/** Parameters of components and of the whole broker: list, look, set, take away. */
+/** Routes to list, get, set and delete component parameters and global parameters. */
 export function parameterRoutes(api: Api): readonly Route[] {
   return [...componentRoutes(api), ...globalRoutes(api)];
 }
@@ -75,7 +77,7 @@ function componentRoutes(api: Api): readonly Route[] {
   ];
 }
 
-/** Without a component, all but policies, which have a list of their own. */
+/** Without a component, returns all parameters except user policies, which have their own list. */
 function ofComponent(api: Api, vhost: Vhost, component: string | undefined): readonly Json[] {
   if (component === POLICY) return policiesOf(vhost, 'user').map((policy) => policyParameter(POLICY, policy));
   const all = parametersOf(api, vhost);
@@ -86,7 +88,10 @@ function policyParameter(component: string, { vhost, name, ...value }: Json): Js
   return { value, vhost, component, name };
 }
 
-/** What RabbitMQ keeps as parameters of a virtual host, a definitions file, too. */
+/**
+ * The parameters of a virtual host, as RabbitMQ lists and exports them: operator policies and
+ * limits.
+ */
 export function parametersOf(api: Api, vhost: Vhost): readonly Json[] {
   const policies = policiesOf(vhost, 'operator').map((policy) => policyParameter(OPERATOR_POLICY, policy));
   const limits = api.context.limits.of('vhost', vhost.name);
@@ -140,13 +145,13 @@ function globalRoutes(api: Api): readonly Route[] {
   ];
 }
 
-/** What the cluster is called by tools; nothing depends on it. */
+/** The cluster name that tools show. It has no other effect. */
 export function clusterName(api: Api): string {
   const value = api.context.broker.registry.get<GlobalParameter>(GLOBAL_KIND, CLUSTER_NAME)?.value.value;
   return typeof value === 'string' ? value : CLUSTER_NAME_DEFAULT;
 }
 
-/** They say nothing to the broker: tools keep what they like in them. */
+/** Global parameters have no effect on the broker. Tools store their own data in them. */
 export function globalParameters(api: Api): readonly Json[] {
   return api.context.broker.registry
     .list<GlobalParameter>(GLOBAL_KIND)

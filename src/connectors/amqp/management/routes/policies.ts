@@ -17,7 +17,7 @@ import type { ApiAnswer, ApiCall, Route } from './route.js';
 import { route } from './route.js';
 import type { Json } from '../views/views.js';
 
-/** Policies, of users and of operators: list, look, set, take away. */
+/** Routes to list, get, set and delete user policies and operator policies. */
 export function policyRoutes(api: Api): readonly Route[] {
   return [...routesOf(api, 'policies', 'user'), ...routesOf(api, 'operator-policies', 'operator')];
 }
@@ -59,7 +59,10 @@ function place(api: Api, side: PolicySide, call: ApiCall): { readonly vhost: Vho
   return { vhost: api.vhost(vhostName, call.identity), name };
 }
 
-/** Users' policies are for policymakers, operators' for administrators. */
+/**
+ * User policies need the `policymaker` or the `administrator` tag. Operator policies need
+ * `administrator`.
+ */
 function requireMaker(api: Api, side: PolicySide, identity: Identity): void {
   if (side === 'user' && identity.tags.includes('policymaker')) return;
   api.requireAdministrator(identity);

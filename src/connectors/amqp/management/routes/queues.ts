@@ -21,15 +21,15 @@ import { sortedByName, sortedQueues } from '../views/sorted-resources.js';
 import type { Json } from '../views/views.js';
 import { defaultBinding } from '../views/views.js';
 
-/** Messages one request may take. */
+/** The maximum number of messages that one request may get. */
 const GET_COUNT_MAX = 10_000;
 const FRAME_MAX = 131_072;
 
-/** Queues: list, look, declare, delete, purge, get. */
+/** Routes to list, get, declare, delete and purge queues, and to get their messages. */
 export function queueRoutes(api: Api): readonly Route[] {
   const { views } = api;
   const all = (call: ApiCall, vhosts: readonly Vhost[]): ApiAnswer => {
-    const served = views.servedAlone();
+    const served = views.soleConsumers();
     const rows: { readonly name: string; readonly vhost: Vhost; readonly queue: Queue }[] = [];
     for (const vhost of sortedByName(vhosts)) {
       for (const queue of sortedQueues(vhost))
@@ -49,7 +49,7 @@ export function queueRoutes(api: Api): readonly Route[] {
     route('GET', 'queues/:/:', (call) => {
       const { vhost, queue } = queueOf(api, call);
       return {
-        body: { ...views.queue(vhost, queue, views.servedAlone().get(queue)), ...details(api, queue) },
+        body: { ...views.queue(vhost, queue, views.soleConsumers().get(queue)), ...details(api, queue) },
       };
     }),
     route('PUT', 'queues/:/:', (call) => declare(api, call)),

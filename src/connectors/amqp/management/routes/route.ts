@@ -13,7 +13,7 @@ export interface ApiCall {
   readonly headers: { readonly reason: string | undefined };
 }
 
-/** `status` absent: 200, or 204 without a body. */
+/** `status` defaults to 200, or to 204 if there is no body. */
 export interface ApiAnswer {
   readonly status?: number;
   readonly body?: unknown;
@@ -24,7 +24,7 @@ type Handler = (call: ApiCall) => ApiAnswer | Promise<ApiAnswer>;
 
 export interface Route {
   readonly method: string;
-  /** Segments below `/api`; `:` is any one. */
+  /** The path segments below `/api`. `:` matches any segment. */
   readonly path: readonly string[];
   readonly handler: Handler;
   /** Other users get 401 before the body is read. */

@@ -9,7 +9,7 @@ import { adminRoute } from './route.js';
 
 export const TOPIC_PATTERNS = { exchange: text, write: text, read: text };
 
-/** What users may do with routing keys of topic exchanges: list, look, set, take away. */
+/** Routes to list, get, set and delete topic permissions. */
 export function topicPermissionRoutes(api: Api): readonly Route[] {
   const { topics } = api.users;
   const list = (call: ApiCall, isMeant: (of: TopicPermissionRecord) => boolean): ApiAnswer => ({

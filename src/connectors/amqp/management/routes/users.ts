@@ -17,7 +17,7 @@ import {
 import { adminRoute, route } from './route.js';
 import type { Json } from '../views/views.js';
 
-/** Users: list, look, make, remove. */
+/** Routes to list, get, create and delete users. */
 export function userRoutes(api: Api): readonly Route[] {
   return [
     route('GET', 'whoami', ({ identity }) => ({
@@ -58,7 +58,9 @@ function userNamed(api: Api, call: ApiCall): UserRecord {
   return user;
 }
 
-/** A user from what a request or a definitions file says: a password, or the hash of one. */
+/**
+ * Builds a user from a request or a definitions file, which gives either a password or its hash.
+ */
 export function userOf(name: string, values: Table, salt: Uint8Array): UserRecord {
   const { tags } = read(values, { tags: tagList });
   if (name === '' || Buffer.byteLength(name) > 255)
@@ -85,7 +87,7 @@ async function putUser(api: Api, call: ApiCall): Promise<ApiAnswer> {
   return { status: known ? 204 : 201 };
 }
 
-/** Without any user nobody is checked: the last one stays. */
+/** The last user cannot be deleted, because passwords would no longer be checked. */
 async function removeUser(api: Api, call: ApiCall): Promise<ApiAnswer> {
   const { name } = userNamed(api, call);
   if (!api.context.access.enforced || api.users.userCount === 1)

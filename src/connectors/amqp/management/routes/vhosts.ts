@@ -18,7 +18,7 @@ import type { Json } from '../views/views.js';
 
 export const PATTERNS = { configure: text, write: text, read: text };
 
-/** Virtual hosts: list, look, make, remove. */
+/** Routes to list, get, create and delete virtual hosts. */
 export function vhostRoutes(api: Api): readonly Route[] {
   return [
     route('GET', 'vhosts', (call) => ({
@@ -43,7 +43,7 @@ export function vhostRoutes(api: Api): readonly Route[] {
   ];
 }
 
-/** Permissions of users in virtual hosts: list, look, set, take away. */
+/** Routes to list, get, set and delete the permissions of users in virtual hosts. */
 export function permissionRoutes(api: Api): readonly Route[] {
   const { users } = api;
   const permissions = (
@@ -104,7 +104,7 @@ export function aboutOf(api: Api, values: Table): Omit<VhostRecord, 'name'> {
   };
 }
 
-/** What is noted of a virtual host, by the API's names. */
+/** The metadata of a virtual host, with the API's field names. */
 export function aboutJson({
   description = '',
   tags = [],

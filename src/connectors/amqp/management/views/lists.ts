@@ -6,10 +6,10 @@ import type { Json } from './views.js';
 const PAGE_SIZE_DEFAULT = 100;
 const PAGE_SIZE_MAX = 500;
 const COLUMN_PARTS_MAX = 200;
-/** Expressions of clients are compiled: longer ones are refused. */
+/** The maximum length of a client's regular expression, which has to be compiled. */
 const EXPRESSION_CHARS_MAX = 200;
 
-/** What lists are ordered by where nothing else says it, or behind what does. */
+/** The default sort columns. They also break ties when the client chooses a column. */
 const ORDER = ['vhost', 'name'];
 const ORDER_OF_BINDINGS = [
   'vhost',
@@ -28,7 +28,10 @@ interface Named {
 /** An item, or, as in RabbitMQ, an empty list where it has none of the columns. */
 type Row = Json | readonly never[];
 
-/** A list as a client asked for it: `sort` and `sort_reverse` order, `columns` choose fields. Most know no pages, as in RabbitMQ. */
+/**
+ * Applies the query's `sort`, `sort_reverse` and `columns` to a list. As in RabbitMQ, most lists
+ * have no pagination.
+ */
 export function listed(items: readonly Json[], query: URLSearchParams): readonly Row[] {
   return columnsOf(sort(items, query, ORDER), query);
 }
@@ -41,12 +44,18 @@ export function listedPermissions(items: readonly Json[], query: URLSearchParams
   return columnsOf(sort(items, query, ORDER_OF_PERMISSIONS), query);
 }
 
-/** A list that has pages, too: with `page`, and `page_size`, `name` filters (`use_regex`) and one page is shown. */
+/**
+ * Like `listed`, with pagination. With `page`, it filters by `name` (and `use_regex`) and returns
+ * one page of `page_size` items.
+ */
 export function paged(items: readonly Json[], query: URLSearchParams): unknown {
   return pageOfSorted(sort(items, query, ORDER), (item) => item, query);
 }
 
-/** Likewise for resources that are sorted by virtual host and name. Unless another order is asked for, only one page of views is built. */
+/**
+ * Like `paged`, for resources that are already sorted by virtual host and name. Unless another
+ * order is requested, only one page of views is built.
+ */
 export function pagedResources<T extends Named>(
   sorted: readonly T[],
   view: (resource: T) => Json,
@@ -101,7 +110,7 @@ function invalidPages(): HttpError {
   return badRequest('Pagination parameters are invalid');
 }
 
-/** In either case, letters great and small are the same. */
+/** Both the substring and the regular expression ignore case. */
 function filter<T extends Named>(items: readonly T[], query: URLSearchParams): readonly T[] {
   const name = query.get('name') ?? '';
   if (name === '') return items;
@@ -147,7 +156,9 @@ function compareKeys(a: readonly unknown[], b: readonly unknown[]): number {
   return 0;
 }
 
-/** Erlang's order of terms: numbers, then booleans, then texts. What is not there is a 0. */
+/**
+ * Erlang's term order: numbers, then booleans, then texts. The caller passes 0 for a missing value.
+ */
 function compare(a: unknown, b: unknown): number {
   if (typeof a === 'number' && typeof b === 'number') return a - b;
   const kinds = rank(a) - rank(b);

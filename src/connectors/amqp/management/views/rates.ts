@@ -6,12 +6,15 @@ interface Sample {
   readonly rates: readonly number[];
 }
 
-/** Between two samples at least: looks in between see the same rates. */
+/** The minimum time between two samples. Requests in between get the same rates. */
 const SAMPLE_MS = 5_000;
-/** Things whose rates are remembered; then it begins anew. */
+/** The maximum number of keys with a sample. At the limit, all samples are discarded. */
 const REMEMBERED_MAX = 20_000;
 
-/** Rates of counters, from one look to the next: nothing is counted or timed while nobody looks. */
+/**
+ * Computes the rates of counters from one request to the next, so that nothing is sampled while no
+ * client polls.
+ */
 export class Rates {
   readonly #clock: Clock;
   readonly #samples = new Map<string, Sample>();
@@ -20,7 +23,10 @@ export class Rates {
     this.#clock = realTime(clock);
   }
 
-  /** Changes a second of these counters since the last sample of `key`; 0 at the first look. */
+  /**
+   * The change per second of each counter since the last sample of `key`, or 0 for the first
+   * sample.
+   */
   of(key: string, values: readonly number[]): readonly number[] {
     const now = this.#clock.now();
     const last = this.#samples.get(key);

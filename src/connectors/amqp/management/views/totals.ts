@@ -3,12 +3,12 @@ import type { Json } from './views.js';
 const DEPTHS = ['messages', 'messages_ready', 'messages_unacknowledged'];
 const COUNTERS = ['publish', 'deliver_get', 'deliver', 'ack'];
 
-/** What queues hold together, by the names of one queue's figures. */
+/** The total depths of several queues, with the field names of a single queue. */
 export function depthOf(queues: readonly Json[]): Json {
   return summed(queues, DEPTHS);
 }
 
-/** What went through queues together. */
+/** The total `message_stats` of several queues. */
 export function statsOf(queues: readonly Json[]): Json {
   return summed(
     queues.map((queue) => queue['message_stats'] as Json),

@@ -21,7 +21,10 @@ interface ConsumerPlace {
   readonly consumer: Consumer;
 }
 
-/** Counters and their rates, in the names of RabbitMQ's message_stats. Zeros are told, too: tools expect them. */
+/**
+ * Counters and their rates, in the form of RabbitMQ's `message_stats`. Zeros are included, because
+ * tools expect them.
+ */
 function messageStats(rates: Rates, key: string, counters: Readonly<Record<string, number>>): Json {
   const names = Object.keys(counters);
   const perSecond = rates.of(key, Object.values(counters));
@@ -39,7 +42,10 @@ function deliveryLimitOf({ effective }: Queue): number | 'unlimited' {
   return limit < 0 ? 'unlimited' : limit;
 }
 
-/** How the broker's objects look in the management API. Fields as RabbitMQ 3.13's, those that tools read. */
+/**
+ * Builds the management API's JSON for the broker's objects, with those fields of RabbitMQ 3.13
+ * that tools read.
+ */
 export class Views {
   readonly #context: ConnectionContext;
   readonly #rates: Rates;
@@ -49,15 +55,15 @@ export class Views {
     this.#rates = rates;
   }
 
-  /** `served`: its consumer, where it serves one alone. */
+  /** `served` is the queue's exclusive or single active consumer, if it has one. */
   queue(vhost: Vhost, queue: Queue, served?: Consumer): Json {
     const { name, durable, autoDelete, type } = queue;
     return {
       name,
       vhost: vhost.name,
-      durable: durable && queue.owner === undefined,
+      durable: durable && queue.exclusiveTo === undefined,
       auto_delete: autoDelete,
-      exclusive: queue.owner !== undefined,
+      exclusive: queue.exclusiveTo !== undefined,
       arguments: tableToJson(queue.arguments),
       type,
       node: NODE,
@@ -82,11 +88,11 @@ export class Views {
       const stats = broker.logStats(queue.channel);
       const messages = stats?.events ?? 0;
       const counters = { publish: stats?.lastSequence ?? 0, deliver_get: 0, ack: 0 };
-      return this.#figures(key, { ready: messages, unacked: 0, bytes: stats?.bytes ?? 0, counters });
+      return this.#stats(key, { ready: messages, unacked: 0, bytes: stats?.bytes ?? 0, counters });
     }
     const stats = broker.queueStats(queue.channel);
     const { delivered = 0, acknowledged = 0, sent = 0, heldDeadLetters: held = 0 } = stats ?? {};
-    return this.#figures(key, {
+    return this.#stats(key, {
       ready: (stats?.ready ?? 0) + (stats?.delayed ?? 0) - held,
       ...(isAtLeastOnce(queue.effective) && { held }),
       unacked: stats?.inFlight ?? 0,
@@ -105,7 +111,7 @@ export class Views {
     });
   }
 
-  #figures(
+  #stats(
     key: string,
     of: {
       ready: number;
@@ -157,7 +163,7 @@ export class Views {
     };
   }
 
-  /** The default exchange, which is there without being anywhere. */
+  /** The default exchange is implicit and has no entry in the virtual host. */
   defaultExchange(vhost: Vhost): Json {
     return this.exchange(vhost, {
       name: '',
@@ -273,13 +279,13 @@ export class Views {
     return [...this.#context.connections.values()].flatMap((connection) => connection.info() ?? []);
   }
 
-  /** The consumers of queues that serve one alone. */
-  servedAlone(): ReadonlyMap<Queue, Consumer> {
-    const alone = this.consumers().flatMap(({ consumer }) => {
+  /** The exclusive or single active consumer of each queue that has one. */
+  soleConsumers(): ReadonlyMap<Queue, Consumer> {
+    const sole = this.consumers().flatMap(({ consumer }) => {
       const { queue, single, exclusive } = consumer.options;
       return (single || exclusive) && consumer.active ? [[queue, consumer] as const] : [];
     });
-    return new Map(alone);
+    return new Map(sole);
   }
 
   consumers(): readonly ConsumerPlace[] {
@@ -301,14 +307,17 @@ function connectionDetails(info: ConnectionInfo): Json {
   return { name: connectionName(info), peer_host: info.peerHost, peer_port: info.peerPort };
 }
 
-/** What names a binding among those of the same ends: its key, and a digest of its arguments. */
+/**
+ * Identifies a binding among those with the same source and destination: its routing key and a
+ * digest of its arguments.
+ */
 export function propertiesKey(vhost: string, binding: Binding): string {
   const key = encodeURIComponent(binding.routingKey).replaceAll('~', '%7E');
   if (binding.arguments.size === 0) return key === '' ? '~' : key;
   return `${key}~${bindingKey(vhost, binding).split('/').at(-1) ?? ''}`;
 }
 
-/** Every queue's binding to the default exchange, which nobody made. */
+/** The implicit binding of a queue to the default exchange. */
 export function defaultBinding(queue: Queue): Binding {
   return {
     source: '',

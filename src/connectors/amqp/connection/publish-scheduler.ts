@@ -1,11 +1,11 @@
 import { LinkedList } from '../../../base/linked-list.js';
 
 /**
- * Lets connections that publish faster than the broker reads take turns, one in each iteration of the event loop. Node.js would
- * read 2 MiB from each of them in an iteration, far more than consumers are sent, so queues would grow although their consumers
- * could keep up (ADR-0046).
+ * Resumes connections that publish faster than the broker reads in round-robin order, one in each
+ * iteration of the event loop. Node.js would read 2 MiB from each of them in an iteration, far more
+ * than consumers are sent, so queues would grow although their consumers could keep up (ADR-0046).
  */
-export class PublishTurns {
+export class PublishScheduler {
   readonly #waiting = new LinkedList<() => void>();
   #iteration = 0;
   #isScheduled = false;
@@ -16,7 +16,7 @@ export class PublishTurns {
     return this.#iteration;
   }
 
-  /** Calls `resume` once the connections that were already waiting have had their turn. */
+  /** Calls `resume` after the connections that were already waiting have been resumed. */
   wait(resume: () => void): void {
     this.#waiting.push(resume);
     this.#schedule();
