@@ -5,7 +5,7 @@ import { dropAckedMessages } from './publisher/acked-messages.js';
 import type { GcpServices } from './services.js';
 import { Expiration } from './subscriber/expiration.js';
 
-/** Lets go of what has expired, now and then. */
+/** Periodically removes expired subscriptions, snapshots, logs and messages. */
 export class Cleanup {
   readonly #services: GcpServices;
   readonly #expiration: Expiration;
@@ -28,7 +28,7 @@ export class Cleanup {
     });
   }
 
-  /** This node also sweeps the snapshots and the logs of deleted topics. */
+  /** Makes this node also sweep expired snapshots and the logs of deleted topics. */
   lead(): void {
     this.#leads = true;
   }
@@ -38,7 +38,7 @@ export class Cleanup {
     this.#expiration.renew();
   }
 
-  /** Partitions may have moved. */
+  /** Called when partitions may have moved between nodes. */
   placed(): void {
     this.#expiration.placed();
   }
@@ -58,7 +58,7 @@ export class Cleanup {
       if (this.#leads) await deleteAbandonedLogs(this.#services);
       if (!config.keepAcked) await dropAckedMessages(this.#services);
     } catch (caught) {
-      // Tried again the next time.
+      // The next run tries again.
       log.warn('Failed to remove expired Pub/Sub subscriptions, snapshots, logs or messages', {
         error: String(caught),
       });

@@ -39,7 +39,7 @@ describe('settings of Pub/Sub', () => {
     ['pushAllow', ['*', 'hooks.example.com,10.1.0.0/16', 'loopback'], ['10.0.0.0/33', 'a b', 5]],
     ['pushAllowHttp', [true], ['yes', 1]],
     ['advertisedEndpoint', ['', 'pubsub.example.com:8085'], [5]],
-  ])('%s takes what makes sense, and nothing else', (name, good, bad) => {
+  ])('%s accepts valid values and rejects others', (name, good, bad) => {
     for (const value of good) expect(v.is(gcpConfigSchema, { [name]: value }), String(value)).toBe(true);
     for (const value of bad) expect(v.is(gcpConfigSchema, { [name]: value }), String(value)).toBe(false);
   });

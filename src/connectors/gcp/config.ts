@@ -97,38 +97,49 @@ export const gcpConfigSchema = v.object({
 
 export type GcpConfig = v.InferOutput<typeof gcpConfigSchema>;
 
-/** Bounds that are no settings. */
+/** Limits that are not configurable. */
 export const GCP_LIMITS = {
   /** Messages of one Publish request. */
   publishMessagesMax: 1000,
-  /** How far above `maxMessageBytes` the transport reads, so that the answer is INVALID_ARGUMENT and not the transport's. */
+  /**
+   * The transport accepts this much more than `maxMessageBytes`, so that an oversized request gets
+   * Pub/Sub's INVALID_ARGUMENT instead of a transport error.
+   */
   receiveMarginBytes: 2 * 1024 * 1024,
   attributesMax: 100,
   attributeKeyBytesMax: 256,
   attributeValueBytesMax: 1024,
   orderingKeyBytesMax: 1024,
-  /** A response with several messages; one larger message still passes. Bare gRPC clients take 4 MiB. */
+  /**
+   * The maximum size of a response with several messages. A larger message is sent on its own.
+   * Plain gRPC clients accept 4 MiB.
+   */
   responseBytes: 3_500_000,
   pullMessagesMax: 1000,
-  /** How long an unary Pull waits for a first message. */
+  /** How long a unary Pull waits for its first message. */
   pullWaitMs: 4000,
   /** How long before the client's own deadline an empty answer goes out. */
   pullDeadlineMarginMs: 250,
   ackDeadlineSecondsMin: 10,
   ackDeadlineSecondsMax: 600,
-  /** Bodies handed to one stream ahead of the peer's reading. */
+  /** The body bytes that may be dispatched to one stream before its client has read them. */
   streamWindowBytes: 8 * 1024 * 1024,
-  /** Unacknowledged bodies on one stream when the client set no bound. */
+  /** The unacknowledged body bytes on one stream, if the client sets no limit. */
   streamOutstandingBytes: 100 * 1024 * 1024,
   pageSizeMax: 1000,
   pageSizeDefault: 100,
-  /** Clients that confirm what they receive have done so within this time. */
+  /** A client that confirms receipt, by extending the message lease, does so within this time. */
   confirmMs: 2000,
-  /** What is left of the lease of a message that the client of an ended stream cannot have seen. */
+  /**
+   * When a stream ends, the leases of the messages that its client has not seen are shortened to
+   * this.
+   */
   unseenLeaseMs: 1000,
-  /** Looks for expired leases of a subscription's streams are at least so far apart. */
-  lookMs: 250,
-  /** Time between looks for expired snapshots and subscriptions. */
+  /**
+   * The minimum interval between two checks for expired message leases of a subscription's streams.
+   */
+  leaseCheckMs: 250,
+  /** The interval between sweeps for expired snapshots and subscriptions. */
   tidyMs: 60_000,
   /** How long a topic's log keeps every message when `keepAcked` is off, so that live readers of other protocols miss none. */
   ackedKeptMs: 60_000,

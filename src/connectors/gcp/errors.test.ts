@@ -21,26 +21,26 @@ describe('errors', () => {
   it.each(rows)('%s is status %d', (kind, code) => {
     const { code: answered, details } = statusOf(new BrokerError(kind, 'why'));
     expect(answered).toBe(code);
-    // Who a caller is, is said in Google's words.
+    // Authentication errors use Google's fixed text.
     if (kind !== 'unauthenticated') expect(details).toBe('why');
   });
 
-  it('know every kind', () => {
+  it('have a status for every kind', () => {
     expect(rows.map(([kind]) => kind).sort()).toEqual(Object.keys(GCP_STATUS).sort());
   });
 
-  it('never show what went wrong inside', () => {
+  it('never reveal the text of an internal error', () => {
     expect(statusOf(new TypeError('secret path'))).toEqual({
       code: status.INTERNAL,
       details: 'Internal error',
     });
   });
 
-  it('of other codes pass', () => {
+  it('keep an explicit status code', () => {
     expect(statusOf(new StatusError(status.ABORTED, 'again')).code).toBe(status.ABORTED);
   });
 
-  it('that close a stream on purpose say both sentences clients look for', () => {
+  it('for an intended stream close contain both phrases that clients match', () => {
     const { code, details } = statusOf(STREAM_CLOSED);
     expect(code).toBe(status.UNAVAILABLE);
     expect(details).toContain(

@@ -19,7 +19,7 @@ export const GCP_STATUS: GrpcErrorTable = {
   internal: status.INTERNAL,
 };
 
-/** A status that stands for no kind of broker error. */
+/** A gRPC status that has no matching kind of broker error. */
 export class StatusError extends Error {
   readonly status: GrpcStatus;
 
@@ -47,15 +47,15 @@ export function statusOf(caught: unknown): GrpcStatus {
 }
 
 /**
- * How every stream that the server ends on purpose is closed: clients match one or the other sentence (Google's own, and
- * the specification's) to tell it from a failure, and open a new stream.
+ * The status of every stream that the server closes on purpose. Clients match either Google's
+ * phrase or the specification's to tell it from a failure, and then open a new stream.
  */
 export const STREAM_CLOSED = new StatusError(
   status.UNAVAILABLE,
   'The StreamingPull stream closed for an expected reason and should be recreated: the stream has been closed.',
 );
 
-// Google's sentences, for those who match them.
+// Uses Google's exact text, because some clients match it.
 
 export function resourceNotFound(id: string): BrokerError {
   return new BrokerError('not-found', `Resource not found (resource=${nameOfKey(id)}).`);
@@ -68,7 +68,10 @@ export function resourceExists(id: string): BrokerError {
   );
 }
 
-/** What a failed creation says: that another one was faster is no news about registry versions. */
+/**
+ * Replaces the registry's version conflict, after a concurrent creation, with Google's
+ * ALREADY_EXISTS text.
+ */
 export function creationError(caught: unknown, id: string): unknown {
   return caught instanceof BrokerError && caught.kind === 'already-exists' ? resourceExists(id) : caught;
 }
@@ -81,7 +84,7 @@ export function precondition(details: string): BrokerError {
   return new BrokerError('precondition', details);
 }
 
-/** Pull and StreamingPull on a subscription that is pushed. */
+/** The error for Pull or StreamingPull on a push subscription. */
 export function notPullable(): BrokerError {
   return precondition('This method is not supported for this subscription type.');
 }

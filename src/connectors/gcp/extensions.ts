@@ -3,40 +3,45 @@ import type { Subscription, Topic } from './wire/gen/google/pubsub/v1/pubsub_pb.
 import type { PublishedMessage } from './wire/publish.js';
 
 /**
- * Where schemas, push and message transforms take part in the life of topics, subscriptions and messages. Each adds its steps
- * when the connector is put together; the operations run them in that order.
+ * The hooks through which schemas, push and message transforms check resources and process
+ * messages. Each feature adds its steps when the connector is constructed, and the operations run
+ * them in that order.
  */
 export interface Extensions {
   readonly topicChecks: ResourceCheck<Topic>[];
   readonly subscriptionChecks: ResourceCheck<Subscription>[];
-  /** Run by Publish on topics that have schema settings or message transforms, and on no other. */
+  /** Publish runs these only for topics that have schema settings or message transforms. */
   readonly publishSteps: PublishStep[];
-  /** Run on what Pull, StreamingPull and push hand out of subscriptions that have message transforms, and of no other. */
+  /** Pull, StreamingPull and push run these only for subscriptions that have message transforms. */
   readonly deliverySteps: DeliveryStep[];
 }
 
 /**
- * Checks a resource that is about to be stored, after the connector's own checks. `before` is what is stored now; undefined
- * when it is being created. Throws what the call is answered with.
+ * Checks a resource before it is stored, after the connector's own checks. `before` is the stored
+ * resource, or undefined on creation. An error that it throws becomes the call's status.
  */
 export type ResourceCheck<T> = (resource: T, before: T | undefined) => void | Promise<void>;
 
 /**
- * Checks or changes the messages of one Publish; throws to refuse them all. Undefined in the place of a message drops it: it
- * gets an id and is stored nowhere. The result has one place for each message.
+ * Checks or changes the messages of one Publish, or throws to refuse them all. The result has one
+ * element for each message. An undefined element drops that message, which gets an id but is not
+ * stored.
  */
 export type PublishStep = (
   topic: TopicInfo,
   messages: readonly (PublishedMessage | undefined)[],
 ) => readonly (PublishedMessage | undefined)[] | Promise<readonly (PublishedMessage | undefined)[]>;
 
-/** A message as it is handed out: its body, and a PubsubMessage without data, encoded (see `wire/message-fields.ts`). */
+/**
+ * A message as it is delivered: its body, and an encoded PubsubMessage without data (see
+ * `wire/message-fields.ts`).
+ */
 export interface HandedMessage {
   readonly data: Uint8Array;
   readonly fields: Uint8Array;
 }
 
-/** 'drop' acknowledges the message instead of handing it out, 'refuse' gives it back as a nack does. */
+/** `drop` acknowledges the message instead of delivering it. `refuse` requeues it like a nack. */
 export type DeliveryVerdict = HandedMessage | 'drop' | 'refuse';
 
 export type DeliveryStep = (

@@ -15,7 +15,7 @@ import { checkTransforms } from './transforms/transform-check.js';
 import { transformDelivered, transformPublished } from './transforms/transform-steps.js';
 import { unaryHandlers } from './requests/unary.js';
 
-/** What takes part in the life of topics, subscriptions and messages without being a part of their operations. */
+/** Wires schemas, push delivery and message transforms into the connector. */
 export class Features {
   readonly #schemas: SchemaStore;
   readonly #signer: TokenSigner;
@@ -33,7 +33,7 @@ export class Features {
       checkTransforms(this.#sandbox),
     );
     extensions.subscriptionChecks.push(checkPush(config.pushAllowHttp), checkTransforms(this.#sandbox));
-    // What subscribers get is what the schema was asked about.
+    // Transforms run first, so that the schema validates what subscribers will get.
     extensions.publishSteps.push(
       transformPublished(this.#sandbox, config.maxMessageBytes),
       validatePublished(this.#schemas, catalog.projects),
@@ -51,17 +51,17 @@ export class Features {
     return unaryHandlers({ ...services, sandbox: this.#sandbox }, 'transform', TRANSFORM_OPERATIONS);
   }
 
-  /** Documents beside the API. `scheme` is that of the listener. */
+  /** The documents that are served beside the API, by path. `scheme` is the listener's. */
   pages(scheme: 'http' | 'https'): ReadonlyMap<string, Page> {
     return keyPages(this.#signer, scheme);
   }
 
-  /** Begins what works by itself. */
+  /** Starts the push workers. */
   start(): void {
     this.#push.start();
   }
 
-  /** Partitions may have moved. */
+  /** Called when partitions may have moved between nodes. */
   placed(): void {
     this.#push.placed();
   }
@@ -71,7 +71,7 @@ export class Features {
     this.#push.restart();
   }
 
-  /** Begins nothing more, and waits for what is under way, `graceMs` at most. */
+  /** Starts no new pushes, and waits at most `graceMs` for the running ones. */
   async drain(graceMs: number): Promise<void> {
     await this.#push.drain(graceMs);
   }
@@ -83,7 +83,7 @@ export class Features {
     await Promise.all([this.#push.stop(), this.#sandbox.stop()]);
   }
 
-  /** Live figures, for the connector's status. */
+  /** Current stats for the connector's status. */
   counters(): Readonly<Record<string, number>> {
     const { acknowledged, refused, failed } = this.#push.counters;
     return {

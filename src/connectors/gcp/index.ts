@@ -56,8 +56,8 @@ import { Projects } from './names/projects.js';
 export { gcpConfigSchema, type GcpConfig } from './config.js';
 
 /**
- * Google Cloud Pub/Sub over gRPC. The fan-out of all topics is set here already and not at `start`, so that what other
- * connectors append in between reaches the subscriptions; the broker has been recovered before.
+ * Creates the Pub/Sub connector from a recovered broker. The fan-out of all topics is set here
+ * instead of in `start`, so that what other connectors append in between reaches the subscriptions.
  */
 export function createGcpConnector(
   context: ConnectorContext,
@@ -106,7 +106,7 @@ class GcpConnector implements ListeningConnector {
   readonly #rest: RestServer;
   readonly #routed: RoutedCalls;
   readonly #cleanup: Cleanup;
-  /** What ends each open stream of reflection. */
+  /** A function for each open reflection stream that ends it. */
   readonly #reflections = new Set<() => void>();
   #addresses: Promise<readonly Address[]> | undefined;
   #unwatch: (() => void) | undefined;
@@ -185,7 +185,7 @@ class GcpConnector implements ListeningConnector {
     this.#served.push({ service, definition, handlers });
   }
 
-  /** Serves reflection of all services there are. Like on the native port it is open to everyone. */
+  /** Serves gRPC reflection for all services. As on the native port, it needs no authentication. */
   #reflect(): void {
     const files = (): readonly DescFile[] => reflectedFiles(this.#served.map(({ service }) => service.file));
     const handlers = reflectionHandlers(files, (end) => {
@@ -229,7 +229,8 @@ class GcpConnector implements ListeningConnector {
     const pushed = this.#features.drain(graceMs);
     this.#rest.drain();
     for (const end of this.#reflections) end();
-    // Open streams would last for the whole grace. Their clients look for another server at once.
+    // Open streams would otherwise last for the whole grace period. Ending them makes their clients
+    // reconnect at once.
     this.#services.subscriptions.endWaits();
     this.#routed.drain();
     await Promise.all([drained, pushed]);
@@ -334,7 +335,7 @@ class GcpConnector implements ListeningConnector {
       this.#cleanup.placed();
       messageIds.prepare?.();
     });
-    // Dead letters cannot wait for ids.
+    // Reserve ids now, because the dead-letter router is synchronous and cannot wait for them.
     messageIds.prepare?.();
     await this.#routed.start();
     const port = await this.#listener.listen();

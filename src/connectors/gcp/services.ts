@@ -14,7 +14,7 @@ import type { Snapshots } from './registry/snapshots.js';
 import type { Subscriptions } from './subscriber/subscriptions.js';
 import type { MessageEvents } from '../../core/ports/observer.js';
 
-/** What happened since the start; plain numbers, read at scrape time. */
+/** Totals since the start, which are read when metrics are scraped. */
 export interface GcpCounters {
   calls: number;
   errors: number;
@@ -29,11 +29,11 @@ export interface GcpServices {
   /** For calls to which no operation applies the test API's faults by itself. */
   readonly brokerWithFaults: Broker;
   readonly events: MessageEvents;
-  /** Absent: the test API is off. */
+  /** Absent when the test API is off. */
   readonly faults?: Faults | undefined;
-  /** Undefined: this node has all channels. */
+  /** Undefined when all channels are on this node. */
   readonly placement: Placement | undefined;
-  /** Who asks, as the access rules see it; undefined when there are none. */
+  /** The caller, for the access rules. Undefined when there are no rules. */
   readonly client: Client | undefined;
   readonly clock: Clock;
   readonly ids: IdSource;

@@ -23,10 +23,10 @@ export const stored: StoredData<{
 
   // A subscription's queue is in the partition of its topic's log.
   placement(registry) {
-    const sites = new Map<ChannelName, { readonly log: ChannelName }>();
+    const targets = new Map<ChannelName, { readonly log: ChannelName }>();
     for (const { key, value } of registry.list<SubscriptionRecord>(SUBSCRIPTION_KIND))
-      if (value.topicId !== '') sites.set(subscriptionChannel(key), { log: topicChannel(value.topicId) });
-    return (kind, channel) => (kind === 'queue' ? sites.get(channel) : undefined);
+      if (value.topicId !== '') targets.set(subscriptionChannel(key), { log: topicChannel(value.topicId) });
+    return (kind, channel) => (kind === 'queue' ? targets.get(channel) : undefined);
   },
 
   // A dead letter for a topic has to reach the topic's subscriptions.

@@ -69,7 +69,7 @@ const REPORTS: readonly Report[] = [
     'the name may stand in the path, the body, or both',
     'google-cloud-php 5533; gcloud (Dart) 65, 66',
     wire('rest', 'takes the name of what changes from the path, the body or both'),
-    ['src/connectors/gcp/rest/request-reader.test.ts', 'may name in the body what the path names'],
+    ['src/connectors/gcp/rest/request-reader.test.ts', "may repeat the path's name in the body"],
   ],
   [
     'every field that can change is known to a mask',
@@ -79,11 +79,8 @@ const REPORTS: readonly Report[] = [
   [
     'the whole language of filters is read',
     'google-cloud-go 9015, 14497',
-    ['src/connectors/gcp/messages/filter.test.ts', 'means what its parts mean'],
-    [
-      'src/connectors/gcp/messages/filter.test.ts',
-      'whatever the text, is compiled or refused with invalid-argument',
-    ],
+    ['src/connectors/gcp/messages/filter.test.ts', 'combine the results of their parts'],
+    ['src/connectors/gcp/messages/filter.test.ts', 'compile any text or refuse it with invalid-argument'],
   ],
   [
     'a filter never changes',

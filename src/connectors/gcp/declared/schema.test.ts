@@ -21,7 +21,7 @@ function mismatches({ fields }: MapForm, message: DescMessage): string[] {
   return [...listed.filter((name) => !real.includes(name)), ...mistakenForTypos, ...nested];
 }
 
-it('lists only fields of the Pub/Sub API, and takes none of its other fields for a typo', () => {
+it('lists only fields of the Pub/Sub API, and reports none of its other fields as a typo', () => {
   expect([
     ...mismatches(TOPIC_FORM, TopicSchema),
     ...mismatches(SUBSCRIPTION_FORM, SubscriptionSchema),

@@ -22,7 +22,7 @@ type Fields = Readonly<Record<string, Form>>;
 /** A protobuf message in JSON, whose fields have a camelCase and a snake_case name. The operations check unlisted fields. */
 function message(fields: Fields): MapForm {
   const snakeCase = Object.entries(fields).map(
-    ([name, form]) => [name.replace(/[A-Z]/g, (letter) => `_${letter.toLowerCase()}`), form] as const,
+    ([name, form]) => [name.replace(/[A-Z]/g, (char) => `_${char.toLowerCase()}`), form] as const,
   );
   return { fields: { ...fields, ...Object.fromEntries(snakeCase) }, others: 'any' };
 }

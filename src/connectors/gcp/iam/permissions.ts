@@ -1,7 +1,10 @@
 import type { Access } from '../../../core/access/resource.js';
 import type { Collection } from '../names/resource-names.js';
 
-/** What a permission of Google's stands for here; `sight`: any right will do. */
+/**
+ * The access that a Google permission corresponds to. `sight` is satisfied by any access to the
+ * resource.
+ */
 export type Meaning = Access | 'sight';
 
 const OF_ALL = {
@@ -14,7 +17,10 @@ const OF_ALL = {
   update: 'write',
 } as const;
 
-/** Google's permissions on each kind of resource, without `pubsub.{collection}.` before them, as the rules for the methods have them. */
+/**
+ * Google's permissions for each kind of resource, without the prefix `pubsub.{collection}.`. They
+ * mirror the access that each method needs.
+ */
 const PERMISSIONS: Readonly<Record<Collection, Readonly<Record<string, Meaning>>>> = {
   topics: {
     ...OF_ALL,
@@ -35,7 +41,7 @@ const PERMISSIONS: Readonly<Record<Collection, Readonly<Record<string, Meaning>>
   },
 };
 
-/** Undefined: no permission on resources of this kind. */
+/** Returns undefined if this kind of resource has no such permission. */
 export function meaningOf(collection: string, permission: string): Meaning | undefined {
   const [service, kind = '', verb = '', ...rest] = permission.split('.');
   if (service !== 'pubsub' || kind !== collection || rest.length > 0) return undefined;

@@ -8,7 +8,7 @@ import { missingResource, type Collection } from '../names/resource-names.js';
 import { KINDS, type Projects } from '../names/projects.js';
 import { PolicySchema, type Policy } from '../wire/gen/google/iam/v1/policy_pb.js';
 
-/** The etag of a policy that nobody set, as Google's. */
+/** The etag that Google returns when no policy has been set. */
 const EMPTY_ETAG = Buffer.from('ACAB', 'base64');
 
 interface PolicyRecord {
@@ -27,7 +27,7 @@ export function policyKey(
   return `${kind}/${id}`;
 }
 
-/** A policy that was set, or the empty one. `version`: of its registry entry. */
+/** Returns the stored policy, or an empty one, with the version of its registry entry. */
 export function policyOf(broker: Broker, key: string): { readonly policy: Policy; readonly version: number } {
   const entry = broker.registry.get<PolicyRecord>(POLICY_KIND, key);
   if (entry === undefined) return { policy: create(PolicySchema, { etag: EMPTY_ETAG }), version: 0 };
@@ -35,7 +35,9 @@ export function policyOf(broker: Broker, key: string): { readonly policy: Policy
   return { policy, version: entry.version };
 }
 
-/** Stores a policy in place of `version`; gives it with its new etag. */
+/**
+ * Stores a policy if the registry entry still has `version`. Returns the policy with its new etag.
+ */
 export async function storePolicy(
   broker: Broker,
   key: string,
@@ -53,7 +55,7 @@ export async function storePolicy(
   return stored;
 }
 
-/** The change that takes a resource's policy with it. */
+/** The changes that remove a resource's policy when the resource is deleted. */
 export function forgetPolicy(broker: Broker, collection: Collection, id: string): Change[] {
   const key = `${collection}/${id}`;
   return broker.registry.get(POLICY_KIND, key) === undefined

@@ -78,7 +78,7 @@ describe('filters', () => {
     expect(() => compileFilter(filter)).toThrow(BrokerError);
   });
 
-  it('whatever the text, is compiled or refused with invalid-argument', () => {
+  it('compile any text or refuse it with invalid-argument', () => {
     const piece = fc.constantFrom(
       'attributes',
       '.',
@@ -108,7 +108,7 @@ describe('filters', () => {
     );
   });
 
-  it('means what its parts mean', () => {
+  it('combine the results of their parts', () => {
     interface Part {
       readonly text: string;
       readonly holds: boolean;

@@ -14,7 +14,7 @@ import { GCP_LIMITS } from '../config.js';
  */
 export type AttributeFilter = (attributes: ReadonlyMap<string, string>) => boolean;
 
-/** Parentheses and negations inside each other; keeps the parser's own stack small. */
+/** The maximum nesting of parentheses and negations, which bounds the parser's recursion. */
 const DEPTH_MAX = 64;
 
 /** Compiles a filter; '' matches everything. Throws `invalid-argument`. */

@@ -23,7 +23,7 @@ export const GCP_VIEW: ProtocolView = {
   deliveryLimitTerm: 'maxDeliveryAttempts',
 };
 
-/** What the settlements mean with which a subscription's transform keeps a message from its subscribers. */
+/** How message events report a message that a subscription's transform dropped or failed on. */
 export const TRANSFORM_REPORTS: Readonly<Record<'drop' | 'refuse', SettleReport>> = {
   drop: { event: 'dropped', reason: "the subscription's transform dropped it" },
   refuse: { reason: "the subscription's transform failed" },

@@ -15,7 +15,7 @@ import { attributeView } from '../wire/attribute-view.js';
 import { decodeMessageFields, encodeMessageFields } from '../wire/message-fields.js';
 
 /** Begins the names of the attributes that Pub/Sub adds to a dead letter. */
-const MARKER = 'CloudPubSubDeadLetterSource';
+const SOURCE_PREFIX = 'CloudPubSubDeadLetterSource';
 
 /** The messages of Pub/Sub subscriptions. A redriven message keeps its id and loses its dead-letter attributes. */
 export function pubsubFormat(projects: Projects): MessageFormat {
@@ -30,14 +30,15 @@ export function pubsubFormat(projects: Projects): MessageFormat {
         attributes,
         groupId: orderingKey || undefined,
         properties: { publishTime: new Date(publishTime).toISOString() },
-        deadLetter: markedOrigin(projects, attributes) ?? deadLetterOf(browsed, queue, 'its delivery limit'),
+        deadLetter:
+          originFromAttributes(projects, attributes) ?? deadLetterOf(browsed, queue, 'its delivery limit'),
       };
     },
     rewrite(browsed, { shown, edit }) {
-      if (edit === undefined && !shown.attributes.has(`${MARKER}Subscription`)) return undefined;
+      if (edit === undefined && !shown.attributes.has(`${SOURCE_PREFIX}Subscription`)) return undefined;
       const body = edit?.body ?? shown.body;
       const attributes = new Map(
-        [...(edit?.attributes ?? shown.attributes)].filter(([name]) => !name.startsWith(MARKER)),
+        [...(edit?.attributes ?? shown.attributes)].filter(([name]) => !name.startsWith(SOURCE_PREFIX)),
       );
       if (edit !== undefined) checkEdit(body, attributes);
       const fields = decodeMessageFields(deliveredFields('', browsed));
@@ -57,11 +58,11 @@ export function pubsubFormat(projects: Projects): MessageFormat {
   };
 }
 
-function markedOrigin(projects: Projects, attributes: Tags): DeadLetterOrigin | undefined {
-  const id = attributes.get(`${MARKER}Subscription`);
+function originFromAttributes(projects: Projects, attributes: Tags): DeadLetterOrigin | undefined {
+  const id = attributes.get(`${SOURCE_PREFIX}Subscription`);
   if (id === undefined) return undefined;
-  const count = Number(attributes.get(`${MARKER}DeliveryCount`));
-  const project = attributes.get(`${MARKER}SubscriptionProject`) ?? '';
+  const count = Number(attributes.get(`${SOURCE_PREFIX}DeliveryCount`));
+  const project = attributes.get(`${SOURCE_PREFIX}SubscriptionProject`) ?? '';
   const origin = {
     reason: 'it reached maxDeliveryAttempts',
     deliveryCount: Number.isInteger(count) ? count : undefined,

@@ -6,7 +6,7 @@ import type { Change, RegistryEntry, RegistryView } from '../../../core/registry
 import { MessageIdBlocks } from './message-id-blocks.js';
 import { MessageIds } from './message-ids.js';
 
-/** A registry of one entry, whose changes take a while. */
+/** A registry with one entry, whose changes are asynchronous. */
 class Store {
   isDown = false;
   #entry: RegistryEntry | undefined;
@@ -14,7 +14,7 @@ class Store {
 
   async change([change]: readonly Change[]): Promise<readonly number[]> {
     await Promise.resolve();
-    if (this.isDown || change?.do !== 'put') throw new BrokerError('unavailable', 'no home');
+    if (this.isDown || change?.do !== 'put') throw new BrokerError('unavailable', 'no controller');
     const version = this.#entry?.version ?? 0;
     if (change.expected !== version) throw new BrokerError('precondition', 'another version');
     this.#entry = { ...change, version: version + 1 };
@@ -22,7 +22,7 @@ class Store {
   }
 }
 
-it('nodes that mint in the same millisecond have ids of their own, rising, behind those of one machine', async () => {
+it('nodes that mint in the same millisecond get distinct, rising ids above those of a single node', async () => {
   const clock = new ManualClock();
   const before = new MessageIds(clock, new SeededIds(1)).next();
   const store = new Store();
@@ -42,7 +42,7 @@ it('nodes that mint in the same millisecond have ids of their own, rising, behin
   for (const own of minted) expect([...own].sort()).toEqual(own);
 });
 
-it('without a home a node uses up its block, and has no ids until there is one again', async () => {
+it('without the controller, a node uses up its block and has no ids until the controller returns', async () => {
   const store = new Store();
   const ids = new MessageIdBlocks(store, new ManualClock(), 4);
   await ids.ready(1);

@@ -3,12 +3,12 @@ import type { Broker } from '../../../core/broker-api.js';
 import { BrokerError } from '../../../core/errors.js';
 import type { MessageIdSource } from './message-ids.js';
 
-/** Registry entry of the last block that a node took. */
+/** The registry entry of the last block that any node reserved. */
 const BLOCK_KIND = 'gcp.id-block';
 const BLOCK_KEY = 'messages';
-/** Digits of an id behind those of its block. */
+/** The number of digits that follow the block number in an id. */
 const PLACE_DIGITS = 7;
-/** Times that another node may be faster. */
+/** The maximum number of attempts when other nodes reserve blocks at the same time. */
 const ATTEMPTS_MAX = 100;
 
 interface BlockRecord {
@@ -16,28 +16,33 @@ interface BlockRecord {
 }
 
 /**
- * Message ids of a node among others: 17 digits, rising, from blocks that it takes through the registry, so that no two nodes have
- * the same. A block's number is at least the next second of the clock: its ids lie behind those that one machine has minted.
+ * Message ids in a cluster: 17 digits, rising, from blocks that each node reserves through the
+ * registry, so that no two nodes mint the same id. A block's number is at least the next Unix
+ * second, so its ids are higher than any that `MessageIds` minted on a single node.
  */
 export class MessageIdBlocks implements MessageIdSource {
   readonly #broker: Pick<Broker, 'registry' | 'change'>;
   readonly #clock: Clock;
   readonly #size: number;
-  /** The one in use, and the next. */
+  /** The current block and the next one. */
   readonly #blocks: number[] = [];
   #used = 0;
   #taking: Promise<void> | undefined;
 
-  /** `size`: ids of a block. */
+  /** `size` is the number of ids in a block. */
   constructor(broker: Pick<Broker, 'registry' | 'change'>, clock: Clock, size = 10 ** PLACE_DIGITS) {
     this.#broker = broker;
     this.#clock = clock;
     this.#size = size;
   }
 
-  /** Takes a block when half of the last one is used, so that nobody has to wait for it. */
+  /**
+   * Reserves the next block once half of the current one is used, so that no publish has to wait
+   * for it.
+   */
   prepare(): void {
-    // Tried again with the next id; who cannot do without hears of it by `ready`.
+    // The next id retries after a failure. A caller that needs the block gets the error from
+    // `ready`.
     if (this.#left() <= this.#size / 2) this.#take().catch(() => undefined);
   }
 
@@ -63,11 +68,11 @@ export class MessageIdBlocks implements MessageIdSource {
   }
 
   #take(): Promise<void> {
-    this.#taking ??= this.#claim().finally(() => (this.#taking = undefined));
+    this.#taking ??= this.#reserve().finally(() => (this.#taking = undefined));
     return this.#taking;
   }
 
-  async #claim(): Promise<void> {
+  async #reserve(): Promise<void> {
     for (let attempt = 0; attempt < ATTEMPTS_MAX; attempt++) {
       const last = this.#broker.registry.get<BlockRecord>(BLOCK_KIND, BLOCK_KEY);
       const block = Math.max(last?.value.block ?? 0, Math.floor(this.#clock.now() / 1000)) + 1;

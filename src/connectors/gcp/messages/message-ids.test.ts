@@ -3,7 +3,7 @@ import { ManualClock } from '../../../base/clock.js';
 import { SeededIds } from '../../../base/ids.js';
 import { MessageIds } from './message-ids.js';
 
-it('message ids have 17 digits and rise, also when the clock stands or goes back', () => {
+it('message ids have 17 digits and rise, even when the clock stops or goes back', () => {
   const clock = new ManualClock(1_700_000_000_000);
   const ids = new MessageIds(clock, new SeededIds(1));
   const minted = Array.from({ length: 5000 }, (_, i) => {

@@ -2,16 +2,20 @@ import type { Clock } from '../../../base/clock.js';
 import type { IdSource } from '../../../base/ids.js';
 
 export interface MessageIdSource {
-  /** Gets ready for what may come, without anybody waiting. */
+  /** Reserves ids in the background. */
   prepare?(): void;
-  /** Undefined, mostly: `next` has that many. Else resolves when it has. */
+  /**
+   * Returns undefined if `count` ids are available, and otherwise a promise that resolves when they
+   * are.
+   */
   ready?(count: number): Promise<void> | undefined;
   next(): string;
 }
 
 /**
- * Mints message ids: 17 digits as Google's, strictly rising. Sixteen of them are the microseconds of the clock (pushed on
- * when more than a thousand a millisecond are minted), the last is drawn once per process.
+ * Mints strictly rising message ids of 17 digits, like Google's. The first sixteen are the clock's
+ * microseconds, advanced when more than 1,000 ids are minted in a millisecond. The last digit is
+ * random for each process.
  */
 export class MessageIds implements MessageIdSource {
   readonly #clock: Clock;

@@ -29,7 +29,7 @@ function published(
   return outgoingMessages({ channel, messages: view.messages, messageIds, publishTime });
 }
 
-/** What a stored message of these parts looks like. */
+/** Builds a stored message from these parts. */
 function stored(parts: Partial<StoredMessage>): StoredMessage {
   return {
     id: 'gcp.orders-1',
@@ -86,7 +86,7 @@ describe('a published message', () => {
     expect(translateOrigin(plain?.origin?.bytes ?? new Uint8Array(0)).tags.has(ORDERING_KEY_TAG)).toBe(false);
   });
 
-  it('cannot forge the reserved tags; names like them are free', () => {
+  it('cannot forge the reserved tags, but may use similar names', () => {
     const attributes = {
       [MESSAGE_ID_TAG]: 'forged',
       [PUBLISH_TIME_TAG]: 'forged',
@@ -99,7 +99,7 @@ describe('a published message', () => {
     expect(Object.fromEntries(kept)).toEqual({ _pubsub_other: 'x', _p: 'y' });
   });
 
-  it('goes out as it came in', () => {
+  it('is delivered as it was published', () => {
     const [message] = published([{ attributes: { k: 'v' }, orderingKey: 'key' }]);
     const origin = message?.origin;
     const out = stored({ origin });

@@ -32,7 +32,7 @@ const ID_AND_HEADERS_BYTES = 25;
 export interface PublishBatch {
   readonly channel: ChannelName;
   readonly messages: readonly PublishedMessage[];
-  /** One a message. */
+  /** One for each message. */
   readonly messageIds: readonly string[];
   /** Unix ms. */
   readonly publishTime: number;
@@ -62,7 +62,7 @@ export function outgoingMessages(
   });
 }
 
-/** The neutral reading of origin bytes. */
+/** Translates origin bytes to the view that other protocols get. */
 export function translateOrigin(origin: Uint8Array): NeutralView {
   const fields = decodeMessageFields(origin);
   const tags = new Map(fields.attributes);
@@ -116,7 +116,10 @@ function attributeBytes(attributes: readonly AttributeView[]): number {
   return bytes;
 }
 
-/** The three reserved tags are the server's to set: a client's attributes of these names are dropped. */
+/**
+ * Only the server may set the three reserved tags, so a client's attributes with these names are
+ * dropped.
+ */
 function isOwnAttribute({ key }: AttributeView): boolean {
   if (key.length < RESERVED_PREFIX.length || key[0] !== RESERVED_PREFIX[0]) return true;
   return !RESERVED_TAGS.has(Buffer.from(key).toString());

@@ -4,13 +4,13 @@ import { deliveredFields } from './message-mapping.js';
 import type { SubscriptionInfo } from '../registry/records.js';
 import type { GcpServices } from '../services.js';
 
-/** Pause before a refused delivery comes again: after the first one, and at most. */
+/** The initial and the maximum delay before a refused delivery is retried. */
 const REFUSED_MIN_MS = 100;
 const REFUSED_MAX_MS = 60_000;
 
 /**
- * A delivery as its subscription hands it out: what the delivery steps make of it, or what they decide. A promise only when the
- * subscription has message transforms.
+ * Returns the message to deliver, or the verdict of a delivery step. It returns a promise only if
+ * the subscription has message transforms.
  */
 export function prepareDelivery(
   services: Pick<GcpServices, 'extensions'>,
@@ -24,12 +24,15 @@ export function prepareDelivery(
   return hasTransforms(subscription) ? runSteps(services, subscription, handed) : handed;
 }
 
-/** Whether what the subscription hands out has to go through the delivery steps. */
+/** Whether the subscription's messages must go through the delivery steps. */
 export function hasTransforms({ resource }: SubscriptionInfo): boolean {
   return resource.messageTransforms.some(({ disabled }) => !disabled);
 }
 
-/** How a refused delivery goes back. Without a retry policy it would come again at once, and fail again, for as long as it lives. */
+/**
+ * The settlement for a refused delivery. Without a retry policy it adds an exponential delay, or
+ * the message would be redelivered and fail in a tight loop until it expires.
+ */
 export function refusalOf({ resource }: SubscriptionInfo, { receiveCount }: Delivery): Settlement {
   if (resource.retryPolicy !== undefined) return { kind: 'nack', to: 'origin' };
   const delayMs = Math.min(REFUSED_MIN_MS * 2 ** (receiveCount - 1), REFUSED_MAX_MS);

@@ -45,13 +45,13 @@ export class Projects {
   }
 
   /**
-   * The key of a dead-letter topic or a schema that the stored resource `owner` names. The link keeps its target when namespaces
-   * are turned on or off.
+   * The key of a dead-letter topic or a schema that the stored resource `referrer` names. The link
+   * keeps its target when namespaces are turned on or off.
    */
-  linkedKey(owner: string, name: string, collection: Collection): string {
+  linkedKey(referrer: string, name: string, collection: Collection): string {
     const { project, id } = parseResourceName(name, collection);
     const key = projectPrefix(project) + id;
-    const mayBeApart = this.areApart ? project !== this.#defaultProject : prefixOfKey(owner) !== '';
+    const mayBeApart = this.areApart ? project !== this.#defaultProject : prefixOfKey(referrer) !== '';
     return mayBeApart && this.#has(collection, key) ? key : id;
   }
 
@@ -63,8 +63,8 @@ export class Projects {
 
   /** The full name of a resource of any project, for a caller in `project`. */
   shownName(project: string, collection: Collection, key: string): string {
-    const home = this.#defaultProject && (this.#creatorOf(collection, key) ?? this.#defaultProject);
-    return resourceName(home ?? project, collection, key);
+    const ownProject = this.#defaultProject && (this.#creatorOf(collection, key) ?? this.#defaultProject);
+    return resourceName(ownProject ?? project, collection, key);
   }
 
   /** A full name by which operations reach the resource. Throws `precondition` if there is none. */

@@ -14,7 +14,7 @@ const newTopic = (id: string) => () => checkNewTopicId(`projects/p/topics/${id}`
 const newSubscription = (id: string) => () => checkNewSubscriptionId(`projects/p/subscriptions/${id}`, id);
 
 describe('resource names', () => {
-  it('are read whatever the project', () => {
+  it('are parsed for any project', () => {
     expect(parseResourceName('projects/my-project/topics/orders', 'topics')).toEqual({
       project: 'my-project',
       id: 'orders',
@@ -34,11 +34,11 @@ describe('resource names', () => {
     'projects/p/subscriptions/t',
     'projects/p/topics/t/x',
     'projects/p q/topics/t',
-  ])('%j is no topic name', (name) => {
+  ])('%j is not a topic name', (name) => {
     expect(() => parseResourceName(name, 'topics')).toThrow(refused);
   });
 
-  it.each(['', 'p', 'projects/', 'projects/p/topics', 'projects/p/'])('%j is no project', (name) => {
+  it.each(['', 'p', 'projects/', 'projects/p/topics', 'projects/p/'])('%j is not a project name', (name) => {
     expect(() => parseProject(name)).toThrow(refused);
   });
 
@@ -71,7 +71,7 @@ describe('channels', () => {
     expect(orderingKeySuffix('é')).toBe('.k.%C3%A9');
   });
 
-  it('of long keys are hashed, the same every time', () => {
+  it('of long ordering keys use a stable hash', () => {
     const long = 'x'.repeat(500);
     expect(orderingKeySuffix(long)).toMatch(/^\.h\.[0-9a-f]{64}$/);
     expect(orderingKeySuffix(long)).toBe(orderingKeySuffix(long));

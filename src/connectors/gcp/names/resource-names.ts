@@ -19,14 +19,22 @@ export interface ResourceName {
 /** What a subscription's topic field says when the topic is gone. */
 export const DELETED_TOPIC = '_deleted-topic_';
 
-/** Marks of a subscription's per-key channels; reserved in subscription ids. */
+/**
+ * The separators between a subscription's channel and an ordering key. Subscription ids may not
+ * contain them.
+ */
 export const KEY_MARK = '.k.';
 export const HASHED_KEY_MARK = '.h.';
 
-/** Topic ids must not begin with it: it is the name space of the subscriptions' queues. */
+/**
+ * Topic ids may not begin with this, because `gcp.sub.` is the prefix of the subscriptions' queues.
+ */
 const SUBSCRIPTION_PREFIX = 'sub.';
 
-/** Longest part of a channel name behind the subscription's own; longer encoded keys are hashed. Keeps ack ids short. */
+/**
+ * The maximum length of an ordering key's channel suffix. Longer keys are hashed, which keeps ack
+ * ids short.
+ */
 const KEY_SUFFIX_BYTES_MAX = 120;
 
 const PROJECT = /^[A-Za-z0-9][A-Za-z0-9._:-]*$/;
@@ -66,7 +74,10 @@ export function resourceName(project: string, collection: Collection, key: strin
   return `projects/${own || project}/${collection}/${nameOfKey(key)}`;
 }
 
-/** What the keys of a project start with. It must not contain the marks of ordering keys. */
+/**
+ * The prefix of a project's keys. It must not contain the ordering key separators, so those dots
+ * are escaped.
+ */
 export function projectPrefix(project: string): string {
   return keyPrefix(project.replace(/\.(?=[kh]\.)/g, ESCAPED_DOT));
 }
@@ -99,7 +110,10 @@ export function checkNewSchemaId(name: string, id: string): void {
   checkId(name, 'schemas', id);
 }
 
-/** Why there is no such resource: there could never be, which is `invalid-argument`, or there is not, `not-found`. */
+/**
+ * The error for a missing resource: `invalid-argument` if its id is illegal, and otherwise
+ * `not-found`.
+ */
 export function missingResource(name: string, collection: Collection, key: string): Error {
   const id = nameOfKey(key);
   return isPossibleId(id) || id === DELETED_TOPIC ? resourceNotFound(id) : invalidName(name, collection);
@@ -118,7 +132,7 @@ export function subscriptionChannel(id: string): ChannelName {
   return channelName(`gcp.${SUBSCRIPTION_PREFIX}${id}`);
 }
 
-/** What the channel of an ordering key has behind the subscription's channel. */
+/** The suffix that is appended to a subscription's channel for an ordering key. */
 export function orderingKeySuffix(key: string): string {
   const suffix = KEY_MARK + percentEncode(key);
   if (suffix.length <= KEY_SUFFIX_BYTES_MAX) return suffix;

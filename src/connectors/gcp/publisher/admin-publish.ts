@@ -10,7 +10,7 @@ import { PublishRequestSchema, PublishResponseSchema } from '../wire/gen/google/
 import { decodePublishRequest, type PublishRequestView } from '../wire/publish.js';
 import { publish } from './operations/publish.js';
 
-/** Most body bytes that are put into one Publish request. A larger message goes alone. */
+/** Most body bytes that are put into one Publish request. A larger message gets its own request. */
 const BATCH_BYTES_MAX = 1024 * 1024;
 /** Attributes that the server adds on a topic with a schema. Those of a moved or saved message describe its old topic. */
 const SCHEMA_ATTRIBUTE_PREFIX = 'googclient_schema';
@@ -30,7 +30,7 @@ export async function publishForAdmin(
     } catch (caught) {
       const error = brokerErrorOf(caught);
       if (error.kind !== 'invalid-argument' || batch.length === 1) throw error;
-      // An invalid request stores nothing. Publishing one at a time finds the message that is at fault.
+      // An invalid request stores nothing. Publishing one at a time finds the invalid message.
       for (const message of batch) await publishBatch([message]);
     }
   };

@@ -2,7 +2,10 @@ import { logRetentionMs } from '../registry/topic-rules.js';
 import { topicChannel } from '../names/resource-names.js';
 import type { GcpServices } from '../services.js';
 
-/** Sees to it that the log of a topic keeps its messages as long as it must. Without a bound it keeps them for good. */
+/**
+ * Updates the retention of a topic's log to what the topic and its subscriptions need. A log
+ * without a retention limit is left unchanged.
+ */
 export async function keepLog({ catalog }: Pick<GcpServices, 'catalog'>, topicId: string): Promise<void> {
   const topic = catalog.topic(topicId);
   if (topic === undefined) return;

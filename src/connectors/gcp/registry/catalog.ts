@@ -28,11 +28,13 @@ import { retentionMs } from './topic-rules.js';
 import { TopicSubscriptions } from './topic-subscriptions.js';
 
 /**
- * The topics and subscriptions of the registry, decoded, and the fan-out that follows from them. Follows every committed
- * change, also another node's.
+ * Caches the registry's topics and subscriptions in decoded form, and maintains the fan-out between
+ * them. It follows every committed change, including those of other nodes.
  */
 export class Catalog {
-  /** The broker itself, for what follows from an operation: what was asked for has been allowed by then. */
+  /**
+   * The unchecked broker, for the side effects of an operation that has already been authorized.
+   */
   readonly broker: Broker;
   readonly projects: Projects;
   readonly creationTimes = new CreationTimes();
@@ -71,7 +73,7 @@ export class Catalog {
     return this.#subscriptions.size;
   }
 
-  /** Messages that are leased now, of the subscriptions that this node owns. */
+  /** The number of leased messages in the subscriptions that this node leads. */
   async leased(placement: Placement | undefined): Promise<number> {
     let count = 0;
     await inSlices(this.#subscriptions.keys(), (id) => {
@@ -126,7 +128,7 @@ export class Catalog {
     return this.#byTopic.get(topicId)?.longestRetentionMs ?? 0;
   }
 
-  /** `seen` is called after each change of a subscription; undefined = removed. */
+  /** Calls `seen` after each change of a subscription. `info` is undefined if it was removed. */
   onSubscription(seen: (id: string, info: SubscriptionInfo | undefined) => void): void {
     this.#changed.add(seen);
   }
@@ -134,7 +136,7 @@ export class Catalog {
   #topicSeen(id: string, entry: RegistryEntry | undefined): void {
     if (entry === undefined) {
       this.#topics.delete(id);
-      // The log may live on for its readers; nobody is subscribed to it any more.
+      // The log may remain for other protocols' readers, but it no longer feeds any subscription.
       this.#fanOut(id, []);
       return;
     }
@@ -193,8 +195,9 @@ export class Catalog {
 type Route = NonNullable<FanOutTarget['route']>;
 
 /**
- * Where a subscription's copies go: the channel of their ordering key, with message ordering, or undefined for what its filter
- * leaves out. No route: all of them go to its queue.
+ * The fan-out route of a subscription. It returns the ordering key's channel if ordering is
+ * enabled, and undefined for a message that the filter rejects. Without a route, every message goes
+ * to the subscription's queue.
  */
 export function routeOf(broker: Broker, { id, resource }: SubscriptionInfo): Route | undefined {
   const queue = subscriptionChannel(id);
@@ -207,12 +210,13 @@ export function routeOf(broker: Broker, { id, resource }: SubscriptionInfo): Rou
 }
 
 function orderedPlace(broker: Broker, queue: ChannelName): (message: StoredMessage) => ChannelName {
-  // The messages of one request have one key: the last one's channel is nearly always the next one's.
+  // All messages of a request have the same key, so the last channel is cached.
   let lastKey = '';
   let lastChannel = queue;
   return (message) => {
     const key = messageOrderingKey(message);
-    // The queue behind an alias is another protocol's, which knows no sub-channels of ours.
+    // The queue behind an alias belongs to another protocol, and has no message groups for ordering
+    // keys.
     if (key === '' || broker.resolve(queue) !== queue) return queue;
     if (key !== lastKey || broker.baseOf(lastChannel) !== queue) {
       lastKey = key;

@@ -1,9 +1,10 @@
 /**
- * When resources are made. That time tells a resource from a former one of its name, so no two of a name have the same, however
- * quickly they follow each other.
+ * Assigns creation times. A creation time distinguishes a resource from an earlier one of the same
+ * name, so two resources of one name never get the same time, however quickly they follow each
+ * other.
  */
 export class CreationTimes {
-  /** Of names that may come again within their millisecond. */
+  /** The last times of names that could be created again within the same millisecond. */
   readonly #recent = new Map<string, number>();
   #sweptAt = 0;
 

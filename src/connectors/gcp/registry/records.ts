@@ -22,7 +22,7 @@ export const POLICY_KIND = 'gcp.policy';
 
 /** A topic as the registry keeps it: the resource in protobuf's JSON, as Get answers it. */
 export interface TopicRecord {
-  /** Unix ms; tells a topic from a later one of the same name. */
+  /** Unix ms. It distinguishes the topic from a later one of the same name. */
   readonly createdAt: number;
   readonly resource: JsonValue;
 }
@@ -40,13 +40,19 @@ export interface SnapshotRecord {
   /** Unix ms. */
   readonly createdAt: number;
   readonly topicId: string;
-  /** Unix ms; tells its topic from a later one of the same name. */
+  /** Unix ms. It distinguishes the snapshot's topic from a later one of the same name. */
   readonly topicCreatedAt: number;
-  /** Sequence of the topic's last event then: whatever comes after it is unacknowledged. */
+  /**
+   * The sequence of the topic's last event when the snapshot was taken. All later events count as
+   * unacknowledged.
+   */
   readonly upTo: number;
   /** Entries of SNAPSHOT_PART_KIND that hold the rest of `unacked`. */
   readonly parts: number;
-  /** The unacknowledged events up to there, encoded (see `registry/unacked.ts`), or the first part of it. */
+  /**
+   * The unacknowledged events up to `upTo`, encoded (see `registry/unacked.ts`), or the first part
+   * of that text.
+   */
   readonly unacked: string;
   /** Further entries of SNAPSHOT_PART_KIND, which hold the unacknowledged messages that are not in the topic's log. */
   readonly directParts?: number;
@@ -111,5 +117,5 @@ export function subscriptionInfo(entry: RegistryEntry): SubscriptionInfo {
   return { id: entry.key, version: entry.version, record, resource };
 }
 
-// Fields that a newer version wrote are passed over.
+// Ignores fields that a newer version wrote.
 const read: typeof fromJson = (schema, json) => fromJson(schema, json, { ignoreUnknownFields: true });

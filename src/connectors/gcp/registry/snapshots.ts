@@ -14,7 +14,10 @@ import {
 } from './records.js';
 import { decodeRuns, encodeRuns, inParts } from './unacked.js';
 
-/** How long a snapshot lives, less the age of its oldest unacknowledged message: the log keeps that one at least as long. */
+/**
+ * A snapshot lives this long, minus the age of its oldest unacknowledged message. The log keeps
+ * messages at least this long.
+ */
 export const SNAPSHOT_LIFE_MS = 7 * 24 * 60 * 60 * 1000;
 
 interface PartRecord {
@@ -29,7 +32,10 @@ const BY_TOPIC: RegistryIndex = {
   },
 };
 
-/** The snapshots of the registry. One that has expired is not there any more, whenever it is swept away. */
+/**
+ * The snapshots in the registry. An expired snapshot counts as missing, even before the sweep
+ * removes it.
+ */
 export class Snapshots {
   readonly #broker: Broker;
   readonly #clock: Clock;
@@ -43,12 +49,15 @@ export class Snapshots {
     this.#clock = clock;
   }
 
-  /** Those that have not expired, by id, starting at the id `from`. */
+  /** The unexpired snapshots in order of id, starting at `from`. */
   list(from: string): Iterable<SnapshotInfo> {
     return this.#unexpired(this.#broker.registry.scan(SNAPSHOT_KIND, from));
   }
 
-  /** Likewise those of one topic. Its creation time tells it from an earlier topic of the same name. */
+  /**
+   * Like `list`, for one topic. `createdAt` distinguishes it from an earlier topic of the same
+   * name.
+   */
   ofTopic(topicId: string, createdAt: number, from: string): Iterable<SnapshotInfo> {
     return this.#unexpired(this.#broker.registry.scanGroup(BY_TOPIC, `${topicId} ${createdAt}`, from));
   }
@@ -119,7 +128,7 @@ export class Snapshots {
     return text;
   }
 
-  /** What stores a new snapshot in place of an expired one of its name. */
+  /** The changes that store a new snapshot, replacing an expired one of the same name. */
   creation(
     id: string,
     runs: readonly number[],
@@ -145,7 +154,7 @@ export class Snapshots {
     ];
   }
 
-  /** What removes a snapshot, with all that belongs to it. */
+  /** The changes that remove a snapshot with its parts and its policy. */
   deletion({ id, version, record }: SnapshotInfo): readonly Change[] {
     return [
       { do: 'remove', kind: SNAPSHOT_KIND, key: id, expected: version },
@@ -161,7 +170,7 @@ export class Snapshots {
     return changes;
   }
 
-  /** Removes those that have expired. */
+  /** Removes the expired snapshots. */
   async sweep(): Promise<void> {
     const now = this.#clock.now();
     for (const info of this.#all()) {

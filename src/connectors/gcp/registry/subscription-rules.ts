@@ -51,7 +51,7 @@ export function checkSubscription(subscription: Subscription): void {
   compileFilter(subscription.filter);
 }
 
-/** What is asked for must be had: nothing is silently left out. */
+/** Rejects unsupported delivery options instead of ignoring them. */
 function checkDestination(subscription: Subscription): void {
   for (const [name, value] of [
     ['bigquery_config', subscription.bigqueryConfig],
@@ -101,15 +101,15 @@ function checkDeadLetterPolicy(policy: DeadLetterPolicy | undefined): void {
     throw invalidArgument('A dead_letter_policy must name a dead_letter_topic.');
   const { maxDeliveryAttempts: attempts } = policy;
   if (attempts === 0 || (attempts >= ATTEMPTS_MIN && attempts <= ATTEMPTS_MAX)) return;
-  const [fault, edge, bound] =
+  const [problem, edge, bound] =
     attempts < ATTEMPTS_MIN ? ['small', 'minimum', ATTEMPTS_MIN] : ['large', 'maximum', ATTEMPTS_MAX];
   throw invalidArgument(
-    `The value for max_delivery_attempts is too ${fault}. You passed ${attempts} in the request, but the ${edge} value ` +
+    `The value for max_delivery_attempts is too ${problem}. You passed ${attempts} in the request, but the ${edge} value ` +
       `is ${bound}.`,
   );
 }
 
-/** A checked subscription with everything filled in that the server decides. */
+/** Fills in the server's defaults in a validated subscription. */
 export function withDefaults(subscription: Subscription, ackDeadlineSeconds: number): Subscription {
   const ttl = subscription.expirationPolicy?.ttl;
   const retention =
@@ -142,17 +142,17 @@ function filledDeadLetterPolicy(policy: DeadLetterPolicy): DeadLetterPolicy {
   });
 }
 
-/** The queue a subscription needs. */
+/** The settings of a subscription's queue. */
 export function queueSettings(id: string, subscription: Subscription): Partial<QueueSettings> {
   const { retryPolicy, deadLetterPolicy, enableMessageOrdering } = subscription;
-  const hasLetters =
+  const hasDeadLetterTopic =
     deadLetterPolicy !== undefined && deadLetterPolicy.deadLetterTopic.startsWith('projects/');
   return {
     retentionMs: retentionMs(subscription),
     expiredLeaseTo: 'origin',
     subChannelMarks: enableMessageOrdering ? [KEY_MARK, HASHED_KEY_MARK] : [],
     backoff: retryPolicy === undefined ? undefined : backoffOf(retryPolicy),
-    deadLetter: hasLetters
+    deadLetter: hasDeadLetterTopic
       ? {
           target: { route: `${DEAD_LETTER_SCHEME}:${id}` },
           maxReceiveCount: deadLetterPolicy.maxDeliveryAttempts,

@@ -8,7 +8,7 @@ import { invalidArgument } from '../errors.js';
 import { checkLabels } from '../requests/labels.js';
 import type { Subscription, Topic } from '../wire/gen/google/pubsub/v1/pubsub_pb.js';
 
-/** How long the log of a topic keeps what was published, when nobody asks for more: snapshots live that long. */
+/** The minimum retention of a topic's log, which equals the longest life of a snapshot. */
 export const LOG_RETENTION_MS = 7 * 24 * 3600 * 1000;
 
 /** Checks a topic that is about to be stored; throws `invalid-argument`. */
@@ -33,7 +33,10 @@ export function checkRegions(regions: readonly string[]): void {
   );
 }
 
-/** How long a topic's log must keep its messages: as long as the topic or one of its subscriptions may look back. */
+/**
+ * The retention that a topic's log needs, so that each subscription can seek as far back as it is
+ * allowed to.
+ */
 export function logRetentionMs(topic: Topic, longestOfSubscriptionsMs: number): number {
   return Math.max(LOG_RETENTION_MS, retentionMs(topic), longestOfSubscriptionsMs);
 }

@@ -11,7 +11,7 @@ export class TopicSubscriptions {
   readonly #targetIndexes = new Map<string, number>();
   /** Number of subscriptions by message retention in milliseconds. */
   readonly #retentions = new Map<number, number>();
-  /** Undefined: it has to be computed again. */
+  /** Undefined when it must be recomputed. */
   #longestRetentionMs: number | undefined = 0;
 
   get longestRetentionMs(): number {

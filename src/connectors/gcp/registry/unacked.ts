@@ -4,12 +4,13 @@ import { ProtobufReader } from '../../../base/protobuf/reader.js';
 
 /** Characters of one part of an encoded list; a registry value holds 1 MiB. */
 const PART_CHARS = 700_000;
-/** More is no list of this connector's. */
+/** Limits the size of an inflated list. The connector never writes a larger one. */
 const RUNS_BYTES_MAX = 1024 * 1024 * 1024;
 
 /**
- * Runs of sequences (first and length, one after the other, ascending) as text in parts: each run as its distance from the end
- * of the one before and its length, as varints, deflated, in base64.
+ * Encodes runs of sequences as parts of base64 text. `runs` holds ascending pairs of first sequence
+ * and length. Each run is written as two varints, the gap since the previous run and the length,
+ * and the result is deflated.
  */
 export function encodeRuns(runs: readonly number[]): readonly string[] {
   const writer = new ByteWriter();
@@ -33,7 +34,7 @@ export function inParts(text: string): readonly string[] {
   return parts;
 }
 
-/** The other way round. */
+/** The inverse of `encodeRuns`, given its joined parts. */
 export function decodeRuns(text: string): readonly number[] {
   const bytes = inflateRawSync(Buffer.from(text, 'base64'), { maxOutputLength: RUNS_BYTES_MAX });
   const reader = new ProtobufReader(bytes);

@@ -5,13 +5,16 @@ import type { Projects } from '../names/projects.js';
 import type { Collection } from '../names/resource-names.js';
 import type { Subscription } from '../wire/gen/google/pubsub/v1/pubsub_pb.js';
 
-/** A client, and what tells the channels of the names in its requests. */
+/** A client, and the `Projects` that map the names in its requests to channels. */
 interface Caller {
   readonly client: Client;
   readonly projects: Projects;
 }
 
-/** `sight`: any right to it will do. `open`: it names nothing, or filters what it shows. */
+/**
+ * `sight` is satisfied by any access. `open` needs none, because the method names no resource or
+ * filters its results.
+ */
 type Needed = Access | 'sight' | 'open';
 
 /** What each method needs on the resources its request names. A method that is not here needs `write` on all of them. */
@@ -34,25 +37,28 @@ const NEEDS: Readonly<Record<string, Needed>> = {
   pull: 'read',
   seek: 'read',
   streamingPull: 'read',
-  // It says itself what its caller may do.
+  // The operation itself reports the caller's permissions.
   testIamPermissions: 'open',
   validateMessage: 'sight',
   validateSchema: 'open',
 };
 
-/** Places that need less or more than the method's other ones. */
+/** Request fields that need other access than the rest of their method. */
 const PLACE_NEEDS: Readonly<Record<string, Readonly<Record<string, Needed>>>> = {
   createSnapshot: { subscription: 'read' },
-  // Who subscribes reads the topic, and may later read what was published to it.
+  // A subscription receives the topic's messages, so creating one needs Read on the topic.
   createSubscription: { topic: 'read' },
   createTopic: { schema: 'sight' },
-  // What cannot be changed is not looked at.
+  // The topic cannot be changed, so it is not checked.
   updateSnapshot: { topic: 'open' },
   updateSubscription: { topic: 'open' },
   updateTopic: { schema: 'sight' },
 };
 
-/** Collection in a resource name, and what rules call its members. Snapshots and schemas have no channel. */
+/**
+ * For each collection, the kind and the channel prefix under which access rules apply. Snapshots
+ * and schemas have no real channel.
+ */
 const RESOURCES: Readonly<Record<string, { readonly kind: ResourceKind; readonly prefix: string }>> = {
   topics: { kind: 'log', prefix: 'gcp.' },
   subscriptions: { kind: 'queue', prefix: 'gcp.sub.' },
@@ -62,7 +68,10 @@ const RESOURCES: Readonly<Record<string, { readonly kind: ResourceKind; readonly
 
 const RESOURCE_NAME = /^projects\/([^/]+)\/(topics|subscriptions|snapshots|schemas)\/([^/@]+)/;
 
-/** Throws AccessDenied unless the client may ask for this. Names that are no good are left to the operation. */
+/**
+ * Throws AccessDenied unless the client may make this request. Malformed names are left for the
+ * operation to refuse.
+ */
 export function requireAccess(caller: Caller, method: string, request: unknown): void {
   const needed = NEEDS[method] ?? 'write';
   const places = PLACE_NEEDS[method];
@@ -90,13 +99,13 @@ export function requireRedirection(
   requireOne(caller, 'write', deadLetterTopic);
 }
 
-/** Whether the client may know of the resource. */
+/** Whether the client may see that the resource exists. */
 export function sees(caller: Caller, name: string): boolean {
   const resource = resourceOf(caller, name);
   return resource === undefined || caller.client.sees(resource.kind, resource.channel);
 }
 
-/** Whether the client may do that with the resource. */
+/** Whether the client has this access to the resource. */
 export function may(caller: Caller, access: Access, name: string): boolean {
   const resource = resourceOf(caller, name);
   return resource === undefined || caller.client.may({ ...resource, access });
@@ -126,7 +135,10 @@ function resourceOf(
 
 const PLACES = ['name', 'topic', 'subscription', 'snapshot', 'schema', 'schemaSettings', 'resource'] as const;
 
-/** The resource names in a request, with the fields they stand in; those of a resource that is given whole, too. */
+/**
+ * The resource names in a request, each with its field. It includes the names inside an embedded
+ * resource.
+ */
 function namesIn(request: unknown): readonly (readonly [place: string, name: string])[] {
   const fields = (request ?? {}) as Readonly<Record<string, unknown>>;
   const names: (readonly [string, string])[] = [];
@@ -137,14 +149,14 @@ function namesIn(request: unknown): readonly (readonly [place: string, name: str
     else if (typeof value === 'object' && value !== null && place !== 'schema') names.push(...namesIn(value));
   }
   for (const value of Object.values(fields)) names.push(...chosenName(value));
-  // A schema that is created has its id beside it.
+  // CreateSchema has the id in a separate field.
   const { parent, schemaId } = fields;
   if (typeof parent === 'string' && typeof schemaId === 'string')
     names.push(['schema', `${parent}/schemas/${schemaId}`]);
   return names;
 }
 
-/** A name that is one choice of several (oneof). */
+/** The resource name in a oneof field, if it holds one. */
 function chosenName(value: unknown): readonly (readonly [place: string, name: string])[] {
   if (typeof value !== 'object' || value === null || !('case' in value) || !('value' in value)) return [];
   const place = PLACES.find((one) => one === value.case);

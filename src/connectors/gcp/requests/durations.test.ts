@@ -16,13 +16,13 @@ describe('durations', () => {
   });
 
   it.each([duration(599, 999_999_999), duration(1000, 1_000_000), duration(-1), duration(0)])(
-    'outside of them are refused by name',
+    "outside their bounds are refused with the field's name",
     (bad) => {
       expect(() => checkDuration(bad, rule)).toThrow(/Invalid ttl given .*between 600 and 1000 seconds/);
     },
   );
 
-  it('are milliseconds inside', () => {
+  it('are converted to milliseconds', () => {
     expect(durationMs(duration(2, 500_000_000))).toBe(2500);
   });
 });

@@ -6,7 +6,7 @@ export const RETENTION_SECONDS_MIN = 600;
 export const RETENTION_SECONDS_MAX = 31 * 24 * 3600;
 
 export interface DurationRule {
-  /** Field it stands in, for the error. */
+  /** The field's name, for the error text. */
   readonly name: string;
   readonly minSeconds: number;
   readonly maxSeconds: number;

@@ -3,7 +3,7 @@ import { status } from '../../kit/grpc/status-codes.js';
 import { AllOperationStats } from './operation-stats.js';
 
 describe('stats of operations', () => {
-  it('count calls by status, and how long they took', () => {
+  it('count calls by status and record their durations', () => {
     const all = new AllOperationStats();
     all.of('publisher', 'getTopic');
     const stats = all.of('publisher', 'publish');

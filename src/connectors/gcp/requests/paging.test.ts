@@ -24,13 +24,13 @@ describe('pages', () => {
     expect(page(10, '', []).items).toEqual([]);
   });
 
-  it('go on at the right place when the last item is gone', () => {
+  it('continue at the right place when the last item was deleted', () => {
     const { nextPageToken } = page(10);
     const without = keys.filter((key) => key !== 'k009');
     expect(page(1, nextPageToken, without).items).toEqual(['k010']);
   });
 
-  it('behind the end are empty', () => {
+  it('past the end are empty', () => {
     expect(page(10, Buffer.from('z').toString('base64url'))).toEqual({ items: [], nextPageToken: '' });
   });
 

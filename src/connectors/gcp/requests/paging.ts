@@ -5,7 +5,7 @@ import { badArgument } from '../errors.js';
 /** The page of a list call. */
 export interface Page<T> {
   readonly items: readonly T[];
-  /** '' = the last page. */
+  /** Empty on the last page. */
   readonly nextPageToken: string;
 }
 

@@ -25,19 +25,22 @@ export interface RestService {
   readonly handlers: ServiceHandlers;
 }
 
-/** A document of its own under some path. */
+/** The handler of a fixed path outside the API. */
 export type Page = (exchange: HeadRequest) => Promise<void> | void;
 
 export interface GatewayOptions extends BodyOptions {
   readonly services: readonly RestService[];
   readonly routes?: readonly RestRoute[];
-  /** Codecs in place of the generated ones, by message type: what the handlers of these messages work with. */
+  /**
+   * Codecs that replace the generated ones, by message type. The handlers of these messages use
+   * their decoded form.
+   */
   readonly codecs: Readonly<Record<string, AnyMessageCodec>>;
-  /** By path; for GET. */
+  /** GET handlers by path. */
   readonly pages: ReadonlyMap<string, Page>;
-  /** By path; for POST. */
+  /** POST handlers by path. */
   readonly controls?: ReadonlyMap<string, Page> | undefined;
-  /** Undefined: authentication is off. */
+  /** Undefined when authentication is off. */
   readonly check: CredentialCheck<GrpcStatus> | undefined;
 }
 
@@ -47,7 +50,7 @@ interface Target {
   readonly field: readonly string[];
   readonly input: DescMessage;
   readonly output: DescMessage;
-  /** Undefined: the method is not served. */
+  /** Undefined if the method is not implemented. */
   readonly handler: UnaryHandler<unknown, unknown> | undefined;
   readonly request: AnyMessageCodec | undefined;
   readonly response: AnyMessageCodec | undefined;
@@ -62,8 +65,9 @@ interface RoutedCall {
 }
 
 /**
- * Pub/Sub's REST API in front of the same handlers that gRPC has: JSON and URL become the request message, the answer becomes JSON
- * (proto3 JSON mapping). Messages of the hot path, whose codecs work on bytes, take the way over their binary form.
+ * Serves Pub/Sub's REST API through the gRPC handlers. The URL and the JSON body become the request
+ * message, and the response is converted with the proto3 JSON mapping. Hot-path messages, whose
+ * codecs work on bytes, are converted through their binary form.
  */
 export class RestGateway {
   readonly #matcher: RouteMatcher<Target>;
@@ -76,8 +80,9 @@ export class RestGateway {
   }
 
   /**
-   * With authentication on, answers from the headers alone every request but a call with valid credentials, so that no other body
-   * is read. `peerName`: what the connection's client certificate says.
+   * With authentication on, this answers every request except an authenticated API call from its
+   * headers, so that no other body is read. `peerName` is the name in the connection's client
+   * certificate.
    */
   head(request: HeadRequest, peerName: string | undefined): Promise<void> | undefined {
     const { check } = this.#options;
@@ -111,12 +116,14 @@ export class RestGateway {
     replyError(exchange, statusOf(payloadTooLarge(this.#options.bodyBytesMax)));
   }
 
-  /** The call that a request asks for. Any other request is answered here, perhaps by a promise. */
+  /**
+   * Finds the API call of a request. Any other request is answered here, possibly asynchronously.
+   */
   #route(request: HeadRequest): RoutedCall | Promise<void> | undefined {
     const { path, query } = splitUrl(request.url);
     const method = request.header('x-http-method-override')?.toUpperCase() ?? request.method;
     if (method === 'GET' || method === 'HEAD') {
-      // What tools look at to see whether the server is up.
+      // Tools request `/` to check that the server is up.
       if (path === '/') {
         request.reply(200, ['Content-Type', 'text/plain; charset=UTF-8'], 'Ok\n');
         return undefined;
@@ -171,6 +178,8 @@ function targetOf(route: RestRoute, { services, codecs }: GatewayOptions): Targe
 }
 
 function splitUrl(url: string): { readonly path: string; readonly query: string } {
-  const mark = url.indexOf('?');
-  return mark < 0 ? { path: url, query: '' } : { path: url.slice(0, mark), query: url.slice(mark + 1) };
+  const queryAt = url.indexOf('?');
+  return queryAt < 0
+    ? { path: url, query: '' }
+    : { path: url.slice(0, queryAt), query: url.slice(queryAt + 1) };
 }

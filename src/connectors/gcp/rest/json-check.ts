@@ -26,8 +26,9 @@ const FALSE = /^(?:false|f|no|n|0)$/i;
 const BASE64 = /^[A-Za-z0-9+/_-]*={0,2}$/;
 
 /**
- * Reads JSON against a message: names in camelCase and in snake_case, unknown ones refused, every value of the type of its field.
- * The result has the names of proto3 JSON; what is wrong is added to `violations`, in Google's words.
+ * Validates JSON against a message type. It accepts camelCase and snake_case names, refuses unknown
+ * ones, and checks the type of every value. The result uses proto3 JSON names. Problems are added
+ * to `violations` with Google's texts.
  */
 export function checkMessageJson(
   message: DescMessage,
@@ -67,7 +68,7 @@ class JsonChecker {
   #field(field: DescField, json: JsonValue, path: string): JsonValue {
     switch (field.fieldKind) {
       case 'list':
-        // One value stands for a list of it, as Google's front end takes it.
+        // Like Google's front end, accept a single value in place of a list.
         return (Array.isArray(json) ? json : [json]).map((item, i) =>
           this.#single(field, item, `${path}[${i}]`),
         );
@@ -110,7 +111,10 @@ class JsonChecker {
     return this.#invalid(path, `type.googleapis.com/${type.typeName}`, json);
   }
 
-  /** Durations, times and masks are strings; whether good ones is seen when they are read. */
+  /**
+   * Durations, timestamps and masks are strings. Their syntax is checked later, when they are
+   * parsed.
+   */
   #wellKnown(message: DescMessage, json: JsonValue, path: string): JsonValue {
     switch (message.typeName) {
       case 'google.protobuf.Timestamp':
@@ -203,7 +207,7 @@ function maskText(json: JsonValue): string | undefined {
   return paths.every((path) => typeof path === 'string') ? paths.join(',') : undefined;
 }
 
-/** Paths of a mask are lowerCamelCase in proto3 JSON; snake_case is what many write. */
+/** Converts a mask to the lowerCamelCase of proto3 JSON, because many clients send snake_case. */
 function camelMask(mask: string): string {
   return mask.replaceAll(' ', '').replace(/_([a-z0-9])/g, (_, next: string) => next.toUpperCase());
 }

@@ -25,7 +25,7 @@ function read(message: DescMessage, { field = ['none'], query = '', body }: Part
   return toJson(message, readRestRequest(message, parts));
 }
 
-function fault(message: DescMessage, parts: Parts): string {
+function refusalOf(message: DescMessage, parts: Parts): string {
   try {
     return JSON.stringify(read(message, parts));
   } catch (caught) {
@@ -76,7 +76,7 @@ describe('a REST request', () => {
     });
   });
 
-  it('takes its fields from the query, and passes over system parameters', () => {
+  it('takes fields from the query and ignores system parameters', () => {
     const query = 'pageSize=5&page_token=x&alt=json&$alt=json&key=k&prettyPrint=false&fields=topics';
     expect(read(ListTopicsRequestSchema, { field: ['project'], query })).toEqual({
       project: 'from/path',
@@ -92,11 +92,11 @@ describe('a REST request', () => {
     });
   });
 
-  it('may name in the body what the path names', () => {
+  it("may repeat the path's name in the body", () => {
     expect(read(TopicSchema, { field: ['name'], body: { name: 'from/path' } })).toEqual({
       name: 'from/path',
     });
-    expect(fault(TopicSchema, { field: ['name'], body: { name: 'other' } })).toContain(
+    expect(refusalOf(TopicSchema, { field: ['name'], body: { name: 'other' } })).toContain(
       'does not match the one in the URL path',
     );
   });
@@ -178,10 +178,10 @@ describe('a REST request', () => {
     ['no object', TopicSchema, { body: [] }, 'must be an object'],
     ['no time', SeekRequestSchema, { body: { time: 'yesterday' } }, 'Invalid JSON payload received. '],
   ])('is refused with %s', (_, message, parts, text) => {
-    expect(fault(message, parts)).toContain(text);
+    expect(refusalOf(message, parts)).toContain(text);
   });
 
-  it('is read or refused, whatever it is', () => {
+  it('is parsed or refused, whatever its content', () => {
     const names = fc.constantFrom(
       'messages',
       'data',

@@ -32,7 +32,10 @@ const JSON_LIMITS: JsonLimits = { valuesMax: 50_000, containersMax: 10_000 };
 const LENIENT_CHARS_MAX = 256 * 1024;
 const PUBLISH_REQUEST = 'google.pubsub.v1.PublishRequest';
 
-/** Parameters of every Google API: none of them says what is asked for. Nor does any whose name begins with `$`. */
+/**
+ * System parameters that every Google API accepts. They are ignored, as is any parameter that
+ * begins with `$`.
+ */
 const SYSTEM_PARAMETERS: ReadonlySet<string> = new Set([
   'access_token',
   'alt',
@@ -70,7 +73,7 @@ export function readRestRequest(message: DescMessage, request: RestRequest): Mes
 }
 
 function bodyOf(message: DescMessage, { body, bodyField }: RestRequest): Record<string, JsonValue> {
-  // A body where none belongs is passed over.
+  // A body is ignored if the route takes none.
   if (bodyField === undefined || isBlank(body)) return {};
   const json = parse(body, message.typeName === PUBLISH_REQUEST ? PUBLISH_JSON_LIMITS : JSON_LIMITS);
   if (bodyField !== '*') return { [bodyField]: json };
@@ -120,7 +123,7 @@ function parseLeniently(text: string, limits: JsonLimits, error: unknown): JsonV
   }
 }
 
-/** Sets the field that a query parameter names; a parameter that is there again adds to a list. */
+/** Sets the field that a query parameter names. A repeated parameter appends to a list. */
 function bindQuery(parts: {
   readonly message: DescMessage;
   readonly json: Record<string, JsonValue>;
@@ -156,7 +159,10 @@ function bindQuery(parts: {
   }
 }
 
-/** The path says what is meant. A name in the body beside it must be the same; that of a resource inside gives way. */
+/**
+ * Sets the field from the URL path. A top-level name in the body must match it, and the name inside
+ * an embedded resource is overwritten.
+ */
 function bindPath(json: JsonObject, message: DescMessage, { field, value }: RestRequest): void {
   const [first = '', second] = field;
   const outer = fieldNamed(message, first);

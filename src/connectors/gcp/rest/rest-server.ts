@@ -17,7 +17,7 @@ import { RestGateway, type Page, type RestService } from './gateway.js';
 
 const NO_BYTES = Buffer.alloc(0);
 
-/** Base64 makes four bytes of three; what is around it takes some more. */
+/** Base64 expands data by a third. The margin covers the JSON around it. */
 const BODY_GROWTH = 4 / 3;
 const BODY_MARGIN_BYTES = 2 * 1024 * 1024;
 
@@ -30,20 +30,22 @@ export interface RestServerOptions {
   /** Largest publish request, in its binary form. */
   readonly maxMessageBytes: number;
   readonly bodies: BodyBudget;
-  /** Undefined: authentication is off. */
+  /** Undefined when authentication is off. */
   readonly check: CredentialCheck<GrpcStatus> | undefined;
   readonly browsers: BrowserSettings;
   readonly clock: Clock;
   readonly log: Log;
 }
 
-/** REST on the gRPC port: connections of HTTP/1.1, and what comes over HTTP/2 beside gRPC. */
+/**
+ * Serves REST on the gRPC port: HTTP/1.1 connections, and the HTTP/2 requests that are not gRPC.
+ */
 export class RestServer {
   readonly #options: RestServerOptions;
   readonly #guard: (request: HeadRequest) => void;
   readonly #gateway: RestGateway;
   readonly #bodyBytesMax: number;
-  /** Serves connections that show no certificate. */
+  /** Serves the connections that have no client certificate. */
   readonly #http: Http1Server;
   readonly #connections = new Set<Http1Connection>();
   #isDraining = false;
@@ -78,7 +80,7 @@ export class RestServer {
     };
   }
 
-  /** Takes a connection over. `peerName`: what its client certificate says. */
+  /** Takes over an HTTP/1.1 connection. `peerName` is the name in its client certificate. */
   serve(socket: Socket, peerName: string | undefined): void {
     const http = peerName === undefined ? this.#http : this.#server(peerName);
     const connection = http.serve(socket, NO_BYTES);
@@ -87,7 +89,7 @@ export class RestServer {
     if (this.#isDraining) connection.drain();
   }
 
-  /** Connections end as soon as what they asked is answered. */
+  /** Closes each connection once its pending requests are answered. */
   drain(): void {
     this.#isDraining = true;
     for (const connection of this.#connections) connection.drain();

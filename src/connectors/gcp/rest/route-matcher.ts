@@ -1,6 +1,6 @@
 import type { RestRoute } from './routes.js';
 
-/** A route that a request was found to be, and the value of its path variable. */
+/** The route that matches a request, and the value of its path variable. */
 export interface RouteMatch<T> {
   readonly target: T;
   readonly value: string;
@@ -9,7 +9,7 @@ export interface RouteMatch<T> {
 interface Template {
   /** `*` stands for any one segment. */
   readonly segments: readonly string[];
-  /** The variable's segments: from, and up to but not with. */
+  /** The variable spans the segments from `from` up to, but excluding, `to`. */
   readonly from: number;
   readonly to: number;
 }
@@ -51,7 +51,7 @@ export class RouteMatcher<T extends { readonly route: RestRoute }> {
   constructor(targets: readonly T[]) {
     for (const target of targets) {
       const { verb, segments, from, to } = parseTemplate(target.route.path);
-      // A verb behind a literal segment is a part of it.
+      // Routes are grouped by custom verb, which `match` splits off the last segment.
       const key = `${target.route.verb} ${verb}`;
       const list = this.#candidates.get(key) ?? [];
       this.#candidates.set(key, list);
@@ -86,7 +86,10 @@ function fits(template: readonly string[], segments: readonly string[]): boolean
   );
 }
 
-/** Percent-decoded; undefined when that cannot be. A slash that was encoded stays so: it is no separator. */
+/**
+ * Percent-decodes the segments, or returns undefined if they are malformed. An encoded slash stays
+ * encoded, because it is not a separator.
+ */
 function decode(segments: readonly string[]): string | undefined {
   try {
     return segments.map((segment) => decodeURIComponent(segment.replace(/%2f/gi, '%252F'))).join('/');

@@ -33,7 +33,7 @@ function publicRows(): string[] {
 }
 
 describe('the route table', () => {
-  it('is that of the public protos', () => {
+  it('matches the public protos', () => {
     const ours = REST_ROUTES.filter(({ service }) => service.startsWith('google.pubsub.v1.'));
     const rows = ours.map(({ service, rpc, verb, path, body = '' }) =>
       [service, rpc, verb, path, body].join(' '),
@@ -69,7 +69,7 @@ describe('the route table', () => {
     ['GET', '/v1/projects/p'],
     ['GET', '/v1/projects/p/topics/%ff'],
     ['GET', '/'],
-  ])('%s %s is nothing', (method, path) => {
+  ])('%s %s matches no route', (method, path) => {
     expect(match(method, path)).toBeUndefined();
   });
 

@@ -9,7 +9,9 @@ export interface RestRoute {
   readonly verb: 'GET' | 'POST' | 'PUT' | 'PATCH' | 'DELETE';
   /** Path template with one variable: `/v1/{field.path=projects/*}/collection:verb`. */
   readonly path: string;
-  /** The field that the body is, or `*` for the whole request. Absent: there is none. */
+  /**
+   * The field that the body fills, or `*` for the whole request. Absent if the route takes no body.
+   */
   readonly body?: string;
 }
 

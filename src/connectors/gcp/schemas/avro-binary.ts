@@ -101,7 +101,9 @@ class Walk {
     this.#at += bytes;
   }
 
-  /** Exact where it matters: up to 2^53. */
+  /**
+   * Reads a zigzag varint. The result is exact up to 2^53, which covers all lengths and indexes.
+   */
   #long(): number {
     let value = 0;
     for (let i = 0, scale = 1; i < VARINT_BYTES_MAX; i++, scale *= 128) {

@@ -25,7 +25,10 @@ export function avroDefaultProblem(type: AvroNode, value: unknown, budget: StepB
 class Walk {
   readonly #budget: StepBudget;
   readonly #isDefault: boolean;
-  /** Keys from the top to the current value. After a problem it leads to the faulty value. */
+  /**
+   * The keys from the root to the current value. After a problem, the path leads to the invalid
+   * value.
+   */
   readonly #path: (string | number)[] = [];
 
   constructor(budget: StepBudget, isDefault: boolean) {

@@ -9,7 +9,7 @@ import { resolutionProblem } from './avro-resolution.js';
 import type { CompiledSchema, DataEncoding, SchemaOrigin } from './compiled-schema.js';
 import { SCHEMA_LIMITS } from './limits.js';
 import { type MessageData } from './message-data.js';
-import { faultOf, SchemaError } from './schema-error.js';
+import { problemOf, SchemaError } from './schema-error.js';
 
 /**
  * Compiles an Avro definition (Avro 1.11); throws `SchemaError`. The library only checks the definition and resolves its
@@ -20,7 +20,7 @@ export function compileAvro(definition: string, origin: SchemaOrigin): CompiledS
   try {
     json = JSON.parse(definition);
   } catch (error) {
-    throw new SchemaError(`the definition is not valid JSON: ${faultOf(error)}`);
+    throw new SchemaError(`the definition is not valid JSON: ${problemOf(error)}`);
   }
   checkDepth(json, 0);
   const size = { total: 0, nameChars: 0 };
@@ -39,7 +39,7 @@ export function compileAvro(definition: string, origin: SchemaOrigin): CompiledS
     if (origin === 'request') checkNodes(nodes);
     return new AvroSchema(nodes[0]);
   } catch (error) {
-    throw new SchemaError(faultOf(error));
+    throw new SchemaError(problemOf(error));
   }
 }
 
@@ -70,7 +70,7 @@ class AvroSchema implements CompiledSchema {
         resolutionProblem(this.#root, before.#root, budget) ??
         resolutionProblem(before.#root, this.#root, budget);
     } catch (error) {
-      problem = `the revisions cannot be compared: ${faultOf(error)}`;
+      problem = `the revisions cannot be compared: ${problemOf(error)}`;
     }
     if (problem !== undefined) throw new SchemaError(problem);
   }

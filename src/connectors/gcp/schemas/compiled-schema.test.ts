@@ -41,7 +41,7 @@ describe('Avro', () => {
     '{"text":"a","raw":"\\u0000\\u00ff"}',
     '{"text":"a","list":[1,2],"by":{"x":1.5},"four":"1234","color":"BLUE"}',
     '{"text":"a","undeclared":1}',
-  ])('takes the JSON %s', (data) => ok(everything, data));
+  ])('accepts the JSON %s', (data) => ok(everything, data));
 
   it.each([
     '',
@@ -62,13 +62,13 @@ describe('Avro', () => {
     '{"text":"a","color":"GREEN"}',
   ])('refuses the JSON %s', (data) => no(everything, data));
 
-  it('says where it is wrong', () => {
+  it('names the path of an invalid value', () => {
     const nested = avro(record({ name: 'list', type: { type: 'array', items: record2('x') } }));
     expect(() => ok(nested, '{"list":[{"x":1},{"x":"1"}]}')).toThrow('list.1.x: not of type int');
   });
   const record2 = (name: string) => ({ type: 'record', name: 'Inner', fields: [{ name, type: 'int' }] });
 
-  it('reads binary to its end', () => {
+  it('reads binary data to its end', () => {
     const schema = avro(record({ name: 'text', type: 'string' }, { name: 'count', type: 'long' }));
     const data = [2, 0x61, 0xfe, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0x01];
     ok(schema, Uint8Array.from(data), 'BINARY');
@@ -80,7 +80,7 @@ describe('Avro', () => {
   it.each([
     ['array', { type: 'array', items: 'double' }],
     ['map', { type: 'map', values: 'string' }],
-  ])('does not believe how many items an %s of a few bytes has', (_, type) => {
+  ])('refuses an %s that declares more items than its bytes can hold', (_, type) => {
     const schema = compileSchema(Schema_Type.AVRO, JSON.stringify(type));
     // 2^44 items, and as many in a block that says its size.
     for (const count of ['808080808080 08', 'ffffffffffff07 02']) {
@@ -89,7 +89,7 @@ describe('Avro', () => {
     }
   });
 
-  it('knows primitives at the top, and recursion', () => {
+  it('supports top-level primitives and recursion', () => {
     ok(avro('"string"'), '"x"');
     no(avro('"string"'), '1');
     const list = avro({
@@ -118,14 +118,14 @@ describe('Avro', () => {
     expect(() => avro(definition)).toThrow(SchemaError);
   });
 
-  it('lets a revision follow that both sides can read', () => {
+  it("accepts a revision if each side can read the other's data", () => {
     const first = avro(record({ name: 'a', type: 'int' }));
     avro(record({ name: 'a', type: 'int' }, { name: 'b', type: 'int', default: 0 })).checkFollows(first);
     expect(() =>
       avro(record({ name: 'a', type: 'int' }, { name: 'b', type: 'int' })).checkFollows(first),
     ).toThrow(SchemaError);
     expect(() => avro(record({ name: 'a', type: 'string' })).checkFollows(first)).toThrow(SchemaError);
-    // A wider number is read back by the new side only.
+    // Only the new revision can read the wider number.
     expect(() => avro(record({ name: 'a', type: 'long' })).checkFollows(first)).toThrow(SchemaError);
   });
 });
@@ -157,7 +157,7 @@ describe('Protocol Buffers', () => {
     '{"color":"BLUE","items":[{"n":1},{"texts":{"5":"x"}}]}',
     '{"byName":{"a":{"n":2}},"at":"2026-01-02T03:04:05Z","raw":"AAE="}',
     '{"left":1}',
-  ])('takes the JSON %s', (data) => ok(everything, data));
+  ])('accepts the JSON %s', (data) => ok(everything, data));
 
   it.each([
     '',
@@ -184,7 +184,7 @@ describe('Protocol Buffers', () => {
     no(schema, Buffer.from('0a000a00', 'hex'), 'BINARY');
   });
 
-  it('wants what proto2 requires', () => {
+  it('enforces the required fields of proto2', () => {
     const schema = proto('message M { required string a = 1; optional int32 b = 2 [default = 5]; }');
     ok(schema, '{"a":"x"}');
     no(schema, '{"b":1}');
@@ -220,7 +220,7 @@ describe('Protocol Buffers', () => {
   });
 });
 
-it('ends on anything with a fault or without', () => {
+it('compiles any definition or throws a SchemaError', () => {
   const text = fc.oneof(
     fc.json(),
     fc.string({ unit: 'binary' }),
@@ -250,7 +250,7 @@ it('ends on anything with a fault or without', () => {
   );
 });
 
-it('takes or refuses any data for schemas that are whole', () => {
+it('accepts or refuses any data for a valid schema', () => {
   const avro = JSON.stringify({
     type: 'record',
     name: 'Any',

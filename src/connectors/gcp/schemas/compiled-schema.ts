@@ -12,16 +12,22 @@ export type DataEncoding = 'JSON' | 'BINARY';
 /** Limits on complexity apply to definitions in requests. A stored definition has been accepted before, and must open. */
 export type SchemaOrigin = 'request' | 'store';
 
-/** A definition that was understood. Pure. */
+/** A compiled schema definition. Its methods have no side effects. */
 export interface CompiledSchema {
   readonly type: 'AVRO' | 'PROTOCOL_BUFFER';
-  /** Throws `SchemaError` when the data is no value of the schema, and `StepLimitError` when its budget is used up. */
+  /**
+   * Throws `SchemaError` if the data does not match the schema, and `StepLimitError` if its budget
+   * is used up.
+   */
   check(data: MessageData, encoding: DataEncoding): void;
-  /** Throws `SchemaError` when the schema cannot follow `before`, which is of the same type. */
+  /**
+   * Throws `SchemaError` if the schema is not a compatible successor of `before`, which has the
+   * same type.
+   */
   checkFollows(before: CompiledSchema): void;
 }
 
-/** Understands a revision's text or compiled schema; throws `SchemaError`. */
+/** Compiles a revision's text or descriptor set. Throws `SchemaError`. */
 export function compileRecord(
   type: Schema_Type,
   { definition, compiled }: DefinitionRecord,
@@ -36,7 +42,7 @@ export function compileRecord(
   return compileDescriptorSet(compiled);
 }
 
-/** Understands a definition; throws `SchemaError`. */
+/** Compiles a definition. Throws `SchemaError`. */
 export function compileSchema(
   type: Schema_Type,
   definition: string,

@@ -2,7 +2,7 @@ import { isUtf8 } from 'node:buffer';
 import { isJsonTooDeep, JSON_DEPTH_MAX } from '../../../base/json-depth.js';
 import { StepBudget } from '../../../base/step-budget.js';
 import { SCHEMA_LIMITS } from './limits.js';
-import { faultOf, SchemaError } from './schema-error.js';
+import { problemOf, SchemaError } from './schema-error.js';
 
 /** The budget for validating this many bytes of messages against all candidate revisions. */
 export function validationBudget(bytes: number): StepBudget {
@@ -35,6 +35,6 @@ function parse(bytes: Uint8Array): { readonly text: string; readonly value: unkn
   try {
     return { text, value: JSON.parse(text) };
   } catch (error) {
-    return new SchemaError(`the data is not valid JSON: ${faultOf(error)}`);
+    return new SchemaError(`the data is not valid JSON: ${problemOf(error)}`);
   }
 }

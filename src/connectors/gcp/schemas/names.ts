@@ -5,7 +5,7 @@ import { parseResourceName, type ResourceName } from '../names/resource-names.js
 export const DELETED_SCHEMA = '_deleted-schema_';
 
 export interface SchemaName extends ResourceName {
-  /** '' = none was named. */
+  /** Empty if the name has no revision. */
   readonly revisionId: string;
 }
 

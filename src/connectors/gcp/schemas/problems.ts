@@ -18,7 +18,7 @@ export function definitionOf({ definition, configuration }: Schema): DefinitionR
   };
 }
 
-/** Understands the definition of a request; throws `invalid-argument`. */
+/** Compiles the definition in a request. Throws `invalid-argument`. */
 export function compileRequested(schema: Schema): CompiledSchema {
   try {
     return compileRecord(schema.type, definitionOf(schema), 'request');
@@ -48,22 +48,22 @@ export function dataProblem(
 
 const FORMATS = { AVRO: 'AVRO', PROTOCOL_BUFFER: 'PROTO' } as const;
 
-/** How data that is none of its schema is refused, with Google's sentence and reason. */
+/** The error for data that does not match its schema, with Google's text and reason. */
 export function invalidData(parts: {
   readonly schema: CompiledSchema;
   readonly encoding: DataEncoding;
-  readonly fault: string;
-  /** '' = the schema is no stored one. */
+  readonly problem: string;
+  /** Empty if the schema is not a stored one. */
   readonly revisionInfo: string;
 }): Error {
-  const { schema, encoding, fault, revisionInfo } = parts;
+  const { schema, encoding, problem, revisionInfo } = parts;
   return statusWithInfo(
     status.INVALID_ARGUMENT,
     'Invalid data in message: Message failed schema validation.',
     [
       {
         reason: `INVALID_${encoding}_${FORMATS[schema.type]}_MESSAGE`,
-        metadata: { message: `Message failed schema validation: ${fault}.`, revisionInfo },
+        metadata: { message: `Message failed schema validation: ${problem}.`, revisionInfo },
       },
     ],
   );

@@ -12,7 +12,7 @@ import {
 import type { Enum, Field, NamespaceBase, Type } from 'protobufjs';
 import { protobufjs } from '../../kit/on-demand.js';
 
-/** What a definition says beside its types. */
+/** The file-level declarations of a definition. */
 export interface FileFacts {
   readonly packageName: string;
   readonly imports: readonly string[];
@@ -37,7 +37,7 @@ export function fileDescriptor(types: NamespaceBase, facts: FileFacts): FileDesc
 
 function messageDescriptor(type: Type): MessageInitShape<typeof DescriptorProtoSchema> {
   const oneofs = type.oneofsArray;
-  // Synthetic ones stand behind the others (descriptor.proto), as the parser has them too.
+  // Synthetic oneofs must come after the real ones (descriptor.proto).
   const ordered = [
     ...oneofs.filter((oneof) => !oneof.isProto3Optional),
     ...oneofs.filter((oneof) => oneof.isProto3Optional),

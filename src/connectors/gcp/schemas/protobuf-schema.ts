@@ -25,7 +25,7 @@ import { checkProtobufBinary, isRequired } from './protobuf-binary.js';
 import { chargeProtobufJson } from './protobuf-json-cost.js';
 import { fileDescriptor } from './protobuf-descriptor.js';
 import type { CompiledRecord } from './records.js';
-import { faultOf, SchemaError } from './schema-error.js';
+import { problemOf, SchemaError } from './schema-error.js';
 
 /** Definitions that every definition may import. */
 const WELL_KNOWN: ReadonlyMap<string, DescFile> = new Map(
@@ -40,13 +40,15 @@ const WELL_KNOWN: ReadonlyMap<string, DescFile> = new Map(
   ].map((file) => [`${file.name}.proto`, file]),
 );
 
-/** Understands a Protocol Buffers definition of one message (proto2 or proto3); throws `SchemaError`. */
+/**
+ * Compiles a Protocol Buffers definition of one message (proto2 or proto3). Throws `SchemaError`.
+ */
 export function compileProtobuf(definition: string, origin: SchemaOrigin): CompiledSchema {
   if (origin === 'request') checkSize(definition);
   return new ProtobufSchema(() => messageOf(definition), definition.includes('required'));
 }
 
-/** Understands a `compiled_proto_schema`; throws `SchemaError`. */
+/** Compiles a `compiled_proto_schema`. Throws `SchemaError`. */
 export function compileDescriptorSet(compiled: CompiledRecord): CompiledSchema {
   return new ProtobufSchema(() => rootMessageOf(compiled, WELL_KNOWN), true);
 }
@@ -78,7 +80,7 @@ class ProtobufSchema implements CompiledSchema {
     try {
       this.#message = describe();
     } catch (error) {
-      throw error instanceof SchemaError ? error : new SchemaError(faultOf(error));
+      throw error instanceof SchemaError ? error : new SchemaError(problemOf(error));
     }
   }
 
@@ -95,7 +97,7 @@ class ProtobufSchema implements CompiledSchema {
       // Decoding does not mind missing required fields; encoding does.
       if (this.#mayRequireFields) toBinary(this.#message, message);
     } catch (error) {
-      throw new SchemaError(faultOf(error));
+      throw new SchemaError(problemOf(error));
     }
   }
 
@@ -106,7 +108,7 @@ class ProtobufSchema implements CompiledSchema {
     try {
       checkMessageFollows(before.#message, this.#message, new Set());
     } catch (error) {
-      throw new SchemaError(faultOf(error));
+      throw new SchemaError(problemOf(error));
     }
   }
 }
@@ -137,7 +139,7 @@ function messageOf(definition: string): DescMessage {
 
 const BEHIND_COMMENTS = /^(?:\s+|\/\/[^\n]*(?:\n|$)|\/\*[\s\S]*?\*\/)*/;
 
-/** The first statement says it; without one it is proto2. */
+/** Reads the syntax from the first statement. The default is proto2. */
 function syntaxOf(definition: string): 'proto2' | 'proto3' {
   const start = definition.slice(BEHIND_COMMENTS.exec(definition)?.[0].length ?? 0);
   if (/^edition\b/.test(start)) throw new SchemaError('editions are not supported: use proto2 or proto3');
@@ -176,7 +178,7 @@ function checkFieldFollows(before: DescField, after: DescField, seen: Set<DescMe
   }
 }
 
-/** Everything of a field that must stay. */
+/** The properties of a field that a revision may not change. */
 function shapeOf(field: DescField): string {
   const scalar = field.scalar === undefined ? '' : ScalarType[field.scalar];
   const key = field.fieldKind === 'map' ? ScalarType[field.mapKey] : '';

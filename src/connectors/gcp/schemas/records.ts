@@ -8,7 +8,10 @@ export interface RevisionRecord {
   readonly id: string;
   /** Unix ms. */
   readonly createdAt: number;
-  /** Its definition is gone; its place stays, because topics may name it as a bound. */
+  /**
+   * The definition of a deleted revision is removed, but its entry stays, because topics may name
+   * it as their first or last revision.
+   */
   readonly deleted?: boolean;
 }
 

@@ -46,7 +46,7 @@ export function putSchema(id: string, record: SchemaRecord, expected: number): C
   return { do: 'put', kind: SCHEMA_KIND, key: id, value: record, expected };
 }
 
-/** Adds a revision behind the others; answers it. */
+/** Appends a revision and returns it. */
 export async function addRevision(
   services: SchemaServices,
   info: SchemaInfo,

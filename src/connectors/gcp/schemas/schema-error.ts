@@ -10,8 +10,8 @@ export class SchemaError extends Error {
   }
 }
 
-/** The message of whatever a parser threw: a stack that ran over is said to be too deep. */
-export function faultOf(caught: unknown): string {
+/** The message of an error from a parser. A stack overflow is reported as excessive nesting. */
+export function problemOf(caught: unknown): string {
   if (caught instanceof RangeError) return 'it is nested too deeply';
   return caught instanceof Error ? caught.message : String(caught);
 }

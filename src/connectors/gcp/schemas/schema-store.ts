@@ -14,7 +14,7 @@ import {
   type SchemaInfo,
 } from './records.js';
 
-/** Definitions that are kept compiled; the one used longest ago makes room. */
+/** The maximum number of cached compiled definitions. The least recently used one is evicted. */
 const COMPILED_MAX = 256;
 
 /** The schemas of the registry, and their definitions, compiled when first used. */

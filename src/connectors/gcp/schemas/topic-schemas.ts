@@ -15,17 +15,17 @@ import { DELETED_SCHEMA, parseSchemaName } from './names.js';
 import type { RevisionRecord, SchemaInfo } from './records.js';
 import type { SchemaStore } from './schema-store.js';
 
-/** What delivered messages say of the schema they were checked against. */
+/** The attributes that tell subscribers which schema a message was validated against. */
 const NAME_ATTRIBUTE = 'googclient_schemaname';
 const ENCODING_ATTRIBUTE = 'googclient_schemaencoding';
 const REVISION_ATTRIBUTE = 'googclient_schemarevisionid';
 
-/** Checks the schema settings of a topic that is about to be stored. What is stored already is not looked at again. */
+/** Checks a topic's schema settings before the topic is stored. */
 export function checkTopicSchema(schemas: SchemaStore, projects: Projects): ResourceCheck<Topic> {
   return ({ schemaSettings }, before) => {
     if (schemaSettings === undefined) return;
     const { schema, encoding } = schemaSettings;
-    // Settings of a deleted schema may stay; they cannot be made.
+    // A topic may keep the settings of a deleted schema, but cannot be given them.
     if (schema === DELETED_SCHEMA && before?.schemaSettings?.schema === DELETED_SCHEMA) return;
     const { id, revisionId } = parseSchemaName(projects, schema);
     if (revisionId !== '') {
@@ -43,7 +43,10 @@ export function checkTopicSchema(schemas: SchemaStore, projects: Projects): Reso
   };
 }
 
-/** Checks every message of a Publish, and adds the attributes that say against which revision. All are refused for one. */
+/**
+ * Validates every message of a Publish, and adds attributes that name the matching revision. One
+ * invalid message refuses the whole request.
+ */
 export function validatePublished(schemas: SchemaStore, projects: Projects): PublishStep {
   return async ({ id: topicId, resource }, messages) => {
     const settings = resource.schemaSettings;
@@ -54,7 +57,7 @@ export function validatePublished(schemas: SchemaStore, projects: Projects): Pub
     }
     const id = projects.linkedKey(topicId, settings.schema, 'schemas');
     const info = schemas.require(id);
-    // The newest first: it is what most publishers write.
+    // Try the newest revision first, because most publishers use it.
     const candidates: Candidate[] = [];
     for (const revision of revisionRange(info, settings)) {
       // Compiling all revisions after a restart must not hold up other requests.
@@ -87,14 +90,14 @@ function checked(
 ): PublishedMessage {
   const { id, encoding, candidates, budget } = parts;
   const data = new MessageData(message.data, budget);
-  let fault: string | undefined;
+  let problem: string | undefined;
   for (const { schema, attributes } of candidates) {
     const found = dataProblem(schema, data, encoding);
     if (found === undefined) {
       return { ...message, attributes: [...message.attributes.filter(isNotSchemaAttribute), ...attributes] };
     }
-    // What the newest revision says is what the publisher can use.
-    fault ??= found;
+    // Report the problem of the newest revision, which is the most useful to the publisher.
+    problem ??= found;
   }
   const schema = candidates[0]?.schema;
   if (schema === undefined)
@@ -102,10 +105,12 @@ function checked(
       'precondition',
       `Schema '${id}' has no revision in the range that the topic's schema_settings allow.`,
     );
-  throw invalidData({ schema, encoding, fault: fault ?? '', revisionInfo: id });
+  throw invalidData({ schema, encoding, problem: problem ?? '', revisionInfo: id });
 }
 
-/** The revisions that the settings allow, the newest first. Bounds may have been deleted since: their places count. */
+/**
+ * The revisions that the settings allow, newest first. A deleted revision still works as a bound.
+ */
 function revisionRange(info: SchemaInfo, settings: SchemaSettings): readonly RevisionRecord[] {
   const all = info.record.revisions;
   const placeOf = (revisionId: string, field: string): number => {

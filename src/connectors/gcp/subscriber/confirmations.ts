@@ -3,7 +3,7 @@ import { ackIdText, type AckIdList } from '../wire/acknowledge.js';
 import { StreamingPullResponseSchema } from '../wire/gen/google/pubsub/v1/pubsub_pb.js';
 import type { SettleOutcome } from './settle.js';
 
-/** The fields of a StreamingPullResponse that say what became of acknowledgements. */
+/** Encodes the `acknowledge_confirmation` field of a StreamingPullResponse. */
 export function acknowledgeConfirmation(ackIds: AckIdList, outcome: SettleOutcome): Uint8Array {
   const acknowledgeConfirmation = {
     ...named(ackIds, outcome),
@@ -15,7 +15,7 @@ export function acknowledgeConfirmation(ackIds: AckIdList, outcome: SettleOutcom
   );
 }
 
-/** The fields of a StreamingPullResponse that say what became of new deadlines. */
+/** Encodes the `modify_ack_deadline_confirmation` field of a StreamingPullResponse. */
 export function modifyConfirmation(ackIds: AckIdList, outcome: SettleOutcome): Uint8Array {
   const modifyAckDeadlineConfirmation = named(ackIds, outcome);
   return toBinary(

@@ -5,15 +5,15 @@ import type { GcpServices } from '../services.js';
 import { decodeMessageFields, encodeMessageFields } from '../wire/message-fields.js';
 
 /**
- * Where a message goes that was given back too often: to the log of the dead-letter topic, as a message of its own with the same
- * data, attributes and ordering key, and four attributes that say where it comes from. Throws when there is no such topic: the
- * message is kept then.
+ * Routes a message that reached its delivery limit to the log of the dead-letter topic. It becomes
+ * a new message with the same data, attributes and ordering key, plus four attributes that name its
+ * source. If the topic does not exist, this throws and the message stays in the subscription.
  */
 export function deadLetterRouter({
   catalog,
   messageIds,
 }: Pick<GcpServices, 'catalog' | 'messageIds'>): DeadLetterRouter {
-  return (subscriptionId, letter) => {
+  return (subscriptionId, deadLetter) => {
     const info = catalog.subscription(subscriptionId);
     const policy = info?.resource.deadLetterPolicy;
     const topic =
@@ -25,16 +25,18 @@ export function deadLetterRouter({
     const channel = topicChannel(topic.id);
     if (catalog.broker.logStats(channel) === undefined)
       throw new Error("The dead-letter topic's log does not exist");
-    const fields = decodeMessageFields(deliveredFields(info.id, { ...letter, enqueuedAt: letter.now }));
+    const fields = decodeMessageFields(
+      deliveredFields(info.id, { ...deadLetter, enqueuedAt: deadLetter.now }),
+    );
     const { project, id } = parseResourceName(info.resource.name, 'subscriptions');
     const attributes = new Map(fields.attributes);
-    attributes.set('CloudPubSubDeadLetterSourceDeliveryCount', String(letter.receiveCount));
+    attributes.set('CloudPubSubDeadLetterSourceDeliveryCount', String(deadLetter.receiveCount));
     attributes.set('CloudPubSubDeadLetterSourceSubscription', id);
     attributes.set('CloudPubSubDeadLetterSourceSubscriptionProject', project);
     attributes.set('CloudPubSubDeadLetterSourceTopicPublishTime', new Date(fields.publishTime).toISOString());
     const originBytes = encodeMessageFields({
       messageId: messageIds.next(),
-      publishTime: letter.now,
+      publishTime: deadLetter.now,
       orderingKey: fields.orderingKey,
       attributes,
     });

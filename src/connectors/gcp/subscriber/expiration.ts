@@ -7,7 +7,9 @@ import type { GcpServices } from '../services.js';
 import { subscriptionTarget } from '../requests/routing.js';
 import { removalOf } from './subscription-changes.js';
 
-/** How much of the last use a restart may forget. */
+/**
+ * The last use of a subscription is stored at most this often, so a restart can forget this much.
+ */
 const NOTE_EVERY_MS = 3600 * 1000;
 
 interface ActivityRecord {
@@ -18,15 +20,19 @@ interface ActivityRecord {
 type Services = Pick<GcpServices, 'catalog' | 'clock' | 'log' | 'placement' | 'subscriptions'>;
 
 /**
- * Deletes subscriptions that nobody has used for as long as their expiration policy says. Open streams and push endpoints use
- * theirs all the time. Also writes down when the others were used, so that a restart does not count as use. In a cluster with
- * several partitions each node does so for the subscriptions that it owns.
+ * Deletes subscriptions that have been unused for the time in their expiration policy. An open
+ * stream or a push endpoint counts as continuous use. It also stores when subscriptions were last
+ * used, so that a restart does not count as use. In a cluster with several partitions, each node
+ * handles the subscriptions that it leads.
  */
 export class Expiration {
   readonly #services: Services;
-  /** By subscription: since when this node has seen all of its use, in Unix ms. With a placement only. */
-  readonly #ownedSince = new Map<string, number>();
-  /** Subscriptions whose use is being written down. */
+  /**
+   * For each subscription, the Unix ms since which this node has seen all its use. Only used with a
+   * placement.
+   */
+  readonly #ledSince = new Map<string, number>();
+  /** Subscriptions whose last use is being stored. */
   readonly #noting = new Set<string>();
   /** Unix ms of the last `renew`. */
   #renewedAt = 0;
@@ -36,7 +42,7 @@ export class Expiration {
     if (services.placement === undefined) return;
     services.subscriptions.onUse((info, now) => this.#used(info, now));
     services.catalog.onSubscription((id, info) => {
-      if (info === undefined) this.#ownedSince.delete(id);
+      if (info === undefined) this.#ledSince.delete(id);
     });
   }
 
@@ -45,10 +51,10 @@ export class Expiration {
     this.#renewedAt = this.#services.clock.now();
   }
 
-  /** Partitions may have moved. */
+  /** Called when partitions may have moved between nodes. */
   placed(): void {
-    for (const id of this.#ownedSince.keys()) {
-      if (this.#services.placement?.owns(subscriptionTarget(id)) === false) this.#ownedSince.delete(id);
+    for (const id of this.#ledSince.keys()) {
+      if (this.#services.placement?.owns(subscriptionTarget(id)) === false) this.#ledSince.delete(id);
     }
   }
 
@@ -75,15 +81,18 @@ export class Expiration {
     return Math.max(record.createdAt, entry?.value.usedAt ?? 0);
   }
 
-  /** The latest that an earlier owner may have seen it used without writing that down. */
+  /** The latest time at which a previous leader may have seen a use without storing it. */
   #unseenUse(info: SubscriptionInfo, now: number): number {
     if (this.#services.placement === undefined) return 0;
-    const since = this.#ownedSince.get(info.id) ?? now;
-    this.#ownedSince.set(info.id, since);
+    const since = this.#ledSince.get(info.id) ?? now;
+    this.#ledSince.set(info.id, since);
     return Math.min(since, this.#noted(info) + NOTE_EVERY_MS + GCP_LIMITS.tidyMs);
   }
 
-  /** The first use after a long rest does not wait for the sweep: the next owner would take the subscription for unused. */
+  /**
+   * Stores the first use after a long idle time at once. If it waited for the sweep, a new leader
+   * could delete the subscription as unused.
+   */
   #used(info: SubscriptionInfo, now: number): void {
     const { id, resource } = info;
     if (resource.expirationPolicy?.ttl === undefined) return;

@@ -23,7 +23,7 @@ const taken = (sequence: number, attempt = 1, channel = base) => ({
 });
 
 describe('held deliveries', () => {
-  it('give room back to the stream that holds them, once', () => {
+  it('return their credit once, to the stream that holds them', () => {
     const held = new HeldDeliveries(() => undefined);
     const [a, b] = [new Holder(), new Holder()];
     held.add(base, taken(1), a);
@@ -35,7 +35,7 @@ describe('held deliveries', () => {
     expect(held.count).toBe(0);
   });
 
-  it('pass over tokens of another delivery', () => {
+  it('ignore the token of another delivery', () => {
     const held = new HeldDeliveries(() => undefined);
     const holder = new Holder();
     held.add(base, taken(1, 2), holder);
@@ -69,7 +69,7 @@ describe('held deliveries', () => {
     expect([holder.count, held.count]).toEqual([3, 0]);
   });
 
-  it('are forgotten with their holder, which gets nothing', () => {
+  it('are forgotten without credit when their stream ends', () => {
     const held = new HeldDeliveries(() => undefined);
     const [a, b] = [new Holder(), new Holder()];
     held.add(base, taken(1), a);
@@ -78,7 +78,7 @@ describe('held deliveries', () => {
     expect([held.count, a.count, b.count]).toEqual([1, 0, 0]);
   });
 
-  it('were not seen by a client that confirms what it receives, when they are young', () => {
+  it('count as unseen if they are recent and the client confirms receipt', () => {
     const held = new HeldDeliveries(() => undefined);
     const holder = new Holder();
     const add = (sequence: number, takenAt: number, channel = base): void =>
@@ -95,7 +95,7 @@ describe('held deliveries', () => {
       expect(held.forget(base, holder, 900)).toEqual(expected);
       expect(held.count).toBe(0);
     }
-    // It starts afresh.
+    // The holder's earlier confirmations no longer count.
     add(1, 950);
     expect(held.forget(base, holder, 900)).toEqual([]);
   });

@@ -2,9 +2,9 @@ import { NumberMap } from '../../../base/number-map.js';
 import type { ChannelName } from '../../../core/channel-name.js';
 import type { LeaseToken } from '../../../core/queue-types.js';
 
-/** Who gets the room of a settled or expired delivery back. */
+/** A stream that regains credit when one of its deliveries is settled or expires. */
 export interface CreditHolder {
-  /** One delivery of it is over. */
+  /** Called when one of its deliveries has ended. */
   released(bytes: number): void;
 }
 
@@ -27,21 +27,22 @@ export interface TakenDelivery extends LeaseToken {
 }
 
 /**
- * The deliveries of one subscription that streams hold, so that an acknowledgement that comes as a call of its own gives
- * the room back to the stream the message went out on. Only for flow control: who owns a message is the core's to say.
+ * The deliveries of one subscription that streams hold. When an acknowledgement arrives as a
+ * separate call, this returns the credit to the stream that delivered the message. It serves only
+ * flow control: the core decides who holds a message lease.
  */
 export class HeldDeliveries {
-  /** Of the subscription's own channel, by sequence. */
+  /** Deliveries without an ordering key, by sequence. */
   readonly #plain = new NumberMap<Held>();
-  /** Of its ordering keys, by sequence. */
+  /** Deliveries with an ordering key, by sequence. */
   readonly #ordered = new NumberMap<Held>();
-  /** Those whose clients extend leases. */
+  /** The holders whose clients extend message leases. */
   readonly #confirming = new Set<CreditHolder>();
   /** No lease ends before this. Unix ms. */
   #nextExpiry = Infinity;
   readonly #onEarlier: (nextExpiry: number) => void;
 
-  /** `onEarlier` is told when `expire` is wanted earlier than before. */
+  /** `onEarlier` is called when `expire` must run earlier than previously requested. */
   constructor(onEarlier: (nextExpiry: number) => void) {
     this.#onEarlier = onEarlier;
   }
@@ -52,7 +53,7 @@ export class HeldDeliveries {
 
   add(channel: ChannelName, delivery: TakenDelivery, holder: CreditHolder): void {
     const { sequence, attempt, bytes, takenAt, leaseEndsAt } = delivery;
-    // The message's former delivery is over, or it would not have come again.
+    // A redelivery means that the message's previous delivery has ended.
     const former = this.#take(channel, delivery);
     former?.holder.released(former.bytes);
     const held: Held = {
@@ -69,7 +70,7 @@ export class HeldDeliveries {
     this.#expireBy(leaseEndsAt);
   }
 
-  /** These are settled. */
+  /** Returns the credit of settled deliveries. */
   release(channel: ChannelName, tokens: readonly LeaseToken[]): void {
     for (const token of tokens) {
       const held = this.#find(channel, token);
@@ -79,7 +80,10 @@ export class HeldDeliveries {
     }
   }
 
-  /** These are returned, and the later messages of their ordering keys with them. */
+  /**
+   * Returns the credit of nacked deliveries, and of the later messages of their ordering keys,
+   * which are requeued with them.
+   */
   recall(channel: ChannelName, tokens: readonly LeaseToken[]): void {
     const current = tokens.filter(
       (token) => token.channel !== channel && this.#find(channel, token) !== undefined,
@@ -100,7 +104,7 @@ export class HeldDeliveries {
     }
   }
 
-  /** All leases are over. */
+  /** Returns the credit of all deliveries. */
   releaseAll(): void {
     for (const map of [this.#plain, this.#ordered]) {
       const all = [...map.values()];
@@ -109,7 +113,7 @@ export class HeldDeliveries {
     }
   }
 
-  /** The leases of these end at `leaseEndsAt` now. */
+  /** Records that these message leases now end at `leaseEndsAt`. */
   extend(channel: ChannelName, tokens: readonly LeaseToken[], leaseEndsAt: number): void {
     for (const token of tokens) {
       const held = this.#find(channel, token);
@@ -121,7 +125,7 @@ export class HeldDeliveries {
     if (tokens.length > 0) this.#expireBy(leaseEndsAt);
   }
 
-  /** Gives back the room of leases that ran out. */
+  /** Returns the credit of expired message leases. */
   expire(now: number): void {
     if (now < this.#nextExpiry) return;
     this.#nextExpiry = Infinity;
@@ -147,8 +151,10 @@ export class HeldDeliveries {
   }
 
   /**
-   * The holder is gone; its leases live on without it. Gives the deliveries that its client cannot have seen: a client that
-   * confirms what it receives, by extending leases, has confirmed all that was taken before `since` (Unix ms), but not these.
+   * Forgets a holder's deliveries, whose message leases continue, and returns those that its client
+   * has not seen. That is known only for a client that confirms receipt by extending leases: if it
+   * has confirmed everything delivered before `since` (Unix ms), the unconfirmed rest is unseen.
+   * Otherwise the result is empty.
    */
   forget(channel: ChannelName, holder: CreditHolder, since: number): readonly LeaseToken[] {
     const unseen: LeaseToken[] = [];

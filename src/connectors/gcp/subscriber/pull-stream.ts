@@ -23,8 +23,9 @@ export interface PullStreamOptions {
 }
 
 /**
- * The sending side of one StreamingPull: a consumer of the subscription's channel with credit in messages and bytes. Room
- * for messages comes back as they are settled or expire; room for bytes also depends on how fast the peer reads.
+ * The sending side of one StreamingPull: a consumer of the subscription's channel with credit in
+ * messages and bytes. Credit returns as deliveries are settled or expire. Byte credit also depends
+ * on how fast the client reads.
  */
 export class PullStream implements CreditHolder, SubscriptionStream {
   readonly #services: GcpServices;
@@ -65,27 +66,32 @@ export class PullStream implements CreditHolder, SubscriptionStream {
     );
   }
 
-  /** Joins the subscription, says its properties and begins to hand out. Throws what `consume` throws. */
+  /**
+   * Joins the subscription, sends its properties and starts to deliver. Throws what `consume`
+   * throws.
+   */
   start(): void {
     const resource = this.#subscription.name;
     this.#stopListening = this.#services.faults?.calls.listen({ resource }, (fault) => this.end(fault));
     this.#subscription.streams.add(this);
     this.#subscription.used(this.#services.clock.now());
-    this.sayProperties();
+    this.sendProperties();
     this.#consume();
   }
 
-  /** Tells what became of ack ids that came on the stream. */
+  /** Sends an encoded confirmation for ack ids that arrived on this stream. */
   confirm(fields: Uint8Array): void {
     this.#write(Buffer.concat([fields, this.#subscription.properties()]));
   }
 
-  /** A response without messages: tells the subscription's properties and that the stream is alive. */
-  sayProperties(): void {
+  /**
+   * Sends a response that has only the subscription's properties. It also serves as a keep-alive.
+   */
+  sendProperties(): void {
     this.#write(Buffer.from(this.#subscription.properties()));
   }
 
-  /** Leases of messages that follow last this long. */
+  /** Sets the ack deadline for later deliveries. */
   setAckDeadline(seconds: number): void {
     if (seconds * 1000 === this.#leaseMs) return;
     this.#leaseMs = seconds * 1000;
@@ -99,7 +105,7 @@ export class PullStream implements CreditHolder, SubscriptionStream {
     this.topUp();
   }
 
-  /** Asks for more soon: once for all that is released in this turn. */
+  /** Schedules a credit refill. All releases of one tick share it. */
   topUp(): void {
     if (this.#topUpQueued || this.#ended) return;
     this.#topUpQueued = true;
@@ -111,14 +117,20 @@ export class PullStream implements CreditHolder, SubscriptionStream {
     });
   }
 
-  /** Ends the stream towards the client; without a reason as a server does whose streams grow old. Idempotent. */
+  /**
+   * Ends the stream with an error. Without a reason it sends `STREAM_CLOSED`, which makes the
+   * client reconnect. Idempotent.
+   */
   end(reason: BrokerError | undefined): void {
     if (this.#ended) return;
     this.release();
     this.#call.fail(statusOf(reason ?? STREAM_CLOSED));
   }
 
-  /** Leaves the subscription; leases run on, but for what the client cannot have seen: that is soon back. Idempotent. */
+  /**
+   * Leaves the subscription. Message leases continue, but those that the client has not seen are
+   * shortened to `unseenLeaseMs`. Idempotent.
+   */
   release(): void {
     if (this.#ended) return;
     this.#ended = true;
@@ -130,7 +142,7 @@ export class PullStream implements CreditHolder, SubscriptionStream {
     if (tokens.length === 0) return;
     const settlement = { kind: 'extend', leaseMs: GCP_LIMITS.unseenLeaseMs } as const;
     this.#services.broker.settle({ tokens, settlement }).catch((caught: unknown) => {
-      // They end with the lease they had.
+      // The messages keep their original leases.
       this.#services.log.debug('Failed to shorten the message leases of a closed StreamingPull stream', {
         error: String(caught),
       });
@@ -163,7 +175,10 @@ export class PullStream implements CreditHolder, SubscriptionStream {
     });
   }
 
-  /** Credit to add. Body bytes go out in windows, so that a peer that does not read holds little of our memory. */
+  /**
+   * The credit to add. Body bytes are limited to a window, so that a client that does not read
+   * holds little memory.
+   */
   #room(): { readonly messages: number; readonly bytes: number } {
     const window = GCP_LIMITS.streamWindowBytes - this.#pendingBytes;
     const bytes = Math.min(this.#bytesMax - this.#bytes, window) - this.#creditBytes;
@@ -207,7 +222,7 @@ export class PullStream implements CreditHolder, SubscriptionStream {
     this.#bytes += bodies;
     this.#creditMessages -= deliveries.length;
     this.#creditBytes -= bodies;
-    // What is being transformed goes out before what comes after it.
+    // Deliveries must not overtake earlier ones that are still being transformed.
     if (this.#transforming === undefined && !hasTransforms(subscription.info)) this.#send({ deliveries });
     else this.#sendTransformed(deliveries);
     if (this.#creditBytes < GCP_LIMITS.streamWindowBytes / 2) this.topUp();
@@ -231,7 +246,7 @@ export class PullStream implements CreditHolder, SubscriptionStream {
       .then(() => transformed(this.#services, this.#subscription, deliveries))
       .then((handed) => this.#send(handed))
       .catch((caught: unknown) => {
-        // Their leases end by themselves.
+        // The messages are redelivered when their leases expire.
         this.#services.log.error('Failed to apply Pub/Sub message transforms', { error: String(caught) });
       })
       .finally(() => {
@@ -250,7 +265,7 @@ export class PullStream implements CreditHolder, SubscriptionStream {
   }
 }
 
-/** A client's bound within the server's; zero and below mean that the client has none. */
+/** The client's limit, capped by the server's. Zero or less means that the client sets none. */
 function bound(asked: number, max: number): number {
   return asked > 0 ? Math.min(asked, max) : max;
 }

@@ -9,15 +9,16 @@ import { settle } from './settle.js';
 import type { LiveSubscription } from './subscriptions.js';
 import { TRANSFORM_REPORTS } from '../messages/message-events.js';
 
-/** Deliveries and what they are handed out as. */
+/** Deliveries, and their transformed messages at the same indexes. */
 export interface Transformed {
   readonly deliveries: readonly Delivery[];
   readonly messages: readonly HandedMessage[];
 }
 
 /**
- * Deliveries as responses of at most `responseBytes` each (one larger message passes alone), every one with `trailer`
- * behind its messages. `messages`: what they are handed out as, when that is not what they are.
+ * Encodes deliveries as responses of at most `responseBytes` each. A larger message gets a response
+ * of its own. Every response ends with `trailer`. `messages`, if given, replaces the content of the
+ * deliveries.
  */
 export function encodeDeliveries(
   subscription: LiveSubscription,
@@ -52,7 +53,10 @@ export function encodeDeliveries(
   return responses;
 }
 
-/** Runs deliveries through the subscription's transforms. What these drop is acknowledged, what they refuse is given back. */
+/**
+ * Runs deliveries through the subscription's transforms. Dropped messages are acknowledged, and
+ * refused ones are requeued.
+ */
 export async function transformed(
   services: GcpServices,
   subscription: LiveSubscription,
@@ -61,7 +65,7 @@ export async function transformed(
   const kept: Delivery[] = [];
   const messages: HandedMessage[] = [];
   for (const delivery of deliveries) {
-    // A refused message has taken the later ones of its ordering key back with it.
+    // Refusing a message also requeued the later messages of its ordering key.
     if (subscription.batchesKeys && !services.broker.holds(delivery)) continue;
     const verdict = await prepareDelivery(services, subscription.info, delivery);
     if (typeof verdict !== 'string') {

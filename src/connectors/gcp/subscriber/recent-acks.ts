@@ -1,15 +1,16 @@
 import { LinkedMap } from '../../../base/linked-map.js';
 
-/** How long an acknowledgement may be repeated: clients try again for so long. */
+/** How long a repeated acknowledgement succeeds. Clients retry for this long. */
 const REPEAT_MS = 10 * 60 * 1000;
 const IDS_MAX = 100_000;
 
 /**
- * Ack ids that were acknowledged lately, so that one that is repeated, because its answer was lost or told to try again, is
- * answered as the first time. Of subscriptions with exactly-once delivery only.
+ * Remembers recently acknowledged ids of an exactly-once subscription. A client repeats an
+ * acknowledgement when the response was lost or told it to retry, and the repetition must succeed
+ * too.
  */
 export class RecentAcks {
-  /** By the end of their time, the oldest first. */
+  /** The expiry time of each id, oldest first. */
   readonly #until = new LinkedMap<string, number>();
 
   add(ackId: string, now: number): void {

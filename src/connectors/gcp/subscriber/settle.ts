@@ -9,22 +9,26 @@ import { ackIdCount, ackIdText, type AckIdList } from '../wire/acknowledge.js';
 import { readAckId } from '../wire/ack-id.js';
 import type { LiveSubscription } from './subscriptions.js';
 
-/** What became of ack ids, by their place in the request. The lists are empty where nobody is told. */
+/**
+ * The outcome of each ack id, by its index in the request. The lists are empty without exactly-once
+ * delivery.
+ */
 export interface SettleOutcome {
   readonly settled: readonly number[];
-  /** Not theirs any more, or never were. */
+  /** Ids that are malformed or no longer hold a message lease. */
   readonly invalid: readonly number[];
   /** Acknowledged before an earlier message of their ordering key. They keep their lease, and the client tries again. */
   readonly unordered: readonly number[];
 }
 
-const UNTOLD: SettleOutcome = { settled: [], invalid: [], unordered: [] };
+const UNREPORTED: SettleOutcome = { settled: [], invalid: [], unordered: [] };
 
 /**
- * Acknowledges. Ids whose lease is over are passed over silently: without exactly-once delivery an acknowledgement is best
- * effort. Throws `invalid-argument` then for ids that are none of this subscription; nothing is changed. With exactly-once
- * delivery it is certain: what is settled is on disk, and what is not is said. `room`: settle only so many when others are
- * invalid.
+ * Acknowledges messages. Without exactly-once delivery this is best effort: ids with an expired
+ * lease are ignored, and an id that is not this subscription's throws `invalid-argument` and
+ * changes nothing. With exactly-once delivery, settled ids are on disk and the others are reported.
+ * `room` is the number of ids that an error can name, which limits how many are settled when some
+ * are invalid.
  */
 export function acknowledgeIds(
   services: GcpServices,
@@ -58,7 +62,7 @@ async function acknowledgeNow(
       durable,
     });
     counters.acknowledged += tokens.length - refused.length;
-    return UNTOLD;
+    return UNREPORTED;
   }
   const now = clock.now();
   const sorted = sortIds(services, subscription, ackIds, (id) => subscription.recentAcks.has(id, now));
@@ -76,7 +80,10 @@ async function acknowledgeNow(
   return outcome;
 }
 
-/** Sets how long the leases last from now; 0 gives the messages back. Outcome and errors as with acknowledging. */
+/**
+ * Sets the message leases to end `seconds` from now, or requeues the messages for 0. The outcome
+ * and errors are those of `acknowledgeIds`.
+ */
 export async function modifyAckDeadlines(
   services: GcpServices,
   subscription: LiveSubscription,
@@ -90,7 +97,7 @@ export async function modifyAckDeadlines(
   if (!subscription.exactlyOnce) {
     const tokens = leaseTokens(subscription, subscription.channel(), ackIds);
     await settle(services, subscription, { tokens, settlement });
-    return UNTOLD;
+    return UNREPORTED;
   }
   const sorted = sortIds(services, subscription, ackIds, () => false);
   const settled = within(sorted, request.room);
@@ -100,8 +107,9 @@ export async function modifyAckDeadlines(
 }
 
 /**
- * In a cluster a lease may end between the look at it and its settlement: that id is invalid after all. `refused`: places among
- * the tokens of `settled`; an id that a request names twice is refused once and settled all the same.
+ * Combines the earlier check with the core's result. In a cluster, a message lease can expire in
+ * between, which makes its id invalid. `refused` holds indexes into the tokens of `settled`. An id
+ * that a request names twice is refused once, but still counts as settled.
  */
 function outcomeOf(
   { broker }: GcpServices,
@@ -123,7 +131,7 @@ function outcomeOf(
   };
 }
 
-/** Throws `invalid-argument` for what ModifyAckDeadline does not take: less than 10 seconds, but for 0, or more than 600. */
+/** Throws `invalid-argument` unless the deadline is 0, or between 10 and 600 seconds. */
 function checkAckDeadline(seconds: number): void {
   if (seconds < 0 || seconds > GCP_LIMITS.ackDeadlineSecondsMax) throw badAckDeadline(seconds, 0);
   if (seconds > 0 && seconds < GCP_LIMITS.ackDeadlineSecondsMin) throw shortAckDeadline(seconds);
@@ -133,7 +141,7 @@ export function requireAckIds(ackIds: AckIdList): void {
   if (ackIdCount(ackIds) === 0) throw invalidArgument('You have not specified an ack ID in the request.');
 }
 
-/** Most characters of ack ids that one error names: peers refuse longer trailers. */
+/** The maximum characters of ack ids in one error, because clients refuse longer trailers. */
 const NAMED_CHARS_MAX = 1600;
 const CODE_CHARS = 48;
 const OUT_OF_ORDER =
@@ -146,8 +154,9 @@ export function namedMax(ackIds: AckIdList): number {
 }
 
 /**
- * What a call with invalid ids is answered with: which they are. Those that were settled are told to try again, as clients take
- * ids that are not named for failed; tried again, they succeed. Clients read one or the other of the two details.
+ * The error for a call with invalid or unordered ids, which names each id. Settled ids are reported
+ * as transient failures, because clients treat unnamed ids as failed, and their retry succeeds. It
+ * has two ErrorInfo details, because clients differ in which one they read.
  */
 export function ackFailure(ackIds: AckIdList, { settled, invalid, unordered }: SettleOutcome): Error {
   const metadata: Record<string, string> = {};
@@ -173,9 +182,9 @@ export function ackFailure(ackIds: AckIdList, { settled, invalid, unordered }: S
   );
 }
 
-/** Ack ids by whether they own something. */
+/** The indexes of ack ids, split by whether the ids are valid. */
 interface SortedIds {
-  /** By place; absent for what was settled before. */
+  /** By index. Absent for invalid ids and for those that were settled earlier. */
   readonly tokens: Readonly<Record<number, LeaseToken>>;
   readonly valid: readonly number[];
   readonly invalid: readonly number[];
@@ -202,12 +211,15 @@ function sortIds(
   return { tokens, valid, invalid };
 }
 
-/** When others are invalid, an answer must name what is settled: what it has no room for keeps its lease. */
+/**
+ * If some ids are invalid, the error must name every settled id. Valid ids that do not fit in it
+ * are not settled, and keep their leases.
+ */
 function within({ valid, invalid }: SortedIds, room = Infinity): readonly number[] {
   return invalid.length === 0 ? valid : valid.slice(0, Math.max(room - invalid.length, 0));
 }
 
-/** Settles deliveries in the core, and gives their room back to the streams that hold them. */
+/** Settles deliveries in the core, and returns their credit to the streams that hold them. */
 export async function settle(
   { broker, clock }: GcpServices,
   subscription: LiveSubscription,

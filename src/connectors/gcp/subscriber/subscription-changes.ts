@@ -15,7 +15,7 @@ import { subscriptionChannel } from '../names/resource-names.js';
 import type { GcpServices } from '../services.js';
 import { type Subscription } from '../wire/gen/google/pubsub/v1/pubsub_pb.js';
 
-/** What removes a subscription, with all that belongs to it. */
+/** The changes that remove a subscription with its queue, activity record and policy. */
 export function removalOf(broker: Broker, { id, version }: SubscriptionInfo): readonly Change[] {
   const channel = subscriptionChannel(id);
   const changes: Change[] = [
@@ -27,7 +27,7 @@ export function removalOf(broker: Broker, { id, version }: SubscriptionInfo): re
   return changes;
 }
 
-/** Checks and stores a subscription in place of `info`, with what follows for its queue. */
+/** Validates and stores a changed subscription, and updates the settings of its queue. */
 export async function storeSubscription(
   services: GcpServices,
   info: SubscriptionInfo,
@@ -38,10 +38,10 @@ export async function storeSubscription(
   const { id, version, record, resource } = info;
   if (client !== undefined) requireRedirection({ client, projects: catalog.projects }, changed, resource);
   checkSubscription(changed);
-  const letters = changed.deadLetterPolicy?.deadLetterTopic;
-  // The name of a topic that is gone stays as it is.
-  if (letters !== undefined && letters !== resource.deadLetterPolicy?.deadLetterTopic)
-    catalog.requireTopic(letters);
+  const deadLetterTopic = changed.deadLetterPolicy?.deadLetterTopic;
+  // Only a changed dead-letter topic must exist. The name of a deleted one may stay.
+  if (deadLetterTopic !== undefined && deadLetterTopic !== resource.deadLetterPolicy?.deadLetterTopic)
+    catalog.requireTopic(deadLetterTopic);
   const subscription: Subscription = {
     ...withDefaults(changed, config.defaultAckDeadlineSeconds),
     detached: resource.detached,

@@ -13,7 +13,7 @@ export function shownSubscription(
   return withTopicRetention(named, catalog.topic(record.topicId)?.resource);
 }
 
-/** Shows how long the topic keeps messages for its subscriptions to look back, when it does. */
+/** Adds the topic's message retention to a subscription, if the topic has one. */
 export function withTopicRetention(subscription: Subscription, topic: Topic | undefined): Subscription {
   const retention = topic?.messageRetentionDuration;
   return retention === undefined

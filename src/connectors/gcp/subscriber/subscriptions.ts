@@ -18,13 +18,16 @@ import { RecentAcks } from './recent-acks.js';
 
 /** A stream of a subscription, as the subscription sees it. */
 export interface SubscriptionStream {
-  /** Ends it: the subscription went away, or the server does. */
+  /** Ends the stream, because the subscription is unavailable or the server is stopping. */
   end(reason: BrokerError | undefined): void;
   /** Asks for more messages if there is room. */
   topUp(): void;
 }
 
-/** Calls back at a time (Unix ms). The function returned forgets it; it must not be called after that time. */
+/**
+ * Schedules `run` for a time in Unix ms. Returns a cancel function, which must not be called after
+ * that time.
+ */
 type CallAt = (time: number, run: () => void) => () => void;
 
 type UseListener = (info: SubscriptionInfo, now: number) => void;
@@ -37,28 +40,28 @@ interface LiveParts {
   readonly used: UseListener | undefined;
 }
 
-/** What the connector keeps in memory of one subscription while it lives. Idle streams of it cost no work at all. */
+/** The in-memory state of one subscription. Its idle streams cause no work. */
 export class LiveSubscription {
   readonly id: string;
-  /** Its own name; the channel may be another one's, by an alias. */
+  /** The subscription's own channel name, which may be an alias of another channel. */
   readonly name: ChannelName;
   readonly ackIdSeed: number;
-  readonly held = new HeldDeliveries((nextExpiry) => this.#lookBy(nextExpiry));
+  readonly held = new HeldDeliveries((nextExpiry) => this.#scheduleCheck(nextExpiry));
   readonly streams = new Set<SubscriptionStream>();
   readonly recentAcks = new RecentAcks();
   readonly #parts: LiveParts;
-  /** Streams that the subscription's bound keeps from what they have room for. */
+  /** Streams that have room for more messages than the subscription's in-flight limit allows. */
   readonly #short = new Set<SubscriptionStream>();
-  /** The least headroom that one of these saw. */
+  /** The smallest headroom that any of these streams saw. */
   #shortAt = Infinity;
   /** The streams' shares may have grown. */
   #sharesGrew = false;
-  /** The next look, in Unix ms; Infinity = none is needed. */
-  #lookAt = Infinity;
-  #forgetLook: () => void = () => undefined;
+  /** The time of the next check in Unix ms, or Infinity if none is scheduled. */
+  #checkAt = Infinity;
+  #cancelCheck: () => void = () => undefined;
   #closed = false;
   info: SubscriptionInfo;
-  /** Unix ms of its last use; 0 = not since the start. */
+  /** The Unix ms of its last use, or 0 if it has not been used since the start. */
   #usedAt = 0;
 
   constructor(info: SubscriptionInfo, parts: LiveParts) {
@@ -69,7 +72,7 @@ export class LiveSubscription {
     this.#parts = parts;
   }
 
-  /** Whether acknowledgements are certain: each is confirmed, and one that came too late is refused. */
+  /** With exactly-once delivery, each acknowledgement is confirmed, and a late one is refused. */
   get exactlyOnce(): boolean {
     return this.info.resource.enableExactlyOnceDelivery;
   }
@@ -79,18 +82,18 @@ export class LiveSubscription {
     return this.info.resource.enableMessageOrdering && this.channel() === this.name;
   }
 
-  /** Somebody uses it now: its expiration starts again. */
+  /** Records a use, which restarts the subscription's expiration time. */
   used(now: number): void {
     this.#usedAt = now;
     this.#parts.used?.(this.info, now);
   }
 
-  /** Unix ms of its last use. Streams use it all the time. */
+  /** The Unix ms of its last use. An open stream counts as continuous use. */
   usedAt(now: number): number {
     return this.streams.size > 0 ? now : this.#usedAt;
   }
 
-  /** Throws `precondition` when it is not there to be pulled from. */
+  /** Throws `precondition` for a detached or push subscription. */
   requirePullable(): void {
     const problem = pullProblem(this.info);
     if (problem !== undefined) throw problem;
@@ -107,25 +110,33 @@ export class LiveSubscription {
     return encodeSubscriptionProperties(enableExactlyOnceDelivery, enableMessageOrdering);
   }
 
-  /** How many more messages may be leased before the subscription's bound is reached. */
+  /** How many more messages may be leased before the subscription's in-flight limit is reached. */
   headroom(): number {
     const { broker, inflightMax } = this.#parts;
     return Math.max(inflightMax - (broker.queueStats(this.name)?.inFlight ?? 0), 0);
   }
 
-  /** What one stream may hold, so that all together stay within the subscription's bound. */
+  /**
+   * The number of messages that one stream may hold, so that all streams together stay within the
+   * in-flight limit.
+   */
   streamShare(): number {
     return Math.max(Math.floor(this.#parts.inflightMax / Math.max(this.streams.size, 1)), 1);
   }
 
-  /** The stream has room for more than this headroom: it is asked again when there is more. */
+  /**
+   * Registers a stream that wants more than this headroom. It is topped up when the headroom grows.
+   */
   runsShort(stream: SubscriptionStream, headroom: number): void {
     this.#short.add(stream);
     this.#shortAt = Math.min(this.#shortAt, headroom);
-    this.#lookBy(this.#parts.clock.now());
+    this.#scheduleCheck(this.#parts.clock.now());
   }
 
-  /** The stream is gone: others may hold more. Its deliveries live on without it; gives those that its client cannot have seen. */
+  /**
+   * Removes a stream, which increases the shares of the others. Its message leases continue.
+   * Returns the deliveries that its client has not seen.
+   */
   leave(stream: SubscriptionStream & CreditHolder): readonly LeaseToken[] {
     this.streams.delete(stream);
     this.#short.delete(stream);
@@ -133,32 +144,35 @@ export class LiveSubscription {
     const unseen = this.held.forget(this.channel(), stream, now - GCP_LIMITS.confirmMs);
     if (this.streams.size > 0) {
       this.#sharesGrew = true;
-      this.#lookBy(now);
+      this.#scheduleCheck(now);
     }
     return unseen;
   }
 
-  /** It is there no more. */
+  /** Cancels the pending check. No further check is scheduled. */
   close(): void {
     this.#closed = true;
-    if (this.#lookAt < Infinity) this.#forgetLook();
-    this.#lookAt = Infinity;
+    if (this.#checkAt < Infinity) this.#cancelCheck();
+    this.#checkAt = Infinity;
   }
 
-  /** Has a look at leases and streams at `time` (Unix ms) or soon after; what comes close together is one look. */
-  #lookBy(time: number): void {
-    const at = (Math.floor(time / GCP_LIMITS.lookMs) + 1) * GCP_LIMITS.lookMs;
-    if (at >= this.#lookAt || this.#closed) return;
-    if (this.#lookAt < Infinity) this.#forgetLook();
-    this.#lookAt = at;
-    this.#forgetLook = this.#parts.callAt(at, () => {
-      this.#lookAt = Infinity;
-      this.#look();
+  /**
+   * Schedules a check at or soon after `time` (Unix ms). Times are rounded up, so that close
+   * requests share one check.
+   */
+  #scheduleCheck(time: number): void {
+    const at = (Math.floor(time / GCP_LIMITS.leaseCheckMs) + 1) * GCP_LIMITS.leaseCheckMs;
+    if (at >= this.#checkAt || this.#closed) return;
+    if (this.#checkAt < Infinity) this.#cancelCheck();
+    this.#checkAt = at;
+    this.#cancelCheck = this.#parts.callAt(at, () => {
+      this.#checkAt = Infinity;
+      this.#check();
     });
   }
 
-  /** Gives back room of expired leases and lets streams that wait for it go on. */
-  #look(): void {
+  /** Returns the credit of expired message leases, and tops up the streams that wait for credit. */
+  #check(): void {
     this.held.expire(this.#parts.clock.now());
     if (this.#sharesGrew) {
       this.#sharesGrew = false;
@@ -166,7 +180,7 @@ export class LiveSubscription {
     }
     if (this.#short.size === 0) return;
     if (this.headroom() <= this.#shortAt) {
-      this.#lookBy(afterJump(this.#parts.clock));
+      this.#scheduleCheck(afterJump(this.#parts.clock));
       return;
     }
     const short = [...this.#short];
@@ -175,7 +189,10 @@ export class LiveSubscription {
     for (const stream of short) stream.topUp();
   }
 
-  /** What an ack id says of the place of a delivery: the part of its channel behind the subscription's. */
+  /**
+   * The part of a delivery's channel name after the subscription's channel, which its ack id
+   * carries.
+   */
   suffixOf(channel: ChannelName, delivery: Delivery): string {
     return delivery.channel === channel ? '' : delivery.channel.slice(channel.length);
   }
@@ -220,21 +237,24 @@ export class Subscriptions {
     return live;
   }
 
-  /** `used` hears of every use. To be set before the first. */
+  /** Registers the listener for every use of a subscription. Call it before the first use. */
   onUse(used: UseListener): void {
     this.#used = used;
   }
 
-  /** Forgets the subscriptions that another node owns now; their clients open new streams, which lead there. */
+  /**
+   * Drops the subscriptions that another node leads now. Their clients open new streams, which are
+   * routed to that node.
+   */
   placed(placement: Placement): void {
     for (const live of this.#live.values()) {
-      // The streams of one that is being deleted are to hear that.
+      // A subscription that is being deleted is skipped, so that its streams end with NOT_FOUND.
       if (placement.owns({ queue: live.name }) || this.#broker.queueStats(live.name) === undefined) continue;
       this.#drop(live, undefined);
     }
   }
 
-  /** When a subscription was last used since the start, in Unix ms; 0 = not. */
+  /** When a subscription was last used in Unix ms, or 0 if it has not been used since the start. */
   usedAt(id: string, now: number): number {
     return this.#live.get(id)?.usedAt(now) ?? 0;
   }
@@ -252,17 +272,17 @@ export class Subscriptions {
     return count;
   }
 
-  /** All messages are gone, so the streams get their room back. */
+  /** Returns all credit to the streams, after all messages were removed. */
   releaseAll(): void {
     for (const { held } of this.#live.values()) held.releaseAll();
   }
 
-  /** Nothing is looked after any more. */
+  /** Cancels all scheduled checks. */
   stop(): void {
     this.#scheduler.stop();
   }
 
-  /** Ends every stream and every wait, as a server does that goes away. */
+  /** Ends every stream and every waiting Pull, for a shutdown. */
   endWaits(): void {
     for (const pull of this.waitingPulls) pull.abort();
     for (const { streams } of this.#live.values()) for (const stream of [...streams]) stream.end(undefined);

@@ -11,7 +11,7 @@ export interface TransformedParts {
   readonly attributes: ReadonlyMap<string, string>;
 }
 
-/** What functions are told beside the message; absent where it is not known yet. */
+/** The metadata that a function gets with the message. Fields that are not known yet are absent. */
 export interface TransformMetadata {
   readonly messageId?: string;
   /** Unix ms. */
@@ -24,7 +24,10 @@ export type TransformOutcome =
   | { readonly kind: 'filtered' }
   | { readonly kind: 'failed'; readonly reason: string };
 
-/** Applies the transforms that are not disabled, in their order; one outcome each, up to the first that is no message. */
+/**
+ * Applies the enabled transforms in order. Returns one outcome for each, up to the first that
+ * filters the message or fails.
+ */
 export async function transformSteps(
   sandbox: Sandbox,
   transforms: readonly MessageTransform[],
@@ -99,7 +102,10 @@ function metadataOf({
   };
 }
 
-/** Reads what a function returned; undefined = filtered. Attributes that it left out altogether stay as they were. */
+/**
+ * Parses what a function returned, or returns undefined if it filtered the message. If it omitted
+ * `attributes`, they stay unchanged.
+ */
 function resultOf(
   { json, data: text }: { readonly json: string; readonly data: string },
   before: ReadonlyMap<string, string>,

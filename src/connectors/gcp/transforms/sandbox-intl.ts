@@ -29,26 +29,26 @@ function decodeArgument([type, value]) {
   return type === 'undefined' ? undefined : value;
 }
 
-function intlResult(owner, method, setup, args) {
-  if (owner === 'value' && LOCALE_METHODS.includes(method)) return args[0][method](args[1], args[2]);
-  if (owner === 'Intl' && (method === 'getCanonicalLocales' || method === 'supportedValuesOf')) return Intl[method](args[0]);
-  if (owner === 'Locale') {
+function intlResult(className, method, setup, args) {
+  if (className === 'value' && LOCALE_METHODS.includes(method)) return args[0][method](args[1], args[2]);
+  if (className === 'Intl' && (method === 'getCanonicalLocales' || method === 'supportedValuesOf')) return Intl[method](args[0]);
+  if (className === 'Locale') {
     const given = new Intl.Locale(args[0], args[1]);
     const locale = method === 'maximize' || method === 'minimize' ? given[method]() : given;
     return [String(locale), Object.fromEntries(LOCALE_FIELDS.map((name) => [name, locale[name]]))];
   }
-  const methods = INTL_CLASSES.get(owner);
-  if (methods !== undefined && method === 'supportedLocalesOf') return Intl[owner].supportedLocalesOf(args[0], args[1]);
+  const methods = INTL_CLASSES.get(className);
+  if (methods !== undefined && method === 'supportedLocalesOf') return Intl[className].supportedLocalesOf(args[0], args[1]);
   if (methods === undefined || (method !== 'resolvedOptions' && !methods.includes(method))) throw new TypeError('unknown Intl method');
-  const object = cached(intlObjects, owner + JSON.stringify(setup), () => new Intl[owner](...setup.map(decodeArgument)));
+  const object = cached(intlObjects, className + JSON.stringify(setup), () => new Intl[className](...setup.map(decodeArgument)));
   if (method !== 'segment') return object[method](args[0], args[1]);
   return Array.from(object.segment(args[0]), ({ segment, index, isWordLike }) => ({ segment, index, isWordLike }));
 }
 
 function callIntl(json) {
   try {
-    const [owner, method, setup, args] = JSON.parse(json);
-    return JSON.stringify({ value: intlResult(owner, method, setup, args.map(decodeArgument)) });
+    const [className, method, setup, args] = JSON.parse(json);
+    return JSON.stringify({ value: intlResult(className, method, setup, args.map(decodeArgument)) });
   } catch (error) {
     return JSON.stringify({ error: error.name, message: error.message });
   }
@@ -64,8 +64,8 @@ export const INTL_GUEST_SOURCE = `(callIntl) => {
     if (typeof value === 'number' || typeof value === 'bigint') return [typeof value, Object.is(value, -0) ? '-0' : String(value)];
     return [typeof value, value instanceof Set ? [...value] : value];
   };
-  const call = (owner, method, setup, args) => {
-    const { value, error, message } = parse(callIntl(stringify([owner, method, setup, args.map(encode)])));
+  const call = (className, method, setup, args) => {
+    const { value, error, message } = parse(callIntl(stringify([className, method, setup, args.map(encode)])));
     if (error !== undefined) throw error === 'RangeError' ? new RangeError(message) : new TypeError(message);
     return value;
   };
@@ -78,21 +78,21 @@ export const INTL_GUEST_SOURCE = `(callIntl) => {
   };
 
   const Intl = {};
-  for (const [owner, methods] of Object.entries(${JSON.stringify(CLASSES)})) {
+  for (const [className, methods] of Object.entries(${JSON.stringify(CLASSES)})) {
     const Class = function (locales, options) {
       const object = Object.create(Class.prototype);
       const setup = parse(stringify([encode(locales), encode(options)]));
-      call(owner, 'resolvedOptions', setup, []);
+      call(className, 'resolvedOptions', setup, []);
       for (const method of [...methods, 'resolvedOptions']) {
         define(object, method, (first, second) => {
-          const value = call(owner, method, setup, [first, second]);
+          const value = call(className, method, setup, [first, second]);
           return method === 'segment' ? segments(value, String(first)) : value;
         });
       }
       return object;
     };
-    define(Class, 'supportedLocalesOf', (...args) => call(owner, 'supportedLocalesOf', [], args));
-    define(Intl, owner, Class);
+    define(Class, 'supportedLocalesOf', (...args) => call(className, 'supportedLocalesOf', [], args));
+    define(Intl, className, Class);
   }
   for (const method of ['getCanonicalLocales', 'supportedValuesOf']) define(Intl, method, (value) => call('Intl', method, [], [value]));
   define(Intl, 'Locale', class Locale {

@@ -43,7 +43,10 @@ const shuttingDown = (): Error => new BrokerError('draining', 'The server is shu
 export class Sandbox {
   readonly #clock: Clock;
   readonly #options: SandboxOptions;
-  /** Jobs by the function's code. Functions take turns, so the backlog of a slow one does not starve the others. */
+  /**
+   * Jobs by the function's code. Functions are served round-robin, so the backlog of a slow one
+   * does not starve the others.
+   */
   readonly #waiting = new Map<string, Job[]>();
   #waitingCount = 0;
   #running: Job | undefined;

@@ -8,7 +8,10 @@ import { transformSteps, type TransformedParts } from './message-transformer.js'
 import type { Sandbox } from './sandbox.js';
 import { transformsOff } from './transforms-off.js';
 
-/** Transforms the messages of a Publish. One that fails refuses them all; one that is filtered is dropped, and has an id all the same. */
+/**
+ * Transforms the messages of a Publish. One failure refuses the whole request. A filtered message
+ * is dropped, but still gets an id.
+ */
 export function transformPublished(sandbox: Sandbox, bytesMax: number): PublishStep {
   return async ({ id, resource }, messages) => {
     const transforms = resource.messageTransforms;
@@ -54,7 +57,10 @@ async function published(
   }
 }
 
-/** Transforms a message that a subscription hands out: what is filtered is acknowledged, what fails is given back. */
+/**
+ * Transforms a message for delivery. A filtered message is acknowledged, and one that fails is
+ * requeued.
+ */
 export function transformDelivered(sandbox: Sandbox): DeliveryStep {
   return async ({ resource }, message) => {
     const fields = decodeMessageFields(message.fields);

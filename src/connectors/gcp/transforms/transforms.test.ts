@@ -63,7 +63,7 @@ describe('a function', () => {
     ]);
   });
 
-  it('sees what is known of the message', async () => {
+  it("receives the message's metadata", async () => {
     expect(await one('return { data: JSON.stringify(metadata), attributes: {} };')).toEqual([
       '{"message_id":"7","publish_time":"2023-11-14T22:13:20Z","ordering_key":"k"}',
       {},
@@ -74,7 +74,7 @@ describe('a function', () => {
     expect(await one('return null;')).toBe('filtered');
   });
 
-  it('runs in its turn, until one filters or fails', async () => {
+  it('runs in order with the others, until one filters or fails', async () => {
     const add = (text: string) => `function NAME(m) { m.data += '${text}'; return m; }`;
     expect(await transform([add('1'), add('2')])).toEqual([
       ['hello1', { a: '1' }],
@@ -118,7 +118,7 @@ describe('a function', () => {
     expect(await one(body)).toContain(reason);
   });
 
-  it('fails on data that is no text', async () => {
+  it('fails on data that is not UTF-8', async () => {
     expect(await transform(['function NAME(m) { return m; }'], Uint8Array.of(0xff))).toEqual([
       "JavaScript UDF 'f0': the message data is not valid UTF-8",
     ]);
@@ -148,14 +148,14 @@ describe('the sandbox', () => {
     );
   });
 
-  it('gives no Node object away by what it throws', async () => {
+  it('leaks no Node.js object through a thrown error', async () => {
     const probe = (thrown: string) =>
       `try { ${thrown} } catch (e) { return { data: e.constructor.constructor("return process")() }; }`;
     expect(await one(probe('null.x'))).toContain('Code generation');
     expect(await one(probe('(function r() { r(); })()'))).toContain('Code generation');
   });
 
-  it('stops what runs away, and goes on with the next', async () => {
+  it('stops an endless loop and continues with the next job', async () => {
     const outcomes = await Promise.all([
       one('for (;;);'),
       one('return message;'),
@@ -172,13 +172,13 @@ describe('the sandbox', () => {
     ]);
   });
 
-  it('stops promises that run away', async () => {
+  it('stops an endless chain of promises', async () => {
     expect(await one('const spin = () => Promise.resolve().then(spin); spin(); return message;')).toContain(
       'longer than 500 ms',
     );
   });
 
-  it('survives what takes all memory', async () => {
+  it('survives a function that exhausts its memory', async () => {
     const outcomes = await Promise.all([
       one('const all = []; for (;;) all.push(new Array(10000).fill({}));'),
       one('globalThis.kept = new Uint8Array(200 * 1024 * 1024).fill(1); return message;'),
@@ -217,7 +217,7 @@ describe('the sandbox', () => {
     ]);
   });
 
-  it('lets functions take turns', async () => {
+  it('runs functions round-robin', async () => {
     const order: string[] = [];
     const run = async (name: string): Promise<void> => {
       await sandbox.run({ fn: { name, code: `function ${name}() {}` }, input: undefined });
@@ -256,7 +256,7 @@ describe('the sandbox', () => {
     expect(await one(`return { data: JSON.stringify(${expression}) };`)).toEqual([expected, { a: '1' }]);
   });
 
-  it('ends with what waits', async () => {
+  it('rejects waiting jobs when it stops', async () => {
     const ended = new Sandbox(new SystemClock(), OPTIONS);
     const waiting = ended.run({ fn: { name: 'f', code: 'function f() {}' }, input: undefined });
     await Promise.all([expect(waiting).rejects.toMatchObject({ kind: 'draining' }), ended.stop()]);
@@ -267,7 +267,7 @@ describe('the sandbox', () => {
 });
 
 describe('transforms that are about to be stored', () => {
-  it('are looked at', async () => {
+  it('are accepted when they are valid', async () => {
     await requireTransforms(sandbox, [udf('function f(m) { return m; }'), udf('const g = (m) => m;', 'g')]);
     await requireTransforms(sandbox, []);
   });

@@ -52,7 +52,7 @@ const idsOf = (list: AckIdList): string[] =>
 describe('PublishRequest', () => {
   const message = fc.record({ data: bytes, attributes, orderingKey: text, messageId: text });
 
-  it('is read as the generated codec wrote it', () => {
+  it('decodes what the generated codec wrote', () => {
     fc.assert(
       fc.property(text, fc.array(message, { maxLength: 5 }), (topic, messages) => {
         const encoded = toBinary(PublishRequestSchema, create(PublishRequestSchema, { topic, messages }));
@@ -70,7 +70,7 @@ describe('PublishRequest', () => {
     );
   });
 
-  it('leaves bodies where they arrived', () => {
+  it('does not copy bodies', () => {
     const encoded = toBinary(
       PublishRequestSchema,
       create(PublishRequestSchema, { topic: 't', messages: [{ data: Buffer.alloc(1000) }] }),
@@ -88,7 +88,7 @@ describe('PublishRequest', () => {
     expect(Array.from(decodePublishRequest(request).messages[0]?.data ?? [])).toEqual([2]);
   });
 
-  it('cut anywhere is refused or a shorter message, never a crash', () => {
+  it('is refused or read as a shorter message when truncated, and never crashes', () => {
     const encoded = toBinary(
       PublishRequestSchema,
       create(PublishRequestSchema, {
@@ -105,7 +105,7 @@ describe('PublishRequest', () => {
     }
   });
 
-  it('with bytes that are no UTF-8 in text is refused', () => {
+  it('is refused when a text field is not UTF-8', () => {
     const bad = Uint8Array.of(0xff);
     const key = new BinaryWriter().tag(5, WireType.LengthDelimited).bytes(bad).finish();
     const entry = new BinaryWriter().tag(1, WireType.LengthDelimited).bytes(bad).finish();
@@ -309,7 +309,7 @@ describe('received messages', () => {
     );
   });
 
-  it('are written in place as they are written from text', () => {
+  it('have the same encoding whether written in place or from text', () => {
     fc.assert(
       fc.property(fields, (sent) => {
         const request = create(PublishRequestSchema, {
@@ -341,7 +341,7 @@ describe('ack ids', () => {
   });
   const read = (id: string, seed: number) => readAckId(Buffer.from(id), 0, Buffer.byteLength(id), seed);
 
-  it('are read back, within another text too', () => {
+  it('round-trip, also from inside a larger buffer', () => {
     fc.assert(
       fc.property(token, fc.integer({ min: 0, max: 2 ** 32 - 1 }), (sent, seed) => {
         const id = ackId(seed, sent);

@@ -10,7 +10,7 @@ import { PullRequestSchema } from './gen/google/pubsub/v1/pubsub_pb.js';
 import { decodePublishRequest } from './publish.js';
 import { decodeStreamingPullRequest } from './streaming-pull.js';
 
-/** A codec for a message whose decoding this server has no use for, or whose encoding. */
+/** A codec for one message type. Some implement only the direction that the server needs. */
 interface Codec<T> {
   encode(value: T): Uint8Array;
   decode(bytes: Uint8Array): T;
@@ -25,7 +25,10 @@ function requestCodec<T>(decode: (bytes: Uint8Array) => T): Codec<T> {
   };
 }
 
-/** Ack ids are left in the bytes of their request, and those are what another node is sent. */
+/**
+ * A decoded request keeps its original bytes in `ackIds`, so encoding it for another node returns
+ * those.
+ */
 function settlingCodec<T extends { readonly ackIds: AckIdList }>(decode: (bytes: Uint8Array) => T): Codec<T> {
   return { decode, encode: ({ ackIds }) => ackIds.bytes };
 }
@@ -38,7 +41,9 @@ const pullRequest: Codec<PullRequestView> = {
 /** Responses that operations encode themselves. */
 const encodedAlready: Codec<Uint8Array> = { encode: (bytes) => bytes, decode: (bytes) => bytes };
 
-/** Hand-made codecs of the messages of the hot path, by full type name. All others are generated. */
+/**
+ * Specialized codecs for the messages of the hot path, by full type name. All others are generated.
+ */
 export const HOT_CODECS = {
   'google.pubsub.v1.PublishRequest': requestCodec(decodePublishRequest),
   'google.pubsub.v1.PublishResponse': encodedAlready,

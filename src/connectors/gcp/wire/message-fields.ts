@@ -45,12 +45,12 @@ export interface MessageFieldParts {
 /** Writes the fields of one message and returns a view of them. */
 export function writeMessageFields(writer: ProtobufWriter, parts: MessageFieldParts): Buffer {
   const { attributes, orderingKey } = parts;
-  const mark = writer.length;
+  const lengthBefore = writer.length;
   for (let i = attributes.length - 1; i >= 0; i--) writer.raw((attributes[i] as AttributeView).field);
   writer.raw(parts.publishTime);
   writer.string(MESSAGE_ID, parts.messageId);
   if (orderingKey.length > 0) writer.bytes(ORDERING_KEY, orderingKey);
-  return writer.view(mark);
+  return writer.view(lengthBefore);
 }
 
 /** Encodes fields that are given as text, for messages from other protocols. */

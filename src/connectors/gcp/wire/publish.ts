@@ -4,7 +4,10 @@ import { ProtobufWriter } from '../../../base/protobuf/writer.js';
 
 /** Codec of google.pubsub.v1.PublishRequest and PublishResponse. Bodies and attributes stay where they arrived. */
 
-/** One PubsubMessage of a request: views into its bytes. Ids and times a client set are not read: the server's win. */
+/**
+ * One PubsubMessage of a request, as views into its bytes. A message id or publish time from the
+ * client is ignored.
+ */
 export interface PublishedMessage {
   readonly data: Uint8Array;
   /** Whole `attributes` fields (tag, length, entry), as sent. */

@@ -10,7 +10,7 @@ export interface ReceivedParts {
   readonly data: Uint8Array;
   /** The PubsubMessage without its data: encoded fields. */
   readonly fields: Uint8Array;
-  /** 0 = left out. */
+  /** 0 omits the field. */
   readonly deliveryAttempt: number;
 }
 

@@ -13,8 +13,8 @@ const RULE = {
 };
 
 /**
- * Keeps a policy on a resource, to be read back: who may do what is decided by the server's own access rules. A policy that
- * carries the etag of another than the present one is refused with ABORTED.
+ * Stores a resource's policy. Policies are not enforced: the broker's access rules decide what is
+ * allowed. A policy with a stale etag is refused with ABORTED.
  */
 export async function setIamPolicy(
   { broker, catalog }: GcpServices,

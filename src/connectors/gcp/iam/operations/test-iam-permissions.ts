@@ -10,8 +10,9 @@ import { meaningOf } from '../permissions.js';
 import { policyKey } from '../policies.js';
 
 /**
- * Which of the permissions the caller has: by the server's own access rules; all, where there are none. Policies of resources are
- * kept, not enforced. Of what its caller may not know of it says nothing, as Google's, be it there or not.
+ * Returns the permissions that the broker's access rules give the caller, or all of them if there
+ * are no rules. Stored policies are not consulted. As at Google, a resource that the caller may not
+ * see yields an empty list, whether or not it exists.
  */
 export function testIamPermissions(
   { catalog, client }: GcpServices,

@@ -28,9 +28,10 @@ const BY_DEAD_LETTER_TOPIC: RegistryIndex = {
 };
 
 /**
- * Deletes a topic. Its subscriptions stay, with their backlog, and belong to no topic any more, not even to a new one of
- * the same name; those that sent it their dead letters keep them. Its log stays for its readers until its retention empties it,
- * and is then deleted too.
+ * Deletes a topic. Its subscriptions keep their backlog but belong to no topic, not even to a new
+ * one of the same name. Subscriptions that used it as their dead-letter topic keep those messages
+ * from now on. Its log stays for other protocols' readers until retention empties it, and is then
+ * deleted too.
  */
 export async function deleteTopic(services: GcpServices, request: DeleteTopicRequest): Promise<Empty> {
   const { catalog, log } = services;
@@ -47,8 +48,8 @@ export async function deleteTopic(services: GcpServices, request: DeleteTopicReq
   const others = senders.filter(({ record }) => record.topicId !== id);
   for (const info of [...catalog.subscriptionsOf(id), ...others]) {
     const isOrphan = info.record.topicId === id;
-    const losesLetters = isSender(info);
-    changes.push(...changesOf(info, { isOrphan, losesLetters }));
+    const losesDeadLetterTopic = isSender(info);
+    changes.push(...changesOf(info, { isOrphan, losesDeadLetterTopic }));
   }
   changes.push(...forgetPolicy(broker, 'topics', id));
   await broker.change(changes);
@@ -60,12 +61,12 @@ export async function deleteTopic(services: GcpServices, request: DeleteTopicReq
 
   function changesOf(
     info: SubscriptionInfo,
-    { isOrphan, losesLetters }: { isOrphan: boolean; losesLetters: boolean },
+    { isOrphan, losesDeadLetterTopic }: { isOrphan: boolean; losesDeadLetterTopic: boolean },
   ): Change[] {
     const { resource, record } = info;
     const topic = isOrphan ? DELETED_TOPIC : resource.topic;
-    const after: Subscription = losesLetters
-      ? { ...resource, topic, deadLetterPolicy: lettersToNowhere(resource) }
+    const after: Subscription = losesDeadLetterTopic
+      ? { ...resource, topic, deadLetterPolicy: withDeletedTopic(resource) }
       : { ...resource, topic };
     const value = withResource(isOrphan ? { ...record, topicId: '' } : record, after);
     const puts: Change[] = [
@@ -73,7 +74,11 @@ export async function deleteTopic(services: GcpServices, request: DeleteTopicReq
     ];
     const channel = subscriptionChannel(info.id);
     // The queue behind an alias is another protocol's.
-    if (!losesLetters || broker.resolve(channel) !== channel || broker.queueStats(channel) === undefined)
+    if (
+      !losesDeadLetterTopic ||
+      broker.resolve(channel) !== channel ||
+      broker.queueStats(channel) === undefined
+    )
       return puts;
     const { deadLetter } = queueSettings(info.id, after);
     return [...puts, { do: 'update-queue', channel, settings: { deadLetter } }];
@@ -85,7 +90,7 @@ function deadLetterTopicOf({ resource: { deadLetterPolicy } }: SubscriptionInfo)
   return topic === DELETED_TOPIC ? undefined : topic;
 }
 
-function lettersToNowhere({ deadLetterPolicy }: Subscription): DeadLetterPolicy {
+function withDeletedTopic({ deadLetterPolicy }: Subscription): DeadLetterPolicy {
   const maxDeliveryAttempts = deadLetterPolicy?.maxDeliveryAttempts ?? 0;
   return create(DeadLetterPolicySchema, { deadLetterTopic: DELETED_TOPIC, maxDeliveryAttempts });
 }

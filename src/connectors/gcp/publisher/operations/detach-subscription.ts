@@ -8,7 +8,10 @@ import {
   type DetachSubscriptionResponse,
 } from '../../wire/gen/google/pubsub/v1/pubsub_pb.js';
 
-/** Detaches a subscription from its topic: nothing comes any more, and its backlog and leases go. Again is fine. */
+/**
+ * Detaches a subscription from its topic. It gets no more messages, and its backlog and message
+ * leases are discarded. Idempotent.
+ */
 export async function detachSubscription(
   { catalog }: GcpServices,
   request: DetachSubscriptionRequest,

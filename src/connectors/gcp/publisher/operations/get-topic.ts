@@ -3,7 +3,7 @@ import { noteProject } from '../../names/project-hint.js';
 import type { GcpServices } from '../../services.js';
 import type { GetTopicRequest, Topic } from '../../wire/gen/google/pubsub/v1/pubsub_pb.js';
 
-/** Answers a topic under the project that was asked for. */
+/** Returns a topic, named in the project of the request. */
 export function getTopic(services: GcpServices, request: GetTopicRequest): Topic {
   const { id, resource } = services.catalog.requireTopic(request.topic);
   const { project } = parseResourceName(request.topic, 'topics');

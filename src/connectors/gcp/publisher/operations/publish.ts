@@ -43,7 +43,7 @@ function hasPublishSteps({ resource }: TopicInfo): boolean {
   return resource.schemaSettings !== undefined || resource.messageTransforms.length > 0;
 }
 
-/** Publishes what schemas and transforms make of the messages. One that they drop has an id all the same. */
+/** Publishes through the schema and transform steps. A message that they drop still gets an id. */
 async function publishStepwise(
   services: GcpServices,
   topic: TopicInfo,

@@ -30,7 +30,7 @@ const REGION_PATHS = new Set([
   'message_storage_policy.allowed_persistence_regions',
 ]);
 
-/** Changes the fields that the mask names; all of them or none. */
+/** Atomically changes the fields that the mask names. */
 export async function updateTopic(
   services: GcpServices,
   { topic: patch, updateMask }: UpdateTopicRequest,

@@ -9,7 +9,10 @@ import { addRevision, requestSchema, type SchemaServices } from '../revisions.js
 import { SchemaError } from '../schema-error.js';
 import { schemaView } from '../views.js';
 
-/** Adds a revision. It must be of the schema's type and compatible with all revisions there are; it may say the same. */
+/**
+ * Adds a revision. It must have the schema's type and be compatible with all existing revisions. It
+ * may be identical to one of them.
+ */
 export async function commitSchema(services: SchemaServices, request: CommitSchemaRequest): Promise<Schema> {
   const { schemas } = services;
   const { project, id } = parseSchemaName(services.catalog.projects, request.name);
@@ -31,7 +34,8 @@ async function checkFollowsAll(
   compiled: CompiledSchema,
 ): Promise<void> {
   for (const { id } of info.revisions) {
-    // A stored revision may have to be compiled first, so other requests get a turn between revisions.
+    // A stored revision may have to be compiled first, so yield to other requests between
+    // revisions.
     if (info.revisions.length > 1) await nextTurn();
     try {
       compiled.checkFollows(schemas.compiled(info, id));

@@ -5,7 +5,10 @@ import { DEFINITION_KIND, definitionKey } from '../records.js';
 import { putSchema, type SchemaServices } from '../revisions.js';
 import { schemaView } from '../views.js';
 
-/** Deletes a revision, named in the name (`…@{revision}`) or, as it once was, beside it; answers what it was. */
+/**
+ * Deletes a revision and returns it. The revision is given in the name (`…@{revision}`) or in the
+ * deprecated `revision_id`.
+ */
 export async function deleteSchemaRevision(
   services: SchemaServices,
   request: DeleteSchemaRevisionRequest,

@@ -14,7 +14,10 @@ const BY_SCHEMA: RegistryIndex = {
   groupOf: (entry) => schemaOf(topicInfo(entry)).split('/')[3],
 };
 
-/** Deletes a schema and its revisions. Topics that use it say `_deleted-schema_` from then on and take no messages. */
+/**
+ * Deletes a schema and its revisions. Topics that use it then show `_deleted-schema_` and refuse
+ * publishes.
+ */
 export async function deleteSchema(services: SchemaServices, request: DeleteSchemaRequest): Promise<Empty> {
   const { broker, schemas } = services;
   const { id } = parseSchemaName(services.catalog.projects, request.name);

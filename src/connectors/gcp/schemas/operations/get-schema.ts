@@ -3,7 +3,7 @@ import { parseSchemaName } from '../names.js';
 import type { SchemaServices } from '../revisions.js';
 import { schemaView } from '../views.js';
 
-/** Answers a revision of a schema, the latest when the name says none; with its definition unless the basic view is asked for. */
+/** Returns a revision of a schema, by default the latest. The basic view omits the definition. */
 export function getSchema({ catalog, schemas }: SchemaServices, request: GetSchemaRequest): Schema {
   const name = parseSchemaName(catalog.projects, request.name);
   const { info, revision } = schemas.requireRevision(name);

@@ -10,7 +10,10 @@ import { parseSchemaName } from '../names.js';
 import type { SchemaServices } from '../revisions.js';
 import { schemaView } from '../views.js';
 
-/** More revisions than a schema ever makes: turns places into keys that sort the newest first. */
+/**
+ * Exceeds any revision count. Subtracting a revision's index from it gives a page key that sorts
+ * the newest first.
+ */
 const PLACES = 1_000_000_000;
 
 /** Lists the revisions of a schema, the newest first, without definitions unless the full view is asked for. */

@@ -14,7 +14,7 @@ import { parseSchemaName } from '../names.js';
 import { definitionKey } from '../records.js';
 import type { SchemaServices } from '../revisions.js';
 
-/** Checks data against a stored schema or one that the request brings. */
+/** Validates data against a stored schema, or against one in the request. */
 export function validateMessage(
   services: SchemaServices,
   request: ValidateMessageRequest,
@@ -23,8 +23,8 @@ export function validateMessage(
   const encoding = dataEncoding(request.encoding);
   if (encoding === undefined) throw badArgument('encoding');
   const { schema, revisionInfo } = schemaOf(services, request);
-  const fault = dataProblem(schema, new MessageData(request.message), encoding);
-  if (fault !== undefined) throw invalidData({ schema, encoding, fault, revisionInfo });
+  const problem = dataProblem(schema, new MessageData(request.message), encoding);
+  if (problem !== undefined) throw invalidData({ schema, encoding, problem, revisionInfo });
   return create(ValidateMessageResponseSchema);
 }
 

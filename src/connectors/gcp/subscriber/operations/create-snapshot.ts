@@ -25,8 +25,8 @@ import { saveDirectMessages } from '../direct-messages.js';
 const HOUR_MS = 3600 * 1000;
 
 /**
- * Notes which messages of its topic a subscription has not acknowledged: those, and all that is published later, are what Seek
- * brings back. Without a name the server makes one.
+ * Records which of its topic's messages a subscription has not acknowledged. Seek restores those
+ * and everything published later. If the request has no name, the server generates one.
  */
 export function createSnapshot(services: GcpServices, request: CreateSnapshotRequest): Promise<Snapshot> {
   return services.snapshots.whileCreating(() => storeSnapshot(services, request));
@@ -57,7 +57,8 @@ async function storeSnapshot(services: GcpServices, request: CreateSnapshotReque
   const now = clock.now();
   const { upTo, runs, others = [] } = catalog.broker.copiesLeft(subscriptionChannel(info.id), log);
   const direct = await saveDirectMessages(catalog.broker, info, others);
-  // A message may be younger than `now`, which was read before: it makes no snapshot live longer.
+  // The oldest message may have been stored after `now` was read. That must not extend the
+  // snapshot's life.
   const expiresAt = Math.min(now, await oldestAt(services, log, runs[0])) + SNAPSHOT_LIFE_MS;
   if (expiresAt < now + HOUR_MS) {
     throw precondition(

@@ -17,8 +17,9 @@ import type { Subscription } from '../../wire/gen/google/pubsub/v1/pubsub_pb.js'
 import { withTopicRetention } from '../subscription-view.js';
 
 /**
- * Creates a subscription and its queue. A queue of that name that exists already (by an alias, another protocol's) is used
- * as it is. Only what is published from now on reaches it. Without a name the server makes one.
+ * Creates a subscription and its queue. An existing queue of that name, such as another protocol's
+ * behind an alias, is used unchanged. The subscription gets only what is published from now on. If
+ * the request has no name, the server generates one.
  */
 export async function createSubscription(
   services: GcpServices,

@@ -3,7 +3,7 @@ import { EmptySchema, type Empty } from '@bufbuild/protobuf/wkt';
 import type { GcpServices } from '../../services.js';
 import type { DeleteSnapshotRequest } from '../../wire/gen/google/pubsub/v1/pubsub_pb.js';
 
-/** Deletes a snapshot. Whoever was set back to it stays where it is. */
+/** Deletes a snapshot. Subscriptions that were reset to it are not affected. */
 export async function deleteSnapshot(
   { broker, snapshots }: GcpServices,
   request: DeleteSnapshotRequest,

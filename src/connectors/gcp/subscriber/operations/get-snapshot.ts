@@ -2,7 +2,7 @@ import { parseResourceName, resourceName } from '../../names/resource-names.js';
 import type { GcpServices } from '../../services.js';
 import type { GetSnapshotRequest, Snapshot } from '../../wire/gen/google/pubsub/v1/pubsub_pb.js';
 
-/** Answers a snapshot under the project that was asked for. */
+/** Returns a snapshot, named in the project of the request. */
 export function getSnapshot({ snapshots }: GcpServices, request: GetSnapshotRequest): Snapshot {
   const { id, resource } = snapshots.require(request.snapshot);
   const { project } = parseResourceName(request.snapshot, 'snapshots');

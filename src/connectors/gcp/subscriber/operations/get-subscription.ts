@@ -4,7 +4,7 @@ import type { GcpServices } from '../../services.js';
 import type { GetSubscriptionRequest, Subscription } from '../../wire/gen/google/pubsub/v1/pubsub_pb.js';
 import { shownSubscription } from '../subscription-view.js';
 
-/** Answers a subscription under the project that was asked for. */
+/** Returns a subscription, named in the project of the request. */
 export function getSubscription(services: GcpServices, request: GetSubscriptionRequest): Subscription {
   const info = services.catalog.requireSubscription(request.subscription);
   const { project } = parseResourceName(request.subscription, 'subscriptions');

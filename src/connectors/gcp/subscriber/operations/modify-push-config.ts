@@ -4,7 +4,10 @@ import type { GcpServices } from '../../services.js';
 import { PushConfigSchema, type ModifyPushConfigRequest } from '../../wire/gen/google/pubsub/v1/pubsub_pb.js';
 import { storeSubscription } from '../subscription-changes.js';
 
-/** Sets where a subscription is pushed to; nothing makes it one that is pulled. Its backlog stays. */
+/**
+ * Sets a subscription's push endpoint. An empty config makes it a pull subscription. The backlog is
+ * kept.
+ */
 export async function modifyPushConfig(
   services: GcpServices,
   { subscription, pushConfig }: ModifyPushConfigRequest,

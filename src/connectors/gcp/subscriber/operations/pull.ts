@@ -16,8 +16,8 @@ import type { LiveSubscription } from '../subscriptions.js';
 const NO_TRAILER = new Uint8Array(0);
 
 /**
- * Hands out up to `max_messages`. Without any it waits a few seconds for a first one, which ends when the client gives up:
- * no message is leased to nobody.
+ * Delivers up to `max_messages`. If none is ready, it waits up to `pullWaitMs` for the first. The
+ * wait ends when the client cancels, so that no message is leased to a client that has left.
  */
 export async function pull(
   services: GcpServices,
@@ -45,16 +45,19 @@ export async function pull(
       reportHanded(services, delivery, changed?.messages[i], { consumer: receiver.consumer });
   if (handed.deliveries.length === 0) return Buffer.alloc(0);
   counters.delivered += handed.deliveries.length;
-  // Should they take several responses, these joined are one: protobuf appends the lists.
+  // Concatenated responses form one valid response, because protobuf appends repeated fields.
   return Buffer.concat(encodeDeliveries(live, handed, NO_TRAILER));
 }
 
-/** The queue went while the call waited: its subscription did. */
+/** `not-found` from the queue means that the subscription was deleted while the call waited. */
 function isNotFound(caught: unknown): boolean {
   return caught instanceof BrokerError && caught.kind === 'not-found';
 }
 
-/** Not as long as to the client's deadline: it would hear DEADLINE_EXCEEDED where there is nothing to pull. */
+/**
+ * Ends the wait before the client's deadline, so that an empty subscription does not cause
+ * DEADLINE_EXCEEDED.
+ */
 function waitMs(call: CallEvents): number {
   const deadlineMs = timeoutMs(call.metadata?.get('grpc-timeout') ?? '') ?? Infinity;
   return Math.max(0, Math.min(GCP_LIMITS.pullWaitMs, deadlineMs - GCP_LIMITS.pullDeadlineMarginMs));

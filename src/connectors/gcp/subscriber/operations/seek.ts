@@ -18,9 +18,10 @@ import { restoreDirectMessages } from '../direct-messages.js';
 type Wanted = Pick<RewindRequest, 'wants' | 'keeps'>;
 
 /**
- * Sets a subscription to a time or a snapshot: what it holds, leases included, is replaced in one step, and nothing is handed
- * out meanwhile. What it does not hold passes its filter again. At most `maxSeekReplay` acknowledged messages come back, the
- * newest ones. A snapshot's messages that are not in the topic's log come back in a second step.
+ * Resets a subscription to a time or a snapshot. Its messages and message leases are replaced in
+ * one step, during which nothing is dispatched. Restored messages must pass its filter again. At
+ * most `maxSeekReplay` acknowledged messages are restored, the newest ones. A snapshot's messages
+ * that are not in the topic's log are restored in a second step.
  */
 export async function seek(
   services: GcpServices,
@@ -73,16 +74,17 @@ function checkSameTopic({ record }: SnapshotInfo, topic: ReturnType<GcpServices[
   if (!isSame) throw precondition('The snapshot and the subscription belong to different topics.');
 }
 
-/** What was unacknowledged then, and all that came later. */
+/** Selects the messages that were unacknowledged at the snapshot, and all later ones. */
 function wantedBySnapshot({ record }: SnapshotInfo, runs: readonly number[]): Wanted {
   const wasUnacked = runsHave(runs);
   return { wants: (sequence) => sequence > record.upTo || wasUnacked(sequence), keeps: () => true };
 }
 
 /**
- * What was published at or after the time. Of that, acknowledged messages come back as far as the topic keeps messages, or the
- * subscription its acknowledged ones. A time that has not come ends everything there is; what is published later is not concerned,
- * as Google's own client tests with the year 3000.
+ * Selects the messages published at or after `time`. Acknowledged ones are restored only within the
+ * topic's retention, or the subscription's if it retains acknowledged messages. A future time
+ * discards all current messages and does not affect later ones. Google's own client tests that with
+ * the year 3000.
  */
 function wantedByTime(
   { catalog }: GcpServices,

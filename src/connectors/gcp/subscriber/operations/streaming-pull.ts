@@ -11,8 +11,9 @@ import { acknowledgeIds, modifyAckDeadlines } from '../settle.js';
 import type { LiveSubscription } from '../subscriptions.js';
 
 /**
- * StreamingPull. The first request says what to consume and how much at once; later ones settle, change the deadline, or
- * are empty: signs of life, each of which is answered.
+ * StreamingPull. The first request names the subscription and sets flow control. Later requests
+ * settle messages or change the ack deadline. An empty request is a keep-alive, and gets a
+ * response.
  */
 export function streamingPull(services: GcpServices, call: StreamingPullCall): void {
   services.counters.calls++;
@@ -45,7 +46,7 @@ class StreamSession {
     }
   }
 
-  /** The client sends nothing more: it is done. */
+  /** Ends the call once the client has closed its side of the stream. */
   halfClosed(): void {
     if (this.#over) return;
     this.gone();
@@ -90,10 +91,10 @@ class StreamSession {
       stream.setAckDeadline(seconds);
     }
     const settles = this.#settle(subscription, request);
-    if (!settles && seconds === 0) stream.sayProperties();
+    if (!settles && seconds === 0) stream.sendProperties();
   }
 
-  /** Acknowledges and extends what the request names. False when it names nothing. */
+  /** Applies the request's acknowledgements and deadline changes. Returns false if it has none. */
   #settle(subscription: LiveSubscription, request: StreamingPullRequestView): boolean {
     const { ackIds, modifyDeadlineAckIds, modifyDeadlineSeconds } = request;
     if (ackIdCount(modifyDeadlineAckIds) !== modifyDeadlineSeconds.length) {

@@ -14,7 +14,10 @@ import {
 
 const RULE = { request: 'UpdateSnapshotRequest', mutable: new Set(['labels', 'expire_time']) };
 
-/** Changes labels and expiration: never to a time that is past, nor to one beyond a snapshot's longest life. */
+/**
+ * Changes the labels and the expiry time, which must lie in the future and within 7 days of the
+ * snapshot's creation.
+ */
 export async function updateSnapshot(
   { broker, clock, snapshots }: GcpServices,
   { snapshot: patch, updateMask }: UpdateSnapshotRequest,

@@ -29,7 +29,10 @@ const RULE = {
   ]),
 };
 
-/** Changes the fields that the mask names; all of them or none. A field that the request does not have goes to its default. */
+/**
+ * Atomically changes the fields that the mask names. A named field that the request omits is reset
+ * to its default.
+ */
 export async function updateSubscription(
   services: GcpServices,
   { subscription: patch, updateMask }: UpdateSubscriptionRequest,
