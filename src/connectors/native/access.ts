@@ -2,20 +2,23 @@ import type { Client } from '../../core/access/gatekeeper.js';
 import type { ChannelName } from '../../core/channel-name.js';
 import { SubscribeType, type Subscribe } from './wire/messages.js';
 
-/** A request of the contract, with every place in it where a client id may stand. */
+/** The fields of a request that can hold a client id. */
 interface Stampable {
   clientId?: string;
   messages?: { clientId?: string }[];
   modifiedMessage?: { clientId?: string };
 }
 
-/** The client id that a request claims to come from; '' when it claims none. */
+/** The client id that a request states, or '' if it states none. */
 export function claimedClientId(request: unknown): string {
   const { clientId, messages } = request as Stampable;
   return clientId ?? messages?.[0]?.clientId ?? '';
 }
 
-/** Puts the client id that was shown in the place of every claimed one. The request was decoded for this call alone. */
+/**
+ * Overwrites every client id in a request with the authenticated one. That is safe, because the
+ * request was decoded for this call only.
+ */
 export function stampClientId(request: unknown, clientId: string): void {
   const stampable = request as Stampable;
   if (stampable.clientId !== undefined) stampable.clientId = clientId;
@@ -23,7 +26,10 @@ export function stampClientId(request: unknown, clientId: string): void {
   if (stampable.modifiedMessage !== undefined) stampable.modifiedMessage.clientId = clientId;
 }
 
-/** The members of a group read through one subscription, which was asked for by the first: so each of them is asked here. */
+/**
+ * The members of a group share one subscription, for which only the first member was authorized, so
+ * each member is checked here.
+ */
 export function requireAccess(client: Client, method: string, request: unknown): void {
   if (method !== 'SubscribeToEvents') return;
   const { subscribeType, channel } = request as Subscribe;

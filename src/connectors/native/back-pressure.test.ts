@@ -7,7 +7,9 @@ import type { Event, QueuesUpstreamRequest } from './wire/messages.js';
 import { queuesUpstream } from './operations/queues-upstream.js';
 import { sendEventsStream } from './operations/send-events-stream.js';
 
-/** A peer that sends as long as it is read from, and reads what it is answered unless told otherwise. */
+/**
+ * A client that sends until it is paused, and reads its responses unless the test says otherwise.
+ */
 class Peer<Request> {
   readonly answers: unknown[] = [];
   isRead = true;
@@ -37,7 +39,7 @@ class Peer<Request> {
     this.emit('close');
   }
 
-  /** Sends until it is not read from any more, or `most` are sent; says how many that were. */
+  /** Sends until it is paused or has sent `most` requests. Returns how many it sent. */
   sendWhileRead(request: Request, most: number): number {
     let sent = 0;
     for (; sent < most && this.isRead; sent++) this.emit('data', { ...request });
@@ -45,7 +47,7 @@ class Peer<Request> {
   }
 }
 
-/** A disk that takes nothing until it is told to. */
+/** A disk whose writes complete only when the test releases them. */
 class Disk {
   readonly #waiting: (() => void)[] = [];
   async take<T>(results: readonly T[]): Promise<readonly T[]> {
@@ -54,10 +56,10 @@ class Disk {
   }
   async write(): Promise<void> {
     for (const write of this.#waiting.splice(0)) write();
-    await turn();
+    await tick();
   }
 }
-const turn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
+const tick = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
 
 function serviceWith(disk: Disk): NativeService {
   const sessions = { draining: false, enter: () => () => undefined };
@@ -86,13 +88,13 @@ describe('a stream of stored events', () => {
   it.each([
     ['events', 1, unconfirmedPerStreamMax],
     ['bytes', BIG, unconfirmedBytesPerStreamMax / BIG],
-  ])('is not read from while too many %s wait for the disk', async (_what, bytes, most) => {
+  ])('is paused while too many %s wait for the disk', async (_what, bytes, most) => {
     const disk = new Disk();
     const peer = new Peer<Event>();
     sendEventsStream(serviceWith(disk), peer as unknown as BidiCall<Event, never>);
     // The first batch is on its way to the disk when the second is gathered.
     peer.emit('data', eventOf(bytes));
-    await turn();
+    await tick();
     expect(peer.sendWhileRead(eventOf(bytes), most * 2)).toBe(most);
     await disk.write();
     expect(peer.answers).toHaveLength(1);
@@ -101,19 +103,19 @@ describe('a stream of stored events', () => {
     expect(peer.isRead).toBe(true);
   });
 
-  it('is not read from while its peer reads no results', async () => {
+  it('is paused while its client does not read the results', async () => {
     const disk = new Disk();
     const peer = new Peer<Event>();
     sendEventsStream(serviceWith(disk), peer as unknown as BidiCall<Event, never>);
     peer.reads = false;
     peer.emit('data', eventOf(1));
-    await turn();
+    await tick();
     await disk.write();
     expect(peer.answers).toHaveLength(1);
     expect(peer.sendWhileRead(eventOf(1), unconfirmedPerStreamMax * 2)).toBe(unconfirmedPerStreamMax);
     peer.reads = true;
     peer.emit('drain');
-    await turn();
+    await tick();
     await disk.write();
     expect(peer.isRead).toBe(true);
   });
@@ -136,7 +138,7 @@ describe('a stream of messages for queues', () => {
   it.each([
     ['messages', 128, 1, unconfirmedPerStreamMax / 128],
     ['bytes', 1, BIG, unconfirmedBytesPerStreamMax / BIG],
-  ])('is not read from while too many %s wait for the disk', async (_what, messages, bytes, most) => {
+  ])('is paused while too many %s wait for the disk', async (_what, messages, bytes, most) => {
     const disk = new Disk();
     const peer = new Peer<QueuesUpstreamRequest>();
     queuesUpstream(serviceWith(disk), peer as unknown as BidiCall<QueuesUpstreamRequest, never>);

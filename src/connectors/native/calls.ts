@@ -1,6 +1,6 @@
-/** Who waits for a unary operation. */
+/** The client that waits for a unary operation. */
 export interface Caller {
-  /** It gave up: nobody reads the answer any more. */
+  /** Fires when the client cancels, so that nobody will read the response. */
   on(event: 'cancelled', listener: () => void): unknown;
   off(event: 'cancelled', listener: () => void): unknown;
 }

@@ -2,8 +2,8 @@ import { expect, it } from 'vitest';
 import { TEXTS } from './error-texts.js';
 
 /**
- * What clients and the suites of KubeMQ's SDKs compare, written down a second time: a text that is made nicer breaks them.
- * Doubled blanks, trailing ones, wrong words: all are the contract's.
+ * A second copy of the texts that clients and KubeMQ's SDK tests compare, so that nobody corrects
+ * them by accident. The doubled and trailing spaces and the wrong words are KubeMQ's.
  */
 const NUMBERED: Readonly<Record<number, string>> = {
   101: 'invalid clientID value, cannot be empty',
@@ -56,7 +56,7 @@ const OTHERS = [
   'cannot requeue messages with empty channel destination ',
 ];
 
-it('the texts of the contract are what clients compare them with', () => {
+it("the error texts match KubeMQ's exactly", () => {
   const numbered = Object.entries(NUMBERED).map(([number, text]) => `Error ${number}: ${text}`);
   expect(Object.values(TEXTS).sort()).toEqual([...numbered, ...OTHERS].sort());
 });

@@ -1,6 +1,6 @@
 /**
- * The texts of the contract. Clients and their tests compare them character by character, so the oddities (doubled spaces,
- * doubled words, trailing blanks, wrong words) are meant.
+ * KubeMQ's error texts. Clients and their tests compare them character by character, so the doubled
+ * spaces, doubled words, trailing spaces and wrong words are intended.
  */
 export const TEXTS = {
   clientId: 'Error 101: invalid clientID value, cannot be empty',
@@ -54,7 +54,7 @@ export const TEXTS = {
   requeueChannelEmpty: 'cannot requeue messages with empty channel destination ',
 } as const;
 
-/** Ours: the contract has no words for these. */
+/** Polymq's own texts, for errors that KubeMQ's API does not define. */
 export const OWN_TEXTS = {
   managementUnknown: 'unknown request: metadata must be create-channel, delete-channel or list-channels',
   channelType: 'invalid channel type: must be events, events_store, commands, queries or queues',

@@ -25,14 +25,14 @@ describe('errors of the native API', () => {
     expect(Object.keys(NATIVE_STATUS)).toHaveLength(11);
   });
 
-  it('says bad input in the words of the contract', () => {
+  it("reports bad input with KubeMQ's text", () => {
     expect(nativeStatus(CallError.input(TEXTS.clientId))).toMatchObject({
       code: status.INTERNAL,
       details: 'Error 101: invalid clientID value, cannot be empty',
     });
   });
 
-  it('keeps what really happened to itself', () => {
+  it('hides the text of an internal error', () => {
     expect(nativeText(new Error('/secret/path: EIO'))).toBe('Internal error');
   });
 });

@@ -5,8 +5,8 @@ import { status, type GrpcStatus } from '../kit/grpc/status-codes.js';
 import { TEXTS } from './error-texts.js';
 
 /**
- * Status codes of calls that fail. The contract answers bad input with INTERNAL and a numbered text; what clients should try
- * again is UNAVAILABLE.
+ * The status code for each kind of error. KubeMQ answers bad input with INTERNAL and a numbered
+ * text. Errors that clients should retry are UNAVAILABLE.
  */
 export const NATIVE_STATUS: GrpcErrorTable = {
   'not-found': status.NOT_FOUND,
@@ -22,7 +22,7 @@ export const NATIVE_STATUS: GrpcErrorTable = {
   internal: status.INTERNAL,
 };
 
-/** A call that ends with this status: bad input in the contract's words, or what the contract wants instead. */
+/** Ends a call with exactly this status, where KubeMQ's API prescribes one. */
 export class CallError extends Error {
   readonly status: GrpcStatus;
 
@@ -32,7 +32,7 @@ export class CallError extends Error {
     this.status = answer;
   }
 
-  /** Bad input: INTERNAL with the contract's text. */
+  /** Bad input: INTERNAL with KubeMQ's text. */
   static input(text: string): CallError {
     return new CallError({ code: status.INTERNAL, details: text });
   }
@@ -47,7 +47,7 @@ export function nativeStatus(caught: unknown): GrpcStatus {
   return BrokerError.from(caught).kind === 'draining' ? { ...answer, details: TEXTS.shutdown } : answer;
 }
 
-/** The text for whatever was caught, where the contract reports failures inside a message. */
+/** The error text for any caught value, for operations that report failures inside the response. */
 export function nativeText(caught: unknown): string {
   return nativeStatus(caught).details;
 }

@@ -4,7 +4,7 @@ import type { OutgoingMessage } from '../../core/message.js';
 import { nanoseconds } from './queue-message-mapping.js';
 import { EventsStoreType, type Event, type EventReceive, type Subscribe } from './wire/messages.js';
 
-/** A checked event (see rules.ts) on its way into a log. */
+/** Maps a validated event (see rules.ts) to a message for a log. */
 export function outgoingEvent(event: Event): OutgoingMessage {
   return {
     channel: event.channel as ChannelName,
@@ -16,7 +16,7 @@ export function outgoingEvent(event: Event): OutgoingMessage {
   };
 }
 
-/** An event on its way out, under the channel name the subscriber knows it by. */
+/** Maps a stored event to a response, under the channel name that the subscriber used. */
 export function eventReceive({ message, sequence, storedAt }: LogEvent, channel: string): EventReceive {
   return {
     eventId: message.id,
@@ -29,7 +29,7 @@ export function eventReceive({ message, sequence, storedAt }: LogEvent, channel:
   };
 }
 
-/** Where a checked subscription begins. */
+/** The start position of a validated subscription. */
 export function startPosition({ eventsStoreType, eventsStoreValue }: Subscribe): StartPosition {
   switch (eventsStoreType) {
     case EventsStoreType.startFromFirst:
@@ -48,8 +48,8 @@ export function startPosition({ eventsStoreType, eventsStoreValue }: Subscribe):
 }
 
 /**
- * The contract means Unix nanoseconds, but clients send seconds, milliseconds or nanoseconds. Each magnitude fits one unit
- * only: in seconds, 10¹¹ is the year 5138; in milliseconds, 1973.
+ * KubeMQ's API specifies Unix nanoseconds, but clients also send seconds or milliseconds. The
+ * magnitude identifies the unit: 10¹¹ is the year 5138 in seconds, and 1973 in milliseconds.
  */
 export function unixMs(value: bigint): number {
   if (value < 100_000_000_000n) return Number(value) * 1000;

@@ -1,10 +1,10 @@
 import { DECODING_LIMITS } from './wire/limits.js';
 
-/** Bounds of the native API that are no settings. Those of the first group are part of its contract. */
+/** Limits of the native API that are not configurable. Those in the first group are KubeMQ's. */
 export const NATIVE_LIMITS = {
   messagesPerReceiveMax: 1024,
   waitSecondsMax: 3600,
-  /** What a wait of 0 means. */
+  /** The wait that is used when a request asks for 0. */
   waitSecondsDefault: 1,
   expirationSecondsMax: 43_200,
   delaySecondsMax: 43_200,
@@ -17,35 +17,47 @@ export const NATIVE_LIMITS = {
 
   ...DECODING_LIMITS,
 
-  /** Messages of one Get without a bound of its own, and of one with a larger one. */
+  /** The maximum number of messages in one Get, which is also the default. */
   getItemsMax: 4096,
-  /** Bodies of one answer; a larger single message still passes. Bare gRPC clients read 4 MiB. */
+  /**
+   * The body bytes in one response. A larger message is sent on its own. Plain gRPC clients accept
+   * 4 MiB.
+   */
   responseBytes: 3_500_000,
   /** Gets that wait at once, and transactions that are open at once, on one stream. */
   getsPerStreamMax: 1024,
   transactionsPerStreamMax: 16_384,
-  /** Sends on one stream that are not confirmed yet; reading stops above and goes on below half of it. */
+  /** The unconfirmed sends on one stream at which reading pauses. */
   unconfirmedPerStreamMax: 8192,
   unconfirmedBytesPerStreamMax: 64 * 1024 * 1024,
   /** How long a subscriber waits for another one to leave the same durable position before it is refused. */
   takeOverMs: 1000,
-  /** How long the end of the connector waits for cut calls to give back their messages. */
+  /** How long stopping the connector waits for cancelled calls to requeue their messages. */
   stopMs: 5000,
-  /** What a closed stream held is given back again after this time while its queue's node cannot be reached, so often at most. */
+  /**
+   * The retry interval and the number of attempts for requeueing a closed stream's messages while
+   * the queue's leader is unreachable.
+   */
   requeueRetryMs: 1000,
   requeueAttemptsMax: 60,
-  /** A subscriber whose Events Store channel lost its owner asks for the next one so often, and ends when none served it for so long. */
+  /**
+   * When an Events Store channel loses its leader, a subscriber retries every `followAgainMs` and
+   * gives up after `followMsMax`.
+   */
   followAgainMs: 200,
   followMsMax: 20_000,
-  /** Events that one subscriber is given before the first of them has left. */
-  eventsPerTurn: 64,
+  /** The maximum number of events in one read for a subscriber or group. */
+  eventsPerRead: 64,
 
-  /** Bytes that wait for the peer of a WebSocket; above it the sender waits. */
+  /** The bytes buffered for a WebSocket above which the sender waits. */
   webSocketPendingBytes: 256 * 1024,
-  /** How often peers of WebSockets are asked whether they are there; silent ones are cut the next time. */
+  /**
+   * The interval between WebSocket pings. A peer that has not answered by the next ping is
+   * disconnected.
+   */
   webSocketPingMs: 30_000,
 
-  /** Channels of one list, and length of its search pattern. */
+  /** The maximum number of channels in a list, and the maximum length of its search pattern. */
   listedChannelsMax: 50_000,
   searchLengthMax: 256,
   /** How long after its last message a channel counts as active. */

@@ -20,7 +20,7 @@ import type {
 /** Numbers of the two kinds of requests on the wire. */
 export const RequestType = { command: 1, query: 2 } as const;
 
-/** A checked event (see rules.ts) on its way to those who listen now. */
+/** Maps a validated event (see rules.ts) to a live event. */
 export function newEvent(event: Event): NewEvent {
   return {
     id: event.eventId,
@@ -32,7 +32,10 @@ export function newEvent(event: Event): NewEvent {
   };
 }
 
-/** A live event on its way out, under the channel name the subscriber knows it by. It has a time and no sequence. */
+/**
+ * Maps a live event to a response, under the channel name that the subscriber used. It has a time
+ * but no sequence.
+ */
 export function liveEventReceive(message: LiveMessage, channel: string): EventReceive {
   return {
     eventId: message.id,
@@ -44,7 +47,7 @@ export function liveEventReceive(message: LiveMessage, channel: string): EventRe
   };
 }
 
-/** A checked request on its way in. What the client says of the reply channel is not looked at. */
+/** Maps a validated request to the core's form. The client's reply channel is ignored. */
 export function newRequest(request: Request): NewRequest {
   return {
     kind: request.requestType === RequestType.command ? 'commands' : 'queries',
@@ -61,7 +64,7 @@ export function newRequest(request: Request): NewRequest {
   };
 }
 
-/** A request on its way to a responder, under the channel name the responder knows it by. */
+/** Maps a request for a responder, under the channel name that the responder used. */
 export function outgoingRequest(request: LiveRequest, channel: string): OutgoingRequest {
   return {
     requestId: request.id,
@@ -83,7 +86,7 @@ function typeOf(kind: RequestKind): number {
   return kind === 'commands' ? RequestType.command : RequestType.query;
 }
 
-/** What a responder sent, checked. */
+/** Maps a responder's validated response to the core's form. */
 export function liveReply(response: Response): LiveReply {
   return {
     clientId: response.clientId,
@@ -98,7 +101,9 @@ export function liveReply(response: Response): LiveReply {
   };
 }
 
-/** An answer on its way to the one who asked: under the id of its own request, without the address it came by. */
+/**
+ * Maps a reply for the requester. It carries the requester's own request id, and no reply channel.
+ */
 export function outgoingResponse(reply: LiveReply, requestId: string): OutgoingResponse {
   return {
     clientId: reply.clientId,

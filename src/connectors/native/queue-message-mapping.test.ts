@@ -20,7 +20,7 @@ function sent(value: Parameters<typeof QueueMessage.encode>[0]) {
   );
 }
 
-describe('a message on its way in', () => {
+describe('an incoming message', () => {
   it('keeps every part', () => {
     const tags = new Map([['k', 'v']]);
     expect(sent({ messageId: 'm', metadata: 'meta', tags })).toMatchObject({
@@ -91,7 +91,7 @@ function fieldsOf(message: OutgoingQueueMessage): OutgoingQueueMessage {
   return { messageId, clientId, channel, metadata, body, tags, attributes, policy };
 }
 
-describe('a message on its way out', () => {
+describe('a delivered message', () => {
   const message: StoredMessage = {
     id: 'm',
     hasOwnId: true,
@@ -114,20 +114,20 @@ describe('a message on its way out', () => {
     maxReceiveCount: 2,
   };
 
-  it('is the same among others as alone', () => {
+  it('is encoded the same in a batch as on its own', () => {
     const all = ['a', '', 'c'.repeat(20_000), 'd'].map((text, place) => ({
       ...seen,
       sequence: place + 1,
       enqueuedAt: seen.enqueuedAt + (place % 2),
       message: { ...message, body: Buffer.from(text), policy: place === 3 ? {} : message.policy },
     }));
-    const alone = all.map((each) => deliveredQueueMessage(each, `to-${each.sequence}`));
+    const separately = all.map((each) => deliveredQueueMessage(each, `to-${each.sequence}`));
     const together = deliveredQueueMessages(all, ({ sequence }) => `to-${sequence}`);
-    expect(together.map(fieldsOf)).toEqual(alone.map(fieldsOf));
+    expect(together.map(fieldsOf)).toEqual(separately.map(fieldsOf));
     expect(new Set(together.map(({ attributes }) => attributes?.md5OfBody)).size).toBe(all.length);
   });
 
-  it('shows all there is to know', () => {
+  it('has all its attributes', () => {
     expect(fieldsOf(deliveredQueueMessage(seen, 'name'))).toEqual({
       messageId: 'm',
       clientId: 'c',
@@ -149,18 +149,18 @@ describe('a message on its way out', () => {
     });
   });
 
-  it('shows where it was dead-lettered from, and no policy any more; of what was moved, its limit', () => {
+  it('shows its source queue, with no policy if it was dead-lettered and with its limit if it was moved', () => {
     const reRouted = { ...seen, reRoutedFrom: 'old' };
-    const letter = deliveredQueueMessage({ ...reRouted, maxReceiveCount: 0 }, 'name');
-    expect(letter).toMatchObject({ attributes: { reRouted: true, reRoutedFromQueue: 'old' } });
-    expect(letter.policy).toEqual({});
+    const deadLetter = deliveredQueueMessage({ ...reRouted, maxReceiveCount: 0 }, 'name');
+    expect(deadLetter).toMatchObject({ attributes: { reRouted: true, reRoutedFromQueue: 'old' } });
+    expect(deadLetter.policy).toEqual({});
     expect(deliveredQueueMessage(reRouted, 'name').policy).toEqual({
       maxReceiveCount: 2,
       maxReceiveQueue: 'd',
     });
   });
 
-  it('writes itself as its fields are written', () => {
+  it('encodes itself like the generic codec', () => {
     const writer = new ByteWriter(64);
     const minted = (w: ByteWriter, sequence: number): MessageView => {
       w.length = 0;

@@ -18,7 +18,10 @@ const NS_PER_MS = 1_000_000n;
 let lastMs = 0;
 let lastNs = 0n;
 
-/** Unix ms as Unix ns; 0 (never, none) stays 0. Messages of a batch mostly have one and the same time. */
+/**
+ * Converts Unix ms to Unix ns. 0, which means none, stays 0. The last value is cached, because the
+ * messages of a batch mostly have the same time.
+ */
 export function nanoseconds(ms: number): bigint {
   if (ms === 0) return 0n;
   if (ms !== lastMs) {
@@ -28,7 +31,7 @@ export function nanoseconds(ms: number): bigint {
   return lastNs;
 }
 
-/** A checked message (see rules.ts) on its way in. */
+/** Maps a validated message (see rules.ts) to the core's form. */
 export function outgoingQueueMessage(message: QueueMessage): OutgoingMessage {
   return {
     channel: message.channel as ChannelName,
@@ -42,8 +45,9 @@ export function outgoingQueueMessage(message: QueueMessage): OutgoingMessage {
 }
 
 /**
- * A receive count of 0 with a queue means the contract's largest one. Without a queue it means that the message says nothing
- * about it, and the queue's own rule holds: dropping it after 1024 deliveries would lose it for no reason.
+ * With a dead-letter queue, a receive count of 0 means KubeMQ's maximum of 1024. Without one, it
+ * means that the queue's own limit applies, because dropping the message after 1024 deliveries
+ * would lose it for no reason.
  */
 function messagePolicy(policy: QueueMessagePolicy): MessagePolicy {
   const { delaySeconds, expirationSeconds, maxReceiveCount, maxReceiveQueue } = policy;
@@ -88,7 +92,10 @@ type Seen = Pick<
   | 'maxReceiveCount'
 >;
 
-/** A message on its way out, under the channel name the reader knows it by. A foreign message shows its neutral view. */
+/**
+ * Maps a message for delivery, under the channel name that the reader used. Another protocol's
+ * message shows its neutral view.
+ */
 export function deliveredQueueMessage(seen: Seen, channel: string): OutgoingQueueMessage {
   return new BrokerMessage(seen, channel);
 }
@@ -146,7 +153,8 @@ class BrokerMessage extends DeliveredQueueMessage {
     return nanoseconds(this.seen.delayedTo);
   }
 
-  // What was dead-lettered has its policy behind it; what was moved, its times.
+  // A dead letter has no policy any more. A moved message keeps its receive limit, but not its
+  // delay and expiration.
   get policy(): Partial<QueueMessagePolicy> {
     const { message, reRoutedFrom, maxReceiveCount } = this.seen;
     if (reRoutedFrom === '') return deliveredPolicy(message);
@@ -158,10 +166,10 @@ class BrokerMessage extends DeliveredQueueMessage {
     const { message } = this.seen;
     if (message instanceof MessageView && !message.hasOwnId) {
       // An id that the broker generated is written without building a string.
-      const mark = writer.length;
+      const lengthBefore = writer.length;
       const at = writer.reserve(MINTED_ID_CHARS);
       message.putMintedId(writer.buffer, at);
-      writer.header(tag, mark);
+      writer.header(tag, lengthBefore);
     } else if (message.id !== '') writer.string(tag, message.id);
   }
 }
@@ -177,7 +185,7 @@ function deliveredPolicy({ policy }: StoredMessage): Partial<QueueMessagePolicy>
   const { expirationMs, delayMs, maxReceiveCount, maxReceiveQueue } = policy;
   if ((expirationMs ?? delayMs ?? maxReceiveCount ?? maxReceiveQueue) === undefined) return NO_POLICY;
   return {
-    // Other protocols count in milliseconds: rounded up, so that some never shows as none.
+    // Other protocols use milliseconds. Round up, so that a short duration does not show as none.
     expirationSeconds: Math.ceil((expirationMs ?? 0) / 1000),
     delaySeconds: Math.ceil((delayMs ?? 0) / 1000),
     maxReceiveCount: maxReceiveCount ?? 0,

@@ -20,9 +20,9 @@ import {
 } from './wire/messages.js';
 
 /**
- * The contract's checks of what clients send. Each gives the text of the first problem, in the order the contract looks for
- * them, or undefined. Names are stricter than the contract in what no client uses: white space of every kind, control
- * characters and `;` are refused too.
+ * KubeMQ's validation of requests. Each function returns the text of the first problem, in KubeMQ's
+ * order of checks, or undefined. Names are checked more strictly than in KubeMQ, in ways that no
+ * client relies on: all white space, control characters and `;` are refused too.
  */
 type Problem = string | undefined;
 
@@ -41,7 +41,7 @@ export function channelProblem(name: string, wildcardsAllowed = false): Problem 
   return channelNameProblem(name);
 }
 
-/** Queues have one text for all of them. */
+/** Queues have one text for every invalid name. */
 export function queueNameProblem(name: string): Problem {
   return channelNameProblem(name) === undefined ? undefined : TEXTS.queueName;
 }
@@ -53,7 +53,7 @@ export function eventProblem(event: Event): Problem {
   return isEmpty(event) ? TEXTS.messageEmpty : undefined;
 }
 
-/** Every kind of subscription; what it means by its type comes first. */
+/** Validates any kind of subscription. Its type is checked first. */
 export function subscribeProblem(subscribe: Subscribe, types: readonly number[]): Problem {
   if (!types.includes(subscribe.subscribeType)) return TEXTS.subscribeType;
   switch (subscribe.subscribeType) {
@@ -143,8 +143,9 @@ export function getProblem(request: QueuesDownstreamRequest): Problem {
 }
 
 /**
- * Checks of every request of a StreamQueueMessage stream; the state of the stream is looked at after them. Only receiving
- * asks for a client id: clients settle under the id of the message's sender, which other protocols may not have.
+ * Validates a request of a StreamQueueMessage stream, before the stream's state is checked. Only a
+ * receive needs a client id: clients settle with the id of the message's sender, which another
+ * protocol's message may lack.
  */
 export function streamRequestProblem(request: StreamQueueMessagesRequest): Problem {
   switch (request.requestType) {

@@ -13,7 +13,7 @@ import type { ChannelLists } from './channels/channel-lists.js';
 import type { Sessions } from './sessions.js';
 import type { EventReceive, Subscribe } from './wire/messages.js';
 
-/** Figures of the native API since the start of the process. */
+/** The native API's totals since the process started. */
 export interface NativeCounters {
   messages_sent: number;
   messages_delivered: number;
@@ -48,19 +48,22 @@ export function newCounters(): NativeCounters {
 
 /** What every operation of the native API works with. */
 export interface NativeService {
-  /** Whom this serves. */
+  /** The client that is served. */
   readonly client: Client;
-  /** The client's. */
+  /** The broker with the client's access rules applied. */
   readonly broker: Broker;
-  /** The connector's own: what a client held is given back whatever it may do by then. */
+  /**
+   * The unchecked broker. A client's messages must be requeued even if it has lost its access by
+   * then.
+   */
   readonly ownBroker: Broker;
-  /** Absent: the test API is off. */
+  /** Absent when the test API is off. */
   readonly faults?: Faults | undefined;
-  /** Absent: this node has all channels. */
+  /** Absent when all channels are on this node. */
   readonly placement?: Placement | undefined;
   readonly clients: Clients;
   readonly identity: Identity;
-  /** Whether a client certificate says who a client is. */
+  /** Whether client certificates identify clients. */
   readonly certificates: boolean;
   readonly clock: Clock;
   readonly ids: IdSource;
@@ -69,9 +72,9 @@ export interface NativeService {
   readonly counters: NativeCounters;
   /** Tells which channels belong to other connectors. */
   readonly prefixOf: PrefixFinder;
-  /** Live messages that wait for one subscriber without condition. */
+  /** The number of live messages that are always buffered for a subscriber. */
   readonly subscriberBuffer: number;
-  /** Name of this machine, and what Ping says of the product. */
+  /** The host name and the version that Ping reports. */
   readonly hostName: string;
   readonly version: string;
   /** Unix ms. */

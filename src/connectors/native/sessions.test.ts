@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { Sessions } from './sessions.js';
 
 describe('sessions', () => {
-  it('hear of a drain, also those that come after it', () => {
+  it('are told of a drain, even if they start after it', () => {
     const sessions = new Sessions();
     const heard: string[] = [];
     sessions.enter({ drain: () => heard.push('first') });

@@ -1,6 +1,9 @@
-/** A call that waits or streams and has to hear of a shutdown. */
+/** A waiting or streaming call that must be told of a shutdown. */
 export interface Session {
-  /** The connector drains: tell the peer, start nothing new, end when nothing is left to do. Never throws. */
+  /**
+   * The session should notify its client, start nothing new, and end when its work is done. Never
+   * throws.
+   */
   drain(): void;
 }
 
@@ -19,7 +22,7 @@ export class Sessions {
     return this.#open.size;
   }
 
-  /** Enters a session; returns how it leaves. */
+  /** Registers a session and returns the function that removes it. */
   enter(session: Session): () => void {
     this.#open.add(session);
     if (this.#draining) session.drain();
@@ -29,7 +32,9 @@ export class Sessions {
     };
   }
 
-  /** Looks after work that nobody awaits, such as giving back what a broken stream held. It must not reject. */
+  /**
+   * Tracks background work, such as requeueing a broken stream's messages. `work` must not reject.
+   */
   supervise(work: Promise<void>): void {
     this.#work.add(work);
     void work.finally(() => {

@@ -9,7 +9,7 @@ import type { NativeService } from '../service.js';
 import { searched } from './channel-search.js';
 import { CHANNEL_KIND, channelOfKey, type ChannelType } from './channel-types.js';
 
-/** Figures of one direction. Clients want every one of them to be there. */
+/** The stats of one direction. Clients require every field. */
 interface Flow {
   readonly messages: number;
   readonly volume: number;
@@ -19,7 +19,7 @@ interface Flow {
   readonly delayed: number;
 }
 
-/** One channel of a list, as clients read it. */
+/** One channel in the response to `list-channels`. */
 export interface ListedChannel {
   readonly name: string;
   readonly type: ChannelType;
@@ -37,17 +37,22 @@ interface Sample {
   readonly at: number;
 }
 
-/** The lists of channel management. */
+/** Builds the responses to `list-channels`. */
 export class ChannelLists {
   readonly #service: NativeService;
-  /** How much stored channels had moved at their last look; nothing on the way of a message writes down its time. */
+  /**
+   * The counter total of each stored channel when it was last listed. Activity is detected by
+   * comparing totals, so that sends and receives need not record a time.
+   */
   readonly #samples = new Map<string, Sample>();
 
   constructor(service: NativeService) {
     this.#service = service;
   }
 
-  /** Channels of a type whose name matches `search`, by name; or the text of what is wrong. */
+  /**
+   * Returns the channels of a type whose names match `search`, sorted by name, or an error text.
+   */
   async list(type: ChannelType, search: string): Promise<readonly ListedChannel[] | string> {
     const { broker } = this.#service;
     const isStored = type === 'queues' || type === 'events_store';

@@ -6,7 +6,7 @@ import { searched } from './channel-search.js';
 const names = ['a.1', 'a.2', 'b(1'];
 
 describe('a search for channels', () => {
-  it('is a regular expression, or a part of the name when it is none', () => {
+  it('is a regular expression, or a substring if it is not a valid one', () => {
     expect(searched(names, '^a')).toEqual(['a.1', 'a.2']);
     expect(searched(names, '2$')).toEqual(['a.2']);
     expect(searched(names, 'b(')).toEqual(['b(1']);
@@ -18,7 +18,7 @@ describe('a search for channels', () => {
     expect(searched(long, String.raw`^(a+)+\1$`)).toBe(OWN_TEXTS.searchTooSlow);
   });
 
-  it('has a longest pattern', () => {
+  it('limits the length of the pattern', () => {
     expect(searched(names, 'a'.repeat(NATIVE_LIMITS.searchLengthMax + 1))).toBe(OWN_TEXTS.searchTooLong);
   });
 });

@@ -7,7 +7,7 @@ import type { LiveKind } from '../../../core/live/types.js';
 export const CHANNEL_TYPES = ['events', 'events_store', 'commands', 'queries', 'queues'] as const;
 export type ChannelType = (typeof CHANNEL_TYPES)[number];
 
-/** What each is to the rules. */
+/** The resource kind of each channel type in the access rules. */
 export const KIND_OF: Readonly<Record<ChannelType, ResourceKind>> = {
   events: 'events',
   events_store: 'log',
@@ -23,7 +23,7 @@ export function isChannelType(type: string): type is ChannelType {
 /** Registry kind of live channels that were created. */
 export const CHANNEL_KIND = 'native.channel';
 
-/** Channel names hold no white space. */
+/** A space is a safe separator, because channel names contain no white space. */
 export function channelKey(type: LiveKind, channel: string): string {
   return `${type} ${channel}`;
 }

@@ -15,9 +15,10 @@ const LIST = 'list-channels';
 type ChannelService = Pick<NativeService, 'broker' | 'client' | 'clock' | 'prefixOf'>;
 
 /**
- * Channel management: `create-channel`, `delete-channel` and `list-channels` in the metadata, what of in the tags. Every
- * request is answered at once; what went wrong is Executed=false and a text. Creating twice and deleting what is not there
- * are fine. Live channels need not be created; those that were are listed before they are used.
+ * Channel management. The metadata names the action (`create-channel`, `delete-channel` or
+ * `list-channels`), and the tags name the channel. A failure is reported as Executed=false with a
+ * text. Creating an existing channel or deleting a missing one succeeds. Live channels need not be
+ * created, but a created one is listed before its first use.
  */
 export async function manageChannels(service: ClientService, request: Request): Promise<OutgoingResponse> {
   try {
@@ -26,13 +27,14 @@ export async function manageChannels(service: ClientService, request: Request): 
   } catch (caught) {
     service.counters.requests_refused++;
     const error = caught instanceof ManagementError ? caught.message : nativeText(caught);
-    // Older clients read a list whether it was executed or not, and end over a body that is no list.
+    // Older clients parse the body as a list even when Executed is false, and crash if it is not
+    // one.
     const body = request.metadata === LIST ? Buffer.from('[]') : undefined;
     return answer(service, request, { executed: false, error, body });
   }
 }
 
-/** A request that cannot be done as it is. */
+/** An invalid channel management request. */
 export class ManagementError extends Error {}
 
 type ManagementRequest = (
@@ -40,7 +42,7 @@ type ManagementRequest = (
   tags: ReadonlyMap<string, string>,
 ) => Promise<Uint8Array | undefined>;
 
-/** What the metadata of a request may be. */
+/** The handlers, by the metadata of the request. */
 const REQUESTS: Readonly<Record<string, ManagementRequest>> = {
   'create-channel': (service, tags) => createChannel(service, typeOf(tags), tags.get('channel') ?? ''),
   'delete-channel': (service, tags) => deleteChannel(service, typeOf(tags), tags.get('channel') ?? ''),
@@ -86,7 +88,7 @@ export async function createChannel(
       return;
     default: {
       const key = channelKey(type, channel);
-      // Also where it is there already: else anybody could find out.
+      // Checked even if the channel exists, or any client could find out whether it does.
       client.require(type, 'write', channel);
       if (broker.registry.get(CHANNEL_KIND, key) !== undefined) return;
       await broker.change([{ do: 'put', kind: CHANNEL_KIND, key, value: { createdAt: clock.now() } }]);
@@ -100,7 +102,7 @@ export async function deleteChannel(
   name: string,
 ): Promise<undefined> {
   const channel = check(type, name);
-  // First: what an alias stands for is told to who may delete it.
+  // Checked first, so that only a client that may delete an alias learns what it points to.
   client.require(KIND_OF[type], 'write', channel);
   const real = broker.resolve(channel);
   if (prefixOf(real) !== undefined) throw new ManagementError(OWN_TEXTS.foreignChannel(name));

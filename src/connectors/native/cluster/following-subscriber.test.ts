@@ -14,7 +14,7 @@ type Call = ServerStreamCall<Subscribe, EventReceive>;
 const MOVED = { code: status.UNAVAILABLE, details: 'moved' };
 const event = (sequence: number, time = sequence): EventReceive => ({ sequence, timestamp: BigInt(time) });
 
-/** A subscriber of a log with seven events, and its calls to owners. */
+/** A subscriber of a log with seven events, and the calls that it makes to leaders. */
 async function following(change: Partial<Subscribe> = {}) {
   const clock = new ManualClock();
   const sessions = new Sessions();
@@ -51,8 +51,8 @@ async function following(change: Partial<Subscribe> = {}) {
   return { clock, sessions, log, client, legs, move };
 }
 
-describe('a subscriber of a log that changes its owner', () => {
-  it('says where new and last are, the same to every owner', async () => {
+describe('a subscriber of a log whose leader changes', () => {
+  it('resolves new and last to one sequence for all leaders', async () => {
     for (const [eventsStoreType, at] of [
       [EventsStoreType.startNewOnly, 8n],
       [EventsStoreType.startFromLast, 7n],
@@ -64,7 +64,7 @@ describe('a subscriber of a log that changes its owner', () => {
     }
   });
 
-  it('is not given again what it has, but all of a log that was made anew', async () => {
+  it('gets no duplicates, but gets all events of a recreated log', async () => {
     const { client, legs, move } = await following();
     for (const sequence of [1, 2]) legs[0]?.write(event(sequence));
     move();
@@ -75,7 +75,7 @@ describe('a subscriber of a log that changes its owner', () => {
     expect([client.got, accepted, client.ends]).toEqual([[1, 2, 3, 1], 2, []]);
   });
 
-  it('asks the next owner only when the connection has taken what was written', async () => {
+  it('calls the next leader only after the connection has taken all writes', async () => {
     const { clock, client, legs, move } = await following();
     client.reads = false;
     legs[0]?.write(event(1));
@@ -97,12 +97,12 @@ describe('a subscriber of a log that changes its owner', () => {
     expect([legs.length, client.ends]).toEqual([3, []]);
   });
 
-  it('ends when no owner serves it for long, when the log is gone, and at shutdown', async () => {
-    const alone = await following();
-    for (let ms = 0; ms < NATIVE_LIMITS.followMsMax; ms += NATIVE_LIMITS.followAgainMs) alone.move();
-    expect(alone.client.ends).toEqual([]);
-    alone.move();
-    expect(alone.client.ends).toEqual([MOVED]);
+  it('ends when no leader serves it in time, when the log is deleted, and at shutdown', async () => {
+    const orphaned = await following();
+    for (let ms = 0; ms < NATIVE_LIMITS.followMsMax; ms += NATIVE_LIMITS.followAgainMs) orphaned.move();
+    expect(orphaned.client.ends).toEqual([]);
+    orphaned.move();
+    expect(orphaned.client.ends).toEqual([MOVED]);
     const deleted = await following();
     deleted.log.isThere = false;
     deleted.move();

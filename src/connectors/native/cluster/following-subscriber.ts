@@ -15,36 +15,43 @@ import { EventsStoreType, type EventReceive, type Subscribe } from '../wire/mess
 
 type Call = ServerStreamCall<Subscribe, EventReceive>;
 
-/** Has the owner of the channel serve a subscription. It ends with UNAVAILABLE when that node does so no longer. */
-export type ReadAtOwner = (call: Call) => void;
+/**
+ * Runs a subscription on the channel's leader. The call ends with UNAVAILABLE when that node stops
+ * serving it.
+ */
+export type ReadAtLeader = (call: Call) => void;
 
-/** A subscription at one owner. */
+/** The part of a subscription that one leader serves. */
 interface Leg {
   readonly listeners: Listeners<StreamCallEvent>;
   readonly beganAt: number;
 }
 
 /**
- * A subscriber of an Events Store channel, at the node that it is connected to. Its stream outlasts the owners of the channel: it asks
- * the next one, which goes on at the durable position.
+ * A subscriber of an Events Store channel, on the node that the client is connected to. The
+ * client's stream survives leader changes: this subscribes again on the new leader, which continues
+ * at the durable position.
  */
 export class FollowingSubscriber {
   readonly #service: NativeService;
   readonly #call: Call;
-  readonly #read: ReadAtOwner;
+  readonly #read: ReadAtLeader;
   readonly #channel: ChannelName;
   #request: Subscribe;
   #leg: Leg | undefined;
   #legs = 0;
   #pause: Timer | undefined;
-  /** Unix ms since which no owner has served it; undefined while one does. */
+  /** The Unix ms since which no leader has served it. Undefined while one does. */
   #awaySince: number | undefined;
-  /** The last event that was written, and how many of those written the connection has not taken. */
+  /**
+   * The last event written to the client. `#unaccepted` counts the written events that the
+   * connection has not taken yet.
+   */
   #last: EventReceive | undefined;
   #unaccepted = 0;
   #isOver = false;
 
-  constructor(service: NativeService, call: Call, read: ReadAtOwner) {
+  constructor(service: NativeService, call: Call, read: ReadAtLeader) {
     this.#service = service;
     this.#call = call;
     this.#read = read;
@@ -67,7 +74,10 @@ export class FollowingSubscriber {
     this.#fail(nativeStatus(new BrokerError('draining', TEXTS.shutdown)));
   }
 
-  /** The owner hears of the subscription later than of events that are sent right behind it: so what is new, or last, is said now. */
+  /**
+   * Resolves `new` and `last` to a sequence now, because events that are sent right after the
+   * subscription may reach the leader before it does.
+   */
   async #begin(): Promise<void> {
     const { ownBroker: broker } = this.#service;
     const channel = this.#channel;
@@ -75,7 +85,7 @@ export class FollowingSubscriber {
     const isFromEnd = from === 'new' || from === 'last';
     let last = 0;
     if (broker.logStats(channel) === undefined) {
-      // A channel that is not there has no owner to ask.
+      // The channel must exist before its leader can be found.
       await broker.change([{ do: 'create-log', channel: broker.resolve(channel), ifMissing: true }]);
     } else if (isFromEnd) {
       await broker.refresh([channel]);
@@ -127,8 +137,9 @@ export class FollowingSubscriber {
   }
 
   /**
-   * The position that the next owner finds may lag behind. Members of a group get events in no order, and cannot tell. The time tells a
-   * channel that was made anew from the old one.
+   * Detects a duplicate, because the position on a new leader may lag. This does not work for group
+   * members, which get events in no fixed order. The timestamp distinguishes a recreated channel
+   * from the old one.
    */
   #wasWritten({ sequence = 0, timestamp = 0n }: EventReceive): boolean {
     const last = this.#last;
@@ -141,10 +152,10 @@ export class FollowingSubscriber {
     const now = this.#service.clock.now();
     if (now - leg.beganAt >= NATIVE_LIMITS.followMsMax) this.#awaySince = undefined;
     this.#awaySince ??= now;
-    // After a broken way the position may still be held, by the leg before.
-    const isPassing =
+    // After a broken connection between the nodes, the previous leg may still hold the position.
+    const isTransient =
       answer.code === status.UNAVAILABLE || (answer.code === status.ALREADY_EXISTS && this.#legs > 1);
-    if (isPassing && now - this.#awaySince < NATIVE_LIMITS.followMsMax) this.#askLater();
+    if (isTransient && now - this.#awaySince < NATIVE_LIMITS.followMsMax) this.#askLater();
     else if (this.#last === undefined) this.#refuse(answer);
     else this.#fail(answer);
   }
@@ -155,7 +166,8 @@ export class FollowingSubscriber {
       if (ownBroker.logStats(this.#channel) === undefined) {
         this.#fail(nativeStatus(new BrokerError('not-found', `Log '${this.#channel}' was deleted`)));
       } else if (this.#unaccepted > 0) {
-        // What comes again moves the position at once: not before the client has it.
+        // A duplicate advances the position at once, so wait until the connection has taken the
+        // original.
         this.#askLater();
       } else this.#ask();
     });

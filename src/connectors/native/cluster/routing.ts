@@ -11,7 +11,7 @@ import { newCounters, type NativeService } from '../service.js';
 import type { SubscribeToStore } from '../service.js';
 import { Sessions } from '../sessions.js';
 import type { Request, Subscribe } from '../wire/messages.js';
-import { FollowingSubscriber, type ReadAtOwner } from './following-subscriber.js';
+import { FollowingSubscriber, type ReadAtLeader } from './following-subscriber.js';
 
 /** The method that nodes use to read an Events Store channel on its leader. */
 const READ_PATH = '/polymq/ReadEventsStore';
@@ -22,7 +22,7 @@ const READ_PATH = '/polymq/ReadEventsStore';
  */
 export class NativeRouting {
   readonly calls: RoutedCalls;
-  readonly #read: ReadAtOwner;
+  readonly #read: ReadAtLeader;
 
   /** `here` reads a channel that this node leads. */
   constructor(context: ConnectorContext, service: NativeService, here: SubscribeToStore) {
@@ -34,7 +34,7 @@ export class NativeRouting {
       definition: { SubscribeToEvents: method },
       handlers: leader.handlers,
       targets: { SubscribeToEvents: ({ channel }: Subscribe) => ({ log: channel as ChannelName }) },
-    })['SubscribeToEvents'] as ReadAtOwner;
+    })['SubscribeToEvents'] as ReadAtLeader;
   }
 
   api(service: NativeService): NativeApi {

@@ -13,7 +13,7 @@ const request: ReaderRequest = {
   takenText: 'taken',
 };
 
-/** A log that gives out what `add` brought. */
+/** A subscription that returns the events passed to `add`. */
 class FakeSubscription implements LogSubscription {
   position = 0;
   closed = false;
@@ -58,7 +58,7 @@ function readers(): { groups: GroupReaders; opened: FakeSubscription[] } {
 
 class FakeMember implements ReaderMember {
   readonly taken: number[] = [];
-  /** Set: `deliver` waits until it is called with the outcome. */
+  /** While set, `deliver` waits until this is called with the outcome. */
   answer: ((taken: boolean) => void) | undefined;
   isSlow = false;
 
@@ -112,7 +112,7 @@ describe('a reader', () => {
     opened[0]?.add(100);
     await settled();
     expect(opened[0]?.position).toBe(0);
-    // The part that was being read when the second one came is a whole one.
+    // The part that was being read when the second member joined has the full size.
     expect(quick.taken.length).toBe(100 - 64);
     slow.answer?.(false);
     await settled();

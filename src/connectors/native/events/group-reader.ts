@@ -6,28 +6,31 @@ import { NATIVE_LIMITS } from '../limits.js';
 
 /** One stream that takes events. */
 export interface ReaderMember {
-  /** True when it takes more; false when it is gone. */
+  /** Resolves to true when the member can take more events, or to false if it is gone. */
   ready(): Promise<boolean>;
-  /** True when all were taken; false when it went away before. */
+  /** Resolves to true when all events were taken, or to false if the member left first. */
   deliver(events: readonly LogEvent[]): Promise<boolean>;
-  /** Nothing more will come. */
+  /** Ends the member's stream with an error. */
   fail(caught: unknown): void;
 }
 
 export interface ReaderRequest {
   readonly channel: ChannelName;
-  /** Name of the position. */
+  /** The name of the durable position. */
   readonly durable: string;
   /** The client, or its group, as message events name it. */
   readonly consumer?: string | undefined;
   readonly start: StartPosition;
   /** Several members share the position, and each event goes to one of them. Otherwise a second member is refused. */
   readonly isShared: boolean;
-  /** What a second member is told. */
+  /** The error text for a second member. */
   readonly takenText: string;
 }
 
-/** All readers of Events Store channels: one a position, with one member or, for groups, several. */
+/**
+ * The readers of Events Store channels. There is one for each durable position, with one member or,
+ * for a group, several.
+ */
 export class GroupReaders {
   readonly #broker: Broker;
   readonly #readers = new Map<string, Reader>();
@@ -36,12 +39,15 @@ export class GroupReaders {
     this.#broker = broker;
   }
 
-  /** Resolves when nobody holds the position here, at once if so. */
+  /** Resolves when no reader on this node holds the position. */
   whenFree(request: ReaderRequest): Promise<void> {
     return this.#readers.get(this.#keyOf(request))?.closed ?? Promise.resolve();
   }
 
-  /** Adds a member; returns how it leaves. Throws `already-exists` when the position has its one member. */
+  /**
+   * Adds a member and returns the function that removes it. Throws `already-exists` if the position
+   * is not shared and has a member.
+   */
   join(request: ReaderRequest, member: ReaderMember): () => void {
     const key = this.#keyOf(request);
     let reader = this.#readers.get(key);
@@ -78,20 +84,21 @@ interface Part {
 }
 
 /**
- * Reads one subscription for its members, in parts: a part goes to the next member that has room, and to another one when
- * that member goes away first. The position follows the oldest part that is not taken, so nothing is passed over.
+ * Reads one subscription in parts for its members. A part goes to the next idle member, and to
+ * another one if that member leaves first. The position never passes the oldest part that has not
+ * been taken, so no event is skipped.
  */
 class Reader {
   readonly closed: Promise<void>;
   readonly #subscription: LogSubscription;
   readonly #onClosed: () => void;
   #resolveClosed: () => void = () => undefined;
-  /** Members with nothing under way, longest idle first. */
+  /** Members without a pending delivery, longest idle first. */
   readonly #idle: ReaderMember[] = [];
   readonly #members = new Set<ReaderMember>();
-  /** Parts handed out, oldest first, until taken. */
+  /** The parts that the position has not passed yet, oldest first. */
   #parts: Part[] = [];
-  /** Parts that wait for a member: fresh ones, and those whose member went away. */
+  /** Parts that wait for a member: new ones, and those whose member left. */
   readonly #waiting: Part[] = [];
   #isPumping = false;
   #isClosed = false;
@@ -129,14 +136,14 @@ class Reader {
     this.#isPumping = true;
     try {
       while (!this.#isClosed && this.#idle.length > 0) {
-        this.#handWaiting();
+        this.#dispatchWaiting();
         if (this.#idle.length === 0) return;
         const part = await this.#next();
         if (part === undefined) return;
-        // Whoever was idle may have left, or be busy again, while this waited.
+        // The idle members may have left or become busy during the read.
         this.#waiting.push(part);
       }
-      this.#handWaiting();
+      this.#dispatchWaiting();
     } catch (caught) {
       for (const member of this.#members) member.fail(caught);
       this.#close();
@@ -145,18 +152,18 @@ class Reader {
     }
   }
 
-  #handWaiting(): void {
+  #dispatchWaiting(): void {
     while (this.#waiting.length > 0) {
       const member = this.#idle.shift();
       const part = member === undefined ? undefined : this.#waiting.shift();
       if (member === undefined || part === undefined) return;
-      void this.#hand(part, member);
+      void this.#dispatch(part, member);
     }
   }
 
   async #next(): Promise<Part | undefined> {
-    // Small parts for many members share the events out; one member takes them in large ones.
-    const max = Math.max(1, Math.floor(NATIVE_LIMITS.eventsPerTurn / Math.max(1, this.#members.size)));
+    // Parts shrink as members are added, so that the events are spread over all of them.
+    const max = Math.max(1, Math.floor(NATIVE_LIMITS.eventsPerRead / Math.max(1, this.#members.size)));
     const events = await this.#subscription.next(max);
     if (events.length === 0) {
       if (this.#isClosed) return undefined;
@@ -167,7 +174,7 @@ class Reader {
     return part;
   }
 
-  async #hand(part: Part, member: ReaderMember): Promise<void> {
+  async #dispatch(part: Part, member: ReaderMember): Promise<void> {
     part.isTaken = await member.deliver(part.events).catch(() => false);
     if (part.isTaken) {
       this.#advance();
@@ -176,8 +183,8 @@ class Reader {
       this.#waiting.unshift(part);
       this.#remove(member);
     }
-    // The pump may be waiting for new events; what comes again does not wait with it.
-    if (this.#isPumping) this.#handWaiting();
+    // The pump may be waiting for new events, and a returned part must not wait for that.
+    if (this.#isPumping) this.#dispatchWaiting();
     else void this.#pump();
   }
 

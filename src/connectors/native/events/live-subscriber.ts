@@ -13,7 +13,10 @@ export interface LiveSubscriberParts<T extends LiveMessage, Out> {
   readonly clientId: string;
 }
 
-/** A stream of live messages, for as long as the stream lives. One that does not keep up is the broker's affair. */
+/**
+ * Streams live messages to a subscriber. The core decides what happens when the subscriber does not
+ * keep up.
+ */
 export class LiveSubscriber<T extends LiveMessage, Out> implements LiveSink<T> {
   readonly consumer: string;
   readonly #service: NativeService;

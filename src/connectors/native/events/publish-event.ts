@@ -3,7 +3,7 @@ import { newEvent } from '../live-mapping.js';
 import type { NativeService } from '../service.js';
 import type { Event, Result } from '../wire/messages.js';
 
-/** Hands a checked live event out. Throws `InjectedFault`. */
+/** Publishes a validated live event. Throws `InjectedFault`. */
 export function publishEvent(service: NativeService, event: Event): Result {
   if (event.eventId === '') event.eventId = service.ids.uuid();
   const { broker, faults } = service;

@@ -14,9 +14,10 @@ import { onOver } from '../calls.js';
 type Call = ServerStreamCall<Subscribe, EventReceive>;
 
 /**
- * A subscriber of an Events Store channel. The position is kept on the broker, for (client, channel) or, with a group, for
- * (group, channel); once there is one, the start type is ignored. It moves on when the stream has taken an event, so a slow
- * reader slows itself down and misses nothing.
+ * A subscriber of an Events Store channel. The broker keeps a position for each client and channel,
+ * or for each group and channel. Once a position exists, the start type is ignored. The position
+ * advances when the stream has taken an event, so a slow subscriber falls behind but misses
+ * nothing.
  */
 export class StoreSubscriber {
   readonly #service: NativeService;
@@ -34,7 +35,7 @@ export class StoreSubscriber {
 
   start(): void {
     const leave = this.#service.sessions.enter(this);
-    // The reader is shared, and asks for nothing on behalf of one client.
+    // The shared reader does not check each client's access, so it is watched here.
     const channel = this.#call.request.channel as ChannelName;
     const forget = this.#service.client.whileAllowed({ kind: 'log', access: 'read', channel }, (refusal) => {
       this.#leaveReader();
@@ -64,7 +65,10 @@ export class StoreSubscriber {
     this.#leaveReader = this.#groups.join(reader, this.#member(request.channel));
   }
 
-  /** A client that comes back at once may be quicker than the news that its last stream has ended. */
+  /**
+   * A client may reconnect before the broker has noticed that its previous stream ended, so wait
+   * briefly for the position.
+   */
   async #awaitFree(reader: ReaderRequest): Promise<void> {
     await within(this.#service.clock, NATIVE_LIMITS.takeOverMs, this.#groups.whenFree(reader));
   }

@@ -14,13 +14,16 @@ import { protoFiles } from '../wire/descriptor.js';
 import { healthHandlers, healthService } from './health.js';
 import { CONFIRMED_EVENTS } from './operation.js';
 
-/** The operations of the native API by name, behind who may call them; for every transport. */
+/**
+ * The operations of the native API by name, with authentication and access checks. All transports
+ * use them.
+ */
 export interface NativeApi {
   readonly definition: ServiceDefinition;
   readonly handlers: ServiceHandlers;
 }
 
-/** Clients look whether a broker is there before they have anything to show. */
+/** Methods that need no credentials. Clients ping the broker before they authenticate. */
 export const OPEN_METHODS: ReadonlySet<string> = new Set(['Ping']);
 
 /** Builds the handlers of the native API. All transports share the readers behind `subscribeToStore`. */

@@ -29,7 +29,10 @@ export const healthService: ServiceDefinition = {
   },
 };
 
-/** Health of the server: it serves until it drains. Watchers are told when that begins. Open to everyone, like Ping. */
+/**
+ * The gRPC health service. It reports SERVING until the connector drains, and tells watchers when
+ * that begins. Like Ping, it needs no credentials.
+ */
 export function healthHandlers(sessions: Sessions): ServiceHandlers {
   const now = (): HealthCheckResponse => ({
     status: sessions.draining ? ServingStatus.notServing : ServingStatus.serving,

@@ -4,7 +4,10 @@ import { nativeStatus } from '../errors.js';
 import type { ClientService } from '../service.js';
 import { requestCodec, type CountingCodec } from './request-codec.js';
 
-/** SendEventsStream as WebSockets have it: each event is answered. No method of the gRPC service. */
+/**
+ * The variant of SendEventsStream for WebSockets, which answers every event. It is not a method of
+ * the gRPC service.
+ */
 export const CONFIRMED_EVENTS = 'SendEventsStreamConfirmed';
 
 /** One row of the operation table: the message types of a method, and its handler. */

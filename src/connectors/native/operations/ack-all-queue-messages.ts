@@ -5,8 +5,8 @@ import type { NativeService } from '../service.js';
 import type { AckAllQueueMessagesRequest, AckAllQueueMessagesResponse } from '../wire/messages.js';
 
 /**
- * AckAllQueueMessages: drops everything that is ready or delayed, at once; the wait time is checked but there is nothing to
- * wait for. Messages that somebody holds stay theirs.
+ * AckAllQueueMessages removes all ready and delayed messages at once. The wait time is validated
+ * but not used. Messages in flight are not affected.
  */
 export async function ackAllQueueMessages(
   service: NativeService,

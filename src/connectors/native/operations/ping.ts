@@ -1,12 +1,12 @@
 import type { NativeService } from '../service.js';
 
 /**
- * The API level this answers as. Clients of the contract's third generation warn about anything below 3.0; the product's
- * own version stands behind the plus sign.
+ * The KubeMQ version that Ping reports. Version 3 SDKs warn about anything below 3.0. Polymq's own
+ * version follows as build metadata.
  */
 const API_VERSION = '3.0.0';
 
-/** Ping: who answers, and since when. Open to everyone. */
+/** Ping returns the host, version and uptime. It needs no credentials. */
 export async function ping(service: NativeService): Promise<{
   host: string;
   version: string;

@@ -23,9 +23,10 @@ import { Transaction } from '../queues/transaction.js';
 type Call = BidiCall<QueuesDownstreamRequest, QueuesDownstreamResponse>;
 
 /**
- * QueuesDownstream: the consumer API. A stream holds many transactions, one a Get. Gets wait side by side; everything else
- * is done in the order it arrives. Messages have no timer here: they are the stream's until settled, and go back to their
- * queue, counted, as soon as the stream ends.
+ * QueuesDownstream is the consumer API. A stream holds one transaction for each Get. Gets wait
+ * concurrently, and all other requests run in the order of receipt. Message leases never expire
+ * here: a message belongs to the stream until it is settled. When the stream ends, its messages are
+ * requeued and the deliveries count.
  */
 export function queuesDownstream(service: NativeService, call: Call): void {
   new DownstreamSession(service, call).start();
@@ -38,9 +39,9 @@ class DownstreamSession {
   readonly #transactions = new Map<string, Transaction>();
   readonly #waits = new Set<AbortController>();
   #settling = 0;
-  /** The server goes away: nothing new is begun. */
+  /** Set when the stream should end as soon as its pending work is done. */
   #isClosing = false;
-  /** The client sends nothing more: nothing it holds can be settled any more. */
+  /** The client has closed its side, so it can no longer settle what it holds. */
   #isHalfClosed = false;
   #isOver = false;
   /** The status of an injected fault that ends the stream. */
@@ -68,7 +69,7 @@ class DownstreamSession {
     });
   }
 
-  /** Tells the client to go elsewhere; it may still settle what it holds. */
+  /** Tells the client to reconnect. It may still settle the messages that it holds. */
   drain(): void {
     this.#writer.write({ requestType: DownstreamType.closeByServer });
     this.#isClosing = true;
@@ -112,16 +113,16 @@ class DownstreamSession {
   async #get(request: QueuesDownstreamRequest): Promise<void> {
     const id = this.#service.ids.uuid();
     const head = { transactionId: id, refRequestId: request.requestId, requestType: DownstreamType.get };
-    const fault = getProblem(request) ?? this.#refusal();
-    if (fault !== undefined) {
+    const problem = getProblem(request) ?? this.#refusal();
+    if (problem !== undefined) {
       this.#service.counters.requests_refused++;
-      this.#writer.write({ ...head, isError: true, error: fault });
+      this.#writer.write({ ...head, isError: true, error: problem });
       return;
     }
     const wait = new AbortController();
     this.#waits.add(wait);
     try {
-      // A peer that does not read its answers is given no more of them.
+      // Wait until the client has read earlier responses before receiving more for it.
       if (!(await this.#writer.ready())) return;
       const deliveries = await this.#receive(request, wait.signal);
       if (this.#isOver) this.#requeue(deliveries, request.autoAck);
@@ -131,7 +132,7 @@ class DownstreamSession {
       else this.#writer.write({ ...head, isError: true, error: nativeText(caught) });
     } finally {
       this.#waits.delete(wait);
-      // Messages may have been on their way, from another node, when the wait was ended.
+      // Messages from another node may have been in transit when the wait was aborted.
       if (this.#isHalfClosed) this.#release();
       this.#endWhenDone();
     }
@@ -160,7 +161,7 @@ class DownstreamSession {
     });
   }
 
-  /** Makes the transaction of a Get; one without messages, or with AutoAck, is complete at once. */
+  /** Opens the transaction of a Get. One without messages, or with AutoAck, is complete at once. */
   #opened(
     id: string,
     request: QueuesDownstreamRequest,
@@ -186,31 +187,37 @@ class DownstreamSession {
     }
     this.#settling++;
     const work = settle(this.#service, transaction, decision);
-    // What is taken is gone from the transaction already: the next request sees it so.
+    // `settle` has already removed the messages from the transaction, so the next request sees the
+    // new state.
     if (transaction.isComplete) this.#transactions.delete(transaction.id);
     // Clients do not wait for the answer to an acknowledgement, so only the end of the stream tells them that it failed.
-    const fault = await work.catch((caught: unknown) => {
+    const problem = await work.catch((caught: unknown) => {
       this.#failSoon(caught);
       return undefined;
     });
     this.#settling--;
     if (!transaction.isComplete && !this.#isOver) this.#transactions.set(transaction.id, transaction);
     const transactionComplete = transaction.isComplete;
-    if (fault !== undefined) this.#answer(request, { isError: true, error: fault, transactionComplete });
+    if (problem !== undefined) this.#answer(request, { isError: true, error: problem, transactionComplete });
     else if (decision.isConfirmed && this.#failure === undefined)
       this.#answer(request, { transactionComplete });
     if (this.#isHalfClosed) this.#release();
     this.#endWhenDone();
   }
 
-  /** The transaction a request speaks of; the answer is given when there is none. */
+  /**
+   * Returns the transaction that a request refers to. If there is none, it answers with an error.
+   */
   #find(request: QueuesDownstreamRequest): Transaction | undefined {
     const transaction = this.#transactions.get(request.refTransactionId);
     if (transaction === undefined) this.#answer(request, { isError: true, error: TEXTS.transactionGone });
     return transaction;
   }
 
-  /** Gives back what a transaction holds; without a name, what all hold. Never answered. */
+  /**
+   * Requeues the messages of one transaction, or of all if the request names none. It sends no
+   * response.
+   */
   #close(request: QueuesDownstreamRequest): void {
     if (request.refTransactionId === '') this.#release();
     else {
@@ -247,7 +254,7 @@ class DownstreamSession {
     this.#release();
   }
 
-  /** All messages that are not settled go back to their queues, now. */
+  /** Requeues all unsettled messages now. */
   #release(): void {
     const held = [...this.#transactions.values()].flatMap((transaction) => transaction.take().deliveries);
     this.#transactions.clear();

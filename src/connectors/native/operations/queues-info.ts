@@ -4,7 +4,10 @@ import { enqueuedCount } from '../queues/enqueued-count.js';
 import type { NativeService } from '../service.js';
 import type { QueuesInfoRequest, QueuesInfoResponse } from '../wire/messages.js';
 
-/** QueuesInfo: figures of the queues that are named, separated by `;`; of all queues when none is. Unknown names are left out. */
+/**
+ * QueuesInfo returns the stats of the queues in a `;`-separated list, or of all queues if it is
+ * empty. Unknown names are left out.
+ */
 export async function queuesInfo(
   { broker }: NativeService,
   request: QueuesInfoRequest,
@@ -46,7 +49,7 @@ interface Info {
   readonly subscribers: number;
 }
 
-/** Messages are all that are stored; waiting are those that nobody holds. */
+/** `messages` counts all stored messages, and `waiting` those that are not in flight. */
 function queueInfo(name: string, stats: QueueStats): Info {
   return {
     name,
@@ -61,6 +64,6 @@ function queueInfo(name: string, stats: QueueStats): Info {
   };
 }
 
-function sum(queues: readonly Info[], figure: 'sent' | 'delivered' | 'waiting'): number {
-  return queues.reduce((total, queue) => total + queue[figure], 0);
+function sum(queues: readonly Info[], field: 'sent' | 'delivered' | 'waiting'): number {
+  return queues.reduce((total, queue) => total + queue[field], 0);
 }

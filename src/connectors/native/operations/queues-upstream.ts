@@ -12,8 +12,9 @@ import { sendQueueMessages } from '../queues/enqueue.js';
 type Call = BidiCall<QueuesUpstreamRequest, QueuesUpstreamResponse>;
 
 /**
- * QueuesUpstream: each request is one batch with one answer. Requests of a stream run side by side and may be answered out
- * of order. IsError speaks of the whole request only; each message has a result of its own.
+ * QueuesUpstream treats each request as one batch with one response. The requests of a stream run
+ * concurrently and may be answered out of order. IsError refers to the whole request, and each
+ * message has its own result.
  */
 export function queuesUpstream(service: NativeService, call: Call): void {
   new UpstreamSession(service, call).start();
@@ -46,7 +47,10 @@ class UpstreamSession {
     });
   }
 
-  /** What was accepted is answered; then the stream ends in a way that makes clients open another, elsewhere. */
+  /**
+   * Answers the accepted requests, then ends the stream with UNAVAILABLE, so that the client
+   * reconnects.
+   */
   drain(): void {
     this.#isHalfClosed = true;
     this.#call.pause();
@@ -82,7 +86,9 @@ class UpstreamSession {
     this.#regulate();
   }
 
-  /** A peer that sends faster than the disk takes, or that reads no answers, is not read from. */
+  /**
+   * Pauses a client that sends faster than the disk can store, or that does not read its responses.
+   */
   #regulate(): void {
     const { unconfirmedPerStreamMax, unconfirmedBytesPerStreamMax } = NATIVE_LIMITS;
     const share = Math.max(

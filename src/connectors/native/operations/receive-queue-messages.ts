@@ -11,8 +11,9 @@ import type { Caller } from '../calls.js';
 import { channelNamer } from '../queues/channel-namer.js';
 
 /**
- * ReceiveQueueMessages. Without IsPeek, messages are removed as they are handed out; the call waits until there is one. With
- * IsPeek it is a pure read of what is ready: no wait, no lock, no count. All faults are in the answer.
+ * ReceiveQueueMessages waits for a message and removes messages as they are delivered. With IsPeek,
+ * it only reads the ready messages: it does not wait, lease or count a delivery. Errors are
+ * reported in the response.
  */
 export async function receiveQueueMessages(
   service: NativeService,
@@ -20,10 +21,10 @@ export async function receiveQueueMessages(
   caller: Caller,
 ): Promise<ReceiveQueueMessagesResponse> {
   const head = { requestId: request.requestId, isPeek: request.isPeek };
-  const fault = receiveProblem(request);
-  if (fault !== undefined) {
+  const problem = receiveProblem(request);
+  if (problem !== undefined) {
     service.counters.requests_refused++;
-    return { ...head, isError: true, error: fault };
+    return { ...head, isError: true, error: problem };
   }
   try {
     const seen = request.isPeek ? await peek(service, request) : await take(service, request, caller);

@@ -6,14 +6,15 @@ import type { NativeService } from '../service.js';
 import type { Event, Result } from '../wire/messages.js';
 
 /**
- * SendEvent. With Store=true, Sent=true means that the event is on disk; without, that it was handed to whoever listens now,
- * be it nobody. Faults are the call's status.
+ * SendEvent. With Store=true, Sent=true means that the event is on disk. Otherwise it means that
+ * the event was passed to the current subscribers, if any. Errors are reported as the call's
+ * status.
  */
 export async function sendEvent(service: NativeService, event: Event): Promise<Result> {
-  const fault = eventProblem(event);
-  if (fault !== undefined) {
+  const problem = eventProblem(event);
+  if (problem !== undefined) {
     service.counters.requests_refused++;
-    throw CallError.input(fault);
+    throw CallError.input(problem);
   }
   if (!event.store) return publishEvent(service, event);
   const [stored] = await service.broker.append([outgoingEvent(event)], { createMissing: true });

@@ -14,13 +14,14 @@ import { onOver } from '../calls.js';
 type Call = BidiCall<Event, Result>;
 
 interface EventsStreamOptions {
-  /** Live events get a Result each, too. gRPC clients expect none for those that went well. */
+  /** Whether live events get a Result too. gRPC clients expect none on success. */
   readonly confirmLive: boolean;
 }
 
 /**
- * SendEventsStream: one Result for each stored event, found by its EventID, and for each that is bad; that does not end the
- * stream. Stored events that arrive together are stored together.
+ * SendEventsStream returns one Result, identified by EventID, for each stored event and each
+ * invalid one. An invalid event does not end the stream. Stored events that arrive together are
+ * stored in one batch.
  */
 export function sendEventsStream(
   service: NativeService,
@@ -57,7 +58,7 @@ class EventStream {
     });
   }
 
-  /** What was read is stored and answered. */
+  /** Stops reading. The events already read are still stored and answered. */
   drain(): void {
     this.#isHalfClosed = true;
     this.#pause();
@@ -65,10 +66,10 @@ class EventStream {
   }
 
   #take(event: Event): void {
-    const fault = eventProblem(event);
-    if (fault !== undefined) {
+    const problem = eventProblem(event);
+    if (problem !== undefined) {
       this.#service.counters.requests_refused++;
-      this.#writer.write({ eventId: event.eventId, sent: false, error: fault });
+      this.#writer.write({ eventId: event.eventId, sent: false, error: problem });
       return;
     }
     if (!event.store) {
@@ -98,10 +99,13 @@ class EventStream {
     );
   }
 
-  /** One batch at a time: what comes while one is stored is the next one, and results keep the order of events. */
+  /**
+   * Stores one batch at a time. Events that arrive meanwhile form the next batch, so results keep
+   * the order of the events.
+   */
   async #storeAll(): Promise<void> {
     this.#isStoring = true;
-    // What the same read of the socket brings joins the first batch.
+    // Let the other events of the same socket read join the first batch.
     await Promise.resolve();
     while (this.#gathered.length > 0) {
       const events = this.#gathered;
@@ -109,7 +113,7 @@ class EventStream {
       this.#gatheredBytes = 0;
       const storing = this.#service.placement === undefined ? this.#store(events) : this.#storeApart(events);
       for (const result of await storing) this.#writer.write(result);
-      // A peer that does not read its results is not read from.
+      // Reading resumes only after the client has read its results.
       if (!(await this.#writer.ready())) break;
       this.#resume();
     }
@@ -117,7 +121,10 @@ class EventStream {
     this.#endWhenDone();
   }
 
-  /** Logs may lie in different partitions: each takes its events by itself, and one that is away fails no other. */
+  /**
+   * Stores the events of each log separately, so that an unavailable partition does not fail the
+   * events for the others.
+   */
   async #storeApart(events: readonly Event[]): Promise<readonly Result[]> {
     const parts = new Map<ChannelName, { readonly events: Event[]; readonly places: number[] }>();
     for (const [place, event] of events.entries()) {
@@ -146,11 +153,12 @@ class EventStream {
       return stored.map(({ id }, place) => ({ eventId: events[place]?.eventId || id, sent: true }));
     } catch (caught) {
       if (dropsConnection(caught)) this.#writer.fail(nativeStatus(caught));
-      // When the way to another node broke they may be stored: to try each again would store them twice.
+      // If the connection to another node broke, the events may have been stored, and retrying them
+      // could store duplicates.
       const isAway = this.#service.placement !== undefined && BrokerError.from(caught).kind === 'unavailable';
       if (events.length === 1 || isAway || caught instanceof InjectedFault)
         return events.map(({ eventId }) => ({ eventId, sent: false, error: nativeText(caught) }));
-      // One of them is at fault; the others must not suffer.
+      // One event caused the error. Store them one at a time, so that the others succeed.
       const results: Result[] = [];
       for (const event of events) results.push(...(await this.#store([event])));
       return results;

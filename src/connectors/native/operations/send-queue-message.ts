@@ -2,7 +2,7 @@ import { sendQueueMessages } from '../queues/enqueue.js';
 import type { NativeService } from '../service.js';
 import type { QueueMessage, SendQueueMessageResult } from '../wire/messages.js';
 
-/** SendQueueMessage: problems of the message are in the answer, not in the status. */
+/** SendQueueMessage reports an invalid message in the response, not in the status. */
 export async function sendQueueMessage(
   service: NativeService,
   message: QueueMessage,

@@ -6,8 +6,8 @@ import type { NativeService } from '../service.js';
 import type { QueueMessagesBatchRequest, QueueMessagesBatchResponse } from '../wire/messages.js';
 
 /**
- * SendQueueMessagesBatch: results stand at their message's place. Only an empty batch fails as a call, with the code that
- * the contract's server gives it.
+ * SendQueueMessagesBatch returns one result for each message, in order. An empty batch fails the
+ * call, with the status that KubeMQ uses.
  */
 export async function sendQueueMessagesBatch(
   service: NativeService,

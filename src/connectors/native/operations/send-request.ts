@@ -9,8 +9,9 @@ import type { Caller } from '../calls.js';
 import { MANAGEMENT_CHANNEL, manageChannels } from '../channels/manage-channels.js';
 
 /**
- * SendRequest: a command or query, and its first answer. Nobody there, and no answer in time, are the same: Error 301, when
- * the time is over. An answer that says Executed=false is an answer. The broker itself answers on the management channel.
+ * SendRequest sends a command or query and returns its first response, even one with
+ * Executed=false. Without a responder, or without a response in time, it fails with Error 301 when
+ * the timeout expires. The broker itself answers on the management channel.
  */
 export async function sendRequest(
   service: ClientService,

@@ -5,7 +5,10 @@ import { responseProblem } from '../rules.js';
 import type { NativeService } from '../service.js';
 import type { Response } from '../wire/messages.js';
 
-/** SendResponse: answers a request by its ReplyChannel. An answer nobody waits for any more is dropped without a word. */
+/**
+ * SendResponse answers the request with this ReplyChannel. If nobody waits any more, the response
+ * is dropped silently.
+ */
 export async function sendResponse(
   service: NativeService,
   response: Response,
@@ -17,7 +20,7 @@ export async function sendResponse(
   }
   service.broker.live.reply(response.replyChannel, liveReply(response));
   service.counters.responses_sent++;
-  // Who asked waits for the answer; who gave it waits for nothing, and comes second.
+  // Yield, so that the requester gets its response before the responder gets this confirmation.
   await nextTurn();
   return {};
 }

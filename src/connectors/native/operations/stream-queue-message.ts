@@ -24,8 +24,9 @@ import { makeMoveTarget } from '../queues/move-target.js';
 type Call = BidiCall<StreamQueueMessagesRequest, StreamQueueMessagesResponse>;
 
 /**
- * StreamQueueMessage: one message a stream, received and settled on it, with a visibility timer at the server. Every request
- * has exactly one answer; the stream ends with the settlement, with an empty wait, or when the timer runs out.
+ * StreamQueueMessage receives and settles one message per stream, with a visibility timer on the
+ * server. Every request gets exactly one response. The stream ends after the settlement, after a
+ * wait without a message, or when the timer expires.
  */
 export function streamQueueMessage(service: NativeService, call: Call): void {
   new StreamSession(service, call).start();
@@ -102,7 +103,7 @@ class StreamSession {
     }
   }
 
-  /** What the state of the stream says against a request. */
+  /** The error text for a request that is not allowed in the stream's current state. */
   #stateProblem(request: StreamQueueMessagesRequest): string | undefined {
     const held = this.#held;
     switch (request.requestType) {
@@ -181,7 +182,7 @@ class StreamSession {
         this.#lost(request);
         return;
       }
-      // Its settlement may have come meanwhile.
+      // The message may have been settled meanwhile.
       if (this.#held === held) {
         held.timer.cancel();
         held.timer = this.#startTimer(leaseMs);
@@ -212,7 +213,7 @@ class StreamSession {
     }
   }
 
-  /** The new message comes and the old one goes in one entry. */
+  /** Stores the new message and acknowledges the old one in one journal entry. */
   async #sendModified(request: StreamQueueMessagesRequest): Promise<void> {
     const held = this.#takeHeld();
     const message = request.modifiedMessage;
@@ -237,7 +238,7 @@ class StreamSession {
     this.#end(() => this.#writer.end());
   }
 
-  /** The lease had run out before the request came. */
+  /** Ends the stream because the message lease expired before the request arrived. */
   #lost(request: StreamQueueMessagesRequest): void {
     this.#refuse(request, TEXTS.visibilityExpired);
     this.#end(() => this.#writer.end());
@@ -269,7 +270,7 @@ class StreamSession {
     this.#answer(request, { isError: true, error });
   }
 
-  /** Ends the stream once; what it still holds goes back to its queue. */
+  /** Ends the stream and requeues the message that it still holds. Idempotent. */
   #end(close: () => void): void {
     if (this.#isEnded) return;
     this.#isEnded = true;
@@ -284,7 +285,10 @@ class StreamSession {
   }
 }
 
-/** Why a message could not be settled or sent: that it is not allowed, or the contract's text. */
+/**
+ * The text for a failed settlement or send: the access error if it is one, and otherwise KubeMQ's
+ * `text`.
+ */
 function failureText(caught: unknown, text: string): string {
   return caught instanceof AccessDenied ? nativeText(caught) : text;
 }

@@ -19,10 +19,10 @@ function eventsSubscribeProblem(request: Subscribe): string | undefined {
 /** SubscribeToEvents: live ones, or those of an Events Store channel. */
 export function subscribeToEvents(service: ClientService, call: Call): void {
   const { request } = call;
-  const fault = eventsSubscribeProblem(request);
-  if (fault !== undefined) {
+  const problem = eventsSubscribeProblem(request);
+  if (problem !== undefined) {
     service.counters.requests_refused++;
-    call.fail(CallError.input(fault).status);
+    call.fail(CallError.input(problem).status);
   } else if (!passesFaults(service, call)) {
     service.counters.requests_refused++;
   } else if (request.subscribeType === SubscribeType.eventsStore) {
@@ -47,21 +47,25 @@ function passesFaults({ faults }: NativeService, call: Call): boolean {
 
 function subscribeLive(service: NativeService, call: Call): void {
   const { channel: pattern, group } = call.request;
-  // Who listens under an alias hears that name; what a wildcard finds comes under its own.
+  // A subscriber of an alias sees the alias as the channel name. A wildcard subscriber sees each
+  // event's own channel.
   const real = service.broker.resolve(pattern as ChannelName);
   const map = shared((message: LiveMessage) =>
     liveEventReceive(message, message.channel === real ? pattern : message.channel),
   );
   new LiveSubscriber<LiveMessage, EventReceive>(service, call, {
-    map: real === pattern ? asItIs : map,
+    map: real === pattern ? withOwnChannel : map,
     subscribe: (sink) => service.broker.live.subscribe({ pattern, group, sink }),
     clientId: call.request.clientId,
     counter: 'live_events_delivered',
   }).start();
 }
 
-/** An event goes to its subscribers one after the other: they share what is made of it, and its bytes. */
-const asItIs = shared((message: LiveMessage) => liveEventReceive(message, message.channel));
+/**
+ * An event is delivered to its subscribers one after the other, so they can share the mapped object
+ * and its encoded bytes.
+ */
+const withOwnChannel = shared((message: LiveMessage) => liveEventReceive(message, message.channel));
 
 function shared(map: (message: LiveMessage) => EventReceive): (message: LiveMessage) => EventReceive {
   let last: LiveMessage | undefined;

@@ -13,7 +13,9 @@ function requestsSubscribeProblem(request: Subscribe): string | undefined {
   return subscribeProblem(request, [SubscribeType.commands, SubscribeType.queries]);
 }
 
-/** SubscribeToRequests: commands or queries as they come; SendResponse answers them, over whatever connection. */
+/**
+ * SubscribeToRequests streams commands or queries. SendResponse answers them, on any connection.
+ */
 export function subscribeToRequests(
   service: NativeService,
   call: ServerStreamCall<Subscribe, OutgoingRequest>,

@@ -10,9 +10,15 @@ import { DownstreamType, type QueuesDownstreamRequest } from '../wire/messages.j
 import { makeMoveTarget } from './move-target.js';
 import type { Taken, Transaction } from './transaction.js';
 
-/** Request metadata that asks for an answer to a settlement that went well; clients of the contract expect none. */
+/**
+ * The request metadata key that asks for a response to a successful settlement. KubeMQ's clients
+ * expect none.
+ */
 export const CONFIRM_KEY = 'polymq.confirm';
-/** Request metadata of a NAck: nobody gets the messages before so many milliseconds are over. The contract has no back-off. */
+/**
+ * The metadata key of a NAck that delays redelivery by this many milliseconds. KubeMQ's API has no
+ * back-off.
+ */
 export const DELAY_KEY = 'polymq.delay-ms';
 
 type Verb = 'ack' | 'nack' | 'requeue';
@@ -20,7 +26,7 @@ type Verb = 'ack' | 'nack' | 'requeue';
 export interface Decision {
   readonly verb: Verb;
   readonly settlement: Settlement;
-  /** Absent: all that is open. */
+  /** Undefined means all unsettled messages of the transaction. */
   readonly range: readonly number[] | undefined;
   readonly isConfirmed: boolean;
 }
@@ -34,17 +40,17 @@ const VERBS = new Map<number, { readonly verb: Verb; readonly isRange: boolean }
   [DownstreamType.reQueueRange, { verb: 'requeue', isRange: true }],
 ]);
 
-/** What a settling request decides, or the text of its fault. */
+/** Parses a settlement request, or returns an error text. */
 export function decisionOf(request: QueuesDownstreamRequest): Decision | string {
   const kind = VERBS.get(request.requestType);
   if (kind === undefined) return TEXTS.requestUnknown;
   const { verb, isRange } = kind;
   if (verb === 'requeue') {
     if (request.reQueueChannel === '') return TEXTS.requeueChannelEmpty;
-    const fault = queueNameProblem(request.reQueueChannel);
-    if (fault !== undefined) return fault;
+    const problem = queueNameProblem(request.reQueueChannel);
+    if (problem !== undefined) return problem;
   }
-  // The doubled "of" is the contract's.
+  // The doubled "of" is KubeMQ's.
   if (isRange && request.sequenceRange.length === 0) return `cannot ${verb} empty list of of offsets`;
   const delayMs = verb === 'nack' ? delayOf(request) : 0;
   if (delayMs === undefined) return OWN_TEXTS.nackDelay;
@@ -56,7 +62,7 @@ export function decisionOf(request: QueuesDownstreamRequest): Decision | string 
   };
 }
 
-/** Undefined: it is no delay. */
+/** Returns undefined if the value is not a valid delay. */
 function delayOf({ metadata }: QueuesDownstreamRequest): number | undefined {
   const text = metadata.get(DELAY_KEY) ?? '0';
   const delayMs = Number(text);
@@ -75,9 +81,9 @@ function settlementOf(verb: Verb, to: { readonly channel: string; readonly delay
 }
 
 /**
- * Settles a decision. Known sequences are settled even when others are not; the text names the first that was not. What the
- * broker could not settle now stays in the transaction. Messages leave the transaction before this returns its promise.
- * Rejects only with `InjectedFault`.
+ * Applies a decision and returns an error text, if any. Known sequences are settled even when
+ * others are unknown, and the text names the first unknown one. The messages leave the transaction
+ * synchronously, and are put back if the broker fails. Rejects only with `InjectedFault`.
  */
 export async function settle(
   service: NativeService,
@@ -105,7 +111,7 @@ export async function settle(
     }
   }
   if (unknown === undefined) return undefined;
-  // Requeue borrows the words of ack in the contract.
+  // KubeMQ uses the text of ack for requeue too.
   return `invalid ${decision.verb === 'nack' ? 'nack' : 'ack'} sequence id ${unknown}`;
 }
 

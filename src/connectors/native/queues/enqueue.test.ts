@@ -14,7 +14,7 @@ function refusing(error: BrokerError): NativeService {
 const message = () =>
   QueueMessage.decode(QueueMessage.encode({ clientId: 'c', channel: 'q', body: Buffer.from('x') }));
 
-it('a refusal that passes by itself ends a call of one message, so that clients try again, and stands in the result of many', async () => {
+it('a transient error fails a single send, so that clients retry, and is a result in a batch', async () => {
   for (const kind of ['unavailable', 'draining'] as const) {
     const service = refusing(new BrokerError(kind, 'not now'));
     await expect(sendQueueMessage(service, message())).rejects.toMatchObject({ kind });
@@ -23,7 +23,7 @@ it('a refusal that passes by itself ends a call of one message, so that clients 
   }
 });
 
-it('a refusal that stays is in the answer', async () => {
+it('a permanent error is reported in the response', async () => {
   const service = refusing(new BrokerError('precondition', 'the queue is full'));
   expect(await sendQueueMessage(service, message())).toMatchObject({
     isError: true,

@@ -7,8 +7,9 @@ import type { NativeService } from '../service.js';
 import type { QueueMessage, SendQueueMessageResult } from '../wire/messages.js';
 
 /**
- * What all three ways of sending share: checks every message, stores the good ones as one batch and answers each at its
- * place. Missing queues are made. Rejects when the broker takes nothing now (`unavailable`, `draining`).
+ * Shared by the three send methods. It validates every message, stores the valid ones as one batch
+ * and returns a result for each. Missing queues are created. Rejects when the broker is
+ * `unavailable` or `draining`.
  */
 export async function sendQueueMessages(
   service: NativeService,
@@ -37,14 +38,14 @@ export async function sendQueueMessages(
     const place = places[index];
     const message = place === undefined ? undefined : messages[place];
     if (place === undefined || message === undefined) continue;
-    // A refusal that passes by itself is an answer to the call, so that clients send again.
-    if (!outcome.ok && messages.length === 1 && isPassing(outcome.error)) throw outcome.error;
+    // A transient error for a single message fails the call, so that the client retries.
+    if (!outcome.ok && messages.length === 1 && isTransient(outcome.error)) throw outcome.error;
     if (outcome.ok) service.counters.messages_sent++;
     results[place] = sendResult(message, outcome);
   }
   return results;
 }
 
-function isPassing(error: BrokerError): boolean {
+function isTransient(error: BrokerError): boolean {
   return error.kind === 'unavailable' || error.kind === 'draining';
 }

@@ -1,8 +1,8 @@
 import type { QueueStats } from '../../../core/queue-types.js';
 
 /**
- * Messages that came into a queue. Sends are counted since the start of the broker; what came before it, or was moved here,
- * is known by what is there and what has left.
+ * The number of messages that entered a queue. `sent` counts only sends since the broker started,
+ * so older and moved messages are inferred from those that are present and those that have left.
  */
 export function enqueuedCount({
   sent,

@@ -1,7 +1,10 @@
 import type { ChannelName } from '../../../core/channel-name.js';
 import type { NativeService } from '../service.js';
 
-/** Makes the queue that a message is moved to, when there is none. The move is refused to who lost the right to the message: then nothing is made. */
+/**
+ * Creates the target queue of a move if it is missing. A client that may no longer read the source
+ * is refused first, so that nothing is created for it.
+ */
 export async function makeMoveTarget(
   { broker, client }: NativeService,
   from: ChannelName,

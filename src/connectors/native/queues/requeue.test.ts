@@ -7,7 +7,7 @@ import type { NativeService } from '../service.js';
 import { Sessions } from '../sessions.js';
 import { requeueUnsettled } from './requeue.js';
 
-/** How often a broker is asked that fails so many times. */
+/** The number of calls to a broker that fails `failures` times. */
 async function attempts(placement: object | undefined, kind: ErrorKind, failures: number): Promise<number> {
   const clock = new ManualClock();
   const sessions = new Sessions();
@@ -27,13 +27,13 @@ async function attempts(placement: object | undefined, kind: ErrorKind, failures
   return asked;
 }
 
-describe('what a closed stream held', () => {
-  it('is given back again while its owner is out of reach, but not for ever', async () => {
+describe('the messages of a closed stream', () => {
+  it('are requeued with a limited number of retries while their leader is unreachable', async () => {
     expect(await attempts({}, 'unavailable', 2)).toBe(3);
     expect(await attempts({}, 'unavailable', Infinity)).toBe(NATIVE_LIMITS.requeueAttemptsMax);
   });
 
-  it('is given back once on one machine, and when it is refused for good', async () => {
+  it('are not retried on a single node, or after a permanent error', async () => {
     expect(await attempts(undefined, 'unavailable', 2)).toBe(1);
     expect(await attempts({}, 'draining', 2)).toBe(1);
   });

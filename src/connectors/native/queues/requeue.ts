@@ -5,14 +5,15 @@ import { nativeText } from '../errors.js';
 import { NATIVE_LIMITS } from '../limits.js';
 import type { NativeService } from '../service.js';
 
-/** What a stream held and did not settle goes back to its queues, counted. Nobody waits for it. */
+/** Requeues a stream's unsettled messages in the background. Their deliveries count. */
 export function requeueUnsettled(service: NativeService, deliveries: readonly Delivery[]): void {
   service.sessions.supervise(requeueWithRetries(service, deliveries));
 }
 
 /**
- * A partition that gets another owner gives such messages back by itself. One whose owner is only out of reach does not, and the leases
- * of transactions have no end: so it is asked again. Tokens that own nothing by then are passed over.
+ * A partition requeues these messages itself when its leader changes, but not when the leader is
+ * only unreachable. The message leases of transactions never expire, so this retries. Tokens that
+ * are stale by then are ignored.
  */
 async function requeueWithRetries(service: NativeService, tokens: readonly Delivery[]): Promise<void> {
   const { ownBroker, placement, clock, log, sessions } = service;

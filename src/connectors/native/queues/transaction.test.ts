@@ -19,7 +19,7 @@ describe('a transaction', () => {
     expect(transaction.isComplete).toBe(true);
   });
 
-  it('names what it does not hold and takes each once', () => {
+  it('reports unknown sequences and takes each message once', () => {
     const transaction = transactionOf(1);
     const taken = transaction.take([1, 1, 9]);
     expect(sequencesOf(taken)).toEqual([1]);
@@ -33,7 +33,7 @@ describe('a transaction', () => {
     expect(transaction.sequences()).toEqual([1]);
   });
 
-  it('gives all that is open to whoever takes all, also behind a range', () => {
+  it('returns all open messages when all are taken, even after a range', () => {
     const transaction = transactionOf(9, 3, 4);
     expect(transaction.sequences()).toEqual([9, 3, 4]);
     const all = transaction.take();

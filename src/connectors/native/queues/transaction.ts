@@ -2,11 +2,14 @@ import type { Delivery } from '../../../core/queue-types.js';
 
 const NONE: readonly Delivery[] = [];
 
-/** What one Get took and what is not settled of it yet. Sequences tell messages apart: a family counts for all its sub-channels. */
+/**
+ * The unsettled messages of one Get. Sequences identify them, because a grouped queue has one
+ * sequence counter for all its message groups.
+ */
 export class Transaction {
   readonly id: string;
   #whole: readonly Delivery[];
-  /** Made when single messages are asked for; mostly all are settled at once. */
+  /** Built only when individual messages are settled. Usually all are settled at once. */
   #bySequence: Map<number, Delivery> | undefined;
 
   constructor(id: string, deliveries: readonly Delivery[]) {
@@ -24,7 +27,10 @@ export class Transaction {
       : [...this.#bySequence.keys()];
   }
 
-  /** Takes messages out to settle them: all, or those of a range (each once). Unknown ones are named. */
+  /**
+   * Removes messages in order to settle them: all, or each one in `range` once. Also returns the
+   * unknown sequences.
+   */
   take(range?: readonly number[]): Taken {
     if (range === undefined && this.#bySequence === undefined) {
       const taken = { deliveries: this.#whole, unknown: [] };

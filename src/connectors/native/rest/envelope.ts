@@ -1,18 +1,18 @@
 import { status, type GrpcStatus, type StatusCode } from '../../kit/grpc/status-codes.js';
 import { writeJson } from '../wire/json-text.js';
 
-/** What every answer but a router's is wrapped in. */
+/** The JSON envelope of every response except routing errors. */
 export function envelope(data: unknown, error?: string): string {
   const isError = error !== undefined;
   return writeJson({ is_error: isError, message: isError ? error : 'OK', data: isError ? null : data }, '\t');
 }
 
-/** An answer of the router itself: there is no such route, or it takes no such request. */
+/** The body of a routing error, such as an unknown path or a wrong method. */
 export function routerError(code: number, message: string): string {
   return writeJson({ error_code: code, message });
 }
 
-/** HTTP statuses of calls that failed; everything else is 400, as bad input is. */
+/** The HTTP statuses of failed calls. All other codes map to 400, like bad input. */
 const STATUSES: Partial<Record<StatusCode, number>> = {
   [status.UNAVAILABLE]: 503,
   [status.UNAUTHENTICATED]: 401,
@@ -20,7 +20,7 @@ const STATUSES: Partial<Record<StatusCode, number>> = {
 };
 
 export function httpStatus({ code, details }: GrpcStatus): number {
-  // Bad input and problems of ours share a code in the contract.
+  // KubeMQ uses INTERNAL for both bad input and internal errors, so the text decides.
   if (code === status.INTERNAL && /^internal error$/i.test(details)) return 500;
   return STATUSES[code] ?? 400;
 }

@@ -1,7 +1,7 @@
 import type { CallMetadata } from '../../kit/grpc/handlers.js';
 import type { HttpExchange } from '../../kit/http/http-listener.js';
 
-/** Who sends an HTTP request, as operations look at it. */
+/** Presents an HTTP request's headers and certificate as gRPC call metadata. */
 export class RestMetadata implements CallMetadata {
   readonly peerName: string | undefined;
   readonly #exchange: HttpExchange;

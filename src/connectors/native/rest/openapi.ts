@@ -14,7 +14,7 @@ const SCALARS: Partial<Record<Kind, object>> = {
   map: { type: 'object', additionalProperties: { type: 'string' } },
 };
 
-/** The API's own description (OpenAPI 3.1), made from its routes and the messages of the contract. */
+/** The OpenAPI 3.1 document, generated from the routes and KubeMQ's message types. */
 export function openApiDocument(version: string): string {
   const paths: Record<string, object> = {};
   for (const route of ROUTES) paths[route.path] = { [route.verb.toLowerCase()]: operation(route) };

@@ -32,16 +32,16 @@ export interface RestApiOptions {
   /** See `LiveTraffic.announced`. */
   readonly announced: () => Promise<void> | undefined;
   readonly bodies: BodyBudget;
-  /** Undefined: authentication is off. */
+  /** Undefined when authentication is off. */
   readonly check: CredentialCheck<GrpcStatus> | undefined;
   readonly config: RestConfig;
   readonly host: string;
-  /** `BROWSER_ALLOWED_ORIGINS`. Absent: none. */
+  /** The origins in `BROWSER_ALLOWED_ORIGINS`, if any. */
   readonly browserOrigins?: string | undefined;
   readonly tls: TlsSource | undefined;
   readonly clock: Clock;
   readonly log: Log;
-  /** Name of this machine and version of the product, for the headers of answers. */
+  /** The host name and Polymq's version, for response headers. */
   readonly hostName: string;
   readonly version: string;
 }
@@ -54,7 +54,7 @@ export class RestApi {
   readonly #listener: HttpListener;
   readonly #socketOptions: ServerOptions;
   #sockets: WebSocketServer | undefined;
-  /** Open WebSockets; false: asked whether they are there, and silent since. */
+  /** The open WebSockets. The value is false while a ping is unanswered. */
   readonly #alive = new Map<WebSocket, boolean>();
   readonly #routes = new Map<string, Route>();
   readonly #headers: readonly string[];
@@ -210,7 +210,8 @@ export class RestApi {
         route.operation === 'StreamQueueMessage' ? { isError: true, error } : { sent: false, error },
     });
     this.#operation(route)(call as never);
-    // The upgrade tells a subscriber that it listens: whatever is sent from then on, at any node, is to reach it.
+    // The upgrade tells the client that it is subscribed, so it must wait until every node knows of
+    // the subscription.
     const announced = route.kind === 'subscribe' ? this.#options.announced() : undefined;
     if (announced === undefined) this.#answerSocket(exchange, call);
     else void announced.then(() => this.#answerSocket(exchange, call));
@@ -236,7 +237,7 @@ export class RestApi {
     const { socket, rest } = detached;
     let isOpen = false;
     socket.once('close', () => {
-      // A handshake that is no good is answered and closed by the WebSocket server.
+      // The WebSocket server answers an invalid handshake and closes the socket.
       if (!isOpen) call.gone();
     });
     const request = { method: exchange.method, url: exchange.url, headers: exchange.headers, socket };
@@ -253,7 +254,10 @@ export class RestApi {
     });
   }
 
-  /** Asks all peers whether they are there, and cuts those that did not answer the last time. */
+  /**
+   * Pings all peers after the interval, and disconnects those that did not answer the previous
+   * ping.
+   */
   #pingLater(): void {
     this.#pings = realTime(this.#options.clock).after(NATIVE_LIMITS.webSocketPingMs, () => {
       for (const [socket, answered] of this.#alive) {
@@ -297,13 +301,13 @@ function takes({ method }: HttpExchange, verb: string): boolean {
 }
 
 function split(url: string): { readonly path: string; readonly query: URLSearchParams } {
-  const mark = url.indexOf('?');
-  return mark < 0
+  const queryAt = url.indexOf('?');
+  return queryAt < 0
     ? { path: url, query: new URLSearchParams() }
-    : { path: url.slice(0, mark), query: new URLSearchParams(url.slice(mark + 1)) };
+    : { path: url.slice(0, queryAt), query: new URLSearchParams(url.slice(queryAt + 1)) };
 }
 
-/** Fields of the request that stand in the query. */
+/** The request fields that are given as query parameters. */
 function given(route: UnaryRoute, query: URLSearchParams): object {
   const fields: Record<string, JsonValue> = {};
   for (const [parameter, field] of Object.entries(route.query)) {
@@ -312,15 +316,15 @@ function given(route: UnaryRoute, query: URLSearchParams): object {
   }
   if (Object.keys(fields).length === 0) return {};
   const read: Record<string, unknown> = route.request.read(fields);
-  // Only what was given: the rest is in the body.
+  // Drop the defaults, so that they do not overwrite the fields of the body.
   return Object.fromEntries(Object.entries(read).filter(([, value]) => value !== ''));
 }
 
-/** The subscription that the query of a WebSocket's address asks for. */
+/** Builds a Subscribe request from the query of a WebSocket's URL. */
 function subscription(route: SocketRoute, query: URLSearchParams): unknown {
   const value = (name: string): string => query.get(name) ?? '';
   return route.request.read({
-    // What it is not, the operation refuses.
+    // An unknown type becomes 0, which the operation refuses.
     SubscribeTypeData: route.types[value('subscribe_type')] ?? 0,
     ClientID: value('client_id'),
     Channel: value('channel'),

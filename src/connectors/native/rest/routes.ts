@@ -14,9 +14,9 @@ export interface UnaryRoute {
   readonly operation: string;
   readonly summary: string;
   readonly request: AnyJson;
-  /** Undefined: `data` is null. */
+  /** If undefined, `data` is null. */
   readonly response: AnyJson | undefined;
-  /** Query parameters that fields of the request may be given in, too. */
+  /** The query parameters that can set request fields, each with its field. */
   readonly query: Readonly<Record<string, string>>;
 }
 
@@ -29,7 +29,7 @@ export interface SocketRoute {
   readonly summary: string;
   readonly request: AnyJson;
   readonly response: AnyJson;
-  /** Subscriptions: values of `subscribe_type`, with their numbers. */
+  /** For a subscription, the values of `subscribe_type` with their enum numbers. */
   readonly types: Readonly<Record<string, number>>;
 }
 
@@ -43,7 +43,7 @@ function json<F extends Fields>(
   return jsonType(type, `kubemq.${name}`, aliases);
 }
 
-// The contract's own documents call a message's id "Id".
+// KubeMQ's documentation calls a message's id "Id".
 const queueMessage = json(wire.QueueMessage, 'QueueMessage', { id: 'MessageID' });
 
 function unary(

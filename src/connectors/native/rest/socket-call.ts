@@ -14,19 +14,19 @@ const CLOSE = { done: 1000, goingAway: 1001, refused: 1008, failed: 1011 } as co
 
 export interface SocketCallParts {
   readonly metadata: CallMetadata;
-  /** What a subscription asks for. */
+  /** The Subscribe request, for a subscription. */
   readonly request: unknown;
   readonly incoming: JsonType<Fields>;
   readonly outgoing: JsonType<Fields>;
-  /** The answer to a message that is none. */
+  /** Builds the response to a frame that cannot be decoded. */
   readonly bad: (text: string) => Record<string, unknown>;
 }
 
 type Listener = (request: unknown) => void;
 
 /**
- * A streaming operation over a WebSocket. It begins before the socket is there, so that what is refused at once can be
- * answered in HTTP.
+ * A streaming operation over a WebSocket. It starts before the upgrade, so that an immediate
+ * refusal can be sent as an HTTP response.
  */
 export class SocketCall
   implements
@@ -47,7 +47,7 @@ export class SocketCall
   #isEnded = false;
   #isPaused = false;
   #wasRefused = false;
-  /** How the call was refused before there was a socket. */
+  /** Set if the call was refused before the upgrade. */
   refusal: GrpcStatus | undefined;
   #early: (() => void)[] = [];
 
@@ -65,20 +65,20 @@ export class SocketCall
     return this.#isEnded;
   }
 
-  /** The socket is there. */
+  /** Attaches the upgraded socket. */
   open(socket: WebSocket): void {
     this.#socket = socket;
     socket.on('message', (data: Buffer, isBinary: boolean) => {
       if (!isBinary) this.#take(data);
     });
     socket.on('close', () => this.gone());
-    // What breaks a socket closes it.
+    // The close event follows every error.
     socket.on('error', () => undefined);
     if (this.#isPaused) socket.pause();
     for (const step of this.#early.splice(0)) step();
   }
 
-  /** The peer is gone, or never came. */
+  /** Called when the peer has disconnected, or the upgrade has failed. */
   gone(): void {
     if (!this.#isEnded) {
       this.#isEnded = true;

@@ -10,12 +10,12 @@ export interface RestUnaryParts {
   readonly exchange: HttpExchange;
   readonly request: unknown;
   readonly metadata: CallMetadata;
-  /** Undefined: the answer has no data. */
+  /** Undefined if the response has no data. */
   readonly response: JsonType<Fields> | undefined;
   readonly reply: (status: number, body: string) => void;
 }
 
-/** An operation that was asked for by one HTTP request. */
+/** Presents one HTTP request as a unary call. */
 export class RestUnaryCall implements UnaryCall<unknown, Record<string, unknown>> {
   readonly request: unknown;
   readonly metadata: CallMetadata;

@@ -4,7 +4,8 @@ export function fromBase64(text: string): Buffer | undefined {
   while (length > 0 && text.charCodeAt(length - 1) === PAD && text.length - length < 2) length--;
   if (length % 4 === 1 || (length < text.length && text.length % 4 !== 0)) return undefined;
   const bytes = Buffer.from(text, 'base64');
-  // The decoder passes over what is no base64: fewer bytes come out then. It also takes the letters of URLs.
+  // Node's decoder skips invalid characters, which shortens the result. It also accepts the
+  // base64url alphabet.
   if (bytes.length !== Math.floor((length * 3) / 4)) return undefined;
   return text.includes('-') || text.includes('_') ? undefined : bytes;
 }

@@ -70,12 +70,12 @@ export abstract class DeliveredQueueMessage implements WritesItself {
 
   writeTo(writer: ProtobufWriter): void {
     const { body } = this;
-    let mark = writer.length;
+    let lengthBefore = writer.length;
     writePolicy(this.policy, writer);
-    writer.header(POLICY, mark);
-    mark = writer.length;
+    writer.header(POLICY, lengthBefore);
+    lengthBefore = writer.length;
     this.#writeAttributes(writer);
-    writer.header(ATTRIBUTES, mark);
+    writer.header(ATTRIBUTES, lengthBefore);
     writer.stringMap(TAGS, this.tags);
     if (body.byteLength > 0) writer.bytes(BODY, body);
     putText(METADATA, this.metadata, writer);

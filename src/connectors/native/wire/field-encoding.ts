@@ -23,9 +23,9 @@ export function writeField(slot: Slot, value: unknown, writer: ProtobufWriter): 
       return;
     case 'counts': {
       const list = value as readonly number[];
-      const mark = writer.length;
+      const lengthBefore = writer.length;
       for (let at = list.length - 1; at >= 0; at--) writer.varint(list[at] ?? 0);
-      if (list.length > 0) writer.header(tag, mark);
+      if (list.length > 0) writer.header(tag, lengthBefore);
       return;
     }
     case 'map':
@@ -42,7 +42,7 @@ export function writeField(slot: Slot, value: unknown, writer: ProtobufWriter): 
 }
 
 function writeMessage(slot: Slot, value: Values, writer: ProtobufWriter): void {
-  const mark = writer.length;
+  const lengthBefore = writer.length;
   slot.type?.write(value, writer);
-  writer.header(slot.tag, mark);
+  writer.header(slot.tag, lengthBefore);
 }

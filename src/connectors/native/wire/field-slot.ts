@@ -28,7 +28,7 @@ export interface Slot {
   readonly kind: Kind;
   readonly type: Nested | undefined;
   readonly tag: number;
-  /** Of a list of messages: items beyond this many are stepped over. */
+  /** For a list of messages, the items beyond this number are skipped. */
   readonly keptMax: number;
 }
 

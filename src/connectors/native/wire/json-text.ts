@@ -1,20 +1,23 @@
 import { closingQuote } from '../../../base/json-limits.js';
 
-/** A parsed value. Integers that a double may not hold are texts. */
+/** A parsed value. Integers that may not fit in a double are strings. */
 export type JsonValue =
   null | boolean | number | string | readonly JsonValue[] | { readonly [key: string]: JsonValue };
 
-/** From so many digits on, a double may not hold an integer. */
+/** An integer with this many digits may not fit in a double. */
 const LONG = /\d{16}/;
 /** It matches only from the start of a number; else a long run of digits would be tried from each of them. */
 const LONG_INTEGERS = /(?<![\d.eE+-])-?\d{16,}(?![\d.eE])/g;
 
-/** JSON.parse that keeps long integers whole, as texts. Throws SyntaxError. */
+/**
+ * Like JSON.parse, but returns long integers as strings to keep their precision. Throws
+ * SyntaxError.
+ */
 export function parseJson(text: string): JsonValue {
   return JSON.parse(LONG.test(text) ? quoteLongIntegers(text) : text) as JsonValue;
 }
 
-/** Puts long integers that stand outside of texts in quotes. What is no JSON stays none. */
+/** Quotes the long integers outside strings. Invalid JSON stays invalid. */
 function quoteLongIntegers(text: string): string {
   let out = '';
   let at = 0;

@@ -11,7 +11,7 @@ const request = jsonType(Request, 'kubemq.Request');
 const batch = jsonType(QueueMessagesBatchRequest, 'kubemq.QueueMessagesBatchRequest');
 
 describe('messages as JSON', () => {
-  it('take names in any case, base64, and what is null or unknown as nothing', () => {
+  it('accept names in any case and base64, and ignore null and unknown fields', () => {
     const read = event.decode(
       '{"eventID":"1","ClientId":"c","CHANNEL":"ch","Metadata":null,"body":"aGVsbG8=","store":true,"Other":{},' +
         '"Tags":{"a":"b","__proto__":"kept"}}',
@@ -40,7 +40,7 @@ describe('messages as JSON', () => {
     );
   });
 
-  it('are written in the names and the order of the contract, without what is empty, indented by tabs', () => {
+  it("are written with KubeMQ's names and order, without empty fields, indented by tabs", () => {
     const tags = new Map([['__proto__', 'x']]);
     const body = Buffer.from('hi');
     expect(writeJson(event.toJson({ tags, body, channel: 'c', store: false, metadata: '' }), '\t')).toBe(
@@ -64,7 +64,7 @@ describe('messages as JSON', () => {
     expect(() => event.decode(text)).toThrow(why);
   });
 
-  it('refuse integers that do not fit, and lists that are none', () => {
+  it('refuse integers that do not fit, and values that are not lists', () => {
     for (const bad of ['1.5', '2147483648', '"x"', 'true', '99999999999999999999']) {
       expect(() => request.decode(`{"Timeout":${bad}}`)).toThrow('Timeout must be a 32-bit integer');
     }
@@ -73,7 +73,7 @@ describe('messages as JSON', () => {
     expect(() => batch.decode('{"Messages":[1]}')).toThrow('kubemq.QueueMessage must be an object');
   });
 
-  it('survive both ways', () => {
+  it('round-trip', () => {
     const tags = fc.array(fc.tuple(fc.string(), fc.string())).map((pairs) => new Map(pairs));
     const made = fc.record({
       clientId: fc.string({ unit: 'binary' }),

@@ -8,12 +8,12 @@ import { parseJson, type JsonValue } from './json-text.js';
 import { MessageType, type Decoded, type Encodable, type Fields } from './protobuf.js';
 
 /**
- * The contract's JSON: fields under their names in the .proto file, in any case on the way in; bytes in base64; 64-bit
- * integers as plain numbers, exact, or as text on the way in; enums as numbers. What is empty is left out, as is what is
- * unknown on the way in.
+ * KubeMQ's JSON. Fields have their names from the .proto file, and are read in any case. Bytes are
+ * base64, and enums are numbers. 64-bit integers are written as exact numbers, and are also read
+ * from strings. Empty fields are not written, and unknown ones are ignored.
  */
 
-/** Text that is no such message. */
+/** The text is not a valid message of the expected type. */
 export class JsonError extends Error {}
 
 interface JsonField {
@@ -25,7 +25,10 @@ interface JsonField {
 const messages = protoFiles().flatMap((file) => file.messages);
 const types = new Map<string, JsonType<Fields>>();
 
-/** The JSON form of a message type; `name` is the full one in the contract. `aliases`: other names of fields, in lower case. */
+/**
+ * The JSON codec of a message type. `name` is its full protobuf name, and `aliases` maps other
+ * field names, in lower case, to the real ones.
+ */
 export function jsonType<F extends Fields>(
   type: MessageType<F>,
   name: string,
@@ -38,7 +41,7 @@ export function jsonType<F extends Fields>(
   return made;
 }
 
-/** All that were asked for, and those inside them. */
+/** All types created so far, including nested ones. */
 export function jsonTypes(): readonly JsonType<Fields>[] {
   return [...types.values()];
 }
@@ -72,7 +75,7 @@ export class JsonType<F extends Fields> {
     return this.#fields.map(({ slot, name, type }) => ({ name, kind: slot.kind, type: type?.name }));
   }
 
-  /** Throws JsonError for text that is no such message. Empty text is an empty one. */
+  /** Throws JsonError for invalid text. Empty text is an empty message. */
   decode(text: string): Decoded<F> {
     if (text.trim() === '') return this.read({});
     const problem = jsonLimitProblem(text, DECODING_LIMITS.json);
@@ -86,20 +89,20 @@ export class JsonType<F extends Fields> {
     return this.read(parsed);
   }
 
-  /** The same of a parsed value. */
+  /** Like `decode`, for a parsed value. */
   read(value: JsonValue): Decoded<F> {
     if (!isObject(value)) throw new JsonError(`${this.name} must be an object`);
     const message = this.#type.empty();
     for (const name of Object.keys(value)) {
       const field = this.#byName.get(name.toLowerCase());
       const part = field === undefined ? null : (value[name] ?? null);
-      // null says nothing, as in Go's decoder.
+      // As in Go's decoder, null leaves the default.
       if (field !== undefined && part !== null) message[field.slot.name] = readPart(field, part);
     }
     return message as Decoded<F>;
   }
 
-  /** As a value for `writeJson`: fields in the order of the contract. */
+  /** Converts a message to a value for `writeJson`, with the fields in their declared order. */
   toJson(message: Encodable<F>): Record<string, unknown> {
     const json: Record<string, unknown> = {};
     for (const { slot, name, type } of this.#fields) {

@@ -6,7 +6,10 @@ import { MalformedMessage } from '../../../base/protobuf/reader.js';
 import * as messages from './messages.js';
 import { message, type Fields, type MessageType } from './protobuf.js';
 
-/** Protobuf.js reading the contract's own text is the oracle: what it writes we read, what we write it reads. */
+/**
+ * The reference is protobuf.js with KubeMQ's .proto file. Each side must read what the other
+ * writes.
+ */
 const definition = loadSync(fileURLToPath(new URL('./kubemq.proto', import.meta.url)), {
   keepCase: true,
   longs: String,
@@ -46,9 +49,9 @@ function arbitraryOf(typeName: string): fc.Arbitrary<object> {
   return fc.record(fields, { requiredKeys: [] });
 }
 
-function arbitraryField(owner: Descriptor, field: FieldDescriptor): fc.Arbitrary<unknown> {
+function arbitraryField(parent: Descriptor, field: FieldDescriptor): fc.Arbitrary<unknown> {
   if (
-    owner.nestedType.some((type) => field.typeName.endsWith(type.name) && type.options?.mapEntry === true)
+    parent.nestedType.some((type) => field.typeName.endsWith(type.name) && type.options?.mapEntry === true)
   ) {
     return fc.dictionary(fc.string({ unit: 'grapheme' }), fc.string({ unit: 'grapheme' }), { maxKeys: 4 });
   }
@@ -110,13 +113,13 @@ for (const method of Object.values(service)) {
   }
 }
 
-describe('messages of the contract, against protobuf.js', () => {
-  it('covers every message a method takes or gives', () => {
+describe("KubeMQ's messages, compared with protobuf.js", () => {
+  it('covers every request and response type', () => {
     expect(cases.size).toBe(24);
   });
 
   it.each([...cases.values()].map((each) => [each.typeName, each] as const))(
-    '%s survives both directions',
+    '%s round-trips in both directions',
     (typeName, { encode, decode, ours }) => {
       fc.assert(
         fc.property(arbitraryOf(typeName), (value) => {
@@ -145,7 +148,7 @@ describe('messages of the contract, against protobuf.js', () => {
   });
 
   it.each(['QueueMessage', 'SendQueueMessageResult'] as const)(
-    'writes and reads %s by hand as it is declared',
+    'encodes and decodes %s with its specialized codec like the declared one',
     (typeName) => {
       const ours = messages[typeName] as unknown as MessageType<Fields>;
       const declared = message(ours.fields);
@@ -163,7 +166,7 @@ describe('messages of the contract, against protobuf.js', () => {
     },
   );
 
-  it('lends what it encodes until the next message, however large it is', () => {
+  it('keeps a lent buffer valid until the next message, whatever its size', () => {
     const body = (length: number) => Buffer.alloc(length, length);
     for (const length of [1, 70_000, 3_000_000, 5, 200_000]) {
       const tags = new Map([['k', 'é'.repeat(40)]]);

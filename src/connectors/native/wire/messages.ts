@@ -30,7 +30,7 @@ export const PingResult = message({
   serverUpTimeSeconds: count(4),
 });
 
-// Events --------------------------------------------------------------------------------------------------------
+// Events
 
 export const Result = message({ eventId: string(1), sent: bool(2), error: string(3) });
 export type Result = EncodableOf<typeof Result>;
@@ -78,7 +78,7 @@ export const Subscribe = message({
 });
 export type Subscribe = DecodedOf<typeof Subscribe>;
 
-// Commands and queries ------------------------------------------------------------------------------------------
+// Commands and queries
 
 export const Request = message({
   requestId: string(1),
@@ -113,7 +113,7 @@ export const Response = message({
 export type Response = DecodedOf<typeof Response>;
 export type OutgoingResponse = EncodableOf<typeof Response>;
 
-// Queues --------------------------------------------------------------------------------------------------------
+// Queues
 
 export const QueueMessageAttributes = message({
   timestamp: int64(1),

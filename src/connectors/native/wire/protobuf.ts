@@ -14,9 +14,9 @@ import {
 } from './field-slot.js';
 
 /**
- * Protobuf (proto3) messages from a declaration. Small and quick for what this contract uses: scalars, string maps, nested
- * and repeated messages. Maps become `Map`s, because their keys come from users and `__proto__` is a legal one; bytes are
- * views of the input.
+ * Builds protobuf (proto3) codecs from declarations. It supports only what KubeMQ's API uses:
+ * scalars, string maps, and nested and repeated messages. Maps become `Map`s, because their keys
+ * come from users and `__proto__` is a legal one. Bytes are views of the input.
  */
 
 /** One field: what decoding gives (`Out`) and what encoding takes (`In`). */
@@ -25,7 +25,7 @@ export interface Field<Out, In = Out> {
   readonly kind: Kind;
   readonly type?: MessageType<Fields>;
   readonly keptMax?: number;
-  /** Types only; never there. */
+  /** These exist only for type inference, and are never set. */
   readonly out?: Out;
   readonly in?: In;
 }
@@ -69,7 +69,7 @@ export const repeated = <F extends Fields>(
   keptMax,
 });
 
-/** `own`: a codec made by hand for the same fields, for a message of which there are very many. */
+/** `own` is a specialized codec for the same fields, for a message type on the hot path. */
 export function message<F extends Fields>(fields: F, own?: OwnCodec): MessageType<F> {
   return new MessageType(fields, own);
 }
@@ -106,7 +106,10 @@ export class MessageType<F extends Fields> implements Nested {
     return Buffer.from(this.lend(value));
   }
 
-  /** The same without a copy: good until the next message of any type is encoded. */
+  /**
+   * Like `encode`, without a copy. The result is valid until the next message of any type is
+   * encoded.
+   */
   lend(value: Encodable<F>): Buffer {
     const writer = shared;
     writer.reset();
@@ -137,7 +140,7 @@ export class MessageType<F extends Fields> implements Nested {
     if (this.#own?.read !== undefined) return this.#own.read(reader, into);
     for (let tag = reader.tag(); tag !== 0; tag = reader.tag()) {
       const slot = this.#byNumber[tag >>> 3];
-      // Packed lists may also come one by one.
+      // The items of a packed list may also arrive as separate fields.
       if (slot !== undefined && (slot.tag === tag || (slot.kind === 'counts' && (tag & 7) === WIRE_VARINT))) {
         into[slot.name] = readField(slot, into[slot.name], reader, tag);
       } else reader.skip(tag);

@@ -99,7 +99,7 @@ interface Outgoing {
   readonly partitionKey?: string | undefined;
 }
 
-/** A message that writes itself, in less time than field by field; the fields are there all the same. */
+/** A message with a faster encoder of its own. Its fields can still be read. */
 export interface WritesItself {
   writeTo(writer: ProtobufWriter): void;
 }
@@ -114,14 +114,14 @@ function writeMessage(value: Outgoing & Partial<WritesItself>, writer: ProtobufW
   putText(TEXT_9, value.topic, writer);
   const { policy, attributes, tags, body } = value;
   if (policy !== undefined) {
-    const mark = writer.length;
+    const lengthBefore = writer.length;
     writePolicy(policy, writer);
-    writer.header(TEXT_8, mark);
+    writer.header(TEXT_8, lengthBefore);
   }
   if (attributes !== undefined) {
-    const mark = writer.length;
+    const lengthBefore = writer.length;
     writeAttributes(attributes, writer);
-    writer.header(TEXT_7, mark);
+    writer.header(TEXT_7, lengthBefore);
   }
   if (tags !== undefined) writer.stringMap(TEXT_6, tags);
   if (body !== undefined && body.byteLength > 0) writer.bytes(TEXT_5, body);
