@@ -1,7 +1,8 @@
 import { spawnSync } from 'node:child_process';
-import { existsSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
 import { delimiter, join } from 'node:path';
 import { MAVEN_REPOSITORY, TESTING_EXAMPLES } from '../deploy/testing-examples.js';
+import { GO_PROGRAMS, JAVA_SDK, PYTHON_SDKS, type PythonSdk } from './sdks.js';
 
 /** Where `npm run test:setup` puts the programs that do not come from Debian. */
 export const TOOLS = join(import.meta.dirname, '../../../.cache/tools');
@@ -74,6 +75,30 @@ export function goWithAwsSdk(): string | undefined {
   });
 }
 
+/** Go, if the modules of the program in `folder` have been downloaded. */
+export function goWithModulesOf(folder: string): string | undefined {
+  return once(`go:${folder}`, () => {
+    const go = program('go', 'version');
+    const options = { cwd: folder, env: { ...process.env, GOPROXY: 'off' }, stdio: 'ignore' } as const;
+    const list = ['list', '-buildvcs=false', '-deps', '.'];
+    return go !== undefined && spawnSync(go, list, options).status === 0 ? go : undefined;
+  });
+}
+
+function isCopyOf(copy: string, original: string): boolean {
+  return existsSync(copy) && readFileSync(copy).equals(readFileSync(original));
+}
+
+/** The Python that has the pinned release of an SDK. */
+export function pythonWithSdk({ python, installed, requirements }: PythonSdk): string | undefined {
+  return existsSync(python) && isCopyOf(installed, requirements) ? python : undefined;
+}
+
+/** Java, if the pinned release of Amazon's SDK has been downloaded. */
+export function javaWithAwsSdk(): string | undefined {
+  return isCopyOf(JAVA_SDK.installed, join(JAVA_SDK.project, 'pom.xml')) ? program('java', '') : undefined;
+}
+
 /** Maven, if the libraries of examples/testing/junit have been downloaded. JUnit's launcher is the last of them. */
 export function mavenWithJunit(): string | undefined {
   const launcher = join(MAVEN_REPOSITORY, 'org/junit/platform/junit-platform-launcher');
@@ -135,6 +160,11 @@ export function foreignTools(): readonly ForeignTool[] {
     },
     { name: 'AWS SDK for Go', found: goWithAwsSdk(), debianPackages: [] },
     { name: 'JUnit', found: mavenWithJunit(), debianPackages: [] },
+    { name: 'SQS and SNS clients for Go', found: goWithModulesOf(GO_PROGRAMS.aws), debianPackages: [] },
+    { name: 'Pub/Sub client for Go', found: goWithModulesOf(GO_PROGRAMS.pubsub), debianPackages: [] },
+    { name: 'AWS SDK for Java', found: javaWithAwsSdk(), debianPackages: [] },
+    { name: 'Pub/Sub client for Python', found: pythonWithSdk(PYTHON_SDKS.pubsub), debianPackages: [] },
+    { name: 'KubeMQ SDK for Python', found: pythonWithSdk(PYTHON_SDKS.kubemq), debianPackages: [] },
     { name: 'AWS CLI', found: program('aws'), debianPackages: ['awscli'] },
     { name: 'NATS server', found: natsServer(), debianPackages: ['nats-server'] },
     { name: 'NATS server 2.9', found: oldNatsServer(), debianPackages: ['nats-server'] },

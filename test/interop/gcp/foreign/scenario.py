@@ -48,15 +48,15 @@ def code_of(call):
 
 
 def receive(subscription, count, settle):
-    """Takes `count` messages from a stream; `settle` is called for each."""
+    """Takes `count` messages from a stream; `settle` is called for each. One for which it returns False does not count."""
     got = queue.Queue()
     stream = subscriber.subscribe(subscription, callback=got.put)
     taken = []
     try:
         while len(taken) < count:
             message = got.get(timeout=WAIT)
-            taken.append(message)
-            settle(message, len(taken))
+            if settle(message, len(taken) + 1) is not False:
+                taken.append(message)
     finally:
         stream.cancel()
         try:
@@ -83,14 +83,23 @@ seen["again"] = [
     code_of(lambda: subscriber.acknowledge(subscription=subscription, ack_ids=["invented"])),
 ]
 
-# What is given back comes again, in its order.
+# A nacked message is redelivered, and so are the later messages of its key.
+topic, subscription = make("back", enable_message_ordering=True, enable_exactly_once_delivery=True)
 for number in range(3):
     publisher.publish(topic, f"back {number}".encode(), ordering_key="key").result(WAIT)
-taken = receive(
-    subscription,
-    4,
-    lambda message, nth: message.nack() if nth == 1 else message.ack_with_response().result(WAIT),
-)
+
+
+def nack_first(message, nth):
+    # The rest of the first batch may reach the callback before the redelivery. The nack has made its ack ids invalid.
+    is_stale = nth == 2 and message.data != b"back 0"
+    if nth == 1 or is_stale:
+        message.nack()
+    else:
+        message.ack_with_response().result(WAIT)
+    return not is_stale
+
+
+taken = receive(subscription, 4, nack_first)
 seen["back"] = [message.data.decode() for message in taken]
 
 # Dead letters.

@@ -35,9 +35,17 @@ seen = {}
 
 
 def wait_for(is_true):
-    until = time.time() + 10
-    while not is_true() and time.time() < until:
+    until = time.time() + 30
+    while not is_true():
+        if time.time() > until:
+            raise TimeoutError("The condition did not become true within 30 seconds")
         time.sleep(0.01)
+
+
+def ask(figure):
+    """Asks the test for a figure of the broker, because the SDK subscribes and settles in the background."""
+    print(f"{figure}?", flush=True)
+    return int(input())
 
 
 seen["version"] = pubsub.ping().version
@@ -59,7 +67,7 @@ events = []
 pubsub.subscribe_to_events(
     EventsSubscription(channel="e.*", on_receive_event_callback=events.append), end
 )
-time.sleep(0.5)
+wait_for(lambda: ask("subscribers") >= 1)
 pubsub.send_event(EventMessage(channel="e.1", body=b"x", metadata="m", tags={"a": "b"}))
 wait_for(lambda: events)
 seen["event"] = [[e.channel, e.body.decode(), e.metadata, e.tags.get("a")] for e in events]
@@ -95,7 +103,7 @@ cq.subscribe_to_queries(
     ),
     end,
 )
-time.sleep(0.5)
+wait_for(lambda: ask("subscribers") >= 3)
 command = cq.send_command(CommandMessage(channel="c", body=b"x", timeout_in_seconds=10))
 seen["command"] = [command.is_executed, command.error]
 query = {"channel": "q", "body": b"x", "timeout_in_seconds": 10, "cache_key": "k", "cache_ttl_in_seconds": 60}
@@ -107,7 +115,7 @@ poll = queues.receive_queue_messages(channel="jobs", max_messages=2, wait_timeou
 poll.messages[0].ack()
 poll.messages[1].nack()
 seen["poll"] = [[m.body.decode(), m.receive_count] for m in poll.messages]
-time.sleep(0.3)
+wait_for(lambda: ask("ready") == 2)
 rest = queues.receive_queue_messages(channel="jobs", max_messages=9, wait_timeout_in_seconds=5, auto_ack=True)
 seen["rest"] = [[m.body.decode(), m.receive_count] for m in rest.messages]
 print(json.dumps(seen), flush=True)

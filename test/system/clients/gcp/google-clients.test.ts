@@ -1,12 +1,14 @@
 import { execFile } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 import { describe, expect, it } from 'vitest';
-import { program, pythonWith } from '../../../support/harness/foreign.js';
+import { BUILD_ENVIRONMENT } from '../../../support/deploy/testing-examples.js';
+import { goWithModulesOf, pythonWithSdk } from '../../../support/harness/foreign.js';
+import { GO_PROGRAMS, PYTHON_SDKS } from '../../../support/harness/sdks.js';
 import { startServer } from '../../../support/broker/server.js';
 
 const folder = fileURLToPath(new URL('../../../interop/gcp/foreign', import.meta.url));
-const python = pythonWith('google.cloud.pubsub_v1');
-const go = program('go', 'version');
+const python = pythonWithSdk(PYTHON_SDKS.pubsub);
+const go = goWithModulesOf(GO_PROGRAMS.pubsub);
 /** Go compiles the client, which takes minutes the first time. */
 const TIMEOUT_MS = 900_000;
 
@@ -14,9 +16,11 @@ const TIMEOUT_MS = 900_000;
 async function seenBy(command: string, args: readonly string[], cwd: string): Promise<unknown> {
   const server = await startServer({ connectors: ['gcp'] });
   const { host, port } = server.address('gcp');
+  // The Go client has no switch that turns metadata look-ups off, so any look-up would go to the broker under test.
+  const env = { ...process.env, ...BUILD_ENVIRONMENT, GOPROXY: 'off', GCE_METADATA_HOST: `${host}:${port}` };
   const output = await new Promise<string>((resolve, reject) => {
     const all = [...args, `${host}:${port}`];
-    execFile(command, all, { cwd, timeout: TIMEOUT_MS }, (error, out, errors) => {
+    execFile(command, all, { cwd, env, timeout: TIMEOUT_MS }, (error, out, errors) => {
       if (error === null) resolve(out);
       else reject(new Error(`${error.message}\n${errors.slice(-4000)}`));
     });
@@ -51,7 +55,7 @@ describe("Google's clients", () => {
           'OK',
           'FAILED_PRECONDITION',
         ],
-        listed: ['filtered', 'hard', 'letters', 'ordered', 'points', 'sought'],
+        listed: ['back', 'filtered', 'hard', 'letters', 'ordered', 'points', 'sought'],
       });
     },
     TIMEOUT_MS,
@@ -60,7 +64,7 @@ describe("Google's clients", () => {
   it.skipIf(go === undefined)(
     'in Go: order, certain acknowledgements, one stream however long nothing happens',
     async () => {
-      expect(await seenBy(go ?? '', ['run', '.'], `${folder}/go`)).toEqual({
+      expect(await seenBy(go ?? '', ['run', '.'], GO_PROGRAMS.pubsub)).toEqual({
         ordered: { a: numbers(10), b: numbers(10) },
         confirmed: { 0: 20 },
         quiet: ['at last', 1],

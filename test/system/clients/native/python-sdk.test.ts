@@ -1,20 +1,31 @@
 import { execFile } from 'node:child_process';
+import { createInterface } from 'node:readline';
+import type { Readable } from 'node:stream';
 import { fileURLToPath } from 'node:url';
 import { describe, expect, it } from 'vitest';
-import { pythonWith } from '../../../support/harness/foreign.js';
+import { pythonWithSdk } from '../../../support/harness/foreign.js';
+import { PYTHON_SDKS } from '../../../support/harness/sdks.js';
 import { startNativeServer } from '../../../interop/native/native-server.js';
 
 const scenario = fileURLToPath(new URL('../../../interop/native/foreign/scenario.py', import.meta.url));
-const python = pythonWith('kubemq');
+const python = pythonWithSdk(PYTHON_SDKS.kubemq);
 
-/** The Python SDK as published (`pip install kubemq==4.1.5`), where a Python has it. */
 describe.skipIf(python === undefined)('the Python SDK', () => {
   it('manages channels, sends, subscribes, asks, answers and polls', async () => {
     const server = await startNativeServer();
     const seen = await new Promise<string>((resolve, reject) => {
-      execFile(python ?? '', [scenario, server.address], { timeout: 90_000 }, (error, out, errors) => {
-        if (error === null) resolve(out);
-        else reject(new Error(`${error.message}\n${errors}`));
+      const child = execFile(
+        python ?? '',
+        [scenario, server.address],
+        { timeout: 90_000 },
+        (error, out, errors) => {
+          if (error === null) resolve(out);
+          else reject(new Error(`${error.message}\n${errors}`));
+        },
+      );
+      createInterface(child.stdout as Readable).on('line', (line) => {
+        if (line === 'subscribers?') child.stdin?.write(`${server.broker.live.figures().subscribers}\n`);
+        if (line === 'ready?') child.stdin?.write(`${server.broker.queueStats('jobs').ready}\n`);
       });
     }).finally(() => server.stop());
     const channels = ['events', 'events_store', 'commands', 'queries', 'queues'];

@@ -81,13 +81,19 @@ func ordered(ctx context.Context, client *pubsub.Client, seen map[string]any) {
 	var lock sync.Mutex
 	got := map[string][]string{}
 	statuses := map[string]int{}
-	nacked := false
+	var nacked *pubsub.Message
+	redelivered := false
 	receiving, stop := context.WithTimeout(ctx, wait)
 	defer stop()
 	must(subscriber.Receive(receiving, func(ctx context.Context, message *pubsub.Message) {
 		lock.Lock()
-		giveBack := !nacked
-		nacked = true
+		if nacked == nil {
+			nacked = message
+		} else if message.ID == nacked.ID {
+			redelivered = true
+		}
+		// The rest of the nacked message's batch may come before the redelivery. The nack has made its ack ids invalid.
+		giveBack := !redelivered && message.OrderingKey == nacked.OrderingKey
 		if !giveBack {
 			got[message.OrderingKey] = append(got[message.OrderingKey], string(message.Data))
 		}

@@ -1,0 +1,61 @@
+// A part of `npm run test:setup`: installs the vendors' SDKs for Go, Java and Python, and compiles the Go programs that use them.
+import { spawnSync } from 'node:child_process';
+import { copyFileSync, rmSync } from 'node:fs';
+import { devNull } from 'node:os';
+import { join } from 'node:path';
+import { BUILD_ENVIRONMENT } from '../test/support/deploy/testing-examples.js';
+import { javaWithAwsSdk, program, pythonWithSdk } from '../test/support/harness/foreign.js';
+import { GO_PROGRAMS, JAVA_SDK, PYTHON_SDKS, type PythonSdk } from '../test/support/harness/sdks.js';
+
+const STEP_MS_MAX = 900_000;
+const COPY_DEPENDENCIES = 'org.apache.maven.plugins:maven-dependency-plugin:3.8.1:copy-dependencies';
+
+function run(command: string | undefined, args: readonly string[], cwd?: string): boolean {
+  if (command === undefined) return false;
+  const env = { ...process.env, ...BUILD_ENVIRONMENT };
+  return spawnSync(command, args, { cwd, env, stdio: ['ignore', 2, 2], timeout: STEP_MS_MAX }).status === 0;
+}
+
+function installPythonSdk(sdk: PythonSdk): boolean {
+  if (pythonWithSdk(sdk) !== undefined) return true;
+  const { folder, python, requirements, installed } = sdk;
+  if (!run(program('python3'), ['-m', 'venv', '--clear', folder])) return false;
+  if (!run(python, ['-m', 'pip', 'install', '--quiet', '--disable-pip-version-check', '-r', requirements]))
+    return false;
+  copyFileSync(requirements, installed);
+  return true;
+}
+
+function installPython(): boolean {
+  return Object.values(PYTHON_SDKS).map(installPythonSdk).every(Boolean);
+}
+
+function installJava(): boolean {
+  if (javaWithAwsSdk() !== undefined) return true;
+  const { project, repository, jars, installed } = JAVA_SDK;
+  rmSync(jars, { recursive: true, force: true });
+  const options = [
+    '--batch-mode',
+    '--quiet',
+    `-Dmaven.repo.local=${repository}`,
+    `-DoutputDirectory=${jars}`,
+  ];
+  if (!run(program('mvn', ''), [...options, COPY_DEPENDENCIES], project)) return false;
+  copyFileSync(join(project, 'pom.xml'), installed);
+  return true;
+}
+
+function installGo(): boolean {
+  return Object.values(GO_PROGRAMS)
+    .map((folder) => run(program('go', 'version'), ['build', '-buildvcs=false', '-o', devNull, '.'], folder))
+    .every(Boolean);
+}
+
+for (const [language, install] of Object.entries({
+  Python: installPython,
+  Java: installJava,
+  Go: installGo,
+})) {
+  console.log(`Installing the SDKs for ${language}`);
+  if (!install()) console.log(`Cannot install the SDKs for ${language}. Their tests will be skipped.`);
+}

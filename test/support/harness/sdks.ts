@@ -1,0 +1,38 @@
+import { join } from 'node:path';
+
+const ROOT = join(import.meta.dirname, '../../..');
+/** Where `npm run test:setup` puts the vendors' SDKs for Python and Java. Go keeps its modules in its own cache. */
+const INSTALLED = join(ROOT, '.cache/sdks');
+
+export interface PythonSdk {
+  readonly requirements: string;
+  readonly folder: string;
+  readonly python: string;
+  /** A copy of the requirements, written when all of them have been installed. */
+  readonly installed: string;
+}
+
+function pythonSdk(name: string, requirements: string): PythonSdk {
+  const folder = join(INSTALLED, name);
+  const python = join(folder, process.platform === 'win32' ? 'Scripts/python.exe' : 'bin/python');
+  return { requirements: join(ROOT, requirements), folder, python, installed: join(folder, 'installed.txt') };
+}
+
+/** Each SDK has its own virtual environment, because their dependencies conflict. */
+export const PYTHON_SDKS = {
+  pubsub: pythonSdk('python-pubsub', 'test/interop/gcp/foreign/requirements.txt'),
+  kubemq: pythonSdk('python-kubemq', 'test/interop/native/foreign/requirements.txt'),
+} as const;
+
+export const JAVA_SDK = {
+  project: join(ROOT, 'test/interop/aws/programs/java'),
+  repository: join(INSTALLED, 'maven'),
+  jars: join(INSTALLED, 'java'),
+  /** A copy of the project's pom.xml, written when all of its libraries have been installed. */
+  installed: join(INSTALLED, 'java/pom.xml'),
+} as const;
+
+export const GO_PROGRAMS = {
+  aws: join(ROOT, 'test/interop/aws/programs/go'),
+  pubsub: join(ROOT, 'test/interop/gcp/foreign/go'),
+} as const;
