@@ -1,10 +1,10 @@
-import { existsSync } from 'node:fs';
-import { join } from 'node:path';
 import { defineConfig } from 'vitest/config';
 import { BaseSequencer, type TestSpecification } from 'vitest/node';
-import { TERRAFORM_PROVIDERS, WITH_SDKS } from './test/support/harness/switches.js';
 
-/* Two suites: the `fast:*` projects are `npm test` and need only Node.js; the `system:*` projects are `npm run test:system`. */
+/*
+ * A test's folder decides its project, and the project's prefix is its suite. `npm test` runs `fast:*`, which needs only
+ * Node.js. `npm run test:system`, `test:faults` and `test:terraform` run the others.
+ */
 
 const shared = {
   pool: 'forks',
@@ -13,28 +13,14 @@ const shared = {
   unstubEnvs: true,
   // A condition that is waited for may take long on a busy machine.
   expect: { poll: { timeout: 15_000 } },
-  // Google's clients would look for the metadata server of their cloud: tests talk to this machine only.
-  env: { METADATA_SERVER_DETECTION: 'none' },
+  // The clouds' SDKs would look for their metadata servers: tests talk to this machine only.
+  env: { METADATA_SERVER_DETECTION: 'none', NO_GCE_CHECK: 'true', AWS_EC2_METADATA_DISABLED: 'true' },
 } as const;
 
-/** Tests that replace a module, or look at V8 and its heap: each needs a process of its own. */
-const ALONE = [
-  'test/interop/aws/sns-signing-key.test.ts',
-  'src/core/queue/state/backlog.test.ts',
-  'test/interop/aws/fuzz.test.ts',
-];
-
-const hasProvider = (path: string): boolean =>
-  TERRAFORM_PROVIDERS !== undefined && existsSync(join(TERRAFORM_PROVIDERS, path));
-
-/** Tests whose tools `npm run test:setup` does not install. They run when a switch asks for them; see CONTRIBUTING.md. */
-const NOT_ASKED_FOR = [
-  ...(WITH_SDKS ? [] : ['aws/other-sdks', 'native/python-sdk', 'gcp/google-clients']),
-  ...(hasProvider('registry.terraform.io/hashicorp/aws') ? [] : ['aws/terraform']),
-  ...(hasProvider('terraform-provider-google') ? [] : ['gcp/terraform']),
-].map((name) => `test/system/clients/${name}.test.ts`);
-
-const FOREIGN_CLIENTS = 'test/system/clients/*/*.test.ts';
+/** Tests that replace a module, or look at V8 and its heap, in a folder whose other files share a process. */
+const ALONE = '{src,test/interop,test/cross}/**/*.alone.test.ts';
+const FOREIGN_CLIENTS = 'test/system/clients/**/*.test.ts';
+const CLUSTER_FAULTS = 'test/fault/cluster/**/*.test.ts';
 
 /** The long simulations. `npm run test:system` runs them beside the other projects, at a low priority. */
 const SEEDS = ['test/simulation/**/seeds*.test.ts'];
@@ -47,9 +33,8 @@ const LONG = [
   'install/package',
   'install/windows',
   'system/clients/amqp/rabbitmq',
-  'system/cluster/through-another-node',
+  'system/clients/gcp/google-clients',
   'system/cluster/node-life',
-  'fault/cluster/cluster',
 ].map((name) => `test/${name}.test.ts`);
 
 /** In a fresh clone vitest begins with the largest files: those would come last, and leave a core idle. */
@@ -93,19 +78,19 @@ export default defineConfig({
         name: 'fast:unit',
         ...quick,
         include: ['{src,web}/**/*.test.ts', 'test/{contract,property,repository}/**/*.test.ts'],
-        exclude: ALONE,
+        exclude: [ALONE],
         isolate: false,
       },
       {
         name: 'fast:process',
         ...real,
-        include: ['test/{process,upgrade,fuzz}/**/*.test.ts', ...ALONE],
+        include: ['test/{process,conformance,upgrade,fuzz}/**/*.test.ts', ALONE],
       },
       {
         name: 'fast:clients',
         ...clients,
         include: ['test/{interop,cross}/**/*.test.ts'],
-        exclude: ALONE,
+        exclude: [ALONE],
       },
       {
         name: 'system:simulation',
@@ -119,11 +104,13 @@ export default defineConfig({
         name: 'system:process',
         ...real,
         include: ['test/{fault,install,system}/**/*.test.ts'],
-        exclude: [FOREIGN_CLIENTS],
+        exclude: [FOREIGN_CLIENTS, CLUSTER_FAULTS],
         // Tests download nothing: `npm run test:setup` has filled npm's cache.
         env: { ...shared.env, npm_config_offline: 'true' },
       },
-      { name: 'system:clients', ...clients, include: [FOREIGN_CLIENTS], exclude: NOT_ASKED_FOR },
+      { name: 'system:clients', ...clients, include: [FOREIGN_CLIENTS] },
+      { name: 'faults:cluster', ...real, include: [CLUSTER_FAULTS] },
+      { name: 'terraform:providers', ...real, include: ['test/terraform/**/*.test.ts'] },
     ].map((test) => ({ test })),
   },
 });

@@ -1,23 +1,37 @@
-// Writes how many tests passed, failed and were skipped to the file named by POLYMQ_TEST_COUNTS, for scripts/test.ts.
+// Prints the slowest files and the skipped tests, and writes the counts to the file named by POLYMQ_TEST_COUNTS for scripts/vitest.ts.
 import { writeFileSync } from 'node:fs';
 import type { Reporter, TestModule } from 'vitest/node';
+import type { Counts } from './counts.js';
 
-export interface Counts {
-  passed: number;
-  failed: number;
-  skipped: number;
+const SLOWEST_FILES = 20;
+
+function printSlowest(modules: readonly TestModule[]): void {
+  if (modules.length < 2) return;
+  const slowest = modules
+    .map((module) => {
+      const { collectDuration, duration } = module.diagnostic();
+      return { path: module.relativeModuleId, ms: collectDuration + duration };
+    })
+    .sort((one, other) => other.ms - one.ms)
+    .slice(0, SLOWEST_FILES);
+  console.log(`The ${slowest.length} slowest files, with the time to load them:`);
+  for (const { path, ms } of slowest) console.log(`${(ms / 1000).toFixed(1).padStart(7)} s  ${path}`);
 }
 
 export default class CountReporter implements Reporter {
   onTestRunEnd(modules: readonly TestModule[], unhandledErrors: readonly unknown[]): void {
+    printSlowest(modules);
     const counts: Counts = { passed: 0, failed: unhandledErrors.length, skipped: 0 };
     for (const module of modules) {
+      const skippedBefore = counts.skipped;
       for (const test of module.children.allTests()) {
         const { state } = test.result();
         if (state === 'passed') counts.passed += 1;
         else if (state === 'skipped') counts.skipped += 1;
         else counts.failed += 1;
       }
+      const skipped = counts.skipped - skippedBefore;
+      if (skipped > 0) console.log(`Skipped ${skipped} in ${module.relativeModuleId}`);
       // A file or a hook that throws fails without any test saying so.
       counts.failed += module.errors().length;
       for (const suite of module.children.allSuites()) counts.failed += suite.errors().length;

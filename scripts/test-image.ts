@@ -6,7 +6,7 @@ import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node
 import { join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
 import { CLIENTS, outputOf, PROJECT, run, WORKSPACE } from '../test/image/workspace.js';
-import type { Counts } from './count-reporter.js';
+import { report, type Counts } from './counts.js';
 import { installDebianPackages } from './debian-packages.js';
 
 /** Debian's packages, each with a program that shows it is installed. */
@@ -114,5 +114,4 @@ try {
   console.error(error instanceof Error ? error.message : error);
 }
 await removeGroupsExcept(groupsBefore);
-console.log(`${counts.passed} passed, ${counts.failed} failed`);
-process.exitCode = counts.failed > 0 ? 1 : 0;
+report([counts]);

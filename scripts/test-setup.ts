@@ -1,4 +1,4 @@
-// `npm run test:setup`: installs the clients, servers and tools that `npm run test:system` uses. The tests themselves change
+// `npm run test:setup`: installs the clients, servers and tools that the suites beyond `npm test` use. The tests themselves change
 // nothing on the machine and download nothing.
 import { spawn, spawnSync, type SpawnSyncOptions } from 'node:child_process';
 import { once } from 'node:events';
@@ -22,7 +22,9 @@ import {
   MAVEN_TEST,
   TESTING_EXAMPLES,
 } from '../test/support/deploy/testing-examples.js';
+import { buildRelease } from './build-release.js';
 import { installDebianPackages } from './debian-packages.js';
+import { hasNodeBinaries, NEWEST_NODE, nodeBinary } from './node-binaries.js';
 
 const root = join(import.meta.dirname, '..');
 const STEP_MS_MAX = 600_000;
@@ -118,7 +120,14 @@ async function prepareExample(folder: string, command: string, args: readonly st
   if (code !== 0) console.log(`Cannot build examples/testing/${folder}: ${command} failed.`);
 }
 
-const examples = Promise.all([
+/** In a process of its own, so that its steps go on while this one is blocked by another installation. */
+async function installSdks(): Promise<void> {
+  const script = join(import.meta.dirname, 'install-sdks.ts');
+  await once(spawn(process.execPath, ['--import', 'tsx', script], { stdio: ['ignore', 1, 2] }), 'close');
+}
+
+const background = Promise.all([
+  installSdks(),
   prepareExample('go', 'go', [...GO_TEST, '-c', '-o', devNull]),
   // Maven downloads its JUnit runner only when it looks for tests, so it looks for a tag that no test has.
   prepareExample('junit', 'mvn', [...MAVEN_TEST, '--quiet', '-Dgroups=no-such-tag']),
@@ -129,9 +138,12 @@ buildCurrentNats();
 buildH2spec();
 installWindowsNode();
 const isCached = fillNpmCache();
-await examples;
+if (hasNodeBinaries) nodeBinary(NEWEST_NODE);
+const release = buildRelease();
+await background;
 
 lookAgain();
 for (const { name, found } of foreignTools())
   console.log(`${name}: ${found ?? 'missing; its tests are skipped'}`);
+console.log(`The current release: ${release ?? 'not in the git history; the upgrade test is skipped'}`);
 process.exitCode = isCached ? 0 : 1;

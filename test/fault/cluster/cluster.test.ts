@@ -5,21 +5,32 @@ import { runClusterFaults } from './exercise.js';
 import { networkMissing } from './network.js';
 
 const missing = networkMissing ?? natsMissing;
-const FAULTS = ['kill-owner', 'cut-owner', 'kill-nats-leader'];
-/** The seed changes daily. */
-const SEED = seedOr(Math.floor(Date.now() / 86_400_000));
+/** One fault of each kind. `npm run fault:cluster` runs all of them, and pairs. */
+const FAULTS = [
+  'kill-owner',
+  'cut-owner',
+  'kill-nats-leader',
+  'stop-owner',
+  'freeze-owner',
+  'kill-standby',
+  'cut-nats-follower',
+];
+const SEED = seedOr(1);
+/** Leaves two cores some idle time, so that the faults are the only cause of elections. */
+const BETWEEN_SENDS_MS = 20;
 
 describe.skipIf(missing !== undefined)(
   `a cluster in network namespaces${missing ? `: ${missing}` : ''}`,
   () => {
     it(
       `keeps its guarantees when nodes and NATS servers crash or lose their network (seed ${SEED})`,
-      { timeout: 400_000 },
+      { timeout: 600_000 },
       async () => {
         const lines = await runClusterFaults({
           rounds: FAULTS.length,
           seed: SEED,
           faults: FAULTS,
+          betweenSendsMs: BETWEEN_SENDS_MS,
         });
         console.log(lines.join('\n'));
         expect(lines).toHaveLength(FAULTS.length + 1);

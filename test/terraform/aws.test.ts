@@ -4,10 +4,10 @@ import { join } from 'node:path';
 import { ListTopicsCommand } from '@aws-sdk/client-sns';
 import { DeleteQueueCommand, ListQueuesCommand } from '@aws-sdk/client-sqs';
 import { expect, it } from 'vitest';
-import { temporaryFolder } from '../../../support/harness/folder.js';
-import { program } from '../../../support/harness/foreign.js';
-import { TERRAFORM_PROVIDERS } from '../../../support/harness/switches.js';
-import { CREDENTIALS, startAwsServer } from '../../../interop/aws/aws-server.js';
+import { temporaryFolder } from '../support/harness/folder.js';
+import { program } from '../support/harness/foreign.js';
+import { TERRAFORM_PROVIDERS } from '../support/harness/switches.js';
+import { CREDENTIALS, startAwsServer } from '../interop/aws/aws-server.js';
 
 /** A folder of providers as Terraform mirrors them, with `hashicorp/aws` in it: its registry may not be in reach. */
 const mirror = TERRAFORM_PROVIDERS;
@@ -25,7 +25,7 @@ it.skipIf(terraform === undefined || mirror === undefined)(
       config: { region: 'us-east-1', credentials: [{ ...CREDENTIALS }] },
     });
     const folder = temporaryFolder();
-    cpSync(join(import.meta.dirname, '../../../interop/aws/programs', 'terraform'), folder.path, {
+    cpSync(join(import.meta.dirname, '../interop/aws/programs', 'terraform'), folder.path, {
       recursive: true,
     });
     const settings = join(folder.path, 'terraform.rc');

@@ -1,0 +1,69 @@
+// The test files of `npm run test:cluster -- --short`, which CI runs: the delivery rules, resources and access rules of every
+// protocol. Fuzzers, load tests and tests that fill a limit are left to the whole run. A new protocol adds its files here.
+
+function files(folder: string, names: readonly string[]): string[] {
+  return names.map((name) => `test/${folder}/${name}.test.ts`);
+}
+
+/** These run through the node that leads no partition. */
+export const SHORT_RUN = [
+  ...files('cross', [
+    'any-to-any',
+    'resources',
+    'resources-amqp',
+    'resources-aws',
+    'resources-pubsub',
+    'namespaces/aws',
+    'namespaces/pubsub',
+  ]),
+  ...files('interop/amqp', [
+    'acknowledgements',
+    'completeness',
+    'dead-letter-strategy',
+    'dead-letters-in-order',
+    'delayed-exchange',
+    'dialect',
+    'ownership',
+    'policies',
+    'streams',
+    'transactions',
+  ]),
+  ...files('interop/aws', [
+    'move-tasks',
+    'query-protocol',
+    'redelivery',
+    'sns-fifo',
+    'sns-sdk',
+    'sns-webhooks',
+    'sqs-fifo-dead-letters',
+    'sqs-parity',
+    'sqs-sdk',
+    'triggers',
+  ]),
+  ...files('interop/gcp', [
+    'exactly-once',
+    'lifecycle',
+    'messages',
+    'push',
+    'resources',
+    'rest',
+    'schemas',
+    'streaming-pull',
+  ]),
+  ...files('interop/native', [
+    'downstream',
+    'events-store',
+    'kubemq-js',
+    'live-events',
+    'queues',
+    'requests',
+    'rest',
+    'stream-queue-message',
+  ]),
+  ...files('interop/messages', ['messages']),
+  ...files('interop/security', ['access-amqp', 'access-api', 'access-aws', 'access-native', 'access-pubsub']),
+  ...files('system/clients/security', ['tls']),
+];
+
+/** These run through a load balancer, so that a producer and its consumer are on different nodes. */
+export const SHORT_BALANCED_RUN = files('cross', ['any-to-any']);

@@ -1,0 +1,52 @@
+// `npm run test:upgrade [-- --from FOLDER] [--partitions 1,16] [--between-sends-ms 20]`: upgrades a cluster under load from the
+// current release, or from the built release in FOLDER, to this checkout. Each number of partitions counts as one test.
+import { existsSync } from 'node:fs';
+import { resolve } from 'node:path';
+import { parseArgs } from 'node:util';
+import { upgrade } from '../test/fault/cluster/upgrade.js';
+import { natsMissing } from '../test/support/cluster/nats-server.js';
+import { buildRelease, RELEASE } from './build-release.js';
+import { report, skipSuite, type Counts } from './counts.js';
+import { buildForTests } from './vitest.js';
+
+function refuse(message: string): never {
+  console.error(message);
+  process.exit(1);
+}
+
+const { values } = parseArgs({
+  options: {
+    from: { type: 'string' },
+    partitions: { type: 'string', default: '1,16' },
+    'between-sends-ms': { type: 'string', default: '20' },
+  },
+});
+const partitionCounts = values.partitions.split(',').map(Number);
+const betweenSendsMs = Number(values['between-sends-ms']);
+if (!partitionCounts.every((count) => Number.isInteger(count) && count > 0))
+  refuse('--partitions must be a list of positive whole numbers, such as 1,16');
+if (!(betweenSendsMs >= 0)) refuse('--between-sends-ms must be a number that is not negative');
+if (process.platform !== 'linux') skipSuite('the upgrade needs Linux, where all of 127.0.0.0/8 is loopback');
+if (natsMissing !== undefined) skipSuite(natsMissing);
+
+const folder =
+  values.from ??
+  buildRelease() ??
+  skipSuite(`the git history lacks the release ${RELEASE}. Fetch the whole history, or pass --from FOLDER`);
+const release = resolve(folder, 'dist/app/main.js');
+if (!existsSync(release)) refuse(`${folder} is not a built release: it has no dist/app/main.js`);
+buildForTests();
+
+// The servers and nodes are killed by `exit` handlers, which a signal would skip.
+for (const signal of ['SIGINT', 'SIGTERM'] as const) process.once(signal, () => process.exit(1));
+const counts: Counts = { passed: 0, failed: 0, skipped: 0 };
+for (const partitions of partitionCounts) {
+  try {
+    await upgrade(release, partitions, betweenSendsMs);
+    counts.passed += 1;
+  } catch (error) {
+    console.error(error instanceof Error ? error.message : error);
+    counts.failed += 1;
+  }
+}
+report([counts]);

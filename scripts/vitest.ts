@@ -1,0 +1,55 @@
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { temporaryFolder } from '../test/support/harness/folder.js';
+import { compile, isBuilt, root } from './compile.js';
+import type { Counts } from './counts.js';
+
+interface VitestOptions {
+  /** The Node.js binary. Defaults to the one that runs this script. */
+  readonly node?: string;
+  readonly env?: Readonly<Record<string, string>>;
+  /** Whether another run writes to the same terminal. */
+  readonly sharesTerminal?: boolean;
+}
+
+/** Tests that start the broker as a process use the build, which starts three times faster than the sources. */
+export function buildForTests(): void {
+  if (!isBuilt() && !compile())
+    console.log('The build failed, so the broker under test runs from its sources.');
+}
+
+function countsOf(file: string): Counts {
+  try {
+    return JSON.parse(readFileSync(file, 'utf8')) as Counts;
+  } catch {
+    return { passed: 0, failed: 1, skipped: 0 };
+  }
+}
+
+/** Runs vitest with these arguments. A run that fails without a failed test counts as one failure. */
+export async function runVitest(args: readonly string[], options: VitestOptions = {}): Promise<Counts> {
+  const { node = process.execPath, env, sharesTerminal = false } = options;
+  const folder = temporaryFolder();
+  const countsFile = join(folder.path, 'counts.json');
+  const child = spawn(
+    node,
+    [
+      join(root, 'node_modules/vitest/vitest.mjs'),
+      'run',
+      `--reporter=${process.stdout.isTTY && !sharesTerminal ? 'default' : 'dot'}`,
+      '--reporter=./scripts/count-reporter.ts',
+      ...args,
+    ],
+    {
+      cwd: root,
+      stdio: ['ignore', 'inherit', 'inherit'],
+      env: { ...process.env, ...env, POLYMQ_TEST_COUNTS: countsFile },
+    },
+  );
+  await once(child, 'close');
+  const counts = countsOf(countsFile);
+  folder.remove();
+  return child.exitCode !== 0 && counts.failed === 0 ? { ...counts, failed: 1 } : counts;
+}
