@@ -1,21 +1,29 @@
-import { ADVANCED, field, KEY_FIELD, type KindDescription } from '../../kit/resources/resource-kinds.js';
+import {
+  ADVANCED,
+  field,
+  KEY_FIELD,
+  type DefinitionField,
+  type KindDescription,
+} from '../../kit/resources/resource-kinds.js';
+import {
+  QUEUE_ATTRIBUTES,
+  type QueueAttribute,
+  type QueueAttributeName,
+} from '../sqs/queues/queue-attribute-table.js';
 
-const seconds = (min: number, max: number, fallback: number) => ({
-  min,
-  max,
-  default: fallback,
-  unit: 'seconds',
-});
-
-const CONTENT_DEDUPLICATION = field(
-  'attributes.ContentBasedDeduplication',
-  'boolean',
-  'FIFO only: a hash of the body is the deduplication id.',
-  { default: false },
-);
+/** The form field of an SQS attribute. SNS topics have some attributes with the same name and meaning. */
+function attributeField(name: QueueAttributeName, options?: typeof ADVANCED): DefinitionField {
+  const attribute: QueueAttribute = QUEUE_ATTRIBUTES[name];
+  return field(`attributes.${name}`, attribute.type, attribute.help, {
+    ...options,
+    ...(attribute.type === 'number' && { min: attribute.min, max: attribute.max, unit: attribute.unit }),
+    ...(attribute.type === 'choice' && { choices: attribute.choices }),
+    ...('default' in attribute && { default: attribute.default }),
+  });
+}
 
 const COMMON_FIELDS = [
-  field('attributes.Policy', 'json', 'The access policy.', ADVANCED),
+  attributeField('Policy', ADVANCED),
   field('tags', 'map', 'Tags to add or change.', ADVANCED),
   field('region', 'text', 'With namespaces: the region to create it in.', { ...ADVANCED, fixed: true }),
   field('accountId', 'text', 'With namespaces: the account to create it in.', { ...ADVANCED, fixed: true }),
@@ -33,30 +41,10 @@ export const SQS_QUEUE: KindDescription = {
       'Up to 80 letters, digits, hyphens and underscores. End it with .fifo for a FIFO queue.',
       KEY_FIELD,
     ),
-    field(
-      'attributes.VisibilityTimeout',
-      'number',
-      'How long a received message is hidden from other consumers.',
-      seconds(0, 43_200, 30),
-    ),
-    field(
-      'attributes.DelaySeconds',
-      'number',
-      'How long a new message waits before it can be received.',
-      seconds(0, 900, 0),
-    ),
-    field(
-      'attributes.MessageRetentionPeriod',
-      'number',
-      'How long a message is kept.',
-      seconds(60, 1_209_600, 345_600),
-    ),
-    field(
-      'attributes.ReceiveMessageWaitTimeSeconds',
-      'number',
-      'How long a receive waits for a message.',
-      seconds(0, 20, 0),
-    ),
+    attributeField('VisibilityTimeout'),
+    attributeField('DelaySeconds'),
+    attributeField('MessageRetentionPeriod'),
+    attributeField('ReceiveMessageWaitTimeSeconds'),
     field('deadLetter.queue', 'text', 'The dead-letter queue. With maxReceiveCount, it sets RedrivePolicy.', {
       references: 'sqs-queue',
     }),
@@ -66,31 +54,11 @@ export const SQS_QUEUE: KindDescription = {
       'How often a message is received before it is dead-lettered.',
       { min: 1, max: 1_000 },
     ),
-    CONTENT_DEDUPLICATION,
-    field('attributes.MaximumMessageSize', 'number', 'The size of the largest message.', {
-      ...ADVANCED,
-      min: 1_024,
-      max: 1_048_576,
-      default: 1_048_576,
-      unit: 'bytes',
-    }),
-    field(
-      'attributes.RedrivePolicy',
-      'json',
-      'deadLetterTargetArn and maxReceiveCount. Empty text removes it.',
-      ADVANCED,
-    ),
-    field(
-      'attributes.RedriveAllowPolicy',
-      'json',
-      'Which queues may use this one for dead letters.',
-      ADVANCED,
-    ),
-    field('attributes.DeduplicationScope', 'choice', 'FIFO only: where a deduplication id must be unique.', {
-      ...ADVANCED,
-      choices: ['queue', 'messageGroup'],
-      default: 'queue',
-    }),
+    attributeField('ContentBasedDeduplication'),
+    attributeField('MaximumMessageSize', ADVANCED),
+    attributeField('RedrivePolicy', ADVANCED),
+    attributeField('RedriveAllowPolicy', ADVANCED),
+    attributeField('DeduplicationScope', ADVANCED),
     ...COMMON_FIELDS,
   ],
 };
@@ -108,7 +76,7 @@ export const SNS_TOPIC: KindDescription = {
       KEY_FIELD,
     ),
     field('attributes.DisplayName', 'text', 'A name for people.'),
-    CONTENT_DEDUPLICATION,
+    attributeField('ContentBasedDeduplication'),
     field('attributes.DeliveryPolicy', 'json', 'How deliveries to HTTP endpoints are retried.', ADVANCED),
     field(
       'attributes.ArchivePolicy',

@@ -3,6 +3,7 @@ import { PLAIN_NAME, writtenAs, writtenWith, type Form } from '../../kit/files/f
 import { declarationsSetting } from '../../kit/schemas/settings.js';
 import { filledText, httpUrl, structure, tableOf, whole } from '../../kit/schemas/shapes.js';
 import { accountIdText, regionText } from '../namespaces/schema.js';
+import { QUEUE_ATTRIBUTES_BY_NAME, type QueueAttribute } from '../sqs/queues/queue-attribute-table.js';
 
 const attributeTable = tableOf(
   v.pipe(
@@ -21,23 +22,14 @@ function attributesWith(fields: Readonly<Record<string, Form>>) {
 
 const choice = (...choices: readonly string[]): Form => ({ choices, isOpen: true });
 
-const queueAttributes = attributesWith({
-  DelaySeconds: 'number',
-  MaximumMessageSize: 'number',
-  MessageRetentionPeriod: 'number',
-  ReceiveMessageWaitTimeSeconds: 'number',
-  VisibilityTimeout: 'number',
-  SqsManagedSseEnabled: 'boolean',
-  KmsMasterKeyId: 'text',
-  KmsDataKeyReusePeriodSeconds: 'number',
-  Policy: 'any',
-  RedrivePolicy: 'any',
-  RedriveAllowPolicy: 'any',
-  FifoQueue: 'boolean',
-  ContentBasedDeduplication: 'boolean',
-  DeduplicationScope: choice('queue', 'messageGroup'),
-  FifoThroughputLimit: choice('perQueue', 'perMessageGroupId'),
-});
+function formOf(attribute: QueueAttribute): Form {
+  if (attribute.type === 'choice') return choice(...attribute.choices);
+  return attribute.type === 'json' ? 'any' : attribute.type;
+}
+
+const queueAttributes = attributesWith(
+  Object.fromEntries([...QUEUE_ATTRIBUTES_BY_NAME].map(([name, attribute]) => [name, formOf(attribute)])),
+);
 
 const topicAttributes = attributesWith({
   DisplayName: 'text',

@@ -1,10 +1,15 @@
 import { tryParseJson } from '../../../base/json.js';
 import { asBoolean, asNumber, asText } from '../../kit/files/scalars.js';
 import type { Table } from '../../kit/schemas/read.js';
+import { QUEUE_ATTRIBUTES_BY_NAME } from '../sqs/queues/queue-attribute-table.js';
 import { AwsError } from '../wire/error.js';
 
-const BOOLEANS = /^(Fifo(Queue|Topic)|ContentBasedDeduplication|RawMessageDelivery|SqsManagedSseEnabled)$/;
-const NUMBERS = /(Seconds|Size|Period|Timeout|Version)$/;
+/** The SNS attributes that are neither text nor a policy, apart from those that SQS has too. */
+const SNS_TYPES: ReadonlyMap<string, 'boolean' | 'number'> = new Map([
+  ['FifoTopic', 'boolean'],
+  ['RawMessageDelivery', 'boolean'],
+  ['SignatureVersion', 'number'],
+]);
 
 /** The reason why `check` refuses something. Undefined: it does not. */
 export function refusalOf(check: () => unknown): string | undefined {
@@ -57,7 +62,8 @@ export function typedAttributes(given: Table): Table {
 function typed(name: string, value: unknown): unknown {
   const text = asText(value);
   if (text === undefined) return JSON.parse(JSON.stringify(value));
-  if (BOOLEANS.test(name)) return asBoolean(value) ?? text;
-  if (NUMBERS.test(name)) return asNumber(value) ?? text;
+  const type = QUEUE_ATTRIBUTES_BY_NAME.get(name)?.type ?? SNS_TYPES.get(name);
+  if (type === 'boolean') return asBoolean(value) ?? text;
+  if (type === 'number') return asNumber(value) ?? text;
   return name.endsWith('Policy') ? (tryParseJson(text) ?? text) : text;
 }

@@ -15,10 +15,11 @@ import { encodeOrigin } from '../../wire/origin.js';
 import { isLegalId, isLegalText } from '../../wire/text.js';
 import { groupPlace } from './message-group-channel.js';
 import { readMessageAttributes, readTraceHeader } from './message-attributes.js';
+import { QUEUE_ATTRIBUTES } from '../queues/queue-attribute-table.js';
 import type { Queue } from '../queues/queue-registry.js';
 import { sequenceNumber } from './sequence-number.js';
 
-const DELAY_SECONDS_MAX = 900;
+const DELAY_SECONDS_MAX = QUEUE_ATTRIBUTES.DelaySeconds.max;
 /** The trace header has its own limit because it does not count toward the message size. */
 const TRACE_HEADER_BYTES_MAX = 8_192;
 const NOT_FOR_QUEUE_TYPE = 'The request include parameter that is not valid for this queue type.';

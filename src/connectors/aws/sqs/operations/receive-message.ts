@@ -11,6 +11,7 @@ import { flatList, flatMap, scalar, structure } from '../../wire/shape.js';
 import { isLegalId } from '../../wire/text.js';
 import { readAttributeSelection, readSystemSelection } from '../receiving/attribute-selection.js';
 import { mayLeavePartition } from '../receiving/last-delivery.js';
+import { QUEUE_ATTRIBUTES } from '../queues/queue-attribute-table.js';
 import { queueOf, RECEIVED_MAX } from '../queues/queue-registry.js';
 import type { Queue } from '../queues/queue-registry.js';
 import type { Received } from '../receiving/receive-attempts.js';
@@ -18,7 +19,7 @@ import { ReceivedMessage, writeReceivedMessage } from '../receiving/received-mes
 import { readRange, readVisibilitySeconds } from '../receiving/visibility.js';
 import { messageAttributes } from '../shapes.js';
 
-const WAIT_SECONDS_MAX = 20;
+const WAIT_SECONDS_MAX = QUEUE_ATTRIBUTES.ReceiveMessageWaitTimeSeconds.max;
 /** Limit on the body bytes in one response. Ten messages of the maximum size fit. */
 const ANSWER_BYTES_MAX = 12 * 1024 * 1024;
 /** The lease used when the visibility timeout is 0. Those messages are requeued immediately. */

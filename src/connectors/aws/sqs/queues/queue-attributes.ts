@@ -6,6 +6,12 @@ import { GROUP_MARK, queueChannel, queueNameOfArn } from '../../names.js';
 import { prefixOfKey } from '../../../kit/access/namespaces.js';
 import { AwsError } from '../../wire/error.js';
 import { readRedriveAllowPolicy, readRedrivePolicy } from '../redrive/redrive-policy.js';
+import {
+  type QUEUE_ATTRIBUTES,
+  QUEUE_ATTRIBUTES_BY_NAME,
+  type QueueAttribute,
+  type QueueAttributeName,
+} from './queue-attribute-table.js';
 
 /** How long a deduplication id is remembered. */
 const DEDUP_WINDOW_MS = 5 * 60 * 1000;
@@ -15,35 +21,38 @@ const STATEMENTS_MAX = 20;
 /** A queue's stored attributes: only those that were set, in normalized form. */
 export type QueueAttributes = Readonly<Record<string, string>>;
 
-interface AttributeRule {
-  /** Returns the normalized value, or undefined if the value is invalid. */
-  readonly normalise: (value: string) => string | undefined;
-  /** The default for each queue type. Without one, an unset attribute is not reported. */
-  readonly standard?: string;
-  readonly fifo?: string;
-  /** `''` removes the attribute. */
-  readonly clearable?: boolean;
-  readonly fifoOnly?: boolean;
+type JsonAttributeName = {
+  [Name in QueueAttributeName]: (typeof QUEUE_ATTRIBUTES)[Name]['type'] extends 'json' ? Name : never;
+}[QueueAttributeName];
+
+/** Each JSON attribute has a structure of its own. The type makes a missing reader a compile error. */
+const JSON_READERS: Readonly<Record<JsonAttributeName, (value: string) => string | undefined>> = {
+  Policy: readPolicy,
+  RedrivePolicy: readRedrivePolicy,
+  RedriveAllowPolicy: readRedriveAllowPolicy,
+};
+
+/** Returns the normalized value, or undefined if the value is invalid. `''` removes an attribute that has no default. */
+function normalize(name: string, attribute: QueueAttribute, value: string): string | undefined {
+  switch (attribute.type) {
+    case 'number': {
+      const number = /^\d{1,9}$/.test(value) ? Number(value) : NaN;
+      return number >= attribute.min && number <= attribute.max ? String(number) : undefined;
+    }
+    case 'boolean': {
+      const lower = value.toLowerCase();
+      return lower === 'true' || lower === 'false' ? lower : undefined;
+    }
+    case 'choice':
+      return attribute.choices.includes(value) ? value : undefined;
+    case 'text':
+      return value.length <= attribute.charsMax ? value : undefined;
+    case 'json':
+      return value === '' ? '' : JSON_READERS[name as JsonAttributeName](value);
+  }
 }
 
-function integer(low: number, high: number): (value: string) => string | undefined {
-  return (value) => {
-    if (!/^\d{1,9}$/.test(value)) return undefined;
-    const number = Number(value);
-    return number >= low && number <= high ? String(number) : undefined;
-  };
-}
-
-function boolean(value: string): string | undefined {
-  const lower = value.toLowerCase();
-  return lower === 'true' || lower === 'false' ? lower : undefined;
-}
-
-function oneOf(...values: readonly string[]): (value: string) => string | undefined {
-  return (value) => (values.includes(value) ? value : undefined);
-}
-
-function policy(value: string): string | undefined {
+function readPolicy(value: string): string | undefined {
   if (Buffer.byteLength(value) > POLICY_BYTES_MAX) {
     throw new AwsError(
       SQS_ERRORS.invalidAttributeValue,
@@ -66,32 +75,6 @@ export function checkStatements(count: number): void {
   );
 }
 
-function shortText(value: string): string | undefined {
-  return value.length <= 2_048 ? value : undefined;
-}
-
-/** Every attribute a client may set. */
-const RULES: ReadonlyMap<string, AttributeRule> = new Map<string, AttributeRule>([
-  ['DelaySeconds', { normalise: integer(0, 900), standard: '0', fifo: '0' }],
-  ['MaximumMessageSize', { normalise: integer(1_024, 1_048_576), standard: '1048576', fifo: '1048576' }],
-  ['MessageRetentionPeriod', { normalise: integer(60, 1_209_600), standard: '345600', fifo: '345600' }],
-  ['ReceiveMessageWaitTimeSeconds', { normalise: integer(0, 20), standard: '0', fifo: '0' }],
-  ['VisibilityTimeout', { normalise: integer(0, 43_200), standard: '30', fifo: '30' }],
-  ['SqsManagedSseEnabled', { normalise: boolean, standard: 'true', fifo: 'true' }],
-  ['KmsMasterKeyId', { normalise: shortText, clearable: true }],
-  ['KmsDataKeyReusePeriodSeconds', { normalise: integer(60, 86_400) }],
-  ['Policy', { normalise: policy, clearable: true }],
-  ['RedrivePolicy', { normalise: readRedrivePolicy, clearable: true }],
-  ['RedriveAllowPolicy', { normalise: readRedriveAllowPolicy, clearable: true }],
-  ['FifoQueue', { normalise: boolean, fifo: 'true', fifoOnly: true }],
-  ['ContentBasedDeduplication', { normalise: boolean, fifo: 'false', fifoOnly: true }],
-  ['DeduplicationScope', { normalise: oneOf('queue', 'messageGroup'), fifo: 'queue', fifoOnly: true }],
-  [
-    'FifoThroughputLimit',
-    { normalise: oneOf('perQueue', 'perMessageGroupId'), fifo: 'perQueue', fifoOnly: true },
-  ],
-]);
-
 /** Read-only attributes, computed from the queue's state. */
 const COMPUTED: ReadonlySet<string> = new Set([
   'All',
@@ -104,7 +87,7 @@ const COMPUTED: ReadonlySet<string> = new Set([
 ]);
 
 export function isQueueAttributeName(name: string): boolean {
-  return COMPUTED.has(name) || RULES.has(name);
+  return COMPUTED.has(name) || QUEUE_ATTRIBUTES_BY_NAME.has(name);
 }
 
 /**
@@ -114,19 +97,15 @@ export function isQueueAttributeName(name: string): boolean {
 export function checkAttributes(given: ReadonlyMap<string, string>, fifo: boolean): Map<string, string> {
   const out = new Map<string, string>();
   for (const [name, value] of given) {
-    const rule = RULES.get(name);
-    if (rule === undefined || (rule.fifoOnly === true && !fifo)) {
+    const attribute = QUEUE_ATTRIBUTES_BY_NAME.get(name);
+    if (attribute === undefined || (attribute.fifoOnly === true && !fifo)) {
       const scoped = name === 'DeduplicationScope' || name === 'FifoThroughputLimit';
       const text = scoped
         ? `You can specify the ${name} only when FifoQueue is set to true.`
         : `Unknown Attribute ${name}.`;
       throw new AwsError(SQS_ERRORS.invalidAttributeName, text);
     }
-    if (value === '' && rule.clearable === true) {
-      out.set(name, '');
-      continue;
-    }
-    const normal = rule.normalise(value);
+    const normal = normalize(name, attribute, value);
     if (normal === undefined) {
       throw new AwsError(SQS_ERRORS.invalidAttributeValue, `Invalid value for the parameter ${name}.`);
     }
@@ -183,20 +162,19 @@ export function effectiveAttribute(
   fifo: boolean,
 ): string | undefined {
   const own = attributes[name];
-  if (name === 'KmsDataKeyReusePeriodSeconds') {
-    // The reuse period exists only with a KMS key.
-    return attributes['KmsMasterKeyId'] === undefined ? undefined : (own ?? '300');
-  }
+  // The reuse period exists only with a KMS key.
+  if (name === 'KmsDataKeyReusePeriodSeconds' && attributes['KmsMasterKeyId'] === undefined) return undefined;
   if (own !== undefined) return own;
   if (name === 'SqsManagedSseEnabled' && attributes['KmsMasterKeyId'] !== undefined) return 'false';
-  const rule = RULES.get(name);
-  return fifo ? rule?.fifo : rule?.standard;
+  const attribute = QUEUE_ATTRIBUTES_BY_NAME.get(name);
+  if (attribute === undefined || !('default' in attribute)) return undefined;
+  return fifo || attribute.fifoOnly !== true ? String(attribute.default) : undefined;
 }
 
 /** The values of all settable attributes, including defaults. */
 export function effectiveAttributes(attributes: QueueAttributes, fifo: boolean): Map<string, string> {
   const out = new Map<string, string>();
-  for (const name of RULES.keys()) {
+  for (const name of QUEUE_ATTRIBUTES_BY_NAME.keys()) {
     const value = effectiveAttribute(attributes, name, fifo);
     if (value !== undefined) out.set(name, value);
   }

@@ -4,12 +4,13 @@ import type { Input } from '../../requests/input.js';
 import { optionalInteger } from '../../requests/input.js';
 import type { Call } from '../../operation.js';
 import type { AwsError } from '../../wire/error.js';
+import { QUEUE_ATTRIBUTES } from '../queues/queue-attribute-table.js';
 import { mayLeavePartition } from './last-delivery.js';
 import type { Queue } from '../queues/queue-registry.js';
 import { readReceipt } from './receipt.js';
 import type { Receipt } from './receipt.js';
 
-const VISIBILITY_SECONDS_MAX = 43_200;
+const VISIBILITY_SECONDS_MAX = QUEUE_ATTRIBUTES.VisibilityTimeout.max;
 
 export interface VisibilityChange {
   readonly receipt: Receipt;
